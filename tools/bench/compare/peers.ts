@@ -7,6 +7,7 @@ import { connect } from '../../../packages/client/src/index.ts';
 import { Cluster } from '../../../test/process/harness/cluster.ts';
 import { freePorts, temporaryDirectory } from '../../../test/process/harness/places.ts';
 import { Running } from '../../../test/process/harness/running.ts';
+import { bare } from './bare/peer.ts';
 import { type Peer, type RunningPeer, stopAll, untilItWorks } from './peer.ts';
 
 const REPLICAS = 3;
@@ -124,4 +125,4 @@ const nats: Peer = {
   },
 };
 
-export const peers: readonly Peer[] = [flotilla, etcd, redis, nats];
+export const peers: readonly Peer[] = [flotilla, bare, etcd, redis, nats];

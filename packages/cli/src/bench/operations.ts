@@ -25,23 +25,30 @@ const SCAN_PREFIX_BYTES = KEY_BYTES - 2;
 const APPEND_BYTES = 8;
 const PRELOADS_AT_A_TIME = 512;
 
-/** 16 bytes: `bench-0000012345`. */
+const FIRST_KEY = new TextEncoder().encode('bench-0000000000');
+const DIGIT_ZERO = 0x30;
+
+/** 16 bytes: `bench-0000012345`. To make one costs less than to fetch it from a list that no cache holds. */
 export function benchKey(number: number): Uint8Array {
-  return new TextEncoder().encode(`bench-${String(number).padStart(KEY_BYTES - 6, '0')}`);
+  const key = FIRST_KEY.slice();
+  for (let at = KEY_BYTES - 1, rest = number; rest > 0; at--, rest = Math.floor(rest / 10)) {
+    key[at] = DIGIT_ZERO + (rest % 10);
+  }
+  return key;
 }
 
 /** Chooses and carries out the operations of a workload, one for each call. */
 export class Operations {
   readonly #actions: readonly Action[];
   readonly #choose: KeyChoice;
-  readonly #keys: Uint8Array[];
+  #keyCount: number;
   readonly #valueBytes: number;
   #value: Uint8Array | undefined;
 
   constructor({ workload, distribution, keys, valueBytes }: OperationsPlan) {
     this.#actions = hundredths(workload);
     this.#choose = keyChoice(distribution);
-    this.#keys = Array.from({ length: keys }, (_, at) => benchKey(at));
+    this.#keyCount = keys;
     this.#valueBytes = valueBytes;
   }
 
@@ -49,12 +56,8 @@ export class Operations {
     this.#value ??= randomBytes(this.#valueBytes, roll);
     const value = this.#value;
     const action = this.#actions[roll(this.#actions.length)] as Action;
-    if (action === 'insert') {
-      const key = benchKey(this.#keys.length);
-      this.#keys.push(key);
-      return target.put(key, value);
-    }
-    const key = this.#keys[this.#choose(this.#keys.length, roll)] as Uint8Array;
+    if (action === 'insert') return target.put(benchKey(this.#keyCount++), value);
+    const key = benchKey(this.#choose(this.#keyCount, roll));
     switch (action) {
       case 'read':
         return target.get(key);
@@ -76,8 +79,7 @@ export class Operations {
     const value = randomBytes(this.#valueBytes, roll);
     let next = 0;
     const writer = async (): Promise<void> => {
-      for (let key = this.#keys[next++]; key !== undefined; key = this.#keys[next++])
-        await target.put(key, value);
+      while (next < this.#keyCount) await target.put(benchKey(next++), value);
     };
     await Promise.all(Array.from({ length: PRELOADS_AT_A_TIME }, writer));
   }
