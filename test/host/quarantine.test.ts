@@ -155,7 +155,7 @@ describe('corruption ends one replica and nothing else', () => {
   });
 
   test('when it was applied just as there was no room left: others get that room', () => {
-    const bench = new Bench(3, { stateBytesPendingMax: 100 }).start();
+    const bench = new Bench(3, { replayBytesMax: 100 }).start();
     bench.found(1);
     bench.found(2);
     bench.until(() => bench.leaderOf(1) !== undefined && bench.leaderOf(2) !== undefined);

@@ -16,7 +16,7 @@ function patched(inner: LogStore, patch: Partial<LogStore>): LogStore {
 }
 
 test('apply stops while too much is not durable, and goes on by itself when there is room', () => {
-  const bench = new Bench(1, { stateBytesPendingMax: 3_000, applyBytesPerTurn: 1_000 }).withLeader();
+  const bench = new Bench(1, { replayBytesMax: 3_000, applyBytesPerTurn: 1_000 }).withLeader();
   const store = bench.leader();
   store.state.stall();
   const lines = Array.from({ length: 20 }, (_, at) => store.propose(`${at} ${'x'.repeat(500)}`));

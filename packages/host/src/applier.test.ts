@@ -13,7 +13,7 @@ function applierOn(stateStore: StateStore, more: object = {}): Applier {
     logStore: {} as LogStore,
     stateStore,
     tuning: hostTuning,
-    committer: {} as Committer,
+    committer: { hasJustTaken: () => false } as unknown as Committer,
     guard: (_replica, work) => work(),
     applied: () => {},
     isPage: (_group, data) => data[0] === PAGE,
@@ -113,7 +113,11 @@ test('a log is not dropped beyond what its core knows to be applied, whatever is
   } as unknown as StateStore;
   const applier = applierOn(stateStore, {
     logStore: { bytes: () => 0, span: () => ({ first: 1, last: 10 }) },
-    committer: { add: ({ write }: { write: unknown }) => dropped.push(write), start: () => {} },
+    committer: {
+      hasJustTaken: () => false,
+      add: ({ write }: { write: unknown }) => dropped.push(write),
+      start: () => {},
+    },
     rare: { take: (point: string) => point === 'log-compacted-early' || point === 'apply-in-parts' },
   });
   const entries = Array.from({ length: 5 }, (_, at): Entry => {
@@ -132,4 +136,23 @@ test('a log is not dropped beyond what its core knows to be applied, whatever is
   applier.commit();
   answers[0]?.();
   expect([replica.durableIndex, dropped]).toEqual([3, []]);
+});
+
+test('while the log is written a leader applies at once, and a follower after its acknowledgement', () => {
+  const events: string[] = [];
+  const stateStore = { beforeCommit: () => {}, pendingBytes: 0 } as unknown as StateStore;
+  const applier = applierOn(stateStore, {
+    committer: { hasJustTaken: () => true },
+    resume: () => events.push('a turn is due'),
+  });
+  for (const role of ['follower', 'leader']) {
+    const applyQueue = [{ entries: [{ index: 1, data: new Uint8Array(10) }], responses: [] }];
+    const replica = { applyQueue, isLeader: role === 'leader', applyEntry: () => events.push(role) };
+    applier.add(replica as unknown as Replica);
+  }
+  applier.run(0);
+  // The next commit has begun by then: a follower that is never idle must not wait for ever.
+  applier.releaseHeld();
+  applier.run(0);
+  expect(events).toEqual(['leader', 'a turn is due', 'follower']);
 });

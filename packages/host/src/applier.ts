@@ -43,6 +43,8 @@ export class Applier {
   readonly #now: () => number;
   readonly #rare: RareBranches;
   readonly #queue = new Set<Replica>();
+  /** Followers that join the queue when the next acknowledgements have left, theirs or earlier ones. */
+  readonly #held = new Set<Replica>();
   /** Applied something that their memory has not written back. */
   readonly #unwritten = new Set<Replica>();
   /** Applied something since the last state commit, which took so many bytes of entries. */
@@ -89,13 +91,27 @@ export class Applier {
     this.#stateStore.beforeCommit(() => this.#writeBack());
   }
 
+  /**
+   * A busy follower learns of a commit with the next entries. All writers wait for those to be durable, so they go to the
+   * disk first, and it applies while its leader works on the acknowledgement. Its reads pay for that with one sync.
+   */
   add(replica: Replica): void {
-    this.#queue.add(replica);
+    if (replica.isLeader || !this.#committer.hasJustTaken(replica)) this.#queue.add(replica);
+    else this.#held.add(replica);
+  }
+
+  /** A log commit has been acknowledged. */
+  releaseHeld(): void {
+    if (this.#held.size === 0) return;
+    for (const replica of this.#held) this.#queue.add(replica);
+    this.#held.clear();
+    this.#resume();
   }
 
   /** Nothing of this replica is applied any more. What it applied takes up room until the next commit all the same. */
   drop(replica: Replica): void {
     this.#queue.delete(replica);
+    this.#held.delete(replica);
     // A crash may bring back one that is about to go: its records must not be durable without what belongs to them.
     if (this.#unwritten.delete(replica) && replica.broken === undefined)
       this.#guard(replica, () => replica.flush());
@@ -126,9 +142,9 @@ export class Applier {
   }
 
   get #hasRoom(): boolean {
-    const { stateBytesPendingMax } = this.#tuning;
+    const { replayBytesMax, stateBytesPendingMax } = this.#tuning;
     // Small entries may have written much.
-    return this.#bytesPending < stateBytesPendingMax && this.#stateStore.pendingBytes < stateBytesPendingMax;
+    return this.#bytesPending < replayBytesMax && this.#stateStore.pendingBytes < stateBytesPendingMax;
   }
 
   /** One slice over all groups that have something, bounded in bytes and time. Returns what is left of `msMax`. */

@@ -82,6 +82,12 @@ export class Committer {
     return this.#tuning.gatherMs - (this.#now() - this.#endedAt);
   }
 
+  /** The last work that was added has entries of this replica, and its commit has not begun. */
+  hasJustTaken(replica: Replica): boolean {
+    const last = this.#queue.at(-1);
+    return last?.replica === replica && last.write?.entries !== undefined;
+  }
+
   /** How long the commit under way has been pending, ms; 0 if there is none. */
   pendingMs(now: number): number {
     return this.#startedAt === undefined ? 0 : now - this.#startedAt;

@@ -475,8 +475,8 @@ export class Host {
       });
       this.#dirty.add(replica);
     }
-    if (this.#inTurn) return;
     this.#turn();
+    this.#parts.applier.releaseHeld();
   }
 
   #install(replica: Replica): void {

@@ -139,12 +139,13 @@ export class ReplicaShelf {
         `group ${groupNameText(group)}: the state of generation ${generation} is missing`,
       );
     }
+    const meta = decodeMeta(stored);
     const broken = stateStore.get(brokenKey(group, generation));
     if (broken !== undefined) throw new CorruptionError(utf8Decode(broken));
     const generationsUsed = this.#releaseStale(group, generation);
     const replica = new Replica({
       record,
-      meta: decodeMeta(stored),
+      meta,
       logStore,
       stateStore,
       machines: this.#options.machines,

@@ -213,7 +213,7 @@ export class SnapshotReceiver {
       const stored = new Uint8Array(PREFIX_BYTES + suffix.length);
       stored.set(prefix);
       stored.set(suffix, PREFIX_BYTES);
-      this.#stateStore.put(stored, value.slice());
+      this.#stateStore.put(stored, value);
     });
     return undefined;
   }

@@ -30,7 +30,7 @@ export function* storedReplicas(state: StateView, gid?: number): Generator<Store
     const next = firstReplica(state, from, end);
     if (next === undefined) return;
     const { group, generation } = next;
-    const meta = state.get(metaKey(group, generation));
+    const meta = state.get(metaKey(group, generation))?.slice();
     const broken = state.get(brokenKey(group, generation));
     yield {
       ...next,

@@ -38,7 +38,9 @@ export interface HostTuning {
   readonly applyBytesPerTurn: number;
   /** The state transaction ends at every index of a log that this divides, and at each heartbeat. */
   readonly stateCommitEntries: number;
-  /** Applied entries whose state is not durable yet, all groups together. */
+  /** Applied entries whose state is not durable yet, all groups together: a crash applies them again. */
+  readonly replayBytesMax: number;
+  /** Memory of the state that is not durable yet. */
   readonly stateBytesPendingMax: number;
   readonly groupUncommittedBytesMax: number;
   readonly storeUncommittedBytesMax: number;
@@ -87,6 +89,7 @@ export const hostTuning: HostTuning = {
   commitWritesMax: 2_000,
   applyBytesPerTurn: 262_144,
   stateCommitEntries: 64,
+  replayBytesMax: 134_217_728,
   stateBytesPendingMax: 67_108_864,
   groupUncommittedBytesMax: 67_108_864,
   storeUncommittedBytesMax: 268_435_456,

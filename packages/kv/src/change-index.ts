@@ -1,10 +1,9 @@
-import { assert } from '@flotilla/base';
+import { assert, Scratch } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
 import { type ItemKind, limits } from '@flotilla/wire';
 import { getOrdered, getU32, setOrdered, setU32 } from './fields.ts';
 import { headEnd } from './keys.ts';
 import type { OpenExport } from './shard.ts';
-import { Slab } from './slab.ts';
 
 /**
  * The change index of an export: for every item that changed or went after `r0` an entry at the revision of
@@ -52,7 +51,7 @@ type Visit = (revision: number, weight: number, key: Uint8Array) => boolean;
 
 export class ChangeIndex {
   readonly #store: StateStore;
-  readonly #slab: Slab = new Slab();
+  readonly #scratch = new Scratch();
 
   constructor(store: StateStore) {
     this.#store = store;
@@ -74,12 +73,12 @@ export class ChangeIndex {
     assert(revision > open.r0, () => `a change at revision ${revision} of an export from ${open.r0}`);
     const length = open.head.length + NAME_AT + name.length;
     if (former > open.r0) {
-      const key = new Uint8Array(length);
+      const key = this.#scratch.take(length);
       this.#writeKey(key, open, former, kind, name);
       this.#store.delete(key);
       weigh(open, former, -CHANGE_BYTES - formerBytes);
     }
-    const entry = this.#slab.take(length + VALUE_BYTES);
+    const entry = this.#scratch.take(length + VALUE_BYTES);
     this.#writeKey(entry, open, revision, kind, name);
     setU32(entry, length, bytes);
     this.#store.put(entry.subarray(0, length), entry.subarray(length));

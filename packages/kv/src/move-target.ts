@@ -19,7 +19,6 @@ import { keyUnder } from './keys.ts';
 import type { RecordTable } from './record-table.ts';
 import { forgetStoredRow, storedRowRevision } from './session-row.ts';
 import { type Shard, ShardState, type Staging } from './shard.ts';
-import { Slab } from './slab.ts';
 import { type PresentItem, readItems, type StagedItem } from './staged-items.ts';
 import { findNextDue } from './upkeep.ts';
 
@@ -35,7 +34,6 @@ export class MoveTarget {
   readonly #store: StateStore;
   readonly #hasher: Hasher;
   readonly #records: RecordTable;
-  readonly #slab: Slab = new Slab();
 
   constructor(store: StateStore, hasher: Hasher, records: RecordTable) {
     this.#store = store;
@@ -70,7 +68,7 @@ export class MoveTarget {
     const page = opened(() => openPage(step.page, this.#hasher));
     if (page === undefined || page.moveId !== step.moveId || page.shard !== step.shard) return;
     if (!equalBytes(page.cursor, staging.cursor) || page.view < staging.pos) return;
-    const items = readItems(page.items, shard, this.#hasher, this.#slab);
+    const items = readItems(page.items, this.#hasher);
     if (items === undefined || !isRange(items, page)) return;
     // Nothing is staged at the cursor or beyond, so nothing is looked for.
     for (const item of items) {
@@ -90,7 +88,7 @@ export class MoveTarget {
     const delta = opened(() => openDelta(step.delta, this.#hasher));
     if (delta === undefined || delta.moveId !== step.moveId || delta.shard !== step.shard) return;
     if (delta.from > staging.pos || delta.to <= staging.pos) return;
-    const items = readItems(delta.items, shard, this.#hasher, this.#slab);
+    const items = readItems(delta.items, this.#hasher);
     if (items === undefined) return;
     for (const item of items) {
       const isRecord = item.kind === ItemKind.record || item.kind === ItemKind.recordGone;
@@ -149,7 +147,7 @@ export class MoveTarget {
   #addRow(shard: Shard, row: PresentItem): void {
     shard.rowCount++;
     shard.rows.add(row.hashHi, row.hashLo);
-    this.#store.put(row.key, row.stored);
+    this.#store.put(keyUnder(shard.rowHead, row.name), row.stored);
   }
 }
 

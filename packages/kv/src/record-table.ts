@@ -1,18 +1,17 @@
-import { assert, EMPTY_BYTES } from '@flotilla/base';
+import { assert, EMPTY_BYTES, Scratch } from '@flotilla/base';
 import type { Hasher, StateStore } from '@flotilla/ports';
 import { ItemKind, limits } from '@flotilla/wire';
 import type { ChangeIndex } from './change-index.ts';
 import { getU32, getU53, isU53, setU32, setU53 } from './fields.ts';
 import { expiryKey } from './keys.ts';
 import type { OpenExport, Shard } from './shard.ts';
-import { Slab } from './slab.ts';
 
 /**
  * Stored record: flags u8 · version u53 · createVersion u53 · [expiresAt u53] · value · item hash u64.
  *
  * The item hash covers key and record without the hash itself. It is stored so that a write can take the old
  * item out of the shard's digest without hashing the old value again. Key and record are built in one piece
- * of memory, which makes them one range to hash and the value's only copy.
+ * of memory, which makes them one range to hash.
  */
 const HAS_EXPIRY = 1;
 const EXPIRES_AT = 17;
@@ -57,7 +56,6 @@ export function isExpired(expiresAt: number, now: number): boolean {
 
 /** A record as it is stored, and the hash in its last bytes. */
 export interface WholeRecord {
-  readonly key: Uint8Array;
   readonly name: Uint8Array;
   readonly stored: Uint8Array;
   readonly hashHi: number;
@@ -72,8 +70,8 @@ export class RecordTable {
   readonly #store: StateStore;
   readonly #hasher: Hasher;
   readonly #changes: ChangeIndex;
-  readonly #slab: Slab = new Slab();
-  readonly #scratch: Uint8Array;
+  readonly #keyScratch = new Scratch();
+  readonly #itemScratch = new Scratch();
   readonly #nameAt: number;
   #shard: Shard | undefined;
   /** Bytes of the found record, if any is stored: valid until the next call to the store. */
@@ -85,6 +83,8 @@ export class RecordTable {
   #storedHashLo = 0;
   #storedExpiresAt = 0;
   #key: Uint8Array = EMPTY_BYTES;
+  /** The same under the head of its shard. */
+  #fullKey: Uint8Array = EMPTY_BYTES;
 
   /** Version of the found record; 0 if there is none, or none any more. */
   version = 0;
@@ -97,16 +97,20 @@ export class RecordTable {
     this.#store = store;
     this.#hasher = hasher;
     this.#nameAt = nameAt;
-    this.#scratch = new Uint8Array(nameAt + limits.keyBytes);
+  }
+
+  #turnTo(shard: Shard, key: Uint8Array): void {
+    this.#shard = shard;
+    this.#key = key;
+    const fullKey = this.#keyScratch.take(this.#nameAt + key.length);
+    fullKey.set(shard.recordHead, 0);
+    fullKey.set(key, this.#nameAt);
+    this.#fullKey = fullKey;
   }
 
   find(shard: Shard, key: Uint8Array, now: number): void {
-    this.#shard = shard;
-    this.#key = key;
-    const scratch = this.#scratch;
-    scratch.set(shard.recordHead, 0);
-    scratch.set(key, this.#nameAt);
-    const stored = this.#store.get(scratch.subarray(0, this.#nameAt + key.length));
+    this.#turnTo(shard, key);
+    const stored = this.#store.get(this.#fullKey);
     this.#stored = stored;
     this.version = 0;
     this.createVersion = 0;
@@ -143,14 +147,12 @@ export class RecordTable {
     head: Uint8Array,
     tail: Uint8Array,
   ): void {
-    const shard = this.#shard as Shard;
     const key = this.#key;
-    const keyLength = this.#nameAt + key.length;
+    const keyLength = key.length;
     const begin = keyLength + (expiresAt === 0 ? EXPIRES_AT : EXPIRES_AT + 8);
     const hashAt = begin + head.length + tail.length;
-    const item = this.#slab.take(hashAt + HASH_BYTES);
-    item.set(shard.recordHead, 0);
-    item.set(key, this.#nameAt);
+    const item = this.#itemScratch.take(hashAt + HASH_BYTES);
+    item.set(key, 0);
     item[keyLength] = expiresAt === 0 ? 0 : HAS_EXPIRY;
     setU53(item, keyLength + 1, revision);
     setU53(item, keyLength + 9, createVersion);
@@ -158,22 +160,21 @@ export class RecordTable {
     if (head.length > 0) item.set(head, begin);
     item.set(tail, begin + head.length);
     const hasher = this.#hasher;
-    hasher.hash(item.subarray(this.#nameAt, hashAt));
+    hasher.hash(item.subarray(0, hashAt));
     setU32(item, hashAt, hasher.low);
     setU32(item, hashAt + 4, hasher.high);
 
-    this.#replace(shard, item.subarray(0, keyLength), key, item.subarray(keyLength), hasher.high, hasher.low);
+    this.#replace(item.subarray(keyLength), hasher.high, hasher.low);
   }
 
   /** Takes a record as another group stored it, in the place of the found one. */
   adopt(record: WholeRecord): void {
-    const { key, name, stored, hashHi, hashLo } = record;
-    this.#replace(this.#shard as Shard, key, name, stored, hashHi, hashLo);
+    this.#replace(record.stored, record.hashHi, record.hashLo);
   }
 
   /** The same where no record is stored under this name, without looking for one. */
   add(shard: Shard, record: WholeRecord): void {
-    this.#shard = shard;
+    this.#turnTo(shard, record.name);
     this.#stored = undefined;
     this.adopt(record);
   }
@@ -188,19 +189,14 @@ export class RecordTable {
     return this.#stored === undefined ? 0 : this.#storedRevision;
   }
 
-  #replace(
-    shard: Shard,
-    fullKey: Uint8Array,
-    key: Uint8Array,
-    stored: Uint8Array,
-    hashHi: number,
-    hashLo: number,
-  ): void {
+  #replace(stored: Uint8Array, hashHi: number, hashLo: number): void {
+    const shard = this.#shard as Shard;
+    const key = this.#key;
     const expiresAt = recordExpiresAt(stored);
     const oldExpiresAt = this.#stored === undefined ? 0 : this.#storedExpiresAt;
     const valueBytes = stored.length - HASH_BYTES - valueAt(stored);
     if (this.#stored === undefined) {
-      shard.bareRecords.fill(fullKey);
+      shard.bareRecords.fill(this.#fullKey);
       shard.recordCount++;
       shard.recordBytes += key.length + valueBytes;
     } else {
@@ -210,7 +206,7 @@ export class RecordTable {
     shard.records.add(hashHi, hashLo);
     if (shard.openExport !== undefined) this.#note(shard, key, recordVersion(stored), stored.length);
     this.#stored = undefined;
-    this.#store.put(fullKey, stored);
+    this.#store.put(this.#fullKey, stored);
     if (oldExpiresAt !== expiresAt) this.#moveExpiry(shard, key, oldExpiresAt, expiresAt);
   }
 
@@ -247,10 +243,7 @@ export class RecordTable {
     const expiresAt = this.#storedExpiresAt;
     if (shard.openExport !== undefined) this.#note(shard, key, shard.revision, 0);
     this.#stored = undefined;
-    const full = new Uint8Array(this.#nameAt + key.length);
-    full.set(shard.recordHead, 0);
-    full.set(key, this.#nameAt);
-    this.#store.delete(full);
+    this.#store.delete(this.#fullKey);
     if (expiresAt !== 0) this.#store.delete(expiryKey(shard.expiryHead, expiresAt, key));
   }
 }

@@ -1,10 +1,9 @@
-import { assert, EMPTY_BYTES } from '@flotilla/base';
+import { assert, EMPTY_BYTES, type Scratch } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { SESSION_BYTES, sessionLimits, sessionOpenedAt } from '@flotilla/wire';
 import { getU16, getU32, getU53, isU53, setU16, setU32, setU53 } from './fields.ts';
 import { isKeptStatus, keptStatus, type Outcome } from './outcome.ts';
 import type { Shard } from './shard.ts';
-import type { Slab } from './slab.ts';
 
 /**
  * What one shard remembers of one session: the results of commands that may come again, and the floor below
@@ -115,15 +114,15 @@ export class SessionRow {
     this.#first = first;
   }
 
-  /** The row's bytes to store; brings the shard's digest and count up to date with them. */
-  encode(hasher: Hasher, slab: Slab): Uint8Array {
+  /** The row's bytes to store, in `scratch`; brings the shard's digest and count up to date with them. */
+  encode(hasher: Hasher, scratch: Scratch): Uint8Array {
     const results = this.#results;
     let length = SESSION_BYTES + HEAD_BYTES + HASH_BYTES + (results.length - this.#first) * RESULT_BYTES;
     for (let at = this.#first; at < results.length; at++) {
       const extra = (results[at] as KeptResult).extra.length;
       if (extra > 0) length += 2 + extra;
     }
-    const item = slab.take(length);
+    const item = scratch.take(length);
     item.set(this.session, 0);
     setU53(item, SESSION_BYTES, this.floor);
     setU53(item, SESSION_BYTES + 8, this.revision);

@@ -1,4 +1,4 @@
-import { Prng, Xxh64 } from '@flotilla/base';
+import { Prng, Scratch, Xxh64 } from '@flotilla/base';
 import { SESSION_BYTES, Status } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { ChangeIndex } from './change-index.ts';
@@ -8,7 +8,6 @@ import { blankOutcome, type Outcome } from './outcome.ts';
 import { SessionRow } from './session-row.ts';
 import { mixSession, SessionTable } from './session-table.ts';
 import { Shard } from './shard.ts';
-import { Slab } from './slab.ts';
 import { MemoryStore } from './testing/memory-store.ts';
 import { PREFIX, sessionOf } from './testing/rig.ts';
 
@@ -152,11 +151,11 @@ describe('a session row', () => {
     for (const seq of [20, 21, 22, 23]) straight.keep(seq, 20, 9, ok(seq));
     for (let seq = 0; seq < 20; seq++) crooked.keep(seq, 0, seq, ok(seq));
     for (const seq of [22, 20, 23, 21]) crooked.keep(seq, 20, 9, ok(seq));
-    const bytes = straight.encode(hasher, new Slab());
-    expect(crooked.encode(hasher, new Slab())).toEqual(bytes);
+    const bytes = straight.encode(hasher, new Scratch());
+    expect(crooked.encode(hasher, new Scratch())).toEqual(bytes);
     const read = row(shard);
     read.decode(bytes);
-    expect(read.encode(hasher, new Slab())).toEqual(bytes);
+    expect(read.encode(hasher, new Scratch())).toEqual(bytes);
     expect(read.floor).toBe(20);
     expect(read.find(22)?.version).toBe(22);
     expect(read.find(19)).toBeUndefined();
@@ -168,7 +167,7 @@ describe('a session row', () => {
     const one = row(shard);
     one.keep(5, 0, 17, ok(17));
     one.keep(3, 0, 23, ok(23));
-    const bytes = one.encode(new Xxh64(), new Slab());
+    const bytes = one.encode(new Xxh64(), new Scratch());
     expect(getU53(bytes, 8)).toBe(23);
     const read = row(shard);
     read.decode(bytes);
@@ -182,11 +181,11 @@ describe('a session row', () => {
     const busy = row(often);
     for (let seq = 0; seq < 5; seq++) {
       busy.keep(seq, 0, seq, ok(seq));
-      busy.encode(hasher, new Slab());
+      busy.encode(hasher, new Scratch());
     }
     const lazy = row(once);
     for (let seq = 0; seq < 5; seq++) lazy.keep(seq, 0, seq, ok(seq));
-    lazy.encode(hasher, new Slab());
+    lazy.encode(hasher, new Scratch());
     expect(often.rows.value()).toEqual(once.rows.value());
   });
 

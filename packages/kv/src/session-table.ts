@@ -1,4 +1,4 @@
-import { assert, equalBytes } from '@flotilla/base';
+import { assert, equalBytes, Scratch } from '@flotilla/base';
 import type { Hasher, StateStore } from '@flotilla/ports';
 import { ItemKind, SESSION_BYTES } from '@flotilla/wire';
 import type { ChangeIndex } from './change-index.ts';
@@ -6,7 +6,6 @@ import { getU32 } from './fields.ts';
 import { keyUnder } from './keys.ts';
 import { rowDueAt, SessionRow } from './session-row.ts';
 import type { Shard } from './shard.ts';
-import { Slab } from './slab.ts';
 
 const DIRTY_ROWS_MAX = 4096;
 
@@ -23,7 +22,7 @@ export class SessionTable {
   readonly #store: StateStore;
   readonly #hasher: Hasher;
   readonly #changes: ChangeIndex;
-  readonly #slab: Slab = new Slab();
+  readonly #scratch = new Scratch();
   readonly #bytesMax: number;
   #young: Map<number, SessionRow> = new Map();
   #old: Map<number, SessionRow> = new Map();
@@ -91,7 +90,7 @@ export class SessionTable {
   #write(row: SessionRow): void {
     const { shard, session, storedRevision, storedBytes } = row;
     assert(row.generation === shard.generation, () => `a late row of generation ${row.generation}`);
-    const stored = row.encode(this.#hasher, this.#slab);
+    const stored = row.encode(this.#hasher, this.#scratch);
     this.#store.put(row.key, stored);
     row.dirty = false;
     if (shard.openExport !== undefined) {

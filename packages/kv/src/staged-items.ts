@@ -4,14 +4,11 @@ import { ItemKind, limits, SESSION_BYTES } from '@flotilla/wire';
 import { getU32 } from './fields.ts';
 import { isSoundRecord, recordVersion, type WholeRecord } from './record-table.ts';
 import { isSoundRow, storedRowRevision } from './session-row.ts';
-import type { Shard } from './shard.ts';
-import type { Slab } from './slab.ts';
 
 /**
  * Items of a page or delta, ready to be stored under the staged copy. All are read and proved before the first
  * is stored: a piece with one damaged item is refused whole. The checksum of the piece covers its way here; the
- * hash of each item covers its years on the source's disks. What is stored are views of the piece, which the
- * store keeps until all of it is durable.
+ * hash of each item covers its years on the source's disks. Items are views of the piece.
  */
 
 const HASH_BYTES = 8;
@@ -31,17 +28,12 @@ export interface GoneItem {
 export type StagedItem = PresentItem | GoneItem;
 
 /** Undefined when anything among them is not as it must be. */
-export function readItems(
-  items: Uint8Array,
-  shard: Shard,
-  hasher: Hasher,
-  slab: Slab,
-): readonly StagedItem[] | undefined {
+export function readItems(items: Uint8Array, hasher: Hasher): readonly StagedItem[] | undefined {
   const from = new Reader(items);
   const read: StagedItem[] = [];
   try {
     while (from.remaining > 0) {
-      const item = readItem(from, shard, hasher, slab);
+      const item = readItem(from, hasher);
       if (item === undefined) return undefined;
       read.push(item);
     }
@@ -52,7 +44,7 @@ export function readItems(
   return read;
 }
 
-function readItem(from: Reader, shard: Shard, hasher: Hasher, slab: Slab): StagedItem | undefined {
+function readItem(from: Reader, hasher: Hasher): StagedItem | undefined {
   const kind = from.u8() as ItemKind;
   const isRecord = kind === ItemKind.record || kind === ItemKind.recordGone;
   const nameBytes = from.u16();
@@ -74,12 +66,8 @@ function readItem(from: Reader, shard: Shard, hasher: Hasher, slab: Slab): Stage
       const { high: hashHi, low: hashLo } = hasher;
       const isSame = getU32(from.bytes, hashAt) === hashLo && getU32(from.bytes, hashAt + 4) === hashHi;
       if (!isSame) return undefined;
-      const head = isRecord ? shard.recordHead : shard.rowHead;
-      const key = slab.take(head.length + nameBytes);
-      key.set(head, 0);
-      key.set(name, head.length);
       const revision = isRecord ? recordVersion(stored) : storedRowRevision(stored);
-      return { kind, name, key, stored, hashHi, hashLo, revision };
+      return { kind, name, stored, hashHi, hashLo, revision };
     }
     default:
       return undefined;

@@ -152,16 +152,14 @@ export function stateStoreContract(name: string, open: () => Promise<StateStoreH
       }
     });
 
-    test('a value that get returned stays as it is while others are read and written', async () => {
-      put('a', 'first');
-      put('b', 'other');
+    test('the memory of a key and a value that were put may be used again at once', async () => {
+      const [key, value] = [bytes('a'), bytes('first')];
+      harness.store.put(key, value);
+      key.fill(0);
+      value.fill(0);
+      expect(show(harness.store.get(bytes('a')))).toBe('first');
       await commit();
-      const value = harness.store.get(bytes('a'));
-      harness.store.get(bytes('b'));
-      put('a', 'second');
-      await commit();
-      harness.store.get(bytes('a'));
-      expect(show(value)).toBe('first');
+      expect(show(harness.store.get(bytes('a')))).toBe('first');
     });
 
     describe('scans', () => {

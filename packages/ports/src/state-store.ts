@@ -4,7 +4,10 @@
  * whole and in order. What a crash takes is replayed from the logs, so nobody waits for it.
  */
 export interface StateView {
-  /** Undefined if absent. Throws `CorruptionError` when the stored checksum does not fit. */
+  /**
+   * Undefined if absent. The value is lent: it is valid until the next call to this or the log store, and no longer than
+   * the turn. Throws `CorruptionError` when the stored checksum does not fit.
+   */
   get(key: Uint8Array): Uint8Array | undefined;
   /**
    * Visits [from, to) in byte order (`to` undefined: to the end), or backwards with `reverse`, until `visit`
@@ -31,8 +34,9 @@ export interface StateSnapshot extends StateView {
 export type CommitUrgency = 'soon' | 'bulk' | 'relaxed';
 
 export interface StateStore extends StateView {
-  /** At most `keyBytesMax` bytes of key. Bytes are not copied and must not change afterwards. */
+  /** At most `keyBytesMax` bytes of key. Key and value are copied. */
   put(key: Uint8Array, value: Uint8Array): void;
+  /** The key is copied. */
   delete(key: Uint8Array): void;
   /** Removes [from, to) as one write. For bounded ranges; unbounded ones go through `release`. */
   deleteRange(from: Uint8Array, to: Uint8Array): void;
@@ -43,13 +47,13 @@ export interface StateStore extends StateView {
   beforeCommit(writeBack: () => void): void;
   /** Ends the open transaction; `done` when it is durable, or with the failure (the process must stop). */
   commit(done: (failure: Error | undefined) => void, urgency?: CommitUrgency): void;
-  /** Bytes of keys and values that are written and not durable: they lie in memory. */
+  /** Memory that is taken by keys and values that are written and not durable. */
   readonly pendingBytes: number;
   /** Opens a view of all that is durable now. At most two at a time; undefined if that many are open. */
   snapshot(): StateSnapshot | undefined;
   /**
    * Gives up a key range that nobody reads any more: removed in slices in the background, at any time.
-   * Not part of any transaction; repeated after a restart by whoever owns the range.
+   * Not part of any transaction; repeated after a restart by whoever owns the range. The bounds are kept.
    */
   release(from: Uint8Array, to: Uint8Array): void;
 }

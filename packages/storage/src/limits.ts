@@ -1,5 +1,5 @@
 import type { Hasher } from '@flotilla/ports';
-import type { WriterPace } from './lmdb-writer.ts';
+import type { TransactionLimits } from './lmdb-writer.ts';
 
 const mebibyte = 1024 * 1024;
 
@@ -40,20 +40,36 @@ export const storageTuning: StorageTuning = {
 export const keyBytesMax = 1_900;
 
 /** Log commits begin at once, and stay below both limits (rule L10) unless a single commit is larger by itself. */
-export const logPace: WriterPace = { paceMs: 0, bytesMax: 4 * mebibyte, putsMax: 2_000, bulkBytesMin: 0 };
+export const logLimits: TransactionLimits = { bytesMax: 4 * mebibyte, putsMax: 2_000 };
+
+/** A memory table that reaches `bytesMax` or `putsMax` is sealed with the commit that did it. */
+export interface CheckpointLimits extends TransactionLimits {
+  /** Between the beginnings of two checkpoints, unless there is a reason for one. */
+  readonly paceMs: number;
+  /** A table that has spared the disk so much, because keys were written again, … */
+  readonly savedBytesMin: number;
+  /** … gathers for so much longer. Not more: a store calls its disk stuck when no commit was answered for 10 s. */
+  readonly overtimeMs: number;
+  /** Of all keys and values that were put, also where one replaced another: a crash applies them again. */
+  readonly writtenBytesMax: number;
+  /** So much of `bulk` work does not wait for the pace if it is the greater part of what has gathered. */
+  readonly bulkBytesMin: number;
+}
 
 /**
- * State transactions are rare and large: nobody waits for them, and a page that is written once for many records
- * costs less. What they hold is bounded, because a crash replays it and until then it lies in memory. The pages of a
- * shard that moves in are written as they come: the sync of 10 MiB at once holds up the syncs of the log.
+ * Checkpoints are rare and large: nobody waits for them, and a page that is written once for many records costs less.
+ * The pages of a shard that moves in are written as they come: the sync of 10 MiB at once holds up the syncs of the log.
  *
  * Each put of a large state may change a page of its own, and LMDB keeps 131,072 of them in memory: more than that it
  * would write while everybody waits.
  */
-export const statePace: WriterPace = {
+export const checkpointLimits: CheckpointLimits = {
   paceMs: 4_000,
-  bytesMax: 64 * mebibyte,
+  savedBytesMin: mebibyte,
+  overtimeMs: 2_000,
+  bytesMax: 28 * mebibyte,
   putsMax: 114_688,
+  writtenBytesMax: 64 * mebibyte,
   bulkBytesMin: mebibyte / 4,
 };
 
@@ -70,7 +86,7 @@ export const idleLimits: { readonly neededBytes: number; readonly vacantBytesMin
   vacantBytesMin: 160 * mebibyte,
 };
 
-/** How long the event loop may be held up by one slice of a state transaction, or of the tidying after it. */
+/** How long the event loop may be held up by one slice of a state transaction. */
 export const stateSliceMs = 1;
 
 /** How long the loop then has for itself, … */
@@ -85,5 +101,5 @@ export const stateRestsMsMax = 1_500;
  */
 export function statePaceMsOf(storeId: string, hasher: Hasher): number {
   hasher.hash(new TextEncoder().encode(storeId));
-  return Math.round(statePace.paceMs * (0.75 + (hasher.low % 1024) / 2048));
+  return Math.round(checkpointLimits.paceMs * (0.75 + (hasher.low % 1024) / 2048));
 }

@@ -10,7 +10,7 @@ import {
 import type { Hasher, LogStore, LogWrite, ReplicaRecord, TimerId, Timers } from '@flotilla/ports';
 import { Arena } from './arena.ts';
 import type { GroupMap } from './group-map.ts';
-import { logPace, storageTuning } from './limits.ts';
+import { logLimits, storageTuning } from './limits.ts';
 import { type LmdbEnvironment, type LmdbTable, plain } from './lmdb-environment.ts';
 import { LmdbLogGroup, type LogPlan } from './lmdb-log-group.ts';
 import { guardRead } from './lmdb-range.ts';
@@ -115,7 +115,7 @@ export class LmdbLogStore implements LogStore {
       },
       {
         timers: options.timers,
-        pace: logPace,
+        limits: logLimits,
         sliced: false,
         ready: options.ready,
         mayGrow: options.mayGrow,

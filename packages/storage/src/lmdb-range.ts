@@ -1,9 +1,8 @@
 import { CorruptionError } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import { keyText } from './key-text.ts';
 import { type LmdbTable, type LmdbTransaction, plain } from './lmdb-environment.ts';
 import { decodeState } from './state-format.ts';
-import type { OverlayCursor } from './state-overlay.ts';
+import type { TableCursor } from './table/table-cursor.ts';
 
 export type Visit = (key: Uint8Array, value: Uint8Array) => boolean;
 
@@ -44,12 +43,12 @@ export function* guardWalk<T>(table: LmdbTable, pairs: Iterable<T>): Generator<T
   }
 }
 
-/** The stored value of the key, verified, as a copy that stays as it is. */
+/** The stored value of the key, verified; valid until the next read of any table. */
 export function readStored(table: LmdbTable, hasher: Hasher, key: Uint8Array): Uint8Array | undefined {
   const bytes = guardRead(table, () => table.getBinaryFast(key));
   if (bytes === undefined) return undefined;
   // What came is a buffer that LMDB uses for every read; only its length field tells how much of it is ours.
-  return decodeState(hasher, key, new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)).slice();
+  return decodeState(hasher, key, new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
 }
 
 /** Stored pairs of [from, to) in either direction. */
@@ -90,37 +89,29 @@ export function storedKeys(
 /** LMDB has no empty key; no key sorts before this one. */
 const LOWEST = new Uint8Array(1);
 
-/** Visits stored pairs with pending writes on top. Returns false as soon as `visit` does. */
+/** Visits stored pairs with pending writes on top, which go in the same direction, until `visit` returns false. */
 export function mergeRange(
   pairs: Iterable<StoredPair>,
-  overlay: OverlayCursor | undefined,
+  pending: TableCursor | undefined,
   hasher: Hasher,
   visit: Visit,
-  reverse: boolean,
 ): void {
-  for (const { key, value } of pairs) {
-    if (overlay?.current !== undefined) {
-      const text = keyText(key);
-      for (let write = overlay.current; write !== undefined && before(write.text, text, reverse); ) {
-        if (write.value !== undefined && !visit(write.key, write.value)) return;
-        overlay.advance();
-        write = overlay.current;
-      }
-      if (overlay.current?.text === text) {
-        const write = overlay.current;
-        overlay.advance();
-        if (write.value !== undefined && !visit(write.key, write.value)) return;
-        continue;
-      }
+  for (const pair of pairs) {
+    const key = plain(pair.key);
+    let order = pending?.compareTo(key) ?? 1;
+    while (pending !== undefined && order <= 0) {
+      if (!visitPending(pending, visit)) return;
+      if (order === 0) break;
+      order = pending.compareTo(key);
     }
-    if (!visit(plain(key), decodeState(hasher, key, value))) return;
+    if (order !== 0 && !visit(key, decodeState(hasher, key, pair.value))) return;
   }
-  for (let write = overlay?.current; write !== undefined; write = overlay?.current) {
-    if (write.value !== undefined && !visit(write.key, write.value)) return;
-    overlay?.advance();
-  }
+  while (pending?.key !== undefined) if (!visitPending(pending, visit)) return;
 }
 
-function before(left: string, right: string, reverse: boolean): boolean {
-  return reverse ? left > right : left < right;
+function visitPending(pending: TableCursor, visit: Visit): boolean {
+  const { key, value } = pending;
+  if (key !== undefined && value !== undefined && !visit(key, value)) return false;
+  pending.advance();
+  return true;
 }

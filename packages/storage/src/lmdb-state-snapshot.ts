@@ -68,7 +68,7 @@ export class LmdbStateSnapshot implements StateSnapshot {
   ): void {
     const reverse = options?.reverse === true;
     const pairs = soundRange(this.#table, from, to, reverse, this.#live());
-    mergeRange(pairs, undefined, this.#hasher, visit, reverse);
+    mergeRange(pairs, undefined, this.#hasher, visit);
   }
 
   close(): void {

@@ -1,10 +1,9 @@
-import { assert } from '@flotilla/base';
+import { assert, compareBytes, Scratch } from '@flotilla/base';
 import type { CommitUrgency, Hasher, StateSnapshot, StateStore, Timers } from '@flotilla/ports';
-import { Arena } from './arena.ts';
-import { compareText, keyText } from './key-text.ts';
+import { CheckpointPace } from './checkpoint-pace.ts';
 import {
+  checkpointLimits,
   keyBytesMax,
-  statePace,
   stateRestMs,
   stateRestsMsMax,
   stateSliceMs,
@@ -13,24 +12,22 @@ import {
 import type { LmdbEnvironment, LmdbTable } from './lmdb-environment.ts';
 import { mergeRange, readStored, soundRange, storedKeys, type Visit } from './lmdb-range.ts';
 import { LmdbStateSnapshot } from './lmdb-state-snapshot.ts';
-import { LmdbWriter } from './lmdb-writer.ts';
+import { LmdbWriter, type WriterWork } from './lmdb-writer.ts';
 import { Slice } from './slice.ts';
 import { encodeState } from './state-format.ts';
-import { type PendingWrite, StateOverlay } from './state-overlay.ts';
-
-/** Puts that are brought into key order at a time: long enough for neighbours to meet, sorted in a moment. */
-const runPuts = 1024;
+import { NO_ITEM } from './table/key-index.ts';
+import type { MemoryTable } from './table/memory-table.ts';
+import { TableStack } from './table/table-stack.ts';
 
 /** Keys that are looked up together before they are removed. */
 const runReleases = 128;
 
-interface StateWork {
+/** A sealed table on its way to the disk. */
+interface Checkpoint extends WriterWork {
+  readonly table: MemoryTable;
+  /** The last one that it holds. */
   readonly transaction: number;
-  readonly bytes: number;
-  readonly puts: number;
-  readonly urgency: CommitUrgency;
-  readonly writes: readonly PendingWrite[];
-  readonly done: (failure: Error | undefined) => void;
+  readonly isAwaited: boolean;
 }
 
 interface Release {
@@ -51,9 +48,9 @@ export interface LmdbStateOptions {
 }
 
 /**
- * State of all replicas in one LMDB environment, with writes that are not durable yet in an overlay in front.
- * Sealed transactions that pile up while one is written go into the next one together; of several writes of a
- * key only the last is put, and runs of keys are put in order, which is cheaper than as they came.
+ * State of all replicas in one LMDB environment, behind memory tables (decision 41). Commits gather in the active table.
+ * A checkpoint seals it and writes it in key order as one LMDB transaction, in slices, while the next table fills. A crash
+ * leaves all of a checkpoint or nothing.
  */
 export class LmdbStateStore implements StateStore {
   readonly #environment: LmdbEnvironment;
@@ -61,18 +58,19 @@ export class LmdbStateStore implements StateStore {
   readonly #hasher: Hasher;
   readonly #timers: Timers;
   readonly #mayGrow: (() => boolean) | undefined;
-  readonly #writer: LmdbWriter<StateWork>;
-  readonly #overlay = new StateOverlay();
-  readonly #arena = new Arena();
+  readonly #writer: LmdbWriter<Checkpoint>;
+  readonly #pace: CheckpointPace;
+  readonly #memory = new TableStack();
+  readonly #scratch = new Scratch();
+  readonly #readStored = (key: Uint8Array): Uint8Array | undefined =>
+    readStored(this.#table, this.#hasher, key);
   readonly #snapshots = new Set<LmdbStateSnapshot>();
   readonly #releases: Release[] = [];
   #releasing = false;
-  /** The open transaction. */
-  #writes: PendingWrite[] = [];
-  #bytes = 0;
-  /** Durable works whose writes are still in the overlay, and how many of the first one's are out. */
-  readonly #tidying: StateWork[] = [];
-  #tidied = 0;
+  /** Of the keys and values of the open transaction. */
+  #openBytes = 0;
+  /** Commits that no checkpoint has taken yet. */
+  #gathered: WriterWork['done'][] = [];
   #transaction = 1;
   #durableTransaction = 0;
   #visiting = false;
@@ -84,6 +82,13 @@ export class LmdbStateStore implements StateStore {
     this.#timers = options.timers;
     this.#mayGrow = options.mayGrow;
     this.#table = environment.fleetingTable('records');
+    const paceMs = options.paceMs ?? checkpointLimits.paceMs;
+    this.#pace = new CheckpointPace(
+      options.timers,
+      paceMs,
+      () => this.#memory.active.bytes,
+      () => this.#checkpointIfDue(),
+    );
     this.#writer = new LmdbWriter(
       environment,
       meta,
@@ -94,7 +99,7 @@ export class LmdbStateStore implements StateStore {
       },
       {
         timers: options.timers,
-        pace: { ...statePace, paceMs: options.paceMs ?? statePace.paceMs },
+        limits: checkpointLimits,
         sliced: true,
         ready: options.ready,
         mayGrow: options.mayGrow,
@@ -104,9 +109,7 @@ export class LmdbStateStore implements StateStore {
 
   get(key: Uint8Array): Uint8Array | undefined {
     this.#assertNotVisiting();
-    const pending = this.#overlay.get(key);
-    if (pending !== undefined) return pending.value;
-    return readStored(this.#table, this.#hasher, key);
+    return this.#memory.get(key, this.#readStored);
   }
 
   scan(
@@ -116,15 +119,14 @@ export class LmdbStateStore implements StateStore {
     options?: { readonly reverse?: boolean },
   ): void {
     const reverse = options?.reverse === true;
-    const low = keyText(from);
-    const high = to === undefined ? undefined : keyText(to);
-    assert(high === undefined || low <= high, 'a scan goes from a lower key to a higher one');
+    const order = to === undefined ? -1 : compareBytes(from, to);
+    assert(order <= 0, 'a scan goes from a lower key to a higher one');
     this.#assertNotVisiting();
-    if (low === high) return;
+    if (order === 0) return;
     this.#visiting = true;
     try {
-      const overlay = this.#overlay.range(low, high, reverse);
-      mergeRange(soundRange(this.#table, from, to, reverse), overlay, this.#hasher, visit, reverse);
+      const pending = this.#memory.range(from, to, reverse);
+      mergeRange(soundRange(this.#table, from, to, reverse), pending, this.#hasher, visit);
     } finally {
       this.#visiting = false;
     }
@@ -152,18 +154,14 @@ export class LmdbStateStore implements StateStore {
   }
 
   commit(done: (failure: Error | undefined) => void, urgency: CommitUrgency = 'relaxed'): void {
+    this.#writer.assertOpen();
     this.#writeBack?.();
-    const writes = this.#writes;
-    this.#writer.submit({
-      transaction: this.#transaction++,
-      bytes: this.#bytes,
-      puts: writes.length,
-      writes,
-      urgency,
-      done,
-    });
-    this.#writes = [];
-    this.#bytes = 0;
+    this.#memory.active.commit();
+    this.#transaction++;
+    this.#gathered.push(done);
+    this.#pace.committed(this.#openBytes, urgency);
+    this.#openBytes = 0;
+    this.#checkpointIfDue();
   }
 
   snapshot(): StateSnapshot | undefined {
@@ -180,23 +178,20 @@ export class LmdbStateStore implements StateStore {
 
   release(from: Uint8Array, to: Uint8Array): void {
     // The open transaction may have written into the range as well.
-    const after = this.#writes.length > 0 ? this.#transaction : this.#transaction - 1;
+    const after = this.#openBytes > 0 ? this.#transaction : this.#transaction - 1;
     this.#releases.push({ from, to, after });
     this.#releaseLater();
   }
 
-  /** Keys that are written but not durable. */
-  get pendingKeys(): number {
-    return this.#overlay.size;
-  }
-
   get pendingBytes(): number {
-    return this.#overlay.bytes;
+    return this.#memory.pendingBytes;
   }
 
   /** Writes what was committed and then closes the environment; what is not committed is dropped. */
   async close(): Promise<void> {
     for (const snapshot of this.#snapshots) snapshot.close();
+    if (this.#gathered.length > 0) this.#checkpoint();
+    this.#pace.stop();
     await this.#writer.close();
     await this.#environment.close();
   }
@@ -212,68 +207,75 @@ export class LmdbStateStore implements StateStore {
       () => `a key has 1 to ${keyBytesMax} bytes, not ${key.length}`,
     );
     this.#assertNotVisiting();
-    this.#writes.push(this.#overlay.add(key, value, this.#transaction));
-    this.#bytes += key.length + (value?.length ?? 0);
+    this.#memory.write(key, value);
+    this.#openBytes += key.length + (value?.length ?? 0);
   }
 
-  /** Inside a transaction that is held open over turns. The overlay stays in front of it until it is durable. */
-  *#write(works: readonly StateWork[]): Generator<number> {
+  #checkpointIfDue(): void {
+    if (this.#gathered.length === 0) return;
+    const { active, sealedCount } = this.#memory;
+    const isFull = active.keyCount >= checkpointLimits.putsMax || active.bytes >= checkpointLimits.bytesMax;
+    // While the disk is busy with one table, the next loses nothing by gathering on.
+    const isDue = sealedCount === 0 && (this.#pace.isDue || this.#pace.isBulk);
+    // After a failure the writer answers with it at once.
+    if (isFull || isDue || this.#writer.failure !== undefined) this.#checkpoint();
+  }
+
+  #checkpoint(): void {
+    const commits = this.#gathered;
+    const { isAwaited } = this.#pace;
+    const table = this.#memory.seal();
+    this.#gathered = [];
+    this.#pace.begun();
+    this.#writer.submit({
+      table,
+      bytes: table.bytes,
+      puts: table.keyCount,
+      transaction: this.#transaction - 1,
+      isAwaited,
+      done: (failure) => {
+        for (const done of commits) done(failure);
+        this.#checkpointIfDue();
+      },
+    });
+  }
+
+  /** Inside a transaction that is held open over turns. The tables stay in front of it until it is durable. */
+  *#write(checkpoints: readonly Checkpoint[]): Generator<number> {
+    const isAwaited = checkpoints.some((checkpoint) => checkpoint.isAwaited);
+    const restsUntil = isAwaited ? 0 : performance.now() + stateRestsMsMax;
+    for (const { table } of checkpoints) {
+      const next = table.walk(undefined, false);
+      while (this.#writeSlice(table, next)) yield this.#restMs(restsUntil, checkpoints.length);
+    }
+  }
+
+  /** True if more is to come. */
+  #writeSlice(table: MemoryTable, next: () => number): boolean {
     const slice = new Slice(stateSliceMs);
-    const restsUntil = works.some((work) => work.urgency === 'soon')
-      ? 0
-      : performance.now() + stateRestsMsMax;
-    const isOver = (): boolean => {
-      if (!slice.isOver()) return false;
-      slice.begin();
-      return true;
-    };
-    const first = works[0]?.transaction ?? 0;
-    const last = works.at(-1)?.transaction ?? 0;
-    const writes: PendingWrite[] = [];
-    for (const run of this.#overlay.runs()) {
-      for (const write of run) {
-        const isOurs = write.transaction >= first && write.transaction <= last;
-        if (isOurs && (write.newer === undefined || write.newer.transaction > last)) writes.push(write);
-        if (isOver()) yield this.#restMs(restsUntil);
-      }
+    // Inside a transaction LMDB has copied key and value when `put` returns.
+    const take = (bytes: number): Uint8Array => this.#scratch.take(bytes);
+    for (let item = next(); item !== NO_ITEM; item = next()) {
+      const key = table.key(item);
+      const value = table.value(item);
+      if (value === undefined) this.#table.remove(key);
+      else this.#table.put(key, encodeState(take, this.#hasher, key, value));
+      if (slice.isOver()) return true;
     }
-    const take = (bytes: number): Uint8Array => this.#arena.take(bytes);
-    for (let begin = 0; begin < writes.length; begin += runPuts) {
-      const run = writes
-        .slice(begin, begin + runPuts)
-        .sort((left, right) => compareText(left.text, right.text));
-      for (const { key, value } of run) {
-        if (value === undefined) this.#table.remove(key);
-        else this.#table.put(key, encodeState(take, this.#hasher, key, value));
-        if (isOver()) yield this.#restMs(restsUntil);
-      }
-    }
+    return false;
   }
 
   /** The loop belongs to those who wait for answers; nobody waits for this transaction, unless the next one is due. */
-  #restMs(until: number): number {
-    return this.#writer.isPressed || performance.now() > until ? 0 : stateRestMs;
+  #restMs(until: number, tablesTaken: number): number {
+    const isNextDue =
+      this.#memory.sealedCount > tablesTaken || (this.#gathered.length > 0 && this.#pace.isDue);
+    return isNextDue || this.#writer.closing || performance.now() > until ? 0 : stateRestMs;
   }
 
-  #durable(works: readonly StateWork[]): void {
-    this.#durableTransaction = works.at(-1)?.transaction ?? this.#durableTransaction;
-    const isTidying = this.#tidying.length > 0;
-    this.#tidying.push(...works);
-    if (!isTidying) this.#tidy();
-  }
-
-  /** Takes out of the overlay what the disk has. Until then both say the same, so there is no hurry. */
-  #tidy(): void {
-    const slice = new Slice(stateSliceMs);
-    for (let work = this.#tidying[0]; work !== undefined; work = this.#tidying[0]) {
-      while (this.#tidied < work.writes.length) {
-        this.#overlay.remove(work.writes[this.#tidied++] as PendingWrite);
-        if (!slice.isOver()) continue;
-        setImmediate(() => this.#tidy());
-        return;
-      }
-      this.#tidied = 0;
-      this.#tidying.shift();
+  #durable(checkpoints: readonly Checkpoint[]): void {
+    for (const { transaction } of checkpoints) {
+      this.#durableTransaction = transaction;
+      this.#memory.retire();
     }
   }
 
@@ -293,6 +295,7 @@ export class LmdbStateStore implements StateStore {
   *#releaseSlice(): Generator<number> {
     const slice = new Slice(stateSliceMs);
     const restsUntil = performance.now() + stateRestsMsMax;
+    this.#memory.dropCache();
     for (let left = storageTuning.releaseKeysMax; left > 0; ) {
       const release = this.#releases[0];
       if (release === undefined || this.#durableTransaction < release.after) return;
@@ -309,7 +312,7 @@ export class LmdbStateStore implements StateStore {
       // An empty range costs something, too.
       left -= keys.length + 1;
       if (!isOver) continue;
-      yield this.#restMs(restsUntil);
+      yield this.#restMs(restsUntil, 0);
       slice.begin();
     }
   }

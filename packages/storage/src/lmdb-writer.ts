@@ -1,5 +1,5 @@
 import { assert } from '@flotilla/base';
-import type { CommitUrgency, TimerId, Timers } from '@flotilla/ports';
+import type { Timers } from '@flotilla/ports';
 import { FileRoom } from './file-room.ts';
 import type { LmdbEnvironment, LmdbTable } from './lmdb-environment.ts';
 
@@ -7,7 +7,6 @@ import type { LmdbEnvironment, LmdbTable } from './lmdb-environment.ts';
 export interface WriterWork {
   readonly bytes: number;
   readonly puts: number;
-  readonly urgency?: CommitUrgency;
   readonly done: (failure: Error | undefined) => void;
 }
 
@@ -23,14 +22,10 @@ export interface WriterClient<Work extends WriterWork> {
   writeBackground(): Generator<number> | undefined;
 }
 
-/** When a transaction begins, and how much it takes. */
-export interface WriterPace {
-  /** Least time between the beginnings of two transactions, unless there is much to write; 0 for none. */
-  readonly paceMs: number;
+/** How much one transaction takes, unless a single work is larger by itself. */
+export interface TransactionLimits {
   readonly bytesMax: number;
   readonly putsMax: number;
-  /** So much of `bulk` work does not wait for the pace if it is the greater part of what is queued. */
-  readonly bulkBytesMin: number;
 }
 
 const CAUSE_MS_MAX = 100;
@@ -51,17 +46,13 @@ export class LmdbWriter<Work extends WriterWork> {
   readonly #meta: LmdbTable;
   readonly #client: WriterClient<Work>;
   readonly #timers: Timers;
-  readonly #pace: WriterPace;
+  readonly #limits: TransactionLimits;
   readonly #sliced: boolean;
   readonly #ready: (() => boolean) | undefined;
   readonly #room: FileRoom;
   #queue: Work[] = [];
-  #queuedBytes = 0;
-  #queuedPuts = 0;
-  #queuedBulkBytes = 0;
   #running = false;
   #failure: Error | undefined;
-  #paceTimer: TimerId | undefined;
   #background = false;
   #backgroundLast = false;
   #grewLast = false;
@@ -75,7 +66,7 @@ export class LmdbWriter<Work extends WriterWork> {
     client: WriterClient<Work>,
     options: {
       readonly timers: Timers;
-      readonly pace: WriterPace;
+      readonly limits: TransactionLimits;
       /** The client's `write` is a generator. */
       readonly sliced: boolean;
       readonly ready: (() => boolean) | undefined;
@@ -87,7 +78,7 @@ export class LmdbWriter<Work extends WriterWork> {
     this.#meta = meta;
     this.#client = client;
     this.#timers = options.timers;
-    this.#pace = options.pace;
+    this.#limits = options.limits;
     this.#sliced = options.sliced;
     this.#ready = options.ready;
     const { ready, mayGrow } = options;
@@ -113,26 +104,23 @@ export class LmdbWriter<Work extends WriterWork> {
     return this.#counter;
   }
 
-  /** The next transaction should have begun already, or somebody waits for the end of all: no time to rest. */
-  get isPressed(): boolean {
-    return this.#closing !== undefined || this.#isDue();
-  }
-
-  submit(work: Work): void {
+  /** A commit now would be a fault of the caller otherwise. */
+  assertOpen(): void {
     assert(!this.#closed && this.#closing === undefined, 'a closed store takes no commits');
     assert(
       this.#ready?.() !== false,
       'the data directory has no identity yet; establish it before any commit',
     );
+  }
+
+  submit(work: Work): void {
+    this.assertOpen();
     if (this.#failure !== undefined) {
       const failure = this.#failure;
       this.#timers.soon(() => work.done(failure));
       return;
     }
     this.#queue.push(work);
-    this.#queuedBytes += work.bytes;
-    this.#queuedPuts += work.puts;
-    if (work.urgency === 'bulk') this.#queuedBulkBytes += work.bytes;
     this.#pump();
   }
 
@@ -157,34 +145,18 @@ export class LmdbWriter<Work extends WriterWork> {
       this.#end();
       return;
     }
-    const isDue = this.#isDue();
-    // Background work gets its turn between two transactions with commits, never twice in a row before one that
-    // is due. One that only keeps its pace is in nobody's way.
+    const isDue = this.#queue.length > 0;
+    // Background work gets its turn between two transactions with commits, never twice in a row before one.
     if (this.#background && (!isDue || !this.#backgroundLast)) {
       this.#background = false;
       this.#backgroundLast = true;
       this.#run([], () => this.#client.writeBackground());
       return;
     }
-    if (this.#grow() || !(isDue || this.#isBulk())) return;
+    if (this.#grow() || !isDue) return;
     this.#backgroundLast = false;
     const works = this.#take();
-    this.#keepPace();
     this.#run(works, () => this.#client.write(works));
-  }
-
-  /** Commits wait, and not only for their pace. */
-  #isDue(): boolean {
-    if (this.#queue.length === 0) return false;
-    const much = this.#queuedBytes >= this.#pace.bytesMax / 4 || this.#queuedPuts >= this.#pace.putsMax / 2;
-    const isFree = this.#paceTimer === undefined || much || this.#closing !== undefined;
-    return isFree || this.#queue.some((work) => work.urgency === 'soon');
-  }
-
-  /** Worth a transaction of its own, though nobody is in a hurry. */
-  #isBulk(): boolean {
-    const bytes = this.#queuedBulkBytes;
-    return bytes > 0 && bytes >= this.#pace.bulkBytesMin && bytes > this.#queuedBytes / 2;
   }
 
   /** Makes room in the file between two transactions; true if that is under way now. */
@@ -208,25 +180,13 @@ export class LmdbWriter<Work extends WriterWork> {
     let bytes = 0;
     let puts = 0;
     for (const work of this.#queue) {
-      if (count > 0 && bytes + work.bytes > this.#pace.bytesMax) break;
-      if (count > 0 && puts + work.puts > this.#pace.putsMax) break;
+      if (count > 0 && bytes + work.bytes > this.#limits.bytesMax) break;
+      if (count > 0 && puts + work.puts > this.#limits.putsMax) break;
       count++;
       bytes += work.bytes;
       puts += work.puts;
-      if (work.urgency === 'bulk') this.#queuedBulkBytes -= work.bytes;
     }
-    this.#queuedBytes -= bytes;
-    this.#queuedPuts -= puts;
     return this.#queue.splice(0, count);
-  }
-
-  #keepPace(): void {
-    if (this.#pace.paceMs === 0) return;
-    if (this.#paceTimer !== undefined) this.#timers.clear(this.#paceTimer);
-    this.#paceTimer = this.#timers.set(this.#pace.paceMs, () => {
-      this.#paceTimer = undefined;
-      this.#pump();
-    });
   }
 
   #run(works: readonly Work[], write: () => Generator<number> | undefined): void {
@@ -300,7 +260,6 @@ export class LmdbWriter<Work extends WriterWork> {
     this.#failure = failure;
     const lost = [...works, ...this.#queue];
     this.#queue = [];
-    if (this.#paceTimer !== undefined) this.#timers.clear(this.#paceTimer);
     for (const work of lost) work.done(failure);
     this.#end();
   }
@@ -309,7 +268,6 @@ export class LmdbWriter<Work extends WriterWork> {
     if (this.#closing === undefined || this.#closed) return;
     this.#closed = true;
     this.#room.close();
-    if (this.#paceTimer !== undefined) this.#timers.clear(this.#paceTimer);
     this.#closing();
   }
 }

@@ -40,6 +40,8 @@ export class MemoryStateStore implements StateStore {
   readonly #releases: { readonly from: string; readonly to: string; readonly after: number }[] = [];
   #releasing = false;
   #visiting = false;
+  /** What `get` returned last. It is spoilt by the next call, so that whoever keeps it fails here as on a disk. */
+  #lent: Uint8Array | undefined;
   #writeBack: (() => void) | undefined;
   /** What is stored, whether its checksum fits or not: for observers, who must not stumble over damage. */
   readonly raw: StateView = {
@@ -55,7 +57,8 @@ export class MemoryStateStore implements StateStore {
 
   get(key: Uint8Array): Uint8Array | undefined {
     this.#enter();
-    return read(this.#applied, key);
+    this.#lent = read(this.#applied, key)?.slice();
+    return this.#lent;
   }
 
   scan(
@@ -76,7 +79,7 @@ export class MemoryStateStore implements StateStore {
   put(key: Uint8Array, value: Uint8Array): void {
     this.#enter();
     const text = keyText(key);
-    const item = { key, value, damaged: false };
+    const item = { key: new Uint8Array(key), value: new Uint8Array(value), damaged: false };
     this.#applied.set(text, item);
     this.#open.push({ from: text, to: undefined, item });
     this.#openBytes += key.length + value.length;
@@ -199,6 +202,8 @@ export class MemoryStateStore implements StateStore {
   }
 
   #enter(): void {
+    this.#lent?.fill(0xee);
+    this.#lent = undefined;
     this.#commits.assertAlive();
     assert(!this.#visiting, 'the visitor of a scan must not use the store');
   }

@@ -13,3 +13,10 @@ const { default: BTree } = createRequire(import.meta.url)('sorted-btree') as typ
 export function sortedTree<V>(): SortedTree<V> {
   return new BTree<string, V>(undefined, compareText);
 }
+
+/** The same tree with keys only, in an order of the caller's. */
+export type SortedSet<K> = sorted.default<K, undefined>;
+
+export function sortedSet<K>(compare: (left: K, right: K) => number): SortedSet<K> {
+  return new BTree<K, undefined>(undefined, compare);
+}

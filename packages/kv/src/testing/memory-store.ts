@@ -82,10 +82,10 @@ export class MemoryStore implements StateStore {
     assert(key.length <= 1900, () => `a key of ${key.length} bytes`);
     const at = this.#at(key);
     if (this.#has(at, key)) {
-      this.#values[at] = value;
+      this.#values[at] = value.slice();
     } else {
-      this.#keys.splice(at, 0, key);
-      this.#values.splice(at, 0, value);
+      this.#keys.splice(at, 0, key.slice());
+      this.#values.splice(at, 0, value.slice());
     }
   }
 

@@ -72,10 +72,10 @@ export class CellStore implements StateStore {
   put(key: Uint8Array, value: Uint8Array): void {
     const at = this.#at(key);
     if (this.#has(at, key)) {
-      this.#values[at] = value;
+      this.#values[at] = value.slice();
     } else {
-      this.#keys.splice(at, 0, key);
-      this.#values.splice(at, 0, value);
+      this.#keys.splice(at, 0, key.slice());
+      this.#values.splice(at, 0, value.slice());
     }
   }
 

@@ -72,8 +72,8 @@ export const copies: readonly Variant[] = [
     patches: [
       patch(
         target,
-        'const items = readItems(delta.items, shard, this.#hasher, this.#slab);\n    if (items === undefined) return;',
-        `const items = readItems(delta.items, shard, this.#hasher, this.#slab);
+        'const items = readItems(delta.items, this.#hasher);\n    if (items === undefined) return;',
+        `const items = readItems(delta.items, this.#hasher);
     if (items === undefined) return;
     const isRepeat = items.some((item) => {
       const row = item.kind === ItemKind.row ? this.#store.get(keyUnder(shard.rowHead, item.name)) : undefined;

@@ -1,0 +1,15 @@
+import { expect, test } from 'vitest';
+import { Scratch } from './scratch.ts';
+
+test('scratch memory has the length that is asked for, whatever came before', () => {
+  const scratch = new Scratch();
+  const lengths = [0, 10, 10, 3, 21, 16_384, 16_385, 0, 9_000];
+  expect(lengths.map((length) => scratch.take(length).length)).toEqual(lengths);
+});
+
+test('small scratch memory is used again, and large is not kept', () => {
+  const scratch = new Scratch();
+  expect(scratch.take(100).buffer).toBe(scratch.take(50).buffer);
+  scratch.take(20_000).fill(1);
+  expect(scratch.take(20_000)[0]).toBe(0);
+});

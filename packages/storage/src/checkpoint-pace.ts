@@ -1,0 +1,69 @@
+import type { CommitUrgency, TimerId, Timers } from '@flotilla/ports';
+import { checkpointLimits } from './limits.ts';
+
+/** When the commits that have gathered in the memory table are worth a checkpoint. */
+export class CheckpointPace {
+  readonly #timers: Timers;
+  readonly #paceMs: number;
+  readonly #heldBytes: () => number;
+  readonly #elapsed: () => void;
+  #timer: TimerId | undefined;
+  #bytes = 0;
+  #bulkBytes = 0;
+  #isAwaited = false;
+
+  /** `heldBytes`: what the table takes. `elapsed`: the time between two checkpoints is over. */
+  constructor(timers: Timers, paceMs: number, heldBytes: () => number, elapsed: () => void) {
+    this.#timers = timers;
+    this.#paceMs = paceMs;
+    this.#heldBytes = heldBytes;
+    this.#elapsed = elapsed;
+  }
+
+  /** Somebody waits for one of the commits. */
+  get isAwaited(): boolean {
+    return this.#isAwaited;
+  }
+
+  /** The next checkpoint should not wait. */
+  get isDue(): boolean {
+    return this.#isAwaited || this.#timer === undefined || this.#bytes >= checkpointLimits.writtenBytesMax;
+  }
+
+  /** Nothing is gained by gathering more, though nobody is in a hurry. */
+  get isBulk(): boolean {
+    return this.#bulkBytes >= checkpointLimits.bulkBytesMin && this.#bulkBytes > this.#bytes / 2;
+  }
+
+  committed(bytes: number, urgency: CommitUrgency): void {
+    this.#bytes += bytes;
+    if (urgency === 'bulk') this.#bulkBytes += bytes;
+    if (urgency === 'soon') this.#isAwaited = true;
+  }
+
+  /** A checkpoint takes all commits so far. */
+  begun(): void {
+    this.stop();
+    this.#bytes = 0;
+    this.#bulkBytes = 0;
+    this.#isAwaited = false;
+    this.#wait(this.#paceMs, () => {
+      const savedBytes = this.#bytes - this.#heldBytes();
+      if (savedBytes < checkpointLimits.savedBytesMin) this.#elapsed();
+      else this.#wait(checkpointLimits.overtimeMs, this.#elapsed);
+    });
+  }
+
+  /** Nothing waits for the pace until the next checkpoint has begun. */
+  stop(): void {
+    if (this.#timer !== undefined) this.#timers.clear(this.#timer);
+    this.#timer = undefined;
+  }
+
+  #wait(ms: number, then: () => void): void {
+    this.#timer = this.#timers.set(ms, () => {
+      this.#timer = undefined;
+      then();
+    });
+  }
+}

@@ -1,0 +1,130 @@
+import { Scratch } from '@flotilla/base';
+import { type SortedSet, sortedSet } from '../sorted-tree.ts';
+import { comparePacked, PACKED_WORDS_MAX, type PackedKey, packedWords, unpack } from './packed-key.ts';
+
+/** No item. Its place in the words holds the key at which a walk begins. */
+export const NO_ITEM = 0;
+
+const BUCKETS_MIN = 1_024;
+/** So many keys join the tree together, about a millisecond of work: one by one each would find it out of the cache. */
+const ORDER_BATCH = 1_024;
+
+/**
+ * The keys of one memory table, by hash for point reads and in order for scans and the checkpoint. A key is known by its
+ * item: the place of its packed form in one array of words, with a few fields for the owner right before it. So a
+ * hundred thousand keys are no work for the collector, and a lookup touches two places in memory. Keys are never removed.
+ */
+export class KeyIndex {
+  readonly #fieldCount: number;
+  #words = new Int32Array(4 * PACKED_WORDS_MAX);
+  #end = PACKED_WORDS_MAX;
+  /** Pairs of hash and item; linear probing, at most half full. */
+  #buckets = new Int32Array(2 * BUCKETS_MIN);
+  #size = 0;
+  readonly #order: SortedSet<number> = sortedSet((left: number, right: number) =>
+    comparePacked(this.#words, left, this.#words, right),
+  );
+  #unordered: number[] = [];
+  readonly #scratch = new Scratch();
+
+  constructor(fieldCount: number) {
+    this.#fieldCount = fieldCount;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Of keys and fields. */
+  get bytes(): number {
+    return 4 * (this.#end - PACKED_WORDS_MAX);
+  }
+
+  /** `NO_ITEM` if the key is not here. */
+  find(key: PackedKey): number {
+    const buckets = this.#buckets;
+    const mask = buckets.length - 2;
+    for (let at = key.hash & mask; ; at = (at + 2) & mask) {
+      const item = buckets[at + 1] as number;
+      if (item === NO_ITEM) return NO_ITEM;
+      if (buckets[at] === key.hash && comparePacked(this.#words, item, key.words, 0) === 0) return item;
+    }
+  }
+
+  /** Adds a key that is not here. Its fields hold anything. */
+  add(key: PackedKey): number {
+    const item = this.#end + this.#fieldCount;
+    if (item + PACKED_WORDS_MAX > this.#words.length) {
+      const grown = new Int32Array(2 * this.#words.length);
+      grown.set(this.#words);
+      this.#words = grown;
+    }
+    this.#end = this.#copy(key, item);
+    if (4 * ++this.#size > this.#buckets.length) this.#growBuckets();
+    place(this.#buckets, key.hash, item);
+    if (this.#unordered.push(item) === ORDER_BATCH) this.#completeOrder();
+    return item;
+  }
+
+  field(item: number, field: number): number {
+    return this.#words[item - 1 - field] as number;
+  }
+
+  setField(item: number, field: number, value: number): void {
+    this.#words[item - 1 - field] = value;
+  }
+
+  /** Valid until the next call. */
+  key(item: number): Uint8Array {
+    return unpack(this.#words, item, this.#scratch.take(this.#words[item] as number));
+  }
+
+  /** Items in key order from `start` on, or with `reverse` those below it, backwards; undefined: all. No `add` meanwhile. */
+  walk(start: PackedKey | undefined, reverse: boolean): Iterator<readonly [item: number, unused: undefined]> {
+    this.#completeOrder();
+    if (start !== undefined) this.#copy(start, NO_ITEM);
+    const first = start === undefined ? undefined : NO_ITEM;
+    const pair = [NO_ITEM, undefined];
+    return reverse ? this.#order.entriesReversed(first, pair, true) : this.#order.entries(first, pair);
+  }
+
+  /** Forgets all keys. The memory is kept for the next ones, unless little of it was needed. */
+  clear(): void {
+    if (this.#words.length > 8 * this.#end) this.#words = new Int32Array(4 * this.#end);
+    const isRoomy = this.#buckets.length > 2 * BUCKETS_MIN + 32 * this.#size;
+    this.#buckets = isRoomy ? new Int32Array(2 * BUCKETS_MIN) : this.#buckets.fill(0);
+    this.#end = PACKED_WORDS_MAX;
+    this.#size = 0;
+    this.#order.clear();
+    this.#unordered = [];
+  }
+
+  #completeOrder(): void {
+    for (const item of this.#unordered) this.#order.set(item, undefined);
+    this.#unordered = [];
+  }
+
+  /** Returns where the copy ends. */
+  #copy({ words: packed }: PackedKey, item: number): number {
+    const words = this.#words;
+    const count = packedWords(packed[0] as number);
+    for (let at = 0; at < count; at++) words[item + at] = packed[at] as number;
+    return item + count;
+  }
+
+  #growBuckets(): void {
+    const former = this.#buckets;
+    this.#buckets = new Int32Array(2 * former.length);
+    for (let at = 0; at < former.length; at += 2) {
+      if (former[at + 1] !== NO_ITEM) place(this.#buckets, former[at] as number, former[at + 1] as number);
+    }
+  }
+}
+
+function place(buckets: Int32Array, hash: number, item: number): void {
+  const mask = buckets.length - 2;
+  let at = hash & mask;
+  while (buckets[at + 1] !== NO_ITEM) at = (at + 2) & mask;
+  buckets[at] = hash;
+  buckets[at + 1] = item;
+}

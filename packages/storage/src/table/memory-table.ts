@@ -1,0 +1,130 @@
+import { KeyIndex, NO_ITEM } from './key-index.ts';
+import { PackedKey } from './packed-key.ts';
+import { ValueCells } from './value-cells.ts';
+
+/** What stands with each key: where its value is, how long it is, and which transaction wrote it. */
+const Field = { cell: 0, length: 1, transaction: 2 } as const;
+const FIELD_COUNT = 3;
+
+/** In place of a length: the key is deleted, … */
+const DELETED = -1;
+/** … or the table says nothing about it, because its only write went to the next table. */
+const UNWRITTEN = -2;
+
+const carried = new PackedKey();
+
+/**
+ * The newest write of each key since the last checkpoint began. A key that is written again takes no more memory, and
+ * goes to the disk once. Only while a transaction is open are the values kept that it replaced: a checkpoint may begin
+ * at any time, and must hold whole transactions.
+ */
+export class MemoryTable {
+  readonly #keys = new KeyIndex(FIELD_COUNT);
+  readonly #values = new ValueCells();
+  #transaction = 0;
+  /** For each key of the open transaction: its item, and the cell and length that it had before. */
+  readonly #replaced: number[] = [];
+  #replacedEnd = 0;
+
+  get keyCount(): number {
+    return this.#keys.size;
+  }
+
+  /** Memory that keys and values take. */
+  get bytes(): number {
+    return this.#keys.bytes + this.#values.bytes;
+  }
+
+  /** The item of a key that was put or deleted here, else `NO_ITEM`. */
+  find(key: PackedKey): number {
+    const item = this.#keys.find(key);
+    return item !== NO_ITEM && this.#isWritten(item) ? item : NO_ITEM;
+  }
+
+  /** Valid until the next call. */
+  key(item: number): Uint8Array {
+    return this.#keys.key(item);
+  }
+
+  /** Undefined if the key is deleted. Valid until the table changes. */
+  value(item: number): Uint8Array | undefined {
+    const length = this.#keys.field(item, Field.length);
+    return length < 0 ? undefined : this.#values.view(this.#keys.field(item, Field.cell), length);
+  }
+
+  /** Copies the value into the open transaction; undefined deletes the key. */
+  write(key: PackedKey, value: Uint8Array | undefined): void {
+    const keys = this.#keys;
+    const cell = value === undefined ? 0 : this.#values.add(value);
+    let item = keys.find(key);
+    if (item === NO_ITEM) {
+      item = keys.add(key);
+      this.#keep(item, 0, UNWRITTEN);
+    } else if (keys.field(item, Field.transaction) === this.#transaction) {
+      this.#free(keys.field(item, Field.cell), keys.field(item, Field.length));
+    } else {
+      this.#keep(item, keys.field(item, Field.cell), keys.field(item, Field.length));
+    }
+    keys.setField(item, Field.cell, cell);
+    keys.setField(item, Field.length, value === undefined ? DELETED : value.length);
+    keys.setField(item, Field.transaction, this.#transaction);
+  }
+
+  /** Ends the open transaction. */
+  commit(): void {
+    const replaced = this.#replaced;
+    for (let at = 0; at < this.#replacedEnd; at += 3) {
+      this.#free(replaced[at + 1] as number, replaced[at + 2] as number);
+    }
+    this.#replacedEnd = 0;
+    this.#transaction++;
+  }
+
+  /** Moves the open transaction into `next`. What stays is what was committed, and it does not change any more. */
+  seal(next: MemoryTable): void {
+    const replaced = this.#replaced;
+    for (let at = 0; at < this.#replacedEnd; at += 3) {
+      const item = replaced[at] as number;
+      next.write(carried.set(this.key(item)), this.value(item));
+      this.#free(this.#keys.field(item, Field.cell), this.#keys.field(item, Field.length));
+      this.#keys.setField(item, Field.cell, replaced[at + 1] as number);
+      this.#keys.setField(item, Field.length, replaced[at + 2] as number);
+    }
+    this.#replacedEnd = 0;
+  }
+
+  /**
+   * A function that gives item after item in key order, and `NO_ITEM` at the end: from `start` on, or with `reverse` those
+   * below it, backwards; undefined: all. The table must not change meanwhile.
+   */
+  walk(start: PackedKey | undefined, reverse: boolean): () => number {
+    const items = this.#keys.walk(start, reverse);
+    return () => {
+      for (let step = items.next(); step.done !== true; step = items.next()) {
+        if (this.#isWritten(step.value[0])) return step.value[0];
+      }
+      return NO_ITEM;
+    };
+  }
+
+  /** Makes a sealed table an empty one that has its memory already. */
+  clear(): void {
+    this.#keys.clear();
+    this.#values.clear();
+    this.#transaction = 0;
+  }
+
+  #isWritten(item: number): boolean {
+    return this.#keys.field(item, Field.length) !== UNWRITTEN;
+  }
+
+  #keep(item: number, cell: number, length: number): void {
+    this.#replaced[this.#replacedEnd++] = item;
+    this.#replaced[this.#replacedEnd++] = cell;
+    this.#replaced[this.#replacedEnd++] = length;
+  }
+
+  #free(cell: number, length: number): void {
+    if (length >= 0) this.#values.free(cell, length);
+  }
+}

@@ -1,0 +1,161 @@
+import { hexEncode, Prng } from '@flotilla/base';
+import { expect, test } from 'vitest';
+import { keyBytesMax } from '../limits.ts';
+import { TableCursor } from './table-cursor.ts';
+import { TableStack } from './table-stack.ts';
+
+/** Keys in hex, whose order is that of the bytes, and what was last written to each. */
+type Writes = Map<string, string>;
+
+const DELETED = 'deleted';
+const nothingStored = (): undefined => undefined;
+
+function shown(value: Uint8Array | undefined): string {
+  return value === undefined ? DELETED : `${value.length}: ${value[0]} to ${value.at(-1)}`;
+}
+
+function walked(cursor: TableCursor): [string, string][] {
+  const seen: [string, string][] = [];
+  for (; cursor.key !== undefined; cursor.advance()) seen.push([hexEncode(cursor.key), shown(cursor.value)]);
+  return seen;
+}
+
+/** The later of `layers` win. */
+function sorted(...layers: readonly Writes[]): [string, string][] {
+  return [...new Map(layers.flatMap((layer) => [...layer]))].sort(([left], [right]) =>
+    left < right ? -1 : 1,
+  );
+}
+
+function numbered(number: number): Uint8Array {
+  return Uint8Array.of(7, number >> 16, number >> 8, number);
+}
+
+/** A stack, and beside it plain maps that say what it must hold. */
+class Twin {
+  readonly #stack = new TableStack();
+  readonly #random: Prng;
+  readonly #disk = new Map<string, Uint8Array | undefined>();
+  readonly #sealed: { readonly writes: Writes; readonly walk: () => TableCursor }[] = [];
+  readonly #all: Writes = new Map();
+  #committed: Writes = new Map();
+  #open: Writes = new Map();
+
+  constructor(random: Prng) {
+    this.#random = random;
+  }
+
+  /** Zeros at the end, and bytes with the sign bit, are what packing into words could get wrong. */
+  #key(): Uint8Array {
+    const byte = (): number => [0, 0, 0x7f, 0xff][this.#random.below(4)] as number;
+    return Uint8Array.from({ length: 1 + this.#random.below(6) }, byte);
+  }
+
+  write(): void {
+    const key = this.#key();
+    const length = [undefined, 0, 15, 16, 17, 16_384, 16_385][this.#random.below(7)];
+    const value = length === undefined ? undefined : new Uint8Array(length).fill(this.#random.below(256));
+    this.#stack.write(key, value);
+    for (const writes of [this.#open, this.#all]) writes.set(hexEncode(key), shown(value));
+    value?.fill(1);
+  }
+
+  commit(): void {
+    this.#stack.active.commit();
+    this.#committed = new Map([...this.#committed, ...this.#open]);
+    this.#open = new Map();
+  }
+
+  seal(): void {
+    const table = this.#stack.seal();
+    const walk = (): TableCursor => new TableCursor([table], new Uint8Array(), undefined, false);
+    this.#sealed.push({ writes: this.#committed, walk });
+    this.#committed = new Map();
+  }
+
+  retire(): void {
+    const oldest = this.#sealed.shift();
+    if (oldest === undefined) return;
+    expect(walked(oldest.walk())).toEqual(sorted(oldest.writes));
+    for (const cursor = oldest.walk(); cursor.key !== undefined; cursor.advance()) {
+      this.#disk.set(hexEncode(cursor.key), cursor.value?.slice());
+    }
+    this.#stack.retire();
+  }
+
+  get(): void {
+    const key = this.#key();
+    const value = this.#stack.get(key, () => this.#disk.get(hexEncode(key)));
+    expect(shown(value)).toBe(this.#all.get(hexEncode(key)) ?? DELETED);
+  }
+
+  scan(): void {
+    const [from, to] = [this.#key(), this.#random.below(4) === 0 ? undefined : this.#key()];
+    const pending = sorted(...this.#sealed.map(({ writes }) => writes), this.#committed, this.#open);
+    const wanted = pending.filter(
+      ([key]) => key >= hexEncode(from) && (to === undefined || key < hexEncode(to)),
+    );
+    expect(walked(this.#stack.range(from, to, false))).toEqual(wanted);
+    expect(walked(this.#stack.range(from, to, true))).toEqual(wanted.reverse());
+  }
+}
+
+test.each([1, 2, 3, 4])(
+  'reads see the newest writes, and checkpoints whole transactions only (seed %i)',
+  (seed) => {
+    const random = new Prng(seed);
+    const twin = new Twin(random);
+    const weights = { write: 40 * seed, get: 40, scan: 2, commit: 6, seal: 1, retire: 2 } as const;
+    const steps = Object.entries(weights).flatMap(([step, weight]) => Array(weight).fill(step));
+    for (let left = 10_000; left > 0; left--)
+      twin[steps[random.below(steps.length)] as keyof typeof weights]();
+  },
+);
+
+test('tables that grow, shrink and are used again find all their keys, in order', () => {
+  const stack = new TableStack();
+  for (const count of [20_000, 10, 10, 10, 5_000, 10, 20_000]) {
+    const numbers = Array.from({ length: count }, (_, at) => at);
+    for (const at of numbers) stack.write(numbered((at * 7_919) % count), numbered(count));
+    const wanted = shown(numbered(count));
+    expect(numbers.filter((at) => shown(stack.get(numbered(at), nothingStored)) !== wanted)).toEqual([]);
+    const keys = walked(stack.range(numbered(0), undefined, false)).map(([key]) => key);
+    expect(keys).toEqual(numbers.map((at) => hexEncode(numbered(at))));
+    stack.active.commit();
+    stack.seal();
+    stack.retire();
+    expect(stack.pendingBytes).toBe(0);
+  }
+});
+
+test.each([100, 100_000])(
+  'a value of %i bytes that is written again and again takes no more memory',
+  (bytes) => {
+    const stack = new TableStack();
+    for (let round = 0; round < 300; round++) {
+      stack.write(numbered(1), new Uint8Array(bytes));
+      if (round % 10 === 0) stack.active.commit();
+    }
+    expect(stack.pendingBytes).toBeLessThan(4 * bytes);
+  },
+);
+
+test('the last durable table answers instead of the disk, until it is dropped', () => {
+  const stack = new TableStack();
+  stack.write(numbered(1), numbered(2));
+  stack.active.commit();
+  stack.seal();
+  stack.retire();
+  expect(stack.get(numbered(1), nothingStored)).toEqual(numbered(2));
+  stack.dropCache();
+  expect(stack.get(numbered(1), nothingStored)).toBeUndefined();
+});
+
+test('a bound that is longer than any key stands behind the key with which it begins', () => {
+  const stack = new TableStack();
+  stack.write(new Uint8Array(keyBytesMax), numbered(1));
+  const bound = new Uint8Array(keyBytesMax + 50);
+  expect(stack.get(bound, nothingStored)).toBeUndefined();
+  expect(walked(stack.range(bound, undefined, false))).toEqual([]);
+  expect(walked(stack.range(new Uint8Array(), bound, true))).toHaveLength(1);
+});
