@@ -27,7 +27,7 @@ const rows: readonly Row[] = [
   [
     'cancelled-although-frozen',
     'a move that has frozen its source cannot be cancelled any more',
-    ['configs'],
+    ['configs', 'liveness'],
     movingLong,
     cancels(
       "answer === MoveAnswer.active) cancel.answer = 'tooLate';",

@@ -55,6 +55,13 @@ const rows: readonly Row[] = [
     batch('    if (fault !== undefined || refused) {', '    if (fault !== undefined) {'),
   ],
   [
+    'old-epoch-accepted',
+    'a command is executed only under the epoch that its shard has',
+    ['exactly once'],
+    moving,
+    batch('shard.epoch !== command.epoch', 'shard.epoch < command.epoch'),
+  ],
+  [
     'time-of-the-local-clock',
     'time is what the entries say, on every replica',
     ['state-machine safety', 'shard content'],

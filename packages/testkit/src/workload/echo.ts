@@ -31,12 +31,17 @@ export interface EchoParts {
 
 /** How many of the entries with executed commands are heard again. */
 const CHANCE = 0.05;
+/** How many of those come from a sleeper. */
+const SLEEPER_CHANCE = 0.2;
 const DELAY_MS_MAX = 12_000;
 const TIME_LEFT_MS = 5_000;
 
 /**
  * Sends commands that were executed once more, as a retry that comes late: under the number that they had, to the
  * group that owns their shard by then, at its epoch. Wherever the shard has gone, none may be executed again.
+ *
+ * Some come as from a client that slept through a move: in a session that no row knows, under the epoch before. Nothing
+ * but that epoch keeps them from being executed.
  */
 export class Echo {
   readonly #parts: EchoParts;
@@ -75,12 +80,14 @@ export class Echo {
     const shard = this.#parts.config()?.shards[command.shard];
     const address = shard && this.#parts.leaderOf(shard.owner);
     if (shard === undefined || address === undefined) return;
+    const isSleeper = shard.epoch > 1 && this.#parts.random.chance(SLEEPER_CHANCE);
+    if (isSleeper) session[session.length - 1] = ~(session.at(-1) as number);
     const out = new Writer(256);
     beginFrame(out);
     writeWriteHead(out, { request: ++this.#request, gid: shard.owner, timeLeftMs: TIME_LEFT_MS });
     beginEntry(out, EntryBody.clientBatch, 1);
     writeBatchHead(out, { session, floor });
-    writeCommand(out, { ...command, epoch: shard.epoch });
+    writeCommand(out, { ...command, epoch: isSleeper ? shard.epoch - 1 : shard.epoch });
     const frame = sealFrame(out, FrameKind.write, this.#parts.world.hasher);
     const link = this.#link(address);
     if (!link.isOpen) return;
