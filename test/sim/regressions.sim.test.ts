@@ -21,3 +21,7 @@ describe('what failed once passes', () => {
     expect(result.operations).toBeGreaterThan(0);
   });
 });
+
+test('a slow pace that an operator ordered long ago, and that takes effect at the end, fails no run', () => {
+  expect(simulate({ seed: 2_858_879_570, seconds: 60, movesMs: 2_000 }).failure).toBeUndefined();
+});

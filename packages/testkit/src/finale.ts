@@ -108,13 +108,17 @@ export class Finale {
 
   /** All moves end, in the time that the calls had as well. */
   endMoves(): void {
+    this.#letMovesRun();
+    this.#movesEnd();
+    this.#cluster.world.events.tell('all moves have ended');
+  }
+
+  #letMovesRun(): void {
     this.#ask('policy', { auto: false, moveBytesPerSecond: 0, movesPerStore: 4 });
     for (const { moveId, shard, paused } of openMoves(this.#config)) {
       // Refused if it ends meanwhile: somebody may have cancelled it before. One that does not end is found below.
       if (paused) this.#cluster.ask(this.#client, 'resume', { moveId, shard }, this.#leftMs);
     }
-    this.#movesEnd();
-    this.#cluster.world.events.tell('all moves have ended');
   }
 
   /** Every group is back at its number of replicas, on stores that stay, and none is on its way. */
@@ -169,10 +173,16 @@ export class Finale {
   #movesEnd(): void {
     const open = (): string[] =>
       openMoves(this.#config).map(({ moveId, shard }) => `${moveId} of shard ${shard}`);
-    this.#within(
-      () => open().length === 0,
-      () => `moves are still open: ${open().join(', ')}`,
-    );
+    // An order of the operator whose answer never came may be carried out after ours. The time runs on meanwhile.
+    const isHeldBack = (): boolean =>
+      this.#config.policy.moveBytesPerSecond !== 0 || openMoves(this.#config).some(({ paused }) => paused);
+    while (open().length > 0) {
+      this.#within(
+        () => open().length === 0 || isHeldBack(),
+        () => `moves are still open: ${open().join(', ')}`,
+      );
+      if (isHeldBack()) this.#letMovesRun();
+    }
   }
 
   #checkBalance(): void {
