@@ -40,6 +40,8 @@ export class Outbox {
   readonly #rounds: Rounds;
   readonly #now: () => number;
   readonly #rare: RareBranches;
+  /** For one frame of heartbeats, or of their answers, at a time. */
+  readonly #beats = new Writer();
   readonly #peers = new Map<StoreId, PeerOut>();
 
   constructor(links: PeerLinks, rounds: Rounds, now: () => number, rare: RareBranches = neverRare) {
@@ -74,17 +76,15 @@ export class Outbox {
       if (peer.beats.length > 0) {
         if (round === 0) round = this.#rounds.open(this.#now());
         for (const beats of pages(peer.beats, groupsMax)) {
-          const out = new Writer(32 + beats.length * 64);
-          writeBeats(out, round, beats);
-          this.#links.send(to, Lane.consensus, FrameKind.beat, out.take(), 'urgent');
+          writeBeats(this.#beats, round, beats);
+          this.#send(to, this.#beats, true, FrameKind.beat);
         }
         peer.beats = [];
       }
       if (peer.acks.length > 0) {
         for (const acks of pages(peer.acks, groupsMax)) {
-          const out = new Writer(16 + acks.length * 56);
-          writeBeatAcks(out, acks);
-          this.#links.send(to, Lane.consensus, FrameKind.beatAck, out.take(), 'urgent');
+          writeBeatAcks(this.#beats, acks);
+          this.#send(to, this.#beats, true, FrameKind.beatAck);
         }
         peer.acks = [];
       }
@@ -97,9 +97,9 @@ export class Outbox {
     this.#peers.delete(to);
   }
 
-  #send(to: StoreId, out: Writer, isUrgent: boolean): void {
+  #send(to: StoreId, out: Writer, isUrgent: boolean, kind: FrameKind = FrameKind.raft): void {
     const body = out.bytes.subarray(0, out.length);
-    this.#links.send(to, Lane.consensus, FrameKind.raft, body, isUrgent ? 'urgent' : 'normal');
+    this.#links.send(to, Lane.consensus, kind, body, isUrgent ? 'urgent' : 'normal');
     out.reset();
   }
 

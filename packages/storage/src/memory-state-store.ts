@@ -1,5 +1,6 @@
 import { assert, CorruptionError, hexEncode } from '@flotilla/base';
 import type { StateSnapshot, StateStore, StateView, TimerId, Timers } from '@flotilla/ports';
+import { Arena } from './arena.ts';
 import { keyText } from './key-text.ts';
 import { storageTuning } from './limits.ts';
 import { MemoryCommits, type MemoryWorld } from './memory-commits.ts';
@@ -24,6 +25,9 @@ interface Change {
   readonly to: string | undefined;
   readonly item: Item | undefined;
 }
+
+/** The engine takes long to make a buffer for each value that is lent. */
+const loans = new Arena();
 
 /** State store for simulations: an applied and a durable tree, and the changes that wait between them. */
 export class MemoryStateStore implements StateStore {
@@ -57,7 +61,10 @@ export class MemoryStateStore implements StateStore {
 
   get(key: Uint8Array): Uint8Array | undefined {
     this.#enter();
-    this.#lent = read(this.#applied, key)?.slice();
+    const value = read(this.#applied, key);
+    if (value === undefined) return undefined;
+    this.#lent = loans.take(value.length);
+    this.#lent.set(value);
     return this.#lent;
   }
 
