@@ -10,6 +10,7 @@ interface Visitor {
   /** As the port sees it. */
   readonly socket: Socket;
   heard: number;
+  isClosed: boolean;
 }
 
 /** One byte a second: after what is free and the first share, strangers and guests wait for most of a day. */
@@ -27,9 +28,12 @@ async function openPort(accepted: Visitor[]): Promise<string> {
   network.listen(
     '127.0.0.1:0',
     (socket) => {
-      const visitor = { socket, heard: 0 };
+      const visitor = { socket, heard: 0, isClosed: false };
       accepted.push(visitor);
-      return { onOpen: () => {}, onMessage: () => visitor.heard++, onClose: () => {} };
+      const onClose = (): void => {
+        visitor.isClosed = true;
+      };
+      return { onOpen: () => {}, onMessage: () => visitor.heard++, onClose };
     },
     (result) => {
       if ('listener' in result) address = result.listener.address;
@@ -88,6 +92,36 @@ test('who knows the cluster may send a batch at once, and is read slowly again w
   await until(() => other.heard === MESSAGES && one.heard >= 2 * MESSAGES - before);
   expect(one.heard).toBeLessThan(3 * MESSAGES);
 });
+
+test.each([
+  ['without a request', 'guest', false],
+  ['as customers', 'customer', true],
+] as const)(
+  'whether a guest may send at once depends on how those before it left: %s',
+  async (_, standing, isRead) => {
+    const accepted: Visitor[] = [];
+    const address = await openPort(accepted);
+    const visit = async (as: 'guest' | 'customer'): Promise<Visitor> => {
+      const at = accepted.length;
+      talk(address);
+      await until(() => accepted.length > at);
+      accepted[at]?.socket.vouch(as);
+      return accepted[at] as Visitor;
+    };
+    // So many that what they lose is not forgiven while the test runs.
+    for (let left = 30; left > 0; left--) await visit('guest');
+    await until(() => accepted.every(({ heard }) => heard >= MESSAGES / 4 - 1));
+    for (const { socket } of accepted) {
+      socket.vouch(standing);
+      socket.terminate();
+    }
+    await until(() => accepted.every(({ isClosed }) => isClosed));
+    const guest = await visit('guest');
+    const later = await visit('customer');
+    await until(() => later.heard === MESSAGES);
+    expect(guest.heard >= MESSAGES / 4 - 1).toBe(isRead);
+  },
+);
 
 test('a store may send an address book for a thousand stores before it has to wait', async () => {
   const accepted: Visitor[] = [];

@@ -2,6 +2,7 @@ import type { Socket as NetSocket } from 'node:net';
 import type { Standing } from '@flotilla/ports';
 import type { WebSocket } from 'ws';
 import type { Allowance } from './allowance.ts';
+import type { Credit } from './credit.ts';
 import type { LoopTurns } from './loop-turns.ts';
 
 export interface IntakeRules {
@@ -15,7 +16,7 @@ export interface IntakeRules {
   /** Shared by all who know the cluster, and have not asked for anything that can be answered, or not for long. */
   readonly guests: Allowance;
   /** What each of them may send at once, so that a first batch does not wait for those of others. */
-  readonly guestBytes: number;
+  readonly credit: Credit;
   /** What a customer may send until its next request that can be answered: several of the largest size. */
   readonly customerBytes: number;
 }
@@ -26,6 +27,8 @@ export class Intake {
   readonly #rules: IntakeRules;
   #allowance: Allowance;
   #grantedBytes: number;
+  /** What it got on credit, until it has shown that it was worth it. */
+  #advanceBytes = 0;
   #turn = 0;
   #turnBytes = 0;
   readonly #granted = (bytes: number): void => {
@@ -39,20 +42,29 @@ export class Intake {
     this.#allowance = rules.strangers;
     this.#grantedBytes = rules.freeBytes;
     stream.on('data', (chunk: Buffer) => this.#took(chunk.length));
-    const leave = (): void => void this.#allowance.leave(this.#granted);
-    ws.once('close', leave);
-    ws.once('error', leave);
+    ws.once('close', () => this.#leave());
+    ws.once('error', () => this.#leave());
   }
 
   vouch(standing: Standing): void {
-    const { guests, guestBytes, customerBytes } = this.#rules;
+    const { guests, credit, customerBytes } = this.#rules;
     // Once: who only says again that it knows the cluster gets no more for it.
     if (standing === 'guest' && this.#allowance === guests) return;
     const wasWaiting = this.#allowance.leave(this.#granted);
     this.#allowance = guests;
-    const bytes = { guest: guestBytes, customer: customerBytes, member: Number.POSITIVE_INFINITY }[standing];
+    this.#advanceBytes = standing === 'guest' ? credit.advance(performance.now()) : 0;
+    const bytes = { guest: this.#advanceBytes, customer: customerBytes, member: Number.POSITIVE_INFINITY }[
+      standing
+    ];
     this.#grantedBytes = Math.max(this.#grantedBytes, bytes);
     if (wasWaiting) this.#ws.resume();
+  }
+
+  #leave(): void {
+    this.#allowance.leave(this.#granted);
+    const spentBytes = this.#advanceBytes - Math.max(0, this.#grantedBytes);
+    if (spentBytes > 0) this.#rules.credit.lose(spentBytes, performance.now());
+    this.#advanceBytes = 0;
   }
 
   #took(bytes: number): void {

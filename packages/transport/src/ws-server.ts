@@ -12,6 +12,7 @@ import type { Listener, Socket, SocketHandler, SocketPath } from '@flotilla/port
 import { type ServerOptions, WebSocketServer } from 'ws';
 import { formatAddress, parseAddress } from './address.ts';
 import { Allowance } from './allowance.ts';
+import { Credit } from './credit.ts';
 import { listenError } from './listen-error.ts';
 import { LoopTurns } from './loop-turns.ts';
 import type { Refusal } from './refusal.ts';
@@ -77,6 +78,7 @@ class WsListener implements Listener {
   readonly #turns = new LoopTurns();
   readonly #strangers: Allowance;
   readonly #guests: Allowance;
+  readonly #credit: Credit;
   #closed = false;
 
   constructor(request: ListenRequest) {
@@ -89,6 +91,7 @@ class WsListener implements Listener {
     };
     this.#strangers = new Allowance(tuning.strangersBytesPerSecond);
     this.#guests = new Allowance(tuning.guestsBytesPerSecond);
+    this.#credit = new Credit(tuning.guestBytes);
     this.#visitors = new Visitors(tuning, (remote, why) => request.onTurnedAway?.(remote, why));
     this.server = makeServer(tuning, identity, (incoming, response) => this.#serve(incoming, response));
     this.server.maxConnections = tuning.connectionsMax;
@@ -188,7 +191,7 @@ class WsListener implements Listener {
         turnBytesMax: isPeer ? Number.POSITIVE_INFINITY : this.#request.tuning.turnBytesMax,
         strangers: this.#strangers,
         guests: this.#guests,
-        guestBytes: this.#request.tuning.guestBytes,
+        credit: this.#credit,
         customerBytes: this.#request.tuning.customerBytes,
         freeBytes: isPeer ? PEER_FREE_BYTES : FREE_BYTES,
       });

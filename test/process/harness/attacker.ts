@@ -20,6 +20,8 @@ const MIB = 1024 * 1024;
 /** Connections at a time that send, and those that are only held open. */
 const BUSY = 24;
 const IDLE = 600;
+const VARIANTS = 8;
+const PIECE_BYTES = 256 * 1024;
 
 const noise = Buffer.alloc(limits.clientFrameBytes + MIB);
 for (let at = 0; at + 4 <= noise.length; at += 4) noise.writeUInt32LE(random.u32(), at);
@@ -74,6 +76,15 @@ const hello = frame(FrameKind.hello, (out) =>
   }),
 );
 
+/** Checksums are made beforehand, of a few variants: this program shares its cores with those that it measures. */
+function soundMessages(kind: number, bytes: number): () => Buffer {
+  const made = Array.from({ length: VARIANTS }, () => message(frame(kind, (out) => out.raw(noiseOf(bytes)))));
+  return () => made[random.below(VARIANTS)] as Buffer;
+}
+
+const senseless = [FrameKind.write, FrameKind.read, FrameKind.admin].map((kind) => soundMessages(kind, MIB));
+const ping = soundMessages(FrameKind.ping, limits.pingBytes);
+
 /** What one connection sends; then it waits to be closed. */
 const means: Readonly<Record<string, () => readonly (Uint8Array | string)[]>> = {
   'noise instead of HTTP': () => [noiseOf(MIB)],
@@ -83,7 +94,11 @@ const means: Readonly<Record<string, () => readonly (Uint8Array | string)[]>> = 
     noiseOf(4 * MIB),
   ],
   'noise instead of messages': () => [upgrade('/peer'), noiseOf(MIB)],
-  'the largest message, of noise': () => [upgrade('/client'), message(noiseOf(limits.clientFrameBytes))],
+  'the largest message, of noise': () => [
+    upgrade('/client'),
+    messageHead(limits.clientFrameBytes),
+    noiseOf(limits.clientFrameBytes),
+  ],
   'a message beyond the limit': () => [upgrade('/client'), messageHead(2 ** 40), noiseOf(MIB)],
   text: () => [upgrade('/client'), messageHead(MIB, 1), noiseOf(MIB)],
   'a message in a thousand pieces': () => [
@@ -95,16 +110,12 @@ const means: Readonly<Record<string, () => readonly (Uint8Array | string)[]>> = 
   'sound frames without sense': () => [
     upgrade('/client'),
     message(hello),
-    ...[FrameKind.write, FrameKind.read, FrameKind.admin].map((kind) =>
-      message(frame(kind, (out) => out.raw(noiseOf(MIB)))),
-    ),
+    ...senseless.map((pick) => pick()),
   ],
   'questions whose answers it does not read': () => [
     upgrade('/client'),
     message(hello),
-    ...Array.from({ length: 16 * 24 }, () =>
-      message(frame(FrameKind.ping, (out) => out.raw(noiseOf(limits.pingBytes)))),
-    ),
+    ...Array.from({ length: 16 * 24 }, ping),
   ],
 };
 
@@ -142,6 +153,19 @@ async function lineIsFree(bytes: number): Promise<void> {
   await new Promise((resolve) => setTimeout(resolve, Math.max(0, atMs - performance.now())));
 }
 
+/** Counts only what the kernel has taken: what Node still holds when a connection ends has attacked nobody. */
+async function send(socket: Socket, parts: readonly (Uint8Array | string)[]): Promise<void> {
+  for (const part of parts) {
+    const bytes = typeof part === 'string' ? Buffer.from(part) : part;
+    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
+      const piece = bytes.subarray(at, at + PIECE_BYTES);
+      const failure = await new Promise((resolve) => socket.write(piece, resolve));
+      if (failure instanceof Error || socket.destroyed) return;
+      sentBytes += piece.length;
+    }
+  }
+}
+
 async function attack(): Promise<void> {
   const names = Object.keys(means);
   while (sentBytes < bytesWanted) {
@@ -152,14 +176,12 @@ async function attack(): Promise<void> {
     const socket = dial();
     if (name.startsWith('questions')) socket.pause();
     else socket.resume();
-    for (const part of parts) socket.write(part);
+    void send(socket, parts);
     await new Promise<void>((resolve) => {
       // Some are never closed by a store that is content to wait; half a second is long enough for the others.
       const patience = setTimeout(() => socket.destroy(), 500);
       socket.on('close', () => {
         clearTimeout(patience);
-        // Not what the kernel never took from us.
-        sentBytes += socket.bytesWritten - socket.writableLength;
         resolve();
       });
     });

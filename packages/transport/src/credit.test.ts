@@ -1,0 +1,10 @@
+import { expect, test } from 'vitest';
+import { Credit } from './credit.ts';
+
+test('advances end when more than two were lost, and begin again as those are forgiven', () => {
+  const credit = new Credit(1_000);
+  credit.lose(2_000, 50_000);
+  expect(credit.advance(50_000)).toBe(1_000);
+  credit.lose(500, 50_000);
+  expect([50_000, 50_499, 50_500].map((nowMs) => credit.advance(nowMs))).toEqual([0, 0, 1_000]);
+});
