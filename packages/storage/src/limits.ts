@@ -9,6 +9,11 @@ export interface StorageTuning {
   readonly garbageDelayMs: number;
   /** Recent entries of all groups, kept in memory. */
   readonly entryCacheBytesMax: number;
+  /**
+   * They stay for so long, or up to twice that: by then they are applied and sent. What outlives two collections of young
+   * objects is freed by a full one only, and hundreds of megabytes would wait for it.
+   */
+  readonly entryCacheMs: number;
   /** One transaction of background removal, and the pause between two: a sync of it delays the syncs of the log. */
   readonly releaseKeysMax: number;
   readonly releaseDelayMs: number;
@@ -27,6 +32,7 @@ export const storageTuning: StorageTuning = {
   garbageDeletesMax: 256,
   garbageDelayMs: 100,
   entryCacheBytesMax: 64 * mebibyte,
+  entryCacheMs: 100,
   releaseKeysMax: 4_096,
   releaseDelayMs: 250,
   snapshotsMax: 2,

@@ -43,12 +43,12 @@ test('runs that compaction and replacement leave behind are removed, also by the
   const appended: Promise<unknown>[] = [];
   for (let index = 1; index <= 900; index++) appended.push(commit({ group, entries: [entry(index, 10)] }));
   await Promise.all(appended);
-  await commit({ group, compactTo: 850 });
+  await commit({ group, entries: [entry(901, 10_000)], compactTo: 850 });
   await store.close();
-  expect(await runCount()).toBe(900 - storageTuning.garbageDeletesMax);
+  expect(await runCount()).toBe(901 - storageTuning.garbageDeletesMax);
 
   const again = openLog(directory.path);
-  expect(again.span(group)).toEqual({ first: 851, last: 900 });
+  expect(again.span(group)).toEqual({ first: 851, last: 901 });
   await new Promise((resolve) =>
     again.commit(
       [{ group, replica: { ...replica, generation: 2, start: { ...start, index: 2_000, term: 1 } } }],
@@ -58,6 +58,15 @@ test('runs that compaction and replacement leave behind are removed, also by the
   await until(() => again.leftOverRuns === 0);
   await again.close();
   expect(await runCount()).toBe(0);
+});
+
+test('entries leave the memory after a while, however few they are', async () => {
+  const store = openLog(directory.path);
+  await new Promise((resolve) => store.commit([{ group, replica, entries: [entry(1, 10)] }], resolve));
+  expect(store.cacheBytes).toBeGreaterThan(0);
+  await until(() => store.cacheBytes === 0);
+  expect(store.entries(group, 1, 2, 1e9)).toEqual([entry(1, 10)]);
+  await store.close();
 });
 
 test('entries are evicted from memory once they are durable, and read back from the disk', async () => {

@@ -21,8 +21,8 @@ export interface LogPlan {
   /** Returns the low half of the checksum of the run. */
   putRun(group: LmdbLogGroup, head: RunHead, entries: readonly Entry[]): number;
   deleteRun(group: LmdbLogGroup, epoch: number, first: number): void;
-  /** The run may go at any time after this commit. */
-  abandonRun(group: LmdbLogGroup, epoch: number, first: number): void;
+  /** The run may go at any time after this commit. `bytes`: of one that was compacted away. */
+  abandonRun(group: LmdbLogGroup, epoch: number, first: number, bytes?: number): void;
   readRun(group: LmdbLogGroup, first: number): readonly Entry[];
 }
 
@@ -230,7 +230,7 @@ export class LmdbLogGroup {
     let whole = 0;
     while (whole < this.#runs.length && (this.#runs[whole + 1]?.first ?? this.last + 1) <= index + 1) whole++;
     for (const run of this.#runs.splice(0, whole)) {
-      plan.abandonRun(this, this.epoch, run.first);
+      plan.abandonRun(this, this.epoch, run.first, run.bytes);
       this.payloadBytes -= run.bytes;
     }
     const passed = this.#terms.findLastIndex((span) => span.from <= index + 1);

@@ -24,6 +24,7 @@ import {
   type RunHead,
   runKey,
 } from './log-format.ts';
+import { LogGarbage } from './log-garbage.ts';
 import { type AbandonedRun, recoverLogs } from './log-recovery.ts';
 import { ReadPages } from './read-pages.ts';
 
@@ -81,8 +82,9 @@ export class LmdbLogStore implements LogStore {
   /** Groups with cached entries; the one that was appended to least recently comes first. */
   readonly #recent = new Set<LmdbLogGroup>();
   /** Left-over runs whose abandonment is part of a written transaction. */
-  #garbage: AbandonedRun[];
+  readonly #garbage: LogGarbage;
   #garbageTimer: TimerId | undefined;
+  #ageTimer: TimerId | undefined;
 
   constructor(environment: LmdbEnvironment, meta: LmdbTable, options: LmdbLogOptions) {
     this.#environment = environment;
@@ -98,7 +100,7 @@ export class LmdbLogStore implements LogStore {
       runs: this.#runs,
     });
     this.#groups = recovered.groups;
-    this.#garbage = recovered.garbage;
+    this.#garbage = new LogGarbage(recovered.garbage);
     this.#writer = new LmdbWriter(
       environment,
       meta,
@@ -109,7 +111,7 @@ export class LmdbLogStore implements LogStore {
         },
         durable: (works) => this.#durable(works),
         writeBackground: () => {
-          this.#collect();
+          this.#remove(this.#garbage.takeMany());
           return undefined;
         },
       },
@@ -223,7 +225,7 @@ export class LmdbLogStore implements LogStore {
 
   /** Stored runs that nothing refers to any more and that wait for their removal. */
   get leftOverRuns(): number {
-    return this.#garbage.length;
+    return this.#garbage.count;
   }
 
   /** LMDB transactions since the environment was made. */
@@ -235,6 +237,7 @@ export class LmdbLogStore implements LogStore {
   async close(): Promise<void> {
     if (this.#garbageTimer !== undefined) this.#timers.clear(this.#garbageTimer);
     await this.#writer.close();
+    if (this.#ageTimer !== undefined) this.#timers.clear(this.#ageTimer);
     await this.#environment.close();
   }
 
@@ -279,21 +282,19 @@ export class LmdbLogStore implements LogStore {
         if (value === undefined) table.remove(key);
         else table.put(key, value);
       }
-      for (const run of work.abandoned) this.#garbage.push(run);
+      this.#garbage.add(work.abandoned);
     }
-    this.#collect();
+    this.#remove(this.#garbage.takeFor(works.reduce((sum, { bytes }) => sum + bytes, 0)));
   }
 
-  /** Left-overs go a few at a time, with transactions that are written anyway. */
-  #collect(): void {
-    for (const run of this.#garbage.splice(0, storageTuning.garbageDeletesMax)) {
-      this.#runs.remove(runKey(run.group, run.epoch, run.first));
-    }
+  #remove(runs: readonly AbandonedRun[]): void {
+    for (const run of runs) this.#runs.remove(runKey(run.group, run.epoch, run.first));
   }
 
   #durable(works: readonly LogWork[]): void {
     for (const work of works) for (const group of work.groups) group.cache.unpin();
     this.#evict();
+    this.#ageLater();
     this.#collectLater();
   }
 
@@ -302,20 +303,35 @@ export class LmdbLogStore implements LogStore {
     const goal = this.#cacheBytesMax * 0.75;
     for (const log of this.#recent) {
       if (this.#cacheBytes <= goal) return;
-      const before = log.cache.bytes;
-      log.cache.evict(this.#cacheBytes - goal);
-      this.#cacheBytes += log.cache.bytes - before;
-      if (log.cache.bytes === 0) this.#recent.delete(log);
+      this.#shrink(log, () => log.cache.evict(this.#cacheBytes - goal));
     }
+  }
+
+  #ageLater(): void {
+    if (this.#recent.size === 0) return;
+    this.#ageTimer ??= this.#timers.set(storageTuning.entryCacheMs, () => {
+      this.#ageTimer = undefined;
+      for (const log of this.#recent) this.#shrink(log, () => log.cache.age());
+      this.#ageLater();
+    });
+  }
+
+  #shrink(log: LmdbLogGroup, drop: () => void): void {
+    const before = log.cache.bytes;
+    drop();
+    this.#cacheBytes += log.cache.bytes - before;
+    if (log.cache.bytes === 0) this.#recent.delete(log);
   }
 
   /** Without traffic, left-overs get transactions of their own, with pauses. */
   #collectLater(): void {
-    if (this.#garbage.length === 0 || this.#garbageTimer !== undefined) return;
+    if (this.#garbage.count === 0 || this.#garbageTimer !== undefined) return;
+    const { counter } = this.#writer;
     this.#garbageTimer = this.#timers.set(storageTuning.garbageDelayMs, () => {
       this.#garbageTimer = undefined;
-      if (this.#garbage.length === 0 || this.#writer.failure !== undefined) return;
-      this.#writer.requestBackground();
+      if (this.#garbage.count === 0 || this.#writer.failure !== undefined) return;
+      // One transaction meanwhile may be the last one that was asked for here.
+      if (this.#writer.counter <= counter + 1) this.#writer.requestBackground();
       this.#collectLater();
     });
   }
@@ -371,8 +387,8 @@ class Plan implements LogPlan {
     this.#add(this.#tables.runs, group, epoch, first, undefined);
   }
 
-  abandonRun(group: LmdbLogGroup, epoch: number, first: number): void {
-    this.abandoned.push({ group: group.key, epoch, first });
+  abandonRun(group: LmdbLogGroup, epoch: number, first: number, bytes?: number): void {
+    this.abandoned.push({ group: group.key, epoch, first, bytes });
   }
 
   readRun(group: LmdbLogGroup, first: number): readonly Entry[] {

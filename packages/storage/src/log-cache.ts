@@ -10,6 +10,8 @@ export class LogCache {
   first: number;
   bytes = 0;
   readonly #pins: number[] = [];
+  /** What was appended since the last call of `age`. */
+  #youngBytes = 0;
 
   constructor(first: number) {
     this.first = first;
@@ -27,6 +29,7 @@ export class LogCache {
   append(entries: readonly Entry[]): void {
     for (const entry of withoutFrames(entries)) {
       this.entries.push(entry);
+      this.#youngBytes += cost(entry);
       this.bytes += cost(entry);
     }
   }
@@ -60,6 +63,12 @@ export class LogCache {
     while (index < limit && freed < bytes)
       freed += cost(must(this.entries[index++ - this.first], 'an entry'));
     this.#drop(index);
+  }
+
+  /** Drops the durable entries that were here at the last call already. */
+  age(): void {
+    this.evict(this.bytes - this.#youngBytes);
+    this.#youngBytes = 0;
   }
 
   #drop(index: number): void {

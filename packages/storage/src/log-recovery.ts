@@ -29,6 +29,8 @@ export interface AbandonedRun {
   readonly group: Uint8Array;
   readonly epoch: number;
   readonly first: number;
+  /** Of its entries, if it was compacted away: its log will need as much room again. */
+  readonly bytes?: number | undefined;
 }
 
 /**

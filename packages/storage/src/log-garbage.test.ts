@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest';
+import { storageTuning } from './limits.ts';
+import { LogGarbage } from './log-garbage.ts';
+import type { AbandonedRun } from './log-recovery.ts';
+
+function runs(size: { readonly bytes?: number }): AbandonedRun[] {
+  return Array.from({ length: 1_000 }, (_, first) => ({
+    group: new Uint8Array(8),
+    epoch: 1,
+    first,
+    ...size,
+  }));
+}
+
+test('compacted runs go a little faster than new ones come, whatever was written while there were none', () => {
+  const garbage = new LogGarbage([]);
+  garbage.takeFor(1e9);
+  garbage.add(runs({ bytes: 10_000 }));
+  const taken = Array.from({ length: 800 }, () => garbage.takeFor(1_000)).flat();
+  expect(taken.map(({ first }) => first)).toEqual(Array.from({ length: 90 }, (_, first) => first));
+});
+
+test('the runs of a replica that is gone wait for nothing but the limit of a transaction', () => {
+  expect(new LogGarbage(runs({})).takeFor(1)).toHaveLength(storageTuning.garbageDeletesMax);
+});

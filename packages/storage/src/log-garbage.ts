@@ -1,0 +1,46 @@
+import { storageTuning } from './limits.ts';
+import type { AbandonedRun } from './log-recovery.ts';
+
+/** A little more goes than comes, so that what waits gets less under any load. */
+const REMOVED_PER_WRITTEN = 1.125;
+
+/**
+ * Runs that nothing refers to any more, in the order in which they were left. While the log is written they go at the rate
+ * at which new ones come, which then take their pages. At every commit LMDB works through its list of free pages: with a
+ * whole compaction in that list, it cost as much as the sync.
+ */
+export class LogGarbage {
+  readonly #runs: AbandonedRun[];
+  /** What may go; negative after a run that was larger. */
+  #dueBytes = 0;
+
+  constructor(runs: AbandonedRun[]) {
+    this.#runs = runs;
+  }
+
+  get count(): number {
+    return this.#runs.length;
+  }
+
+  add(runs: readonly AbandonedRun[]): void {
+    for (const run of runs) this.#runs.push(run);
+  }
+
+  /** What goes with a transaction that writes so much. */
+  takeFor(writtenBytes: number): readonly AbandonedRun[] {
+    this.#dueBytes += REMOVED_PER_WRITTEN * writtenBytes;
+    let count = 0;
+    for (const { bytes = 0 } of this.#runs) {
+      if (this.#dueBytes <= 0 || count === storageTuning.garbageDeletesMax) break;
+      this.#dueBytes -= bytes;
+      count++;
+    }
+    this.#dueBytes = Math.min(this.#dueBytes, 0);
+    return this.#runs.splice(0, count);
+  }
+
+  /** What goes with a transaction of its own. */
+  takeMany(): readonly AbandonedRun[] {
+    return this.#runs.splice(0, storageTuning.garbageDeletesMax);
+  }
+}
