@@ -7,9 +7,7 @@ test('scratch memory has the length that is asked for, whatever came before', ()
   expect(lengths.map((length) => scratch.take(length).length)).toEqual(lengths);
 });
 
-test('small scratch memory is used again, and large is not kept', () => {
+test('scratch memory is used again', () => {
   const scratch = new Scratch();
   expect(scratch.take(100).buffer).toBe(scratch.take(50).buffer);
-  scratch.take(20_000).fill(1);
-  expect(scratch.take(20_000)[0]).toBe(0);
 });

@@ -30,7 +30,7 @@ const PASSES_MAX = 8;
 /** How often it is asked which stores may be gone. */
 const DOUBT_PERIOD_MS = 500;
 /** A few hundred small entries may be much work, and nobody else has a turn meanwhile. */
-const APPLY_MS_MAX = 20;
+const APPLY_MS_MAX = 5;
 
 /**
  * Drives all replicas of one store in one loop. A turn: the inbox goes into the cores; what may leave at

@@ -18,6 +18,8 @@ const EXPIRES_AT = 17;
 const HASH_BYTES = 8;
 const PLAIN_BYTES = 17 + HASH_BYTES;
 
+const itemScratch = new Scratch();
+
 export function recordVersion(record: Uint8Array): number {
   return getU53(record, 1);
 }
@@ -71,7 +73,6 @@ export class RecordTable {
   readonly #hasher: Hasher;
   readonly #changes: ChangeIndex;
   readonly #keyScratch = new Scratch();
-  readonly #itemScratch = new Scratch();
   readonly #nameAt: number;
   #shard: Shard | undefined;
   /** Bytes of the found record, if any is stored: valid until the next call to the store. */
@@ -151,7 +152,7 @@ export class RecordTable {
     const keyLength = key.length;
     const begin = keyLength + (expiresAt === 0 ? EXPIRES_AT : EXPIRES_AT + 8);
     const hashAt = begin + head.length + tail.length;
-    const item = this.#itemScratch.take(hashAt + HASH_BYTES);
+    const item = itemScratch.take(hashAt + HASH_BYTES);
     item.set(key, 0);
     item[keyLength] = expiresAt === 0 ? 0 : HAS_EXPIRY;
     setU53(item, keyLength + 1, revision);

@@ -9,6 +9,8 @@ import type { Shard } from './shard.ts';
 
 const DIRTY_ROWS_MAX = 4096;
 
+const rowScratch = new Scratch();
+
 /**
  * Session rows of all shards, decoded and cached. Rows that changed are written once per flush, however many
  * commands touched them.
@@ -22,7 +24,6 @@ export class SessionTable {
   readonly #store: StateStore;
   readonly #hasher: Hasher;
   readonly #changes: ChangeIndex;
-  readonly #scratch = new Scratch();
   readonly #bytesMax: number;
   #young: Map<number, SessionRow> = new Map();
   #old: Map<number, SessionRow> = new Map();
@@ -90,7 +91,7 @@ export class SessionTable {
   #write(row: SessionRow): void {
     const { shard, session, storedRevision, storedBytes } = row;
     assert(row.generation === shard.generation, () => `a late row of generation ${row.generation}`);
-    const stored = row.encode(this.#hasher, this.#scratch);
+    const stored = row.encode(this.#hasher, rowScratch);
     this.#store.put(row.key, stored);
     row.dirty = false;
     if (shard.openExport !== undefined) {
