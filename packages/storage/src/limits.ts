@@ -4,9 +4,11 @@ import type { TransactionLimits } from './lmdb-writer.ts';
 const mebibyte = 1024 * 1024;
 
 export interface StorageTuning {
-  /** Deletes of log runs that nothing refers to any more, taken along by each log transaction. */
+  /** Deletes of log runs that nothing refers to any more, taken along by each log transaction beyond as many as it puts. */
   readonly garbageDeletesMax: number;
+  /** They get a transaction of their own when less than so much was written in so long. */
   readonly garbageDelayMs: number;
+  readonly garbageQuietBytesMax: number;
   /** Recent entries of all groups, kept in memory. */
   readonly entryCacheBytesMax: number;
   /**
@@ -31,6 +33,7 @@ export interface StorageTuning {
 export const storageTuning: StorageTuning = {
   garbageDeletesMax: 256,
   garbageDelayMs: 100,
+  garbageQuietBytesMax: 64 * 1024,
   entryCacheBytesMax: 64 * mebibyte,
   entryCacheMs: 100,
   releaseKeysMax: 4_096,

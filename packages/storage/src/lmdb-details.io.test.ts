@@ -45,7 +45,8 @@ test('runs that compaction and replacement leave behind are removed, also by the
   await Promise.all(appended);
   await commit({ group, entries: [entry(901, 10_000)], compactTo: 850 });
   await store.close();
-  expect(await runCount()).toBe(901 - storageTuning.garbageDeletesMax);
+  const puts = 2;
+  expect(await runCount()).toBe(901 - storageTuning.garbageDeletesMax - puts);
 
   const again = openLog(directory.path);
   expect(again.span(group)).toEqual({ first: 851, last: 901 });
@@ -207,6 +208,22 @@ test('state transactions keep their pace, unless there is much to write', async 
   for (let at = 0; at < checkpointLimits.putsMax; at++) put(at);
   commit();
   await until(() => answered === 3);
+  await store.close();
+});
+
+test('a table that is full goes to the disk without the transaction that is open by then', async () => {
+  const store = openVirtual(new VirtualTime());
+  const key = new Uint8Array([1]);
+  const commit = (): Promise<unknown> => new Promise((resolve) => store.commit(resolve));
+  await commit();
+  store.put(key, new Uint8Array(checkpointLimits.bytesMax));
+  const full = commit();
+  store.put(key, new Uint8Array(1));
+  expect(await full).toBeUndefined();
+  expect([store.snapshot()?.get(key)?.length, store.get(key)?.length]).toEqual([
+    checkpointLimits.bytesMax,
+    1,
+  ]);
   await store.close();
 });
 

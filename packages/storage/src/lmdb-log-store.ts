@@ -84,6 +84,7 @@ export class LmdbLogStore implements LogStore {
   /** Left-over runs whose abandonment is part of a written transaction. */
   readonly #garbage: LogGarbage;
   #garbageTimer: TimerId | undefined;
+  #writtenBytes = 0;
   #ageTimer: TimerId | undefined;
 
   constructor(environment: LmdbEnvironment, meta: LmdbTable, options: LmdbLogOptions) {
@@ -284,7 +285,10 @@ export class LmdbLogStore implements LogStore {
       }
       this.#garbage.add(work.abandoned);
     }
-    this.#remove(this.#garbage.takeFor(works.reduce((sum, { bytes }) => sum + bytes, 0)));
+    const bytes = works.reduce((sum, work) => sum + work.bytes, 0);
+    const puts = works.reduce((sum, work) => sum + work.puts, 0);
+    this.#writtenBytes += bytes;
+    this.#remove(this.#garbage.takeFor(bytes, puts));
   }
 
   #remove(runs: readonly AbandonedRun[]): void {
@@ -323,15 +327,14 @@ export class LmdbLogStore implements LogStore {
     if (log.cache.bytes === 0) this.#recent.delete(log);
   }
 
-  /** Without traffic, left-overs get transactions of their own, with pauses. */
+  /** With little traffic, left-overs get transactions of their own, with pauses. */
   #collectLater(): void {
     if (this.#garbage.count === 0 || this.#garbageTimer !== undefined) return;
-    const { counter } = this.#writer;
+    const busyAtBytes = this.#writtenBytes + storageTuning.garbageQuietBytesMax;
     this.#garbageTimer = this.#timers.set(storageTuning.garbageDelayMs, () => {
       this.#garbageTimer = undefined;
       if (this.#garbage.count === 0 || this.#writer.failure !== undefined) return;
-      // One transaction meanwhile may be the last one that was asked for here.
-      if (this.#writer.counter <= counter + 1) this.#writer.requestBackground();
+      if (this.#writtenBytes < busyAtBytes) this.#writer.requestBackground();
       this.#collectLater();
     });
   }

@@ -14,12 +14,16 @@ function runs(size: { readonly bytes?: number }): AbandonedRun[] {
 
 test('compacted runs go a little faster than new ones come, whatever was written while there were none', () => {
   const garbage = new LogGarbage([]);
-  garbage.takeFor(1e9);
+  garbage.takeFor(1e9, 1);
   garbage.add(runs({ bytes: 10_000 }));
-  const taken = Array.from({ length: 800 }, () => garbage.takeFor(1_000)).flat();
+  const taken = Array.from({ length: 800 }, () => garbage.takeFor(1_000, 1)).flat();
   expect(taken.map(({ first }) => first)).toEqual(Array.from({ length: 90 }, (_, first) => first));
 });
 
-test('the runs of a replica that is gone wait for nothing but the limit of a transaction', () => {
-  expect(new LogGarbage(runs({})).takeFor(1)).toHaveLength(storageTuning.garbageDeletesMax);
+test('the runs of a replica that is gone cost nothing of what is due', () => {
+  expect(new LogGarbage(runs({})).takeFor(1, 0)).toHaveLength(storageTuning.garbageDeletesMax);
+});
+
+test('a transaction of many groups removes more runs than it writes', () => {
+  expect(new LogGarbage(runs({ bytes: 100 })).takeFor(60_000, 600).length).toBeGreaterThan(600);
 });

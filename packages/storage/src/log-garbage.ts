@@ -26,12 +26,12 @@ export class LogGarbage {
     for (const run of runs) this.#runs.push(run);
   }
 
-  /** What goes with a transaction that writes so much. */
-  takeFor(writtenBytes: number): readonly AbandonedRun[] {
+  /** What goes with a transaction that writes so much, in so many puts. */
+  takeFor(writtenBytes: number, puts: number): readonly AbandonedRun[] {
     this.#dueBytes += REMOVED_PER_WRITTEN * writtenBytes;
     let count = 0;
     for (const { bytes = 0 } of this.#runs) {
-      if (this.#dueBytes <= 0 || count === storageTuning.garbageDeletesMax) break;
+      if (this.#dueBytes <= 0 || count === storageTuning.garbageDeletesMax + puts) break;
       this.#dueBytes -= bytes;
       count++;
     }

@@ -24,6 +24,8 @@ const LIVENESS_MS = 30_000;
 assert(LIVENESS_MS >= 10_000, 'elections need their time');
 /** Everything that is stored is looked through each time. */
 const LEFTOVERS_LOOK_MS = 500;
+/** An order to resume is repeated while it is refused: it must not take the time of all others. */
+const RESUME_MS = 2_000;
 /** A group that joins at the end, so that what was placed by hand is balanced, too. */
 const LAST_GID = 9_999;
 
@@ -116,8 +118,9 @@ export class Finale {
   #letMovesRun(): void {
     this.#ask('policy', { auto: false, moveBytesPerSecond: 0, movesPerStore: 4 });
     for (const { moveId, shard, paused } of openMoves(this.#config)) {
-      // Refused if it ends meanwhile: somebody may have cancelled it before. One that does not end is found below.
-      if (paused) this.#cluster.ask(this.#client, 'resume', { moveId, shard }, this.#leftMs);
+      // Refused if it ends meanwhile: somebody may have cancelled it before. One that stays paused is asked for again.
+      if (paused)
+        this.#cluster.ask(this.#client, 'resume', { moveId, shard }, Math.min(RESUME_MS, this.#leftMs));
     }
   }
 
@@ -181,7 +184,7 @@ export class Finale {
         () => open().length === 0 || isHeldBack(),
         () => `moves are still open: ${open().join(', ')}`,
       );
-      if (isHeldBack()) this.#letMovesRun();
+      if (open().length > 0 && isHeldBack()) this.#letMovesRun();
     }
   }
 

@@ -8,3 +8,9 @@ test('advances end when more than two were lost, and begin again as those are fo
   credit.lose(500, 50_000);
   expect([50_000, 50_499, 50_500].map((nowMs) => credit.advance(nowMs))).toEqual([0, 0, 1_000]);
 });
+
+test('the largest loss stops the lending for eight seconds', () => {
+  const credit = new Credit(1_000);
+  credit.lose(1e9, 0);
+  expect([7_999, 8_000].map((nowMs) => credit.advance(nowMs))).toEqual([0, 1_000]);
+});

@@ -2,6 +2,8 @@
 const FORGIVEN_MS = 1_000;
 /** So many advances may be lost before there are no more. */
 const LOSSES_MAX = 2;
+/** However much was lost: honest newcomers must not pay for an attack long after it. */
+const DEBT_MS_MAX = 10_000;
 
 /**
  * Bytes that a newcomer may send before it has shown that they make sense. Any number of honest ones get their advance.
@@ -22,6 +24,7 @@ export class Credit {
 
   /** Somebody left who had spent so much of its advance, and never asked for what can be answered. */
   lose(bytes: number, nowMs: number): void {
-    this.#forgivenAtMs = Math.max(this.#forgivenAtMs, nowMs) + (FORGIVEN_MS * bytes) / this.#advanceBytes;
+    const debtMs = Math.max(0, this.#forgivenAtMs - nowMs) + (FORGIVEN_MS * bytes) / this.#advanceBytes;
+    this.#forgivenAtMs = nowMs + Math.min(debtMs, DEBT_MS_MAX);
   }
 }

@@ -109,7 +109,7 @@ test.each([
       return accepted[at] as Visitor;
     };
     // So many that what they lose is not forgiven while the test runs.
-    for (let left = 30; left > 0; left--) await visit('guest');
+    for (let left = 12; left > 0; left--) await visit('guest');
     await until(() => accepted.every(({ heard }) => heard >= MESSAGES / 4 - 1));
     for (const { socket } of accepted) {
       socket.vouch(standing);
@@ -118,7 +118,7 @@ test.each([
     await until(() => accepted.every(({ isClosed }) => isClosed));
     const guest = await visit('guest');
     const later = await visit('customer');
-    await until(() => later.heard === MESSAGES);
+    await until(() => later.heard === MESSAGES && (!isRead || guest.heard >= MESSAGES / 4 - 1));
     expect(guest.heard >= MESSAGES / 4 - 1).toBe(isRead);
   },
 );

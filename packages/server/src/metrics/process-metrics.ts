@@ -1,7 +1,7 @@
 import { collectDefaultMetrics, Registry } from 'prom-client';
 
 /** The delay of the event loop is sampled so often, ms: each sample wakes the process, even an idle one. */
-const LOOP_SAMPLE_MS = 20;
+export const LOOP_SAMPLE_MS = 20;
 
 /** Memory, processor, garbage collection and delay of the event loop, under the names that all Node programs use. */
 export class ProcessMetrics {
