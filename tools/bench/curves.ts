@@ -16,6 +16,7 @@ import { connect, type Db } from '../../packages/client/src/index.ts';
 import { Cluster } from '../../test/process/harness/cluster.ts';
 import { removeDirectories } from '../../test/process/harness/places.ts';
 import { endAll } from '../../test/process/harness/running.ts';
+import { targetOf } from './db-target.ts';
 import { bytesOf, say } from './move-bench.ts';
 import { type Plot, plotSvg, type Series } from './plot.ts';
 
@@ -61,41 +62,34 @@ function operationsOf({ kind = 'put', keys = KEYS, valueBytes = VALUE_BYTES }: S
 async function measure(db: Db, shape: Shape, operations = operationsOf(shape)): Promise<LoadResult> {
   const { callers = CALLERS, rate } = shape;
   const plan: LoadPlan = { callers, rate, seconds: Number(options.seconds), warmupSeconds: WARMUP_SECONDS };
-  const target = {
-    put: (key: Uint8Array, value: Uint8Array) => db.put(key, value),
-    get: (key: Uint8Array) => db.get(key),
-    append: (key: Uint8Array, value: Uint8Array) => db.append(key, value),
-    scan: () => Promise.reject(new Error('no curve scans')),
-  };
-  return await runLoad(plan, operations, [target]);
+  return await runLoad(plan, operations, [targetOf(db)]);
 }
 
 const perSecond = ({ operations, seconds }: LoadResult): number => Math.round(operations / seconds);
 
-/** Points of one line, measured one after the other. */
-async function line(
-  name: string,
+/** Puts and gets over the same keys. `prepare` writes all of them, so that each get finds a value of the size that is meant. */
+async function putsAndGets(
   xs: readonly number[],
-  measured: (x: number) => Promise<number>,
-): Promise<Series> {
-  const points: [number, number][] = [];
+  prepare: (x: number, run: (db: Db, shape: Shape) => Promise<void>) => Promise<void>,
+): Promise<readonly Series[]> {
+  const puts: [number, number][] = [];
+  const gets: [number, number][] = [];
   for (const x of xs) {
-    const y = await measured(x);
-    points.push([x, y]);
-    say(`${name} at ${x.toLocaleString('en')}: ${y.toLocaleString('en')}`);
+    await prepare(x, async (db, shape) => {
+      puts.push([x, perSecond(await measure(db, shape))]);
+      gets.push([x, perSecond(await measure(db, { ...shape, kind: 'get' }))]);
+    });
+    say(`at ${x.toLocaleString('en')}: ${puts.at(-1)?.[1]} puts/s, ${gets.at(-1)?.[1]} gets/s`);
   }
-  return { name, points };
+  return [
+    { name: 'puts', points: puts },
+    { name: 'gets', points: gets },
+  ];
 }
 
-/** Puts and gets over the same keys; the puts of the first point leave something to get. */
-async function putsAndGets(
-  db: Db,
-  xs: readonly number[],
-  shapeOf: (x: number) => Shape,
-): Promise<readonly Series[]> {
-  const of = (kind: 'put' | 'get') => (x: number) =>
-    measure(db, { ...shapeOf(x), kind }).then((result) => perSecond(result));
-  return [await line('puts', xs, of('put')), await line('gets', xs, of('get'))];
+async function filled(db: Db, shape: Shape): Promise<Shape> {
+  await operationsOf(shape).preload(targetOf(db), dice(7));
+  return shape;
 }
 
 const curves: Record<string, () => Promise<Plot>> = {
@@ -103,9 +97,12 @@ const curves: Record<string, () => Promise<Plot>> = {
     title: 'Throughput over callers',
     x: 'callers, each with one operation in flight',
     y: 'operations a second',
-    series: await withDb(2, (db) =>
-      putsAndGets(db, [1, 4, 16, 64, 128, 256, 512, 1_024, 2_048, 4_096], (callers) => ({ callers })),
-    ),
+    series: await withDb(2, async (db) => {
+      await filled(db, {});
+      return await putsAndGets([1, 4, 16, 64, 128, 256, 512, 1_024, 2_048, 4_096], (callers, run) =>
+        run(db, { callers }),
+      );
+    }),
   }),
 
   values: async () => ({
@@ -113,51 +110,33 @@ const curves: Record<string, () => Promise<Plot>> = {
     x: 'bytes of a value',
     y: 'operations a second',
     series: await withDb(2, (db) =>
-      putsAndGets(db, [16, 128, 1_024, 4_096, 16_384, 65_536], (valueBytes) => ({ valueBytes, keys: 5_000 })),
+      putsAndGets([16, 128, 1_024, 4_096, 16_384, 65_536], async (valueBytes, run) =>
+        run(db, await filled(db, { valueBytes, keys: 5_000 })),
+      ),
     ),
   }),
 
-  groups: async () => {
-    const xs = [1, 3, 16, 64];
-    const of = (kind: 'put' | 'get') => (groups: number) =>
-      withDb(groups, async (db) => {
-        await measure(db, { kind: 'put' });
-        return perSecond(await measure(db, { kind }));
-      });
-    return {
-      title: `Throughput over groups on the same three stores, ${CALLERS} callers`,
-      x: 'data groups',
-      y: 'operations a second',
-      series: [await line('puts', xs, of('put')), await line('gets', xs, of('get'))],
-    };
-  },
+  groups: async () => ({
+    title: `Throughput over groups on the same three stores, ${CALLERS} callers`,
+    x: 'data groups',
+    y: 'operations a second',
+    series: await putsAndGets([1, 3, 16, 64], (groups, run) =>
+      withDb(groups, async (db) => run(db, await filled(db, {}))),
+    ),
+  }),
 
   data: async () => {
     const xs = [1e7, 1e8, 1e9, 4e9].filter((bytes) => bytes <= bytesOf(options['data-max']));
     const valueBytes = 4_096;
-    const puts: [number, number][] = [];
-    const gets: [number, number][] = [];
-    await withDb(2, async (db) => {
-      for (const bytes of xs) {
-        const shape = { keys: Math.round(bytes / valueBytes), valueBytes };
-        const put = (key: Uint8Array, value: Uint8Array): Promise<unknown> => db.put(key, value);
-        const refuse = (): never => {
-          throw new Error('only puts fill');
-        };
-        await operationsOf(shape).preload({ put, get: refuse, append: refuse, scan: refuse }, dice(7));
-        puts.push([bytes, perSecond(await measure(db, shape))]);
-        gets.push([bytes, perSecond(await measure(db, { ...shape, kind: 'get' }))]);
-        say(`${bytes / 1e6} MB: ${puts.at(-1)?.[1]} puts/s, ${gets.at(-1)?.[1]} gets/s`);
-      }
-    });
     return {
       title: `Throughput over data, values of ${valueBytes} bytes, ${CALLERS} callers`,
       x: 'bytes of all records',
       y: 'operations a second',
-      series: [
-        { name: 'puts', points: puts },
-        { name: 'gets', points: gets },
-      ],
+      series: await withDb(2, (db) =>
+        putsAndGets(xs, async (bytes, run) =>
+          run(db, await filled(db, { keys: Math.round(bytes / valueBytes), valueBytes })),
+        ),
+      ),
     };
   },
 
@@ -166,7 +145,7 @@ const curves: Record<string, () => Promise<Plot>> = {
     const points: Record<keyof typeof percentiles, [number, number][]> = { p50: [], p99: [] };
     await withDb(2, async (db) => {
       await measure(db, {});
-      for (const rate of [500, 1_000, 2_000, 4_000, 8_000, 12_000, 16_000, 20_000, 24_000, 28_000, 32_000]) {
+      for (const rate of [500, 1_000, 2_000, 4_000, 8_000, 16_000, 24_000, 32_000, 48_000, 64_000, 96_000]) {
         // So many may wait that a queue shows as latency, not as a lower rate.
         const result = await measure(db, { rate, callers: 20_000 });
         for (const [name, part] of Object.entries(percentiles))

@@ -93,6 +93,7 @@ export function plotSvg({ title, x, y, series }: Plot): string {
   });
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${HEIGHT}" fill="#666" font-family="sans-serif" font-size="12">`,
+    `<title>${title}</title>`,
     '<style>.grid{stroke:#888;stroke-opacity:.3}</style>',
     text(WIDTH / 2, 20, title, 'text-anchor="middle" font-size="14"'),
     ...grid,

@@ -1,0 +1,86 @@
+// What a long time at full load does to the stores: rate, memory and the longest stall of their loops, step by step.
+//
+//   node tools/bootstrap.mjs tools/bench/soak.ts [--seconds 600] [--step 30] [--callers 512] [--workload put]
+//
+// Memory is what a process holds of its own: the pages of data files, which the system takes back at will, are left out.
+import { readFileSync } from 'node:fs';
+import { dice } from '../../packages/cli/src/bench/dice.ts';
+import { runLoad } from '../../packages/cli/src/bench/load.ts';
+import { type BenchTarget, Operations } from '../../packages/cli/src/bench/operations.ts';
+import { workloads } from '../../packages/cli/src/bench/workloads.ts';
+import { connect } from '../../packages/client/src/index.ts';
+import { LOOP_SAMPLE_MS } from '../../packages/server/src/metrics/process-metrics.ts';
+import { Cluster, type DevStore } from '../../test/process/harness/cluster.ts';
+import { removeDirectories } from '../../test/process/harness/places.ts';
+import { endAll } from '../../test/process/harness/running.ts';
+import { targetOf } from './db-target.ts';
+import { readOptions, say } from './move-bench.ts';
+
+const options = readOptions(
+  'Loads a cluster fully, and prints rate, memory and stalls of its stores over time.',
+  {
+    seconds: { fallback: '600', help: 'length of the run' },
+    step: { fallback: '30', help: 'seconds between two lines' },
+    callers: { fallback: '512', help: 'operations in flight' },
+    workload: { fallback: 'put', help: 'one of those of `flotilla bench`' },
+  },
+);
+
+interface Vitals {
+  readonly memoryMiB: number;
+  /** How late a timer came at worst, since the last look. Waiting for a core counts, too. */
+  readonly stallMs: number;
+  readonly reads: number;
+  readonly leaseReads: number;
+}
+
+async function vitalsOf({ pid, address }: DevStore): Promise<Vitals> {
+  const lines = (await (await fetch(`http://${address}/metrics`)).text()).split('\n');
+  const sum = (name: string): number =>
+    lines.reduce((total, line) => total + (line.startsWith(name) ? Number(line.split(' ').at(-1)) : 0), 0);
+  const kibibytes = Number(/^RssAnon:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
+  return {
+    memoryMiB: Math.round(kibibytes / 1024),
+    stallMs: Math.round(1000 * sum('nodejs_eventloop_lag_max_seconds')) - LOOP_SAMPLE_MS,
+    reads: sum('flotilla_read_batches_total'),
+    leaseReads: sum('flotilla_read_batches_total{basis="lease"}'),
+  };
+}
+
+async function soak({ stores }: Cluster, target: BenchTarget, operations: Operations): Promise<void> {
+  const plan = {
+    callers: Number(options.callers),
+    rate: undefined,
+    seconds: Number(options.step),
+    warmupSeconds: 0,
+  };
+  await operations.preload(target, dice(7));
+  let vitals = await Promise.all(stores.map(vitalsOf));
+  const each = (field: keyof Vitals): number[] => vitals.map((store) => store[field]);
+  for (let second = plan.seconds; second <= Number(options.seconds); second += plan.seconds) {
+    const load = await runLoad(plan, operations, [target]);
+    vitals = await Promise.all(stores.map(vitalsOf));
+    say(
+      `${second} s: ${Math.round(load.operations / load.seconds)}/s, p99 ${load.latencies.percentileMs(99)} ms, ` +
+        `${load.errors} errors; memory ${each('memoryMiB').join(', ')} MiB; longest stalls ${each('stallMs').join(', ')} ms`,
+    );
+  }
+  const total = (field: keyof Vitals): number => each(field).reduce((left, right) => left + right);
+  say(`${total('leaseReads')} of ${total('reads')} batches of reads were answered under a lease`);
+}
+
+const workload = Object.entries(workloads).find(([name]) => name === options.workload)?.[1];
+if (workload === undefined) throw new Error(`--workload: there is none called "${options.workload}"`);
+try {
+  const cluster = await Cluster.start();
+  await using db = await connect({ endpoints: [...cluster.endpoints], timeoutMs: 60_000 });
+  const { distribution } = workload;
+  await soak(
+    cluster,
+    targetOf(db),
+    new Operations({ workload, distribution, keys: 100_000, valueBytes: 128 }),
+  );
+} finally {
+  await endAll();
+  removeDirectories();
+}
