@@ -1,3 +1,4 @@
+import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { CALLERS, CLIENTS } from './cluster-shape.ts';
 import { simCommand } from './report.ts';
@@ -19,7 +20,7 @@ const usage = `usage: ${simCommand} [options]
   --think MS    mean pause of a caller between an answer and its next call (default: from the seed)
   --burst N     calls that a caller begins in one turn (default: from the seed, client by client)
   --faults a,b  only these kinds: ${faultKinds.join(', ')}
-  --workers N   threads that share the seeds (default 1)
+  --workers N   threads that share the seeds (default: one for each 50 seeds, at most the cores, at most 8)
   --all         go on after a seed that failed
   --twice       run every seed twice and compare the event hashes (always done with every hundredth seed)
   --trace       print every event (with one seed)
@@ -128,7 +129,7 @@ export function simOptions(args: readonly string[]): SimOptions | undefined {
   return {
     first: count('seed', 0, 0xffff_ffff) ?? Date.now() % 0x1_0000_0000,
     seeds,
-    workers: Math.min(count('workers', 1, 64) ?? 1, seeds),
+    workers: Math.min(count('workers', 1, 64) ?? usualWorkers(seeds), seeds),
     goOn: values.all === true,
     twice: values.twice === true,
     trace: values.trace === true && seeds === 1,
@@ -149,4 +150,12 @@ export function simOptions(args: readonly string[]): SimOptions | undefined {
       ...(faults === undefined ? {} : { faults }),
     },
   };
+}
+
+/** Each thread compiles everything for itself, which pays off over so many seeds, and takes up to a gigabyte. */
+const SEEDS_PER_WORKER = 50;
+const USUAL_WORKERS_MAX = 8;
+
+function usualWorkers(seeds: number): number {
+  return Math.min(Math.ceil(seeds / SEEDS_PER_WORKER), availableParallelism(), USUAL_WORKERS_MAX);
 }
