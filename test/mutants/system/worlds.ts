@@ -14,8 +14,16 @@ export const movingLong: World = { seconds: 12, movesMs: 250, groups: 3, thinkMs
 /** A disk is lost now and then. */
 export const wiped: World = { seconds: 12, movesMs: 1_000, groups: 3, thinkMs: 60, faults: ['blank-disk'] };
 
-/** Writers outrun the copies of shards. */
-export const outrun: World = { seconds: 10, movesMs: 800, stores: 3, groups: 2, thinkMs: 8, faults: [] };
+/** Writers outrun the copies of shards. In bursts they would make histories that are too large to decide. */
+export const outrun: World = {
+  seconds: 10,
+  movesMs: 800,
+  stores: 3,
+  groups: 2,
+  thinkMs: 8,
+  burst: 1,
+  faults: [],
+};
 
 /** Three stores, two groups between which shards move all the time, and callers that hardly think. */
 export const hot: World = { seconds: 6, movesMs: 100, stores: 3, groups: 2, thinkMs: 12 };
