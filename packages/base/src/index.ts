@@ -32,6 +32,6 @@ export { putU32, putU32Big, putU53, putU53Big, u32At, u32BigAt, u64BigAt } from 
 export { Prng } from './prng.ts';
 export type { ConfState, Entry, HardState, Message, RaftId, SnapshotMeta } from './raft-values.ts';
 export { APPEND_THREAD, APPLY_THREAD, EntryKind, MessageKind } from './raft-values.ts';
-export * from './scratch.ts';
+export { Scratch } from './scratch.ts';
 export { VirtualTime } from './virtual-time.ts';
 export { Xxh64 } from './xxh64.ts';

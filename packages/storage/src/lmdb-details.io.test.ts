@@ -329,7 +329,8 @@ test('keys that LMDB cannot hold are a fault of the caller', async () => {
   expect(() => store.put(new Uint8Array(), new Uint8Array())).toThrow(/1 to 1900 bytes/);
   expect(() => store.put(new Uint8Array(1_901), new Uint8Array())).toThrow(/1 to 1900 bytes/);
   store.put(new Uint8Array(1_900).fill(1), new Uint8Array([1]));
-  expect(store.pendingBytes).toBeGreaterThan(1_900);
+  // The key, four words beside it, and the smallest cell.
+  expect(store.pendingBytes).toBe(1_900 + 16 + 16);
   const failure = new Promise((resolve) => store.commit(resolve));
   expect(await failure).toBeUndefined();
   expect(store.pendingBytes).toBe(0);

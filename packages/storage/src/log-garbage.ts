@@ -7,7 +7,7 @@ const REMOVED_PER_WRITTEN = 1.125;
 /**
  * Runs that nothing refers to any more, in the order in which they were left. While the log is written they go at the rate
  * at which new ones come, which then take their pages. At every commit LMDB works through its list of free pages: with a
- * whole compaction in that list, it cost as much as the sync.
+ * whole compaction in that list, that took a twentieth of all processor time.
  */
 export class LogGarbage {
   readonly #runs: AbandonedRun[];

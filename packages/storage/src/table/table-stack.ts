@@ -6,7 +6,7 @@ import { TableCursor } from './table-cursor.ts';
 
 /**
  * The memory tables in front of the disk. Each goes the same way: active, sealed while its checkpoint is written, cache
- * until the next one is durable, spare, and active again. So a store under steady load allocates nothing for them.
+ * until the next one is durable, spare, and active again. So a store under steady load keeps their large arrays.
  */
 export class TableStack {
   #active = new MemoryTable();
