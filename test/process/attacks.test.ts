@@ -117,6 +117,8 @@ test('noise, oversized frames, half-open and slow connections at all ports distu
   const { clusterId } = await db.admin.status();
   await attack(megabytes / 10, clusterId);
   const before = await Promise.all(cluster.endpoints.map(residentMiB));
+  // The first `fetch` holds up this process, and the calls under way with it: they must not count as calm ones.
+  await customers.more(10 * CALLERS);
   customers.latencies();
   // A hundredth of them is what is compared: as many as come during a short attack.
   await customers.more(megabytes > 100 ? 4_000 : 1_000);

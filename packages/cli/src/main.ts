@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 import { enableCompileCache } from 'node:module';
+import { restartForStore } from './engine.ts';
 import { CommandFailure, failureOf, failureText } from './failure.ts';
 
 /** The `flotilla` command. The rest is loaded only once this Node is known to be able to run it. */
@@ -13,6 +14,8 @@ if (major < wantedMajor) {
   process.stderr.write(`${failureText(failureOf(new CommandFailure(message)))}\n`);
   process.exit(1);
 }
+
+restartForStore(process);
 
 // Parsed modules are kept between runs: commands and stores start in half the time.
 enableCompileCache();
