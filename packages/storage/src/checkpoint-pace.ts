@@ -32,7 +32,9 @@ export class CheckpointPace {
 
   /** Nothing is gained by gathering more, though nobody is in a hurry. */
   get isBulk(): boolean {
-    return this.#bulkBytes >= checkpointLimits.bulkBytesMin && this.#bulkBytes > this.#bytes / 2;
+    // Replicas get the same pages at the same time, and must not all write them at once.
+    const bytesMin = checkpointLimits.bulkBytesMin * (this.#paceMs / checkpointLimits.paceMs);
+    return this.#bulkBytes >= bytesMin && this.#bulkBytes > this.#bytes / 2;
   }
 
   committed(bytes: number, urgency: CommitUrgency): void {

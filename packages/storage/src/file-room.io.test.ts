@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, expect, test } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
 import { FileRoom } from './file-room.ts';
 import { LmdbEnvironment } from './lmdb-environment.ts';
 
@@ -9,10 +9,12 @@ const mebibyte = 1024 * 1024;
 const cleanups: (() => void | Promise<void>)[] = [];
 
 afterEach(async () => {
+  vi.useRealTimers();
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
 function open(): { environment: LmdbEnvironment; size: () => number } {
+  vi.useFakeTimers({ toFake: ['performance'] });
   const path = mkdtempSync(join(tmpdir(), 'flotilla-room-'));
   const environment = new LmdbEnvironment(path);
   cleanups.push(
@@ -26,7 +28,7 @@ async function grow(room: FileRoom): Promise<void> {
   while (room.need() !== 'none') await new Promise<void>((done) => room.grow(done));
 }
 
-test('room is made up to 32 MiB behind the used pages, and what the file holds stays as it is', async () => {
+test('room is made up to 8 MiB behind the used pages, the second half in small steps, and what the file holds stays as it is', async () => {
   const { environment, size } = open();
   const table = environment.table('records');
   const value = new Uint8Array(4096).fill(7);
@@ -43,7 +45,15 @@ test('room is made up to 32 MiB behind the used pages, and what the file holds s
   cleanups.push(() => room.close());
   expect(room.need()).toBe('now');
   await grow(room);
-  expect(size() - environment.usedBytes()).toBeGreaterThanOrEqual(32 * mebibyte);
+  for (let look = 0; look < 15; look++) {
+    const before = size();
+    vi.advanceTimersByTime(50);
+    await grow(room);
+    expect(size() - before).toBe(mebibyte / 4);
+  }
+  vi.advanceTimersByTime(50);
+  expect(room.need()).toBe('none');
+  expect(size() - environment.usedBytes()).toBeGreaterThanOrEqual(8 * mebibyte);
   const grown = size();
   await put(500, 1_000);
   // The new pages lie in the room: the file did not become longer.

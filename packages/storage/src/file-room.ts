@@ -2,17 +2,17 @@ import { close, fdatasync, fstatSync, openSync, write } from 'node:fs';
 import { join } from 'node:path';
 
 const mebibyte = 1024 * 1024;
-/** Once less than this lies ready behind the last used page, room is made … */
-const LOW_BYTES = 8 * mebibyte;
-/** … until there is so much of it, seldom and in one go: making room is what waits for the journal. */
-const HIGH_BYTES = 32 * mebibyte;
-/** With less than this, commits have to wait for it. */
+/** So much should lie ready behind the last used page. */
+const ROOM_BYTES = 8 * mebibyte;
+/** One such step for each look: a commit may have to wait for it, and for the steps of all other files on the disk. */
+const STEP_BYTES = mebibyte / 4;
+/** With less room than this, larger steps follow each other, and commits wait for them. */
 const URGENT_BYTES = 4 * mebibyte;
-const STEP_BYTES = mebibyte;
+const URGENT_STEP_BYTES = mebibyte;
 /** Looking costs two calls into the system; no file uses up its room in this time. */
 const LOOK_MS = 50;
 
-const zeros = new Uint8Array(STEP_BYTES);
+const zeros = new Uint8Array(URGENT_STEP_BYTES);
 
 /**
  * Keeps written room behind the used part of an LMDB file. A sync that makes a file longer has to wait for the
@@ -25,7 +25,6 @@ export class FileRoom {
   readonly #fd: number;
   readonly #usedBytes: () => number;
   readonly #mayGrow: () => boolean;
-  #growing = true;
   #need: 'none' | 'soon' | 'now' = 'none';
   #lookedAt = Number.NEGATIVE_INFINITY;
   #disabled = false;
@@ -50,22 +49,21 @@ export class FileRoom {
 
   #look(): 'none' | 'soon' | 'now' {
     const ahead = fstatSync(this.#fd).size - this.#usedBytes();
-    if (ahead >= HIGH_BYTES) this.#growing = false;
-    else if (ahead < LOW_BYTES) this.#growing = true;
-    if (!this.#growing || !this.#mayGrow()) return 'none';
+    if (ahead >= ROOM_BYTES || !this.#mayGrow()) return 'none';
     return ahead < URGENT_BYTES ? 'now' : 'soon';
   }
 
   /** Adds one step and brings it to the disk, so that no commit has to. Room is a comfort: if it cannot be had, LMDB grows its file as ever. */
   grow(done: () => void): void {
     const from = Math.max(fstatSync(this.#fd).size, this.#usedBytes());
+    const isUrgent = this.#need === 'now';
     const end = (failure: Error | null): void => {
-      // One step is seldom enough: look again at the next question.
-      this.#lookedAt = Number.NEGATIVE_INFINITY;
+      this.#need = 'none';
+      if (isUrgent) this.#lookedAt = Number.NEGATIVE_INFINITY;
       if (failure !== null) this.#disabled = true;
       done();
     };
-    write(this.#fd, zeros, 0, STEP_BYTES, from, (failure) => {
+    write(this.#fd, zeros, 0, isUrgent ? URGENT_STEP_BYTES : STEP_BYTES, from, (failure) => {
       if (failure === null) fdatasync(this.#fd, end);
       else end(failure);
     });

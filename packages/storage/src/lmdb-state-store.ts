@@ -42,7 +42,7 @@ export interface LmdbStateOptions {
   readonly hasher: Hasher;
   /** Commits are refused as a fault of the caller while this says false. */
   readonly ready?: () => boolean;
-  /** False while the disk has better use for its space than room ahead of the file. */
+  /** False while the disk has better use for its space than the pages that an open snapshot keeps. */
   readonly mayGrow?: () => boolean;
   readonly paceMs?: number;
 }
@@ -102,7 +102,8 @@ export class LmdbStateStore implements StateStore {
         limits: checkpointLimits,
         sliced: true,
         ready: options.ready,
-        mayGrow: options.mayGrow,
+        // Nobody waits for a checkpoint, and room ahead would write each new page twice.
+        mayGrow: () => false,
       },
     );
   }
