@@ -152,6 +152,8 @@ export class ChangeIndex {
       open.talliedTo = open.r0;
       open.tallied = open.bytes;
     }
+    // So it is with every page. Even a scan that finds nothing walks over all that was deleted since the last checkpoint.
+    if (after === open.talliedTo) return open.tallied;
     let count = 0;
     let walked = 0;
     let at = open.talliedTo;

@@ -263,8 +263,19 @@ describe('who may answer', () => {
     minView: 0,
     bytesMax: limits.importPieceBytes,
   };
-  const changes = { kind: AskKind.changes, ...of, from: 0 };
+  const changes = { kind: AskKind.changes, ...of, from: 0, bytesMax: limits.importPieceBytes };
   const throttle = { kind: AskKind.throttle, ...of, bytesPerSecond: 1 };
+
+  test('changes are cut at the size that is asked for, and hold one revision at least', () => {
+    const move = rigs();
+    move.begin();
+    for (const key of 'abcd') move.source.put(key, 'x'.repeat(1_000));
+    const thousands = [0, 2_900, 9_000].map((bytesMax) => {
+      const reply = move.source.group.answer({ ...changes, bytesMax });
+      return reply.verdict === Verdict.changes && Math.floor(reply.delta.length / 1_000);
+    });
+    expect(thousands).toEqual([1, 2, 4]);
+  });
 
   test('nobody without an export of just this move', () => {
     const none = { verdict: Verdict.notSource };

@@ -28,10 +28,10 @@ export class CopyReader {
   readonly #store: StateStore;
   readonly #hasher: Hasher;
   readonly #index: ChangeIndex;
-  readonly #piece: Cut;
+  readonly #pieceBytes: number;
 
   constructor(store: StateStore, hasher: Hasher, index: ChangeIndex, pieceBytes: number) {
-    this.#piece = { bytesMax: pieceBytes, leavesLargest: false };
+    this.#pieceBytes = pieceBytes;
     this.#store = store;
     this.#hasher = hasher;
     this.#index = index;
@@ -43,7 +43,7 @@ export class CopyReader {
     moveId: number,
     { cursor, bytesMax }: { readonly cursor: Uint8Array; readonly bytesMax: number },
   ): Uint8Array {
-    const pageBytesMax = Math.min(bytesMax, this.#piece.bytesMax);
+    const pageBytesMax = Math.min(bytesMax, this.#pieceBytes);
     const head = { moveId, shard: shard.number, cursor, view: shard.revision };
     const kind = cursor[0] ?? ItemKind.record;
     const name = cursor.subarray(1);
@@ -86,8 +86,9 @@ export class CopyReader {
   }
 
   /** What changed after `from`, in pieces. */
-  changes(shard: Shard, open: OpenExport, from: number): Changes {
-    return this.#changes(shard, open, from, this.#piece);
+  changes(shard: Shard, open: OpenExport, from: number, bytesMax: number): Changes {
+    const cut = { bytesMax: Math.min(bytesMax, this.#pieceBytes), leavesLargest: false };
+    return this.#changes(shard, open, from, cut);
   }
 
   /** The same, and in one piece whatever may be open as a shard freezes. */
@@ -102,7 +103,7 @@ export class CopyReader {
   #changes(shard: Shard, open: OpenExport, from: number, cut: Cut): Changes {
     if (from === shard.revision) return { to: from, delta: EMPTY_BYTES };
     const { changes, to = shard.revision } = this.#index.list(open, from, cut);
-    const items = new Writer(this.#piece.bytesMax);
+    const items = new Writer();
     const gone = new Set<string>();
     for (let at = changes.length - 1; at >= 0; at--) {
       const { revision, kind, name } = changes[at] as (typeof changes)[number];

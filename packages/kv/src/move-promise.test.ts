@@ -149,7 +149,12 @@ class World {
 
   /** Changes after a revision, cut at any one that they pass. */
   delta(replica: Rig, from: number): MoveEntry | 'gone' | undefined {
-    const reply = replica.group.answer({ kind: AskKind.changes, ...OF, from });
+    const reply = replica.group.answer({
+      kind: AskKind.changes,
+      ...OF,
+      from,
+      bytesMax: limits.importPieceBytes,
+    });
     if (reply.verdict === Verdict.gone) return 'gone';
     if (reply.verdict !== Verdict.changes || reply.delta.length === 0) return undefined;
     const delta = deltaIn(reply.delta);

@@ -109,7 +109,7 @@ export class MoveSource {
       case AskKind.changes: {
         if (question.from < open.r0) return { verdict: Verdict.gone, r0: open.r0 };
         if (shard.revision < question.from) return { verdict: Verdict.behind, revision: shard.revision };
-        const { to, delta } = this.#reader.changes(shard, open, question.from);
+        const { to, delta } = this.#reader.changes(shard, open, question.from, question.bytesMax);
         return {
           verdict: Verdict.changes,
           openBytes: to === shard.revision ? 0 : this.#index.openBytes(open, to),

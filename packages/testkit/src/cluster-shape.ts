@@ -38,7 +38,7 @@ const PIECES_BYTES = [64, 512, 4_096, 32_768, limits.importPieceBytes] as const;
 /** In some clusters little is much: sources forget what targets have not taken, and copies begin anew. */
 const MOVE_TUNINGS: readonly Partial<MoveTuning>[] = [
   {},
-  { trimBytes: 300, catchUpBytes: 500, caughtUpBytes: 100 },
+  { trimBytes: 300, catchUpBytes: 500, caughtUpBytes: 100, closeBytes: 100 },
   { trimBytes: 2_000, catchUpBytes: 2_000, caughtUpBytes: 500, indexBytesMax: 3_000 },
   { indexBytesMax: 600 },
 ];

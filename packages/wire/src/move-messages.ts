@@ -200,7 +200,7 @@ export type MoveQuestion = OfMove &
         /** Smaller pages disturb others less, larger ones cost less; a source may have a lower limit. */
         readonly bytesMax: number;
       }
-    | { readonly kind: typeof AskKind.changes; readonly from: number }
+    | { readonly kind: typeof AskKind.changes; readonly from: number; readonly bytesMax: number }
     /** To the source's leader: keep the writers of the shard below this for the next seconds. */
     | { readonly kind: typeof AskKind.throttle; readonly bytesPerSecond: number }
   );
@@ -276,6 +276,7 @@ export function encodeMoveAsk(ask: MoveAsk): Uint8Array {
       break;
     case AskKind.changes:
       out.u53(question.from);
+      out.u32(question.bytesMax);
       break;
     case AskKind.throttle:
       out.u53(question.bytesPerSecond);
@@ -305,7 +306,7 @@ function readQuestion(from: Reader): MoveQuestion {
         bytesMax: from.u32(),
       };
     case AskKind.changes:
-      return { kind, moveId, shard, from: from.u53() };
+      return { kind, moveId, shard, from: from.u53(), bytesMax: from.u32() };
     case AskKind.throttle:
       return { kind, moveId, shard, bytesPerSecond: from.u53() };
     default:

@@ -96,7 +96,10 @@ export class Move {
     from: number = this.staging.pos,
     replica: DataGroup = this.source.group,
   ): Reply<typeof Verdict.changes> {
-    return replied(replica.answer({ kind: AskKind.changes, ...this.#of, from }), Verdict.changes);
+    return replied(
+      replica.answer({ kind: AskKind.changes, ...this.#of, from, bytesMax: limits.importPieceBytes }),
+      Verdict.changes,
+    );
   }
 
   takePage(page: Uint8Array = this.page().page): MoveOutcome {

@@ -4,6 +4,7 @@ import {
   AskKind,
   type FrozenFacts,
   foundedGroup,
+  limits,
   MoveAnswer,
   type MoveEntry,
   type MoveQuestion,
@@ -28,7 +29,7 @@ import type { MoveWorld } from './move-world.ts';
 import type { Piece, Place } from './pieces.ts';
 
 const MIB = 1_048_576;
-const { catchUpBytes, caughtUpBytes } = moveTuning;
+const { catchUpBytes, caughtUpBytes, closeBytes } = moveTuning;
 const hasher = new Xxh64();
 const order: MoveOrder = {
   ...{ moveId: 17, shard: 4, source: 1, target: 2, epoch: 3, isPaused: false, isCancelling: false },
@@ -47,6 +48,8 @@ let events: string[];
 let asked: { to: StoreId; question: MoveQuestion; answer: (reply: MoveReply | undefined) => void }[];
 let steps: MoveEntry[];
 let proposed: { piece: Piece; settle: (reply: MoveStepReply) => void }[];
+let rests: { ms: number; end: () => void }[];
+let wakes: number;
 let pace: CopyPace;
 let facts: MoveFacts;
 let copier: Copier;
@@ -57,6 +60,8 @@ beforeEach(() => {
   asked = [];
   steps = [];
   proposed = [];
+  rests = [];
+  wakes = 0;
   pace = new CopyPace(0);
   const sink: LogSink = { log: (_level, event) => void events.push(event) };
   facts = new MoveFacts(new MoveLog(order, sink, new MoveFigures(), now), now);
@@ -67,11 +72,19 @@ beforeEach(() => {
       void asked.push({ to, question, answer }),
     step: (_group: unknown, step: MoveEntry) => void steps.push(step),
   } as unknown as MoveCalls;
+  const timers = { set: (ms: number, end: () => void) => rests.push({ ms, end }) };
   copier = new Copier(order, {
-    world: { storeId: 's9', links, hasher, now: () => now, tuning: moveTuning } as unknown as MoveWorld,
+    world: {
+      storeId: 's9',
+      links,
+      hasher,
+      timers,
+      now: () => now,
+      tuning: moveTuning,
+    } as unknown as MoveWorld,
     ...{ calls, pace, facts },
     propose: (piece, settle) => void proposed.push({ piece, settle }),
-    wake: () => {},
+    wake: () => void wakes++,
   });
 });
 
@@ -138,6 +151,49 @@ describe('a copy', () => {
       apply();
     }
     expect(steps).toEqual([{ step: MoveStep.trimExport, moveId: 17, shard: 4, to: 18 }]);
+  });
+
+  test('takes what a freeze would allow in small deltas, until one of them is left', () => {
+    const ask = (openBytes: number): MoveQuestion | undefined => {
+      copier.copy('changes', source, { ...start, isComplete: true });
+      const question = asked[0]?.question;
+      answer(changes(10, 20, openBytes));
+      apply();
+      return question;
+    };
+    ask(limits.freezeBytes + 1);
+    expect(ask(limits.freezeBytes)).toMatchObject({ bytesMax: limits.importPieceBytes });
+    expect(ask(closeBytes + 1)).toMatchObject({ bytesMax: closeBytes });
+    expect(copier.isClosingIn).toBe(true);
+    ask(closeBytes);
+    expect(copier.isClosingIn).toBe(false);
+  });
+
+  test('puts the freeze off for 32 small deltas at most, if its writers keep up with them', () => {
+    copier.openBytes = 2 * closeBytes;
+    for (let delta = 0; delta < 32; delta++) {
+      expect(copier.isClosingIn).toBe(true);
+      copier.copy('changes', source, { ...start, isComplete: true });
+      answer(changes(10, 20, 2 * closeBytes));
+      apply();
+    }
+    expect(copier.isClosingIn).toBe(false);
+  });
+
+  test('is woken once when the rest after a page is over', () => {
+    copier.copy('page', source, start);
+    answer(page());
+    wakes = 0;
+    pace.setRate(100 * MIB, now);
+    pace.take('page', pace.pageBytes, now);
+    copier.copy('page', source, start);
+    copier.copy('page', source, start);
+    expect({ asked, rests, wakes }).toMatchObject({ asked: [], rests: [{ ms: 62 }], wakes: 0 });
+    now += 62;
+    rests[0]?.end();
+    expect(wakes).toBe(1);
+    copier.copy('page', source, start);
+    expect(asked.length).toBe(1);
   });
 
   test('waits for its rate, unless the source may be frozen', () => {

@@ -2,6 +2,7 @@ import type { StoreId } from '@flotilla/base';
 import {
   AskKind,
   type GroupRecord,
+  limits,
   type MoveQuestion,
   type MoveReply,
   MoveStep,
@@ -25,6 +26,8 @@ const BEHIND_MS = 20;
 const SILENT_MS = 1_000;
 /** A move that is held back, or waits for its pace, looks so often whether its source is frozen. */
 const LOOK_MS = 1_000;
+/** Small deltas that may put off a freeze: writers may be faster than these, and a move has to end. */
+const CLOSING_DELTAS_MAX = 32;
 
 export interface CopierParts {
   readonly world: MoveWorld;
@@ -64,6 +67,8 @@ export class Copier {
   /** When the source answered last. */
   #answeredAtMs = Number.NEGATIVE_INFINITY;
   #trimmable = 0;
+  #closingDeltasLeft = CLOSING_DELTAS_MAX;
+  #isResting = false;
 
   constructor(order: MoveOrder, parts: CopierParts) {
     this.#order = order;
@@ -76,6 +81,16 @@ export class Copier {
   /** Nothing is on its way into the target's log. */
   get isIdle(): boolean {
     return this.#line.isIdle;
+  }
+
+  /**
+   * The source would freeze, but its writers wait for all that is open then, up to a thousand records on each replica of
+   * both groups. So most of that is taken while they are still served.
+   */
+  get isClosingIn(): boolean {
+    const { facts, world } = this.#parts;
+    if (this.openBytes === undefined || this.#closingDeltasLeft === 0 || facts.isPastFreeze) return false;
+    return world.tuning.closeBytes < this.openBytes && this.openBytes <= limits.freezeBytes;
   }
 
   /** The copy begins again, from another base. */
@@ -112,7 +127,7 @@ export class Copier {
     const { pace, propose, world } = this.#parts;
     const sinceMs = world.now();
     propose(piece, (reply) => {
-      if (piece.step.step === MoveStep.importChunk) pace.applied(piece.bytes, world.now() - sinceMs);
+      if (piece.step.step === MoveStep.importChunk) pace.applied(world.now() - sinceMs);
       this.#settled(source, from, piece, reply);
     });
   }
@@ -129,23 +144,33 @@ export class Copier {
     if (!facts.isPastFreeze && !pace.allows(kind, world.now())) {
       // It waits for its turn, not for its source.
       facts.progressed(world.now());
+      if (kind === 'page') this.#wakeAfter(pace.restMs(world.now()));
       // A leader before this one may have frozen the source, which nobody serves then: no pace may hold that up.
       if (world.now() - this.#answeredAtMs >= LOOK_MS) this.look(source, applied);
       return;
     }
-    const { moveId, shard } = this.#order;
-    const question: MoveQuestion =
-      kind === 'page'
-        ? {
-            kind: AskKind.page,
-            moveId,
-            shard,
-            cursor: place.cursor,
-            minView: place.pos,
-            bytesMax: pace.pageBytes,
-          }
-        : { kind: AskKind.changes, moveId, shard, from: place.pos };
+    const question = this.#question(kind, place);
     this.#ask(source, question, (storeId, reply) => this.#answered(source, storeId, place, reply));
+  }
+
+  #question(kind: 'page' | 'changes', { cursor, pos, isComplete }: Place): MoveQuestion {
+    const { pace, world } = this.#parts;
+    const { moveId, shard } = this.#order;
+    if (kind === 'page') {
+      return { kind: AskKind.page, moveId, shard, cursor, minView: pos, bytesMax: pace.pageBytes };
+    }
+    const bytesMax = isComplete && this.isClosingIn ? world.tuning.closeBytes : limits.importPieceBytes;
+    return { kind: AskKind.changes, moveId, shard, from: pos, bytesMax };
+  }
+
+  /** Ticks are too far apart for the rests between pages. */
+  #wakeAfter(ms: number): void {
+    if (ms === 0 || this.#isResting) return;
+    this.#isResting = true;
+    this.#parts.world.timers.set(ms, () => {
+      this.#isResting = false;
+      if (!this.#isStopped) this.#parts.wake();
+    });
   }
 
   /** Only looks whether the source is frozen, now and then. */
@@ -154,7 +179,8 @@ export class Copier {
     if (nowMs < this.#lookAfterMs) return;
     this.#lookAfterMs = nowMs + LOOK_MS;
     const { moveId, shard } = this.#order;
-    this.#ask(source, { kind: AskKind.changes, moveId, shard, from: applied.pos }, (storeId, reply) => {
+    const question = { kind: AskKind.changes, moveId, shard, from: applied.pos, bytesMax: 0 } as const;
+    this.#ask(source, question, (storeId, reply) => {
       if (reply?.verdict === Verdict.changes && reply.frozen !== undefined) {
         this.#parts.facts.sourceFroze(reply.frozen, nowMs);
         return;
@@ -203,7 +229,7 @@ export class Copier {
     this.#answeredAtMs = world.now();
     switch (reply?.verdict) {
       case Verdict.page:
-        pace.take(reply.page.length);
+        pace.take('page', reply.page.length, world.now());
         facts.log.totalBytes = reply.totalBytes;
         this.#told(storeId, reply.openBytes);
         if (reply.openBytes > world.tuning.catchUpBytes || world.rare?.take('catch-up-first') === true) {
@@ -235,7 +261,8 @@ export class Copier {
   ): void {
     const { pace, facts, world } = this.#parts;
     const nowMs = world.now();
-    pace.take(reply.delta.length);
+    pace.take('changes', reply.delta.length, nowMs);
+    if (place.isComplete && this.isClosingIn) this.#closingDeltasLeft--;
     this.#told(storeId, reply.openBytes);
     this.rounds.told(reply.delta.length + reply.openBytes, nowMs);
     if (reply.openBytes <= world.tuning.caughtUpBytes) this.isCatchingUp = false;

@@ -9,9 +9,9 @@ function copiedInMinute(pace: CopyPace, tookMs: number): number {
   let copied = 0;
   for (let now = 0; now < 60_000; now++) {
     if (!pace.allows('page', now)) continue;
-    pace.take(PAGE);
+    pace.take('page', PAGE, now);
     now += tookMs;
-    pace.applied(PAGE, tookMs);
+    pace.applied(tookMs);
     copied += PAGE;
   }
   return copied;
@@ -37,7 +37,8 @@ describe('the pace of copies', () => {
   test('does not hold changes back, whatever pages take', () => {
     const pace = new CopyPace(0);
     pace.setRate(4_000_000, 0);
-    pace.applied(PAGE, 10);
+    pace.applied(10);
+    pace.take('page', PAGE, 0);
     expect(pace.allows('page', 90)).toBe(false);
     expect(pace.allows('changes', 90)).toBe(true);
   });
@@ -45,7 +46,8 @@ describe('the pace of copies', () => {
   test('lets four pages a second pass, however long they take', () => {
     const pace = new CopyPace(0);
     pace.setRate(4_000_000, 0);
-    pace.applied(PAGE, 60_000);
+    pace.applied(60_000);
+    pace.take('page', PAGE, 0);
     expect(pace.allows('page', 250)).toBe(true);
   });
 
@@ -56,17 +58,18 @@ describe('the pace of copies', () => {
     expect(pace.pageBytes).toBe(PAGE / 4);
   });
 
-  test('does not wait for small pages, which disturb nobody', () => {
+  test('rests in proportion to the size of a page, also after a long time without one', () => {
     const pace = new CopyPace(0);
     pace.setRate(4_000_000, 0);
-    pace.applied(PAGE / 100, 50);
-    expect(pace.allows('page', 0)).toBe(true);
+    pace.applied(50);
+    pace.take('page', PAGE / 100, 60_000);
+    expect(pace.restMs(60_000)).toBe(2);
   });
 
   test('does not exist without a rate', () => {
     const pace = new CopyPace(0);
-    pace.take(1e12);
-    pace.applied(PAGE, 60_000);
+    pace.applied(60_000);
+    pace.take('page', PAGE, 0);
     expect(pace.allows('page', 0)).toBe(true);
   });
 });

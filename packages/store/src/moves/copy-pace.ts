@@ -15,22 +15,27 @@ const PACED_PAGE_BYTES = limits.importPieceBytes / 4;
  */
 export class CopyPace {
   readonly #bytes: TokenBucket;
-  readonly #time: TokenBucket;
+  /** What the last page took from its proposal to the applied state. */
+  #pageMs = PAGE_MS_MAX;
+  #nextPageAtMs = 0;
 
   constructor(nowMs: number) {
     this.#bytes = new TokenBucket(0, nowMs);
-    this.#time = new TokenBucket(0, nowMs);
   }
 
   /** As the policy says; 0 for all that is possible, and then nothing gives way. */
   setRate(bytesPerSecond: number, nowMs: number): void {
     this.#bytes.setRate(bytesPerSecond, nowMs);
-    this.#time.setRate(bytesPerSecond === 0 ? 0 : BUSY_MS_PER_SECOND, nowMs);
   }
 
   /** True if a piece of this kind may be asked for now. */
   allows(kind: 'page' | 'changes', nowMs: number): boolean {
-    return this.#bytes.allows(nowMs) && (kind === 'changes' || this.#time.allows(nowMs));
+    return this.#bytes.allows(nowMs) && (kind === 'changes' || this.restMs(nowMs) === 0);
+  }
+
+  /** What is left of the rest after the last page. Time that was not used is not saved: pages in a row hold up others. */
+  restMs(nowMs: number): number {
+    return this.#bytes.isLimited ? Math.max(0, Math.floor(this.#nextPageAtMs - nowMs)) : 0;
   }
 
   /** How large a page may be. */
@@ -39,12 +44,15 @@ export class CopyPace {
   }
 
   /** A piece arrived. */
-  take(bytes: number): void {
+  take(kind: 'page' | 'changes', bytes: number, nowMs: number): void {
     this.#bytes.take(bytes);
+    if (kind === 'changes' || !this.#bytes.isLimited) return;
+    const busyMs = this.#pageMs * (bytes / limits.importPieceBytes);
+    this.#nextPageAtMs = Math.max(this.#nextPageAtMs, nowMs) + (1_000 * busyMs) / BUSY_MS_PER_SECOND;
   }
 
-  /** A page was applied so long after it was proposed. Small ones disturb nobody. */
-  applied(bytes: number, tookMs: number): void {
-    this.#time.take(Math.min(tookMs, PAGE_MS_MAX) * (bytes / limits.importPieceBytes));
+  /** A page was applied so long after it was proposed. */
+  applied(tookMs: number): void {
+    this.#pageMs = Math.min(tookMs, PAGE_MS_MAX);
   }
 }

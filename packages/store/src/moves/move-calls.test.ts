@@ -25,7 +25,7 @@ import { Throttle } from './throttle.ts';
 
 const places = ['s1', 's2', 's3'].map((storeId, at) => ({ raftId: at + 1, storeId, storeIncarnation: 'a' }));
 const group = foundedGroup(7, 3, places);
-const question = { kind: AskKind.changes, moveId: 17, shard: 4, from: 9 } as const;
+const question = { kind: AskKind.changes, moveId: 17, shard: 4, from: 9, bytesMax: 4_096 } as const;
 const freeze: MoveEntry = { step: MoveStep.freeze, moveId: 17, shard: 4, epoch: 2, pos: 9, target: 8 };
 const noted: MoveReply = { verdict: Verdict.noted };
 const opened: MoveStepReply = { fate: StepFate.answered, outcome: { answer: MoveAnswer.opened, r0: 5 } };

@@ -170,6 +170,7 @@ export class MoveRun {
       isFreezeInDoubt: freezeSentAtMs !== undefined,
       openBytes: this.#copier.openBytes,
       isCatchingUp: this.#copier.isCatchingUp,
+      isClosingIn: this.#copier.isClosingIn,
       isImporting: !this.#copier.isIdle,
       holdsLease: this.#parts.world.host.isSureToLead(replica),
       hasCommitted: this.#hasCommitted,

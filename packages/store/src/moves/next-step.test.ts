@@ -35,6 +35,7 @@ const base: MoveView = {
     isSourceUnsure: false,
     openBytes: undefined,
     isCatchingUp: false,
+    isClosingIn: false,
     isImporting: false,
   },
   ...{ holdsLease: true, hasCommitted: true },
@@ -42,6 +43,7 @@ const base: MoveView = {
 const small = limits.freezeBytes;
 const large = limits.freezeBytes + 1;
 const complete = copying(80, true);
+const closing = { shard: complete, openBytes: small, isClosingIn: true };
 
 const rows: readonly (readonly [string, Partial<MoveView>, Partial<NextStep>])[] = [
   // Before the copy
@@ -161,6 +163,10 @@ const rows: readonly (readonly [string, Partial<MoveView>, Partial<NextStep>])[]
     { shard: shard({}), frozen: facts, r0: 40 },
     { do: 'begin-import', base: 90 },
   ],
+  // Closing in
+  ['a freeze could be shorter: more changes', closing, { do: 'changes' }],
+  ['those come one at a time', { ...closing, isImporting: true }, { do: 'wait' }],
+  ['they do not put off a freeze in doubt', { ...closing, isFreezeInDoubt: true }, { do: 'freeze' }],
 ];
 
 describe('the next step of a move', () => {

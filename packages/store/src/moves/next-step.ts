@@ -21,6 +21,8 @@ export interface MoveView {
   readonly openBytes: number | undefined;
   /** The copy catches up between two pages. */
   readonly isCatchingUp: boolean;
+  /** Little enough is open for a freeze, and more than its writers should wait for. */
+  readonly isClosingIn: boolean;
   /** Pages or changes are on their way into the target's log. */
   readonly isImporting: boolean;
   /** The leader holds its lease: what it commits now, it commits as the leader. */
@@ -104,6 +106,7 @@ function finish(view: MoveView, pos: number): NextStep {
   if (!view.isFreezeInDoubt) {
     if (view.openBytes === undefined || view.openBytes > limits.freezeBytes) return { do: 'changes' };
     if (view.isImporting) return wait('its last changes are being applied');
+    if (view.isClosingIn) return { do: 'changes' };
   }
   // A deposed leader must not freeze what it cannot activate, not even for the second time.
   if (!view.holdsLease) return wait('the leader of the target is not sure to lead');

@@ -72,7 +72,7 @@ export const outcomes: readonly MoveOutcome[] = [
 
 export const questions: readonly MoveQuestion[] = [
   { kind: AskKind.page, ...of, cursor: longestCursor, minView: top, bytesMax: 0xffff_ffff },
-  { kind: AskKind.changes, ...of, from: top },
+  { kind: AskKind.changes, ...of, from: top, bytesMax: 0xffff_ffff },
   { kind: AskKind.throttle, ...of, bytesPerSecond: top },
 ];
 

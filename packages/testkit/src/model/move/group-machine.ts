@@ -343,7 +343,13 @@ export class GroupMachine {
         pieces.add(this.step({ step: MoveStep.importChunk, moveId, shard: SHARD, page }));
       }
       for (let from = 0; from <= status.revision; from++) {
-        const reply = reader.answer({ kind: AskKind.changes, moveId, shard: SHARD, from });
+        const reply = reader.answer({
+          kind: AskKind.changes,
+          moveId,
+          shard: SHARD,
+          from,
+          bytesMax: limits.importPieceBytes,
+        });
         if (reply.verdict !== Verdict.changes) continue;
         if (reply.delta.length > 0) {
           const { delta } = reply;

@@ -132,6 +132,7 @@ export class Schedule {
       isSourceUnsure: false,
       openBytes: said !== undefined && from?.revision === to?.staging?.pos ? 0 : undefined,
       isCatchingUp: false,
+      isClosingIn: false,
       isImporting: false,
       holdsLease: true,
       hasCommitted: true,
