@@ -1,3 +1,4 @@
+import { setFlagsFromString } from 'node:v8';
 import type { LogSink } from '@flotilla/ports';
 import { errorText, PinoSink } from './adapters/pino-sink.ts';
 import type { StoreConfig } from './config/settings.ts';
@@ -22,8 +23,21 @@ export interface ProcessHooks {
   readonly pages: StaticPages;
 }
 
+/**
+ * A store lives on short-lived buffers. Without the first flag V8 marks the whole heap after every 64 MiB of them, however
+ * many are free again; the second keeps marking from taking every core. The third lets the space of young objects reach
+ * its size in one step: each step is a pause of up to 35 ms, and until the last one too many objects are taken for old.
+ * Set here, they hold however a store is started.
+ */
+function tuneCollector(): void {
+  setFlagsFromString('--external-memory-accounted-in-global-limit');
+  setFlagsFromString('--concurrent-marking-max-worker-num=1');
+  setFlagsFromString('--semi-space-growth-factor=16');
+}
+
 /** Runs until a signal; resolves to the exit code. Rejects if the store cannot start. */
 export async function runStoreProcess(config: StoreConfig, hooks: ProcessHooks): Promise<number> {
+  tuneCollector();
   const log = new PinoSink({ level: config.logLevel, storeId: config.id });
   guardProcess(log);
   const asked = askedToEnd();

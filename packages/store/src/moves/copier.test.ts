@@ -169,12 +169,13 @@ describe('a copy', () => {
     expect(copier.isClosingIn).toBe(false);
   });
 
-  test('puts the freeze off for 32 small deltas at most, if its writers keep up with them', () => {
-    copier.openBytes = 2 * closeBytes;
-    for (let delta = 0; delta < 32; delta++) {
-      expect(copier.isClosingIn).toBe(true);
+  test('doubles small deltas that do not gain on the writers, whatever its rate, and so comes to the freeze', () => {
+    pace.setRate(100, now);
+    copier.openBytes = limits.freezeBytes;
+    for (const times of [1, 2, 4, 8]) {
       copier.copy('changes', source, { ...start, isComplete: true });
-      answer(changes(10, 20, 2 * closeBytes));
+      expect(asked).toMatchObject([{ question: { bytesMax: times * closeBytes } }]);
+      answer(changes(10, 20, limits.freezeBytes));
       apply();
     }
     expect(copier.isClosingIn).toBe(false);

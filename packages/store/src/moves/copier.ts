@@ -10,6 +10,7 @@ import {
   StepFate,
   Verdict,
 } from '@flotilla/wire';
+import { Closing } from './closing.ts';
 import { CopyLine } from './copy-line.ts';
 import type { CopyPace } from './copy-pace.ts';
 import type { MoveCalls } from './move-calls.ts';
@@ -26,8 +27,6 @@ const BEHIND_MS = 20;
 const SILENT_MS = 1_000;
 /** A move that is held back, or waits for its pace, looks so often whether its source is frozen. */
 const LOOK_MS = 1_000;
-/** Small deltas that may put off a freeze: writers may be faster than these, and a move has to end. */
-const CLOSING_DELTAS_MAX = 32;
 
 export interface CopierParts {
   readonly world: MoveWorld;
@@ -56,6 +55,7 @@ export class Copier {
   readonly #parts: CopierParts;
   readonly #line: CopyLine;
   readonly #sources: Sources;
+  readonly #closing: Closing;
   /** Who said what is open. */
   #toldBy: StoreId | undefined;
   /** Who read the piece that is held; undefined if it came another way. */
@@ -67,13 +67,13 @@ export class Copier {
   /** When the source answered last. */
   #answeredAtMs = Number.NEGATIVE_INFINITY;
   #trimmable = 0;
-  #closingDeltasLeft = CLOSING_DELTAS_MAX;
   #isResting = false;
 
   constructor(order: MoveOrder, parts: CopierParts) {
     this.#order = order;
     this.#parts = parts;
-    const { storeId, links, rare } = parts.world;
+    const { storeId, links, rare, tuning } = parts.world;
+    this.#closing = new Closing(tuning.closeBytes);
     this.#line = new CopyLine(rare);
     this.#sources = new Sources(storeId, (id) => links.isUp(id), rare);
   }
@@ -83,14 +83,9 @@ export class Copier {
     return this.#line.isIdle;
   }
 
-  /**
-   * The source would freeze, but its writers wait for all that is open then, up to a thousand records on each replica of
-   * both groups. So most of that is taken while they are still served.
-   */
+  /** Once all pages are there, a small delta should come before the freeze. */
   get isClosingIn(): boolean {
-    const { facts, world } = this.#parts;
-    if (this.openBytes === undefined || this.#closingDeltasLeft === 0 || facts.isPastFreeze) return false;
-    return world.tuning.closeBytes < this.openBytes && this.openBytes <= limits.freezeBytes;
+    return !this.#parts.facts.isPastFreeze && this.#closing.wants(this.openBytes ?? 0);
   }
 
   /** The copy begins again, from another base. */
@@ -127,7 +122,8 @@ export class Copier {
     const { pace, propose, world } = this.#parts;
     const sinceMs = world.now();
     propose(piece, (reply) => {
-      if (piece.step.step === MoveStep.importChunk) pace.applied(world.now() - sinceMs);
+      const isPage = piece.step.step === MoveStep.importChunk;
+      if (isPage && reply.fate === StepFate.answered) pace.applied(world.now() - sinceMs);
       this.#settled(source, from, piece, reply);
     });
   }
@@ -141,7 +137,9 @@ export class Copier {
     // this very store, would be repeated without end.
     if (place === undefined || (kind === 'page' && place.isComplete)) return;
     if (kind === 'changes' && place.pos === facts.frozen?.revision) return;
-    if (!facts.isPastFreeze && !pace.allows(kind, world.now())) {
+    // What a freeze would take along at once does not wait for the pace either.
+    const isEnding = facts.isPastFreeze || (place.isComplete && this.isClosingIn);
+    if (!isEnding && !pace.allows(kind, world.now())) {
       // It waits for its turn, not for its source.
       facts.progressed(world.now());
       if (kind === 'page') this.#wakeAfter(pace.restMs(world.now()));
@@ -154,12 +152,12 @@ export class Copier {
   }
 
   #question(kind: 'page' | 'changes', { cursor, pos, isComplete }: Place): MoveQuestion {
-    const { pace, world } = this.#parts;
+    const { pace } = this.#parts;
     const { moveId, shard } = this.#order;
     if (kind === 'page') {
       return { kind: AskKind.page, moveId, shard, cursor, minView: pos, bytesMax: pace.pageBytes };
     }
-    const bytesMax = isComplete && this.isClosingIn ? world.tuning.closeBytes : limits.importPieceBytes;
+    const bytesMax = isComplete && this.isClosingIn ? this.#closing.deltaBytes : limits.importPieceBytes;
     return { kind: AskKind.changes, moveId, shard, from: pos, bytesMax };
   }
 
@@ -262,7 +260,11 @@ export class Copier {
     const { pace, facts, world } = this.#parts;
     const nowMs = world.now();
     pace.take('changes', reply.delta.length, nowMs);
-    if (place.isComplete && this.isClosingIn) this.#closingDeltasLeft--;
+    if (place.isComplete && this.isClosingIn) {
+      this.#closing.gained((this.openBytes ?? 0) - reply.openBytes);
+      // Small deltas are slow on purpose: no writer is to be held back for outrunning them.
+      this.rounds.restart();
+    }
     this.#told(storeId, reply.openBytes);
     this.rounds.told(reply.delta.length + reply.openBytes, nowMs);
     if (reply.openBytes <= world.tuning.caughtUpBytes) this.isCatchingUp = false;
