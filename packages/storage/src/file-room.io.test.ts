@@ -39,6 +39,7 @@ test('room is made up to 8 MiB behind the used pages, the second half in small s
   await put(0, 500);
   const room = new FileRoom(
     environment.path,
+    'written',
     () => environment.usedBytes(),
     () => true,
   );
@@ -64,10 +65,25 @@ test('room is made up to 8 MiB behind the used pages, the second half in small s
   }
 });
 
+test('a hole makes the file longer and takes no space', async () => {
+  const { environment, size } = open();
+  const room = new FileRoom(
+    environment.path,
+    'hole',
+    () => environment.usedBytes(),
+    () => true,
+  );
+  cleanups.push(() => room.close());
+  await grow(room);
+  expect(size() - environment.usedBytes()).toBeGreaterThanOrEqual(8 * mebibyte);
+  expect(statSync(join(environment.path, 'data.mdb')).blocks * 512).toBeLessThan(mebibyte);
+});
+
 test('no room is made while the disk has better use for its space, nor after the end', async () => {
   const { environment } = open();
   const room = new FileRoom(
     environment.path,
+    'written',
     () => environment.usedBytes(),
     () => false,
   );

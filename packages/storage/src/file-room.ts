@@ -1,4 +1,4 @@
-import { close, fdatasync, fstatSync, openSync, write } from 'node:fs';
+import { close, fdatasync, fstatSync, ftruncate, openSync, write } from 'node:fs';
 import { join } from 'node:path';
 
 const mebibyte = 1024 * 1024;
@@ -15,7 +15,13 @@ const LOOK_MS = 50;
 const zeros = new Uint8Array(URGENT_STEP_BYTES);
 
 /**
- * Keeps written room behind the used part of an LMDB file. A sync that makes a file longer has to wait for the
+ * Written room makes syncs quick, and has each new page written twice. Where nobody waits for them a hole will do. It is
+ * needed because LMDB counts pages as used that it has freed without writing them: a file that ends before them looks cut.
+ */
+export type RoomKind = 'written' | 'hole';
+
+/**
+ * Keeps room behind the used part of an LMDB file. A sync that makes a file longer has to wait for the
  * journal of the file system, and that one for whatever else it holds; a sync inside the file does not. LMDB
  * itself grows its file page by page, at every commit.
  *
@@ -23,6 +29,7 @@ const zeros = new Uint8Array(URGENT_STEP_BYTES);
  */
 export class FileRoom {
   readonly #fd: number;
+  readonly #kind: RoomKind;
   readonly #usedBytes: () => number;
   readonly #mayGrow: () => boolean;
   #need: 'none' | 'soon' | 'now' = 'none';
@@ -30,8 +37,9 @@ export class FileRoom {
   #disabled = false;
   #closed = false;
 
-  constructor(path: string, usedBytes: () => number, mayGrow: () => boolean) {
+  constructor(path: string, kind: RoomKind, usedBytes: () => number, mayGrow: () => boolean) {
     this.#fd = openSync(join(path, 'data.mdb'), 'r+');
+    this.#kind = kind;
     this.#usedBytes = usedBytes;
     this.#mayGrow = mayGrow;
   }
@@ -63,6 +71,10 @@ export class FileRoom {
       if (failure !== null) this.#disabled = true;
       done();
     };
+    if (this.#kind === 'hole') {
+      ftruncate(this.#fd, from + ROOM_BYTES, end);
+      return;
+    }
     write(this.#fd, zeros, 0, isUrgent ? URGENT_STEP_BYTES : STEP_BYTES, from, (failure) => {
       if (failure === null) fdatasync(this.#fd, end);
       else end(failure);

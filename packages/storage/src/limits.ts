@@ -79,10 +79,10 @@ export const checkpointLimits: CheckpointLimits = {
   bytesMax: 28 * mebibyte,
   putsMax: 114_688,
   writtenBytesMax: 64 * mebibyte,
-  bulkBytesMin: 0.75 * mebibyte,
+  bulkBytesMin: 1.5 * mebibyte,
 };
 
-/** With less free space than this, the log gets no written room ahead: the space is worth more than the speed. */
+/** With less free space than this, files get no room ahead: the space is worth more than the speed. */
 export const roomFreeBytesMin: number = 1024 * mebibyte;
 
 /**

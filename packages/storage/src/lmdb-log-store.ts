@@ -119,6 +119,7 @@ export class LmdbLogStore implements LogStore {
       {
         timers: options.timers,
         limits: logLimits,
+        room: 'written',
         sliced: false,
         ready: options.ready,
         mayGrow: options.mayGrow,

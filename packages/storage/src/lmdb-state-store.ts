@@ -42,7 +42,7 @@ export interface LmdbStateOptions {
   readonly hasher: Hasher;
   /** Commits are refused as a fault of the caller while this says false. */
   readonly ready?: () => boolean;
-  /** False while the disk has better use for its space than the pages that an open snapshot keeps. */
+  /** False while the disk has better use for its space than room ahead of the file. */
   readonly mayGrow?: () => boolean;
   readonly paceMs?: number;
 }
@@ -102,8 +102,8 @@ export class LmdbStateStore implements StateStore {
         limits: checkpointLimits,
         sliced: true,
         ready: options.ready,
-        // Nobody waits for a checkpoint, and room ahead would write each new page twice.
-        mayGrow: () => false,
+        room: 'hole',
+        mayGrow: options.mayGrow,
       },
     );
   }

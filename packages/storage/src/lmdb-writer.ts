@@ -1,6 +1,6 @@
 import { assert } from '@flotilla/base';
 import type { Timers } from '@flotilla/ports';
-import { FileRoom } from './file-room.ts';
+import { FileRoom, type RoomKind } from './file-room.ts';
 import type { LmdbEnvironment, LmdbTable } from './lmdb-environment.ts';
 
 /** One commit on its way to the disk. */
@@ -69,6 +69,7 @@ export class LmdbWriter<Work extends WriterWork> {
       readonly limits: TransactionLimits;
       /** The client's `write` is a generator. */
       readonly sliced: boolean;
+      readonly room: RoomKind;
       readonly ready: (() => boolean) | undefined;
       /** False while the disk has better use for its space than room ahead. */
       readonly mayGrow: (() => boolean) | undefined;
@@ -84,6 +85,7 @@ export class LmdbWriter<Work extends WriterWork> {
     const { ready, mayGrow } = options;
     this.#room = new FileRoom(
       environment.path,
+      options.room,
       () => environment.usedBytes(),
       () => ready?.() !== false && mayGrow?.() !== false,
     );
