@@ -28,8 +28,8 @@ test('a store begins again once, with the sizes of its heap before all that it w
 
 test('what the operator has said about the heap stands, however it is spelt', () => {
   const env = { NODE_OPTIONS: '--max_semi_space_size=8 --no-warnings' };
-  const words = restarted({ env, execArgv: ['--no-external-memory-accounted-in-global-limit'] });
-  expect(words?.join(' ')).not.toMatch(/semi-space|--external-memory/);
+  const words = restarted({ env });
+  expect(words?.join(' ')).not.toMatch(/semi-space/);
   expect(words).toContain('--initial-old-space-size=128');
 });
 

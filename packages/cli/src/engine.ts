@@ -1,4 +1,4 @@
-/** How V8 is set up for a store (decision 42). The sizes of the heap can only be given as Node starts. */
+/** The sizes of a store's heap (decision 42), which can only be given as Node starts. */
 
 /** Flags of one line belong together: whoever gives one of them decides about all. */
 const STORE_FLAGS: readonly (readonly string[])[] = [
@@ -6,9 +6,6 @@ const STORE_FLAGS: readonly (readonly string[])[] = [
   ['--min-semi-space-size=16', '--max-semi-space-size=16'],
   // The heap of a store is small, and a limit in proportion to it is reached by the buffers of one second.
   ['--initial-old-space-size=128'],
-  // Else the whole heap is marked after every 64 MiB of buffers, however many of them are free again.
-  ['--external-memory-accounted-in-global-limit'],
-  ['--concurrent-marking-max-worker-num=1'],
 ];
 
 /** Node does not start with a flag that its V8 does not know, and those of later ones cannot be foreseen. */
@@ -38,11 +35,11 @@ export function restartForStore(engine: Engine): void {
 }
 
 /** Only the standard streams outlive a restart: no channel to a process manager, and no file that was handed over open. */
-function needsDescriptors({ argv, env, channel }: Engine): boolean {
-  const words = [...argv, ...Object.values(env)];
+function needsDescriptors({ argv, execArgv, env, channel }: Engine): boolean {
+  const words = [...argv, ...execArgv, ...Object.values(env)];
   return channel !== undefined || words.some((word) => /\/(dev|proc\/self)\/fd\//.test(word ?? ''));
 }
 
 function nameOf(flag: string): string {
-  return flag.replaceAll('_', '-').replace(/^--(no-)?|=.*$/g, '');
+  return flag.replaceAll('_', '-').replace(/^--|=.*$/g, '');
 }

@@ -25,14 +25,12 @@ export interface ProcessHooks {
 
 /**
  * A store lives on short-lived buffers. Without the first flag V8 marks the whole heap after every 64 MiB of them, however
- * many are free again; the second keeps marking from taking every core. The third lets the space of young objects reach
- * its size in one step: each step is a pause of up to 35 ms, and until the last one too many objects are taken for old.
- * Set here, they hold however a store is started.
+ * many are free again; the second keeps marking from taking every core. Unlike the sizes of the heap, they can be set
+ * while it runs, and so hold however a store is started.
  */
 function tuneCollector(): void {
   setFlagsFromString('--external-memory-accounted-in-global-limit');
   setFlagsFromString('--concurrent-marking-max-worker-num=1');
-  setFlagsFromString('--semi-space-growth-factor=16');
 }
 
 /** Runs until a signal; resolves to the exit code. Rejects if the store cannot start. */
