@@ -1,7 +1,9 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { createServer } from 'node:net';
 import { expect, test } from 'vitest';
 import { connect } from './connect.ts';
 import { InvalidArgumentError, UnavailableError } from './errors.ts';
+import { EVENT_CHANNEL } from './telemetry.ts';
 
 test('real endpoints where nothing listens are named with the reason', async () => {
   const error = await connect('flotilla://127.0.0.1:1,127.0.0.1:2').catch((reason: unknown) => reason);
@@ -40,4 +42,13 @@ test('credentials that cannot be used are named before anything is dialled', asy
   // The end of the line belongs to the file, not to the token.
   const error = await connect({ endpoints, token: 'from-a-file\n' }).catch((reason: unknown) => reason);
   expect(error).toBeInstanceOf(UnavailableError);
+});
+
+test('a connection that cannot be made is told on the channel of events', async () => {
+  const events: unknown[] = [];
+  const listen = (event: unknown): void => void events.push(event);
+  subscribe(EVENT_CHANNEL, listen);
+  await expect(connect('127.0.0.1:1')).rejects.toThrow();
+  unsubscribe(EVENT_CHANNEL, listen);
+  expect(events[0]).toMatchObject({ event: 'disconnected', address: '127.0.0.1:1' });
 });

@@ -11,6 +11,7 @@ import {
 import { ClientCore, type ClientOptions, type ClientPorts } from './core/index.ts';
 import { Db } from './db.ts';
 import { errorOf, InvalidArgumentError } from './errors.ts';
+import { tellEvent } from './telemetry.ts';
 
 /** PEM texts, as they are read from files. */
 export interface TlsOptions {
@@ -105,7 +106,7 @@ function pemText(pem: string | Uint8Array | undefined): string | undefined {
 /** The same over any ports, for clusters inside one process. */
 export function connectOver(ports: ClientPorts, options: ClientOptions): Promise<Db> {
   return new Promise((resolve, reject) => {
-    const core = new ClientCore(ports, options);
+    const core = new ClientCore({ observe: tellEvent, ...ports }, options);
     core.start((failed) => {
       if (failed === undefined) {
         resolve(new Db(core));

@@ -30,6 +30,7 @@ export {
   type PlanOptions,
 } from './admin.ts';
 export { type ConnectOptions, connect, connectOver, parseEndpoints, type TlsOptions } from './connect.ts';
+export type { ClientEvent } from './core/client-event.ts';
 export type { ClientPorts } from './core/index.ts';
 export { Db, type DeletedRange, type ScanRange, type WriteOptions } from './db.ts';
 export {
@@ -50,5 +51,5 @@ export {
   ValueTooLargeError,
 } from './errors.ts';
 export type { CallOptions, IncrementResult, ReadName, ReadOptions, WriteResult } from './promised.ts';
-export { OPERATION_CHANNEL, type OperationMessage } from './telemetry.ts';
+export { EVENT_CHANNEL, OPERATION_CHANNEL, type OperationMessage } from './telemetry.ts';
 export { type Bytes, KeyRecord, type RangeOptions } from './values.ts';

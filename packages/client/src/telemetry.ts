@@ -1,7 +1,11 @@
 import { channel } from 'node:diagnostics_channel';
+import type { ClientEvent } from './core/index.ts';
 
 /** The channel of `node:diagnostics_channel` on which each call that has ended is told. */
 export const OPERATION_CHANNEL = 'flotilla:client:operation';
+
+/** The channel on which retries and connections are told, each as a {@link ClientEvent}. */
+export const EVENT_CHANNEL = 'flotilla:client:event';
 
 export interface OperationMessage {
   readonly operation: 'get' | 'getMany' | 'put' | 'append' | 'delete' | 'increment' | 'deleteRange';
@@ -12,6 +16,12 @@ export interface OperationMessage {
 }
 
 const operations = channel(OPERATION_CHANNEL);
+const events = channel(EVENT_CHANNEL);
+
+/** Once the core has done its work: a listener may use the client, or close it. */
+export function tellEvent(event: ClientEvent): void {
+  if (events.hasSubscribers) queueMicrotask(() => events.publish(event));
+}
 
 /** Costs one look at a field while nobody listens. */
 export function told<T>(operation: OperationMessage['operation'], call: Promise<T>): Promise<T> {

@@ -159,7 +159,11 @@ export class Dispatcher {
     const isRepeat = operation.phase !== Phase.idle;
     operation.phase = Phase.queued;
     if (operation.detour !== undefined) lane.hasGuests = true;
-    if (isRepeat) this.retries++;
+    if (isRepeat) {
+      this.retries++;
+      const reason = operation.trouble?.kind ?? 'route';
+      this.ports.observe?.({ event: 'retry', shard: operation.shard, gid, reason });
+    }
     (isRepeat ? lane.again : lane.fresh).push(operation);
     this.#backlog.add(lane);
     this.wake();

@@ -1,5 +1,6 @@
 export { AdminCall } from './admin-call.ts';
 export { ClientCore } from './client-core.ts';
+export type { ClientEvent } from './client-event.ts';
 export { DeleteRange } from './delete-range.ts';
 export { type ClientFailure, type FailureCode, failure, type Trouble } from './failure.ts';
 export { GetMany, type ReadChoice } from './get-many.ts';

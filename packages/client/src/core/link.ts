@@ -205,6 +205,7 @@ export class Link implements ChannelEvents {
     const age = this.session === undefined ? Number.POSITIVE_INFINITY : channel.helloMs - this.session.bornMs;
     if (age > sessionLimits.use / 2 || this.session?.expired === true || this.session?.isRefused === true)
       this.#takeSession(welcome, channel.helloMs);
+    this.#owner.ports.observe?.({ event: 'connected', address: channel.address, storeId: welcome.storeId });
     this.#owner.onUp(this);
   }
 
@@ -240,6 +241,7 @@ export class Link implements ChannelEvents {
     this.#turn++;
     const pauseMs = fullJitterMs(this.#owner.ports.random, this.#failures++);
     this.#retryAtMs = this.#takes('dial-without-pause') ? now : now + pauseMs;
+    this.#owner.ports.observe?.({ event: 'disconnected', address: channel.address, reason: end.reason });
     this.#loseAll(end.reason);
     this.#owner.onDown(this);
   }

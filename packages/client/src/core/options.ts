@@ -1,6 +1,7 @@
 import { assert } from '@flotilla/base';
 import type { Clock, ColdCodec, Hasher, Network, Random, RareBranches, Timers } from '@flotilla/ports';
 import { limits } from '@flotilla/wire';
+import type { ClientEvent } from './client-event.ts';
 
 /** Everything the core knows of the world. */
 export interface ClientPorts {
@@ -10,6 +11,8 @@ export interface ClientPorts {
   readonly random: Random;
   readonly hasher: Hasher;
   readonly coldCodec: ColdCodec;
+  /** Called in the middle of the core's work: it must not call back. */
+  readonly observe?: (event: ClientEvent) => void;
   readonly rare?: RareBranches | undefined;
 }
 

@@ -1,5 +1,6 @@
 import { Prng, utf8Decode, utf8Encode, VirtualTime, Xxh64 } from '@flotilla/base';
 import { Flag, Op, type PageRecord, ReadLevel, Status } from '@flotilla/wire';
+import type { ClientEvent } from '../core/client-event.ts';
 import {
   boundedRange,
   ClientCore,
@@ -53,6 +54,7 @@ export interface HarnessOptions extends Partial<ClientOptions> {
 }
 
 export class Harness {
+  readonly events: ClientEvent[] = [];
   readonly time: VirtualTime = new VirtualTime();
   readonly network: FakeNetwork;
   readonly cluster: FakeCluster;
@@ -74,7 +76,10 @@ export class Harness {
       coldCodec: jsonCodec,
     };
     const endpoints = [...this.cluster.stores.values()].map((store) => store.address);
-    this.core = new ClientCore(ports, { endpoints, ...rest });
+    this.core = new ClientCore(
+      { ...ports, observe: (event) => this.events.push(event) },
+      { endpoints, ...rest },
+    );
   }
 
   /** Connects and finds the leader of every group, then forgets what was seen. */
