@@ -193,6 +193,15 @@ describe('sockets and their attackers', () => {
     }
   });
 
+  test('a site that has pointed its name at the loopback address may not watch, unless it is listed', async () => {
+    const watch = (origin: string) =>
+      client('/console/live', { origin, headers: { host: new URL(origin).host } });
+    expect((await watch(`http://localhost.evil.example:${port}`)).error).toMatch(/403/);
+    for (const origin of [`http://localhost:${port}`, `http://[::1]:${port}`, 'https://listed.example']) {
+      expect((await watch(origin)).open).toBe(true);
+    }
+  });
+
   test('the subprotocol may stand among others', async () => {
     const raw = new Raw(port, upgrade(['Sec-WebSocket-Protocol: chat, flotilla.v1']));
     await until(() => raw.text.includes('\r\n\r\n'));

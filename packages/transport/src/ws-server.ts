@@ -10,7 +10,7 @@ import type { AddressInfo, Socket as NetSocket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Listener, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import { type ServerOptions, WebSocketServer } from 'ws';
-import { formatAddress, parseAddress } from './address.ts';
+import { formatAddress, parseAddress, senderOf } from './address.ts';
 import { Allowance } from './allowance.ts';
 import { Credit } from './credit.ts';
 import { listenError } from './listen-error.ts';
@@ -27,6 +27,8 @@ import { payloadBytesMax, SUBPROTOCOL, type WsTuning } from './ws-tuning.ts';
 const FREE_BYTES = 16 * 1024;
 /** The hello of a store brings its address book: some 90 bytes for each of up to 1,024 stores. */
 const PEER_FREE_BYTES = 128 * 1024;
+/** What no name server has a say in. */
+const UNOWNED_HOST = /^(localhost|[\d.]+|\[[\da-f:.]+\])(:\d+)?$/i;
 
 export interface ListenRequest
   extends Pick<WsNetworkOptions, 'onHttpRequest' | 'identity' | 'origins' | 'refuseClient' | 'onTurnedAway'> {
@@ -145,15 +147,22 @@ class WsListener implements Listener {
     if (!Object.hasOwn(this.#upgraders, path)) return { status: 404, text: 'use /peer or /client' };
     if (this.#closed) return { status: 503, text: 'the store is stopping' };
     const origin = headers.origin ?? headers['sec-websocket-origin'];
+    const isListed = this.#request.origins?.includes(String(origin)) === true;
     const isWelcome =
       path === '/console/live'
-        ? isOwnPage(String(origin), headers.host)
-        : path === '/client' && this.#request.origins?.includes(String(origin)) === true;
+        ? isOwnPage(String(origin), headers.host) && (isListed || !this.#mayBeRebound(incoming))
+        : path === '/client' && isListed;
     if (origin !== undefined && !isWelcome) {
       return { status: 403, text: 'web pages may not come here unless the store lists them' };
     }
     if (!offersSubprotocol(incoming)) return { status: 400, text: `the subprotocol must be ${SUBPROTOCOL}` };
     return path === '/peer' ? this.#refusePeer(incoming) : this.#request.refuseClient?.(incoming);
+  }
+
+  /** Any site can point a name of its own at its visitor's loopback address (DNS rebinding). With TLS the browser notices. */
+  #mayBeRebound({ socket, headers }: IncomingMessage): boolean {
+    const isLoopback = senderOf(socket.localAddress ?? '') === undefined;
+    return isLoopback && this.#request.identity === undefined && !UNOWNED_HOST.test(headers.host ?? '');
   }
 
   /** Between stores TLS is mutual. Who the other one is in the cluster is settled by the handshake above this. */
