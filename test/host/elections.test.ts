@@ -91,6 +91,16 @@ describe('elections', () => {
     expect(bench.until(() => !leader.replica().isLeader)).toBeLessThan(2_100);
   });
 
+  test.each(THREE_SEEDS)('the only replica that reaches a majority comes to lead (N3, seed %i)', (seed) => {
+    const bench = new Bench(5, {}, seed).withLeader();
+    const [hub] = bench.followers();
+    const others = bench.stores.filter((store) => store !== hub);
+    for (const from of others) for (const to of others) if (from !== to) bench.wires.silence(from.id, to.id);
+    expect(bench.until(() => bench.leaderOf() === hub)).toBeLessThan(6_000);
+    bench.write('a');
+    expect(bench.settle()).toEqual(['a']);
+  });
+
   test('an isolated replica comes back in the term that it left (R23)', () => {
     const bench = new Bench().withLeader();
     const leader = bench.leader();

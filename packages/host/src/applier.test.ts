@@ -156,3 +156,19 @@ test('while the log is written a leader applies at once, and a follower after it
   applier.run(0);
   expect(events).toEqual(['leader', 'a turn is due', 'follower']);
 });
+
+test('a replica that goes writes back what belongs to the records that it has applied', () => {
+  const applier = applierOn({ beforeCommit: () => {}, pendingBytes: 0 } as unknown as StateStore);
+  const entries = [{ index: 1, term: 1, kind: EntryKind.normal, data: new Uint8Array(10) }];
+  const done: string[] = [];
+  const replica = {
+    applyQueue: [{ entries, responses: [] }],
+    applied: { index: 0 },
+    applyEntry: () => done.push('applied'),
+    flush: () => done.push('written back'),
+  } as unknown as Replica;
+  applier.add(replica);
+  applier.run(0);
+  applier.drop(replica);
+  expect(done).toEqual(['applied', 'written back']);
+});
