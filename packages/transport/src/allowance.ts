@@ -21,9 +21,9 @@ export class Allowance {
     this.#wait();
   }
 
-  /** Whoever has gone must not take a share from those who wait. False if it did not wait. */
-  leave(granted: Granted): boolean {
-    return this.#waiting.delete(granted);
+  /** Whoever has gone must not take a share from those who wait. */
+  leave(granted: Granted): void {
+    this.#waiting.delete(granted);
   }
 
   #wait(): void {

@@ -19,13 +19,14 @@ const network = new TestNetwork({
     ...{ strangersBytesPerSecond: 1, guestsBytesPerSecond: 1 },
     ...{ guestBytes: (MESSAGES / 4) * MESSAGE_BYTES, customerBytes: 2 * MESSAGES * MESSAGE_BYTES },
     closeTimeoutMs: 200,
+    waitMsMax: 86_400_000,
   },
 });
 afterEach(() => network.closeAll());
 
-async function openPort(accepted: Visitor[]): Promise<string> {
+async function openPort(accepted: Visitor[], where = network): Promise<string> {
   let address = '';
-  network.listen(
+  where.listen(
     '127.0.0.1:0',
     (socket) => {
       const visitor = { socket, heard: 0, isClosed: false };
@@ -122,6 +123,21 @@ test.each([
     expect(guest.heard >= MESSAGES / 4 - 1).toBe(isRead);
   },
 );
+
+test('who waits too long for all its shares together is cut off, and a customer never', async () => {
+  // A share every 250 ms, and sixteen would be needed.
+  const impatient = new TestNetwork({ tuning: { strangersBytesPerSecond: 256 * 1024, waitMsMax: 900 } });
+  const accepted: Visitor[] = [];
+  const address = await openPort(accepted, impatient);
+  talk(address);
+  await until(() => (accepted[0]?.heard ?? 0) > 4);
+  accepted[0]?.socket.vouch('customer');
+  talk(address);
+  await until(() => accepted[1]?.isClosed === true);
+  expect(accepted[1]?.heard).toBeLessThan(MESSAGES);
+  expect(accepted[0]).toMatchObject({ heard: MESSAGES, isClosed: false });
+  await impatient.closeAll();
+});
 
 test('a store may send an address book for a thousand stores before it has to wait', async () => {
   const accepted: Visitor[] = [];

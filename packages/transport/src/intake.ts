@@ -19,6 +19,11 @@ export interface IntakeRules {
   readonly credit: Credit;
   /** What a customer may send until its next request that can be answered: several of the largest size. */
   readonly customerBytes: number;
+  /**
+   * For shares, in all, since it last made sense. Those that wait hold the beginnings of their messages, and that one has
+   * gone shows only behind all that it has sent: they would pile up for as long as an attack lasts.
+   */
+  readonly waitMsMax: number;
 }
 
 /** Decides when one socket is read on. While it is not, the network slows its sender down. */
@@ -31,7 +36,10 @@ export class Intake {
   #advanceBytes = 0;
   #turn = 0;
   #turnBytes = 0;
+  #waitedMs = 0;
+  #wait: { readonly sinceMs: number; readonly timer: NodeJS.Timeout } | undefined;
   readonly #granted = (bytes: number): void => {
+    this.#endWait();
     this.#grantedBytes += bytes;
     this.#ws.resume();
   };
@@ -50,7 +58,8 @@ export class Intake {
     const { guests, credit, customerBytes } = this.#rules;
     // Once: who only says again that it knows the cluster gets no more for it.
     if (standing === 'guest' && this.#allowance === guests) return;
-    const wasWaiting = this.#allowance.leave(this.#granted);
+    const wasWaiting = this.#endWait();
+    this.#waitedMs = 0;
     this.#allowance = guests;
     this.#advanceBytes = standing === 'guest' ? credit.advance(performance.now()) : 0;
     const bytes = { guest: this.#advanceBytes, customer: customerBytes, member: Number.POSITIVE_INFINITY }[
@@ -60,8 +69,25 @@ export class Intake {
     if (wasWaiting) this.#ws.resume();
   }
 
-  #leave(): void {
+  #beginWait(): void {
+    if (this.#wait !== undefined) return;
+    const leftMs = Math.max(0, this.#rules.waitMsMax - this.#waitedMs);
+    this.#wait = { sinceMs: performance.now(), timer: setTimeout(() => this.#ws.terminate(), leftMs) };
+    this.#allowance.ask(this.#granted);
+  }
+
+  /** False if it did not wait. */
+  #endWait(): boolean {
+    if (this.#wait === undefined) return false;
+    clearTimeout(this.#wait.timer);
+    this.#waitedMs += performance.now() - this.#wait.sinceMs;
+    this.#wait = undefined;
     this.#allowance.leave(this.#granted);
+    return true;
+  }
+
+  #leave(): void {
+    this.#endWait();
     const spentBytes = this.#advanceBytes - Math.max(0, this.#grantedBytes);
     if (spentBytes > 0) this.#rules.credit.lose(spentBytes, performance.now());
     this.#advanceBytes = 0;
@@ -77,7 +103,7 @@ export class Intake {
     if (this.#grantedBytes < 0) {
       // Also while it is paused: after an error ws reads on, to see the other end close. This one may wait for its timeout.
       ws.pause();
-      if (ws.readyState === ws.OPEN) this.#allowance.ask(this.#granted);
+      if (ws.readyState === ws.OPEN) this.#beginWait();
     } else if (this.#turnBytes >= turnBytesMax && !ws.isPaused) {
       ws.pause();
       setImmediate(() => ws.resume());

@@ -202,6 +202,7 @@ class WsListener implements Listener {
         guests: this.#guests,
         credit: this.#credit,
         customerBytes: this.#request.tuning.customerBytes,
+        waitMsMax: this.#request.tuning.waitMsMax,
         freeBytes: isPeer ? PEER_FREE_BYTES : FREE_BYTES,
       });
       if (socket.provenStoreId !== undefined) socket.vouch('member');

@@ -43,6 +43,8 @@ export interface WsTuning {
   readonly guestBytes: number;
   /** Read from one without waiting after each of its requests that can be answered. */
   readonly customerBytes: number;
+  /** Who has waited for those shared rates for so long is cut off. A client would have given up by then. */
+  readonly waitMsMax: number;
   /** Pieces that one message may come in, and chunks of the network that may wait for the rest of it. */
   readonly fragmentsMax: number;
   readonly bufferedChunksMax: number;
@@ -68,9 +70,10 @@ export const defaultWsTuning: WsTuning = {
   greetingBytesMax: 512 * 1024,
   turnBytesMax: 128 * 1024,
   strangersBytesPerSecond: 1024 * 1024,
-  guestsBytesPerSecond: 4 * 1024 * 1024,
+  guestsBytesPerSecond: 2 * 1024 * 1024,
   guestBytes: 1.25 * 1024 * 1024,
   customerBytes: 16 * 1024 * 1024,
+  waitMsMax: 3000,
   fragmentsMax: 32,
   bufferedChunksMax: 8192,
 };
