@@ -181,6 +181,12 @@ describe('a copy', () => {
     expect(copier.isClosingIn).toBe(false);
   });
 
+  test('closes in no more once its freeze has come too late four times', () => {
+    for (let freeze = 0; freeze < 4; freeze++) copier.notYet(source, 2 * limits.freezeBytes);
+    copier.openBytes = limits.freezeBytes;
+    expect(copier.isClosingIn).toBe(false);
+  });
+
   test('is woken once when the rest after a page is over', () => {
     copier.copy('page', source, start);
     answer(page());

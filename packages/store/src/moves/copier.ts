@@ -109,6 +109,8 @@ export class Copier {
   notYet(source: GroupRecord, openBytes: number): void {
     const { calls, world } = this.#parts;
     this.openBytes = openBytes;
+    // Else writers that burst before each freeze could have it close in for ever, and never be held back.
+    this.#closing.gained(0);
     const told = this.#toldBy;
     if (told === undefined || told === calls.leaderOf(source)) return;
     this.#sources.avoid(told, world.now() + SILENT_MS);

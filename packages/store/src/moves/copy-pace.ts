@@ -3,7 +3,7 @@ import { TokenBucket } from './token-bucket.ts';
 
 /** Of each second, how long pages of full size may be on their way into the logs and states of a group. */
 const BUSY_MS_PER_SECOND = 50;
-/** What a full page counts for at most: four a second always pass, since a move may be what a busy store waits for. */
+/** What a full page counts for at most: some four a second pass, since a move may be what a busy store waits for. */
 const PAGE_MS_MAX = 12.5;
 /** A page holds up what is behind it in logs, links and loops: who gives way sends four small ones instead. */
 const PACED_PAGE_BYTES = limits.importPieceBytes / 4;
