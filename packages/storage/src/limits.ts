@@ -82,7 +82,7 @@ export const checkpointLimits: CheckpointLimits = {
   bulkBytesMin: 1.5 * mebibyte,
 };
 
-/** With less free space than this, files get no room ahead: the space is worth more than the speed. */
+/** With less free space than this, the log gets no written room ahead: the space is worth more than the speed. */
 export const roomFreeBytesMin: number = 1024 * mebibyte;
 
 /**

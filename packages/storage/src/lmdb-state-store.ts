@@ -42,7 +42,7 @@ export interface LmdbStateOptions {
   readonly hasher: Hasher;
   /** Commits are refused as a fault of the caller while this says false. */
   readonly ready?: () => boolean;
-  /** False while the disk has better use for its space than room ahead of the file. */
+  /** False while the disk has better use for its space than the pages that an open snapshot keeps. */
   readonly mayGrow?: () => boolean;
   readonly paceMs?: number;
 }
@@ -103,7 +103,8 @@ export class LmdbStateStore implements StateStore {
         sliced: true,
         ready: options.ready,
         room: 'hole',
-        mayGrow: options.mayGrow,
+        // A hole takes no space.
+        mayGrow: undefined,
       },
     );
   }

@@ -20,8 +20,8 @@ export interface IntakeRules {
   /** What a customer may send until its next request that can be answered: several of the largest size. */
   readonly customerBytes: number;
   /**
-   * For shares, in all, since it last made sense. Those that wait hold the beginnings of their messages, and that one has
-   * gone shows only behind all that it has sent: they would pile up for as long as an attack lasts.
+   * How long one may wait for shares in all, until it makes sense again. A socket that is not read does not notice that its
+   * sender has gone, so those of an attack would pile up, each with the beginning of a message.
    */
   readonly waitMsMax: number;
 }
@@ -30,6 +30,7 @@ export interface IntakeRules {
 export class Intake {
   readonly #ws: WebSocket;
   readonly #rules: IntakeRules;
+  readonly #waitedTooLong: () => void;
   #allowance: Allowance;
   #grantedBytes: number;
   /** What it got on credit, until it has shown that it was worth it. */
@@ -44,7 +45,8 @@ export class Intake {
     this.#ws.resume();
   };
 
-  constructor(ws: WebSocket, stream: NetSocket, rules: IntakeRules) {
+  constructor(ws: WebSocket, stream: NetSocket, rules: IntakeRules, waitedTooLong: () => void) {
+    this.#waitedTooLong = waitedTooLong;
     this.#ws = ws;
     this.#rules = rules;
     this.#allowance = rules.strangers;
@@ -72,7 +74,7 @@ export class Intake {
   #beginWait(): void {
     if (this.#wait !== undefined) return;
     const leftMs = Math.max(0, this.#rules.waitMsMax - this.#waitedMs);
-    this.#wait = { sinceMs: performance.now(), timer: setTimeout(() => this.#ws.terminate(), leftMs) };
+    this.#wait = { sinceMs: performance.now(), timer: setTimeout(this.#waitedTooLong, leftMs) };
     this.#allowance.ask(this.#granted);
   }
 

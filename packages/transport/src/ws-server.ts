@@ -28,7 +28,7 @@ const FREE_BYTES = 16 * 1024;
 /** The hello of a store brings its address book: some 90 bytes for each of up to 1,024 stores. */
 const PEER_FREE_BYTES = 128 * 1024;
 /** What no name server has a say in. */
-const UNOWNED_HOST = /^(localhost|[\d.]+|\[[\da-f:.]+\])(:\d+)?$/i;
+const UNOWNED_HOST = /^(([\w-]+\.)*localhost|[\d.]+|\[[\da-f:.]+\])(:\d+)?$/i;
 
 export interface ListenRequest
   extends Pick<WsNetworkOptions, 'onHttpRequest' | 'identity' | 'origins' | 'refuseClient' | 'onTurnedAway'> {

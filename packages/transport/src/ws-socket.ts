@@ -76,7 +76,11 @@ export class WsSocket implements Socket {
   }
 
   limitIntake(rules: IntakeRules): void {
-    if (this.#stream !== undefined) this.#intake = new Intake(this.#ws, this.#stream, rules);
+    if (this.#stream === undefined) return;
+    this.#intake = new Intake(this.#ws, this.#stream, rules, () => {
+      this.#failure ??= `it was read slowly for ${rules.waitMsMax} ms and asked for nothing that can be answered`;
+      this.terminate();
+    });
   }
 
   vouch(standing: Standing): void {

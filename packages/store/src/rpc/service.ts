@@ -158,6 +158,8 @@ export class RpcService implements BatchOwner {
   #write(connection: ClientConnection, body: Uint8Array): void {
     const { request, gid, timeLeftMs } = readWriteHead(new Reader(body));
     connection.inFlight++;
+    // Also if it is refused: a client that seeks a leader with large batches must not be cut off for them.
+    if (this.#options.host.replica(gid) !== undefined) connection.vouch();
     const replica = this.#admit(connection, request, gid, timeLeftMs);
     if (replica === undefined) return;
     if (!replica.isLeader) {
@@ -181,7 +183,6 @@ export class RpcService implements BatchOwner {
       connection.replied();
       return;
     }
-    connection.vouch();
     this.figures.writes += entryCount(entry);
     const rangeKeys = ranges.keys - keysBefore;
     this.#options.host.propose(replica, new WriteBatch(this, replica, connection, request, entry, rangeKeys));
