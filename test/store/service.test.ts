@@ -15,7 +15,8 @@ import {
   writeCommand,
   writeWriteHead,
 } from '@flotilla/wire';
-import { beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, test, vi } from 'vitest';
+import { ClientConnection } from '../../packages/store/src/rpc/client-connection.ts';
 import { Bench, type BenchStore, RawClient } from './bench.ts';
 
 const SHARDS = 16;
@@ -345,4 +346,14 @@ test('range deletes that together find too much are put off until those before t
   expect(first()).toEqual(new Array(15).fill(rangeDeleted));
   expect(second()).toEqual([throttled, throttled]);
   expect(clear(17)()).toEqual(new Array(17).fill(rangeDeleted));
+});
+
+test('a client that seeks the leader is no stranger to the follower that refuses its write', () => {
+  const bench = new Bench().serving();
+  const client = bench.client(bench.store(bench.leader(1).id === 's1' ? 's2' : 's1'));
+  using vouch = vi.spyOn(ClientConnection.prototype, 'vouch');
+  const request = client.put(['a'], SHARDS);
+  bench.until(() => client.batches.has(request));
+  expect(client.batches.get(request)?.status).toBe(BatchStatus.notLeader);
+  expect(vouch).toHaveBeenCalledOnce();
 });

@@ -205,6 +205,8 @@ class Shrinker {
   #moves(): void {
     const { movesMs, ...others } = this.options;
     if (movesMs === undefined || this.#fails(others)) return;
+    // Rarer than once in the run is no simpler, and would go on without end.
+    if (movesMs > 1_000 * others.seconds) return;
     RARER_MOVES.find((times) => this.#fails({ ...others, movesMs: movesMs * times }));
   }
 
