@@ -79,7 +79,7 @@ export const checkpointLimits: CheckpointLimits = {
   bytesMax: 28 * mebibyte,
   putsMax: 114_688,
   writtenBytesMax: 64 * mebibyte,
-  bulkBytesMin: 1.5 * mebibyte,
+  bulkBytesMin: 3 * mebibyte,
 };
 
 /** With less free space than this, the log gets no written room ahead: the space is worth more than the speed. */
