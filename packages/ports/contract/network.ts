@@ -72,6 +72,8 @@ export function networkContract(name: string, makeLab: () => NetworkLab | Promis
       const socket = lab.network('client').dial(listener.address, path, client);
       client.socket = socket;
       await lab.until(() => client.heard.length > 0 && server.heard.length > 0);
+      // A network may read strangers slowly, and cut them off.
+      server.socket?.vouch('member');
       return { listener, client, server, there: socket, back: server.socket as Socket };
     }
 

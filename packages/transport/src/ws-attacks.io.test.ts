@@ -325,6 +325,7 @@ describe('sockets and their attackers', () => {
     ] as const) {
       const state = await client(path);
       const at = accepted.length - 1;
+      accepted[at]?.socket.vouch('customer');
       state.ws.send(Uint8Array.of(1));
       state.ws.send(new Uint8Array(bytes + FRAME_HEADER_BYTES));
       await until(() => accepted[at]?.heard.length === 2);
