@@ -28,8 +28,6 @@ const CONFIG_WATCH_MS = 25;
 const ANSWER_MS = 5_000;
 /** For each step of a founding. A question that gets lost costs five seconds, and several may. */
 export const FOUNDING_MS = 30_000;
-/** Frames are lost during the founding, too: up to every third attempt fails, and six of them would not always do. */
-const FOUNDING_ANSWER_MS = 2_000;
 const ASK_AGAIN_MS = 200;
 
 /** A whole cluster in one process: real stores and clients on a simulated world. */
@@ -101,7 +99,7 @@ export class SimCluster {
     if (!this.world.waitFor(() => this.#knownStores() === this.stores.length, FOUNDING_MS)) {
       this.#fail(`the cluster was not founded within ${FOUNDING_MS} ms`);
     }
-    const trouble = this.ask(admin, 'join', { plan: false, groups }, FOUNDING_MS, FOUNDING_ANSWER_MS);
+    const trouble = this.ask(admin, 'join', { plan: false, groups }, FOUNDING_MS);
     if (trouble !== undefined) this.#fail(`the groups did not join within ${FOUNDING_MS} ms: ${trouble}`);
     if (!this.world.waitFor(() => this.#unserved() === 0, FOUNDING_MS)) {
       this.#fail(`${this.#unserved()} shards are not served ${FOUNDING_MS} ms after their groups joined`);
@@ -116,13 +114,12 @@ export class SimCluster {
     method: M,
     params: Omit<AdminParams[M], 'requestId'>,
     atMostMs: number,
-    answerMs: number = ANSWER_MS,
   ): string | undefined {
     let isGranted = false;
     let trouble = 'no answer';
     const full = { requestId: core.requestId(), ...params } as AdminParams[M];
     const attempt = (): void => {
-      core.admin(method, full, core.deadlineMs(answerMs), (call) => {
+      core.admin(method, full, core.deadlineMs(ANSWER_MS), (call) => {
         isGranted = call.failure === undefined;
         trouble = call.failure?.message ?? '';
         if (!isGranted) timers.set(ASK_AGAIN_MS, attempt);
