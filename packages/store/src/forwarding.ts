@@ -13,6 +13,8 @@ import { FrameKind, limits } from '@flotilla/wire';
 /** A question passes through this many stores at most: whoever is asked may know somebody better once. */
 const HOPS_MAX = 3;
 const PENDING_MAX = 4_096;
+/** A store whose inbox is full drops frames, and no link goes down to tell of it. */
+const REPEAT_MS = 1_000;
 
 /** How a question to another store ended. */
 export type ForwardOutcome =
@@ -34,13 +36,18 @@ export interface ForwardedQuestion {
   readonly answer: (cold: Uint8Array) => void;
 }
 
-/** Questions between stores: cold bytes there, cold bytes back, or silence after a time. */
+/**
+ * Questions between stores: cold bytes there, cold bytes back, or silence after a time. A question is repeated
+ * until then, so it must be one that can be carried out twice, as all are that a client may ask again.
+ */
 export class Forwarding {
   readonly #links: PeerLinks;
   readonly #timers: Timers;
   readonly #onQuestion: (from: StoreId, question: ForwardedQuestion) => void;
   readonly #rare: RareBranches;
   readonly #pending = new Map<number, Pending>();
+  /** Questions of others that have no answer yet, oldest first: without it, repeats would multiply at each hop. */
+  readonly #underWay = new Set<string>();
   #lastId: number;
 
   constructor(
@@ -74,22 +81,25 @@ export class Forwarding {
     out.u53(id);
     out.u8(options.hops + 1);
     out.raw(cold);
-    if (!this.#links.send(storeId, Lane.consensus, FrameKind.adminForward, out.take(), 'normal')) {
-      done({ kind: 'not-sent' });
-      return;
-    }
-    const timer = this.#timers.set(options.timeoutMs, () => this.#settle(id, { kind: 'no-answer' }));
-    this.#pending.set(id, { storeId, timer, done });
+    const body = out.take();
+    const send = (): boolean =>
+      this.#links.send(storeId, Lane.consensus, FrameKind.adminForward, body, 'normal');
+    const wait = (leftMs: number): void => {
+      const timer = this.#timers.set(Math.min(leftMs, REPEAT_MS), () => {
+        if (leftMs <= REPEAT_MS) return this.#settle(id, { kind: 'no-answer' });
+        wait(leftMs - REPEAT_MS);
+        send();
+      });
+      this.#pending.set(id, { storeId, timer, done });
+    };
+    if (send()) wait(options.timeoutMs);
+    else done({ kind: 'not-sent' });
   }
 
   /** True if the frame was one of ours. */
   onFrame(storeId: StoreId, kind: number, body: Uint8Array): boolean {
     if (kind === FrameKind.adminForward) {
-      const from = new Reader(body);
-      const id = from.u53();
-      const hops = from.u8();
-      const cold = from.raw(from.remaining);
-      this.#onQuestion(storeId, { cold, hops, answer: (bytes) => this.#answer(storeId, id, bytes) });
+      this.#take(storeId, new Reader(body));
       return true;
     }
     if (kind !== FrameKind.adminForwardReply) return false;
@@ -108,6 +118,23 @@ export class Forwarding {
     for (const [id, pending] of [...this.#pending]) {
       if (pending.storeId === storeId) this.#settle(id, { kind: 'no-answer' });
     }
+  }
+
+  #take(storeId: StoreId, from: Reader): void {
+    const id = from.u53();
+    const hops = from.u8();
+    const name = `${storeId} ${id}`;
+    if (this.#underWay.has(name)) return;
+    this.#underWay.add(name);
+    if (this.#underWay.size > PENDING_MAX) {
+      const [oldest = name] = this.#underWay;
+      this.#underWay.delete(oldest);
+    }
+    const answer = (cold: Uint8Array): void => {
+      this.#underWay.delete(name);
+      this.#answer(storeId, id, cold);
+    };
+    this.#onQuestion(storeId, { cold: from.raw(from.remaining), hops, answer });
   }
 
   #answer(storeId: StoreId, id: number, cold: Uint8Array): void {

@@ -57,3 +57,11 @@ test.each(planted)(
     expect(runOnce(kept).failure?.report()).toBeUndefined();
   },
 );
+
+test('a failure that needs moves, however rare, is not shrunk without end', () => {
+  const [options, failed] = firstFailure('disk-blank');
+  const run = ({ movesMs }: SimulationOptions): SimulationResult =>
+    movesMs === undefined ? { ...failed, failure: undefined } : failed;
+  const shrunk = shrink({ ...options, movesMs: 500 }, { budgetMs: 1, nowMs: () => 0, run });
+  expect(shrunk).toMatchObject({ isDone: true, options: { seconds: 1, movesMs: 4_000 } });
+});

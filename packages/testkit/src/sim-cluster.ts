@@ -26,7 +26,7 @@ export const CLOCK_RATE_SPREAD = 0.01;
 const REPLICAS = 3;
 const CONFIG_WATCH_MS = 25;
 const ANSWER_MS = 5_000;
-/** For each step of a founding. A question that gets lost costs five seconds, and several may. */
+/** For each step of a founding. A client's question that gets lost costs five seconds, and several may. */
 export const FOUNDING_MS = 30_000;
 const ASK_AGAIN_MS = 200;
 

@@ -1,0 +1,86 @@
+import type { PeerLinks, Random, Timers } from '@flotilla/ports';
+import { expect, test } from 'vitest';
+import { type ForwardedQuestion, Forwarding, type ForwardOutcome } from './forwarding.ts';
+
+const QUESTION = Uint8Array.of(1);
+const ANSWER = Uint8Array.of(2);
+
+/** Store `s1` asks store `s2`. Frames arrive, and time passes, only when the test says so. */
+function scene() {
+  const due = new Map<number, { atMs: number; callback: () => void }>();
+  let [nowMs, lastId] = [0, 0];
+  const timers: Timers = {
+    set(delayMs, callback) {
+      due.set(++lastId, { atMs: nowMs + delayMs, callback });
+      return lastId;
+    },
+    clear: (id) => void due.delete(id),
+    soon: (callback) => callback(),
+  };
+  const frames: { to: string; kind: number; body: Uint8Array }[] = [];
+  const send: PeerLinks['send'] = (to, _lane, kind, body) => frames.push({ to, kind, body }) > 0;
+  const asked: ForwardedQuestion[] = [];
+  const outcomes: ForwardOutcome[] = [];
+  const make = (): Forwarding =>
+    new Forwarding({ send } as PeerLinks, timers, { u32: () => 7 } as Random, (_, it) => asked.push(it));
+  const [s1, s2] = [make(), make()];
+  return {
+    asked,
+    outcomes,
+    ask: (hops = 0) => s1.ask('s2', QUESTION, { hops, timeoutMs: 2_500 }, (it) => outcomes.push(it)),
+    lose: () => frames.splice(0).length,
+    deliver(): void {
+      for (const { to, kind, body } of frames.splice(0)) {
+        if (to === 's2') s2.onFrame('s1', kind, body);
+        else s1.onFrame('s2', kind, body);
+      }
+    },
+    advance(ms: number): void {
+      for (const endMs = nowMs + ms; nowMs < endMs; ) {
+        nowMs++;
+        for (const [id, timer] of due) if (timer.atMs <= nowMs && due.delete(id)) timer.callback();
+      }
+    },
+  };
+}
+
+test('a question that gets lost costs a second, and so does an answer', () => {
+  const { ask, lose, deliver, advance, asked, outcomes } = scene();
+  ask();
+  for (const round of [0, 1]) {
+    expect(lose()).toBe(1);
+    advance(1_000);
+    deliver();
+    asked[round]?.answer(ANSWER);
+  }
+  deliver();
+  advance(5_000);
+  expect(outcomes).toEqual([{ kind: 'answer', cold: ANSWER }]);
+  expect(lose()).toBe(0);
+});
+
+test('a question that is being worked on is not begun again, and is given up in time', () => {
+  const { ask, deliver, advance, asked, outcomes } = scene();
+  ask();
+  advance(2_499);
+  deliver();
+  expect(asked).toMatchObject([{ cold: QUESTION, hops: 1 }]);
+  expect(outcomes).toEqual([]);
+  advance(1);
+  expect(outcomes).toEqual([{ kind: 'no-answer' }]);
+});
+
+test('a question passes through three stores at most', () => {
+  const { ask, lose, outcomes } = scene();
+  ask(2);
+  ask(3);
+  expect(lose()).toBe(1);
+  expect(outcomes).toEqual([{ kind: 'not-sent' }]);
+});
+
+test('4,096 questions are open at most', () => {
+  const { ask, lose, outcomes } = scene();
+  for (let count = 0; count <= 4_096; count++) ask();
+  expect(lose()).toBe(4_096);
+  expect(outcomes).toEqual([{ kind: 'not-sent' }]);
+});
