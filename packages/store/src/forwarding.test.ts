@@ -44,15 +44,17 @@ function scene() {
   };
 }
 
-test('a question that gets lost costs a second, and so does an answer', () => {
+test('a question that gets lost costs a second, and so does an answer, without a second execution', () => {
   const { ask, lose, deliver, advance, asked, outcomes } = scene();
   ask();
-  for (const round of [0, 1]) {
-    expect(lose()).toBe(1);
-    advance(1_000);
-    deliver();
-    asked[round]?.answer(ANSWER);
-  }
+  expect(lose()).toBe(1);
+  advance(1_000);
+  deliver();
+  asked[0]?.answer(ANSWER);
+  expect(lose()).toBe(1);
+  advance(1_000);
+  deliver();
+  expect(asked).toHaveLength(1);
   deliver();
   advance(5_000);
   expect(outcomes).toEqual([{ kind: 'answer', cold: ANSWER }]);
@@ -68,6 +70,18 @@ test('a question that is being worked on is not begun again, and is given up in 
   expect(outcomes).toEqual([]);
   advance(1);
   expect(outcomes).toEqual([{ kind: 'no-answer' }]);
+});
+
+test('the answers to the last 1,024 questions are kept, up to 8 KiB each; no other one is carried out again', () => {
+  const { ask, lose, deliver, advance, asked } = scene();
+  for (let count = 0; count < 1_030; count++) ask();
+  deliver();
+  for (const each of asked) each.answer(new Uint8Array(each === asked.at(-1) ? 8_193 : 8_192));
+  lose();
+  advance(1_000);
+  deliver();
+  expect(asked).toHaveLength(1_030);
+  expect(lose()).toBe(1_023);
 });
 
 test('a question passes through three stores at most', () => {

@@ -15,6 +15,11 @@ const HOPS_MAX = 3;
 const PENDING_MAX = 4_096;
 /** A store whose inbox is full drops frames, and no link goes down to tell of it. */
 const REPEAT_MS = 1_000;
+/** Questions of others that are remembered, with answers up to this size. A larger one that gets lost stays so. */
+const KEPT_MAX = 1_024;
+const KEPT_BYTES_MAX = 8_192;
+/** Each life of a store counts its questions from a random multiple of this. */
+const IDS_PER_LIFE = 2 ** 20;
 
 /** How a question to another store ended. */
 export type ForwardOutcome =
@@ -30,6 +35,12 @@ interface Pending {
   readonly done: (outcome: ForwardOutcome) => void;
 }
 
+interface Taken {
+  readonly storeId: StoreId;
+  readonly id: number;
+  answer: Uint8Array | undefined;
+}
+
 export interface ForwardedQuestion {
   readonly cold: Uint8Array;
   readonly hops: number;
@@ -38,7 +49,7 @@ export interface ForwardedQuestion {
 
 /**
  * Questions between stores: cold bytes there, cold bytes back, or silence after a time. A question is repeated
- * until then, so it must be one that can be carried out twice, as all are that a client may ask again.
+ * until then, and carried out once: the refusal of a second attempt would deny what the first one has done.
  */
 export class Forwarding {
   readonly #links: PeerLinks;
@@ -46,8 +57,10 @@ export class Forwarding {
   readonly #onQuestion: (from: StoreId, question: ForwardedQuestion) => void;
   readonly #rare: RareBranches;
   readonly #pending = new Map<number, Pending>();
-  /** Questions of others that have no answer yet, oldest first: without it, repeats would multiply at each hop. */
-  readonly #underWay = new Set<string>();
+  /** By store and id, oldest first. */
+  readonly #taken = new Map<string, Taken>();
+  /** The highest id of each store that has left {@link #taken}. */
+  readonly #forgotten = new Map<StoreId, number>();
   #lastId: number;
 
   constructor(
@@ -62,7 +75,7 @@ export class Forwarding {
     this.#onQuestion = onQuestion;
     this.#rare = rare;
     // An answer to a question of this store's life before must not pass for the answer to one of now.
-    this.#lastId = random.u32() * 2 ** 20;
+    this.#lastId = random.u32() * IDS_PER_LIFE;
   }
 
   ask(
@@ -124,17 +137,30 @@ export class Forwarding {
     const id = from.u53();
     const hops = from.u8();
     const name = `${storeId} ${id}`;
-    if (this.#underWay.has(name)) return;
-    this.#underWay.add(name);
-    if (this.#underWay.size > PENDING_MAX) {
-      const [oldest = name] = this.#underWay;
-      this.#underWay.delete(oldest);
-    }
+    const known = this.#taken.get(name);
+    if (known?.answer !== undefined) this.#answer(storeId, id, known.answer);
+    if (known !== undefined || this.#mayBeForgotten(storeId, id)) return;
+    const taken: Taken = { storeId, id, answer: undefined };
+    this.#taken.set(name, taken);
+    this.#forgetOldest();
     const answer = (cold: Uint8Array): void => {
-      this.#underWay.delete(name);
+      if (cold.length <= KEPT_BYTES_MAX) taken.answer = new Uint8Array(cold);
       this.#answer(storeId, id, cold);
     };
     this.#onQuestion(storeId, { cold: from.raw(from.remaining), hops, answer });
+  }
+
+  #mayBeForgotten(storeId: StoreId, id: number): boolean {
+    const highest = this.#forgotten.get(storeId) ?? 0;
+    return id <= highest && id > highest - IDS_PER_LIFE;
+  }
+
+  #forgetOldest(): void {
+    for (const [name, { storeId, id }] of this.#taken) {
+      if (this.#taken.size <= KEPT_MAX) return;
+      this.#taken.delete(name);
+      if (!this.#mayBeForgotten(storeId, id)) this.#forgotten.set(storeId, id);
+    }
   }
 
   #answer(storeId: StoreId, id: number, cold: Uint8Array): void {

@@ -122,9 +122,14 @@ export class Changes {
     const gone = groupOf(this.#leader())?.replicas.find((place) => place.storeId === from);
     this.#options.reports((reports) => {
       const replica = this.#leader();
+      // Until it has applied what others left, a leader would take a repeat for new, and might refuse what is under way.
+      if (replica?.isServing !== true) {
+        reply(leaderChanged('its leader just changed'));
+        return;
+      }
       // A repeat while it is under way finds a group in between, which says nothing; a later one gets the first answer.
       const isOpen = groupOf(replica)?.change !== undefined;
-      const isLookedAt = replica !== undefined && !isOpen && !this.#isRepeat(replica, request);
+      const isLookedAt = !isOpen && !this.#isRepeat(replica, request);
       const problem = isLookedAt
         ? replaceProblem(machineOf(replica).config, reports, this.#isConnected, request.params)
         : undefined;
@@ -155,8 +160,8 @@ export class Changes {
     } else this.#carryOut(request, command, author, undefined, reply);
   }
 
-  #isRepeat(replica: Replica | undefined, { params }: ChangeRequest): boolean {
-    return replica !== undefined && machineOf(replica).hasAnswered(params.requestId);
+  #isRepeat(replica: Replica, { params }: ChangeRequest): boolean {
+    return machineOf(replica).hasAnswered(params.requestId);
   }
 
   /** A command of this store itself or of another one, which has its own driver that repeats it. */
