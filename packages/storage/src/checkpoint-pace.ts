@@ -11,6 +11,7 @@ export class CheckpointPace {
   #bytes = 0;
   #bulkBytes = 0;
   #isAwaited = false;
+  #wasBulk = false;
 
   /** `heldBytes`: what the table takes. `elapsed`: the time between two checkpoints is over. */
   constructor(timers: Timers, paceMs: number, heldBytes: () => number, elapsed: () => void) {
@@ -32,8 +33,9 @@ export class CheckpointPace {
 
   /** Nothing is gained by gathering more, though nobody is in a hurry. */
   get isBulk(): boolean {
+    const { bulkBytesMin, streamBytesMin, paceMs } = checkpointLimits;
     // Replicas get the same pages at the same time, and must not all write them at once.
-    const bytesMin = checkpointLimits.bulkBytesMin * (this.#paceMs / checkpointLimits.paceMs);
+    const bytesMin = (this.#wasBulk ? streamBytesMin : bulkBytesMin) * (this.#paceMs / paceMs);
     return this.#bulkBytes >= bytesMin && this.#bulkBytes > this.#bytes / 2;
   }
 
@@ -46,6 +48,7 @@ export class CheckpointPace {
   /** A checkpoint takes all commits so far. */
   begun(): void {
     this.stop();
+    this.#wasBulk = this.isBulk;
     this.#bytes = 0;
     this.#bulkBytes = 0;
     this.#isAwaited = false;

@@ -10,11 +10,13 @@ const cleanups: (() => void | Promise<void>)[] = [];
 
 afterEach(async () => {
   vi.useRealTimers();
+  vi.restoreAllMocks();
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
 function open(): { environment: LmdbEnvironment; size: () => number } {
   vi.useFakeTimers({ toFake: ['performance'] });
+  vi.spyOn(Math, 'random').mockReturnValue(0);
   const path = mkdtempSync(join(tmpdir(), 'flotilla-room-'));
   const environment = new LmdbEnvironment(path);
   cleanups.push(
@@ -63,6 +65,25 @@ test('room is made up to 8 MiB behind the used pages, the second half in small s
   for (let at = 0; at < 1_000; at++) {
     expect(table.get(Uint8Array.of(at >> 8, at & 255))?.every((byte) => byte === 7)).toBe(true);
   }
+});
+
+test('a step is the likelier the more room is lacking, and certain with less than half of it', () => {
+  const { environment, size } = open();
+  let ahead = 0;
+  const room = new FileRoom(
+    environment.path,
+    'written',
+    () => size() - ahead,
+    () => true,
+  );
+  cleanups.push(() => room.close());
+  vi.mocked(Math.random).mockReturnValue(0.5);
+  const needs = [7, 5, 3].map((mebibytes) => {
+    ahead = mebibytes * mebibyte;
+    vi.advanceTimersByTime(50);
+    return room.need();
+  });
+  expect(needs).toEqual(['none', 'soon', 'now']);
 });
 
 test('a hole makes the file longer and takes no space', async () => {

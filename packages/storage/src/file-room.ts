@@ -4,7 +4,7 @@ import { join } from 'node:path';
 const mebibyte = 1024 * 1024;
 /** So much should lie ready behind the last used page. */
 const ROOM_BYTES = 8 * mebibyte;
-/** One such step for each look: a commit may have to wait for it, and for the steps of all other files on the disk. */
+/** One such step for a look at most: a commit may have to wait for it, and for the steps of all other files on the disk. */
 const STEP_BYTES = mebibyte / 4;
 /** With less room than this, larger steps follow each other, and commits wait for them. */
 const URGENT_BYTES = 4 * mebibyte;
@@ -58,7 +58,10 @@ export class FileRoom {
   #look(): 'none' | 'soon' | 'now' {
     const ahead = fstatSync(this.#fd).size - this.#usedBytes();
     if (ahead >= ROOM_BYTES || !this.#mayGrow()) return 'none';
-    return ahead < URGENT_BYTES ? 'now' : 'soon';
+    if (ahead < URGENT_BYTES) return 'now';
+    // Replicas use up their room at the same moment: if all made more right then, no majority would be quick.
+    const lack = (ROOM_BYTES - ahead) / (ROOM_BYTES - URGENT_BYTES);
+    return this.#kind === 'hole' || Math.random() < lack ? 'soon' : 'none';
   }
 
   /** Adds one step and brings it to the disk, so that no commit has to. Room is a comfort: if it cannot be had, LMDB grows its file as ever. */

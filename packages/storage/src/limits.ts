@@ -63,6 +63,8 @@ export interface CheckpointLimits extends TransactionLimits {
   readonly writtenBytesMax: number;
   /** So much of `bulk` work does not wait for the pace if it is the greater part of what has gathered. */
   readonly bulkBytesMin: number;
+  /** The same after a checkpoint of that kind: a long copy goes on in syncs that are too short to hold up the log. */
+  readonly streamBytesMin: number;
 }
 
 /**
@@ -80,6 +82,7 @@ export const checkpointLimits: CheckpointLimits = {
   putsMax: 114_688,
   writtenBytesMax: 64 * mebibyte,
   bulkBytesMin: 3 * mebibyte,
+  streamBytesMin: mebibyte / 2,
 };
 
 /** With less free space than this, the log gets no written room ahead: the space is worth more than the speed. */
