@@ -181,7 +181,10 @@ export class ClientCore implements LinkOwner {
 
   #onRoutes(): void {
     const config = this.routes.config;
-    if (config !== undefined) this.links.take(config);
+    if (config !== undefined) {
+      this.links.take(config);
+      this.ports.observe?.({ event: 'config', number: config.number });
+    }
     this.#configFailures = 0;
     this.#dispatcher.onRoutes();
     this.#endRouteWaits(undefined);

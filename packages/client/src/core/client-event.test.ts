@@ -22,3 +22,9 @@ test('connections are told as they come and go', () => {
   harness.time.advance(30);
   expect(harness.events).toContainEqual({ event: 'disconnected', address, reason: expect.any(String) });
 });
+
+test('a config is told once, however many stores send it', () => {
+  const harness = new Harness({ shards: 4 }).warm();
+  const told = harness.events.filter(({ event }) => event === 'config');
+  expect(told).toEqual([{ event: 'config', number: harness.core.routes.config?.number }]);
+});

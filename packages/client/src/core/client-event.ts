@@ -10,6 +10,8 @@ export type ClientEvent =
       readonly gid: number;
       readonly reason: Trouble['kind'];
     }
+  /** Calls are routed by this config from now on. */
+  | { readonly event: 'config'; readonly number: number }
   | { readonly event: 'connected'; readonly address: string; readonly storeId: StoreId }
   /** A connection was lost, or could not be made. */
   | { readonly event: 'disconnected'; readonly address: string; readonly reason: string };
