@@ -1,8 +1,9 @@
 // What the programs that measure moves share: a local cluster with two groups, one shard of a given size, writers
 // that keep to a rate whatever the answers do, and moves there and back.
 import { randomBytes } from 'node:crypto';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { parseArgs } from 'node:util';
-import { connect, type Db } from '../../packages/client/src/index.ts';
+import { type ClientEvent, connect, type Db, EVENT_CHANNEL } from '../../packages/client/src/index.ts';
 import { Cluster } from '../../test/process/harness/cluster.ts';
 import { removeDirectories } from '../../test/process/harness/places.ts';
 import { endAll } from '../../test/process/harness/running.ts';
@@ -123,11 +124,26 @@ async function endOf(db: Db, moveId: number): Promise<{ readonly pauseMs: number
   throw new Error(`no store knows the pause of move ${moveId}`);
 }
 
+/** Until the client is told of that config or a later one. Asking again and again would be a load that no move makes. */
+function configReached(number: number): Promise<void> {
+  return new Promise((resolve) => {
+    subscribe(EVENT_CHANNEL, function listen(message) {
+      const told = message as ClientEvent;
+      if (told.event !== 'config' || told.number < number) return;
+      unsubscribe(EVENT_CHANNEL, listen);
+      resolve();
+    });
+  });
+}
+
 /** Takes the shard to the other one of the two groups. */
 export async function moveShard(db: Db): Promise<Moved> {
-  const { shards } = await db.admin.config();
+  const { shards, number } = await db.admin.config();
+  // One config begins a move, and one ends it.
+  const told = configReached(number + 2);
   const begin = performance.now();
   const { configNumber } = await db.admin.move(SHARD, shards[SHARD]?.owner === 1 ? 2 : 1);
+  await told;
   await settled(db, 3_600_000);
   const tookMs = performance.now() - begin;
   const ended = await endOf(db, configNumber);

@@ -4,14 +4,17 @@
 //
 // A gap is the longest time between two acknowledged writes of the moving shard in the course of one move, as the
 // writers see it; a pause is what the store reports, from freezing the source to activation in the target. The first moves
-// of a cluster compile the code of moves; they are told, and not counted.
+// of a cluster compile the code of moves; they are told, and not counted. After a move the stores write its last pages and
+// remove the old copy: that time is told by itself, and is no part of the quiet one.
 import type { Db } from '../../packages/client/src/index.ts';
+import { checkpointLimits, storageTuning } from '../../packages/storage/src/limits.ts';
 import { shardOfKey, tagOf } from '../../test/process/harness/shards.ts';
 import { pause } from '../../test/process/harness/waits.ts';
 import {
   bytesOf,
   empty,
   fill,
+  type Moved,
   moveShard,
   noise,
   type Observed,
@@ -41,7 +44,7 @@ const options = readOptions(
       help: 'bytes a second that moves may copy, 0 for all they can; otherwise as clusters do',
     },
     'quiet-seconds': {
-      fallback: '10',
+      fallback: '40',
       help: 'time of the same load without a move, for each size, spread over the gaps between its moves',
     },
   },
@@ -75,58 +78,56 @@ function lost(observed: readonly Observed[]): number {
   return observed.reduce((sum, { errors, skipped }) => sum + errors + skipped, 0);
 }
 
-async function measure(db: Db, { moving, others }: Load, size: string, count: number) {
-  const records = await fill(db, size, bytesOf(size), bytesOf(options['value-bytes']));
-  await pause(WARM_MS);
-  const quietMs = Math.max(QUIET_MS_MIN, (Number(options['quiet-seconds']) * 1_000) / count);
-  const quiet: Observed[] = [];
-  const quietOthers: Observed[] = [];
-  const gaps: number[] = [];
-  const pauses: number[] = [];
-  const movedMs: number[] = [];
-  const seen: Observed[] = [];
-  const seenOthers: Observed[] = [];
-  for (let at = 0; at < count; at++) {
-    // Between the moves, not once before them: what a disk or a machine does varies from minute to minute.
+function p99(observed: readonly Observed[]): number {
+  return spreadOf(observed.flatMap(({ latenciesMs }) => latenciesMs)).p99;
+}
+
+/** Until the slowest store has made a checkpoint, and has then removed so many records. */
+function aftermathMs(records: number): number {
+  const { releaseKeysMax, releaseDelayMs } = storageTuning;
+  const removalMs = 1.5 * Math.ceil(records / releaseKeysMax) * releaseDelayMs;
+  return 1.25 * checkpointLimits.paceMs + checkpointLimits.overtimeMs + removalMs;
+}
+
+/** What the writers saw in all stretches of time of one kind. */
+class Phase {
+  readonly moving: Observed[] = [];
+  readonly others: Observed[] = [];
+
+  async watch<T>({ moving, others }: Load, work: () => Promise<T>): Promise<T> {
     moving.take();
     others.take();
-    await pause(quietMs);
-    quiet.push(moving.take());
-    quietOthers.push(others.take());
-    const { tookMs, pauseMs } = await moveShard(db);
-    const observed = moving.take();
-    seen.push(observed);
-    seenOthers.push(others.take());
-    gaps.push(observed.gapMs);
-    pauses.push(pauseMs);
-    movedMs.push(tookMs);
-    await pause(WARM_MS / 10);
+    const result = await work();
+    this.moving.push(moving.take());
+    this.others.push(others.take());
+    return result;
+  }
+}
+
+async function measure(db: Db, load: Load, size: string, count: number) {
+  const records = await fill(db, size, bytesOf(size), bytesOf(options['value-bytes']));
+  await pause(aftermathMs(0));
+  const quietMs = Math.max(QUIET_MS_MIN, (Number(options['quiet-seconds']) * 1_000) / count);
+  const [quiet, during, after] = [new Phase(), new Phase(), new Phase()];
+  const moves: Moved[] = [];
+  for (let at = 0; at < count; at++) {
+    // Between the moves, not once before them: what a disk or a machine does varies from minute to minute.
+    await quiet.watch(load, () => pause(quietMs));
+    moves.push(await during.watch(load, () => moveShard(db)));
+    await after.watch(load, () => pause(aftermathMs(records)));
   }
   await empty(db, size);
-  const p99 = (each: readonly Observed[]): number =>
-    Math.round(
-      percentile(
-        each.flatMap(({ latenciesMs }) => latenciesMs),
-        0.99,
-      ) * 10,
-    ) / 10;
-  const othersP99 = { quietMs: p99(quietOthers), movingMs: p99(seenOthers) };
+  const othersP99 = { quietMs: p99(quiet.others), movingMs: p99(during.others), afterMs: p99(after.others) };
   return {
     size,
     records,
     moves: count,
-    gapMs: spreadOf(gaps),
-    quietGapMs:
-      Math.round(
-        percentile(
-          quiet.map(({ gapMs }) => gapMs),
-          0.99,
-        ) * 10,
-      ) / 10,
-    pauseMs: spreadOf(pauses),
-    tookMs: spreadOf(movedMs),
+    gapMs: spreadOf(during.moving.map(({ gapMs }) => gapMs)),
+    quietGapMs: spreadOf(quiet.moving.map(({ gapMs }) => gapMs)).p99,
+    pauseMs: spreadOf(moves.map(({ pauseMs }) => pauseMs)),
+    tookMs: spreadOf(moves.map(({ tookMs }) => tookMs)),
     othersP99: { ...othersP99, ratio: Math.round((othersP99.movingMs / othersP99.quietMs) * 100) / 100 },
-    lost: lost([...quiet, ...quietOthers, ...seen, ...seenOthers]),
+    lost: lost([quiet, during, after].flatMap(({ moving, others }) => [...moving, ...others])),
   };
 }
 
@@ -151,7 +152,8 @@ await withCluster(async (db) => {
     say(
       `${size}, ${count} moves of ${tookMs.median} ms: gap median ${gapMs.median} p99 ${gapMs.p99} max ${gapMs.max} ms ` +
         `(without a move ${quietGapMs}); pause median ${pauseMs.median} p99 ${pauseMs.p99} max ${pauseMs.max} ms; ` +
-        `p99 of other shards ${othersP99.quietMs} -> ${othersP99.movingMs} ms (x ${othersP99.ratio}); ${found.lost} writes failed`,
+        `p99 of other shards ${othersP99.quietMs} -> ${othersP99.movingMs} ms (x ${othersP99.ratio}), ` +
+        `then ${othersP99.afterMs} ms; ${found.lost} writes failed`,
     );
   }
   await Promise.all([load.moving.stop(), load.others.stop()]);
