@@ -1,4 +1,5 @@
-import type { PeerLinks, Random, Timers } from '@flotilla/ports';
+import { Prng, VirtualTime } from '@flotilla/base';
+import type { PeerLinks } from '@flotilla/ports';
 import { expect, test } from 'vitest';
 import { type ForwardedQuestion, Forwarding, type ForwardOutcome } from './forwarding.ts';
 
@@ -7,22 +8,13 @@ const ANSWER = Uint8Array.of(2);
 
 /** Store `s1` asks store `s2`. Frames arrive, and time passes, only when the test says so. */
 function scene() {
-  const due = new Map<number, { atMs: number; callback: () => void }>();
-  let [nowMs, lastId] = [0, 0];
-  const timers: Timers = {
-    set(delayMs, callback) {
-      due.set(++lastId, { atMs: nowMs + delayMs, callback });
-      return lastId;
-    },
-    clear: (id) => void due.delete(id),
-    soon: (callback) => callback(),
-  };
+  const timers = new VirtualTime();
   const frames: { to: string; kind: number; body: Uint8Array }[] = [];
   const send: PeerLinks['send'] = (to, _lane, kind, body) => frames.push({ to, kind, body }) > 0;
   const asked: ForwardedQuestion[] = [];
   const outcomes: ForwardOutcome[] = [];
   const make = (): Forwarding =>
-    new Forwarding({ send } as PeerLinks, timers, { u32: () => 7 } as Random, (_, it) => asked.push(it));
+    new Forwarding({ send } as PeerLinks, timers, new Prng(1), (_, it) => asked.push(it));
   const [s1, s2] = [make(), make()];
   return {
     asked,
@@ -35,12 +27,7 @@ function scene() {
         else s1.onFrame('s2', kind, body);
       }
     },
-    advance(ms: number): void {
-      for (const endMs = nowMs + ms; nowMs < endMs; ) {
-        nowMs++;
-        for (const [id, timer] of due) if (timer.atMs <= nowMs && due.delete(id)) timer.callback();
-      }
-    },
+    advance: (ms: number) => timers.advance(ms),
   };
 }
 

@@ -100,6 +100,17 @@ const rows: readonly Row[] = [
     receiver('generation: replica.generationsUsed,', 'generation: replica.generation,'),
   ],
   [
+    'snapshot-in-two-transactions',
+    'all of a snapshot is durable before the log points at it',
+    ['durability', 'no error', 'state-machine safety'],
+    { ...still, seconds: 12, faults: ['disk', 'stall', 'crash', 'power-cut', 'pause'] },
+    receiver(
+      '    stream.nextChunk++;',
+      `    stream.nextChunk++;
+    if (chunk.last) return this.#finish(key, stream, chunk.number);`,
+    ),
+  ],
+  [
     'snapshot-installed-before-its-log-commit',
     'the pointer to a snapshot moves with the log commit, and the old state goes behind that',
     ['durability', 'no error', 'state-machine safety'],
