@@ -15,6 +15,7 @@ export { LmdbStateStore } from './lmdb-state-store.ts';
 export type { MemoryWorld } from './memory-commits.ts';
 export { MemoryLogStore } from './memory-log-store.ts';
 export { MemoryStateStore, type StateCopy } from './memory-state-store.ts';
+export { MemoryTableStore } from './memory-table-store.ts';
 export type { StoppedLogs, StoppedState, StoppedStore } from './stopped-directory.ts';
 export { openStoppedLogs, openStoppedState } from './stopped-directory.ts';
 export type { StoredLog, StoredRun } from './stored-logs.ts';

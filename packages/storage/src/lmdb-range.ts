@@ -2,7 +2,6 @@ import { CorruptionError } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { type LmdbTable, type LmdbTransaction, plain } from './lmdb-environment.ts';
 import { decodeState } from './state-format.ts';
-import type { TableCursor } from './table/table-cursor.ts';
 
 export type Visit = (key: Uint8Array, value: Uint8Array) => boolean;
 
@@ -89,29 +88,10 @@ export function storedKeys(
 /** LMDB has no empty key; no key sorts before this one. */
 const LOWEST = new Uint8Array(1);
 
-/** Visits stored pairs with pending writes on top, which go in the same direction, until `visit` returns false. */
-export function mergeRange(
-  pairs: Iterable<StoredPair>,
-  pending: TableCursor | undefined,
-  hasher: Hasher,
-  visit: Visit,
-): void {
+/** Visits stored pairs, verified, until `visit` returns false. */
+export function visitStored(pairs: Iterable<StoredPair>, hasher: Hasher, visit: Visit): void {
   for (const pair of pairs) {
     const key = plain(pair.key);
-    let order = pending?.compareTo(key) ?? 1;
-    while (pending !== undefined && order <= 0) {
-      if (!visitPending(pending, visit)) return;
-      if (order === 0) break;
-      order = pending.compareTo(key);
-    }
-    if (order !== 0 && !visit(key, decodeState(hasher, key, pair.value))) return;
+    if (!visit(key, decodeState(hasher, key, pair.value))) return;
   }
-  while (pending?.key !== undefined) if (!visitPending(pending, visit)) return;
-}
-
-function visitPending(pending: TableCursor, visit: Visit): boolean {
-  const { key, value } = pending;
-  if (key !== undefined && value !== undefined && !visit(key, value)) return false;
-  pending.advance();
-  return true;
 }

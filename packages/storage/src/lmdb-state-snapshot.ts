@@ -1,7 +1,7 @@
 import type { Hasher, StateSnapshot, TimerId, Timers } from '@flotilla/ports';
 import { storageTuning } from './limits.ts';
 import type { LmdbEnvironment, LmdbTable, LmdbTransaction } from './lmdb-environment.ts';
-import { mergeRange, soundRange, type Visit } from './lmdb-range.ts';
+import { soundRange, type Visit, visitStored } from './lmdb-range.ts';
 import { decodeState } from './state-format.ts';
 
 /**
@@ -68,7 +68,7 @@ export class LmdbStateSnapshot implements StateSnapshot {
   ): void {
     const reverse = options?.reverse === true;
     const pairs = soundRange(this.#table, from, to, reverse, this.#live());
-    mergeRange(pairs, undefined, this.#hasher, visit);
+    visitStored(pairs, this.#hasher, visit);
   }
 
   close(): void {

@@ -1,40 +1,22 @@
-import { assert, compareBytes, Scratch } from '@flotilla/base';
-import type { CommitUrgency, Hasher, StateSnapshot, StateStore, Timers } from '@flotilla/ports';
-import { CheckpointPace } from './checkpoint-pace.ts';
-import {
-  checkpointLimits,
-  keyBytesMax,
-  stateRestMs,
-  stateRestsMsMax,
-  stateSliceMs,
-  storageTuning,
-} from './limits.ts';
+import { Scratch } from '@flotilla/base';
+import type { Hasher, StateSnapshot, Timers } from '@flotilla/ports';
+import { checkpointLimits, stateRestMs, stateRestsMsMax, stateSliceMs, storageTuning } from './limits.ts';
 import type { LmdbEnvironment, LmdbTable } from './lmdb-environment.ts';
-import { mergeRange, readStored, soundRange, storedKeys, type Visit } from './lmdb-range.ts';
+import { readStored, soundRange, storedKeys, type Visit, visitStored } from './lmdb-range.ts';
 import { LmdbStateSnapshot } from './lmdb-state-snapshot.ts';
 import { LmdbWriter, type WriterWork } from './lmdb-writer.ts';
 import { Slice } from './slice.ts';
 import { encodeState } from './state-format.ts';
 import { NO_ITEM } from './table/key-index.ts';
 import type { MemoryTable } from './table/memory-table.ts';
-import { TableStack } from './table/table-stack.ts';
+import { type Checkpoint, type StateFile, TableStateStore } from './table/table-state-store.ts';
 
 /** Keys that are looked up together before they are removed. */
 const runReleases = 128;
 
-/** A sealed table on its way to the disk. */
-interface Checkpoint extends WriterWork {
-  readonly table: MemoryTable;
-  /** The last one that it holds. */
-  readonly transaction: number;
-  readonly isAwaited: boolean;
-}
-
 interface Release {
   from: Uint8Array;
   readonly to: Uint8Array;
-  /** Transactions up to this one may have written into the range. */
-  readonly after: number;
 }
 
 export interface LmdbStateOptions {
@@ -47,34 +29,35 @@ export interface LmdbStateOptions {
   readonly paceMs?: number;
 }
 
-/**
- * State of all replicas in one LMDB environment, behind memory tables (decision 41). Commits gather in the active table.
- * A checkpoint seals it and writes it in key order as one LMDB transaction, in slices, while the next table fills. A crash
- * leaves all of a checkpoint or nothing.
- */
-export class LmdbStateStore implements StateStore {
+/** State of all replicas in one LMDB environment, behind memory tables. */
+export class LmdbStateStore extends TableStateStore {
+  readonly #file: LmdbStateFile;
+
+  constructor(environment: LmdbEnvironment, meta: LmdbTable, options: LmdbStateOptions) {
+    const file = new LmdbStateFile(environment, meta, options);
+    super(file, options.timers, options.paceMs ?? checkpointLimits.paceMs);
+    this.#file = file;
+  }
+
+  /** Writes what was committed and then closes the environment; what is not committed is dropped. */
+  async close(): Promise<void> {
+    this.flush();
+    await this.#file.close();
+  }
+}
+
+/** Writes each checkpoint in key order as one LMDB transaction, in slices. A crash leaves all of it or nothing. */
+class LmdbStateFile implements StateFile {
   readonly #environment: LmdbEnvironment;
   readonly #table: LmdbTable;
   readonly #hasher: Hasher;
   readonly #timers: Timers;
   readonly #mayGrow: (() => boolean) | undefined;
-  readonly #writer: LmdbWriter<Checkpoint>;
-  readonly #pace: CheckpointPace;
-  readonly #memory = new TableStack();
+  readonly #writer: LmdbWriter<Checkpoint & WriterWork>;
   readonly #scratch = new Scratch();
-  readonly #readStored = (key: Uint8Array): Uint8Array | undefined =>
-    readStored(this.#table, this.#hasher, key);
   readonly #snapshots = new Set<LmdbStateSnapshot>();
   readonly #releases: Release[] = [];
   #releasing = false;
-  /** Of the keys and values of the open transaction. */
-  #openBytes = 0;
-  /** Commits that no checkpoint has taken yet. */
-  #gathered: WriterWork['done'][] = [];
-  #transaction = 1;
-  #durableTransaction = 0;
-  #visiting = false;
-  #writeBack: (() => void) | undefined;
 
   constructor(environment: LmdbEnvironment, meta: LmdbTable, options: LmdbStateOptions) {
     this.#environment = environment;
@@ -82,19 +65,11 @@ export class LmdbStateStore implements StateStore {
     this.#timers = options.timers;
     this.#mayGrow = options.mayGrow;
     this.#table = environment.fleetingTable('records');
-    const paceMs = options.paceMs ?? checkpointLimits.paceMs;
-    this.#pace = new CheckpointPace(
-      options.timers,
-      paceMs,
-      () => this.#memory.active.bytes,
-      () => this.#checkpointIfDue(),
-    );
     this.#writer = new LmdbWriter(
       environment,
       meta,
       {
         write: (works) => this.#write(works),
-        durable: (works) => this.#durable(works),
         writeBackground: () => this.#releaseSlice(),
       },
       {
@@ -110,8 +85,7 @@ export class LmdbStateStore implements StateStore {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    this.#assertNotVisiting();
-    return this.#memory.get(key, this.#readStored);
+    return readStored(this.#table, this.#hasher, key);
   }
 
   scan(
@@ -120,50 +94,20 @@ export class LmdbStateStore implements StateStore {
     visit: Visit,
     options?: { readonly reverse?: boolean },
   ): void {
-    const reverse = options?.reverse === true;
-    const order = to === undefined ? -1 : compareBytes(from, to);
-    assert(order <= 0, 'a scan goes from a lower key to a higher one');
-    this.#assertNotVisiting();
-    if (order === 0) return;
-    this.#visiting = true;
-    try {
-      const pending = this.#memory.range(from, to, reverse);
-      mergeRange(soundRange(this.#table, from, to, reverse), pending, this.#hasher, visit);
-    } finally {
-      this.#visiting = false;
-    }
+    visitStored(soundRange(this.#table, from, to, options?.reverse === true), this.#hasher, visit);
   }
 
-  put(key: Uint8Array, value: Uint8Array): void {
-    this.#add(key, value);
+  write(checkpoint: Checkpoint): void {
+    const { bytes, keyCount } = checkpoint.table;
+    this.#writer.submit({ ...checkpoint, bytes, puts: keyCount });
   }
 
-  delete(key: Uint8Array): void {
-    this.#add(key, undefined);
-  }
-
-  deleteRange(from: Uint8Array, to: Uint8Array): void {
-    const keys: Uint8Array[] = [];
-    this.scan(from, to, (key) => {
-      keys.push(key.slice());
-      return true;
-    });
-    for (const key of keys) this.#add(key, undefined);
-  }
-
-  beforeCommit(writeBack: () => void): void {
-    this.#writeBack = writeBack;
-  }
-
-  commit(done: (failure: Error | undefined) => void, urgency: CommitUrgency = 'relaxed'): void {
+  assertOpen(): void {
     this.#writer.assertOpen();
-    this.#writeBack?.();
-    this.#memory.active.commit();
-    this.#transaction++;
-    this.#gathered.push(done);
-    this.#pace.committed(this.#openBytes, urgency);
-    this.#openBytes = 0;
-    this.#checkpointIfDue();
+  }
+
+  get hasFailed(): boolean {
+    return this.#writer.failure !== undefined;
   }
 
   snapshot(): StateSnapshot | undefined {
@@ -179,76 +123,22 @@ export class LmdbStateStore implements StateStore {
   }
 
   release(from: Uint8Array, to: Uint8Array): void {
-    // The open transaction may have written into the range as well.
-    const after = this.#openBytes > 0 ? this.#transaction : this.#transaction - 1;
-    this.#releases.push({ from, to, after });
+    this.#releases.push({ from, to });
     this.#releaseLater();
   }
 
-  get pendingBytes(): number {
-    return this.#memory.pendingBytes;
-  }
-
-  /** Writes what was committed and then closes the environment; what is not committed is dropped. */
   async close(): Promise<void> {
     for (const snapshot of this.#snapshots) snapshot.close();
-    if (this.#gathered.length > 0) this.#checkpoint();
-    this.#pace.stop();
     await this.#writer.close();
     await this.#environment.close();
   }
 
-  /** What a visitor was shown lies in memory that the next read writes over. */
-  #assertNotVisiting(): void {
-    assert(!this.#visiting, 'the visitor of a scan must not use the store');
-  }
-
-  #add(key: Uint8Array, value: Uint8Array | undefined): void {
-    assert(
-      key.length > 0 && key.length <= keyBytesMax,
-      () => `a key has 1 to ${keyBytesMax} bytes, not ${key.length}`,
-    );
-    this.#assertNotVisiting();
-    this.#memory.write(key, value);
-    this.#openBytes += key.length + (value?.length ?? 0);
-  }
-
-  #checkpointIfDue(): void {
-    if (this.#gathered.length === 0) return;
-    const { active, sealedCount } = this.#memory;
-    const isFull = active.keyCount >= checkpointLimits.putsMax || active.bytes >= checkpointLimits.bytesMax;
-    // While the disk is busy with one table, the next loses nothing by gathering on.
-    const isDue = sealedCount === 0 && (this.#pace.isDue || this.#pace.isBulk);
-    // After a failure the writer answers with it at once.
-    if (isFull || isDue || this.#writer.failure !== undefined) this.#checkpoint();
-  }
-
-  #checkpoint(): void {
-    const commits = this.#gathered;
-    const { isAwaited } = this.#pace;
-    const table = this.#memory.seal();
-    this.#gathered = [];
-    this.#pace.begun();
-    this.#writer.submit({
-      table,
-      bytes: table.bytes,
-      puts: table.keyCount,
-      transaction: this.#transaction - 1,
-      isAwaited,
-      done: (failure) => {
-        for (const done of commits) done(failure);
-        this.#checkpointIfDue();
-      },
-    });
-  }
-
   /** Inside a transaction that is held open over turns. The tables stay in front of it until it is durable. */
   *#write(checkpoints: readonly Checkpoint[]): Generator<number> {
-    const isAwaited = checkpoints.some((checkpoint) => checkpoint.isAwaited);
-    const restsUntil = isAwaited ? 0 : performance.now() + stateRestsMsMax;
-    for (const { table } of checkpoints) {
+    const restsUntil = performance.now() + stateRestsMsMax;
+    for (const { table, isUrgent } of checkpoints) {
       const next = table.walk(undefined, false);
-      while (this.#writeSlice(table, next)) yield this.#restMs(restsUntil, checkpoints.length);
+      while (this.#writeSlice(table, next)) yield isUrgent() ? 0 : this.#restMs(restsUntil);
     }
   }
 
@@ -268,17 +158,8 @@ export class LmdbStateStore implements StateStore {
   }
 
   /** The loop belongs to those who wait for answers; nobody waits for this transaction, unless the next one is due. */
-  #restMs(until: number, tablesTaken: number): number {
-    const isNextDue =
-      this.#memory.sealedCount > tablesTaken || (this.#gathered.length > 0 && this.#pace.isDue);
-    return isNextDue || this.#writer.closing || performance.now() > until ? 0 : stateRestMs;
-  }
-
-  #durable(checkpoints: readonly Checkpoint[]): void {
-    for (const { transaction } of checkpoints) {
-      this.#durableTransaction = transaction;
-      this.#memory.retire();
-    }
+  #restMs(until: number): number {
+    return this.#writer.hasQueue || this.#writer.closing || performance.now() > until ? 0 : stateRestMs;
   }
 
   #releaseLater(): void {
@@ -286,9 +167,8 @@ export class LmdbStateStore implements StateStore {
     this.#releasing = true;
     this.#timers.set(storageTuning.releaseDelayMs, () => {
       this.#releasing = false;
-      const release = this.#releases[0];
-      if (release === undefined || this.#writer.failure !== undefined || this.#writer.closing) return;
-      if (this.#durableTransaction >= release.after) this.#writer.requestBackground();
+      if (this.#releases.length === 0 || this.hasFailed || this.#writer.closing) return;
+      this.#writer.requestBackground();
       this.#releaseLater();
     });
   }
@@ -297,10 +177,9 @@ export class LmdbStateStore implements StateStore {
   *#releaseSlice(): Generator<number> {
     const slice = new Slice(stateSliceMs);
     const restsUntil = performance.now() + stateRestsMsMax;
-    this.#memory.dropCache();
     for (let left = storageTuning.releaseKeysMax; left > 0; ) {
       const release = this.#releases[0];
-      if (release === undefined || this.#durableTransaction < release.after) return;
+      if (release === undefined) return;
       const keys = storedKeys(this.#table, release.from, release.to, runReleases);
       let isOver = false;
       for (const key of keys) {
@@ -314,7 +193,7 @@ export class LmdbStateStore implements StateStore {
       // An empty range costs something, too.
       left -= keys.length + 1;
       if (!isOver) continue;
-      yield this.#restMs(restsUntil, 0);
+      yield this.#restMs(restsUntil);
       slice.begin();
     }
   }

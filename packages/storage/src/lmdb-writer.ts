@@ -17,7 +17,7 @@ export interface WriterClient<Work extends WriterWork> {
    */
   write(works: readonly Work[]): Generator<number> | undefined;
   /** All of them are durable. Runs before their callbacks. */
-  durable(works: readonly Work[]): void;
+  durable?(works: readonly Work[]): void;
   /** A transaction of its own that nobody waits for, asked for with `requestBackground`; yields as `write` does. */
   writeBackground(): Generator<number> | undefined;
 }
@@ -95,6 +95,11 @@ export class LmdbWriter<Work extends WriterWork> {
 
   get failure(): Error | undefined {
     return this.#failure;
+  }
+
+  /** Work waits for the next transaction. */
+  get hasQueue(): boolean {
+    return this.#queue.length > 0;
   }
 
   get closing(): boolean {
@@ -237,7 +242,7 @@ export class LmdbWriter<Work extends WriterWork> {
       return;
     }
     this.#counter = counter;
-    this.#client.durable(works);
+    this.#client.durable?.(works);
     // Callbacks first: what they commit goes into the next transaction together, and a snapshot that they open
     // shows exactly the commit that they are told of.
     for (const work of works) work.done(undefined);

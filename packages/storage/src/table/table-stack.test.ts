@@ -8,7 +8,7 @@ import { TableStack } from './table-stack.ts';
 type Writes = Map<string, string>;
 
 const DELETED = 'deleted';
-const nothingStored = (): undefined => undefined;
+const nothingStored = { get: (): undefined => undefined };
 
 function shown(value: Uint8Array | undefined): string {
   return value === undefined ? DELETED : `${value.length}: ${value[0]} to ${value.at(-1)}`;
@@ -85,7 +85,7 @@ class Twin {
 
   get(): void {
     const key = this.#key();
-    const value = this.#stack.get(key, () => this.#disk.get(hexEncode(key)));
+    const value = this.#stack.get(key, { get: () => this.#disk.get(hexEncode(key)) });
     expect(shown(value)).toBe(this.#all.get(hexEncode(key)) ?? DELETED);
   }
 

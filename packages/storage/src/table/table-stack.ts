@@ -1,4 +1,5 @@
 import { assert } from '@flotilla/base';
+import type { StateView } from '@flotilla/ports';
 import { NO_ITEM } from './key-index.ts';
 import { MemoryTable } from './memory-table.ts';
 import { PackedKey } from './packed-key.ts';
@@ -33,19 +34,40 @@ export class TableStack {
   }
 
   /** The newest value, valid until the next call; what `stored` says if no table knows the key. */
-  get(key: Uint8Array, stored: (key: Uint8Array) => Uint8Array | undefined): Uint8Array | undefined {
+  get(key: Uint8Array, stored: Pick<StateView, 'get'>): Uint8Array | undefined {
     const packed = this.#key.set(key);
     for (const table of this.#pending) {
       const item = table.find(packed);
       if (item !== NO_ITEM) return table.value(item);
     }
     const item = this.#cache?.find(packed) ?? NO_ITEM;
-    return item === NO_ITEM ? stored(key) : this.#cache?.value(item);
+    return item === NO_ITEM ? stored.get(key) : this.#cache?.value(item);
   }
 
   /** What is not durable of [from, to). */
   range(from: Uint8Array, to: Uint8Array | undefined, reverse: boolean): TableCursor {
     return new TableCursor(this.#pending, from, to, reverse);
+  }
+
+  /** Visits what is stored with what is not durable on top. */
+  scan(stored: StateView, ...[from, to, visit, options]: Parameters<StateView['scan']>): void {
+    const pending = this.range(from, to, options?.reverse === true);
+    let wantsMore = true;
+    const visitPending = (): void => {
+      const { key, value } = pending;
+      if (key !== undefined && value !== undefined) wantsMore = visit(key, value);
+      pending.advance();
+    };
+    const visitUpTo = (key: Uint8Array, value: Uint8Array): boolean => {
+      for (let order = -1; wantsMore && order < 0; ) {
+        order = pending.compareTo(key);
+        if (order <= 0) visitPending();
+        else wantsMore = visit(key, value);
+      }
+      return wantsMore;
+    };
+    stored.scan(from, to, visitUpTo, options);
+    while (wantsMore && pending.key !== undefined) visitPending();
   }
 
   /** Undefined deletes the key. */

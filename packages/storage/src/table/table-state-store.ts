@@ -1,0 +1,193 @@
+import { assert, compareBytes } from '@flotilla/base';
+import type { CommitUrgency, StateSnapshot, StateStore, StateView, Timers } from '@flotilla/ports';
+import { CheckpointPace } from '../checkpoint-pace.ts';
+import { checkpointLimits, keyBytesMax } from '../limits.ts';
+import type { MemoryTable } from './memory-table.ts';
+import { TableStack } from './table-stack.ts';
+
+/** A sealed table on its way to the disk. */
+export interface Checkpoint {
+  readonly table: MemoryTable;
+  /** Somebody waits for it, or the next one is due already. */
+  readonly isUrgent: () => boolean;
+  readonly done: (failure: Error | undefined) => void;
+}
+
+/** What lies behind the memory tables. Its reads may show any part of a checkpoint that is being written. */
+export interface StateFile extends StateView, Pick<StateStore, 'snapshot' | 'release'> {
+  /** Each becomes durable whole and in order, and none after a failure. */
+  write(checkpoint: Checkpoint): void;
+  /** A commit now would be a fault of the caller otherwise. */
+  assertOpen(): void;
+  readonly hasFailed: boolean;
+}
+
+interface Release {
+  readonly from: Uint8Array;
+  readonly to: Uint8Array;
+  /** Transactions up to this one may have written into the range. */
+  readonly after: number;
+}
+
+/**
+ * State of all replicas in memory tables before a file (decision 41). Commits gather in the active table. A checkpoint
+ * seals it and hands it to the file, while the next table fills. It knows no disk and no clock, and runs in the simulator.
+ */
+export class TableStateStore implements StateStore {
+  readonly #file: StateFile;
+  readonly #pace: CheckpointPace;
+  readonly #memory = new TableStack();
+  readonly #releases: Release[] = [];
+  /** Of the keys and values of the open transaction. */
+  #openBytes = 0;
+  /** Commits that no checkpoint has taken yet. */
+  #gathered: Checkpoint['done'][] = [];
+  #transaction = 1;
+  #durableTransaction = 0;
+  #visiting = false;
+  #writeBack: (() => void) | undefined;
+
+  /** `paceMs`: between the beginnings of two checkpoints, unless there is a reason for one. */
+  constructor(file: StateFile, timers: Timers, paceMs: number) {
+    this.#file = file;
+    this.#pace = new CheckpointPace(
+      timers,
+      paceMs,
+      () => this.#memory.active.bytes,
+      () => this.#checkpointIfDue(),
+    );
+  }
+
+  get(key: Uint8Array): Uint8Array | undefined {
+    this.#assertNotVisiting();
+    return this.#memory.get(key, this.#file);
+  }
+
+  scan(...[from, to, visit, options]: Parameters<StateView['scan']>): void {
+    const order = to === undefined ? -1 : compareBytes(from, to);
+    assert(order <= 0, 'a scan goes from a lower key to a higher one');
+    this.#assertNotVisiting();
+    if (order === 0) return;
+    this.#visiting = true;
+    try {
+      this.#memory.scan(this.#file, from, to, visit, options);
+    } finally {
+      this.#visiting = false;
+    }
+  }
+
+  put(key: Uint8Array, value: Uint8Array): void {
+    this.#add(key, value);
+  }
+
+  delete(key: Uint8Array): void {
+    this.#add(key, undefined);
+  }
+
+  deleteRange(from: Uint8Array, to: Uint8Array): void {
+    const keys: Uint8Array[] = [];
+    this.scan(from, to, (key) => {
+      keys.push(key.slice());
+      return true;
+    });
+    for (const key of keys) this.#add(key, undefined);
+  }
+
+  beforeCommit(writeBack: () => void): void {
+    this.#writeBack = writeBack;
+  }
+
+  commit(done: (failure: Error | undefined) => void, urgency: CommitUrgency = 'relaxed'): void {
+    this.#file.assertOpen();
+    this.#writeBack?.();
+    this.#memory.active.commit();
+    this.#transaction++;
+    this.#gathered.push(done);
+    this.#pace.committed(this.#openBytes, urgency);
+    this.#openBytes = 0;
+    this.#checkpointIfDue();
+  }
+
+  snapshot(): StateSnapshot | undefined {
+    return this.#file.snapshot();
+  }
+
+  release(from: Uint8Array, to: Uint8Array): void {
+    // The open transaction may have written into the range as well.
+    const after = this.#openBytes > 0 ? this.#transaction : this.#transaction - 1;
+    this.#releases.push({ from, to, after });
+    this.#releaseDurable();
+  }
+
+  get pendingBytes(): number {
+    return this.#memory.pendingBytes;
+  }
+
+  protected get tables(): Pick<TableStack, 'get' | 'scan'> {
+    return this.#memory;
+  }
+
+  /** Hands all that was committed to the file, for the last time. */
+  protected flush(): void {
+    if (this.#gathered.length > 0) this.#checkpoint();
+    this.#pace.stop();
+  }
+
+  /** What a visitor was shown lies in memory that the next read writes over. */
+  #assertNotVisiting(): void {
+    assert(!this.#visiting, 'the visitor of a scan must not use the store');
+  }
+
+  #add(key: Uint8Array, value: Uint8Array | undefined): void {
+    assert(
+      key.length > 0 && key.length <= keyBytesMax,
+      () => `a key has 1 to ${keyBytesMax} bytes, not ${key.length}`,
+    );
+    this.#assertNotVisiting();
+    this.#memory.write(key, value);
+    this.#openBytes += key.length + (value?.length ?? 0);
+  }
+
+  #checkpointIfDue(): void {
+    if (this.#gathered.length === 0) return;
+    const { active, sealedCount } = this.#memory;
+    const isFull = active.keyCount >= checkpointLimits.putsMax || active.bytes >= checkpointLimits.bytesMax;
+    // While the disk is busy with one table, the next loses nothing by gathering on.
+    const isDue = sealedCount === 0 && (this.#pace.isDue || this.#pace.isBulk);
+    // After a failure the file answers with it at once.
+    if (isFull || isDue || this.#file.hasFailed) this.#checkpoint();
+  }
+
+  #checkpoint(): void {
+    const commits = this.#gathered;
+    const transaction = this.#transaction - 1;
+    const { isAwaited } = this.#pace;
+    const table = this.#memory.seal();
+    this.#gathered = [];
+    this.#pace.begun();
+    this.#file.write({
+      table,
+      isUrgent: () =>
+        isAwaited || this.#memory.sealedCount > 1 || (this.#gathered.length > 0 && this.#pace.isDue),
+      done: (failure) => {
+        if (failure === undefined) {
+          this.#durableTransaction = transaction;
+          this.#memory.retire();
+          this.#releaseDurable();
+        }
+        for (const done of commits) done(failure);
+        this.#checkpointIfDue();
+      },
+    });
+  }
+
+  /** A range that went before the last write into it had reached the file would leave that write behind. */
+  #releaseDurable(): void {
+    for (let next = this.#releases[0]; next !== undefined; next = this.#releases[0]) {
+      if (next.after > this.#durableTransaction) return;
+      this.#releases.shift();
+      this.#memory.dropCache();
+      this.#file.release(next.from, next.to);
+    }
+  }
+}
