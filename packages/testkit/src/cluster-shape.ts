@@ -12,6 +12,8 @@ export interface Shape {
   readonly logKeepBytes: number;
   readonly pieceBytes: number;
   readonly moveTuning: Partial<MoveTuning>;
+  /** Between two checkpoints of the memory tables; without it each state commit goes to the disk. */
+  readonly checkpointMs?: number | undefined;
   /** Mean pause of a caller between an answer and the next call. */
   readonly thinkMs: number;
   /** Calls that each caller begins in one turn, client by client, and again from the first. */
@@ -29,6 +31,9 @@ export interface Shape {
 /** How many clients there are unless asked for otherwise, and callers in each. */
 export const CLIENTS = 5;
 export const CALLERS = 3;
+
+/** The slowest pace that a store may have. */
+export const CHECKPOINT_MS_MAX = 5_000;
 
 /** Small logs, so that stores that were down need snapshots. */
 const LOGS_BYTES = [1_024, 4_096, 32_768, 16_777_216] as const;
@@ -70,6 +75,7 @@ export function shapeOf(options: SimulationOptions): Shape {
     logKeepBytes: LOGS_BYTES[seed % LOGS_BYTES.length] as number,
     pieceBytes: pick(PIECES_BYTES),
     moveTuning: pick(MOVE_TUNINGS),
+    checkpointMs: options.checkpointMs,
     thinkMs: thinkMs ?? pick(LOADS_THINK_MS),
     bursts,
     operatorPauseMs: pick(OPERATOR_PAUSES_MS),

@@ -152,6 +152,17 @@ describe('what is wrong on purpose is noticed', () => {
   });
 });
 
+test.each([50, 700, 4_000])(
+  'memory tables with a checkpoint every %i ms live through faults',
+  (checkpointMs) => {
+    run({ seed: FIRST + checkpointMs, ...MOVING, checkpointMs });
+    const cuts = { seed: FIRST, seconds: 8, checkpointMs, faults: ['power-cut', 'black-out'] } as const;
+    const { powerCuts, hash } = run(cuts);
+    expect(powerCuts).toBeGreaterThan(0);
+    expect(run(cuts).hash).toBe(hash);
+  },
+);
+
 test('five stores with three groups live through faults too', () => {
   for (let seed = 1; seed <= 3; seed++) run({ seed, seconds: 15, stores: 5, groups: 3 });
 });

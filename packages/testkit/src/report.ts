@@ -41,6 +41,7 @@ export function replayCommand(options: SimulationOptions): string {
     workersPerClient,
     thinkMs,
     burst,
+    checkpointMs,
     faults,
   } = options;
   const words = [`--seed ${seed}`, `--seconds ${seconds}`, `--moves ${movesMs}`];
@@ -53,6 +54,7 @@ export function replayCommand(options: SimulationOptions): string {
   add('callers', workersPerClient);
   add('think', thinkMs);
   add('burst', burst);
+  add('tables', checkpointMs);
   if (faults !== undefined) words.push(`--faults ${faults.join(',')}`);
   return `${simCommand} ${words.join(' ')}`;
 }

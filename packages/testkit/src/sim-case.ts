@@ -1,6 +1,6 @@
 import { rarePoints } from '@flotilla/ports';
 import { moveTuning } from '@flotilla/store';
-import type { Shape } from './cluster-shape.ts';
+import { CHECKPOINT_MS_MAX, type Shape } from './cluster-shape.ts';
 import { type FrozenStore, frozenHarms } from './healed-core.ts';
 import { fieldsOf, InputError, listOf, numberOf, oneOf, partOf, textOf, wholeOf } from './input.ts';
 import type { Schedule } from './schedule.ts';
@@ -28,7 +28,7 @@ const SECONDS_MAX = 3_600;
 const STORES_MAX = 9;
 const CHANCE_MAX = 0.5;
 
-type ShapeRow = { readonly [F in keyof Shape]: (value: unknown, place: string) => Shape[F] };
+type ShapeRow = { readonly [F in keyof Shape]-?: (value: unknown, place: string) => Shape[F] };
 
 const whole =
   (least: number, most?: number) =>
@@ -47,6 +47,8 @@ const shapeRow: ShapeRow = {
     const fields = Object.entries(fieldsOf(value, place, names));
     return Object.fromEntries(fields.map(([name, each]) => [name, wholeOf(each, `${place}.${name}`, 1)]));
   },
+  checkpointMs: (value, place) =>
+    value === undefined ? undefined : wholeOf(value, place, 0, CHECKPOINT_MS_MAX),
   thinkMs: pause,
   bursts: (value, place) => {
     const bursts = listOf(value, place);

@@ -15,6 +15,7 @@ export interface ClusterOptions {
   readonly tuning: Partial<HostTuning>;
   readonly pieceBytes: number;
   readonly moveTuning?: Partial<MoveTuning>;
+  readonly checkpointMs?: number | undefined;
   readonly sabotage?: DiskSabotage | undefined;
 }
 
@@ -65,6 +66,7 @@ export class SimCluster {
         pieceBytes: options.pieceBytes,
         moveTuning: options.moveTuning ?? {},
         onApplied: (store, replica, entry) => this.entries.applied(store, replica, entry),
+        checkpointMs: options.checkpointMs,
         sabotage: options.sabotage,
         disk: diskOf(0.5 + random.unit()),
         clockRate: 1 + (random.unit() - 0.5) * CLOCK_RATE_SPREAD,

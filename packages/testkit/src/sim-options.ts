@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { CALLERS, CLIENTS } from './cluster-shape.ts';
+import { CALLERS, CHECKPOINT_MS_MAX, CLIENTS } from './cluster-shape.ts';
 import { simCommand } from './report.ts';
 import type { SimulationOptions } from './simulation.ts';
 import { type FaultKind, faultKinds } from './world/faults.ts';
@@ -19,6 +19,7 @@ const usage = `usage: ${simCommand} [options]
   --callers N   callers of each client, one operation in flight each (default ${CALLERS})
   --think MS    mean pause of a caller between an answer and its next call (default: from the seed)
   --burst N     calls that a caller begins in one turn (default: from the seed, client by client)
+  --tables MS   states gather in memory tables, with a checkpoint so often (as stores do: 4000; default: none)
   --faults a,b  only these kinds: ${faultKinds.join(', ')}
   --workers N   threads that share the seeds (default: one for each 50 seeds, at most the cores, at most 8)
   --all         go on after a seed that failed
@@ -76,6 +77,7 @@ function parse(args: readonly string[]): ReturnType<typeof parseArgs>['values'] 
         callers: text,
         think: text,
         burst: text,
+        tables: text,
         faults: text,
         workers: text,
         all: flag,
@@ -121,6 +123,7 @@ export function simOptions(args: readonly string[]): SimOptions | undefined {
   const workersPerClient = count('callers', 1, 64);
   const thinkMs = count('think', 0, 3_600_000);
   const burst = count('burst', 1, 1_000);
+  const checkpointMs = count('tables', 0, CHECKPOINT_MS_MAX);
   const faults = values.faults === undefined ? undefined : faultsOf(values.faults as string);
   const seeds = count('seeds', 1, 1_000_000) ?? 1;
   if (values.json === true && (values.trace === true || values.shrink === true)) {
@@ -147,6 +150,7 @@ export function simOptions(args: readonly string[]): SimOptions | undefined {
       ...(workersPerClient === undefined ? {} : { workersPerClient }),
       ...(thinkMs === undefined ? {} : { thinkMs }),
       ...(burst === undefined ? {} : { burst }),
+      ...(checkpointMs === undefined ? {} : { checkpointMs }),
       ...(faults === undefined ? {} : { faults }),
     },
   };

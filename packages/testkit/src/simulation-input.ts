@@ -1,3 +1,4 @@
+import { CHECKPOINT_MS_MAX } from './cluster-shape.ts';
 import { InputError, listOf, numberOf, show, wholeOf } from './input.ts';
 import type { SimulationOptions } from './simulation.ts';
 import { faultKinds } from './world/faults.ts';
@@ -13,6 +14,7 @@ export function checkSimulationOptions(options: SimulationOptions): void {
   if (clients !== undefined) wholeOf(clients, 'clients', 0, 1_000);
   if (workersPerClient !== undefined) wholeOf(workersPerClient, 'workersPerClient', 1, 1_000);
   if (thinkMs !== undefined) numberOf(thinkMs, 'thinkMs', 0);
+  if (options.checkpointMs !== undefined) wholeOf(options.checkpointMs, 'checkpointMs', 0, CHECKPOINT_MS_MAX);
   if (burst !== undefined) wholeOf(burst, 'burst', 1, 1_000);
   if (movesMs !== undefined) numberOf(movesMs, 'movesMs', 1);
   if (faults === undefined) return;

@@ -44,6 +44,8 @@ export interface SimulationOptions {
   readonly burst?: number;
   /** Mean pause between two moves of shards, ms; left out: nobody asks for any. */
   readonly movesMs?: number;
+  /** States gather in memory tables, with so many ms between two checkpoints. Default: each commit goes to the disk. */
+  readonly checkpointMs?: number;
   /** Only these kinds of faults; by default a random choice among all. */
   readonly faults?: readonly FaultKind[];
   /** Instead of what the seed would draw; stores, groups, pauses of callers and kinds of faults do not count then. */

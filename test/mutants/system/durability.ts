@@ -10,6 +10,10 @@ const quorum = changeOf('raft/quorum.ts');
 const replication = changeOf('raft/replication.ts');
 const receiver = changeOf('host/snapshot-receiver.ts');
 const burials = changeOf('host/burials.ts');
+const table = changeOf('storage/table/memory-table.ts');
+const tables = changeOf('storage/table/table-state-store.ts');
+
+const checkpoints = { ...still, checkpointMs: 300, faults: ['crash', 'power-cut'] } as const;
 
 const rows: readonly Row[] = [
   [
@@ -103,11 +107,14 @@ const rows: readonly Row[] = [
     'snapshot-in-two-transactions',
     'all of a snapshot is durable before the log points at it',
     ['durability', 'no error', 'state-machine safety'],
-    { ...still, seconds: 12, faults: ['disk', 'stall', 'crash', 'power-cut', 'pause'] },
+    { ...checkpoints, seconds: 30, checkpointMs: 1_000 },
     receiver(
       '    stream.nextChunk++;',
       `    stream.nextChunk++;
-    if (chunk.last) return this.#finish(key, stream, chunk.number);`,
+    if (chunk.last) {
+      this.#stateStore.commit(() => {});
+      return this.#finish(key, stream, chunk.number);
+    }`,
     ),
   ],
   [
@@ -119,6 +126,23 @@ const rows: readonly Row[] = [
       '    if (write === undefined && message.responses.length === 0) return;',
       `    if (write === undefined && message.responses.length === 0) return;
     if (write?.replica !== undefined && replica.staged !== undefined) this.#install(replica);`,
+    ),
+  ],
+  [
+    'checkpoint-with-the-open-transaction',
+    'a checkpoint holds whole transactions',
+    ['durability', 'state-machine safety'],
+    checkpoints,
+    table('  seal(next: MemoryTable): void {', '  seal(next: MemoryTable): void {\n    this.commit();'),
+  ],
+  [
+    'checkpoint-answered-as-it-begins',
+    'a state commit is durable when its checkpoint is',
+    ['durability'],
+    checkpoints,
+    tables(
+      '    this.#file.write({',
+      '    for (const done of commits.splice(0)) done(undefined);\n    this.#file.write({',
     ),
   ],
   [

@@ -1,7 +1,13 @@
 import { type Entry, EntryKind, hexEncode, type Prng } from '@flotilla/base';
 import type { HostTuning, Replica } from '@flotilla/host';
 import type { LogStore, StateView } from '@flotilla/ports';
-import { MemoryLogStore, MemoryStateStore, type MemoryWorld, type StateCopy } from '@flotilla/storage';
+import {
+  MemoryLogStore,
+  MemoryStateStore,
+  MemoryTableStore,
+  type MemoryWorld,
+  type StateCopy,
+} from '@flotilla/storage';
 import { type MoveTuning, StoreNode } from '@flotilla/store';
 import { Fabric, type MemoryNetwork, MsgpackColdCodec, RunLengthCompressor } from '@flotilla/transport';
 import { type AddressEntry, entryFormats } from '@flotilla/wire';
@@ -37,6 +43,8 @@ export interface SimStoreOptions {
   readonly pieceBytes: number;
   readonly moveTuning: Partial<MoveTuning>;
   readonly disk: DiskQuality;
+  /** Pace of the memory tables; undefined: each state commit goes to the disk. */
+  readonly checkpointMs?: number | undefined;
   readonly clockRate: number;
   readonly wallOffsetMs: number;
   readonly sabotage?: DiskSabotage | undefined;
@@ -50,6 +58,7 @@ interface Life {
   readonly network: MemoryNetwork;
   readonly fabric: Fabric;
   readonly node: StoreNode;
+  readonly state: StateView;
   /** Either of the two, whichever is read first. */
   readonly failNextRead: () => void;
 }
@@ -123,9 +132,9 @@ export class SimStore {
     return this.#clock;
   }
 
-  /** What its disk holds of the state right now, as far as it was applied, damaged or not. */
+  /** What it holds of the state right now, as far as it was applied, damaged or not. */
   get state(): StateView {
-    return this.#state.raw;
+    return this.#life?.state ?? this.#state.raw;
   }
 
   get incarnation(): string {
@@ -189,14 +198,16 @@ export class SimStore {
       random: random.fork('frames'),
       timers: world.time,
     });
-    const { sabotage } = this.#options;
+    const { sabotage, checkpointMs } = this.#options;
     const logStore = new ObservedLogStore(
       this.#log,
       watch,
       gate,
       sabotage === 'disk-lies' ? timers : undefined,
     );
-    const stateStore = new ObservedStateStore(this.#state, watch, gate);
+    const state =
+      checkpointMs === undefined ? this.#state : new MemoryTableStore(this.#state, timers, checkpointMs);
+    const stateStore = new ObservedStateStore(state, watch, gate);
     const node = new StoreNode(
       {
         clock: this.#clock,
@@ -238,7 +249,7 @@ export class SimStore {
       logStore.failNextRead();
       stateStore.failNextRead();
     };
-    this.#life = { gate, network, fabric, node, failNextRead };
+    this.#life = { gate, network, fabric, node, state: state.raw, failNextRead };
     this.#begin(gated, node, fabric);
   }
 
