@@ -298,6 +298,23 @@ describe('a copy that is not what its source holds', () => {
     expectAll(bench, records);
   });
 
+  test('is not held to the pace by a new driver, since nobody serves the shard meanwhile', () => {
+    const bench = twoGroups();
+    const { to } = ends(bench);
+    const records = filled(bench, 2_000);
+    const mend = forgePages(bench);
+    bench.move(0, to);
+    bench.until(() => bench.lines('move-digest-mismatch').length === 2);
+    mend();
+    bench.policy({ moveBytesPerSecond: 8_000 });
+    bench.until(() => bench.shardOf(to, 0)?.staging?.isComplete === false);
+    bench.leader(to).crash();
+    const crashedAtMs = bench.time.monoMs();
+    bench.until(() => bench.config.shards[0]?.owner === to);
+    expect(bench.time.monoMs() - crashedAtMs).toBeLessThan(5_000);
+    expectAll(bench, records);
+  });
+
   test('because its source forgot what it had not seen twice holds its writers back from then on', () => {
     const bench = twoGroups();
     const { from, to } = ends(bench);
