@@ -79,14 +79,14 @@ describe('a plan', () => {
       '   1   3      4   40 MiB  1-3,9',
       '   2   3      2  1.0 KiB  40-41',
       '',
-      '7 shards, 40 MiB, about 3.0 s',
+      '7 shards, 40 MiB, about 3.0 s if the stores have time to spare',
     ]);
   });
 
   test('says when it lists a part only', () => {
     const plan = { moves: [{ shard: 1, from: 1, to: 3, bytes: 7 }], count: 1024, bytes: 9000, seconds: 125 };
     expect(planLines(plan).at(-1)).toBe(
-      '1,024 shards (the first 1 of them are listed), 8.8 KiB, about 2 min 5 s',
+      '1,024 shards (the first 1 of them are listed), 8.8 KiB, about 2 min 5 s if the stores have time to spare',
     );
   });
 });

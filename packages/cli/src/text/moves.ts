@@ -135,7 +135,7 @@ export function planLines(plan: PlanInput): string[] {
   );
   const listed = plan.count > plan.moves.length ? ` (the first ${plan.moves.length} of them are listed)` : '';
   const whole = `${plural(plan.count, 'shard')}${listed}, ${bytesText(plan.bytes)}`;
-  return [...table, '', `${whole}, about ${timeText(plan.seconds * 1000)}`];
+  return [...table, '', `${whole}, about ${timeText(plan.seconds * 1000)} if the stores have time to spare`];
 }
 
 /** Nobody has looked yet how large a shard is whose turn has not come: then it is taken for one like the others. */
