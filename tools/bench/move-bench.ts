@@ -126,7 +126,8 @@ async function endOf(db: Db, moveId: number): Promise<{ readonly pauseMs: number
 
 /** Until the client is told of that config or a later one. Asking again and again would be a load that no move makes. */
 function configReached(number: number): Promise<void> {
-  return new Promise((resolve) => {
+  return new Promise((resolve, reject) => {
+    setTimeout(() => reject(new Error(`config ${number} did not come in an hour`)), 3_600_000).unref();
     subscribe(EVENT_CHANNEL, function listen(message) {
       const told = message as ClientEvent;
       if (told.event !== 'config' || told.number < number) return;
@@ -144,7 +145,7 @@ export async function moveShard(db: Db): Promise<Moved> {
   const begin = performance.now();
   const { configNumber } = await db.admin.move(SHARD, shards[SHARD]?.owner === 1 ? 2 : 1);
   await told;
-  await settled(db, 3_600_000);
+  await settled(db);
   const tookMs = performance.now() - begin;
   const ended = await endOf(db, configNumber);
   return { tookMs, pauseMs: ended.pauseMs, bytes: ended.bytes };

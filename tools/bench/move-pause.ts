@@ -78,6 +78,10 @@ function lost(observed: readonly Observed[]): number {
   return observed.reduce((sum, { errors, skipped }) => sum + errors + skipped, 0);
 }
 
+function times(value: number, base: number): number {
+  return Math.round((value / base) * 100) / 100;
+}
+
 function p99(observed: readonly Observed[]): number {
   return spreadOf(observed.flatMap(({ latenciesMs }) => latenciesMs)).p99;
 }
@@ -114,7 +118,7 @@ async function measure(db: Db, load: Load, size: string, count: number) {
     // Between the moves, not once before them: what a disk or a machine does varies from minute to minute.
     await quiet.watch(load, () => pause(quietMs));
     moves.push(await during.watch(load, () => moveShard(db)));
-    await after.watch(load, () => pause(aftermathMs(records)));
+    await after.watch(load, () => pause(aftermathMs(records + HOT_KEYS)));
   }
   await empty(db, size);
   const othersP99 = { quietMs: p99(quiet.others), movingMs: p99(during.others), afterMs: p99(after.others) };
@@ -126,7 +130,7 @@ async function measure(db: Db, load: Load, size: string, count: number) {
     quietGapMs: spreadOf(quiet.moving.map(({ gapMs }) => gapMs)).p99,
     pauseMs: spreadOf(moves.map(({ pauseMs }) => pauseMs)),
     tookMs: spreadOf(moves.map(({ tookMs }) => tookMs)),
-    othersP99: { ...othersP99, ratio: Math.round((othersP99.movingMs / othersP99.quietMs) * 100) / 100 },
+    othersP99: { ...othersP99, ratio: times(othersP99.movingMs, othersP99.quietMs) },
     lost: lost([quiet, during, after].flatMap(({ moving, others }) => [...moving, ...others])),
   };
 }
@@ -153,20 +157,21 @@ await withCluster(async (db) => {
       `${size}, ${count} moves of ${tookMs.median} ms: gap median ${gapMs.median} p99 ${gapMs.p99} max ${gapMs.max} ms ` +
         `(without a move ${quietGapMs}); pause median ${pauseMs.median} p99 ${pauseMs.p99} max ${pauseMs.max} ms; ` +
         `p99 of other shards ${othersP99.quietMs} -> ${othersP99.movingMs} ms (x ${othersP99.ratio}), ` +
-        `then ${othersP99.afterMs} ms; ${found.lost} writes failed`,
+        `then ${othersP99.afterMs} ms (x ${times(othersP99.afterMs, othersP99.quietMs)}); ${found.lost} writes failed`,
     );
   }
   await Promise.all([load.moving.stop(), load.others.stop()]);
-  const [first] = results;
-  const ratioOf = (of: 'gapMs' | 'pauseMs', part: 'median' | 'p99'): number[] =>
-    results.map((each) => Math.round((each[of][part] / (first?.[of][part] ?? 1)) * 100) / 100);
+  const ratioOf = (of: 'gapMs' | 'pauseMs', part: 'median' | 'p99'): number => {
+    const values = results.map((each) => each[of][part]);
+    return times(Math.max(...values), Math.min(...values));
+  };
   const ratiosOf = (part: 'median' | 'p99') => ({
     gap: ratioOf('gapMs', part),
     pause: ratioOf('pauseMs', part),
   });
   const ratios = { median: ratiosOf('median'), p99: ratiosOf('p99') };
   for (const [part, { gap, pause }] of Object.entries(ratios)) {
-    say(`${part} as a multiple of the smallest shard's: gap ${gap.join(', ')}; pause ${pause.join(', ')}`);
+    say(`${part} of the sizes, the largest as a multiple of the smallest: gap ${gap}; pause ${pause}`);
   }
   say(JSON.stringify({ bench: 'move-pause', rate: Number(options.rate), results, ratios }));
 });
