@@ -267,6 +267,7 @@ describe('state', () => {
       // A write heals the key, before and after it is durable.
       store.put(key(2), new Uint8Array([7]));
       expect(store.get(key(2))).toEqual(new Uint8Array([7]));
+      expect(() => store.scan(key(0), undefined, visit)).not.toThrow();
       await store.close();
       await tamper('state', 'records', (value, at) => (at === 2 ? flip(value, bit) : value));
     }

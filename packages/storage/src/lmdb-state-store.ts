@@ -1,12 +1,12 @@
 import { Scratch } from '@flotilla/base';
 import type { Hasher, StateSnapshot, Timers } from '@flotilla/ports';
 import { checkpointLimits, stateRestMs, stateRestsMsMax, stateSliceMs, storageTuning } from './limits.ts';
-import type { LmdbEnvironment, LmdbTable } from './lmdb-environment.ts';
-import { readStored, soundRange, storedKeys, type Visit, visitStored } from './lmdb-range.ts';
+import { type LmdbEnvironment, type LmdbTable, plain } from './lmdb-environment.ts';
+import { readStored, soundRange, storedKeys } from './lmdb-range.ts';
 import { LmdbStateSnapshot } from './lmdb-state-snapshot.ts';
 import { LmdbWriter, type WriterWork } from './lmdb-writer.ts';
 import { Slice } from './slice.ts';
-import { encodeState } from './state-format.ts';
+import { decodeState, encodeState } from './state-format.ts';
 import { NO_ITEM } from './table/key-index.ts';
 import type { MemoryTable } from './table/memory-table.ts';
 import { type Checkpoint, type StateFile, TableStateStore } from './table/table-state-store.ts';
@@ -88,13 +88,11 @@ class LmdbStateFile implements StateFile {
     return readStored(this.#table, this.#hasher, key);
   }
 
-  scan(
-    from: Uint8Array,
-    to: Uint8Array | undefined,
-    visit: Visit,
-    options?: { readonly reverse?: boolean },
-  ): void {
-    visitStored(soundRange(this.#table, from, to, options?.reverse === true), this.#hasher, visit);
+  walk(...[from, to, reverse, visit]: Parameters<StateFile['walk']>): void {
+    for (const pair of soundRange(this.#table, from, to, reverse)) {
+      const key = plain(pair.key);
+      if (!visit(key, () => decodeState(this.#hasher, key, pair.value))) return;
+    }
   }
 
   write(checkpoint: Checkpoint): void {

@@ -1,3 +1,4 @@
+import { must } from '@flotilla/base';
 import type { StateSnapshot, StateView, Timers } from '@flotilla/ports';
 import type { MemoryStateStore } from './memory-state-store.ts';
 import { NO_ITEM } from './table/key-index.ts';
@@ -14,10 +15,12 @@ export class MemoryTableStore extends TableStateStore {
 
   constructor(disk: MemoryStateStore, timers: Timers, paceMs: number) {
     super(new MemoryFile(disk, timers), timers, paceMs);
+    const walk: StateFile['walk'] = (from, to, reverse, visit) =>
+      disk.raw.scan(from, to, (key, value) => visit(key, () => value), { reverse });
     this.raw = {
       get: (key) => this.tables.get(key, disk.raw)?.slice(),
       scan: (from, to, visit, options) =>
-        this.tables.scan(disk.raw, from, to, (key, value) => visit(key.slice(), value.slice()), options),
+        this.tables.scan({ walk }, from, to, (key, value) => visit(key.slice(), value.slice()), options),
     };
   }
 }
@@ -38,8 +41,9 @@ class MemoryFile implements StateFile {
     return this.#disk.get(key);
   }
 
-  scan(...range: Parameters<StateView['scan']>): void {
-    this.#disk.scan(...range);
+  walk(...[from, to, reverse, visit]: Parameters<StateFile['walk']>): void {
+    const read = (key: Uint8Array): Uint8Array => must(this.#disk.get(key), 'a stored value');
+    this.#disk.raw.scan(from, to, (key) => visit(key, () => read(key)), { reverse });
   }
 
   snapshot(): StateSnapshot | undefined {

@@ -2,7 +2,7 @@ import { hexEncode, Prng } from '@flotilla/base';
 import { expect, test } from 'vitest';
 import { keyBytesMax } from '../limits.ts';
 import { TableCursor } from './table-cursor.ts';
-import { TableStack } from './table-stack.ts';
+import { type Stored, TableStack } from './table-stack.ts';
 
 /** Keys in hex, whose order is that of the bytes, and what was last written to each. */
 type Writes = Map<string, string>;
@@ -17,6 +17,21 @@ function shown(value: Uint8Array | undefined): string {
 function walked(cursor: TableCursor): [string, string][] {
   const seen: [string, string][] = [];
   for (; cursor.key !== undefined; cursor.advance()) seen.push([hexEncode(cursor.key), shown(cursor.value)]);
+  return seen;
+}
+
+/** `stored`: what lies behind the tables in that range, in that direction. */
+function scanned(
+  stack: TableStack,
+  from: Uint8Array,
+  to: Uint8Array | undefined,
+  reverse: boolean,
+  stored: readonly (readonly [Uint8Array, Uint8Array])[] = [],
+): [string, string][] {
+  const seen: [string, string][] = [];
+  const walk: Stored['walk'] = (_from, _to, _reverse, visit) =>
+    stored.every(([key, value]) => visit(key, () => value));
+  stack.scan({ walk }, from, to, (key, value) => seen.push([hexEncode(key), shown(value)]) > 0, { reverse });
   return seen;
 }
 
@@ -91,12 +106,17 @@ class Twin {
 
   scan(): void {
     const [from, to] = [this.#key(), this.#random.below(4) === 0 ? undefined : this.#key()];
-    const pending = sorted(...this.#sealed.map(({ writes }) => writes), this.#committed, this.#open);
-    const wanted = pending.filter(
-      ([key]) => key >= hexEncode(from) && (to === undefined || key < hexEncode(to)),
+    const inRange = (writes: Writes): [string, string][] =>
+      sorted(writes).filter(
+        ([key, value]) =>
+          value !== DELETED && key >= hexEncode(from) && (to === undefined || key < hexEncode(to)),
+      );
+    const stored = inRange(new Map([...this.#disk].map(([key, value]) => [key, shown(value)]))).map(
+      ([key]) => [Buffer.from(key, 'hex'), this.#disk.get(key) as Uint8Array] as const,
     );
-    expect(walked(this.#stack.range(from, to, false))).toEqual(wanted);
-    expect(walked(this.#stack.range(from, to, true))).toEqual(wanted.reverse());
+    const wanted = inRange(this.#all);
+    expect(scanned(this.#stack, from, to, false, stored)).toEqual(wanted);
+    expect(scanned(this.#stack, from, to, true, stored.reverse())).toEqual(wanted.reverse());
   }
 }
 
@@ -119,7 +139,7 @@ test('tables that grow, shrink and are used again find all their keys, in order'
     for (const at of numbers) stack.write(numbered((at * 7_919) % count), numbered(count));
     const wanted = shown(numbered(count));
     expect(numbers.filter((at) => shown(stack.get(numbered(at), nothingStored)) !== wanted)).toEqual([]);
-    const keys = walked(stack.range(numbered(0), undefined, false)).map(([key]) => key);
+    const keys = scanned(stack, numbered(0), undefined, false).map(([key]) => key);
     expect(keys).toEqual(numbers.map((at) => hexEncode(numbered(at))));
     stack.active.commit();
     stack.seal();
@@ -156,6 +176,6 @@ test('a bound that is longer than any key stands behind the key with which it be
   stack.write(new Uint8Array(keyBytesMax), numbered(1));
   const bound = new Uint8Array(keyBytesMax + 50);
   expect(stack.get(bound, nothingStored)).toBeUndefined();
-  expect(walked(stack.range(bound, undefined, false))).toEqual([]);
-  expect(walked(stack.range(new Uint8Array(), bound, true))).toHaveLength(1);
+  expect(scanned(stack, bound, undefined, false)).toEqual([]);
+  expect(scanned(stack, new Uint8Array(), bound, true)).toHaveLength(1);
 });

@@ -5,6 +5,17 @@ import { MemoryTable } from './memory-table.ts';
 import { PackedKey } from './packed-key.ts';
 import { TableCursor } from './table-cursor.ts';
 
+/** What lies behind the tables. */
+export interface Stored extends Pick<StateView, 'get'> {
+  /** A scan that verifies only the values that are read: damage in one that a table hides harms nobody. */
+  walk(
+    from: Uint8Array,
+    to: Uint8Array | undefined,
+    reverse: boolean,
+    visit: (key: Uint8Array, read: () => Uint8Array) => boolean,
+  ): void;
+}
+
 /**
  * The memory tables in front of the disk. Each goes the same way: active, sealed while its checkpoint is written, cache
  * until the next one is durable, spare, and active again. So a store under steady load keeps their large arrays.
@@ -34,7 +45,7 @@ export class TableStack {
   }
 
   /** The newest value, valid until the next call; what `stored` says if no table knows the key. */
-  get(key: Uint8Array, stored: Pick<StateView, 'get'>): Uint8Array | undefined {
+  get(key: Uint8Array, stored: Pick<Stored, 'get'>): Uint8Array | undefined {
     const packed = this.#key.set(key);
     for (const table of this.#pending) {
       const item = table.find(packed);
@@ -44,29 +55,24 @@ export class TableStack {
     return item === NO_ITEM ? stored.get(key) : this.#cache?.value(item);
   }
 
-  /** What is not durable of [from, to). */
-  range(from: Uint8Array, to: Uint8Array | undefined, reverse: boolean): TableCursor {
-    return new TableCursor(this.#pending, from, to, reverse);
-  }
-
   /** Visits what is stored with what is not durable on top. */
-  scan(stored: StateView, ...[from, to, visit, options]: Parameters<StateView['scan']>): void {
-    const pending = this.range(from, to, options?.reverse === true);
+  scan(stored: Pick<Stored, 'walk'>, ...[from, to, visit, options]: Parameters<StateView['scan']>): void {
+    const reverse = options?.reverse === true;
+    const pending = new TableCursor(this.#pending, from, to, reverse);
     let wantsMore = true;
     const visitPending = (): void => {
       const { key, value } = pending;
       if (key !== undefined && value !== undefined) wantsMore = visit(key, value);
       pending.advance();
     };
-    const visitUpTo = (key: Uint8Array, value: Uint8Array): boolean => {
+    stored.walk(from, to, reverse, (key, read) => {
       for (let order = -1; wantsMore && order < 0; ) {
         order = pending.compareTo(key);
         if (order <= 0) visitPending();
-        else wantsMore = visit(key, value);
+        else wantsMore = visit(key, read());
       }
       return wantsMore;
-    };
-    stored.scan(from, to, visitUpTo, options);
+    });
     while (wantsMore && pending.key !== undefined) visitPending();
   }
 

@@ -3,7 +3,7 @@ import type { CommitUrgency, StateSnapshot, StateStore, StateView, Timers } from
 import { CheckpointPace } from '../checkpoint-pace.ts';
 import { checkpointLimits, keyBytesMax } from '../limits.ts';
 import type { MemoryTable } from './memory-table.ts';
-import { TableStack } from './table-stack.ts';
+import { type Stored, TableStack } from './table-stack.ts';
 
 /** A sealed table on its way to the disk. */
 export interface Checkpoint {
@@ -13,8 +13,8 @@ export interface Checkpoint {
   readonly done: (failure: Error | undefined) => void;
 }
 
-/** What lies behind the memory tables. Its reads may show any part of a checkpoint that is being written. */
-export interface StateFile extends StateView, Pick<StateStore, 'snapshot' | 'release'> {
+/** Where checkpoints go. Its reads may show any part of a checkpoint that is being written. */
+export interface StateFile extends Stored, Pick<StateStore, 'snapshot' | 'release'> {
   /** Each becomes durable whole and in order, and none after a failure. */
   write(checkpoint: Checkpoint): void;
   /** A commit now would be a fault of the caller otherwise. */
@@ -167,8 +167,7 @@ export class TableStateStore implements StateStore {
     this.#pace.begun();
     this.#file.write({
       table,
-      isUrgent: () =>
-        isAwaited || this.#memory.sealedCount > 1 || (this.#gathered.length > 0 && this.#pace.isDue),
+      isUrgent: () => isAwaited || (this.#gathered.length > 0 && this.#pace.isDue),
       done: (failure) => {
         if (failure === undefined) {
           this.#durableTransaction = transaction;
