@@ -123,6 +123,19 @@ describe('a copy', () => {
     expect(proposed.length).toBe(1);
   });
 
+  test('that is resumed asks for changes once, and does not measure later rounds against that', () => {
+    copier.resume();
+    expect(copier.isCatchingUp).toBe(true);
+    copier.copy('changes', source, start);
+    answer(changes(10, 11, 0));
+    expect(copier.isCatchingUp).toBe(false);
+    for (const openBytes of [8 * MIB, 2 * MIB, MIB / 2]) {
+      copier.rounds.took(8 * MIB);
+      copier.rounds.told(openBytes, now);
+    }
+    expect(copier.rounds.writersMax).toBeUndefined();
+  });
+
   test('takes changes between pages above eight megabytes, until one is left', () => {
     copier.copy('page', source, start);
     answer(page(catchUpBytes));

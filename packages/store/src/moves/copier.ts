@@ -68,6 +68,7 @@ export class Copier {
   #answeredAtMs = Number.NEGATIVE_INFINITY;
   #trimmable = 0;
   #isResting = false;
+  #isResuming = false;
 
   constructor(order: MoveOrder, parts: CopierParts) {
     this.#order = order;
@@ -86,6 +87,15 @@ export class Copier {
   /** Once all pages are there, a small delta should come before the freeze. */
   get isClosingIn(): boolean {
     return !this.#parts.facts.isPastFreeze && this.#closing.wants(this.openBytes ?? 0);
+  }
+
+  /**
+   * Another driver began this copy. It may be a second one, of a frozen shard that nobody serves. Pages do not tell of
+   * that and changes do, so they are asked for once.
+   */
+  resume(): void {
+    this.isCatchingUp = true;
+    this.#isResuming = true;
   }
 
   /** The copy begins again, from another base. */
@@ -268,8 +278,10 @@ export class Copier {
       this.rounds.restart();
     }
     this.#told(storeId, reply.openBytes);
-    this.rounds.told(reply.delta.length + reply.openBytes, nowMs);
-    if (reply.openBytes <= world.tuning.caughtUpBytes) this.isCatchingUp = false;
+    // That one answer is no round: the real catch-up would be measured against it.
+    if (!this.#isResuming) this.rounds.told(reply.delta.length + reply.openBytes, nowMs);
+    if (this.#isResuming || reply.openBytes <= world.tuning.caughtUpBytes) this.isCatchingUp = false;
+    this.#isResuming = false;
     if (reply.frozen !== undefined) facts.sourceFroze(reply.frozen, nowMs);
     if (reply.delta.length > 0) {
       this.#arrived(source, storeId, pieceOfDelta(reply.delta, place, this.#order, world.hasher));

@@ -81,8 +81,7 @@ export class MoveRun {
     });
     const place = this.#place();
     this.#wasComplete = place?.isComplete === true;
-    // Pages do not tell of a freeze, and changes do: this may be a second copy, of a shard that nobody serves.
-    this.#copier.isCatchingUp = place?.isComplete === false;
+    if (place?.isComplete === false) this.#copier.resume();
     log.begun(place !== undefined);
   }
 
