@@ -3,6 +3,7 @@ import { connect, type Db } from '@flotilla/client';
 import { afterAll, expect, test } from 'vitest';
 import { freePorts, removeDirectories, temporaryDirectory } from './harness/places.ts';
 import { commandLine, endAll, flotilla, Running } from './harness/running.ts';
+import { until } from './harness/waits.ts';
 
 // A disk that takes no more. The shell limits the size of files for one store; beyond it every write fails, as on a
 // full disk.
@@ -22,6 +23,8 @@ async function writeOn(db: Db): Promise<string[]> {
     const keys = Array.from({ length: AT_ONCE }, (_, at) => `told/${round}/${at}`);
     const puts = keys.map((key) => db.put(key, 'x'.repeat(500)).then(() => acknowledged.push(key)));
     failed = (await Promise.allSettled(puts)).some(({ status }) => status === 'rejected');
+    // Else these writes alone may fill the disk while the process of the load is still starting.
+    if (round === 0) await until('the load, or the end of the store', () => db.get('disk/0').catch(String));
   }
   return acknowledged;
 }
