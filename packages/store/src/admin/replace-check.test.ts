@@ -6,18 +6,19 @@ import type { StoreReport } from './report.ts';
 const stores = ['s1', 's2', 's3'];
 
 /** A group on these stores; some of its replicas are damaged, and all stores answer. */
-function problemOf(members: readonly string[], damaged: readonly string[], from: string) {
+function problemOf(members: readonly string[], damaged: readonly string[], from: string, absent = '') {
   const replicas = members.map((storeId, at) => ({ raftId: at + 1, storeId, storeIncarnation: storeId }));
   const group = { gid: 1, incarnation: 1, replicas };
   const config = {
     controller: { gid: 0, incarnation: 0, replicas: [] },
     groups: [group],
-    stores: stores.map((storeId) => ({ storeId })),
+    stores: stores.map((storeId) => ({ storeId, incarnation: storeId })),
   } as unknown as ClusterConfig;
   const reports = new Map(
     members.map((storeId, at) => {
       const broken = damaged.includes(storeId) ? 'a checksum does not fit' : '';
-      return [storeId, { storeId, replicas: [{ gid: 1, incarnation: 1, raftId: at + 1, broken }] }];
+      const held = storeId === absent ? [] : [{ gid: 1, incarnation: 1, raftId: at + 1, broken }];
+      return [storeId, { storeId, replicas: held }];
     }),
   ) as unknown as ReadonlyMap<string, StoreReport>;
   const wish = { requestId: 'r', plan: false, gid: 1, from, to: from };
@@ -33,4 +34,10 @@ test('a damaged replica is replaced where it stands only while the others are a 
       message: expect.stringMatching(/keep the data directory of s[12]$/),
     });
   }
+});
+
+test('a replica that its store has not made yet is not taken for a damaged one', () => {
+  expect(problemOf(stores, [], 's2', 's2')).toMatchObject({
+    message: expect.stringContaining('is not made yet'),
+  });
 });

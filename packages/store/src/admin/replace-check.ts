@@ -33,8 +33,8 @@ export function replaceProblem(
   const others = group.replicas.map((place) => place.storeId).filter((id) => id !== from);
   const lost = others.filter((id) => !isSound(id));
   if (from === to) {
-    if (isSound(from)) {
-      const what = `the replica of ${name} on ${from} is sound`;
+    if (isSound(from) || isStillToCome(config, group, reports.get(from))) {
+      const what = `the replica of ${name} on ${from} is ${isSound(from) ? 'sound' : 'not made yet'}`;
       return failure(
         'replica-sound',
         `${what}: only a damaged one is replaced on its own store. Name another store`,
@@ -69,6 +69,24 @@ export function silentTargetText(
   const to = replacements.find((each) => !reports.has(each.to) && !isConnected(each.to))?.to;
   if (to === undefined) return '';
   return `\nstore ${to} does not answer, and what goes there waits for it: start it, or send all elsewhere: flotilla drain ${to}`;
+}
+
+/**
+ * The store has the disk that the replica was given to, and has not heard of the group yet, or is just making it. It will
+ * be sound, and a sound one never makes way for another: a replacement in its place would wait for ever.
+ */
+function isStillToCome(
+  { stores }: ClusterConfig,
+  group: GroupRecord,
+  report: StoreReport | undefined,
+): boolean {
+  if (report === undefined) return false;
+  const isThere = report.replicas.some(
+    ({ gid, incarnation }) => gid === group.gid && incarnation === group.incarnation,
+  );
+  const place = group.replicas.find(({ storeId }) => storeId === report.storeId);
+  const store = stores.find(({ storeId }) => storeId === report.storeId);
+  return !isThere && place?.storeIncarnation === store?.incarnation;
 }
 
 function holdsSound({ gid, incarnation }: GroupRecord, { replicas }: StoreReport): boolean {
