@@ -27,7 +27,7 @@ const rows: readonly Row[] = [
   [
     'cancelled-although-frozen',
     'a move that has frozen its source cannot be cancelled any more',
-    ['configs', 'liveness'],
+    ['configs', 'liveness', 'content is kept'],
     movingLong,
     cancels(
       "answer === MoveAnswer.active) cancel.answer = 'tooLate';",
