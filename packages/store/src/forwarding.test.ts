@@ -19,7 +19,8 @@ function scene() {
   return {
     asked,
     outcomes,
-    ask: (hops = 0) => s1.ask('s2', QUESTION, { hops, timeoutMs: 2_500 }, (it) => outcomes.push(it)),
+    ask: (hops = 0, question = QUESTION) =>
+      s1.ask('s2', question, { hops, timeoutMs: 2_500 }, (it) => outcomes.push(it)),
     lose: () => frames.splice(0).length,
     deliver(): void {
       for (const { to, kind, body } of frames.splice(0)) {
@@ -84,4 +85,15 @@ test('4,096 questions are open at most', () => {
   for (let count = 0; count <= 4_096; count++) ask();
   expect(lose()).toBe(4_096);
   expect(outcomes).toEqual([{ kind: 'not-sent' }]);
+});
+
+test('open questions hold 32 MiB at most, and make room when they end', () => {
+  const { ask, lose, advance, outcomes } = scene();
+  const large = new Uint8Array(1_048_576);
+  for (let count = 0; count <= 32; count++) ask(0, large);
+  expect(outcomes).toEqual([{ kind: 'not-sent' }]);
+  advance(2_500);
+  lose();
+  ask(0, large);
+  expect(lose()).toBe(1);
 });

@@ -12,7 +12,9 @@ import { FrameKind, limits } from '@flotilla/wire';
 
 /** A question passes through this many stores at most: whoever is asked may know somebody better once. */
 const HOPS_MAX = 3;
+/** Open questions, and their bytes together: they are kept to be repeated. */
 const PENDING_MAX = 4_096;
+const PENDING_BYTES_MAX = 33_554_432;
 /** A store whose inbox is full drops frames, and no link goes down to tell of it. */
 const REPEAT_MS = 1_000;
 /** Questions of others that are remembered, with answers up to this size. A larger one that gets lost stays so. */
@@ -31,6 +33,7 @@ export type ForwardOutcome =
 
 interface Pending {
   readonly storeId: StoreId;
+  readonly bytes: number;
   readonly timer: TimerId;
   readonly done: (outcome: ForwardOutcome) => void;
 }
@@ -57,6 +60,7 @@ export class Forwarding {
   readonly #onQuestion: (from: StoreId, question: ForwardedQuestion) => void;
   readonly #rare: RareBranches;
   readonly #pending = new Map<number, Pending>();
+  #pendingBytes = 0;
   /** By store and id, oldest first. */
   readonly #taken = new Map<string, Taken>();
   /** The highest id of each store that has left {@link #taken}. */
@@ -84,7 +88,11 @@ export class Forwarding {
     options: { readonly hops: number; readonly timeoutMs: number },
     done: (outcome: ForwardOutcome) => void,
   ): void {
-    const isFull = this.#pending.size >= PENDING_MAX || this.#rare.take('question-unsent');
+    const bytes = cold.length;
+    const isFull =
+      this.#pending.size >= PENDING_MAX ||
+      this.#pendingBytes + bytes > PENDING_BYTES_MAX ||
+      this.#rare.take('question-unsent');
     if (options.hops >= HOPS_MAX || isFull) {
       done({ kind: 'not-sent' });
       return;
@@ -103,10 +111,14 @@ export class Forwarding {
         wait(leftMs - REPEAT_MS);
         send();
       });
-      this.#pending.set(id, { storeId, timer, done });
+      this.#pending.set(id, { storeId, bytes, timer, done });
     };
-    if (send()) wait(options.timeoutMs);
-    else done({ kind: 'not-sent' });
+    if (!send()) {
+      done({ kind: 'not-sent' });
+      return;
+    }
+    this.#pendingBytes += bytes;
+    wait(options.timeoutMs);
   }
 
   /** True if the frame was one of ours. */
@@ -176,6 +188,7 @@ export class Forwarding {
     if (pending === undefined) return;
     this.#timers.clear(pending.timer);
     this.#pending.delete(id);
+    this.#pendingBytes -= pending.bytes;
     pending.done(outcome);
   }
 }

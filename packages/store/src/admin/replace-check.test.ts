@@ -6,13 +6,18 @@ import type { StoreReport } from './report.ts';
 const stores = ['s1', 's2', 's3'];
 
 /** A group on these stores; some of its replicas are damaged, and all stores answer. */
-function problemOf(members: readonly string[], damaged: readonly string[], from: string, absent = '') {
+function problemOf(
+  members: readonly string[],
+  damaged: readonly string[],
+  from: string,
+  { absent = '', newDisk = '' } = {},
+) {
   const replicas = members.map((storeId, at) => ({ raftId: at + 1, storeId, storeIncarnation: storeId }));
   const group = { gid: 1, incarnation: 1, replicas };
   const config = {
     controller: { gid: 0, incarnation: 0, replicas: [] },
     groups: [group],
-    stores: stores.map((storeId) => ({ storeId, incarnation: storeId })),
+    stores: stores.map((storeId) => ({ storeId, incarnation: storeId === newDisk ? 'new' : storeId })),
   } as unknown as ClusterConfig;
   const reports = new Map(
     members.map((storeId, at) => {
@@ -37,7 +42,11 @@ test('a damaged replica is replaced where it stands only while the others are a 
 });
 
 test('a replica that its store has not made yet is not taken for a damaged one', () => {
-  expect(problemOf(stores, [], 's2', 's2')).toMatchObject({
+  expect(problemOf(stores, [], 's2', { absent: 's2' })).toMatchObject({
     message: expect.stringContaining('is not made yet'),
   });
+});
+
+test('a replica that went with the disk of its store is replaced where it stood', () => {
+  expect(problemOf(stores, [], 's2', { absent: 's2', newDisk: 's2' })).toBeUndefined();
 });
