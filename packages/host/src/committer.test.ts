@@ -138,12 +138,12 @@ test('after a commit of much the next one waits a moment for more, after one of 
   const { gatherBytesMin, gatherMs } = hostTuning;
   committer.add(work(1));
   committer.start();
-  commits[0]?.done();
   committer.add(work(1, gatherBytesMin));
+  commits[0]?.done();
   committer.start();
   expect(commits.length).toBe(2);
-  commits[1]?.done();
   committer.add(work(1));
+  commits[1]?.done();
   committer.start();
   committer.add(work(2));
   committer.start();
@@ -152,12 +152,22 @@ test('after a commit of much the next one waits a moment for more, after one of 
   expect(commits[2]?.writes.length).toBe(2);
 });
 
+test('work that finds the disk idle is committed at once, however large the last commit was', () => {
+  const { committer, commits } = bench();
+  committer.add(work(1, hostTuning.gatherBytesMin));
+  committer.start();
+  commits[0]?.done();
+  committer.add(work(1));
+  committer.start();
+  expect(commits.length).toBe(2);
+});
+
 test('a stopped committer begins nothing any more, also when it was about to', () => {
   const { committer, commits, wait } = bench();
   committer.add(work(1, hostTuning.gatherBytesMin));
   committer.start();
-  commits[0]?.done();
   committer.add(work(3));
+  commits[0]?.done();
   committer.start();
   committer.stop();
   wait(10);

@@ -14,9 +14,9 @@ export interface AppendWork {
 
 /**
  * One log commit at a time for all groups. While one is being synced, the work of later turns gathers and
- * becomes the next: an idle store commits at once, a busy one commits in batches. Right after a commit of
- * more than a few commands the next one waits a moment for more: on a fast disk the work around a commit costs more
- * than the sync itself, and whoever sends much at a time can spare a millisecond.
+ * becomes the next: an idle store commits at once, a busy one commits in batches. Where the disk would never rest, because
+ * work waits at the end of a commit of more than a few commands, that work waits a moment for more: on a fast disk what
+ * is done around a commit costs more than the sync itself.
  */
 export class Committer {
   /** From handing a commit to the disk until it is durable. */
@@ -111,6 +111,8 @@ export class Committer {
       this.#logStore.commit(writes, (failure) => {
         this.#startedAt = undefined;
         this.#endedAt = this.#now();
+        // What comes next is from those who waited for this commit, and nobody would join them.
+        if (this.#queue.length === 0) this.#lastBytes = 0;
         this.syncMs.observe(this.#endedAt - startedAt);
         if (failure === undefined) this.#durable(work);
         else this.#failed(failure);

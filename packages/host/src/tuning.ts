@@ -23,7 +23,7 @@ export interface HostTuning {
   /** After a lost connection voters pre-campaign one after the other, this far apart. */
   readonly failoverRankMs: number;
   readonly failoverJitterMs: number;
-  /** How long after a commit of at least so many bytes of entries the next one waits for more work. */
+  /** How long after a commit of at least so many bytes of entries work that has waited for it waits for more. */
   readonly gatherMs: number;
   readonly gatherBytesMin: number;
   /** A log commit that takes longer hands leadership away … */
