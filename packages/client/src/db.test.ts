@@ -245,3 +245,16 @@ test('a switch over the code narrows the error', () => {
   expect(narrow(error)).toBe(3);
   expectTypeOf<Db['get']>().returns.resolves.toEqualTypeOf<KeyRecord | undefined>();
 });
+
+test.each([64, 65, 4_000, 100_000])(
+  'a value of %i bytes is a plain array that shares no byte with another',
+  async (bytes) => {
+    const { bench, db } = await start();
+    const value = new Uint8Array(bytes).fill(7);
+    await bench.run(db.put('key', value));
+    const [first, second] = await bench.run(db.getMany(['key', 'key']));
+    first?.value.fill(0);
+    second?.value.slice().fill(0);
+    expect(second?.value).toStrictEqual(value);
+  },
+);

@@ -16,7 +16,7 @@ import {
   ProtocolError,
   ValueTooLargeError,
 } from './errors.ts';
-import { KeyRecord, textOf, wholeNumber } from './values.ts';
+import { copyOf, KeyRecord, textOf, wholeNumber } from './values.ts';
 
 /** Operations of the core that settle a promise: the only one that the facade makes for each. */
 
@@ -198,5 +198,5 @@ export function recordOf(
   name: string | undefined,
   read: { readonly value: Uint8Array; readonly version: number; readonly createVersion: number },
 ): KeyRecord {
-  return new KeyRecord(name ?? textOf(key), key, read.value.slice(), read.version, read.createVersion);
+  return new KeyRecord(name ?? textOf(key), key, copyOf(read.value), read.version, read.createVersion);
 }

@@ -41,6 +41,17 @@ export function textOf(bytes: Uint8Array): string {
   return decoder.decode(bytes);
 }
 
+/** V8 keeps arrays up to this size on its heap. A longer one with memory of its own costs twenty times as much. */
+const HEAP_BYTES_MAX = 64;
+
+/** A copy that may lie in Node's pool of small buffers. A plain array all the same: the `slice` of a buffer would not copy. */
+export function copyOf(bytes: Uint8Array): Uint8Array {
+  if (bytes.length <= HEAP_BYTES_MAX) return bytes.slice();
+  const copy = Buffer.allocUnsafe(bytes.length);
+  copy.set(bytes);
+  return new Uint8Array(copy.buffer, copy.byteOffset, copy.length);
+}
+
 export function keyOf(given: Bytes): Uint8Array {
   const key = bytesOf(given, 'a key');
   if (key.length === 0) throw new InvalidArgumentError('a key must not be empty');
@@ -118,6 +129,7 @@ export class KeyRecord {
   /** The key as text. For a key that is not UTF-8 use `keyBytes`. */
   readonly key: string;
   readonly keyBytes: Uint8Array;
+  /** The caller's own bytes. As with a `Buffer`, other bytes may lie beside them in `value.buffer`. */
   readonly value: Uint8Array;
   /** Grows with each change; what `ifVersion` compares. */
   readonly version: number;
