@@ -44,7 +44,7 @@ export function isU53(bytes: Uint8Array, at: number): boolean {
 }
 
 export function setU53(bytes: Uint8Array, at: number, value: number): void {
-  setU32(bytes, at, value % TWO_32);
+  setU32(bytes, at, value >>> 0);
   setU32(bytes, at + 4, Math.floor(value / TWO_32));
 }
 

@@ -2,6 +2,7 @@ import { assert, EMPTY_BYTES, type Scratch } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { SESSION_BYTES, sessionLimits, sessionOpenedAt } from '@flotilla/wire';
 import { getU16, getU32, getU53, isU53, setU16, setU32, setU53 } from './fields.ts';
+import { KeptResults } from './kept-results.ts';
 import { isKeptStatus, keptStatus, type Outcome } from './outcome.ts';
 import type { Shard } from './shard.ts';
 
@@ -20,11 +21,6 @@ const HASH_BYTES = 8;
 const HAS_EXTRA = 0x80;
 /** Rough size of the objects behind a row, for the bound of the cache. */
 const ROW_MEMORY_BYTES = 400;
-const RESULT_MEMORY_BYTES = 56;
-
-export interface KeptResult extends Outcome {
-  readonly seq: number;
-}
 
 export function rowDueAt(session: Uint8Array): number {
   return sessionOpenedAt(session) + sessionLimits.life;
@@ -41,10 +37,7 @@ export class SessionRow {
   dirty = false;
   /** What the cache counts for this row. */
   countedBytes = 0;
-  /** Results by rising seq, from `#first` on. */
-  #results: KeptResult[] = [];
-  #first = 0;
-  #extraBytes = 0;
+  readonly #results = new KeptResults();
   /** Of the stored row, as it stands in the shard's digest and change index; 0 before it is stored. */
   storedRevision = 0;
   storedBytes = 0;
@@ -59,76 +52,37 @@ export class SessionRow {
   }
 
   get memoryBytes(): number {
-    return ROW_MEMORY_BYTES + this.#results.length * RESULT_MEMORY_BYTES + this.#extraBytes;
+    return ROW_MEMORY_BYTES + this.#results.memoryBytes;
   }
 
-  find(seq: number): KeptResult | undefined {
-    const results = this.#results;
-    let high = results.length;
-    // Most commands are newer than everything that is kept.
-    if (high === this.#first || (results[high - 1] as KeptResult).seq < seq) return undefined;
-    let low = this.#first;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((results[middle] as KeptResult).seq < seq) low = middle + 1;
-      else high = middle;
-    }
-    const found = results[low];
-    return found !== undefined && found.seq === seq ? found : undefined;
+  find(seq: number): Outcome | undefined {
+    return this.#results.find(seq);
   }
 
   /** Keeps the outcome of `seq`, raises the floor and drops the results below it. */
   keep(seq: number, floor: number, revision: number, outcome: Readonly<Outcome>): void {
-    this.#raise(floor);
+    if (floor > this.floor) {
+      this.floor = floor;
+      this.#results.dropBelow(floor);
+    }
     assert(seq >= this.floor && seq < this.floor + sessionLimits.window, () => {
       return `seq ${seq} does not fit above floor ${this.floor}`;
     });
-    const { status, version, extra } = outcome;
-    const kept = { seq, status, version, extra };
-    const results = this.#results;
-    let at = results.length;
-    while (at > this.#first && (results[at - 1] as KeptResult).seq > seq) at--;
-    if (at === results.length) results.push(kept);
-    else results.splice(at, 0, kept);
-    this.#extraBytes += extra.length;
+    this.#results.add(seq, outcome);
     this.revision = revision;
-  }
-
-  #raise(floor: number): void {
-    if (floor <= this.floor) return;
-    this.floor = floor;
-    const results = this.#results;
-    let first = this.#first;
-    while (first < results.length && (results[first] as KeptResult).seq < floor) {
-      this.#extraBytes -= (results[first] as KeptResult).extra.length;
-      first++;
-    }
-    // Dropped results go in bulk: to shift the array for each would make long rows quadratic.
-    if (first === results.length) {
-      results.length = 0;
-      first = 0;
-    } else if (first > 32 && first * 2 > results.length) {
-      results.splice(0, first);
-      first = 0;
-    }
-    this.#first = first;
   }
 
   /** The row's bytes to store, in `scratch`; brings the shard's digest and count up to date with them. */
   encode(hasher: Hasher, scratch: Scratch): Uint8Array {
-    const results = this.#results;
-    let length = SESSION_BYTES + HEAD_BYTES + HASH_BYTES + (results.length - this.#first) * RESULT_BYTES;
-    for (let at = this.#first; at < results.length; at++) {
-      const extra = (results[at] as KeptResult).extra.length;
-      if (extra > 0) length += 2 + extra;
-    }
+    const { count, extraCount, extraBytes } = this.#results;
+    const length =
+      SESSION_BYTES + HEAD_BYTES + count * RESULT_BYTES + 2 * extraCount + extraBytes + HASH_BYTES;
     const item = scratch.take(length);
     item.set(this.session, 0);
     setU53(item, SESSION_BYTES, this.floor);
     setU53(item, SESSION_BYTES + 8, this.revision);
     let end = SESSION_BYTES + HEAD_BYTES;
-    for (let at = this.#first; at < results.length; at++)
-      end = this.#encodeResult(item, end, results[at] as KeptResult);
+    for (let place = 0; place < count; place++) end = this.#encodeResult(item, end, place);
     hasher.hash(item.subarray(0, end));
     setU32(item, end, hasher.low);
     setU32(item, end + 4, hasher.high);
@@ -142,11 +96,11 @@ export class SessionRow {
     return item.subarray(SESSION_BYTES);
   }
 
-  #encodeResult(item: Uint8Array, at: number, result: KeptResult): number {
-    const extra = result.extra;
-    setU16(item, at, result.seq - this.floor);
-    item[at + 2] = extra.length > 0 ? result.status | HAS_EXTRA : result.status;
-    setU53(item, at + 3, result.version);
+  #encodeResult(item: Uint8Array, at: number, place: number): number {
+    const { status, version, extra } = this.#results.outcomeAt(place);
+    setU16(item, at, this.#results.seqAt(place) - this.floor);
+    item[at + 2] = extra.length > 0 ? status | HAS_EXTRA : status;
+    setU53(item, at + 3, version);
     if (extra.length === 0) return at + RESULT_BYTES;
     setU16(item, at + RESULT_BYTES, extra.length);
     item.set(extra, at + RESULT_BYTES + 2);
@@ -171,8 +125,7 @@ export class SessionRow {
         extra = stored.slice(at + 2, at + 2 + length);
         at += 2 + length;
       }
-      this.#results.push({ seq, status: keptStatus(status & ~HAS_EXTRA), version, extra });
-      this.#extraBytes += extra.length;
+      this.#results.add(seq, { status: keptStatus(status & ~HAS_EXTRA), version, extra });
     }
     assert(at === end, 'a stored session row ends inside a result');
     this.storedRevision = this.revision;

@@ -1,0 +1,109 @@
+import { EMPTY_BYTES } from '@flotilla/base';
+import type { Outcome } from './outcome.ts';
+
+/** What stands in the numbers for each result. */
+const Field = { seq: 0, status: 1, version: 2 } as const;
+const FIELD_COUNT = 3;
+/** Room for so many results is kept when they go. */
+const SPARE_MAX = 64;
+/** Rough sizes: a number in an array that grows by half, and the objects behind an extra. */
+const NUMBER_MEMORY_BYTES = 12;
+const EXTRA_MEMORY_BYTES = 128;
+
+/**
+ * The results of one session row by rising seq. They are plain numbers in room that is used again: an object for each
+ * would live just long enough to be work for the collector.
+ */
+export class KeptResults {
+  readonly #numbers: number[] = [];
+  #first = 0;
+  #end = 0;
+  /** By seq; only increments and range deletes have one. */
+  #extras: Map<number, Uint8Array> | undefined;
+  #extraBytes = 0;
+
+  get count(): number {
+    return (this.#end - this.#first) / FIELD_COUNT;
+  }
+
+  get extraCount(): number {
+    return this.#extras?.size ?? 0;
+  }
+
+  get extraBytes(): number {
+    return this.#extraBytes;
+  }
+
+  get memoryBytes(): number {
+    return (
+      NUMBER_MEMORY_BYTES * this.#numbers.length + EXTRA_MEMORY_BYTES * this.extraCount + this.#extraBytes
+    );
+  }
+
+  /** Of the result at a place below `count`. */
+  seqAt(place: number): number {
+    return this.#field(place, Field.seq);
+  }
+
+  outcomeAt(place: number): Outcome {
+    return {
+      status: this.#field(place, Field.status) as Outcome['status'],
+      version: this.#field(place, Field.version),
+      extra: this.#extras?.get(this.seqAt(place)) ?? EMPTY_BYTES,
+    };
+  }
+
+  find(seq: number): Outcome | undefined {
+    const place = this.#placeOf(seq);
+    return place < this.count && this.seqAt(place) === seq ? this.outcomeAt(place) : undefined;
+  }
+
+  /** No result of this seq is here. */
+  add(seq: number, { status, version, extra }: Readonly<Outcome>): void {
+    const numbers = this.#numbers;
+    const at = this.#first + FIELD_COUNT * this.#placeOf(seq);
+    if (this.#end === numbers.length) numbers.push(0, 0, 0);
+    for (let from = this.#end - 1; from >= at; from--) numbers[from + FIELD_COUNT] = numbers[from] as number;
+    this.#end += FIELD_COUNT;
+    numbers[at + Field.seq] = seq;
+    numbers[at + Field.status] = status;
+    numbers[at + Field.version] = version;
+    if (extra.length === 0) return;
+    this.#extras ??= new Map();
+    this.#extras.set(seq, extra);
+    this.#extraBytes += extra.length;
+  }
+
+  dropBelow(floor: number): void {
+    for (; this.#first < this.#end && this.seqAt(0) < floor; this.#first += FIELD_COUNT) {
+      this.#extraBytes -= this.#extras?.get(this.seqAt(0))?.length ?? 0;
+      this.#extras?.delete(this.seqAt(0));
+    }
+    // The rest moves up when it is the smaller part: to move it for each would make long rows quadratic.
+    const rest = this.#end - this.#first;
+    if (rest > this.#first) return;
+    const numbers = this.#numbers;
+    for (let at = 0; at < rest; at++) numbers[at] = numbers[this.#first + at] as number;
+    this.#first = 0;
+    this.#end = rest;
+    if (numbers.length > rest + FIELD_COUNT * SPARE_MAX) numbers.length = rest;
+  }
+
+  /** Of the first result that is not below `seq`. */
+  #placeOf(seq: number): number {
+    let high = this.count;
+    // Most commands are newer than everything that is kept.
+    if (high === 0 || this.seqAt(high - 1) < seq) return high;
+    let low = 0;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.seqAt(middle) < seq) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  #field(place: number, field: number): number {
+    return this.#numbers[this.#first + FIELD_COUNT * place + field] as number;
+  }
+}
