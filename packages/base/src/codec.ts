@@ -191,7 +191,7 @@ export class Reader {
   /** A view of the next bytes, not a copy. */
   raw(count: number): Uint8Array {
     const at = this.#take(count);
-    return this.bytes.subarray(at, at + count);
+    return count === 0 ? EMPTY_BYTES : this.bytes.subarray(at, at + count);
   }
 
   bytes16(max: number): Uint8Array {

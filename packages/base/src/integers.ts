@@ -30,7 +30,7 @@ export function putU32(bytes: Uint8Array, at: number, value: number): void {
 
 /** Eight bytes; the value is a safe count. */
 export function putU53(bytes: Uint8Array, at: number, value: number): void {
-  putU32(bytes, at, value % TWO_32);
+  putU32(bytes, at, value >>> 0);
   putU32(bytes, at + 4, Math.floor(value / TWO_32));
 }
 
@@ -59,5 +59,5 @@ export function putU32Big(bytes: Uint8Array, at: number, value: number): void {
 
 export function putU53Big(bytes: Uint8Array, at: number, value: number): void {
   putU32Big(bytes, at, Math.floor(value / TWO_32));
-  putU32Big(bytes, at + 4, value % TWO_32);
+  putU32Big(bytes, at + 4, value >>> 0);
 }

@@ -2,8 +2,8 @@ import { Xxh64 } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import xxhash from 'xxhash-wasm';
 
-/** Below this many bytes the call into WebAssembly and its 64-bit result cost more than the hash. */
-const PURE_BYTES_MAX = 48;
+/** Below one stripe of xxh64, the call into WebAssembly and its 64-bit result cost more than the hash. */
+const PURE_BYTES_MAX = 31;
 
 /** Hashes short inputs in JavaScript and longer ones in WebAssembly, which is an order of magnitude faster. */
 class WasmHasher implements Hasher {
