@@ -120,7 +120,16 @@ class Load {
   async #call(caller: number): Promise<void> {
     const roll = dice(caller + 1);
     const target = this.#targets[caller % this.#targets.length] as BenchTarget;
-    while (!this.#ended) await this.#one(target, roll, performance.now());
+    // No promise of its own for an operation, and one look at the clock: the load shares its cores with what it measures.
+    for (let dueAt = performance.now(); !this.#ended; ) {
+      try {
+        await this.#operations.run(target, roll);
+        dueAt = this.#answered(dueAt);
+      } catch (error) {
+        await this.#failed(error);
+        dueAt = performance.now();
+      }
+    }
   }
 
   async #keepRate(rate: number): Promise<void> {
@@ -146,15 +155,25 @@ class Load {
   async #one(target: BenchTarget, roll: Dice, dueAt: number): Promise<void> {
     try {
       await this.#operations.run(target, roll);
-      const ms = performance.now() - dueAt;
-      this.#latencies.add(ms);
-      this.#ofSecond.add(ms);
-      this.#count += 1;
-      this.#countOfSecond += 1;
+      this.#answered(dueAt);
     } catch (error) {
-      this.#errors += 1;
-      this.#hooks.onError?.(error);
-      await new Promise((resolve) => setTimeout(resolve, ERROR_PAUSE_MS));
+      await this.#failed(error);
     }
+  }
+
+  /** Returns the time. */
+  #answered(dueAt: number): number {
+    const now = performance.now();
+    this.#latencies.add(now - dueAt);
+    this.#ofSecond.add(now - dueAt);
+    this.#count += 1;
+    this.#countOfSecond += 1;
+    return now;
+  }
+
+  #failed(error: unknown): Promise<void> {
+    this.#errors += 1;
+    this.#hooks.onError?.(error);
+    return new Promise((resolve) => setTimeout(resolve, ERROR_PAUSE_MS));
   }
 }
