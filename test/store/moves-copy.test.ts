@@ -298,6 +298,28 @@ describe('a copy that is not what its source holds', () => {
     expectAll(bench, records);
   });
 
+  test('does not wait for its turn under a new driver, although nothing of it is left in the target', () => {
+    const bench = twoGroups({ shardCount: 4 });
+    const { from, to } = ends(bench);
+    const other = bench.config.shards.findLastIndex(({ owner }) => owner === from);
+    const records = filled(bench);
+    bench.fill(bench.keys(other, 2_000).map((key) => [key, 'x'.repeat(200)] as const));
+    const mend = forgePages(bench);
+    bench.move(0, to);
+    bench.until(() => bench.lines('move-digest-mismatch').length === 4);
+    mend();
+    bench.policy({ moveBytesPerSecond: 4_000 });
+    bench.move(other, to);
+    bench.until(() => bench.shardOf(to, other)?.staging !== undefined);
+    bench.policy({ movesPerStore: 1 });
+    bench.leader(to).crash();
+    const crashedAtMs = bench.time.monoMs();
+    bench.until(() => bench.config.shards[0]?.owner === to);
+    expect(bench.time.monoMs() - crashedAtMs).toBeLessThan(5_000);
+    expect(bench.config.shards[other]?.owner).toBe(from);
+    expectAll(bench, records);
+  });
+
   test('is not held to the pace by a new driver, since nobody serves the shard meanwhile', () => {
     const bench = twoGroups();
     const { to } = ends(bench);

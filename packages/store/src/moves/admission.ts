@@ -18,7 +18,7 @@ export type Turn = 'runs' | 'held-back' | 'full' | 'source-stalled';
  * Whose turn it is, given all candidates by (move, shard): so many at a time, those that run before those that
  * wait. One whose source does not answer goes on asking, but takes no place from others, and nobody else waits
  * for the same source meanwhile. One that may be past its freeze always runs. Among those that wait, the ones that were
- * begun come first: a new leader cannot know of a freeze whose copy was found damaged, and nobody serves that shard.
+ * begun come first: their sources keep changes for them.
  */
 export function turnsOf(candidates: readonly Candidate[], movesMax: number): readonly Turn[] {
   const turns: Turn[] = candidates.map(() => 'full');

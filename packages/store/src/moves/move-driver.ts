@@ -3,6 +3,7 @@ import type { ClusterConfig, MoveProgress, MoveState } from '@flotilla/wire';
 import { type Candidate, type Turn, turnsOf } from './admission.ts';
 import { CopyPace } from './copy-pace.ts';
 import { FirstAssignments } from './first-assignments.ts';
+import { FreezeWatch, SourceSight } from './freeze-watch.ts';
 import { type GroupScene, sceneOf } from './group-scene.ts';
 import type { MoveCalls } from './move-calls.ts';
 import type { MoveFigures } from './move-figures.ts';
@@ -18,6 +19,7 @@ import { placeOf } from './next-step.ts';
 interface Tracked {
   order: MoveOrder;
   readonly log: MoveLog;
+  readonly sight: SourceSight;
   run: MoveRun | undefined;
   /** Number of the config under which source or target would hear no more of it. */
   closedAt: number;
@@ -36,6 +38,7 @@ export class MoveDriver {
   readonly #figures: MoveFigures;
   readonly #pace: CopyPace;
   readonly #assignments: FirstAssignments;
+  readonly #freezes: FreezeWatch;
   readonly #done: MoveReports;
   readonly #ended = new EndedMoves();
   readonly #tracked = new Map<string, Tracked>();
@@ -55,6 +58,7 @@ export class MoveDriver {
       this.#isPlanDue = true;
       onWake();
     });
+    this.#freezes = new FreezeWatch(world, calls);
     this.#done = new MoveReports(world, 'done');
   }
 
@@ -136,7 +140,15 @@ export class MoveDriver {
     const shard = scene.machine.shard(order.shard);
     if (each === undefined) {
       const log = new MoveLog(order, this.#world.log, this.#figures, this.#world.now());
-      each = { order, log, run: undefined, closedAt: 0, scene, shard };
+      each = {
+        order,
+        log,
+        sight: new SourceSight(this.#world.now()),
+        run: undefined,
+        closedAt: 0,
+        scene,
+        shard,
+      };
       this.#tracked.set(key, each);
     } else {
       each.order = order;
@@ -165,19 +177,20 @@ export class MoveDriver {
       each.closedAt = configNumber;
     }
     const open = moving.filter((each) => each.closedAt !== configNumber);
-    const candidates = open.map(({ order, run, shard }): Candidate => {
+    const candidates = open.map(({ order, run, shard, sight }): Candidate => {
       const place = placeOf(shard, order.moveId);
       return {
         order,
         isRunning: run !== undefined,
         isBegun: place !== undefined,
-        isUrgent: run?.isPastFreeze === true || place?.isComplete === true,
+        isUrgent: sight.isFrozen || run?.isPastFreeze === true || place?.isComplete === true,
         isStalled: run?.isStalled(nowMs) === true,
       };
     });
-    for (const [at, turn] of turnsOf(candidates, movesMax).entries()) {
-      this.#giveTurn(open[at] as Tracked, turn, movesMax);
-    }
+    const turns = turnsOf(candidates, movesMax);
+    for (const [at, turn] of turns.entries()) this.#giveTurn(open[at] as Tracked, turn, movesMax);
+    // A source that is frozen ends a pause by itself.
+    this.#freezes.look(open.filter((_, at) => turns[at] === 'full' || turns[at] === 'source-stalled'));
   }
 
   #giveTurn(each: Tracked, turn: Turn, movesMax: number): void {
