@@ -9,6 +9,8 @@ export interface StorageTuning {
   /** They get a transaction of their own when less than so much was written in so long. */
   readonly garbageDelayMs: number;
   readonly garbageQuietBytesMax: number;
+  /** Such a transaction ends with the compacted run that reaches this. LMDB's work on the pages that it freed grows with their square. */
+  readonly garbageBytesMax: number;
   /** Recent entries of all groups, kept in memory. */
   readonly entryCacheBytesMax: number;
   /**
@@ -34,6 +36,7 @@ export const storageTuning: StorageTuning = {
   garbageDeletesMax: 256,
   garbageDelayMs: 100,
   garbageQuietBytesMax: 64 * 1024,
+  garbageBytesMax: 2 * mebibyte,
   entryCacheBytesMax: 64 * mebibyte,
   entryCacheMs: 100,
   releaseKeysMax: 4_096,

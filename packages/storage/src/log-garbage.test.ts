@@ -27,3 +27,9 @@ test('the runs of a replica that is gone cost nothing of what is due', () => {
 test('a transaction of many groups removes more runs than it writes', () => {
   expect(new LogGarbage(runs({ bytes: 100 })).takeFor(60_000, 600).length).toBeGreaterThan(600);
 });
+
+test('the large runs that a bulk load leaves go in many small transactions', () => {
+  const garbage = new LogGarbage(runs({ bytes: storageTuning.garbageBytesMax / 4 }));
+  expect(garbage.takeMany()).toHaveLength(4);
+  expect(new LogGarbage(runs({ bytes: 2 * storageTuning.garbageBytesMax })).takeMany()).toHaveLength(1);
+});

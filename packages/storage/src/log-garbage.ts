@@ -29,18 +29,26 @@ export class LogGarbage {
   /** What goes with a transaction that writes so much, in so many puts. */
   takeFor(writtenBytes: number, puts: number): readonly AbandonedRun[] {
     this.#dueBytes += REMOVED_PER_WRITTEN * writtenBytes;
-    let count = 0;
-    for (const { bytes = 0 } of this.#runs) {
-      if (this.#dueBytes <= 0 || count === storageTuning.garbageDeletesMax + puts) break;
-      this.#dueBytes -= bytes;
-      count++;
-    }
+    const taken = this.#take(this.#dueBytes, storageTuning.garbageDeletesMax + puts);
+    for (const { bytes = 0 } of taken) this.#dueBytes -= bytes;
     this.#dueBytes = Math.min(this.#dueBytes, 0);
-    return this.#runs.splice(0, count);
+    return taken;
   }
 
   /** What goes with a transaction of its own. */
   takeMany(): readonly AbandonedRun[] {
-    return this.#runs.splice(0, storageTuning.garbageDeletesMax);
+    return this.#take(storageTuning.garbageBytesMax, storageTuning.garbageDeletesMax);
+  }
+
+  /** The oldest, until they come to so many bytes or runs. */
+  #take(bytesMax: number, countMax: number): readonly AbandonedRun[] {
+    let count = 0;
+    let left = bytesMax;
+    for (const { bytes = 0 } of this.#runs) {
+      if (left <= 0 || count === countMax) break;
+      left -= bytes;
+      count++;
+    }
+    return this.#runs.splice(0, count);
   }
 }
