@@ -1,9 +1,6 @@
 // What a long time at full load does to the stores: rate, memory and the longest stall of their loops, step by step.
 //
 //   node tools/bootstrap.mjs tools/bench/soak.ts [--seconds 600] [--step 30] [--callers 512] [--workload put]
-//
-// Memory is what a process holds of its own: the pages of data files, which the system takes back at will, are left out.
-import { readFileSync } from 'node:fs';
 import { dice } from '../../packages/cli/src/bench/dice.ts';
 import { runLoad } from '../../packages/cli/src/bench/load.ts';
 import { type BenchTarget, Operations } from '../../packages/cli/src/bench/operations.ts';
@@ -15,6 +12,7 @@ import { removeDirectories } from '../../test/process/harness/places.ts';
 import { endAll } from '../../test/process/harness/running.ts';
 import { targetOf } from './db-target.ts';
 import { readOptions, say } from './move-bench.ts';
+import { memoryMiB, metricsOf } from './vitals.ts';
 
 const options = readOptions(
   'Loads a cluster fully, and prints rate, memory and stalls of its stores over time.',
@@ -34,13 +32,10 @@ interface Vitals {
   readonly leaseReads: number;
 }
 
-async function vitalsOf({ pid, address }: DevStore): Promise<Vitals> {
-  const lines = (await (await fetch(`http://${address}/metrics`)).text()).split('\n');
-  const sum = (name: string): number =>
-    lines.reduce((total, line) => total + (line.startsWith(name) ? Number(line.split(' ').at(-1)) : 0), 0);
-  const kibibytes = Number(/^RssAnon:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
+async function vitalsOf(store: DevStore): Promise<Vitals> {
+  const sum = await metricsOf(store);
   return {
-    memoryMiB: Math.round(kibibytes / 1024),
+    memoryMiB: memoryMiB(store),
     stallMs: Math.round(1000 * sum('nodejs_eventloop_lag_max_seconds')) - LOOP_SAMPLE_MS,
     reads: sum('flotilla_read_batches_total'),
     leaseReads: sum('flotilla_read_batches_total{basis="lease"}'),

@@ -1,0 +1,59 @@
+// What groups cost that have nothing to do: processor time, memory and traffic of each of three stores.
+//
+//   node tools/bootstrap.mjs tools/bench/idle.ts [--groups 2,1000] [--seconds 30]
+import { connect, type Db } from '../../packages/client/src/index.ts';
+import { Cluster, type DevStore } from '../../test/process/harness/cluster.ts';
+import { removeDirectories } from '../../test/process/harness/places.ts';
+import { endAll } from '../../test/process/harness/running.ts';
+import { settled } from '../../test/process/harness/shards.ts';
+import { pause } from '../../test/process/harness/waits.ts';
+import { processorMs } from './compare/peer.ts';
+import { readOptions, say } from './move-bench.ts';
+import { memoryMiB, metricsOf } from './vitals.ts';
+
+const options = readOptions(
+  'Lets groups join three stores, and prints what each store costs while nobody calls.',
+  {
+    groups: { fallback: '2,1000', help: 'rising numbers of data groups' },
+    seconds: { fallback: '30', help: 'of rest after the joins, and then of the measurement' },
+  },
+);
+const periodMs = 1_000 * Number(options.seconds);
+const GROUPS_PER_JOIN = 50;
+
+async function growTo(db: Db, count: number): Promise<void> {
+  const { groups, stores } = await db.admin.config();
+  const ids = stores.map(({ storeId }) => storeId);
+  for (let last = groups.length; last < count; last += GROUPS_PER_JOIN) {
+    const length = Math.min(GROUPS_PER_JOIN, count - last);
+    await db.admin.join(Object.fromEntries(Array.from({ length }, (_, at) => [last + 1 + at, ids])));
+    await settled(db);
+  }
+}
+
+async function costOf(store: DevStore): Promise<string> {
+  const before = await metricsOf(store);
+  const usedMs = processorMs(store.pid);
+  await pause(periodMs);
+  const percent = (100 * (processorMs(store.pid) - usedMs)) / periodMs;
+  const memory = memoryMiB(store);
+  const after = await metricsOf(store);
+  const rate = (name: string): number => Math.round((1_000 * (after(name) - before(name))) / periodMs);
+  return (
+    `${percent.toFixed(1)} % of a core, ${memory} MiB, ${after('flotilla_groups_quiesced')} groups quiesced, ` +
+    `${rate('flotilla_peer_frames_sent_total')} frames and ${rate('flotilla_peer_sent_bytes_total')} bytes a second`
+  );
+}
+
+try {
+  const cluster = await Cluster.start();
+  await using db = await connect({ endpoints: [...cluster.endpoints], timeoutMs: 60_000 });
+  for (const count of options.groups.split(',').map(Number)) {
+    await growTo(db, count);
+    await pause(periodMs);
+    for (const cost of await Promise.all(cluster.stores.map(costOf))) say(`${count} groups: ${cost}`);
+  }
+} finally {
+  await endAll();
+  removeDirectories();
+}
