@@ -13,6 +13,8 @@ export const EXIT_BROKEN = 70;
 /** Repeated asks to end within this time are the same one, sent to a whole process group. */
 const SAME_SIGNAL_MS = 1_000;
 const READY_POLL_MS = 100;
+/** Once it was ready only the log waits for a look, which goes through all groups. */
+const READY_WATCH_MS = 1_000;
 
 export interface ProcessHooks {
   /** Facts for whoever started the process: as an event, and in words. */
@@ -47,31 +49,34 @@ export async function runStoreProcess(config: StoreConfig, hooks: ProcessHooks):
   const { address } = store;
   const fields = { id: config.id, address, pid: process.pid };
   hooks.announce('listening', fields, `store ${config.id} listens on ${address}, data in ${config.data}`);
-  const watch = watchReadiness(store, (text) =>
+  const unwatch = watchReadiness(store, (text) =>
     hooks.announce('ready', fields, `store ${config.id} is ${text}`),
   );
   void parentGone.then(() => store.stopNow());
   const reason = await Promise.race([asked, parentGone]);
-  clearInterval(watch);
+  unwatch();
   log.log('info', 'stop-asked', { reason });
   await store.stop();
   hooks.announce('stopped', fields, `store ${config.id} stopped`);
   return 0;
 }
 
-/** Logs each change of readiness, with the reasons; calls back at the first time of being ready. */
-function watchReadiness(store: RunningStore, firstReady: (text: string) => void): NodeJS.Timeout {
+/** Logs each change of readiness, with the reasons; calls back at the first time of being ready. Returns its end. */
+function watchReadiness(store: RunningStore, firstReady: (text: string) => void): () => void {
   let before = '';
   let announced = false;
-  return setInterval(() => {
+  const look = (): void => {
     const { ready, reasons } = store.node.readiness();
+    timer = setTimeout(look, ready || announced ? READY_WATCH_MS : READY_POLL_MS);
     const now = ready ? 'ready' : reasons.join('; ');
     if (now === before) return;
     before = now;
     store.log.log('info', ready ? 'store-ready' : 'store-not-ready', { reasons });
     if (ready && !announced) firstReady('ready');
     announced ||= ready;
-  }, READY_POLL_MS);
+  };
+  let timer = setTimeout(look, READY_POLL_MS);
+  return () => clearTimeout(timer);
 }
 
 /** Resolves at the first request to end; an impatient second one ends the process at once. */

@@ -39,6 +39,7 @@ import { Forwarding } from './forwarding.ts';
 import { Health } from './health.ts';
 import { moveTuning } from './moves/move-tuning.ts';
 import { Moves } from './moves/moves.ts';
+import { NewestTime } from './newest-time.ts';
 import type { StoreOptions, StorePorts } from './ports.ts';
 import { RpcService } from './rpc/service.ts';
 import { Stamps } from './stamps.ts';
@@ -71,6 +72,7 @@ export class StoreNode {
   readonly #unfitLeaders: UnfitLeaders;
   readonly #drivers: readonly { tick(): void }[];
   readonly #stamps: Stamps;
+  readonly #newestTime = new NewestTime();
   readonly #sessionRandom: { u32(): number };
   #clusterId: string;
   #timer: TimerId | undefined;
@@ -463,9 +465,7 @@ export class StoreNode {
 
   #observeTime(): void {
     this.#stamps.observe([...this.host.connectedPeers()].map((peer) => peer.storeId));
-    for (const { machine } of this.host.replicas()) {
-      if (machine instanceof DataGroup) this.#stamps.hear(machine.newestTime);
-    }
+    this.#stamps.hear(this.#newestTime.of(this.host.replicas()));
   }
 
   /** The first entry of a cluster, by whoever leads the controller group first. */
