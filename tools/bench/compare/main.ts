@@ -1,6 +1,7 @@
 // Flotilla beside other systems on this machine: the same keys, values and callers, one system after the other.
 //
 //   npm run bench:compare -- [--callers 1,16,128,512,2048] [--seconds 5] [--rounds 3] [--only flotilla,etcd]
+//                            [--warmup 15]
 //
 // Servers and callers share the machine, as they do for every system here. Rounds are interleaved, because machines
 // are not equally fast from minute to minute; the table shows medians over the rounds.
@@ -8,7 +9,7 @@ import { parseArgs } from 'node:util';
 import { dice } from '../../../packages/cli/src/bench/dice.ts';
 import { runLoad } from '../../../packages/cli/src/bench/load.ts';
 import { type BenchTarget, Operations } from '../../../packages/cli/src/bench/operations.ts';
-import { workloads } from '../../../packages/cli/src/bench/workloads.ts';
+import { type Workload, workloads } from '../../../packages/cli/src/bench/workloads.ts';
 import { countText, tableLines } from '../../../packages/cli/src/text/table.ts';
 import { removeDirectories } from '../../../test/process/harness/places.ts';
 import { endAll } from '../../../test/process/harness/running.ts';
@@ -19,6 +20,7 @@ const { values: options } = parseArgs({
   options: {
     callers: { type: 'string', default: '1,16,128,512,2048' },
     seconds: { type: 'string', default: '5' },
+    warmup: { type: 'string', default: '15' },
     rounds: { type: 'string', default: '3' },
     only: { type: 'string', default: peers.map(({ name }) => name).join(',') },
   },
@@ -29,10 +31,27 @@ const rounds = Number(options.rounds);
 const KEYS = 100_000;
 const VALUE_BYTES = 128;
 const WARMUP_SECONDS = 1;
+/** Before all else: so few callers make many small commits, as the code that runs once for each needs to be compiled. */
+const WARMUP_CALLERS = 16;
+const MIXED_CALLERS = 512;
+
+/** One group of lines in the table. */
+interface Case {
+  readonly name: string;
+  readonly workload: Workload;
+  readonly callers: number;
+}
+
+const mixed: Workload = { shares: { read: 95, write: 5 }, distribution: 'uniform' };
+const cases: readonly Case[] = [
+  ...callersList.map((callers) => ({ name: 'put', workload: workloads.put, callers })),
+  ...callersList.map((callers) => ({ name: 'get', workload: workloads.get, callers })),
+  { name: '95/5', workload: mixed, callers: MIXED_CALLERS },
+];
 
 interface Measured {
   readonly peer: string;
-  readonly workload: 'put' | 'get';
+  readonly workload: string;
   readonly callers: number;
   readonly opsPerSecond: number;
   readonly p50Ms: number;
@@ -51,33 +70,46 @@ function usedMs({ pids }: RunningPeer): number {
   return pids.reduce((sum, pid) => sum + processorMs(pid), (user + system) / 1000);
 }
 
+function operationsOf(workload: Workload): Operations {
+  return new Operations({
+    workload,
+    distribution: workload.distribution,
+    keys: KEYS,
+    valueBytes: VALUE_BYTES,
+  });
+}
+
 async function measure(peer: Peer, running: RunningPeer): Promise<Measured[]> {
   const refuse = (): never => {
     throw new Error('only puts and gets are compared');
   };
   const target: BenchTarget = { put: running.put, get: running.get, append: refuse, scan: refuse };
   const found: Measured[] = [];
-  for (const name of ['put', 'get'] as const) {
-    const workload = workloads[name];
-    const plan = { workload, distribution: workload.distribution, keys: KEYS, valueBytes: VALUE_BYTES };
-    const operations = new Operations(plan);
-    if (name === 'get') await operations.preload(target, dice(7));
-    for (const callers of callersList) {
-      const load = { callers, rate: undefined, seconds: WARMUP_SECONDS, warmupSeconds: 0 };
-      await runLoad(load, operations, [target]);
-      const before = usedMs(running);
-      const loaded = await runLoad({ ...load, seconds }, operations, [target]);
-      found.push({
-        peer: peer.name,
-        workload: name,
-        callers,
-        opsPerSecond: Math.round(loaded.operations / loaded.seconds),
-        p50Ms: loaded.latencies.percentileMs(50),
-        p99Ms: loaded.latencies.percentileMs(99),
-        processorUs: ((usedMs(running) - before) * 1000) / Math.max(1, loaded.operations),
-        errors: loaded.errors,
-      });
-    }
+  const puts = operationsOf(workloads.put);
+  await puts.preload(target, dice(7));
+  const warmup = {
+    callers: WARMUP_CALLERS,
+    rate: undefined,
+    seconds: Number(options.warmup),
+    warmupSeconds: 0,
+  };
+  await runLoad(warmup, puts, [target]);
+  for (const { name, workload, callers } of cases) {
+    const operations = operationsOf(workload);
+    const load = { callers, rate: undefined, seconds: WARMUP_SECONDS, warmupSeconds: 0 };
+    await runLoad(load, operations, [target]);
+    const before = usedMs(running);
+    const loaded = await runLoad({ ...load, seconds }, operations, [target]);
+    found.push({
+      peer: peer.name,
+      workload: name,
+      callers,
+      opsPerSecond: Math.round(loaded.operations / loaded.seconds),
+      p50Ms: loaded.latencies.percentileMs(50),
+      p99Ms: loaded.latencies.percentileMs(99),
+      processorUs: ((usedMs(running) - before) * 1000) / Math.max(1, loaded.operations),
+      errors: loaded.errors,
+    });
   }
   return found;
 }
@@ -90,31 +122,26 @@ function median(numbers: readonly number[]): number {
 function report(all: readonly Measured[], present: readonly Peer[]): void {
   const columns = ['', 'callers', '', 'ops/s', 'to flotilla', 'p50 ms', 'p99 ms', 'CPU µs/op', 'errors'];
   const rows: string[][] = [];
-  for (const workload of ['put', 'get'] as const) {
-    for (const callers of callersList) {
-      const of = (
-        peer: string,
-        field: 'opsPerSecond' | 'p50Ms' | 'p99Ms' | 'processorUs' | 'errors',
-      ): number =>
-        median(
-          all
-            .filter((each) => each.peer === peer && each.workload === workload && each.callers === callers)
-            .map((each) => each[field]),
-        );
-      for (const { name } of present) {
-        const ratio = of(name, 'opsPerSecond') / of('flotilla', 'opsPerSecond');
-        rows.push([
-          workload,
-          String(callers),
-          name,
-          countText(of(name, 'opsPerSecond')),
-          Number.isFinite(ratio) ? `x ${ratio.toFixed(2)}` : '',
-          of(name, 'p50Ms').toFixed(2),
-          of(name, 'p99Ms').toFixed(2),
-          of(name, 'processorUs').toFixed(0),
-          String(of(name, 'errors')),
-        ]);
-      }
+  for (const { name: workload, callers } of cases) {
+    const of = (peer: string, field: 'opsPerSecond' | 'p50Ms' | 'p99Ms' | 'processorUs' | 'errors'): number =>
+      median(
+        all
+          .filter((each) => each.peer === peer && each.workload === workload && each.callers === callers)
+          .map((each) => each[field]),
+      );
+    for (const { name } of present) {
+      const ratio = of(name, 'opsPerSecond') / of('flotilla', 'opsPerSecond');
+      rows.push([
+        workload,
+        String(callers),
+        name,
+        countText(of(name, 'opsPerSecond')),
+        Number.isFinite(ratio) ? `x ${ratio.toFixed(2)}` : '',
+        of(name, 'p50Ms').toFixed(2),
+        of(name, 'p99Ms').toFixed(2),
+        of(name, 'processorUs').toFixed(0),
+        String(of(name, 'errors')),
+      ]);
     }
   }
   const aligned = columns.map(

@@ -42,15 +42,17 @@ export const bare: Peer = {
     const port = await freePorts(3);
     const followers = await Promise.all([startNode(port + 1), startNode(port + 2)]);
     const nodes = [await startNode(port, port + 1, port + 2), ...followers];
-    const socket = new WebSocket(`ws://127.0.0.1:${port}`);
-    await once(socket, 'open');
-    const call = callerOver(socket);
+    // One for each kind: answers are told apart by their order, and gets overtake puts.
+    const puts = new WebSocket(`ws://127.0.0.1:${port}`);
+    const gets = new WebSocket(`ws://127.0.0.1:${port}`);
+    await Promise.all([once(puts, 'open'), once(gets, 'open')]);
     return {
       pids: nodes.map(({ pid }) => pid),
-      put: call,
-      get: call,
+      put: callerOver(puts),
+      get: callerOver(gets),
       async stop() {
-        socket.terminate();
+        puts.terminate();
+        gets.terminate();
         await stopAll(nodes);
       },
     };
