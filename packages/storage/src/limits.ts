@@ -88,6 +88,17 @@ export const checkpointLimits: CheckpointLimits = {
   streamBytesMin: mebibyte / 2,
 };
 
+/** The value that reaches `bytesMax` still goes in. For a large value the copy costs more than the search that is saved. */
+export const recordCacheLimits: {
+  readonly bytesMax: number;
+  readonly keysMax: number;
+  readonly valueBytesMax: number;
+} = {
+  bytesMax: 32 * mebibyte,
+  keysMax: 131_072,
+  valueBytesMax: 8_192,
+};
+
 /** With less free space than this, the log gets no written room ahead: the space is worth more than the speed. */
 export const roomFreeBytesMin: number = 1024 * mebibyte;
 

@@ -18,7 +18,7 @@ export class MemoryTableStore extends TableStateStore {
     const walk: StateFile['walk'] = (from, to, reverse, visit) =>
       disk.raw.scan(from, to, (key, value) => visit(key, () => value), { reverse });
     this.raw = {
-      get: (key) => this.tables.get(key, disk.raw)?.slice(),
+      get: (key) => this.tables.peek(key, disk.raw)?.slice(),
       scan: (from, to, visit, options) =>
         this.tables.scan({ walk }, from, to, (key, value) => visit(key.slice(), value.slice()), options),
     };

@@ -1,16 +1,13 @@
 import { Scratch } from '@flotilla/base';
-import { type SortedSet, sortedSet } from '../sorted-tree.ts';
 import { comparePacked, PACKED_WORDS_MAX, type PackedKey, packedWords, unpack } from './packed-key.ts';
 
 /** No item. Its place in the words holds the key at which a walk begins. */
 export const NO_ITEM = 0;
 
 const BUCKETS_MIN = 1_024;
-/** So many keys join the tree together, about a millisecond of work: one by one each would find it out of the cache. */
-const ORDER_BATCH = 1_024;
 
 /**
- * The keys of one memory table, by hash for point reads and in order for scans and the checkpoint. A key is known by its
+ * The keys of a memory table or of the cache, by hash. A key is known by its
  * item: the place of its packed form in one array of words, with a few fields for the owner right before it. So a
  * hundred thousand keys are no work for the collector, and a lookup touches two places in memory. Keys are never removed.
  */
@@ -21,10 +18,6 @@ export class KeyIndex {
   /** Pairs of hash and item; linear probing, at most half full. */
   #buckets = new Int32Array(2 * BUCKETS_MIN);
   #size = 0;
-  readonly #order: SortedSet<number> = sortedSet((left: number, right: number) =>
-    comparePacked(this.#words, left, this.#words, right),
-  );
-  #unordered: number[] = [];
   readonly #scratch = new Scratch();
 
   constructor(fieldCount: number) {
@@ -62,7 +55,6 @@ export class KeyIndex {
     this.#end = this.#copy(key, item);
     if (4 * ++this.#size > this.#buckets.length) this.#growBuckets();
     place(this.#buckets, key.hash, item);
-    if (this.#unordered.push(item) === ORDER_BATCH) this.#completeOrder();
     return item;
   }
 
@@ -79,13 +71,15 @@ export class KeyIndex {
     return unpack(this.#words, item, this.#scratch.take(this.#words[item] as number));
   }
 
-  /** Items in key order from `start` on, or with `reverse` those below it, backwards; undefined: all. No `add` meanwhile. */
-  walk(start: PackedKey | undefined, reverse: boolean): Iterator<readonly [item: number, unused: undefined]> {
-    this.#completeOrder();
-    if (start !== undefined) this.#copy(start, NO_ITEM);
-    const first = start === undefined ? undefined : NO_ITEM;
-    const pair = [NO_ITEM, undefined];
-    return reverse ? this.#order.entriesReversed(first, pair, true) : this.#order.entries(first, pair);
+  /** The order of the keys of two items: negative, 0 or positive. */
+  compare(left: number, right: number): number {
+    return comparePacked(this.#words, left, this.#words, right);
+  }
+
+  /** What stands for any key in `compare`, until the next call. */
+  probe(key: PackedKey): number {
+    this.#copy(key, NO_ITEM);
+    return NO_ITEM;
   }
 
   /** Forgets all keys. The memory is kept for the next ones, unless little of it was needed. */
@@ -95,13 +89,6 @@ export class KeyIndex {
     this.#buckets = isRoomy ? new Int32Array(2 * BUCKETS_MIN) : this.#buckets.fill(0);
     this.#end = PACKED_WORDS_MAX;
     this.#size = 0;
-    this.#order.clear();
-    this.#unordered = [];
-  }
-
-  #completeOrder(): void {
-    for (const item of this.#unordered) this.#order.set(item, undefined);
-    this.#unordered = [];
   }
 
   /** Returns where the copy ends. */

@@ -1,4 +1,5 @@
 import { KeyIndex, NO_ITEM } from './key-index.ts';
+import { KeyOrder } from './key-order.ts';
 import { PackedKey } from './packed-key.ts';
 import { ValueCells } from './value-cells.ts';
 
@@ -20,6 +21,7 @@ const carried = new PackedKey();
  */
 export class MemoryTable {
   readonly #keys = new KeyIndex(FIELD_COUNT);
+  readonly #order = new KeyOrder(this.#keys);
   readonly #values = new ValueCells();
   #transaction = 0;
   /** For each key of the open transaction: its item, and the cell and length that it had before. */
@@ -59,6 +61,7 @@ export class MemoryTable {
     let item = keys.find(key);
     if (item === NO_ITEM) {
       item = keys.add(key);
+      this.#order.add(item);
       this.#keep(item, 0, UNWRITTEN);
     } else if (keys.field(item, Field.transaction) === this.#transaction) {
       this.#free(keys.field(item, Field.cell), keys.field(item, Field.length));
@@ -98,7 +101,7 @@ export class MemoryTable {
    * below it, backwards; undefined: all. The table must not change meanwhile.
    */
   walk(start: PackedKey | undefined, reverse: boolean): () => number {
-    const items = this.#keys.walk(start, reverse);
+    const items = this.#order.walk(start, reverse);
     return () => {
       for (let step = items.next(); step.done !== true; step = items.next()) {
         if (this.#isWritten(step.value[0])) return step.value[0];
@@ -110,6 +113,7 @@ export class MemoryTable {
   /** Makes a sealed table an empty one that has its memory already. */
   clear(): void {
     this.#keys.clear();
+    this.#order.clear();
     this.#values.clear();
     this.#transaction = 0;
   }

@@ -160,12 +160,10 @@ test.each([100, 100_000])(
   },
 );
 
-test('the last durable table answers instead of the disk, until it is dropped', () => {
+test('what was read is not asked of the disk again, until the cache is dropped', () => {
   const stack = new TableStack();
-  stack.write(numbered(1), numbered(2));
-  stack.active.commit();
-  stack.seal();
-  stack.retire();
+  stack.peek(numbered(1), { get: () => numbered(3) });
+  stack.get(numbered(1), { get: () => numbered(2) });
   expect(stack.get(numbered(1), nothingStored)).toEqual(numbered(2));
   stack.dropCache();
   expect(stack.get(numbered(1), nothingStored)).toBeUndefined();

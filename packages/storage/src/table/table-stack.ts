@@ -3,6 +3,7 @@ import type { StateView } from '@flotilla/ports';
 import { NO_ITEM } from './key-index.ts';
 import { MemoryTable } from './memory-table.ts';
 import { PackedKey } from './packed-key.ts';
+import { RecordCache } from './record-cache.ts';
 import { TableCursor } from './table-cursor.ts';
 
 /** What lies behind the tables. */
@@ -17,15 +18,14 @@ export interface Stored extends Pick<StateView, 'get'> {
 }
 
 /**
- * The memory tables in front of the disk. Each goes the same way: active, sealed while its checkpoint is written, cache
- * until the next one is durable, spare, and active again. So a store under steady load keeps their large arrays.
+ * The memory tables in front of the disk, and the cache in front of them. Each table goes the same way: active, sealed while
+ * its checkpoint is written, spare, and active again. So a store under steady load keeps their large arrays.
  */
 export class TableStack {
   #active = new MemoryTable();
   /** What is not durable: the active table, then the sealed ones, the newest first. */
   readonly #pending: MemoryTable[] = [this.#active];
-  /** The last durable one. A write reads its record first, and what was written lately is likely to be written again. */
-  #cache: MemoryTable | undefined;
+  readonly #cache = new RecordCache();
   #spare: MemoryTable | undefined;
   readonly #key = new PackedKey();
 
@@ -47,12 +47,16 @@ export class TableStack {
   /** The newest value, valid until the next call; what `stored` says if no table knows the key. */
   get(key: Uint8Array, stored: Pick<Stored, 'get'>): Uint8Array | undefined {
     const packed = this.#key.set(key);
-    for (const table of this.#pending) {
-      const item = table.find(packed);
-      if (item !== NO_ITEM) return table.value(item);
-    }
-    const item = this.#cache?.find(packed) ?? NO_ITEM;
-    return item === NO_ITEM ? stored.get(key) : this.#cache?.value(item);
+    const cached = this.#cache.get(packed);
+    if (cached !== undefined) return cached;
+    const value = this.#find(key, packed, stored);
+    if (value !== undefined) this.#cache.offer(packed, value);
+    return value;
+  }
+
+  /** The same past the cache, which learns nothing from it. */
+  peek(key: Uint8Array, stored: Pick<Stored, 'get'>): Uint8Array | undefined {
+    return this.#find(key, this.#key.set(key), stored);
   }
 
   /** Visits what is stored with what is not durable on top. */
@@ -78,7 +82,9 @@ export class TableStack {
 
   /** Undefined deletes the key. */
   write(key: Uint8Array, value: Uint8Array | undefined): void {
-    this.#active.write(this.#key.set(key), value);
+    const packed = this.#key.set(key);
+    this.#active.write(packed, value);
+    this.#cache.written(packed, value);
   }
 
   /** Returns a table with all that was committed since the last one. */
@@ -94,15 +100,20 @@ export class TableStack {
   /** The disk has the oldest sealed table now. */
   retire(): void {
     assert(this.sealedCount > 0, 'only a sealed table becomes durable');
-    this.dropCache();
-    this.#cache = this.#pending.pop();
+    this.#spare = this.#pending.pop();
+    this.#spare?.clear();
   }
 
   /** For whoever changes the disk past the tables. */
   dropCache(): void {
-    if (this.#cache === undefined) return;
     this.#cache.clear();
-    this.#spare = this.#cache;
-    this.#cache = undefined;
+  }
+
+  #find(key: Uint8Array, packed: PackedKey, stored: Pick<Stored, 'get'>): Uint8Array | undefined {
+    for (const table of this.#pending) {
+      const item = table.find(packed);
+      if (item !== NO_ITEM) return table.value(item);
+    }
+    return stored.get(key);
   }
 }

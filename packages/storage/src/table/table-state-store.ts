@@ -123,7 +123,7 @@ export class TableStateStore implements StateStore {
     return this.#memory.pendingBytes;
   }
 
-  protected get tables(): Pick<TableStack, 'get' | 'scan'> {
+  protected get tables(): Pick<TableStack, 'peek' | 'scan'> {
     return this.#memory;
   }
 

@@ -8,8 +8,8 @@ const GRAIN_BITS = 4;
 const SHARED_BYTES_MAX = CHUNK_BYTES / 16;
 
 /**
- * The values of one memory table, outside the heap, each known by a number and its length. A freed cell serves the next
- * value of its size. Nothing is ever compacted: the table lives for one checkpoint, and then all cells are free at once.
+ * The values of a table or of the cache, outside the heap, each known by a number and its length. A freed cell serves the next
+ * value of its size. Nothing is ever compacted: sooner or later the owner frees all cells at once.
  */
 export class ValueCells {
   /** Memory that is taken, freed cells included. */

@@ -1,0 +1,52 @@
+import { expect, test } from 'vitest';
+import { recordCacheLimits } from '../limits.ts';
+import { PackedKey } from './packed-key.ts';
+import { RecordCache } from './record-cache.ts';
+
+const { bytesMax, keysMax, valueBytesMax } = recordCacheLimits;
+const packed = new PackedKey();
+const key = (number: number): PackedKey => packed.set(Uint8Array.of(number >> 16, number >> 8, number));
+
+test('a key that was read follows its writes, and one that was only written takes no room', () => {
+  const cache = new RecordCache();
+  cache.written(key(1), Uint8Array.of(1));
+  expect(cache.bytes).toBe(0);
+  cache.offer(key(1), Uint8Array.of(1));
+  for (const value of [Uint8Array.of(2), new Uint8Array(100).fill(3), new Uint8Array(), undefined]) {
+    cache.written(key(1), value);
+    expect(cache.get(key(1))).toEqual(value);
+  }
+  cache.offer(key(1), Uint8Array.of(4));
+  expect(cache.get(key(1))).toEqual(Uint8Array.of(4));
+});
+
+test('a value that is too large is not taken, and ends the one before it', () => {
+  const cache = new RecordCache();
+  cache.offer(key(1), new Uint8Array(valueBytesMax + 1));
+  expect(cache.get(key(1))).toBeUndefined();
+  cache.offer(key(1), new Uint8Array(valueBytesMax));
+  expect(cache.get(key(1))).toHaveLength(valueBytesMax);
+  cache.written(key(1), new Uint8Array(valueBytesMax + 1));
+  expect(cache.get(key(1))).toBeUndefined();
+});
+
+test('a full cache keeps what it has until four misses for each key, and then takes what is read now', () => {
+  const cache = new RecordCache();
+  const value = Uint8Array.of(1);
+  for (let at = 1; at < 5 * keysMax; at++) cache.offer(key(at), value);
+  expect([cache.get(key(keysMax)), cache.get(key(keysMax + 1))]).toEqual([value, undefined]);
+  cache.offer(key(0), value);
+  cache.offer(key(0), value);
+  expect([cache.get(key(1)), cache.get(key(0))]).toEqual([undefined, value]);
+});
+
+test('values that grow do not take the cache beyond its bytes, and none of them stays as it was', () => {
+  const cache = new RecordCache();
+  const numbers = Array.from({ length: (2 * bytesMax) / valueBytesMax }, (_, at) => at);
+  for (const at of numbers) cache.offer(key(at), Uint8Array.of(1));
+  for (const at of numbers) cache.written(key(at), new Uint8Array(valueBytesMax));
+  expect(cache.bytes).toBeLessThan(bytesMax + 3 * valueBytesMax);
+  expect(new Set(numbers.map((at) => cache.get(key(at))?.length))).toEqual(
+    new Set([valueBytesMax, undefined]),
+  );
+});
