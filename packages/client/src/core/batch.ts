@@ -35,7 +35,8 @@ export interface BatchOwner {
 export class Batch implements Pending {
   readonly lane: Lane;
   readonly link: Link;
-  readonly list: readonly Operation[];
+  /** Empty once all have their results. */
+  list: readonly Operation[];
   /** The replica that answered did not know of a move yet. */
   isBehind = false;
   readonly #owner: BatchOwner;
@@ -75,6 +76,9 @@ export class Batch implements Pending {
       this.#owner.onLost(this, this.list.slice(this.#handled));
       throw error;
     }
+    // A map that V8 has rebuilt points from its old table to the new one. Once one of those is an old object, every later batch
+    // lives until a full collection; with their operations that were pauses of 20 to 50 ms, several in a second.
+    this.list = [];
     this.#owner.onResults(this);
   }
 
