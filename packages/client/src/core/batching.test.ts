@@ -1,3 +1,4 @@
+import { BatchStatus } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { Harness } from '../testing/harness.ts';
 
@@ -71,6 +72,18 @@ test('no more than the allowed batches of one group are on their way', () => {
   for (let at = 0; at < 100; at++) harness.write(`key${at}`);
   harness.time.advance(100);
   expect(sizes(harness)).toEqual([5, 5, 5]);
+});
+
+test('after an overload one batch goes first, and one more with each round of answers', () => {
+  const harness = new Harness({ groups: [1], batchesInFlightMax: 4, batchCommandsMax: 10 }).warm();
+  const { cluster } = harness;
+  for (const store of cluster.stores.values()) {
+    store.script = () => (cluster.writes.length <= 4 ? { wait: BatchStatus.overloaded, ms: 20 } : 'serve');
+  }
+  for (let at = 0; at < 200; at++) harness.write(`key${at}`);
+  harness.time.advance(2_000);
+  const rounds = [...Map.groupBy(cluster.writes, ({ atMs }) => atMs).values()].map(({ length }) => length);
+  expect(rounds).toEqual([4, 1, 2, 3, 4, 4, 4, 2]);
 });
 
 test('a connection carries no more than its limit; the rest waits and goes on with the answers', () => {

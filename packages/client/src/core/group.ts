@@ -1,6 +1,7 @@
 import type { StoreId } from '@flotilla/base';
 import type { TimerId } from '@flotilla/ports';
 import { type GroupRecord, ReadLevel } from '@flotilla/wire';
+import { CongestionWindow } from './congestion-window.ts';
 import type { Trouble } from './failure.ts';
 import type { Operation } from './operation.ts';
 import { OperationQueue } from './operation-queue.ts';
@@ -46,6 +47,7 @@ export class Lane {
   readonly again: OperationQueue = new OperationQueue();
   readonly fresh: OperationQueue = new OperationQueue();
   batchesInFlight = 0;
+  readonly window: CongestionWindow = new CongestionWindow();
   /** Nothing is sent before. */
   pausedUntilMs = 0;
   timer: TimerId | undefined;
