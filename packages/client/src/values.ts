@@ -1,3 +1,4 @@
+import { markAsUntransferable } from 'node:worker_threads';
 import { limits } from '@flotilla/wire';
 import { boundedRange, type KeyRange, prefixRange } from './core/index.ts';
 import { InvalidArgumentError } from './errors.ts';
@@ -43,13 +44,27 @@ export function textOf(bytes: Uint8Array): string {
 
 /** V8 keeps arrays up to this size on its heap. A longer one with memory of its own costs twenty times as much. */
 const HEAP_BYTES_MAX = 64;
+/** So those up to this size share a slab. It is small, since one value that is kept keeps all of it. */
+const SHARED_BYTES_MAX = 512;
+const SLAB_BYTES = 2_048;
 
-/** A copy that may lie in Node's pool of small buffers. A plain array all the same: the `slice` of a buffer would not copy. */
+let slab = new ArrayBuffer(0);
+let slabEnd = 0;
+
+/** Not from Node's pool of buffers: a clone of the value would take along whatever the program has left there. */
 export function copyOf(bytes: Uint8Array): Uint8Array {
-  if (bytes.length <= HEAP_BYTES_MAX) return bytes.slice();
-  const copy = Buffer.allocUnsafe(bytes.length);
+  if (bytes.length <= HEAP_BYTES_MAX || bytes.length > SHARED_BYTES_MAX) return bytes.slice();
+  if (slabEnd + bytes.length > slab.byteLength) {
+    slab = new ArrayBuffer(SLAB_BYTES);
+    slabEnd = 0;
+    // To hand one value over would empty its neighbours.
+    markAsUntransferable(slab);
+  }
+  const copy = new Uint8Array(slab, slabEnd, bytes.length);
+  // Each begins where any typed array may.
+  slabEnd += 8 * Math.ceil(bytes.length / 8);
   copy.set(bytes);
-  return new Uint8Array(copy.buffer, copy.byteOffset, copy.length);
+  return copy;
 }
 
 export function keyOf(given: Bytes): Uint8Array {
@@ -129,7 +144,10 @@ export class KeyRecord {
   /** The key as text. For a key that is not UTF-8 use `keyBytes`. */
   readonly key: string;
   readonly keyBytes: Uint8Array;
-  /** The caller's own bytes. As with a `Buffer`, other bytes may lie beside them in `value.buffer`. */
+  /**
+   * The caller's own bytes. As small `Buffer`s do, those of up to 512 bytes share their `buffer` (2 KiB) with other values that
+   * were read: take `value.slice()` to transfer one, or to clone nothing else with it.
+   */
   readonly value: Uint8Array;
   /** Grows with each change; what `ifVersion` compares. */
   readonly version: number;
