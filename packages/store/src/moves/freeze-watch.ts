@@ -1,18 +1,17 @@
-import { AskKind, Verdict } from '@flotilla/wire';
+import type { GroupName, StoreId } from '@flotilla/base';
+import { AskKind, type FrozenFacts, Verdict } from '@flotilla/wire';
 import type { MoveCalls } from './move-calls.ts';
 import { groupOf, type MoveOrder } from './move-order.ts';
 import type { MoveWorld } from './move-world.ts';
 
-/** One question in so long, however many moves wait; … */
-const QUESTION_MS = 100;
-/** … about the same move in so long. */
+/** One move is asked about in so long, however many wait; … */
+const QUESTION_MS = 50;
+/** … the same one in so long. */
 const AGAIN_MS = 1_000;
 
 /** What is known of the source of one move that waits. */
 export class SourceSight {
-  isFrozen = false;
-  /** Where its export begins, if it has told of one. */
-  r0 = 0;
+  frozen: FrozenFacts | undefined;
   questions = 0;
   askedAtMs: number;
 
@@ -54,14 +53,20 @@ export class FreezeWatch {
     this.#nextAtMs = nowMs + QUESTION_MS;
     sight.askedAtMs = nowMs;
     const source = groupOf(this.#world.config(), order.source);
-    // All replicas in turn: one that is cut off never hears of the freeze.
-    const place = source?.replicas[sight.questions++ % source.replicas.length];
-    if (source === undefined || place === undefined) return;
-    const { moveId, shard } = order;
-    const question = { kind: AskKind.changes, moveId, shard, from: sight.r0, bytesMax: 0 } as const;
-    this.#calls.ask(place.storeId, source, question, (reply) => {
-      if (reply?.verdict === Verdict.gone) sight.r0 = reply.r0;
-      if (reply?.verdict === Verdict.changes && reply.frozen !== undefined) sight.isFrozen = true;
+    if (source === undefined) return;
+    const { storeId: own, links } = this.#world;
+    const inReach = source.replicas.filter(({ storeId }) => storeId === own || links.isUp(storeId));
+    // All of them in turn: one that is cut off from its leader never hears of the freeze.
+    const place = inReach[sight.questions++ % inReach.length];
+    if (place !== undefined) this.#ask(place.storeId, source, { order, sight }, 0);
+  }
+
+  /** Only a question for changes tells of a freeze, and only from where the export begins, which the first answer says. */
+  #ask(storeId: StoreId, source: GroupName, waiting: Waiting, from: number): void {
+    const { moveId, shard } = waiting.order;
+    this.#calls.ask(storeId, source, { kind: AskKind.changes, moveId, shard, from, bytesMax: 0 }, (reply) => {
+      if (reply?.verdict === Verdict.changes) waiting.sight.frozen ??= reply.frozen;
+      if (reply?.verdict === Verdict.gone && reply.r0 > from) this.#ask(storeId, source, waiting, reply.r0);
     });
   }
 }

@@ -183,7 +183,7 @@ export class MoveDriver {
         order,
         isRunning: run !== undefined,
         isBegun: place !== undefined,
-        isUrgent: sight.isFrozen || run?.isPastFreeze === true || place?.isComplete === true,
+        isUrgent: sight.frozen !== undefined || run?.isPastFreeze === true || place?.isComplete === true,
         isStalled: run?.isStalled(nowMs) === true,
       };
     });
@@ -221,6 +221,7 @@ export class MoveDriver {
       calls: this.#calls,
       pace: this.#pace,
       log,
+      frozen: each.sight.frozen,
       wake: () => {
         if (each.run === undefined) return;
         this.#due.add(each);

@@ -33,6 +33,8 @@ export interface RunParts {
   readonly calls: MoveCalls;
   readonly pace: CopyPace;
   readonly log: MoveLog;
+  /** What the source has told while the move waited for its turn. */
+  readonly frozen: FrozenFacts | undefined;
   /** Something happened: the run wants to be stepped, but not now. */
   readonly wake: () => void;
 }
@@ -83,6 +85,7 @@ export class MoveRun {
     this.#wasComplete = place?.isComplete === true;
     if (place?.isComplete === false) this.#copier.resume();
     log.begun(place !== undefined);
+    if (parts.frozen !== undefined) this.#facts.sourceFroze(parts.frozen, world.now());
   }
 
   get isPastFreeze(): boolean {
