@@ -98,7 +98,8 @@ export function recoverLogs(
     chain = { group, run };
     const last = first + run.entries.length - 1;
     if (last <= group.record.start.index && epoch === group.epoch) {
-      garbage.push({ group: group.key, epoch, first });
+      const bytes = run.entries.reduce((sum, { data }) => sum + data.length, 0);
+      garbage.push({ group: group.key, epoch, first, bytes });
       chain = undefined;
       continue;
     }

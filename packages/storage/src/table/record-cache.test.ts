@@ -11,7 +11,7 @@ test('a key that was read follows its writes, and one that was only written take
   const cache = new RecordCache();
   cache.written(key(1), Uint8Array.of(1));
   expect(cache.bytes).toBe(0);
-  cache.offer(key(1), Uint8Array.of(1));
+  cache.offer(key(1), undefined);
   for (const value of [Uint8Array.of(2), new Uint8Array(100).fill(3), new Uint8Array(), undefined]) {
     cache.written(key(1), value);
     expect(cache.get(key(1))).toEqual(value);

@@ -5,7 +5,7 @@ import { ValueCells } from './value-cells.ts';
 
 const Field = { cell: 0, length: 1 } as const;
 const FIELD_COUNT = 2;
-/** In place of a length: the cache says nothing about this key any more. */
+/** In place of a length: the cache says nothing about this key until it is written. */
 const UNKNOWN = -1;
 /** A full cache begins anew after so many misses for each of its keys. */
 const MISSES_PER_KEY = 4;
@@ -33,11 +33,10 @@ export class RecordCache {
     return length === UNKNOWN ? undefined : this.#values.view(keys.field(item, Field.cell), length);
   }
 
-  /** `get` has just missed this key, and this is its newest value. */
-  offer(key: PackedKey, value: Uint8Array): void {
-    if (value.length > recordCacheLimits.valueBytesMax) return;
+  /** `get` has just missed this key, and this is its newest value. One that has none is mostly about to get one. */
+  offer(key: PackedKey, value: Uint8Array | undefined): void {
     const keys = this.#keys;
-    if (this.#isFull) {
+    if (keys.size >= recordCacheLimits.keysMax || this.bytes >= recordCacheLimits.bytesMax) {
       if (++this.#missesWhileFull >= MISSES_PER_KEY * keys.size) this.clear();
       return;
     }
@@ -49,13 +48,12 @@ export class RecordCache {
   written(key: PackedKey, value: Uint8Array | undefined): void {
     const keys = this.#keys;
     const item = keys.find(key);
-    const length = item === NO_ITEM ? UNKNOWN : keys.field(item, Field.length);
-    if (length === UNKNOWN) return;
-    this.#values.free(keys.field(item, Field.cell), length);
-    keys.setField(item, Field.length, UNKNOWN);
-    if (value === undefined || value.length > recordCacheLimits.valueBytesMax) return;
+    if (item === NO_ITEM) return;
+    const length = keys.field(item, Field.length);
+    if (length !== UNKNOWN) this.#values.free(keys.field(item, Field.cell), length);
     // One of the same length takes the cell that was just freed.
-    if (value.length === length || !this.#isFull) this.#fill(item, value);
+    const hasRoom = value?.length === length || this.bytes < recordCacheLimits.bytesMax;
+    this.#fill(item, hasRoom ? value : undefined);
   }
 
   clear(): void {
@@ -64,12 +62,9 @@ export class RecordCache {
     this.#missesWhileFull = 0;
   }
 
-  get #isFull(): boolean {
-    return this.#keys.size >= recordCacheLimits.keysMax || this.bytes >= recordCacheLimits.bytesMax;
-  }
-
-  #fill(item: number, value: Uint8Array): void {
-    this.#keys.setField(item, Field.cell, this.#values.add(value));
-    this.#keys.setField(item, Field.length, value.length);
+  #fill(item: number, value: Uint8Array | undefined): void {
+    const isKept = value !== undefined && value.length <= recordCacheLimits.valueBytesMax;
+    if (isKept) this.#keys.setField(item, Field.cell, this.#values.add(value));
+    this.#keys.setField(item, Field.length, isKept ? value.length : UNKNOWN);
   }
 }

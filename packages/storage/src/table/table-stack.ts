@@ -50,7 +50,7 @@ export class TableStack {
     const cached = this.#cache.get(packed);
     if (cached !== undefined) return cached;
     const value = this.#find(key, packed, stored);
-    if (value !== undefined) this.#cache.offer(packed, value);
+    this.#cache.offer(packed, value);
     return value;
   }
 
