@@ -14,6 +14,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { utf8Encode } from '../../packages/base/src/index.ts';
 import { ReadOperation, WriteOperation } from '../../packages/client/src/core/index.ts';
+import { checkpointLimits } from '../../packages/storage/src/limits.ts';
 import { type SimClient, SimCluster } from '../../packages/testkit/src/internal.ts';
 import { limits } from '../../packages/wire/src/index.ts';
 
@@ -63,7 +64,14 @@ class Guarded {
 
   constructor() {
     const pieceBytes = limits.importPieceBytes;
-    this.#cluster = new SimCluster(SEED, { stores: 3, groups: 2, shards: 16, tuning: {}, pieceBytes });
+    this.#cluster = new SimCluster(SEED, {
+      stores: 3,
+      groups: 2,
+      shards: 16,
+      tuning: {},
+      pieceBytes,
+      checkpointMs: checkpointLimits.paceMs,
+    });
     this.#cluster.found();
     this.#client = this.#cluster.addClient('c1');
   }
