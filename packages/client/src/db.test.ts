@@ -246,7 +246,7 @@ test('a switch over the code narrows the error', () => {
   expectTypeOf<Db['get']>().returns.resolves.toEqualTypeOf<KeyRecord | undefined>();
 });
 
-test.each([64, 65, 512, 513])(
+test.each([64, 65, 512, 513, 100_000])(
   'a value of %i bytes is a plain array that shares no byte with another',
   async (bytes) => {
     const { bench, db } = await start();
@@ -256,6 +256,6 @@ test.each([64, 65, 512, 513])(
     first?.value.fill(0);
     second?.value.slice().fill(0);
     expect(second?.value).toStrictEqual(value);
-    expect(second?.value.buffer.byteLength).toBeLessThanOrEqual(2_048);
+    expect(second?.value.buffer.byteLength).toBeLessThanOrEqual(Math.max(bytes, 2_048));
   },
 );

@@ -81,7 +81,7 @@ export class Answers implements BatchOwner {
     const { lane, link } = batch;
     this.#dispatcher.batchEnded(batch);
     this.#dispatcher.budget.succeed();
-    lane.window.answered();
+    lane.congestion.answered();
     lane.overloads = 0;
     lane.misses = 0;
     lane.search.end();
@@ -95,6 +95,7 @@ export class Answers implements BatchOwner {
     dispatcher.batchEnded(batch);
     switch (reply.status) {
       case BatchStatus.notLeader:
+        batch.lane.congestion.reset();
         this.#notServing(batch, reply.leader, reply.address);
         this.#again(batch.list, troubles.leaderless, true);
         return;
@@ -109,11 +110,11 @@ export class Answers implements BatchOwner {
         this.#again(batch.list, troubles.unknown);
         return;
       case BatchStatus.overloaded:
-        batch.lane.window.congested(batch.lane.batchesInFlight);
+        batch.lane.congestion.congested(batch.lane.batchesInFlight);
         this.#overloaded(batch, reply.retryAfterMs, reply.why);
         return;
       case BatchStatus.expired:
-        batch.lane.window.congested(batch.lane.batchesInFlight);
+        batch.lane.congestion.congested(batch.lane.batchesInFlight);
         dispatcher.pauseLane(batch.lane, this.#jitterOf(0), overload('requests wait too long there'));
         this.#again(batch.list, overload('requests wait too long there'));
         return;

@@ -35,6 +35,7 @@ export interface BatchOwner {
 export class Batch implements Pending {
   readonly lane: Lane;
   readonly link: Link;
+  readonly operations: number;
   /** Empty once all have their results. */
   list: readonly Operation[];
   /** The replica that answered did not know of a move yet. */
@@ -47,11 +48,8 @@ export class Batch implements Pending {
     this.lane = lane;
     this.link = link;
     this.list = list;
+    this.operations = list.length;
     lane.batchesInFlight++;
-  }
-
-  get operations(): number {
-    return this.list.length;
   }
 
   onReply(reply: BatchReply): void {
@@ -76,8 +74,8 @@ export class Batch implements Pending {
       this.#owner.onLost(this, this.list.slice(this.#handled));
       throw error;
     }
-    // A map that V8 has rebuilt points from its old table to the new one. Once one of those is an old object, every later batch
-    // lives until a full collection; with their operations that were pauses of 20 to 50 ms, several in a second.
+    // V8 links each outgrown table of a map to the next. Once one of them is an old object, the maps of batches on their way
+    // keep every later batch until a full collection. Copying their operations made pauses of 20 to 50 ms.
     this.list = [];
     this.#owner.onResults(this);
   }

@@ -9,6 +9,11 @@ export class CongestionWindow {
     return inFlight + 1 <= this.#batches;
   }
 
+  /** Another store leads. The last one may have refused only because it was handing over. */
+  reset(): void {
+    this.#batches = Number.POSITIVE_INFINITY;
+  }
+
   /** A window of answered batches makes room for one more. */
   answered(): void {
     this.#batches += 1 / Math.floor(this.#batches);

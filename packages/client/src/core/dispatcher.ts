@@ -314,7 +314,7 @@ export class Dispatcher {
       return false;
     }
     const onTheirWay = lane.batchesInFlight;
-    if (onTheirWay >= this.settings.batchesInFlightMax || !lane.window.hasRoom(onTheirWay)) return false;
+    if (onTheirWay >= this.settings.batchesInFlightMax || !lane.congestion.hasRoom(onTheirWay)) return false;
     if (onTheirWay > 0) {
       // The first answer will say whether this store leads at all.
       if (lane.needsLeader && !group.confirmed) return false;

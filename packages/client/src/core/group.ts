@@ -47,7 +47,7 @@ export class Lane {
   readonly again: OperationQueue = new OperationQueue();
   readonly fresh: OperationQueue = new OperationQueue();
   batchesInFlight = 0;
-  readonly window: CongestionWindow = new CongestionWindow();
+  readonly congestion: CongestionWindow = new CongestionWindow();
   /** Nothing is sent before. */
   pausedUntilMs = 0;
   timer: TimerId | undefined;
