@@ -239,6 +239,20 @@ function forgePages(bench: MoveBench): () => void {
   };
 }
 
+/** Answers to questions tell of a freeze with other digests than the step of the source's leader does. */
+function forgeDigests(bench: MoveBench): void {
+  for (const store of bench.stores) {
+    onSend(store, (_to, kind, body, send) => {
+      if (kind !== FrameKind.moveReply) return false;
+      const { id, reply } = decodeMoveReply(body);
+      if (reply.verdict !== Verdict.changes || reply.frozen === undefined) return false;
+      const digests = { ...reply.frozen.digests, records: { hi: 1, lo: 1 } };
+      send(encodeMoveReply(id, { ...reply, frozen: { ...reply.frozen, digests } }));
+      return true;
+    });
+  }
+}
+
 describe('a copy that is not what its source holds', () => {
   test('is made anew from the frozen source, with an alarm, and is served only once it is right', () => {
     const bench = twoGroups();
@@ -298,7 +312,16 @@ describe('a copy that is not what its source holds', () => {
     expectAll(bench, records);
   });
 
-  test('does not wait for its turn under a new driver, although nothing of it is left in the target', () => {
+  test.each<[string, (bench: MoveBench, source: number) => void]>([
+    ['nothing of it is left in the target', () => {}],
+    [
+      'its source has one replica left',
+      (bench, source) => {
+        for (const id of source === 1 ? ['s1', 's2'] : ['s4', 's5']) bench.store(id).crash();
+      },
+    ],
+    ['the digests that it hears first are wrong', forgeDigests],
+  ])('does not wait for its turn under a new driver, although %s', (_what, harm) => {
     const bench = twoGroups({ shardCount: 4 });
     const { from, to } = ends(bench);
     const other = bench.config.shards.findLastIndex(({ owner }) => owner === from);
@@ -312,12 +335,11 @@ describe('a copy that is not what its source holds', () => {
     bench.move(other, to);
     bench.until(() => bench.shardOf(to, other)?.staging !== undefined);
     bench.policy({ movesPerStore: 1 });
+    harm(bench, from);
     bench.leader(to).crash();
-    const crashedAtMs = bench.time.monoMs();
-    bench.until(() => bench.config.shards[0]?.owner === to);
-    expect(bench.time.monoMs() - crashedAtMs).toBeLessThan(5_000);
-    expect(bench.config.shards[other]?.owner).toBe(from);
-    expectAll(bench, records);
+    bench.until(() => bench.shardOf(to, 0)?.state === ShardState.serving, 5_000);
+    expect(bench.shardOf(to, 0)?.recordCount).toBe(records.length);
+    expect(bench.shardOf(to, other)?.state).toBe(ShardState.importing);
   });
 
   test('is not held to the pace by a new driver, since nobody serves the shard meanwhile', () => {

@@ -338,7 +338,10 @@ export class MoveRun {
       if (outcome.answer !== MoveAnswer.digest) return;
       this.log.digestMismatch();
       // One may be damage on the way here. From the second on something is wrong that haste does not mend.
-      if (this.log.mismatches > 1) this.#backOff.failed(this.#now, 500 * 2 ** (this.log.mismatches - 1));
+      if (this.log.mismatches === 1) return;
+      this.#backOff.failed(this.#now, 500 * 2 ** (this.log.mismatches - 1));
+      // It may be the digests, if a follower told them: the leader of the source is asked for its own.
+      this.#facts.isSourceUnsure = true;
     });
   }
 
