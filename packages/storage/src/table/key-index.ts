@@ -1,15 +1,15 @@
 import { Scratch } from '@flotilla/base';
 import { comparePacked, PACKED_WORDS_MAX, type PackedKey, packedWords, unpack } from './packed-key.ts';
 
-/** No item. Its place in the words holds the key at which a walk begins. */
+/** No item. Its place in the words holds the key of `probe`. */
 export const NO_ITEM = 0;
 
 const BUCKETS_MIN = 1_024;
 
 /**
- * The keys of a memory table or of the cache, by hash. A key is known by its
- * item: the place of its packed form in one array of words, with a few fields for the owner right before it. So a
- * hundred thousand keys are no work for the collector, and a lookup touches two places in memory. Keys are never removed.
+ * The keys of a memory table or of the cache, by hash. A key is known by its item: the place of its packed form in one array
+ * of words, with a few fields for the owner right before it. So a hundred thousand keys are no work for the collector, and
+ * a lookup touches two places in memory. Keys are never removed.
  */
 export class KeyIndex {
   readonly #fieldCount: number;

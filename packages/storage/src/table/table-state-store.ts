@@ -185,6 +185,7 @@ export class TableStateStore implements StateStore {
     for (let next = this.#releases[0]; next !== undefined; next = this.#releases[0]) {
       if (next.after > this.#durableTransaction) return;
       this.#releases.shift();
+      // Nothing of the range comes back into it while the file removes it: the port allows no more reads there.
       this.#memory.dropCache();
       this.#file.release(next.from, next.to);
     }
