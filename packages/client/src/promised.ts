@@ -1,3 +1,4 @@
+import { copyOutOfFrame } from '@flotilla/transport';
 import { Op, ReadLevel, type Result, Status } from '@flotilla/wire';
 import {
   type ClientCore,
@@ -16,7 +17,7 @@ import {
   ProtocolError,
   ValueTooLargeError,
 } from './errors.ts';
-import { copyOf, KeyRecord, textOf, wholeNumber } from './values.ts';
+import { KeyRecord, textOf, wholeNumber } from './values.ts';
 
 /** Operations of the core that settle a promise: the only one that the facade makes for each. */
 
@@ -198,5 +199,11 @@ export function recordOf(
   name: string | undefined,
   read: { readonly value: Uint8Array; readonly version: number; readonly createVersion: number },
 ): KeyRecord {
-  return new KeyRecord(name ?? textOf(key), key, copyOf(read.value), read.version, read.createVersion);
+  return new KeyRecord(
+    name ?? textOf(key),
+    key,
+    copyOutOfFrame(read.value),
+    read.version,
+    read.createVersion,
+  );
 }

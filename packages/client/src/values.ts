@@ -1,4 +1,3 @@
-import { markAsUntransferable } from 'node:worker_threads';
 import { limits } from '@flotilla/wire';
 import { boundedRange, type KeyRange, prefixRange } from './core/index.ts';
 import { InvalidArgumentError } from './errors.ts';
@@ -40,31 +39,6 @@ export function bytesOf(given: Bytes, what: string): Uint8Array {
 
 export function textOf(bytes: Uint8Array): string {
   return decoder.decode(bytes);
-}
-
-/** V8 keeps arrays up to this size on its heap. A longer one with memory of its own costs twenty times as much. */
-const HEAP_BYTES_MAX = 64;
-/** So those up to this size share a slab. It is small, since one value that is kept keeps all of it. */
-const SHARED_BYTES_MAX = 512;
-const SLAB_BYTES = 2_048;
-
-let slab = new ArrayBuffer(0);
-let slabEnd = 0;
-
-/** Not from Node's pool of buffers: a clone of the value would take along whatever the program has left there. */
-export function copyOf(bytes: Uint8Array): Uint8Array {
-  if (bytes.length <= HEAP_BYTES_MAX || bytes.length > SHARED_BYTES_MAX) return bytes.slice();
-  if (slabEnd + bytes.length > slab.byteLength) {
-    slab = new ArrayBuffer(SLAB_BYTES);
-    slabEnd = 0;
-    // To hand one value over would empty its neighbours.
-    markAsUntransferable(slab);
-  }
-  const copy = new Uint8Array(slab, slabEnd, bytes.length);
-  // Each begins where any typed array may.
-  slabEnd += 8 * Math.ceil(bytes.length / 8);
-  copy.set(bytes);
-  return copy;
 }
 
 export function keyOf(given: Bytes): Uint8Array {

@@ -4,6 +4,7 @@ export { Fabric } from './fabric/fabric.ts';
 export type { FabricOptions } from './fabric/options.ts';
 export { Traffic } from './fabric/traffic.ts';
 export { defaultFabricTuning, type FabricTuning } from './fabric/tuning.ts';
+export { copyOutOfFrame } from './frame-copy.ts';
 export { ListenError } from './listen-error.ts';
 export {
   type LinkPolicy,
