@@ -9,7 +9,7 @@ export interface StorageTuning {
   /** They get a transaction of their own when less than so much was written in so long. */
   readonly garbageDelayMs: number;
   readonly garbageQuietBytesMax: number;
-  /** Such a transaction ends with the compacted run that reaches this. LMDB's work on the pages that it freed grows with their square. */
+  /** Such a transaction ends with the compacted run that reaches this: commits wait behind it. */
   readonly garbageBytesMax: number;
   /** Recent entries of all groups, kept in memory. */
   readonly entryCacheBytesMax: number;
