@@ -253,6 +253,10 @@ function forgeDigests(bench: MoveBench): void {
   }
 }
 
+function crashMajority(bench: MoveBench, gid: number): void {
+  for (const id of gid === 1 ? ['s1', 's2'] : ['s4', 's5']) bench.store(id).crash();
+}
+
 describe('a copy that is not what its source holds', () => {
   test('is made anew from the frozen source, with an alarm, and is served only once it is right', () => {
     const bench = twoGroups();
@@ -298,6 +302,20 @@ describe('a copy that is not what its source holds', () => {
     expectAll(bench, records);
   });
 
+  test('is made a third time from the one replica that its source has left', () => {
+    const bench = twoGroups();
+    const { from, to } = ends(bench);
+    const records = filled(bench);
+    const mend = forgePages(bench);
+    bench.move(0, to);
+    bench.until(() => bench.lines('move-digest-mismatch').length === 2);
+    mend();
+    bench.run(200);
+    crashMajority(bench, from);
+    bench.until(() => bench.shardOf(to, 0)?.state === ShardState.serving, 5_000);
+    expect(bench.shardOf(to, 0)?.recordCount).toBe(records.length);
+  });
+
   test('is made anew although the move was paused then, and its driver went down', () => {
     const bench = twoGroups();
     const { to } = ends(bench);
@@ -314,12 +332,7 @@ describe('a copy that is not what its source holds', () => {
 
   test.each<[string, (bench: MoveBench, source: number) => void]>([
     ['nothing of it is left in the target', () => {}],
-    [
-      'its source has one replica left',
-      (bench, source) => {
-        for (const id of source === 1 ? ['s1', 's2'] : ['s4', 's5']) bench.store(id).crash();
-      },
-    ],
+    ['its source has one replica left', crashMajority],
     ['the digests that it hears first are wrong', forgeDigests],
   ])('does not wait for its turn under a new driver, although %s', (_what, harm) => {
     const bench = twoGroups({ shardCount: 4 });

@@ -340,9 +340,21 @@ export class MoveRun {
       // One may be damage on the way here. From the second on something is wrong that haste does not mend.
       if (this.log.mismatches === 1) return;
       this.#backOff.failed(this.#now, 500 * 2 ** (this.log.mismatches - 1));
-      // It may be the digests, if a follower told them: the leader of the source is asked for its own.
-      this.#facts.isSourceUnsure = true;
+      this.#askForDigests();
     });
+  }
+
+  /** Those that a follower told may be what is wrong. Nothing waits for the leader's: the source may have none any more. */
+  #askForDigests(): void {
+    const { moveId, shard, epoch } = this.order;
+    this.#parts.calls.step(
+      this.#scene.source,
+      { step: MoveStep.beginExport, moveId, shard, epoch },
+      (reply) => {
+        if (reply?.fate !== StepFate.answered || reply.outcome.answer !== MoveAnswer.frozen) return;
+        this.#facts.frozen = reply.outcome.facts;
+      },
+    );
   }
 
   /** The last changes came with the freeze: they and the activation take one commit together. */
