@@ -44,6 +44,8 @@ export class Replica {
   #kept = 0;
   /** Raised when entries are replaced: an older acknowledgement says nothing of those that are there now. */
   #cuts = 0;
+  /** Where the next page of a shard that moves in begins. */
+  #cursor = 10_000;
   #isBusy = false;
 
   constructor(gid: number, witness: Witness, random: Prng) {
@@ -92,6 +94,7 @@ export class Replica {
         this.#witness.put(this.#key(1 + (index % 97)), data);
       }
       if (this.#random.chance(0.1)) this.#witness.deleteRange(this.#key(20), this.#key(60));
+      if (this.#random.chance(0.3)) this.#takePage();
       this.#apply(to);
     }
     const { generation } = this.#record;
@@ -139,6 +142,14 @@ export class Replica {
     this.#cuts++;
     this.#stored = this.#record.start.index;
     this.#isBusy = false;
+  }
+
+  #takePage(): void {
+    const from = this.#key(this.#cursor);
+    for (let left = 1 + this.#random.below(8); left > 0; left--) {
+      this.#witness.put(this.#key(this.#cursor++), drawBytes(this.#random));
+    }
+    this.#witness.filled(from, this.#key(this.#cursor));
   }
 
   #apply(index: number): void {

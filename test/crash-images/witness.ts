@@ -57,6 +57,11 @@ export class Witness {
     this.#real.stateStore.deleteRange(from, to);
   }
 
+  filled(from: Uint8Array, to: Uint8Array): void {
+    // By their true size, few ranges would go ahead of their checkpoint.
+    this.#real.stateStore.filled(from, to, Number.MAX_SAFE_INTEGER);
+  }
+
   commitState(urgency: CommitUrgency): Promise<void> {
     this.state.commit(() => undefined);
     const parts: Record<string, string> = {};

@@ -39,7 +39,7 @@ function commitLog(): Promise<void> {
 
 function commitState(): Promise<void> {
   const applied = replicas.map((replica) => replica.apply());
-  return witness.commitState(random.chance(0.5) ? 'soon' : 'relaxed').then(() => {
+  return witness.commitState(random.chance(0.3) ? 'soon' : 'relaxed').then(() => {
     for (const kept of applied) kept();
   });
 }

@@ -124,7 +124,6 @@ export class BenchStore {
       {
         machines: (_group, prefix) => new Journal(state, prefix),
         spares: (_group, data) => sparesRoom(data),
-        isPage: () => false,
         tuning,
         onFatal: (reason, code) => {
           this.fatal.push(`${code} ${reason}`);

@@ -1,12 +1,10 @@
 import { type Entry, EntryKind } from '@flotilla/base';
-import type { CommitUrgency, LogStore, StateStore } from '@flotilla/ports';
+import type { LogStore, StateStore } from '@flotilla/ports';
 import { expect, test } from 'vitest';
 import { Applier } from './applier.ts';
 import type { Committer } from './committer.ts';
 import type { Replica } from './replica.ts';
 import { hostTuning } from './tuning.ts';
-
-const [PAGE, BATCH] = [1, 2];
 
 function applierOn(stateStore: StateStore, more: object = {}): Applier {
   return new Applier({
@@ -16,35 +14,12 @@ function applierOn(stateStore: StateStore, more: object = {}): Applier {
     committer: { hasJustTaken: () => false } as unknown as Committer,
     guard: (_replica, work) => work(),
     applied: () => {},
-    isPage: (_group, data) => data[0] === PAGE,
     onApplied: undefined,
     resume: () => {},
     failed: () => {},
     now: () => 0,
     ...more,
   });
-}
-
-function bench() {
-  const urgencies: (CommitUrgency | undefined)[] = [];
-  const stateStore = {
-    beforeCommit: () => {},
-    pendingBytes: 0,
-    commit: (_done: unknown, urgency?: CommitUrgency) => urgencies.push(urgency),
-  } as unknown as StateStore;
-  const applier = applierOn(stateStore);
-  let index = 0;
-  const apply = (...given: readonly [kind: number, bytes: number][]): void => {
-    const entries = given.map(([kind, bytes]): Entry => {
-      const data = new Uint8Array(bytes).fill(kind);
-      return { index: ++index, term: 1, kind: EntryKind.normal, data };
-    });
-    const applyQueue = [{ entries, responses: [] }];
-    applier.add({ applyQueue, applied: { index }, applyEntry: () => {} } as unknown as Replica);
-    applier.run(0);
-    applier.commit();
-  };
-  return { apply, urgencies };
 }
 
 /** A replica with one message of so many entries, each of which writes `perEntry` bytes that stay pending. */
@@ -90,17 +65,6 @@ test('a message that writes much is applied in parts, and its answer comes after
   pending.bytes = 0;
   run();
   expect([applyQueue.length, answers.length]).toEqual([0, 1]);
-});
-
-test('a state commit is told to be bulk when pages of shards are the greater part of it', () => {
-  const { apply, urgencies } = bench();
-  const large = 250_000;
-  apply([PAGE, large], [BATCH, 100]);
-  apply([BATCH, large]);
-  apply([PAGE, large], [BATCH, large]);
-  apply([PAGE, large], [BATCH, large], [PAGE, large]);
-  apply([PAGE, 100]);
-  expect(urgencies).toEqual(['bulk', 'relaxed', 'relaxed', 'bulk', 'relaxed']);
 });
 
 test('a log is not dropped beyond what its core knows to be applied, whatever is durable', () => {

@@ -1,4 +1,4 @@
-import { type Entry, type GroupName, Histogram } from '@flotilla/base';
+import { type Entry, Histogram } from '@flotilla/base';
 import {
   type CommitUrgency,
   type LogStore,
@@ -10,12 +10,6 @@ import { droppableTo } from './catch-up.ts';
 import type { Committer } from './committer.ts';
 import type { Replica } from './replica.ts';
 import type { HostTuning } from './tuning.ts';
-
-/**
- * Smaller ones are rare: the last page of a shard, and those before a large record. They are not worth a look at what all
- * other entries hold.
- */
-const PAGE_BYTES_MIN = 32_000;
 
 /**
  * Applies what was committed, in slices, and makes the state durable behind it. Replies do not wait for that:
@@ -36,7 +30,6 @@ export class Applier {
   readonly #committer: Committer;
   readonly #guard: (replica: Replica, work: () => void) => void;
   readonly #applied: (replica: Replica) => void;
-  readonly #isPage: (group: GroupName, data: Uint8Array) => boolean;
   readonly #onApplied: ((replica: Replica, entry: Entry) => void) | undefined;
   readonly #resume: () => void;
   readonly #failed: (cause: Error) => void;
@@ -50,8 +43,6 @@ export class Applier {
   /** Applied something since the last state commit, which took so many bytes of entries. */
   readonly #uncommitted = new Set<Replica>();
   #bytesOpen = 0;
-  /** Of these, what came as pages of shards. */
-  #bulkBytesOpen = 0;
   /** Applied and not durable, those of the open transaction included. */
   #bytesPending = 0;
   /** When each state commit that is not answered yet began; they are answered in order. */
@@ -68,7 +59,6 @@ export class Applier {
     readonly guard: (replica: Replica, work: () => void) => void;
     /** The core of the replica was told: it may have more to hand out. */
     readonly applied: (replica: Replica) => void;
-    readonly isPage: (group: GroupName, data: Uint8Array) => boolean;
     readonly onApplied: ((replica: Replica, entry: Entry) => void) | undefined;
     /** There is room again, or work left: a turn is due. */
     readonly resume: () => void;
@@ -82,7 +72,6 @@ export class Applier {
     this.#committer = options.committer;
     this.#guard = options.guard;
     this.#applied = options.applied;
-    this.#isPage = options.isPage;
     this.#onApplied = options.onApplied;
     this.#resume = options.resume;
     this.#failed = options.failed;
@@ -199,8 +188,6 @@ export class Applier {
       replica.applyEntry(entry);
       bytes += entry.data.length;
       this.#bytesOpen += entry.data.length;
-      if (entry.data.length >= PAGE_BYTES_MIN && this.#isPage(replica.group, entry.data))
-        this.#bulkBytesOpen += entry.data.length;
       this.#bytesPending += entry.data.length;
       this.#onApplied?.(replica, entry);
       if (entry.index % this.#tuning.stateCommitEntries === 0) this.commit();
@@ -224,8 +211,7 @@ export class Applier {
 
   /** Ends the state transaction, if anything was applied since the last one. */
   commit(): void {
-    if (this.#uncommitted.size > 0)
-      this.#commit(this.#bulkBytesOpen > this.#bytesOpen / 2 ? 'bulk' : 'relaxed');
+    if (this.#uncommitted.size > 0) this.#commit('relaxed');
   }
 
   /** One that is wanted soon takes along what was committed before, also if there is nothing new. */
@@ -238,7 +224,6 @@ export class Applier {
     this.#uncommitted.clear();
     const bytes = this.#bytesOpen;
     this.#bytesOpen = 0;
-    this.#bulkBytesOpen = 0;
     this.#pendingSince.push(this.#now());
     this.#stateStore.commit((failure) => {
       if (this.#stopped) return;

@@ -125,7 +125,6 @@ export class HostParts {
       committer: this.committer,
       guard: hooks.guard,
       applied: hooks.touch,
-      isPage: options.isPage,
       onApplied: options.onApplied,
       resume: hooks.wake,
       failed: (cause) => hooks.fatal('a commit of the state failed', cause),

@@ -35,8 +35,6 @@ export interface HostOptions {
   readonly tuning?: Partial<HostTuning>;
   /** True for an entry that a follower takes even while its disk is nearly full. Asked only then. */
   readonly spares: (group: GroupName, data: Uint8Array) => boolean;
-  /** True for an entry that brings a page of a shard. Asked for large ones only. */
-  readonly isPage: (group: GroupName, data: Uint8Array) => boolean;
   /** The process must end now: nothing that it promises from here on would be true. */
   readonly onFatal: (reason: string, exitCode: number) => void;
   /** Everything of a turn is done: the moment to send replies. */

@@ -15,7 +15,7 @@ import {
   type Page,
 } from '@flotilla/wire';
 import { CURSOR_END, compareToCursor } from './cursor.ts';
-import { keyUnder } from './keys.ts';
+import { headEnd, keyUnder } from './keys.ts';
 import type { RecordTable } from './record-table.ts';
 import { forgetStoredRow, storedRowRevision } from './session-row.ts';
 import { type Shard, ShardState, type Staging } from './shard.ts';
@@ -75,7 +75,10 @@ export class MoveTarget {
       if (item.kind === ItemKind.record) this.#records.add(shard, item);
       else this.#addRow(shard, item);
     }
-    shard.moveCursor(page.isLast ? CURSOR_END : page.next.slice(), page.isLast);
+    const next = page.isLast ? CURSOR_END : page.next.slice();
+    shard.moveCursor(next, page.isLast);
+    if (items[0]?.kind !== ItemKind.record) return;
+    this.#store.filled?.(recordKeyAt(shard, page.cursor), recordKeyAt(shard, next), page.items.length);
   }
 
   importDelta(shard: Shard, step: ImportDelta): MoveOutcome {
@@ -149,6 +152,12 @@ export class MoveTarget {
     shard.rows.add(row.hashHi, row.hashLo);
     this.#store.put(keyUnder(shard.rowHead, row.name), row.stored);
   }
+}
+
+/** The stored key at which the records begin that are not before the cursor. */
+function recordKeyAt({ recordHead }: Shard, cursor: Uint8Array): Uint8Array {
+  const isPastRecords = (cursor[0] ?? ItemKind.record) > ItemKind.record;
+  return isPastRecords ? headEnd(recordHead) : keyUnder(recordHead, cursor.subarray(1));
 }
 
 function mayBegin(shard: Shard, step: BeginImport): boolean {

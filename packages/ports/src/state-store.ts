@@ -26,12 +26,8 @@ export interface StateSnapshot extends StateView {
   close(): void;
 }
 
-/**
- * By default transactions may gather for a while: many writes then share a page. `soon`: somebody waits for it.
- * `bulk`: mostly runs of neighbours, which fill their pages by themselves. Gathering them saves nothing, and the
- * disk is busy all the longer when they go at once.
- */
-export type CommitUrgency = 'soon' | 'bulk' | 'relaxed';
+/** By default transactions may gather for a while: many writes then share a page. `soon`: somebody waits for it. */
+export type CommitUrgency = 'soon' | 'relaxed';
 
 export interface StateStore extends StateView {
   /** At most `keyBytesMax` bytes of key. Key and value are copied. */
@@ -40,6 +36,12 @@ export interface StateStore extends StateView {
   delete(key: Uint8Array): void;
   /** Removes [from, to) as one write. For bounded ranges; unbounded ones go through `release`. */
   deleteRange(from: Uint8Array, to: Uint8Array): void;
+  /**
+   * A hint: [from, to) was empty, and the open transaction has put about so many bytes there. Such neighbours fill their
+   * pages by themselves, so a store may bring them to its disk early, a few at a time. True or not, it changes nothing
+   * that a read, a snapshot or a restart shows. The bounds are kept.
+   */
+  filled?(from: Uint8Array, to: Uint8Array, bytes: number): void;
   /**
    * `writeBack` runs as every transaction ends, whoever ends it: what its owner still keeps in memory belongs to
    * what was put already, and goes with it. It only puts and deletes. There is one owner.

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { CheckpointPace } from './checkpoint-pace.ts';
 import { checkpointLimits } from './limits.ts';
 
-const { paceMs, overtimeMs, savedBytesMin, writtenBytesMax, bulkBytesMin, streamBytesMin } = checkpointLimits;
+const { paceMs, overtimeMs, savedBytesMin, writtenBytesMax } = checkpointLimits;
 const HELD_BYTES = 1_000;
 
 test.each([
@@ -27,22 +27,4 @@ test.each([
   let waitedMs = 0;
   for (; !pace.isDue && waitedMs <= waitMs; waitedMs += 100) time.advance(100);
   expect(waitedMs).toBe(waitMs);
-});
-
-test('a small copy waits for the pace, and a long one is written in small parts until it has ended', () => {
-  const pace = new CheckpointPace(
-    new VirtualTime(),
-    paceMs,
-    () => HELD_BYTES,
-    () => {},
-  );
-  const bytesUntilCheckpoint = (): number => {
-    let bytes = 0;
-    for (; !pace.isBulk; bytes += 1_024) pace.committed(1_024, 'bulk');
-    pace.begun();
-    return bytes;
-  };
-  expect([1, 2, 3].map(bytesUntilCheckpoint)).toEqual([bulkBytesMin, streamBytesMin, streamBytesMin]);
-  pace.begun();
-  expect(bytesUntilCheckpoint()).toBe(bulkBytesMin);
 });

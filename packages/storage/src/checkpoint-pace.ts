@@ -9,9 +9,7 @@ export class CheckpointPace {
   readonly #elapsed: () => void;
   #timer: TimerId | undefined;
   #bytes = 0;
-  #bulkBytes = 0;
   #isAwaited = false;
-  #wasBulk = false;
 
   /** `heldBytes`: what the table takes. `elapsed`: the time between two checkpoints is over. */
   constructor(timers: Timers, paceMs: number, heldBytes: () => number, elapsed: () => void) {
@@ -31,26 +29,15 @@ export class CheckpointPace {
     return this.#isAwaited || this.#timer === undefined || this.#bytes >= checkpointLimits.writtenBytesMax;
   }
 
-  /** Nothing is gained by gathering more, though nobody is in a hurry. */
-  get isBulk(): boolean {
-    const { bulkBytesMin, streamBytesMin, paceMs } = checkpointLimits;
-    // Replicas get the same pages at the same time, and must not all write them at once.
-    const bytesMin = (this.#wasBulk ? streamBytesMin : bulkBytesMin) * (this.#paceMs / paceMs);
-    return this.#bulkBytes >= bytesMin && this.#bulkBytes > this.#bytes / 2;
-  }
-
   committed(bytes: number, urgency: CommitUrgency): void {
     this.#bytes += bytes;
-    if (urgency === 'bulk') this.#bulkBytes += bytes;
     if (urgency === 'soon') this.#isAwaited = true;
   }
 
   /** A checkpoint takes all commits so far. */
   begun(): void {
     this.stop();
-    this.#wasBulk = this.isBulk;
     this.#bytes = 0;
-    this.#bulkBytes = 0;
     this.#isAwaited = false;
     this.#wait(this.#paceMs, () => {
       const savedBytes = this.#bytes - this.#heldBytes();

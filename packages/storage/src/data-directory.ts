@@ -115,15 +115,13 @@ class OpenDirectory implements DataDirectory {
       ready: () => this.identity !== undefined,
       mayGrow: () => this.disk.vacantBytes() > roomFreeBytesMin,
     };
-    try {
-      this.logStore = new LmdbLogStore(log.environment, log.meta, storeOptions);
-    } catch (cause) {
-      throw cause instanceof CorruptionError ? unreadable(path, 'log', cause) : cause;
-    }
-    this.stateStore = new LmdbStateStore(state.environment, state.meta, {
-      ...storeOptions,
-      paceMs: statePaceMsOf(expectations.storeId, hasher),
-    });
+    const paceMs = statePaceMsOf(expectations.storeId, hasher);
+    this.logStore = sound(path, 'log', () => new LmdbLogStore(log.environment, log.meta, storeOptions));
+    this.stateStore = sound(
+      path,
+      'state',
+      () => new LmdbStateStore(state.environment, state.meta, { ...storeOptions, paceMs }),
+    );
     // After all tables are open: it counts what they hold.
     this.disk = new SampledDiskSpace(path, () => state.environment.idleBytes());
   }
@@ -221,6 +219,15 @@ function openEnvironment(
   }
   checkSentinel(path, name, file, meta);
   return { environment, meta };
+}
+
+/** Damage that keeps a store from opening is told with what to do about it. */
+function sound<Store>(path: string, name: string, open: () => Store): Store {
+  try {
+    return open();
+  } catch (cause) {
+    throw cause instanceof CorruptionError ? unreadable(path, name, cause) : cause;
+  }
 }
 
 function unreadable(path: string, name: string, cause: unknown): DataDirectoryError {

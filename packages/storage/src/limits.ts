@@ -64,15 +64,13 @@ export interface CheckpointLimits extends TransactionLimits {
   readonly overtimeMs: number;
   /** Of all keys and values that were put, also where one replaced another: a crash applies them again. */
   readonly writtenBytesMax: number;
-  /** So much of `bulk` work does not wait for the pace if it is the greater part of what has gathered. */
-  readonly bulkBytesMin: number;
-  /** The same after a checkpoint of that kind: a long copy goes on in syncs that are too short to hold up the log. */
-  readonly streamBytesMin: number;
+  /** So much of filled ranges is written ahead of its checkpoint, in a sync that is too short to hold up the log. */
+  readonly aheadBytesMin: number;
 }
 
 /**
  * Checkpoints are rare and large: nobody waits for them, and a page that is written once for many records costs less.
- * The pages of a shard that moves in are written as they come: the sync of 10 MiB at once holds up the syncs of the log.
+ * The pages of a shard that moves in are written ahead: the sync of 10 MiB at once holds up the syncs of the log.
  *
  * Each put of a large state may change a page of its own, and LMDB keeps 131,072 of them in memory: more than that it
  * would write while everybody waits.
@@ -84,8 +82,7 @@ export const checkpointLimits: CheckpointLimits = {
   bytesMax: 28 * mebibyte,
   putsMax: 114_688,
   writtenBytesMax: 64 * mebibyte,
-  bulkBytesMin: 3 * mebibyte,
-  streamBytesMin: mebibyte / 2,
+  aheadBytesMin: mebibyte / 2,
 };
 
 /** The value that reaches `bytesMax` still goes in. For a large value the copy costs more than the search that is saved. */

@@ -285,30 +285,6 @@ test('a state commit that somebody waits for does not wait for the pace', async 
   await store.close();
 });
 
-test('runs of neighbours do not wait for the pace, unless they are the lesser part', async () => {
-  const store = openVirtual(new VirtualTime());
-  let answered = 0;
-  const commit = (at: number, bytes: number, urgency?: 'bulk'): void => {
-    store.put(new Uint8Array([at]), new Uint8Array(bytes));
-    store.commit(() => answered++, urgency);
-  };
-  const enough = checkpointLimits.bulkBytesMin;
-  commit(1, 8);
-  await until(() => answered === 1);
-  commit(2, enough / 2, 'bulk');
-  await pause(30);
-  expect(answered).toBe(1);
-  commit(3, enough / 2, 'bulk');
-  await until(() => answered === 3);
-  commit(4, 2 * enough);
-  commit(5, enough, 'bulk');
-  await pause(30);
-  expect(answered).toBe(3);
-  commit(6, 2 * enough, 'bulk');
-  await until(() => answered === 6);
-  await store.close();
-});
-
 test('what is queued is written when the store closes', async () => {
   const timers = new VirtualTime();
   const store = openVirtual(timers);

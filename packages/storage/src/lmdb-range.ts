@@ -1,6 +1,6 @@
 import { CorruptionError } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import { type LmdbTable, type LmdbTransaction, plain } from './lmdb-environment.ts';
+import type { LmdbTable, LmdbTransaction } from './lmdb-environment.ts';
 import { decodeState } from './state-format.ts';
 
 export type Visit = (key: Uint8Array, value: Uint8Array) => boolean;
@@ -87,11 +87,3 @@ export function storedKeys(
 
 /** LMDB has no empty key; no key sorts before this one. */
 const LOWEST = new Uint8Array(1);
-
-/** Visits stored pairs, verified, until `visit` returns false. */
-export function visitStored(pairs: Iterable<StoredPair>, hasher: Hasher, visit: Visit): void {
-  for (const pair of pairs) {
-    const key = plain(pair.key);
-    if (!visit(key, decodeState(hasher, key, pair.value))) return;
-  }
-}

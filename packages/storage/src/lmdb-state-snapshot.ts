@@ -1,8 +1,10 @@
 import type { Hasher, StateSnapshot, TimerId, Timers } from '@flotilla/ports';
+import { commitNote } from './commit-record.ts';
+import { type KeyRange, outside } from './key-ranges.ts';
 import { storageTuning } from './limits.ts';
-import type { LmdbEnvironment, LmdbTable, LmdbTransaction } from './lmdb-environment.ts';
-import { soundRange, type Visit, visitStored } from './lmdb-range.ts';
-import { decodeState } from './state-format.ts';
+import { type LmdbEnvironment, type LmdbTable, type LmdbTransaction, plain } from './lmdb-environment.ts';
+import { soundRange, type Visit } from './lmdb-range.ts';
+import { decodeAhead, decodeState } from './state-format.ts';
 
 /**
  * A read transaction held open. As long as it is, LMDB cannot reuse a single page that was freed since. So it ends when
@@ -14,6 +16,9 @@ export class LmdbStateSnapshot implements StateSnapshot {
   readonly #hasher: Hasher;
   readonly #timers: Timers;
   readonly #closed: () => void;
+  readonly #meta: LmdbTable;
+  /** Written ahead of a checkpoint that this snapshot does not show. */
+  #ahead: readonly KeyRange[] | undefined;
   #idleTimer: TimerId;
   #growthTimer: TimerId | undefined;
   #transaction: LmdbTransaction | undefined;
@@ -24,6 +29,7 @@ export class LmdbStateSnapshot implements StateSnapshot {
     table: LmdbTable,
     hasher: Hasher,
     options: {
+      readonly meta: LmdbTable;
       readonly timers: Timers;
       readonly fileBytes: () => number;
       /** False while the disk has little room. */
@@ -32,6 +38,7 @@ export class LmdbStateSnapshot implements StateSnapshot {
     },
   ) {
     this.#table = table;
+    this.#meta = options.meta;
     this.#hasher = hasher;
     this.#timers = options.timers;
     this.#closed = options.closed;
@@ -52,12 +59,12 @@ export class LmdbStateSnapshot implements StateSnapshot {
   get(key: Uint8Array): Uint8Array | undefined {
     // Not by `get` of the table: while a write transaction is open LMDB answers that one from the write
     // transaction, whatever it is given. Only ranges keep to the transaction that they are told.
-    const after = new Uint8Array(key.length + 1);
-    after.set(key);
-    for (const { value } of soundRange(this.#table, key, after, false, this.#live())) {
-      return decodeState(this.#hasher, key, value).slice();
-    }
-    return undefined;
+    let found: Uint8Array | undefined;
+    this.scan(key, Uint8Array.of(...key, 0), (_key, value) => {
+      found = value.slice();
+      return false;
+    });
+    return found;
   }
 
   scan(
@@ -66,9 +73,13 @@ export class LmdbStateSnapshot implements StateSnapshot {
     visit: Visit,
     options?: { readonly reverse?: boolean },
   ): void {
-    const reverse = options?.reverse === true;
-    const pairs = soundRange(this.#table, from, to, reverse, this.#live());
-    visitStored(pairs, this.#hasher, visit);
+    const transaction = this.#live();
+    this.#ahead ??= decodeAhead(this.#hasher, commitNote(this.#meta, transaction));
+    const pairs = soundRange(this.#table, from, to, options?.reverse === true, transaction);
+    for (const pair of outside(this.#ahead, pairs)) {
+      const key = plain(pair.key);
+      if (!visit(key, decodeState(this.#hasher, key, pair.value))) return;
+    }
   }
 
   close(): void {

@@ -1,15 +1,16 @@
 import { Scratch } from '@flotilla/base';
 import type { Hasher, StateSnapshot, Timers } from '@flotilla/ports';
+import { commitNote } from './commit-record.ts';
+import { type KeyRange, KeyRanges } from './key-ranges.ts';
 import { checkpointLimits, stateRestMs, stateRestsMsMax, stateSliceMs, storageTuning } from './limits.ts';
 import { type LmdbEnvironment, type LmdbTable, plain } from './lmdb-environment.ts';
 import { readStored, soundRange, storedKeys } from './lmdb-range.ts';
 import { LmdbStateSnapshot } from './lmdb-state-snapshot.ts';
 import { LmdbWriter, type WriterWork } from './lmdb-writer.ts';
 import { Slice } from './slice.ts';
-import { decodeState, encodeState } from './state-format.ts';
+import { decodeAhead, decodeState, encodeAhead, encodeState } from './state-format.ts';
 import { NO_ITEM } from './table/key-index.ts';
-import type { MemoryTable } from './table/memory-table.ts';
-import { type Checkpoint, type StateFile, TableStateStore } from './table/table-state-store.ts';
+import { type StateFile, TableStateStore, type TableWrite } from './table/table-state-store.ts';
 
 /** Keys that are looked up together before they are removed. */
 const runReleases = 128;
@@ -46,17 +47,24 @@ export class LmdbStateStore extends TableStateStore {
   }
 }
 
-/** Writes each checkpoint in key order as one LMDB transaction, in slices. A crash leaves all of it or nothing. */
+/**
+ * Writes each checkpoint in key order as one LMDB transaction, in slices. A crash leaves all of it or nothing. What goes
+ * ahead of it goes into ranges that were empty, and every transaction names these until the checkpoint: so the last
+ * checkpoint is always the file without the ranges that it names.
+ */
 class LmdbStateFile implements StateFile {
   readonly #environment: LmdbEnvironment;
   readonly #table: LmdbTable;
+  readonly #meta: LmdbTable;
   readonly #hasher: Hasher;
   readonly #timers: Timers;
   readonly #mayGrow: (() => boolean) | undefined;
-  readonly #writer: LmdbWriter<Checkpoint & WriterWork>;
+  readonly #writer: LmdbWriter<TableWrite & WriterWork>;
   readonly #scratch = new Scratch();
   readonly #snapshots = new Set<LmdbStateSnapshot>();
   readonly #releases: Release[] = [];
+  /** As of the transaction that is being written. */
+  readonly #ahead = new KeyRanges();
   #releasing = false;
 
   constructor(environment: LmdbEnvironment, meta: LmdbTable, options: LmdbStateOptions) {
@@ -65,11 +73,14 @@ class LmdbStateFile implements StateFile {
     this.#timers = options.timers;
     this.#mayGrow = options.mayGrow;
     this.#table = environment.fleetingTable('records');
+    this.#meta = meta;
+    for (const range of decodeAhead(this.#hasher, commitNote(meta))) this.#ahead.add(range);
     this.#writer = new LmdbWriter(
       environment,
       meta,
       {
         write: (works) => this.#write(works),
+        note: () => encodeAhead(this.#hasher, this.#ahead.all),
         writeBackground: () => this.#releaseSlice(),
       },
       {
@@ -95,9 +106,15 @@ class LmdbStateFile implements StateFile {
     }
   }
 
-  write(checkpoint: Checkpoint): void {
-    const { bytes, keyCount } = checkpoint.table;
-    this.#writer.submit({ ...checkpoint, bytes, puts: keyCount });
+  orphans(): readonly Uint8Array[] {
+    return this.#ahead.all.flatMap(({ from, to }) =>
+      storedKeys(this.#table, from, to, Number.POSITIVE_INFINITY),
+    );
+  }
+
+  write(write: TableWrite): void {
+    const { bytes, keyCount } = write.table;
+    this.#writer.submit({ ...write, bytes, puts: keyCount });
   }
 
   assertOpen(): void {
@@ -111,6 +128,7 @@ class LmdbStateFile implements StateFile {
   snapshot(): StateSnapshot | undefined {
     if (this.#snapshots.size >= storageTuning.snapshotsMax) return undefined;
     const snapshot = new LmdbStateSnapshot(this.#environment, this.#table, this.#hasher, {
+      meta: this.#meta,
       timers: this.#timers,
       fileBytes: () => this.#environment.fileBytes(),
       mayGrow: this.#mayGrow,
@@ -132,16 +150,24 @@ class LmdbStateFile implements StateFile {
   }
 
   /** Inside a transaction that is held open over turns. The tables stay in front of it until it is durable. */
-  *#write(checkpoints: readonly Checkpoint[]): Generator<number> {
+  *#write(writes: readonly TableWrite[]): Generator<number> {
     const restsUntil = performance.now() + stateRestsMsMax;
-    for (const { table, isUrgent } of checkpoints) {
-      const next = table.walk(undefined, false);
-      while (this.#writeSlice(table, next)) yield isUrgent() ? 0 : this.#restMs(restsUntil);
+    for (const { table, ahead, isUrgent } of writes) {
+      const walks = ahead?.flatMap((range) => (this.#claim(range) ? [table.ahead(range)] : []));
+      for (const next of walks ?? [table.remaining()]) {
+        while (this.#writeSlice(table, next)) yield isUrgent() ? 0 : this.#restMs(restsUntil);
+      }
+      if (ahead === undefined) this.#ahead.take();
     }
   }
 
+  /** Only what was empty can be taken back by removing all that is in it. */
+  #claim(range: KeyRange): boolean {
+    return storedKeys(this.#table, range.from, range.to, 1).length === 0 && this.#ahead.add(range);
+  }
+
   /** True if more is to come. */
-  #writeSlice(table: MemoryTable, next: () => number): boolean {
+  #writeSlice(table: TableWrite['table'], next: () => number): boolean {
     const slice = new Slice(stateSliceMs);
     // Inside a transaction LMDB has copied key and value when `put` returns.
     const take = (bytes: number): Uint8Array => this.#scratch.take(bytes);

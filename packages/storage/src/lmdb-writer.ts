@@ -1,5 +1,6 @@
 import { assert } from '@flotilla/base';
 import type { Timers } from '@flotilla/ports';
+import { commitCounter, putCommit } from './commit-record.ts';
 import { FileRoom, type RoomKind } from './file-room.ts';
 import type { LmdbEnvironment, LmdbTable } from './lmdb-environment.ts';
 
@@ -16,6 +17,8 @@ export interface WriterClient<Work extends WriterWork> {
    * loop may have its turn, with the transaction held open: how many ms it can spare.
    */
   write(works: readonly Work[]): Generator<number> | undefined;
+  /** Asked at the end of every transaction: what to store with its number. */
+  note?(): Uint8Array;
   /** All of them are durable. Runs before their callbacks. */
   durable?(works: readonly Work[]): void;
   /** A transaction of its own that nobody waits for, asked for with `requestBackground`; yields as `write` does. */
@@ -29,7 +32,6 @@ export interface TransactionLimits {
 }
 
 const CAUSE_MS_MAX = 100;
-const COUNTER_KEY = new TextEncoder().encode('commit');
 
 /**
  * Turns commits into LMDB transactions. One transaction runs at a time, and what is handed over meanwhile
@@ -58,7 +60,7 @@ export class LmdbWriter<Work extends WriterWork> {
   #grewLast = false;
   #closing: (() => void) | undefined;
   #closed = false;
-  #counter = 0;
+  #counter: number;
 
   constructor(
     environment: LmdbEnvironment,
@@ -89,8 +91,7 @@ export class LmdbWriter<Work extends WriterWork> {
       () => environment.usedBytes(),
       () => ready?.() !== false && mayGrow?.() !== false,
     );
-    const counter = meta.get(COUNTER_KEY);
-    if (counter !== undefined) this.#counter = readCounter(counter);
+    this.#counter = commitCounter(meta) ?? 0;
   }
 
   get failure(): Error | undefined {
@@ -200,7 +201,7 @@ export class LmdbWriter<Work extends WriterWork> {
     this.#running = true;
     const counter = this.#counter + 1;
     const count = (): void => {
-      this.#meta.put(COUNTER_KEY, writeCounter(counter));
+      putCommit(this.#meta, counter, this.#client.note?.());
     };
     const promise = this.#sliced
       ? this.#environment.transaction(function* () {
@@ -254,8 +255,7 @@ export class LmdbWriter<Work extends WriterWork> {
   #canary(counter: number): Error | undefined {
     try {
       this.#environment.refresh();
-      const stored = this.#meta.get(COUNTER_KEY);
-      const found = stored === undefined ? undefined : readCounter(stored);
+      const found = commitCounter(this.#meta);
       if (found === counter) return undefined;
       return new Error(`commit ${counter} to ${this.#environment.path} is not there: the file says ${found}`);
     } catch (cause) {
@@ -277,14 +277,4 @@ export class LmdbWriter<Work extends WriterWork> {
     this.#room.close();
     this.#closing();
   }
-}
-
-function writeCounter(value: number): Uint8Array {
-  const bytes = new Uint8Array(8);
-  new DataView(bytes.buffer).setFloat64(0, value);
-  return bytes;
-}
-
-function readCounter(bytes: Uint8Array): number {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getFloat64(0);
 }

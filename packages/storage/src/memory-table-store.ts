@@ -2,7 +2,7 @@ import { must } from '@flotilla/base';
 import type { StateSnapshot, StateView, Timers } from '@flotilla/ports';
 import type { MemoryStateStore } from './memory-state-store.ts';
 import { NO_ITEM } from './table/key-index.ts';
-import { type Checkpoint, type StateFile, TableStateStore } from './table/table-state-store.ts';
+import { type StateFile, TableStateStore, type TableWrite } from './table/table-state-store.ts';
 
 /** Few keys and long rests, so that faults meet checkpoints that are half written. */
 const SLICE_KEYS = 16;
@@ -30,7 +30,7 @@ class MemoryFile implements StateFile {
   hasFailed = false;
   readonly #disk: MemoryStateStore;
   readonly #timers: Timers;
-  readonly #queue: Checkpoint[] = [];
+  readonly #queue: TableWrite[] = [];
 
   constructor(disk: MemoryStateStore, timers: Timers) {
     this.#disk = disk;
@@ -57,34 +57,45 @@ class MemoryFile implements StateFile {
   /** It is never closed, and the disk asserts that its process lives. */
   assertOpen(): void {}
 
-  write(checkpoint: Checkpoint): void {
-    if (this.#queue.push(checkpoint) === 1) this.#begin();
+  /** What goes ahead stays in the open transaction of the disk, which ends with its process. */
+  orphans(): readonly Uint8Array[] {
+    return [];
+  }
+
+  write(write: TableWrite): void {
+    if (this.#queue.push(write) === 1) this.#begin();
   }
 
   #begin(): void {
-    const [checkpoint] = this.#queue;
-    if (checkpoint === undefined) return;
-    this.#timers.soon(() => this.#writeSlice(checkpoint, checkpoint.table.walk(undefined, false)));
+    const [write] = this.#queue;
+    if (write === undefined) return;
+    const { table, ahead } = write;
+    this.#timers.soon(() =>
+      this.#writeSlice(write, ahead?.map((range) => table.ahead(range)) ?? [table.remaining()]),
+    );
   }
 
-  #writeSlice(checkpoint: Checkpoint, next: () => number): void {
-    const { table } = checkpoint;
-    for (let count = 0; count < SLICE_KEYS; count++) {
-      const item = next();
+  #writeSlice(write: TableWrite, walks: (() => number)[]): void {
+    const { table } = write;
+    for (let count = 0; count < SLICE_KEYS && walks[0] !== undefined; count++) {
+      const item = walks[0]();
       if (item === NO_ITEM) {
-        this.#disk.commit((failure) => this.#ended(checkpoint, failure));
-        return;
+        walks.shift();
+        continue;
       }
       const value = table.value(item);
       if (value === undefined) this.#disk.delete(table.key(item));
       else this.#disk.put(table.key(item), value);
     }
-    this.#timers.set(checkpoint.isUrgent() ? 0 : REST_MS, () => this.#writeSlice(checkpoint, next));
+    if (walks.length > 0)
+      this.#timers.set(write.isUrgent() ? 0 : REST_MS, () => this.#writeSlice(write, walks));
+    else if (write.ahead === undefined) this.#disk.commit((failure) => this.#ended(write, failure));
+    else this.#ended(write, undefined);
   }
 
-  #ended(checkpoint: Checkpoint, failure: Error | undefined): void {
-    this.hasFailed = failure !== undefined;
-    checkpoint.done(failure);
+  #ended(write: TableWrite, failure: Error | undefined): void {
+    this.hasFailed ||= failure !== undefined;
+    write.done(failure);
     this.#queue.shift();
     this.#begin();
   }

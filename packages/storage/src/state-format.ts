@@ -1,5 +1,6 @@
-import { CorruptionError, hexEncode } from '@flotilla/base';
+import { CorruptionError, EMPTY_BYTES, hexEncode, Reader, Writer } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
+import type { KeyRange } from './key-ranges.ts';
 
 /**
  * Stored form of state values: a checksum over key and value (4 bytes, little endian), then the value. The key
@@ -30,19 +31,52 @@ export function encodeState(
 
 /** The value inside, as a view. */
 export function decodeState(hasher: Hasher, key: Uint8Array, bytes: Uint8Array): Uint8Array {
-  const value = bytes.subarray(SUM_BYTES);
-  if (bytes.length >= SUM_BYTES) {
-    const b = bytes as { readonly [at: number]: number };
-    const stored = ((b[0] as number) | ((b[1] as number) << 8) | ((b[2] as number) << 16)) >>> 0;
-    const sum = (stored + (b[3] as number) * 0x100_0000) >>> 0;
-    if (sum === checksum(hasher, key, value)) return value;
-  }
+  const value = verified(hasher, key, bytes);
+  if (value !== undefined) return value;
   const place = hexEncode(key.subarray(0, TOLD_KEY_BYTES));
   throw new CorruptionError(
     `state: the checksum of a value whose key begins with ${place} does not fit; the disk returned other bytes ` +
       'than were written. The replica must not answer; it is to be replaced under a new raft id',
     { place },
   );
+}
+
+/** The ranges that are written ahead of a checkpoint, as a value without a key: each bound after its length (u16). */
+export function encodeAhead(hasher: Hasher, ranges: readonly KeyRange[]): Uint8Array {
+  if (ranges.length === 0) return EMPTY_BYTES;
+  const out = new Writer(256);
+  for (const bound of ranges.flatMap(({ from, to }) => [from, to])) {
+    out.u16(bound.length);
+    out.raw(bound);
+  }
+  return encodeState((bytes) => new Uint8Array(bytes), hasher, EMPTY_BYTES, out.take());
+}
+
+/** The bounds are views. Throws `CorruptionError`. */
+export function decodeAhead(hasher: Hasher, note: Uint8Array): readonly KeyRange[] {
+  if (note.length === 0) return [];
+  const bounds = verified(hasher, EMPTY_BYTES, note);
+  if (bounds === undefined) {
+    throw new CorruptionError(
+      'state: the record of the last commit is damaged, so it is not known which records belong to the last checkpoint',
+      {},
+    );
+  }
+  const ranges: KeyRange[] = [];
+  for (const from = new Reader(bounds); from.remaining > 0; ) {
+    ranges.push({ from: from.raw(from.u16()), to: from.raw(from.u16()) });
+  }
+  return ranges;
+}
+
+/** The value inside, if its checksum fits. */
+function verified(hasher: Hasher, key: Uint8Array, bytes: Uint8Array): Uint8Array | undefined {
+  if (bytes.length < SUM_BYTES) return undefined;
+  const value = bytes.subarray(SUM_BYTES);
+  const b = bytes as { readonly [at: number]: number };
+  const stored = ((b[0] as number) | ((b[1] as number) << 8) | ((b[2] as number) << 16)) >>> 0;
+  const sum = (stored + (b[3] as number) * 0x100_0000) >>> 0;
+  return sum === checksum(hasher, key, value) ? value : undefined;
 }
 
 /** Two hashes, since key and value do not lie side by side; the factor keeps them from trading places. */

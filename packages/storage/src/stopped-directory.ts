@@ -2,14 +2,16 @@ import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { CorruptionError, Xxh64 } from '@flotilla/base';
 import type { StateView } from '@flotilla/ports';
+import { commitNote } from './commit-record.ts';
 import { checkSentinel, noSentinel } from './data-directory.ts';
 import { DataLock } from './data-lock.ts';
 import { DataDirectoryError } from './errors.ts';
 import { type IdentityFile, readIdentity, type StoreIdentity } from './identity.ts';
+import { type KeyRange, outside } from './key-ranges.ts';
 import type { LmdbTable } from './lmdb-environment.ts';
 import type { Visit } from './lmdb-range.ts';
 import { LmdbReader } from './lmdb-reader.ts';
-import { decodeState } from './state-format.ts';
+import { decodeAhead, decodeState } from './state-format.ts';
 import { type StoredLog, storedLogs } from './stored-logs.ts';
 
 /**
@@ -150,11 +152,17 @@ class SoundView implements StateView {
   readonly #records: LmdbTable;
   readonly #hasher = new Xxh64();
   readonly #damaged: (why: CorruptionError) => void;
+  /** Written ahead of a checkpoint that never came. */
+  readonly #ahead: readonly KeyRange[];
 
   constructor(reader: LmdbReader, records: LmdbTable, damaged: (why: CorruptionError) => void) {
     this.#reader = reader;
     this.#records = records;
     this.#damaged = damaged;
+    const meta = this.#attempt(() => reader.table('meta'));
+    const ahead =
+      meta && this.#attempt(() => reader.guard(() => decodeAhead(this.#hasher, commitNote(meta))));
+    this.#ahead = ahead ?? [];
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
@@ -172,7 +180,7 @@ class SoundView implements StateView {
     visit: Visit,
     options?: { readonly reverse?: boolean },
   ): void {
-    const pairs = this.#reader.range(this.#records, from, to, options?.reverse);
+    const pairs = outside(this.#ahead, this.#reader.range(this.#records, from, to, options?.reverse));
     for (;;) {
       const next = this.#attempt(() => pairs.next());
       if (next === undefined || next.done === true) return;

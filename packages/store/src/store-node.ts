@@ -9,7 +9,6 @@ import {
   type ClusterOverview,
   type ConfigSummary,
   FrameKind,
-  isPageEntry,
   limits,
   type MoveProgress,
   makeSession,
@@ -100,7 +99,6 @@ export class StoreNode {
     this.host = new Host(ports, {
       machines: (group, prefix) => this.#machine(group, prefix),
       spares: ({ gid }, data) => gid === 0 || sparesRoom(data),
-      isPage: ({ gid }, data) => gid !== 0 && isPageEntry(data),
       ...(options.tuning === undefined ? {} : { tuning: options.tuning }),
       onFatal: options.onFatal,
       onTurnEnd: () => this.#turnEnd(),

@@ -2,7 +2,7 @@ import { DecodeError, utf8Encode, Writer } from '@flotilla/base';
 import { expect, test } from 'vitest';
 import { blankCommand, Op, writeCommand } from './commands.ts';
 import { beginEntry, EntryBody, writeBatchHead } from './entry.ts';
-import { entryParts, isPageEntry, sparesRoom } from './entry-parts.ts';
+import { entryParts, sparesRoom } from './entry-parts.ts';
 import { MoveStep, writeMoveEntry } from './move-entries.ts';
 import { steps } from './testing/move-samples.ts';
 import { writeTimeBody } from './time-entries.ts';
@@ -48,16 +48,6 @@ test('what brings data needs room, and all else goes on while a disk is nearly f
   expect(needing.map((entry) => entryParts(entry)[0]?.name)).toEqual(['importChunk']);
   expect(sparesRoom(batch)).toBe(false);
   expect(sparesRoom(new Uint8Array(0))).toBe(true);
-});
-
-test('pages of shards are told from all other entries', () => {
-  const pages = [
-    batch,
-    ...steps.map((step) => entryOf(EntryBody.move, 0, (out) => writeMoveEntry(out, step))),
-  ]
-    .filter(isPageEntry)
-    .map((entry) => entryParts(entry)[0]?.name);
-  expect(pages).toEqual(['importChunk']);
 });
 
 test('an entry without data has no parts, and one that nobody would execute cannot be read', () => {

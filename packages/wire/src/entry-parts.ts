@@ -56,13 +56,6 @@ export function entryParts(entry: Uint8Array): readonly EntryPart[] {
   }
 }
 
-/** True for an entry of a data group that brings a page of a shard. */
-export function isPageEntry(entry: Uint8Array): boolean {
-  const { format, kind, bodyAt } = readEntryHead(entry);
-  if (format !== ENTRY_FORMAT || kind !== EntryBody.move) return false;
-  return readMoveEntry(new Reader(entry, bodyAt)).step === MoveStep.importChunk;
-}
-
 /** True for an entry of a data group that goes on while a disk is nearly full. */
 export function sparesRoom(entry: Uint8Array): boolean {
   return !entryParts(entry).some(({ name }) => takesRoom.has(name));

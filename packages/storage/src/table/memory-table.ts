@@ -1,3 +1,4 @@
+import type { KeyRange } from '../key-ranges.ts';
 import { KeyIndex, NO_ITEM } from './key-index.ts';
 import { KeyOrder } from './key-order.ts';
 import { PackedKey } from './packed-key.ts';
@@ -12,7 +13,10 @@ const DELETED = -1;
 /** … or the table says nothing about it, because its only write went to the next table. */
 const UNWRITTEN = -2;
 
-const carried = new PackedKey();
+/** In place of a transaction: the file has this value already. */
+const AHEAD = -1;
+
+const packed = new PackedKey();
 
 /**
  * The newest write of each key since the last checkpoint began. A key that is written again takes no more memory, and
@@ -88,7 +92,7 @@ export class MemoryTable {
     const replaced = this.#replaced;
     for (let at = 0; at < this.#replacedEnd; at += 3) {
       const item = replaced[at] as number;
-      next.write(carried.set(this.key(item)), this.value(item));
+      next.write(packed.set(this.key(item)), this.value(item));
       this.#free(this.#keys.field(item, Field.cell), this.#keys.field(item, Field.length));
       this.#keys.setField(item, Field.cell, replaced[at + 1] as number);
       this.#keys.setField(item, Field.length, replaced[at + 2] as number);
@@ -105,6 +109,37 @@ export class MemoryTable {
     return () => {
       for (let step = items.next(); step.done !== true; step = items.next()) {
         if (this.#isWritten(step.value[0])) return step.value[0];
+      }
+      return NO_ITEM;
+    };
+  }
+
+  /** As `walk`: what the checkpoint of this table has to write. */
+  remaining(): () => number {
+    const next = this.walk(undefined, false);
+    return () => {
+      let item = next();
+      while (item !== NO_ITEM && this.#keys.field(item, Field.transaction) === AHEAD) item = next();
+      return item;
+    };
+  }
+
+  /**
+   * As `walk`, but the table may change meanwhile: the committed values of the range. Whoever is given one puts it into the
+   * file at once, for it is not `remaining` any more unless its key is written again.
+   */
+  ahead({ from, to }: KeyRange): () => number {
+    const end = this.walk(packed.set(to), false)();
+    const next = this.walk(packed.set(from), false);
+    const items: number[] = [];
+    for (let item = next(); item !== end; item = next()) items.push(item);
+    items.reverse();
+    return () => {
+      for (let item = items.pop(); item !== undefined; item = items.pop()) {
+        const isOpen = this.#keys.field(item, Field.transaction) === this.#transaction;
+        if (isOpen || this.#keys.field(item, Field.length) < 0) continue;
+        this.#keys.setField(item, Field.transaction, AHEAD);
+        return item;
       }
       return NO_ITEM;
     };

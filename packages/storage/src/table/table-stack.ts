@@ -29,7 +29,7 @@ export class TableStack {
   #spare: MemoryTable | undefined;
   readonly #key = new PackedKey();
 
-  get active(): Pick<MemoryTable, 'keyCount' | 'bytes' | 'commit'> {
+  get active(): Omit<MemoryTable, 'write' | 'seal' | 'clear'> {
     return this.#active;
   }
 

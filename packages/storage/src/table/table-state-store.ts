@@ -1,13 +1,20 @@
 import { assert, compareBytes } from '@flotilla/base';
 import type { CommitUrgency, StateSnapshot, StateStore, StateView, Timers } from '@flotilla/ports';
 import { CheckpointPace } from '../checkpoint-pace.ts';
+import type { KeyRange } from '../key-ranges.ts';
 import { checkpointLimits, keyBytesMax } from '../limits.ts';
+import { FilledRanges } from './filled-ranges.ts';
 import type { MemoryTable } from './memory-table.ts';
 import { type Stored, TableStack } from './table-stack.ts';
 
-/** A sealed table on its way to the disk. */
-export interface Checkpoint {
-  readonly table: MemoryTable;
+/** A checkpoint on its way to the disk, or a part that goes ahead of it. */
+export interface TableWrite {
+  readonly table: Pick<MemoryTable, 'bytes' | 'keyCount' | 'key' | 'value' | 'remaining' | 'ahead'>;
+  /**
+   * Undefined for the checkpoint. Of these ranges the file takes those that it likes, and until the checkpoint is durable
+   * neither a snapshot nor a restart shows them (decision 45).
+   */
+  readonly ahead: readonly KeyRange[] | undefined;
   /** Somebody waits for it, or the next one is due already. */
   readonly isUrgent: () => boolean;
   readonly done: (failure: Error | undefined) => void;
@@ -16,15 +23,15 @@ export interface Checkpoint {
 /** Where checkpoints go. Its reads may show any part of a checkpoint that is being written. */
 export interface StateFile extends Stored, Pick<StateStore, 'snapshot' | 'release'> {
   /** Each becomes durable whole and in order, and none after a failure. */
-  write(checkpoint: Checkpoint): void;
+  write(write: TableWrite): void;
+  /** At a start: the keys that were written ahead of a checkpoint that never came. */
+  orphans(): Iterable<Uint8Array>;
   /** A commit now would be a fault of the caller otherwise. */
   assertOpen(): void;
   readonly hasFailed: boolean;
 }
 
-interface Release {
-  readonly from: Uint8Array;
-  readonly to: Uint8Array;
+interface Release extends KeyRange {
   /** Transactions up to this one may have written into the range. */
   readonly after: number;
 }
@@ -37,13 +44,15 @@ export class TableStateStore implements StateStore {
   readonly #file: StateFile;
   readonly #pace: CheckpointPace;
   readonly #memory = new TableStack();
+  readonly #filled: FilledRanges;
   readonly #releases: Release[] = [];
   /** Of the keys and values of the open transaction. */
   #openBytes = 0;
   /** Commits that no checkpoint has taken yet. */
-  #gathered: Checkpoint['done'][] = [];
+  #gathered: TableWrite['done'][] = [];
   #transaction = 1;
   #durableTransaction = 0;
+  #isWritingAhead = false;
   #visiting = false;
   #writeBack: (() => void) | undefined;
 
@@ -54,8 +63,14 @@ export class TableStateStore implements StateStore {
       timers,
       paceMs,
       () => this.#memory.active.bytes,
-      () => this.#checkpointIfDue(),
+      () => this.#writeIfDue(),
     );
+    // Replicas get the same pages at the same time, and must not all write them at once.
+    const share = paceMs / checkpointLimits.paceMs;
+    this.#filled = new FilledRanges(Math.max(1, share * checkpointLimits.aheadBytesMin));
+    // The table hides them, and its checkpoint removes them: a start needs no write of its own.
+    for (const key of file.orphans()) this.#memory.write(key, undefined);
+    this.#memory.active.commit();
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
@@ -93,6 +108,11 @@ export class TableStateStore implements StateStore {
     for (const key of keys) this.#add(key, undefined);
   }
 
+  filled(from: Uint8Array, to: Uint8Array, bytes: number): void {
+    const areKeys = from.length <= keyBytesMax && to.length <= keyBytesMax;
+    if (areKeys && compareBytes(from, to) < 0) this.#filled.add({ from, to }, bytes);
+  }
+
   beforeCommit(writeBack: () => void): void {
     this.#writeBack = writeBack;
   }
@@ -101,11 +121,12 @@ export class TableStateStore implements StateStore {
     this.#file.assertOpen();
     this.#writeBack?.();
     this.#memory.active.commit();
+    this.#filled.commit();
     this.#transaction++;
     this.#gathered.push(done);
     this.#pace.committed(this.#openBytes, urgency);
     this.#openBytes = 0;
-    this.#checkpointIfDue();
+    this.#writeIfDue();
   }
 
   snapshot(): StateSnapshot | undefined {
@@ -148,14 +169,28 @@ export class TableStateStore implements StateStore {
     this.#openBytes += key.length + (value?.length ?? 0);
   }
 
-  #checkpointIfDue(): void {
+  #writeIfDue(): void {
     if (this.#gathered.length === 0) return;
     const { active, sealedCount } = this.#memory;
     const isFull = active.keyCount >= checkpointLimits.putsMax || active.bytes >= checkpointLimits.bytesMax;
     // While the disk is busy with one table, the next loses nothing by gathering on.
-    const isDue = sealedCount === 0 && (this.#pace.isDue || this.#pace.isBulk);
+    const isDue = sealedCount === 0 && this.#pace.isDue;
     // After a failure the file answers with it at once.
     if (isFull || isDue || this.#file.hasFailed) this.#checkpoint();
+    else if (sealedCount === 0 && !this.#isWritingAhead && this.#filled.isDue) this.#writeAhead();
+  }
+
+  #writeAhead(): void {
+    this.#isWritingAhead = true;
+    this.#file.write({
+      table: this.#memory.active,
+      ahead: this.#filled.take(),
+      isUrgent: () => this.#filled.isDue,
+      done: () => {
+        this.#isWritingAhead = false;
+        this.#writeIfDue();
+      },
+    });
   }
 
   #checkpoint(): void {
@@ -164,9 +199,11 @@ export class TableStateStore implements StateStore {
     const { isAwaited } = this.#pace;
     const table = this.#memory.seal();
     this.#gathered = [];
+    this.#filled.take();
     this.#pace.begun();
     this.#file.write({
       table,
+      ahead: undefined,
       isUrgent: () => isAwaited || (this.#gathered.length > 0 && this.#pace.isDue),
       done: (failure) => {
         if (failure === undefined) {
@@ -175,7 +212,7 @@ export class TableStateStore implements StateStore {
           this.#releaseDurable();
         }
         for (const done of commits) done(failure);
-        this.#checkpointIfDue();
+        this.#writeIfDue();
       },
     });
   }

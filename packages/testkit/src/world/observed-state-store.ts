@@ -5,6 +5,8 @@ import { StateDigests } from './state-digests.ts';
 import type { StoreWatch } from './store-watch.ts';
 
 const NOTHING = new Uint8Array(0);
+/** Simulated shards are tiny: by their true size none would be written ahead of its checkpoint. */
+const FILLED_SCALE = 1_000;
 
 /** Damage is for the store to meet: the digests are made of what was written. */
 type Inner = StateStore & Pick<MemoryStateStore, 'raw'>;
@@ -55,6 +57,10 @@ export class ObservedStateStore implements StateStore {
     });
     this.#digests.drop(from, to);
     this.#inner.deleteRange(from, to);
+  }
+
+  filled(from: Uint8Array, to: Uint8Array, bytes: number): void {
+    this.#inner.filled?.(from, to, FILLED_SCALE * bytes);
   }
 
   beforeCommit(writeBack: () => void): void {

@@ -1,0 +1,174 @@
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
+import { EMPTY_BYTES, must, VirtualTime, Xxh64 } from '@flotilla/base';
+import type { StateView } from '@flotilla/ports';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { commitCounter, commitNote, putCommit } from './commit-record.ts';
+import { checkpointLimits, storageTuning } from './limits.ts';
+import { LmdbEnvironment } from './lmdb-environment.ts';
+import { type TemporaryDirectory, temporaryDirectory } from './lmdb-harness.ts';
+import { LmdbStateStore } from './lmdb-state-store.ts';
+import { openStoppedState } from './stopped-directory.ts';
+
+const byte = (value: number): Uint8Array => Uint8Array.of(value);
+
+/** Keys and values are one byte each. */
+function contents(view: StateView): Record<number, number | undefined> {
+  const found: Record<number, number | undefined> = {};
+  view.scan(EMPTY_BYTES, undefined, (key, value) => {
+    found[key[0] as number] = value[0];
+    return true;
+  });
+  return found;
+}
+
+/** A store whose time stands still, so that it makes the checkpoints that it is told to. */
+class Bench {
+  readonly timers = new VirtualTime();
+  readonly store: LmdbStateStore;
+  readonly #environment: LmdbEnvironment;
+  readonly #transactions;
+
+  constructor(path: string) {
+    const environment = new LmdbEnvironment(join(path, 'state'));
+    this.#environment = environment;
+    this.#transactions = vi.spyOn(environment, 'transaction');
+    this.store = new LmdbStateStore(environment, environment.table('meta'), {
+      timers: this.timers,
+      hasher: new Xxh64(),
+    });
+    onTestFinished(() => this.store.close());
+  }
+
+  checkpoint(): Promise<unknown> {
+    return new Promise((resolve) => this.store.commit(resolve, 'soon'));
+  }
+
+  /** Commits the value 1 for each key of [from, to). */
+  fill(from: number, to: number, bytes = checkpointLimits.aheadBytesMin): void {
+    for (let key = from; key < to; key++) this.store.put(byte(key), byte(1));
+    this.store.filled(byte(from), byte(to), bytes);
+    this.store.commit(() => {});
+  }
+
+  /** Until the transaction that `begin` asks for is durable. */
+  async written(begin: () => void): Promise<void> {
+    const count = this.#transactions.mock.calls.length;
+    begin();
+    await vi.waitFor(() => expect(this.#transactions).toHaveResolvedTimes(count + 1), {
+      interval: 1,
+      timeout: 20_000,
+    });
+  }
+
+  keysInFile(): unknown[] {
+    return [...this.#environment.table('records').getKeys({ start: byte(0) })].map((key) => key[0]);
+  }
+
+  /** What a crash now would leave. */
+  image(): string {
+    const path = join(this.#environment.path, '..', 'image');
+    cpSync(join(this.#environment.path, 'data.mdb'), join(path, 'state', 'data.mdb'));
+    return path;
+  }
+}
+
+let directory: TemporaryDirectory;
+beforeEach(() => {
+  directory = temporaryDirectory();
+});
+afterEach(() => directory.remove());
+
+/** Keys 9 and 14 are in a checkpoint, and those from 10 to 13 have gone ahead of the next. */
+async function ahead(): Promise<Bench> {
+  const bench = new Bench(directory.path);
+  for (const key of [9, 14]) bench.store.put(byte(key), byte(0));
+  await bench.checkpoint();
+  const half = checkpointLimits.aheadBytesMin / 2;
+  bench.store.put(byte(9), byte(1));
+  bench.store.put(byte(1), byte(1));
+  bench.fill(10, 12, half);
+  await bench.written(() => bench.fill(12, 14, half));
+  return bench;
+}
+
+const checkpointed = { 9: 0, 14: 0 };
+
+test('filled ranges reach the file before their checkpoint, and nothing else does', async () => {
+  expect((await ahead()).keysInFile()).toEqual([9, 10, 11, 12, 13, 14]);
+});
+
+test('a snapshot does not show them, also after their checkpoint has come', async () => {
+  const bench = await ahead();
+  const snapshot = must(bench.store.snapshot(), 'a snapshot');
+  await bench.checkpoint();
+  expect(contents(snapshot)).toEqual(checkpointed);
+  expect(snapshot.get(byte(10))).toBeUndefined();
+  expect(bench.store.snapshot()?.get(byte(10))).toEqual(byte(1));
+});
+
+test('a look into the directory of a crashed store does not show them', async () => {
+  const stopped = await openStoppedState((await ahead()).image());
+  expect(contents(stopped.view(() => expect.unreachable()))).toEqual(checkpointed);
+  await stopped.close();
+});
+
+test('a crash takes them back, and the next checkpoint removes those that were not written again', async () => {
+  const next = new Bench((await ahead()).image());
+  expect(contents(next.store)).toEqual(checkpointed);
+  next.store.put(byte(11), byte(2));
+  await next.checkpoint();
+  expect(next.keysInFile()).toEqual([9, 11, 14]);
+  expect(contents(new Bench(next.image()).store)).toEqual({ ...checkpointed, 11: 2 });
+});
+
+test('so does a second crash, after a transaction that was no checkpoint', async () => {
+  const next = new Bench((await ahead()).image());
+  next.store.release(byte(14), byte(15));
+  await next.written(() => next.timers.advance(storageTuning.releaseDelayMs));
+  expect(contents(new Bench(next.image()).store)).toEqual({ 9: 0 });
+});
+
+test('the checkpoint keeps them, with what has happened to them since', async () => {
+  const bench = await ahead();
+  bench.store.put(byte(10), byte(2));
+  bench.store.delete(byte(11));
+  await bench.checkpoint();
+  expect(contents(new Bench(bench.image()).store)).toEqual({ 1: 1, 9: 1, 10: 2, 12: 1, 13: 1, 14: 0 });
+});
+
+test('a range that was not empty waits for its checkpoint', async () => {
+  const bench = await ahead();
+  await bench.written(() => bench.fill(14, 17));
+  expect(contents(new Bench(bench.image()).store)).toEqual(checkpointed);
+});
+
+test('what the open transaction wrote into the range goes neither ahead nor with the checkpoint', async () => {
+  const bench = await ahead();
+  await bench.written(() => {
+    bench.store.filled(byte(22), byte(23), 0);
+    bench.fill(20, 22);
+    for (const key of [21, 22]) bench.store.put(byte(key), byte(2));
+  });
+  await bench.written(() => bench.timers.advance(checkpointLimits.paceMs));
+  const { store } = new Bench(bench.image());
+  expect([20, 21, 22].map((key) => store.get(byte(key))?.[0])).toEqual([1, 1, undefined]);
+});
+
+test('of very many ranges sixteen go ahead, and the checkpoint has all', async () => {
+  const bench = await ahead();
+  for (let key = 20; key < 60; key += 2) await bench.written(() => bench.fill(key, key + 1));
+  expect(bench.keysInFile()).toHaveLength(6 + 15);
+  await bench.checkpoint();
+  expect(bench.keysInFile()).toHaveLength(7 + 20);
+});
+
+test('a damaged bound removes nothing: the store does not open', async () => {
+  const environment = new LmdbEnvironment(join((await ahead()).image(), 'state'));
+  const meta = environment.table('meta');
+  const note = commitNote(meta).fill(15, -1);
+  await environment.batch(() => putCommit(meta, commitCounter(meta) ?? 0, note));
+  const options = { timers: new VirtualTime(), hasher: new Xxh64() };
+  expect(() => new LmdbStateStore(environment, meta, options)).toThrow('last commit is damaged');
+  await environment.close();
+});
