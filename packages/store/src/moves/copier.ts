@@ -58,8 +58,8 @@ export class Copier {
   readonly #closing: Closing;
   /** Who said what is open. */
   #toldBy: StoreId | undefined;
-  /** Who read the piece that is held; undefined if it came another way. */
-  #heldFrom: StoreId | undefined;
+  /** Who read a piece, unless it came another way. */
+  readonly #readBy = new WeakMap<Piece, StoreId>();
   #isAsking = false;
   #isStopped = false;
   #askAfterMs = 0;
@@ -128,15 +128,18 @@ export class Copier {
 
   /** What arrived and had no room may have some now. */
   proposeHeld(source: GroupRecord): void {
-    const piece = this.#line.takeHeld();
-    if (piece === undefined) return;
-    const from = this.#heldFrom;
+    for (let piece = this.#line.takeHeld(); piece !== undefined; piece = this.#line.takeHeld()) {
+      this.#propose(source, piece);
+    }
+  }
+
+  #propose(source: GroupRecord, piece: Piece): void {
     const { pace, propose, world } = this.#parts;
     const sinceMs = world.now();
     propose(piece, (reply) => {
       const isPage = piece.step.step === MoveStep.importChunk;
       if (isPage && reply.fate === StepFate.answered) pace.applied(world.now() - sinceMs);
-      this.#settled(source, from, piece, reply);
+      this.#settled(source, this.#readBy.get(piece), piece, reply);
     });
   }
 
@@ -207,7 +210,6 @@ export class Copier {
     const piece = pieceOfDelta(delta, applied, this.#order, this.#parts.world.hasher);
     if (typeof piece === 'string') return false;
     this.#line.hold(piece);
-    this.#heldFrom = undefined;
     this.proposeHeld(source);
     return true;
   }
@@ -308,7 +310,7 @@ export class Copier {
   #arrived(source: GroupRecord, storeId: StoreId, piece: Piece | Misfit): void {
     if (typeof piece !== 'string') {
       this.#line.hold(piece);
-      this.#heldFrom = storeId;
+      this.#readBy.set(piece, storeId);
       this.proposeHeld(source);
       return;
     }

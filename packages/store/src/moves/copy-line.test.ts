@@ -70,7 +70,7 @@ describe('what arrives from a source', () => {
 });
 
 describe('the line of pieces', () => {
-  test('asks from the end of what is on its way, lets four of them be, and reads one ahead', () => {
+  test('asks from the end of what is on its way, lets four of them be, and reads four ahead', () => {
     const line = new CopyLine();
     for (let next = 1; next <= 4; next++) {
       expect(line.hasRoom).toBe(true);
@@ -78,11 +78,20 @@ describe('the line of pieces', () => {
       line.hold(piece(next - 1, next));
       expect(line.takeHeld()).toBeDefined();
     }
-    expect(line.hasRoom).toBe(true);
-    line.hold(piece(4, 5));
+    for (let next = 5; next <= 8; next++) {
+      expect(line.hasRoom).toBe(true);
+      line.hold(piece(next - 1, next));
+    }
+    expect(line.end(place(0))).toEqual(place(8));
     expect(line.takeHeld()).toBeUndefined();
     expect(line.hasRoom).toBe(false);
     expect(line.isIdle).toBe(false);
+  });
+
+  test('reads nothing behind changes that wait', () => {
+    const line = new CopyLine();
+    line.hold(pieceOfDelta(delta(10, 14), place(3), move, hasher) as Piece);
+    expect(line.hasRoom).toBe(false);
   });
 
   test('takes no more than a megabyte, but always one piece of any size', () => {
@@ -100,6 +109,7 @@ describe('the line of pieces', () => {
     line.takeHeld();
     line.hold(piece(3, 4, 900_000));
     expect(line.takeHeld()).toBeUndefined();
+    line.hold(piece(4, 5, 200_000));
     expect(line.hasRoom).toBe(false);
   });
 

@@ -1,15 +1,15 @@
 import { assert } from '@flotilla/base';
 import { neverRare, type RareBranches } from '@flotilla/ports';
-import { MoveAnswer, type MoveStepReply, StepFate } from '@flotilla/wire';
+import { MoveAnswer, MoveStep, type MoveStepReply, StepFate } from '@flotilla/wire';
 import { type Piece, type Place, samePlace } from './pieces.ts';
 
-/** Pieces proposed and not applied. */
+/** Pieces proposed and not applied. As much may be read ahead: what was committed together makes room together. */
 const PIECES_MAX = 4;
 const BYTES_MAX = 1_048_576;
 
 /**
  * What is on its way into the target's log: pages and deltas in the order in which they will be applied, and
- * one that waits for room. The next question starts where the last of them ends, so that reading, committing
+ * those that wait for room. The next question starts where the last of them ends, so that reading, committing
  * and applying go on side by side. Wherever one of them did not do what it was meant to, the rest is let run
  * out, and the copy goes on from what is applied.
  */
@@ -17,7 +17,7 @@ export class CopyLine {
   readonly #rare: RareBranches;
   readonly #flights: Piece[] = [];
   #bytes = 0;
-  #held: Piece | undefined;
+  #held: Piece[] = [];
   /** Pieces behind one that failed fit no more. */
   #isBroken = false;
 
@@ -26,32 +26,34 @@ export class CopyLine {
   }
 
   get isIdle(): boolean {
-    return this.#flights.length === 0 && this.#held === undefined;
+    return this.#flights.length === 0 && this.#held.length === 0;
   }
 
   /** Where the next question starts; undefined while that is not known. */
   end(applied: Place): Place | undefined {
     if (this.#isBroken) return undefined;
-    return this.#held?.after ?? this.#flights.at(-1)?.after ?? applied;
+    return this.#held.at(-1)?.after ?? this.#flights.at(-1)?.after ?? applied;
   }
 
   /** True if one more question may be asked. */
   get hasRoom(): boolean {
-    // One is read ahead while the line is full, so that reading never waits for committing.
-    return !this.#isBroken && this.#held === undefined;
+    // Changes are the fewer the later they are read, so no more than one delta waits.
+    const arePages = this.#held.every(({ step }) => step.step === MoveStep.importChunk);
+    const heldBytes = this.#held.reduce((sum, { bytes }) => sum + bytes, 0);
+    return !this.#isBroken && arePages && this.#held.length < PIECES_MAX && heldBytes < BYTES_MAX;
   }
 
   /** A piece arrived that starts at the end of the line. */
   hold(piece: Piece): void {
-    assert(this.#held === undefined, 'one question at a time');
-    if (!this.#isBroken) this.#held = piece;
+    assert(this.#held.length < PIECES_MAX, 'nothing is asked for without room');
+    if (!this.#isBroken) this.#held.push(piece);
   }
 
   /** The piece to propose now, if one waits and there is room for it. */
   takeHeld(): Piece | undefined {
-    const piece = this.#held;
+    const [piece] = this.#held;
     if (piece === undefined || (this.#flights.length > 0 && !this.#fits(piece.bytes))) return undefined;
-    this.#held = undefined;
+    this.#held.shift();
     this.#flights.push(piece);
     this.#bytes += piece.bytes;
     return piece;
@@ -65,14 +67,14 @@ export class CopyLine {
     this.#bytes -= piece.bytes;
     const isDone = reply.fate === StepFate.answered && hasArrived(reply.outcome, piece.after);
     if (!isDone) this.#isBroken = true;
-    if (this.#isBroken) this.#held = undefined;
+    if (this.#isBroken) this.#held = [];
     if (this.#flights.length === 0) this.#isBroken = false;
     return isDone;
   }
 
   /** The copy begins again: nothing that was asked for before fits any more. */
   reset(): void {
-    this.#held = undefined;
+    this.#held = [];
     this.#isBroken = this.#flights.length > 0;
   }
 
