@@ -152,6 +152,16 @@ test('after a commit of much the next one waits a moment for more, after one of 
   expect(commits[2]?.writes.length).toBe(2);
 });
 
+test('work that is much already does not wait for more', () => {
+  const { committer, commits } = bench();
+  committer.add(work(1, hostTuning.gatherBytesMin));
+  committer.start();
+  committer.add(work(1, hostTuning.gatherBytesMax));
+  commits[0]?.done();
+  committer.start();
+  expect(commits.length).toBe(2);
+});
+
 test('work that finds the disk idle is committed at once, however large the last commit was', () => {
   const { committer, commits } = bench();
   committer.add(work(1, hostTuning.gatherBytesMin));

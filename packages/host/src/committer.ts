@@ -79,6 +79,8 @@ export class Committer {
   #gatherLeftMs(): number {
     if (this.#rare.take('log-commit-later')) return this.#tuning.gatherMs;
     if (this.#lastBytes < this.#tuning.gatherBytesMin) return 0;
+    const bytes = this.#queue.reduce((sum, { write }) => sum + entriesBytes(write?.entries ?? []), 0);
+    if (bytes >= this.#tuning.gatherBytesMax) return 0;
     return this.#tuning.gatherMs - (this.#now() - this.#endedAt);
   }
 

@@ -26,6 +26,8 @@ export interface HostTuning {
   /** How long after a commit of at least so many bytes of entries work that has waited for it waits for more. */
   readonly gatherMs: number;
   readonly gatherBytesMin: number;
+  /** Work of so many bytes is worth a commit as it is. */
+  readonly gatherBytesMax: number;
   /** A log commit that takes longer hands leadership away … */
   readonly commitSlowMs: number;
   /** … and one that takes longer than this ends the process. */
@@ -82,6 +84,7 @@ export const hostTuning: HostTuning = {
   failoverJitterMs: 2,
   gatherMs: 1,
   gatherBytesMin: 1_024,
+  gatherBytesMax: 131_072,
   commitSlowMs: 3_000,
   commitStuckMs: 20_000,
   readRetryMs: 250,
