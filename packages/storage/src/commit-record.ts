@@ -3,8 +3,8 @@ import type { LmdbTable, LmdbTransaction } from './lmdb-environment.ts';
 import { soundRange } from './lmdb-range.ts';
 
 /**
- * What each transaction leaves in the table `meta`: its number (float64, big endian), and after it a note that holds until
- * the next transaction. Part of the disk format.
+ * What each transaction leaves, of the log in the main table and of the state in `meta`: its number (float64, big endian),
+ * and after it a note that holds until the next transaction. Part of the disk format.
  */
 const COMMIT_KEY = new TextEncoder().encode('commit');
 const COUNTER_BYTES = 8;

@@ -116,7 +116,7 @@ class OpenDirectory implements DataDirectory {
       mayGrow: () => this.disk.vacantBytes() > roomFreeBytesMin,
     };
     const paceMs = statePaceMsOf(expectations.storeId, hasher);
-    this.logStore = sound(path, 'log', () => new LmdbLogStore(log.environment, log.meta, storeOptions));
+    this.logStore = sound(path, 'log', () => new LmdbLogStore(log.environment, storeOptions));
     this.stateStore = sound(
       path,
       'state',

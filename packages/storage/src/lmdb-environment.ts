@@ -43,6 +43,11 @@ export class LmdbEnvironment {
     );
   }
 
+  /** The table that names all others. Every transaction writes its one page, so a small record there costs nothing. */
+  get main(): LmdbTable {
+    return this.#root;
+  }
+
   /** A named table. There is a fixed handful of them, never one per group. */
   table(name: string): LmdbTable {
     return this.#open(name, tableOptions);

@@ -44,11 +44,7 @@ export function temporaryDirectory(): TemporaryDirectory {
 export function openLog(path: string, cacheBytesMax?: number): LmdbLogStore {
   const environment = new LmdbEnvironment(join(path, 'log'));
   const options = { timers: realTimers, hasher: new Xxh64() };
-  return new LmdbLogStore(
-    environment,
-    environment.table('meta'),
-    cacheBytesMax === undefined ? options : { ...options, cacheBytesMax },
-  );
+  return new LmdbLogStore(environment, cacheBytesMax === undefined ? options : { ...options, cacheBytesMax });
 }
 
 export function openState(path: string, paceMs = 0): LmdbStateStore {

@@ -87,7 +87,7 @@ export class LmdbLogStore implements LogStore {
   #writtenBytes = 0;
   #ageTimer: TimerId | undefined;
 
-  constructor(environment: LmdbEnvironment, meta: LmdbTable, options: LmdbLogOptions) {
+  constructor(environment: LmdbEnvironment, options: LmdbLogOptions) {
     this.#environment = environment;
     this.#hasher = options.hasher;
     this.#timers = options.timers;
@@ -104,7 +104,7 @@ export class LmdbLogStore implements LogStore {
     this.#garbage = new LogGarbage(recovered.garbage);
     this.#writer = new LmdbWriter(
       environment,
-      meta,
+      environment.main,
       {
         write: (works) => {
           this.#write(works);

@@ -20,6 +20,15 @@ test('compacted runs go a little faster than new ones come, whatever was written
   expect(taken.map(({ first }) => first)).toEqual(Array.from({ length: 90 }, (_, first) => first));
 });
 
+test('small runs go together, with few of the commits', () => {
+  const garbage = new LogGarbage(runs({ bytes: 200 }));
+  const counts = Array.from({ length: 400 }, () => garbage.takeFor(200, 1).length).filter(
+    (count) => count > 0,
+  );
+  expect(counts).toHaveLength(10);
+  expect(Math.min(...counts)).toBeGreaterThan(40);
+});
+
 test('the runs of a replica that is gone cost nothing of what is due', () => {
   expect(new LogGarbage(runs({})).takeFor(1, 0)).toHaveLength(storageTuning.garbageDeletesMax);
 });

@@ -3,6 +3,8 @@ import type { AbandonedRun } from './log-recovery.ts';
 
 /** A little more goes than comes, so that what waits gets less under any load. */
 const REMOVED_PER_WRITTEN = 1.125;
+/** Removal changes pages at the other end of a log, for one run as many as for a dozen: most small commits do without. */
+const DUE_BYTES_MIN = 8_192;
 
 /**
  * Runs that nothing refers to any more, in the order in which they were left. While the log is written they go at the rate
@@ -29,6 +31,7 @@ export class LogGarbage {
   /** What goes with a transaction that writes so much, in so many puts. */
   takeFor(writtenBytes: number, puts: number): readonly AbandonedRun[] {
     this.#dueBytes += REMOVED_PER_WRITTEN * writtenBytes;
+    if (this.#runs[0]?.bytes !== undefined && this.#dueBytes < DUE_BYTES_MIN) return [];
     const taken = this.#take(this.#dueBytes, storageTuning.garbageDeletesMax + puts);
     for (const { bytes = 0 } of taken) this.#dueBytes -= bytes;
     this.#dueBytes = Math.min(this.#dueBytes, 0);
