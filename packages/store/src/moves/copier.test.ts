@@ -92,8 +92,8 @@ function answer(reply: MoveReply | undefined): void {
   asked.pop()?.answer(reply);
 }
 
-function page(openBytes = 0, next = 5): MoveReply {
-  const head = { moveId: 17, shard: 4, cursor: EMPTY_BYTES, view: 10, next: Uint8Array.of(1, next) };
+function page(openBytes = 0, next = 5, cursor: Uint8Array = EMPTY_BYTES): MoveReply {
+  const head = { moveId: 17, shard: 4, cursor, view: 10, next: Uint8Array.of(1, next) };
   const bytes = sealPage({ ...head, isLast: false, items: new Uint8Array(1_000) }, hasher);
   return { verdict: Verdict.page, openBytes, totalBytes: 5_000, page: bytes };
 }
@@ -367,4 +367,16 @@ describe('a copy', () => {
     answer(page());
     expect(proposed).toEqual([]);
   });
+});
+
+test('a page that was asked for behind one that failed is dropped, and nobody is blamed for it', () => {
+  copier.copy('page', source, start);
+  answer(page());
+  copier.copy('page', source, start);
+  proposed.shift()?.settle({ fate: StepFate.unknown });
+  answer(page(0, 6, Uint8Array.of(1, 5)));
+  expect(proposed).toEqual([]);
+  copier.copy('page', source, start);
+  answer(page());
+  expect(proposed).toHaveLength(1);
 });

@@ -61,6 +61,8 @@ export class Copier {
   /** Who read a piece, unless it came another way. */
   readonly #readBy = new WeakMap<Piece, StoreId>();
   #isAsking = false;
+  /** The line broke since the question was asked: the answer does not begin where the line ends. */
+  #isAnswerStale = false;
   #isStopped = false;
   #askAfterMs = 0;
   #lookAfterMs = 0;
@@ -101,6 +103,7 @@ export class Copier {
   /** The copy begins again, from another base. */
   reset(): void {
     this.#line.reset();
+    this.#isAnswerStale = true;
     this.rounds.restart();
     this.openBytes = undefined;
     this.isCatchingUp = false;
@@ -228,6 +231,7 @@ export class Copier {
       return;
     }
     this.#isAsking = true;
+    this.#isAnswerStale = false;
     calls.ask(storeId, source, question, (reply) => {
       this.#isAsking = false;
       if (this.#isStopped) return;
@@ -309,6 +313,7 @@ export class Copier {
 
   #arrived(source: GroupRecord, storeId: StoreId, piece: Piece | Misfit): void {
     if (typeof piece !== 'string') {
+      if (this.#isAnswerStale) return;
       this.#line.hold(piece);
       this.#readBy.set(piece, storeId);
       this.proposeHeld(source);
@@ -323,6 +328,7 @@ export class Copier {
     const { facts, world } = this.#parts;
     if (reply.fate === StepFate.overloaded) this.#askAfterMs = world.now() + reply.retryAfterMs;
     if (!this.#line.settled(piece, reply)) {
+      this.#isAnswerStale = true;
       // The target found fault with an item, which a sound checksum around it does not show.
       const isRefused = reply.fate === StepFate.answered && from !== undefined;
       if (isRefused) this.#sources.avoid(from, world.now() + SILENT_MS);
