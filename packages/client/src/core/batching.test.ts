@@ -86,6 +86,21 @@ test('after an overload one batch goes first, and one more with each round of an
   expect(rounds).toEqual([4, 1, 2, 3, 4, 4, 4, 2]);
 });
 
+test('a new leader is not spared for the overload of the old one', () => {
+  const harness = new Harness({ groups: [1], batchesInFlightMax: 4, batchCommandsMax: 10 }).warm();
+  const { cluster } = harness;
+  cluster.store('s1').script = () => {
+    if (cluster.writes.length <= 4) return { wait: BatchStatus.overloaded, ms: 20 };
+    cluster.leaders.set(1, 's3');
+    return { notLeader: 's3' };
+  };
+  for (let at = 0; at < 80; at++) harness.write(`key${at}`);
+  harness.time.advance(2_000);
+  const rounds = [...Map.groupBy(cluster.writes, ({ atMs }) => atMs).values()].map(({ length }) => length);
+  // One batch is sent away, and one finds out that the other store leads.
+  expect(rounds).toEqual([4, 1, 1, 4, 3]);
+});
+
 test('a connection carries no more than its limit; the rest waits and goes on with the answers', () => {
   const harness = new Harness({ groups: [1], inFlightMax: 20, batchCommandsMax: 8 }).warm();
   const writes = Array.from({ length: 100 }, (_, at) => harness.write(`key${at}`));
