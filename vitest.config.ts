@@ -53,6 +53,9 @@ export default defineConfig({
         test: {
           ...beside,
           name: 'sim',
+          // Node's own imports cost nothing at each use: simulations take a sixth less time.
+          experimental: { viteModuleRunner: false },
+          execArgv: conditions.map((name) => `--conditions=${name}`),
           include: ['{packages,test,examples}/**/*.sim.test.ts'],
           exclude: [...never, 'test/process/**'],
           testTimeout: 120_000,

@@ -108,6 +108,8 @@ function ensureInstalled() {
 }
 
 function run(args) {
+  // A program that switches the cache on by itself has loaded the TypeScript parser by then: half the time of a command.
+  process.env.NODE_COMPILE_CACHE ??= join(root, 'node_modules', '.cache', 'flotilla', 'compiled');
   const command = [pinnedNode, ['--conditions=flotilla-source', ...args]];
   if (process.execve && !windows) process.execve(pinnedNode, [pinnedNode, ...command[1]], process.env);
 
