@@ -59,7 +59,7 @@ export class Witness {
 
   filled(from: Uint8Array, to: Uint8Array): void {
     // By their true size, few ranges would go ahead of their checkpoint.
-    this.#real.stateStore.filled(from, to, Number.MAX_SAFE_INTEGER);
+    this.#real.stateStore.filled(from, to, 200_000);
   }
 
   commitState(urgency: CommitUrgency): Promise<void> {

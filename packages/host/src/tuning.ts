@@ -26,7 +26,7 @@ export interface HostTuning {
   /** How long after a commit of at least so many bytes of entries work that has waited for it waits for more. */
   readonly gatherMs: number;
   readonly gatherBytesMin: number;
-  /** Work of so many bytes is worth a commit as it is. */
+  /** Work of so many bytes does not begin to wait. */
   readonly gatherBytesMax: number;
   /** A log commit that takes longer hands leadership away … */
   readonly commitSlowMs: number;

@@ -379,7 +379,7 @@ export function stateStoreContract(name: string, open: () => Promise<StateStoreH
             }
           }
           // Hints, most of them false.
-          harness.store.filled?.(bytes(key()), bytes(key()), 1e9);
+          harness.store.filled?.(bytes(key()), bytes(key()), 2 ** random.below(12));
           if (random.chance(0.4)) {
             pending++;
             committed = new Map(model);

@@ -29,6 +29,11 @@ export class CheckpointPace {
     return this.#isAwaited || this.#timer === undefined || this.#bytes >= checkpointLimits.writtenBytesMax;
   }
 
+  /** Of all keys and values since the last checkpoint began. */
+  get writtenBytes(): number {
+    return this.#bytes;
+  }
+
   committed(bytes: number, urgency: CommitUrgency): void {
     this.#bytes += bytes;
     if (urgency === 'soon') this.#isAwaited = true;

@@ -11,7 +11,7 @@ import { DataDirectoryError } from './errors.ts';
 import { writeIdentity } from './identity.ts';
 import { idleLimits } from './limits.ts';
 import { LmdbEnvironment } from './lmdb-environment.ts';
-import { realTimers, type TemporaryDirectory, temporaryDirectory } from './lmdb-harness.ts';
+import { openLog, realTimers, type TemporaryDirectory, temporaryDirectory } from './lmdb-harness.ts';
 
 const identity = { clusterId: 'c-1', storeId: 's1', incarnation: 'aa01' };
 const group = { gid: 1, incarnation: 1 };
@@ -154,6 +154,13 @@ test.each([
 test('data without an identity is refused', async () => {
   await established();
   rmSync(join(path, 'identity.json'));
+  expect((await problem(open())).problem).toBe('identity-missing');
+});
+
+test('so is a log that was written to, even where nothing else is left', async () => {
+  const log = openLog(path);
+  await new Promise((resolve) => log.commit([], resolve));
+  await log.close();
   expect((await problem(open())).problem).toBe('identity-missing');
 });
 

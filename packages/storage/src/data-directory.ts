@@ -2,6 +2,7 @@ import { chmodSync, existsSync, mkdirSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { assert, CorruptionError, type StoreId, Xxh64 } from '@flotilla/base';
 import type { DiskSpace, Hasher, Timers } from '@flotilla/ports';
+import { commitCounter } from './commit-record.ts';
 import { DataLock } from './data-lock.ts';
 import { refuseNetworkFileSystem, SampledDiskSpace } from './disk-space.ts';
 import { DataDirectoryError } from './errors.ts';
@@ -218,6 +219,8 @@ function openEnvironment(
     throw unreadable(path, name, cause);
   }
   checkSentinel(path, name, file, meta);
+  // A log counts its commits outside of `meta`.
+  if (!established && commitCounter(environment.main) !== undefined) throw noIdentity(path, where);
   return { environment, meta };
 }
 

@@ -27,9 +27,8 @@ export class KeyRanges {
     return true;
   }
 
-  /** Returns all, and has none afterwards. */
-  take(): readonly KeyRange[] {
-    return this.#ranges.splice(0);
+  clear(): void {
+    this.#ranges.length = 0;
   }
 }
 

@@ -126,3 +126,8 @@ export function statePaceMsOf(storeId: string, hasher: Hasher): number {
   hasher.hash(new TextEncoder().encode(storeId));
   return Math.round(checkpointLimits.paceMs * (0.75 + (hasher.low % 1024) / 2048));
 }
+
+/** What a store of that pace writes ahead at a time. Replicas get the same pages together, and must not sync them together. */
+export function portionBytesOf(paceMs: number): number {
+  return Math.max(1, checkpointLimits.aheadBytesMin * (paceMs / checkpointLimits.paceMs));
+}

@@ -113,6 +113,7 @@ class LmdbStateFile implements StateFile {
   }
 
   write(write: TableWrite): void {
+    // A part is no larger than its table.
     const { bytes, keyCount } = write.table;
     this.#writer.submit({ ...write, bytes, puts: keyCount });
   }
@@ -151,13 +152,17 @@ class LmdbStateFile implements StateFile {
 
   /** Inside a transaction that is held open over turns. The tables stay in front of it until it is durable. */
   *#write(writes: readonly TableWrite[]): Generator<number> {
+    const slice = new Slice(stateSliceMs);
     const restsUntil = performance.now() + stateRestsMsMax;
     for (const { table, ahead, isUrgent } of writes) {
       const walks = ahead?.flatMap((range) => (this.#claim(range) ? [table.ahead(range)] : []));
       for (const next of walks ?? [table.remaining()]) {
-        while (this.#writeSlice(table, next)) yield isUrgent() ? 0 : this.#restMs(restsUntil);
+        while (this.#writeSlice(table, next, slice)) {
+          yield isUrgent() ? 0 : this.#restMs(restsUntil);
+          slice.begin();
+        }
       }
-      if (ahead === undefined) this.#ahead.take();
+      if (ahead === undefined) this.#ahead.clear();
     }
   }
 
@@ -167,8 +172,7 @@ class LmdbStateFile implements StateFile {
   }
 
   /** True if more is to come. */
-  #writeSlice(table: TableWrite['table'], next: () => number): boolean {
-    const slice = new Slice(stateSliceMs);
+  #writeSlice(table: TableWrite['table'], next: () => number, slice: Slice): boolean {
     // Inside a transaction LMDB has copied key and value when `put` returns.
     const take = (bytes: number): Uint8Array => this.#scratch.take(bytes);
     for (let item = next(); item !== NO_ITEM; item = next()) {

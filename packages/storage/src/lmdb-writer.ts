@@ -45,7 +45,7 @@ const CAUSE_MS_MAX = 100;
  */
 export class LmdbWriter<Work extends WriterWork> {
   readonly #environment: LmdbEnvironment;
-  readonly #meta: LmdbTable;
+  readonly #commitTable: LmdbTable;
   readonly #client: WriterClient<Work>;
   readonly #timers: Timers;
   readonly #limits: TransactionLimits;
@@ -64,7 +64,7 @@ export class LmdbWriter<Work extends WriterWork> {
 
   constructor(
     environment: LmdbEnvironment,
-    meta: LmdbTable,
+    commitTable: LmdbTable,
     client: WriterClient<Work>,
     options: {
       readonly timers: Timers;
@@ -78,7 +78,7 @@ export class LmdbWriter<Work extends WriterWork> {
     },
   ) {
     this.#environment = environment;
-    this.#meta = meta;
+    this.#commitTable = commitTable;
     this.#client = client;
     this.#timers = options.timers;
     this.#limits = options.limits;
@@ -91,7 +91,7 @@ export class LmdbWriter<Work extends WriterWork> {
       () => environment.usedBytes(),
       () => ready?.() !== false && mayGrow?.() !== false,
     );
-    this.#counter = commitCounter(meta) ?? 0;
+    this.#counter = commitCounter(commitTable) ?? 0;
   }
 
   get failure(): Error | undefined {
@@ -201,7 +201,7 @@ export class LmdbWriter<Work extends WriterWork> {
     this.#running = true;
     const counter = this.#counter + 1;
     const count = (): void => {
-      putCommit(this.#meta, counter, this.#client.note?.());
+      putCommit(this.#commitTable, counter, this.#client.note?.());
     };
     const promise = this.#sliced
       ? this.#environment.transaction(function* () {
@@ -255,7 +255,7 @@ export class LmdbWriter<Work extends WriterWork> {
   #canary(counter: number): Error | undefined {
     try {
       this.#environment.refresh();
-      const found = commitCounter(this.#meta);
+      const found = commitCounter(this.#commitTable);
       if (found === counter) return undefined;
       return new Error(`commit ${counter} to ${this.#environment.path} is not there: the file says ${found}`);
     } catch (cause) {

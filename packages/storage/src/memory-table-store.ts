@@ -1,5 +1,6 @@
 import { must } from '@flotilla/base';
 import type { StateSnapshot, StateView, Timers } from '@flotilla/ports';
+import { portionBytesOf } from './limits.ts';
 import type { MemoryStateStore } from './memory-state-store.ts';
 import { NO_ITEM } from './table/key-index.ts';
 import { type StateFile, TableStateStore, type TableWrite } from './table/table-state-store.ts';
@@ -12,9 +13,11 @@ const REST_MS = 10;
 export class MemoryTableStore extends TableStateStore {
   /** As {@link MemoryStateStore.raw}: never throws for damage, and what it shows may be kept. */
   readonly raw: StateView;
+  readonly #portionBytes: number;
 
   constructor(disk: MemoryStateStore, timers: Timers, paceMs: number) {
     super(new MemoryFile(disk, timers), timers, paceMs);
+    this.#portionBytes = portionBytesOf(paceMs);
     const walk: StateFile['walk'] = (from, to, reverse, visit) =>
       disk.raw.scan(from, to, (key, value) => visit(key, () => value), { reverse });
     this.raw = {
@@ -22,6 +25,11 @@ export class MemoryTableStore extends TableStateStore {
       scan: (from, to, visit, options) =>
         this.tables.scan({ walk }, from, to, (key, value) => visit(key.slice(), value.slice()), options),
     };
+  }
+
+  /** Simulated shards are tiny: by their true size none would go ahead of its checkpoint. */
+  override filled(from: Uint8Array, to: Uint8Array): void {
+    super.filled(from, to, this.#portionBytes);
   }
 }
 

@@ -25,6 +25,7 @@ function contents(view: StateView): Record<number, number | undefined> {
 /** A store whose time stands still, so that it makes the checkpoints that it is told to. */
 class Bench {
   readonly timers = new VirtualTime();
+  readonly hasher = new Xxh64();
   readonly store: LmdbStateStore;
   readonly #environment: LmdbEnvironment;
   readonly #transactions;
@@ -35,7 +36,7 @@ class Bench {
     this.#transactions = vi.spyOn(environment, 'transaction');
     this.store = new LmdbStateStore(environment, environment.table('meta'), {
       timers: this.timers,
-      hasher: new Xxh64(),
+      hasher: this.hasher,
     });
     onTestFinished(() => this.store.close());
   }
@@ -51,11 +52,11 @@ class Bench {
     this.store.commit(() => {});
   }
 
-  /** Until the transaction that `begin` asks for is durable. */
-  async written(begin: () => void): Promise<void> {
+  /** Until the transactions that `begin` asks for are durable. */
+  async written(begin: () => void, more = 1): Promise<void> {
     const count = this.#transactions.mock.calls.length;
     begin();
-    await vi.waitFor(() => expect(this.#transactions).toHaveResolvedTimes(count + 1), {
+    await vi.waitFor(() => expect(this.#transactions).toHaveResolvedTimes(count + more), {
       interval: 1,
       timeout: 20_000,
     });
@@ -96,6 +97,36 @@ const checkpointed = { 9: 0, 14: 0 };
 
 test('filled ranges reach the file before their checkpoint, and nothing else does', async () => {
   expect((await ahead()).keysInFile()).toEqual([9, 10, 11, 12, 13, 14]);
+});
+
+test('what has piled up beside other writes goes in portions', async () => {
+  const bench = await ahead();
+  bench.store.put(byte(2), new Uint8Array(8 * checkpointLimits.aheadBytesMin));
+  await bench.written(() => {
+    for (const key of [20, 21, 22]) bench.fill(key, key + 1);
+  }, 3);
+  expect(bench.keysInFile()).toEqual([9, 10, 11, 12, 13, 14, 20, 21, 22]);
+});
+
+test('a copy that outruns its portions and has the store to itself gets a checkpoint', async () => {
+  const bench = await ahead();
+  await bench.written(() => bench.fill(20, 21, 2 * checkpointLimits.aheadBytesMin));
+  expect(contents(new Bench(bench.image()).store)).toMatchObject({ 1: 1, 10: 1, 20: 1 });
+});
+
+test('a checkpoint that is asked for while a portion is on its way has that portion', async () => {
+  const bench = await ahead();
+  bench.fill(20, 21);
+  await bench.checkpoint();
+  expect(contents(new Bench(bench.image()).store)).toMatchObject({ 20: 1 });
+});
+
+test('the checkpoint does not write them again', async () => {
+  const bench = await ahead();
+  const hash = vi.spyOn(bench.hasher, 'hash');
+  await bench.checkpoint();
+  // Key and value of the records 1 and 9.
+  expect(hash).toHaveBeenCalledTimes(4);
 });
 
 test('a snapshot does not show them, also after their checkpoint has come', async () => {

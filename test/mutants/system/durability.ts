@@ -141,8 +141,22 @@ const rows: readonly Row[] = [
     ['durability'],
     checkpoints,
     tables(
-      '    this.#file.write({',
-      '    for (const done of commits.splice(0)) done(undefined);\n    this.#file.write({',
+      '    this.#pace.begun();',
+      '    for (const done of commits.splice(0)) done(undefined);\n    this.#pace.begun();',
+    ),
+  ],
+  [
+    'written-ahead-for-good',
+    'a record that changes after it went ahead of its checkpoint goes with that as well',
+    ['durability', 'state-machine safety'],
+    { ...checkpoints, movesMs: 400, groups: 3 },
+    table(
+      '      this.#keep(item, 0, UNWRITTEN);',
+      `      this.#keep(item, 0, UNWRITTEN);
+    } else if (keys.field(item, Field.transaction) === AHEAD) {
+      keys.setField(item, Field.cell, cell);
+      keys.setField(item, Field.length, value === undefined ? DELETED : value.length);
+      return;`,
     ),
   ],
   [

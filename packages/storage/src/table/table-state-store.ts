@@ -2,7 +2,7 @@ import { assert, compareBytes } from '@flotilla/base';
 import type { CommitUrgency, StateSnapshot, StateStore, StateView, Timers } from '@flotilla/ports';
 import { CheckpointPace } from '../checkpoint-pace.ts';
 import type { KeyRange } from '../key-ranges.ts';
-import { checkpointLimits, keyBytesMax } from '../limits.ts';
+import { checkpointLimits, keyBytesMax, portionBytesOf } from '../limits.ts';
 import { FilledRanges } from './filled-ranges.ts';
 import type { MemoryTable } from './memory-table.ts';
 import { type Stored, TableStack } from './table-stack.ts';
@@ -65,9 +65,7 @@ export class TableStateStore implements StateStore {
       () => this.#memory.active.bytes,
       () => this.#writeIfDue(),
     );
-    // Replicas get the same pages at the same time, and must not all write them at once.
-    const share = paceMs / checkpointLimits.paceMs;
-    this.#filled = new FilledRanges(Math.max(1, share * checkpointLimits.aheadBytesMin));
+    this.#filled = new FilledRanges(portionBytesOf(paceMs));
     // The table hides them, and its checkpoint removes them: a start needs no write of its own.
     for (const key of file.orphans()) this.#memory.write(key, undefined);
     this.#memory.active.commit();
@@ -110,7 +108,7 @@ export class TableStateStore implements StateStore {
 
   filled(from: Uint8Array, to: Uint8Array, bytes: number): void {
     const areKeys = from.length <= keyBytesMax && to.length <= keyBytesMax;
-    if (areKeys && compareBytes(from, to) < 0) this.#filled.add({ from, to }, bytes);
+    if (areKeys && compareBytes(from, to) < 0) this.#filled.add(from, to, bytes);
   }
 
   beforeCommit(writeBack: () => void): void {
@@ -174,7 +172,7 @@ export class TableStateStore implements StateStore {
     const { active, sealedCount } = this.#memory;
     const isFull = active.keyCount >= checkpointLimits.putsMax || active.bytes >= checkpointLimits.bytesMax;
     // While the disk is busy with one table, the next loses nothing by gathering on.
-    const isDue = sealedCount === 0 && this.#pace.isDue;
+    const isDue = sealedCount === 0 && (this.#pace.isDue || this.#filled.floods(this.#pace.writtenBytes));
     // After a failure the file answers with it at once.
     if (isFull || isDue || this.#file.hasFailed) this.#checkpoint();
     else if (sealedCount === 0 && !this.#isWritingAhead && this.#filled.isDue) this.#writeAhead();
@@ -184,7 +182,7 @@ export class TableStateStore implements StateStore {
     this.#isWritingAhead = true;
     this.#file.write({
       table: this.#memory.active,
-      ahead: this.#filled.take(),
+      ahead: this.#filled.takePortion(),
       isUrgent: () => this.#filled.isDue,
       done: () => {
         this.#isWritingAhead = false;
@@ -199,7 +197,7 @@ export class TableStateStore implements StateStore {
     const { isAwaited } = this.#pace;
     const table = this.#memory.seal();
     this.#gathered = [];
-    this.#filled.take();
+    this.#filled.sealed();
     this.#pace.begun();
     this.#file.write({
       table,

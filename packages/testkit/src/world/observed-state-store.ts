@@ -5,8 +5,6 @@ import { StateDigests } from './state-digests.ts';
 import type { StoreWatch } from './store-watch.ts';
 
 const NOTHING = new Uint8Array(0);
-/** Simulated shards are tiny: by their true size none would be written ahead of its checkpoint. */
-const FILLED_SCALE = 1_000;
 
 /** Damage is for the store to meet: the digests are made of what was written. */
 type Inner = StateStore & Pick<MemoryStateStore, 'raw'>;
@@ -60,7 +58,7 @@ export class ObservedStateStore implements StateStore {
   }
 
   filled(from: Uint8Array, to: Uint8Array, bytes: number): void {
-    this.#inner.filled?.(from, to, FILLED_SCALE * bytes);
+    this.#inner.filled?.(from, to, bytes);
   }
 
   beforeCommit(writeBack: () => void): void {
