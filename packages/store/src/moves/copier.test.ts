@@ -380,3 +380,22 @@ test('a page that was asked for behind one that failed is dropped, and nobody is
   answer(page());
   expect(proposed).toHaveLength(1);
 });
+
+test('nor for one that was proposed behind it', () => {
+  copier.copy('page', source, start);
+  answer(page());
+  copier.copy('page', source, start);
+  const reader = asked[0]?.to;
+  answer(page(0, 6, Uint8Array.of(1, 5)));
+  proposed.shift()?.settle({ fate: StepFate.unknown });
+  proposed.shift()?.settle({ fate: StepFate.answered, outcome: { answer: MoveAnswer.staged, ...start } });
+  copier.copy('page', source, start);
+  expect(asked.map(({ to }) => to)).toEqual([reader]);
+});
+
+test('a page that was asked for before the copy began again is dropped', () => {
+  copier.copy('page', source, start);
+  copier.reset();
+  answer(page());
+  expect(proposed).toEqual([]);
+});

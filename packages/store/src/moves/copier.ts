@@ -327,11 +327,12 @@ export class Copier {
   #settled(source: GroupRecord, from: StoreId | undefined, piece: Piece, reply: MoveStepReply): void {
     const { facts, world } = this.#parts;
     if (reply.fate === StepFate.overloaded) this.#askAfterMs = world.now() + reply.retryAfterMs;
+    const isBehindFailure = this.#line.isBroken;
     if (!this.#line.settled(piece, reply)) {
       this.#isAnswerStale = true;
       // The target found fault with an item, which a sound checksum around it does not show.
       const isRefused = reply.fate === StepFate.answered && from !== undefined;
-      if (isRefused) this.#sources.avoid(from, world.now() + SILENT_MS);
+      if (isRefused && !isBehindFailure) this.#sources.avoid(from, world.now() + SILENT_MS);
       return;
     }
     facts.log.took(piece.bytes, world.now());

@@ -29,6 +29,10 @@ export class CopyLine {
     return this.#flights.length === 0 && this.#held.length === 0;
   }
 
+  get isBroken(): boolean {
+    return this.#isBroken;
+  }
+
   /** Where the next question starts; undefined while that is not known. */
   end(applied: Place): Place | undefined {
     if (this.#isBroken) return undefined;
