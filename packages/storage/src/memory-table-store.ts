@@ -29,7 +29,7 @@ export class MemoryTableStore extends TableStateStore {
 
   /** Simulated shards are tiny: by their true size none would go ahead of its checkpoint. */
   override filled(from: Uint8Array, to: Uint8Array): void {
-    super.filled(from, to, this.#portionBytes);
+    super.filled(from, to, this.#portionBytes / 2);
   }
 }
 

@@ -110,7 +110,7 @@ test('what has piled up beside other writes goes in portions', async () => {
 
 test('a copy that outruns its portions and has the store to itself gets a checkpoint', async () => {
   const bench = await ahead();
-  await bench.written(() => bench.fill(20, 21, 2 * checkpointLimits.aheadBytesMin));
+  await bench.written(() => bench.fill(20, 21, 3 * checkpointLimits.aheadBytesMin));
   expect(contents(new Bench(bench.image()).store)).toMatchObject({ 1: 1, 10: 1, 20: 1 });
 });
 

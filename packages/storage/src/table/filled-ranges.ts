@@ -1,50 +1,66 @@
 import type { KeyRange } from '../key-ranges.ts';
 
 /** More than a full table has pages. What is forgotten goes with the checkpoint. */
-const RANGES_MAX = 1_024;
+const HINTS_MAX = 1_024;
+/** More than a copy that gives way brings while a checkpoint is written. */
+const FLOOD_PORTIONS = 3;
+
+interface Hint extends KeyRange {
+  readonly bytes: number;
+}
 
 /** What the active table was told by `StateStore.filled`, handed out in portions that are worth a sync each. */
 export class FilledRanges {
   readonly #portionBytes: number;
-  readonly #open: (KeyRange & { readonly bytes: number })[] = [];
-  #committed: (KeyRange & { readonly bytes: number })[] = [];
+  readonly #open: Hint[] = [];
+  #waiting: Hint[] = [];
+  /** Since the last checkpoint began. */
+  #committedBytes = 0;
+  #takenBytes = 0;
 
   constructor(portionBytes: number) {
     this.#portionBytes = portionBytes;
   }
 
   get isDue(): boolean {
-    return this.#bytes >= this.#portionBytes;
+    return this.#portionsWaiting >= 1;
   }
 
-  /** Ranges come faster than portions go, and are most of the `writtenBytes` that a checkpoint would take now. */
+  /** Ranges come faster than portions go, and are most of the `writtenBytes` since the last checkpoint. */
   floods(writtenBytes: number): boolean {
-    return this.#bytes >= Math.max(2 * this.#portionBytes, writtenBytes / 2);
+    return this.#portionsWaiting >= FLOOD_PORTIONS && this.#committedBytes > writtenBytes / 2;
   }
 
   add(from: Uint8Array, to: Uint8Array, bytes: number): void {
-    if (this.#open.length + this.#committed.length < RANGES_MAX) this.#open.push({ from, to, bytes });
+    if (this.#open.length + this.#waiting.length < HINTS_MAX) this.#open.push({ from, to, bytes });
   }
 
   commit(): void {
-    this.#committed.push(...this.#open.splice(0));
+    for (const hint of this.#open.splice(0)) {
+      this.#waiting.push(hint);
+      this.#committedBytes += hint.bytes;
+    }
   }
 
   takePortion(): readonly KeyRange[] {
-    let left = this.#portionBytes;
-    const last = this.#committed.findIndex(({ bytes }) => {
-      left -= bytes;
-      return left <= 0;
-    });
-    return this.#committed.splice(0, last + 1);
+    const endBytes = this.#takenBytes + this.#portionBytes;
+    let count = 0;
+    for (const { bytes } of this.#waiting) {
+      if (this.#takenBytes >= endBytes) break;
+      this.#takenBytes += bytes;
+      count++;
+    }
+    return this.#waiting.splice(0, count);
   }
 
   /** A checkpoint takes all but those of the open transaction. */
   sealed(): void {
-    this.#committed = [];
+    this.#waiting = [];
+    this.#committedBytes = 0;
+    this.#takenBytes = 0;
   }
 
-  get #bytes(): number {
-    return this.#committed.reduce((sum, { bytes }) => sum + bytes, 0);
+  get #portionsWaiting(): number {
+    return (this.#committedBytes - this.#takenBytes) / this.#portionBytes;
   }
 }
