@@ -215,9 +215,6 @@ importers:
       prom-client:
         specifier: 15.1.3
         version: 15.1.3
-      xxhash-wasm:
-        specifier: 1.1.0
-        version: 1.1.0
       yaml:
         specifier: 2.9.1
         version: 2.9.1
@@ -324,6 +321,9 @@ importers:
       ws:
         specifier: 8.23.0
         version: 8.23.0
+      xxhash-wasm:
+        specifier: 1.1.0
+        version: 1.1.0
     devDependencies:
       '@types/ws':
         specifier: 8.18.2

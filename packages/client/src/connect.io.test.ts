@@ -1,6 +1,6 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { createServer } from 'node:net';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { connect } from './connect.ts';
 import { InvalidArgumentError, UnavailableError } from './errors.ts';
 import { EVENT_CHANNEL } from './telemetry.ts';
@@ -10,6 +10,14 @@ test('real endpoints where nothing listens are named with the reason', async () 
   expect(error).toBeInstanceOf(UnavailableError);
   expect((error as Error).message).toContain('127.0.0.1:1');
   expect((error as Error).message).toContain('127.0.0.1:2');
+});
+
+test('a program without WebAssembly gets as far as any other', async () => {
+  vi.resetModules();
+  vi.stubGlobal('WebAssembly', undefined);
+  onTestFinished(() => void vi.unstubAllGlobals());
+  const fresh = await import('./connect.ts');
+  await expect(fresh.connect('127.0.0.1:1')).rejects.toMatchObject({ code: 'FLOTILLA_UNAVAILABLE' });
 });
 
 test('something that speaks another protocol on the port is a clear failure', async () => {

@@ -1,5 +1,7 @@
 import { UsageError, Xxh64 } from '@flotilla/base';
+import type { Hasher } from '@flotilla/ports';
 import {
+  createWasmHasher,
   MsgpackColdCodec,
   NodeClock,
   NodeRandom,
@@ -53,23 +55,34 @@ export function parseEndpoints(given: string | readonly string[]): string[] {
 }
 
 /** Connects to a cluster. Rejects if no endpoint can be used, with the reason of each. */
-export function connect(target: string | ConnectOptions): Promise<Db> {
-  return new Promise((resolve, reject) => {
-    const options = typeof target === 'string' ? { endpoints: target } : target;
-    const { tls, token } = options;
-    const ports: ClientPorts = {
-      network: new WsNetwork({
-        ...(tls === undefined ? {} : { identity: identities(tls) }),
-        ...(token === undefined ? {} : { token: tokens(token) }),
-      }),
-      timers: new NodeTimers(),
-      clock: new NodeClock(),
-      random: new NodeRandom(),
-      hasher: new Xxh64(),
-      coldCodec: new MsgpackColdCodec(),
-    };
-    connectOver(ports, { ...options, endpoints: parseEndpoints(options.endpoints) }).then(resolve, reject);
+export async function connect(target: string | ConnectOptions): Promise<Db> {
+  const options = typeof target === 'string' ? { endpoints: target } : target;
+  const { tls, token } = options;
+  const network = new WsNetwork({
+    ...(tls === undefined ? {} : { identity: identities(tls) }),
+    ...(token === undefined ? {} : { token: tokens(token) }),
   });
+  const endpoints = parseEndpoints(options.endpoints);
+  const ports: ClientPorts = {
+    network,
+    timers: new NodeTimers(),
+    clock: new NodeClock(),
+    random: new NodeRandom(),
+    hasher: await sharedHasher(),
+    coldCodec: new MsgpackColdCodec(),
+  };
+  return connectOver(ports, { ...options, endpoints });
+}
+
+let hasher: Promise<Hasher> | undefined;
+
+/**
+ * One for all clients of a process, since an instance of WebAssembly reserves gigabytes of addresses. A program that cannot
+ * have one (`--jitless`, `ulimit -v`) gets the same checksums more slowly.
+ */
+function sharedHasher(): Promise<Hasher> {
+  hasher ??= createWasmHasher().catch(() => new Xxh64());
+  return hasher;
 }
 
 /** What to show and believe at each connection; made anew only when the texts have changed. */

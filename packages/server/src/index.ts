@@ -1,4 +1,3 @@
-export { createWasmHasher } from './adapters/wasm-hasher.ts';
 export type { StaticPage, StaticPages } from './http.ts';
 export type { ProcessHooks } from './process.ts';
 export { EXIT_BROKEN, runStoreProcess } from './process.ts';

@@ -3,6 +3,7 @@ import type { LogSink, Socket, SocketHandler, SocketPath } from '@flotilla/ports
 import { type DataDirectory, openDataDirectory, randomIncarnation } from '@flotilla/storage';
 import { StoreNode } from '@flotilla/store';
 import {
+  createWasmHasher,
   Fabric,
   MsgpackColdCodec,
   NodeClock,
@@ -16,7 +17,6 @@ import { entryFormats } from '@flotilla/wire';
 import { Gate } from './access/gate.ts';
 import { Secrets } from './access/secrets.ts';
 import { PinoSink } from './adapters/pino-sink.ts';
-import { createWasmHasher } from './adapters/wasm-hasher.ts';
 import { AddressBookFile } from './address-book-file.ts';
 import type { StoreConfig } from './config/settings.ts';
 import { electionsSince } from './console/elections.ts';

@@ -19,5 +19,6 @@ export type { Refusal } from './refusal.ts';
 export { type CertificateName, certificateNameIn, certificateNameText } from './tls/certificate-name.ts';
 export { provenName } from './tls/proof.ts';
 export { TlsIdentity, type TlsMaterial } from './tls/tls-identity.ts';
+export { createWasmHasher } from './wasm-hasher.ts';
 export { WsNetwork, type WsNetworkOptions } from './ws-network.ts';
 export { defaultWsTuning, SUBPROTOCOL, type WsTuning } from './ws-tuning.ts';

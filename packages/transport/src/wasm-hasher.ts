@@ -32,7 +32,7 @@ class WasmHasher implements Hasher {
   }
 }
 
-/** The hasher of a store process. Instantiating WebAssembly takes a moment, hence the promise. */
+/** The hasher of stores and clients. Instantiating WebAssembly takes a moment, hence the promise. */
 export async function createWasmHasher(): Promise<Hasher> {
   const { h64Raw } = await xxhash();
   return new WasmHasher(h64Raw);
