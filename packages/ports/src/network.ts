@@ -35,6 +35,8 @@ export interface Socket {
    * accepts may send inside `accept`); ignored after a close.
    */
   send(bytes: Uint8Array): void;
+  /** Only where a network gathers the messages of one callback until its end: those so far leave now. */
+  flush?(): void;
   /** Closes in order; what was sent before may still arrive. */
   close(reason: string): void;
   /** Closes at once and drops what was not sent. */

@@ -113,6 +113,12 @@ export class WsSocket implements Socket {
     }
   }
 
+  flush(): void {
+    if (!this.#corked) return;
+    this.#stream?.uncork();
+    this.#stream?.cork();
+  }
+
   close(reason: string): void {
     this.#close(NORMAL, reason);
   }

@@ -3,6 +3,7 @@ import { Lane, type Network, type SocketHandler } from '@flotilla/ports';
 import {
   type AddressEntry,
   beginFrame,
+  FRAME_HEADER_BYTES,
   FrameKind,
   type Hello,
   openFrame,
@@ -264,6 +265,27 @@ describe('the handshake of an accepted socket', () => {
     expect(greet('s3')).toBe('wrong-certificate');
     expect(store.fabric.knownStores()).toEqual([]);
     expect(greet('s9')).toBe(`frame ${FrameKind.welcome}`);
+  });
+
+  test('a frame of a kibibyte does not wait in its socket for the end of the turn', () => {
+    const { store } = labWithStore();
+    const seen: (number | 'flush')[] = [];
+    const handler = store.fabric.acceptPeer({
+      remoteAddress: '127.0.0.1:1',
+      bufferedBytes: 0,
+      send: (bytes) => seen.push(bytes.length),
+      flush: () => seen.push('flush'),
+      close: () => {},
+      terminate: () => {},
+      vouch: () => {},
+    });
+    handler?.onMessage(frameOf(FrameKind.hello, (out) => writeHello(out, goodHello)));
+    seen.length = 0;
+    for (const bytes of [1_023, 1_024]) {
+      const body = new Uint8Array(bytes - FRAME_HEADER_BYTES);
+      store.fabric.send('s9', Lane.consensus, FrameKind.raft, body, 'normal');
+    }
+    expect(seen).toEqual([1_023, 1_024, 'flush']);
   });
 
   test('of more than 256 strangers at the door the first makes room for the last', () => {

@@ -217,6 +217,7 @@ export class Link implements SocketHandler {
     this.#owner.traffic.framesSent++;
     this.#owner.traffic.bytesSent += frame.length;
     socket.send(frame);
+    if (frame.length >= this.#owner.tuning.promptBytes) socket.flush?.();
   }
 
   /** Hands over what the socket has room for. Sockets do not say when they have drained, so we look again. */

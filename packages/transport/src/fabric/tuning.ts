@@ -23,6 +23,8 @@ export interface FabricTuning {
   readonly urgentReserveBytes: number;
   /** Bytes that may wait in the socket, where nothing can be overtaken any more. */
   readonly socketBytes: number;
+  /** A frame of this size leaves before its turn ends: followers are to write while their leader goes on to apply. */
+  readonly promptBytes: number;
   /** How often a link with a queue looks whether its socket has room. */
   readonly drainPollMs: number;
   /** Accepted sockets that have not said hello yet. */
@@ -42,6 +44,7 @@ export const defaultFabricTuning: FabricTuning = {
   bulkQueueBytes: 16 * MIB,
   urgentReserveBytes: 4 * MIB,
   socketBytes: MIB,
+  promptBytes: 1024,
   drainPollMs: 2,
   strangersMax: 256,
   packing: { mode: 'auto', consensusBytesMin: 16_384, bulkBytesMin: 4096, bytesMax: MIB },
