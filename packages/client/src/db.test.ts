@@ -1,6 +1,7 @@
 import { BatchStatus, Status } from '@flotilla/wire';
 import { afterEach, expect, expectTypeOf, test } from 'vitest';
 import { parseEndpoints } from './connect.ts';
+import { tuning } from './core/options.ts';
 import type { Db } from './db.ts';
 import {
   AbortedError,
@@ -257,5 +258,35 @@ test.each([64, 65, 512, 513, 100_000])(
     second?.value.slice().fill(0);
     expect(second?.value).toStrictEqual(value);
     expect(second?.value.buffer.byteLength).toBeLessThanOrEqual(Math.max(bytes, 2_048));
+  },
+);
+
+test('many gets for one group leave before their turn ends, and the rest with it', async () => {
+  const { bench, db } = await start();
+  await bench.run(db.put('alice', 'hello'));
+  const calls = Array.from({ length: 2 * tuning.earlyReads + 5 }, () => db.get('alice'));
+  expect(bench.network.flushes).toBe(2);
+  const found = await bench.run(Promise.all(calls));
+  expect(found.map((record) => record?.text())).toEqual(calls.map(() => 'hello'));
+  expect(bench.cluster.reads.map(({ head }) => head.count)).toEqual([
+    tuning.earlyReads,
+    tuning.earlyReads,
+    5,
+  ]);
+});
+
+test('as many puts wait for the end of their turn', async () => {
+  const { bench, db } = await start();
+  await bench.run(db.put('alice', 'hello'));
+  await bench.run(Promise.all(Array.from({ length: 101 }, () => db.put('alice', 'again'))));
+  expect(bench.cluster.writes.at(-1)?.commands).toHaveLength(101);
+});
+
+test.each(['plain', 'grüße', '\uFEFFmarked', 'x'.repeat(64), 'x'.repeat(65), '\0\x7f'])(
+  'a key that was asked for as bytes is told as text: %j',
+  async (key) => {
+    const { bench, db } = await start();
+    await bench.run(db.put(key, 'value'));
+    expect((await bench.run(db.get(new TextEncoder().encode(key))))?.key).toBe(key);
   },
 );

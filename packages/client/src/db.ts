@@ -100,6 +100,7 @@ export class Db implements AsyncDisposable {
       }
       read.deadlineMs = this.#core.deadlineMs(timeoutMs);
       this.#core.submit(read);
+      this.#core.sendEarly();
     });
     return told('get', call);
   }

@@ -11,9 +11,11 @@ const encoder = new TextEncoder();
 /** What begins with a byte order mark keeps it: text that was read is the text that was written. */
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
+const SHORT_BYTES_MAX = 64;
+
 /** Keys are short and mostly ASCII; for those a loop costs half of a call into the encoder. */
 function encode(text: string): Uint8Array {
-  if (text.length > 64) return encodeAny(text);
+  if (text.length > SHORT_BYTES_MAX) return encodeAny(text);
   const bytes = new Uint8Array(text.length);
   for (let at = 0; at < text.length; at++) {
     const code = text.charCodeAt(at);
@@ -37,8 +39,15 @@ export function bytesOf(given: Bytes, what: string): Uint8Array {
   throw new InvalidArgumentError(`${what} must be a string or a Uint8Array, not ${typeof given}`);
 }
 
+/** Short ASCII goes past the decoder, which would first move such an array out of the engine's heap. */
 export function textOf(bytes: Uint8Array): string {
-  return decoder.decode(bytes);
+  const isPlain = bytes.length <= SHORT_BYTES_MAX && isAscii(bytes);
+  return isPlain ? Reflect.apply(String.fromCharCode, undefined, bytes) : decoder.decode(bytes);
+}
+
+function isAscii(bytes: Uint8Array): boolean {
+  for (let at = 0; at < bytes.length; at++) if ((bytes[at] as number) >= 0x80) return false;
+  return true;
 }
 
 export function keyOf(given: Bytes): Uint8Array {

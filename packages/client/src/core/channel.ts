@@ -75,6 +75,10 @@ export class Channel implements SocketHandler {
     if (this.#state === 'open') this.#socket.send(frame);
   }
 
+  flush(): void {
+    this.#socket.flush?.();
+  }
+
   sendBare(kind: number, body?: Uint8Array): void {
     const out = new Writer(64);
     beginFrame(out);

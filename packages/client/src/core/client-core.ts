@@ -85,6 +85,11 @@ export class ClientCore implements LinkOwner {
     this.#dispatcher.submit(operation);
   }
 
+  /** Sends a batch if many reads wait for one group. Not to be called while the core calls back. */
+  sendEarly(): void {
+    this.#dispatcher.sendEarly();
+  }
+
   /** Calls back, perhaps at once, as soon as it is known how many shards there are. */
   whenRouted(deadlineMs: number, done: (failure: ClientFailure | undefined) => void): void {
     if (this.#closed) {

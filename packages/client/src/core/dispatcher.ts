@@ -39,7 +39,8 @@ export interface DispatcherParts {
 /**
  * Where operations wait, and when they leave. Everything that was submitted in one turn of the event loop is
  * looked at once, at its end: per group one batch of writes and one of reads, as long as few are on their
- * way; the more batches are, the larger the next one must be, so that load makes batches grow.
+ * way; the more batches are, the larger the next one must be, so that load makes batches grow. Only many reads
+ * may leave before that, by `sendEarly`.
  *
  * An operation is always in exactly one place: in a lane, in a batch on its way, waiting for a pause to end,
  * or parked until a config says where its shard lives. It leaves through `settle` only, once.
@@ -58,6 +59,8 @@ export class Dispatcher {
   readonly #rare: RareBranches;
   /** Lanes in which something waits. */
   readonly #backlog = new Set<Lane>();
+  /** One whose reads have just become enough for a batch that does not wait. */
+  #ripe: Lane | undefined;
   readonly #batches = new Set<Batch>();
   readonly #waiting = new OperationQueue();
   #waitTimer: TimerId | undefined;
@@ -108,6 +111,16 @@ export class Dispatcher {
     }
     if (operation.deadlineMs < this.#sweepAtMs) this.#armSweep(operation.deadlineMs);
     this.route(operation);
+  }
+
+  /**
+   * Callers that wait for their answers would else move in step: the store rests while all of them ask, and the client while
+   * all are answered. Writes gain nothing by this, since each further batch costs three stores a round.
+   */
+  sendEarly(): void {
+    const lane = this.#ripe;
+    this.#ripe = undefined;
+    if (lane !== undefined) this.#pump(lane, this.ports.clock.monoMs());
   }
 
   /** Ends an operation on the caller's wish. What was sent may still be executed. */
@@ -165,6 +178,7 @@ export class Dispatcher {
       this.ports.observe?.({ event: 'retry', shard: operation.shard, gid, reason });
     }
     (isRepeat ? lane.again : lane.fresh).push(operation);
+    if (!isWrite && lane.length % tuning.earlyReads === 0) this.#ripe = lane;
     this.#backlog.add(lane);
     this.wake();
   }
@@ -392,6 +406,7 @@ export class Dispatcher {
     const batch = new Batch(this.#answers, lane, link, reads.list);
     this.#batches.add(batch);
     link.request(out, FrameKind.read, request, batch);
+    if (reads.list.length >= tuning.earlyReads) link.flush();
     return true;
   }
 

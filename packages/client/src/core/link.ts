@@ -123,6 +123,11 @@ export class Link implements ChannelEvents {
     channel.send(sealFrame(out, kind, this.#owner.ports.hasher, true));
   }
 
+  /** The requests so far do not wait for others of this turn. */
+  flush(): void {
+    this.#channel?.flush();
+  }
+
   /** Keeps watch over a silent connection. */
   pulse(nowMs: number): void {
     const channel = this.#channel;

@@ -115,6 +115,8 @@ export const tuning = {
    * well below the 16 MiB at which a socket gives its other end up.
    */
   bufferedBytesMax: 8_388_608,
+  /** So many gets for one group do not wait for the end of their turn. */
+  earlyReads: 48,
   /** Reads in one frame, and the bytes that their pages may bring. */
   readsPerFrame: 1024,
   readFramePageBytes: 2_097_152,

@@ -32,6 +32,7 @@ class FakeSocket implements Socket {
   readonly remoteAddress: string;
   /** What is on its way. */
   bufferedBytes = 0;
+  flushes = 0;
   peer: FakePeer | undefined;
   readonly end: FakeEnd;
   readonly #timers: Timers;
@@ -54,6 +55,10 @@ class FakeSocket implements Socket {
   }
 
   vouch(): void {}
+
+  flush(): void {
+    this.flushes++;
+  }
 
   send(bytes: Uint8Array): void {
     if (this.#state !== 'open') return;
@@ -91,15 +96,21 @@ export class FakeNetwork implements Network {
   /** Who answers at an address; `silent` swallows the attempt. Anything else is refused. */
   readonly peers: Map<string, FakePeer | 'silent'> = new Map();
   readonly dials: string[] = [];
+  readonly #sockets: FakeSocket[] = [];
   readonly #timers: Timers;
 
   constructor(timers: Timers) {
     this.#timers = timers;
   }
 
+  get flushes(): number {
+    return this.#sockets.reduce((sum, { flushes }) => sum + flushes, 0);
+  }
+
   dial(address: string, _path: SocketPath, handler: SocketHandler): Socket {
     this.dials.push(address);
     const socket = new FakeSocket(this.#timers, address, handler);
+    this.#sockets.push(socket);
     this.#timers.set(LATENCY_MS, () => {
       const peer = this.peers.get(address);
       if (peer === undefined) socket.lose('connection refused');
