@@ -42,7 +42,7 @@ export interface CopierParts {
 
 /**
  * Brings pages and changes from the source into the target's log: one question at a time, each from where the
- * last answer ends, while up to four answers are being committed and applied.
+ * last answer ends, while earlier answers are being committed and applied.
  */
 export class Copier {
   /** Whether the writers are faster than this copy. */
@@ -77,7 +77,7 @@ export class Copier {
     this.#parts = parts;
     const { storeId, links, rare, tuning } = parts.world;
     this.#closing = new Closing(tuning.closeBytes);
-    this.#line = new CopyLine(rare);
+    this.#line = new CopyLine(() => parts.pace.piecesMax, rare);
     this.#sources = new Sources(storeId, (id) => links.isUp(id), rare);
   }
 

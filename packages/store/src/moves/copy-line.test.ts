@@ -71,7 +71,7 @@ describe('what arrives from a source', () => {
 
 describe('the line of pieces', () => {
   test('asks from the end of what is on its way, lets four of them be, and reads four ahead', () => {
-    const line = new CopyLine();
+    const line = new CopyLine(() => 4);
     for (let next = 1; next <= 4; next++) {
       expect(line.hasRoom).toBe(true);
       expect(line.end(place(0))).toEqual(place(next - 1));
@@ -88,14 +88,31 @@ describe('the line of pieces', () => {
     expect(line.isIdle).toBe(false);
   });
 
+  test('is as long as the pace allows at the moment', () => {
+    let piecesMax = 8;
+    const line = new CopyLine(() => piecesMax);
+    const pieces = Array.from({ length: 9 }, (_, from) => piece(from, from + 1, 262_144));
+    const proposed = pieces.map((each) => {
+      line.hold(each);
+      return line.takeHeld();
+    });
+    expect(proposed).toEqual([...pieces.slice(0, 8), undefined]);
+    piecesMax = 4;
+    for (const each of pieces.slice(0, 5)) {
+      expect(line.takeHeld()).toBeUndefined();
+      line.settled(each, staged(each.after));
+    }
+    expect(line.takeHeld()).toBe(pieces[8]);
+  });
+
   test('reads nothing behind changes that wait', () => {
-    const line = new CopyLine();
+    const line = new CopyLine(() => 4);
     line.hold(pieceOfDelta(delta(10, 14), place(3), move, hasher) as Piece);
     expect(line.hasRoom).toBe(false);
   });
 
   test('takes no more than a megabyte, but always one piece of any size', () => {
-    const line = new CopyLine();
+    const line = new CopyLine(() => 4);
     line.hold(piece(0, 1, 5_000_000));
     const large = line.takeHeld() as Piece;
     expect(large).toBeDefined();
@@ -119,7 +136,7 @@ describe('the line of pieces', () => {
     ['changed nothing', staged(place(0))],
     ['met a copy that is gone', { fate: StepFate.answered, outcome: { answer: MoveAnswer.stale } }],
   ])('lets the rest run out when a piece %s, and goes on from what is applied', (_what, reply) => {
-    const line = new CopyLine();
+    const line = new CopyLine(() => 4);
     const pieces = [1, 2].map((next) => {
       line.hold(piece(next - 1, next));
       return line.takeHeld() as Piece;
@@ -137,7 +154,7 @@ describe('the line of pieces', () => {
   });
 
   test('forgets what is on its way when the copy begins again', () => {
-    const line = new CopyLine();
+    const line = new CopyLine(() => 4);
     line.hold(piece(0, 1));
     const old = line.takeHeld() as Piece;
     line.hold(piece(1, 2));

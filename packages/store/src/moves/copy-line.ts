@@ -1,11 +1,11 @@
 import { assert } from '@flotilla/base';
 import { neverRare, type RareBranches } from '@flotilla/ports';
 import { MoveAnswer, MoveStep, type MoveStepReply, StepFate } from '@flotilla/wire';
+import { UNPACED_PIECES } from './copy-pace.ts';
 import { type Piece, type Place, samePlace } from './pieces.ts';
 
-/** Pieces proposed and not applied. As much may be read ahead: what was committed together makes room together. */
-const PIECES_MAX = 4;
-const BYTES_MAX = 1_048_576;
+/** A line of so many pieces holds so many times this. */
+const BYTES_PER_PIECE = 262_144;
 
 /**
  * What is on its way into the target's log: pages and deltas in the order in which they will be applied, and
@@ -14,6 +14,7 @@ const BYTES_MAX = 1_048_576;
  * out, and the copy goes on from what is applied.
  */
 export class CopyLine {
+  readonly #piecesMax: () => number;
   readonly #rare: RareBranches;
   readonly #flights: Piece[] = [];
   #bytes = 0;
@@ -21,7 +22,9 @@ export class CopyLine {
   /** Pieces behind one that failed fit no more. */
   #isBroken = false;
 
-  constructor(rare: RareBranches = neverRare) {
+  /** `piecesMax`: proposed and not applied. As much may be read ahead: what was committed together makes room together. */
+  constructor(piecesMax: () => number, rare: RareBranches = neverRare) {
+    this.#piecesMax = piecesMax;
     this.#rare = rare;
   }
 
@@ -44,12 +47,13 @@ export class CopyLine {
     // Changes are the fewer the later they are read, so no more than one delta waits.
     const arePages = this.#held.every(({ step }) => step.step === MoveStep.importChunk);
     const heldBytes = this.#held.reduce((sum, { bytes }) => sum + bytes, 0);
-    return !this.#isBroken && arePages && this.#held.length < PIECES_MAX && heldBytes < BYTES_MAX;
+    const hasRoom = this.#held.length < this.#piecesMax() && heldBytes < this.#bytesMax;
+    return !this.#isBroken && arePages && hasRoom;
   }
 
   /** A piece arrived that starts at the end of the line. */
   hold(piece: Piece): void {
-    assert(this.#held.length < PIECES_MAX, 'nothing is asked for without room');
+    assert(this.#held.length < UNPACED_PIECES, 'nothing is asked for without room');
     if (!this.#isBroken) this.#held.push(piece);
   }
 
@@ -84,7 +88,11 @@ export class CopyLine {
 
   #fits(bytes: number): boolean {
     if (this.#rare.take('copy-line-of-one')) return false;
-    return this.#flights.length < PIECES_MAX && this.#bytes + bytes <= BYTES_MAX;
+    return this.#flights.length < this.#piecesMax() && this.#bytes + bytes <= this.#bytesMax;
+  }
+
+  get #bytesMax(): number {
+    return this.#piecesMax() * BYTES_PER_PIECE;
   }
 }
 

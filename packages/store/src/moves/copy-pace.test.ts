@@ -51,11 +51,11 @@ describe('the pace of copies', () => {
     expect(pace.allows('page', 250)).toBe(true);
   });
 
-  test('wants small pages, unless it gives way to nothing', () => {
+  test('wants small pages and few of them, unless it gives way to nothing', () => {
     const pace = new CopyPace(0);
-    expect(pace.pageBytes).toBe(PAGE);
+    expect([pace.pageBytes, pace.piecesMax]).toEqual([PAGE, 8]);
     pace.setRate(4_000_000, 0);
-    expect(pace.pageBytes).toBe(PAGE / 4);
+    expect([pace.pageBytes, pace.piecesMax]).toEqual([PAGE / 4, 4]);
   });
 
   test('rests in proportion to the size of a page, also after a long time without one', () => {

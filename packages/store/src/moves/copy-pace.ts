@@ -7,6 +7,10 @@ const BUSY_MS_PER_SECOND = 50;
 const PAGE_MS_MAX = 12.5;
 /** A page holds up what is behind it in logs, links and loops: who gives way sends four small ones instead. */
 const PACED_PAGE_BYTES = limits.importPieceBytes / 4;
+/** Pieces of one move that are proposed and not applied: so much may stand before a client's write in a link or a log. */
+const PACED_PIECES = 4;
+/** With four, logs, links and disks would rest while each of them waits for another (decision 46). */
+export const UNPACED_PIECES = 8;
 
 /**
  * How fast all moves into a store may copy together. Pages keep to the rate of the policy, and give way: the longer one
@@ -41,6 +45,11 @@ export class CopyPace {
   /** How large a page may be. */
   get pageBytes(): number {
     return this.#bytes.isLimited ? PACED_PAGE_BYTES : limits.importPieceBytes;
+  }
+
+  /** How many pieces of one move may be on their way into its log. */
+  get piecesMax(): number {
+    return this.#bytes.isLimited ? PACED_PIECES : UNPACED_PIECES;
   }
 
   /** A piece arrived. */
