@@ -1,7 +1,6 @@
 import { BatchStatus, Status } from '@flotilla/wire';
 import { afterEach, expect, expectTypeOf, test } from 'vitest';
 import { parseEndpoints } from './connect.ts';
-import { tuning } from './core/options.ts';
 import type { Db } from './db.ts';
 import {
   AbortedError,
@@ -261,18 +260,29 @@ test.each([64, 65, 512, 513, 100_000])(
   },
 );
 
-test('many gets for one group leave before their turn ends, and the rest with it', async () => {
+test.each([
+  [47, [47]],
+  [97, [48, 48, 1]],
+  [1_000, [48, 48, 48, 48, 808]],
+])('of %i gets for one group some leave before their turn ends, and all with it', async (count, batches) => {
   const { bench, db } = await start();
   await bench.run(db.put('alice', 'hello'));
-  const calls = Array.from({ length: 2 * tuning.earlyReads + 5 }, () => db.get('alice'));
-  expect(bench.network.flushes).toBe(2);
+  const calls = Array.from({ length: count }, () => db.get('alice'));
+  expect(bench.network.flushes).toBe(batches.length - 1);
+  await bench.run(Promise.race(calls));
+  expect(bench.cluster.reads.map(({ head }) => head.count)).toEqual(batches);
   const found = await bench.run(Promise.all(calls));
   expect(found.map((record) => record?.text())).toEqual(calls.map(() => 'hello'));
-  expect(bench.cluster.reads.map(({ head }) => head.count)).toEqual([
-    tuning.earlyReads,
-    tuning.earlyReads,
-    5,
-  ]);
+});
+
+test('gets that left early for a leader that is none any more are answered by the next', async () => {
+  const { bench, db } = await start();
+  await bench.run(db.put('alice', 'hello'));
+  for (const [gid, leader] of bench.cluster.leaders)
+    bench.cluster.leaders.set(gid, leader === 's1' ? 's2' : 's1');
+  const found = await bench.run(Promise.all(Array.from({ length: 300 }, () => db.get('alice'))));
+  expect(new Set(found.map((record) => record?.text()))).toEqual(new Set(['hello']));
+  expect(db.retries).toBeGreaterThanOrEqual(300);
 });
 
 test('as many puts wait for the end of their turn', async () => {

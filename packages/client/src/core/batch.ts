@@ -16,6 +16,7 @@ import {
 import type { Lane } from './group.ts';
 import type { Link, Pending } from './link.ts';
 import { type Operation, Phase, type ReadOperation, type WriteOperation } from './operation.ts';
+import { tuning } from './options.ts';
 import type { Routes } from './routes.ts';
 import type { Session } from './session.ts';
 
@@ -36,6 +37,8 @@ export class Batch implements Pending {
   readonly lane: Lane;
   readonly link: Link;
   readonly operations: number;
+  /** Worth a frame and a system call of its own. */
+  readonly isLargeRead: boolean;
   /** Empty once all have their results. */
   list: readonly Operation[];
   /** The replica that answered did not know of a move yet. */
@@ -49,11 +52,17 @@ export class Batch implements Pending {
     this.link = link;
     this.list = list;
     this.operations = list.length;
-    lane.batchesInFlight++;
+    this.isLargeRead = !lane.isWrite && list.length >= tuning.earlyReads;
+    this.#count(1);
+  }
+
+  #count(step: 1 | -1): void {
+    this.lane.batchesInFlight += step;
+    if (this.isLargeRead) this.lane.largeReadsInFlight += step;
   }
 
   onReply(reply: BatchReply): void {
-    this.lane.batchesInFlight--;
+    this.#count(-1);
     if (reply.status !== BatchStatus.results) {
       this.#owner.onRefusal(this, reply);
       return;
@@ -81,13 +90,13 @@ export class Batch implements Pending {
   }
 
   onAdminReply(): void {
-    this.lane.batchesInFlight--;
+    this.#count(-1);
     this.#owner.onLost(this, this.list);
     throw new DecodeError('an admin reply to a batch');
   }
 
   onLost(): void {
-    this.lane.batchesInFlight--;
+    this.#count(-1);
     this.#owner.onLost(this, this.list);
   }
 }

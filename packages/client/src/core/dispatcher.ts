@@ -39,7 +39,7 @@ export interface DispatcherParts {
 /**
  * Where operations wait, and when they leave. Everything that was submitted in one turn of the event loop is
  * looked at once, at its end: per group one batch of writes and one of reads, as long as few are on their
- * way; the more batches are, the larger the next one must be, so that load makes batches grow. Only many reads
+ * way; the more small batches are, the larger the next one must be, so that load makes batches grow. Only many reads
  * may leave before that, by `sendEarly`.
  *
  * An operation is always in exactly one place: in a lane, in a batch on its way, waiting for a pause to end,
@@ -120,7 +120,9 @@ export class Dispatcher {
   sendEarly(): void {
     const lane = this.#ripe;
     this.#ripe = undefined;
-    if (lane !== undefined) this.#pump(lane, this.ports.clock.monoMs());
+    if (lane === undefined || (lane.needsLeader && !lane.group.confirmed)) return;
+    // Half of the window is left for the rest of the turn, which must not have to wait for an answer.
+    if (this.#hasRoom(lane, 2 * lane.batchesInFlight + 1)) this.#pump(lane, this.ports.clock.monoMs());
   }
 
   /** Ends an operation on the caller's wish. What was sent may still be executed. */
@@ -319,6 +321,11 @@ export class Dispatcher {
     }
   }
 
+  /** For one more batch beside so many. */
+  #hasRoom(lane: Lane, batches: number): boolean {
+    return batches < this.settings.batchesInFlightMax && lane.congestion.hasRoom(batches);
+  }
+
   /** Sends the next batch of the lane; false if nothing more can be sent now. */
   #pump(lane: Lane, now: number): boolean {
     const { group } = lane;
@@ -328,11 +335,12 @@ export class Dispatcher {
       return false;
     }
     const onTheirWay = lane.batchesInFlight;
-    if (onTheirWay >= this.settings.batchesInFlightMax || !lane.congestion.hasRoom(onTheirWay)) return false;
+    if (!this.#hasRoom(lane, onTheirWay)) return false;
     if (onTheirWay > 0) {
       // The first answer will say whether this store leads at all.
       if (lane.needsLeader && !group.confirmed) return false;
-      if (lane.length < 1 << (onTheirWay - 1) || this.#rare.take('window-of-one')) return false;
+      const small = onTheirWay - lane.largeReadsInFlight;
+      if (lane.length < 2 ** (small - 1) || this.#rare.take('window-of-one')) return false;
     }
     if (lane.needsLeader && this.#rare.take('leader-forgotten')) group.forgetLeader();
     if (!lane.needsLeader && this.#rare.take('other-replica')) lane.turn++;
@@ -406,7 +414,7 @@ export class Dispatcher {
     const batch = new Batch(this.#answers, lane, link, reads.list);
     this.#batches.add(batch);
     link.request(out, FrameKind.read, request, batch);
-    if (reads.list.length >= tuning.earlyReads) link.flush();
+    if (batch.isLargeRead) link.flush();
     return true;
   }
 

@@ -47,6 +47,8 @@ export class Lane {
   readonly again: OperationQueue = new OperationQueue();
   readonly fresh: OperationQueue = new OperationQueue();
   batchesInFlight = 0;
+  /** Those of them that are large batches of reads. */
+  largeReadsInFlight = 0;
   readonly congestion: CongestionWindow = new CongestionWindow();
   /** Nothing is sent before. */
   pausedUntilMs = 0;
