@@ -32,13 +32,21 @@ export class KeyRanges {
   }
 }
 
-/** The pairs whose keys lie in none of the ranges. */
-export function* outside<Pair extends { readonly key: Uint8Array }>(
+/** What `walk` yields of [from, to) in either direction, without the ranges. It is never asked for these, which may be large. */
+export function* outside<Pair>(
   ranges: readonly KeyRange[],
-  pairs: Iterable<Pair>,
+  from: Uint8Array,
+  to: Uint8Array | undefined,
+  reverse: boolean,
+  walk: (from: Uint8Array, to: Uint8Array | undefined) => Iterable<Pair>,
 ): Generator<Pair> {
-  for (const pair of pairs) {
-    const { key } = pair;
-    if (!ranges.some(({ from, to }) => compareBytes(from, key) <= 0 && compareBytes(key, to) < 0)) yield pair;
+  const gaps: Parameters<typeof walk>[] = [];
+  let begin = from;
+  for (const range of ranges.toSorted((left, right) => compareBytes(left.from, right.from))) {
+    if (to !== undefined && compareBytes(range.from, to) >= 0) break;
+    if (compareBytes(begin, range.from) < 0) gaps.push([begin, range.from]);
+    if (compareBytes(begin, range.to) < 0) begin = range.to;
   }
+  if (to === undefined || compareBytes(begin, to) < 0) gaps.push([begin, to]);
+  for (const gap of reverse ? gaps.reverse() : gaps) yield* walk(...gap);
 }

@@ -75,8 +75,11 @@ export class LmdbStateSnapshot implements StateSnapshot {
   ): void {
     const transaction = this.#live();
     this.#ahead ??= decodeAhead(this.#hasher, commitNote(this.#meta, transaction));
-    const pairs = soundRange(this.#table, from, to, options?.reverse === true, transaction);
-    for (const pair of outside(this.#ahead, pairs)) {
+    const reverse = options?.reverse === true;
+    const pairs = outside(this.#ahead, from, to, reverse, (begin, end) =>
+      soundRange(this.#table, begin, end, reverse, transaction),
+    );
+    for (const pair of pairs) {
       const key = plain(pair.key);
       if (!visit(key, decodeState(this.#hasher, key, pair.value))) return;
     }

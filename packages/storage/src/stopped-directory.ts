@@ -180,7 +180,10 @@ class SoundView implements StateView {
     visit: Visit,
     options?: { readonly reverse?: boolean },
   ): void {
-    const pairs = outside(this.#ahead, this.#reader.range(this.#records, from, to, options?.reverse));
+    const reverse = options?.reverse === true;
+    const pairs = outside(this.#ahead, from, to, reverse, (begin, end) =>
+      this.#reader.range(this.#records, begin, end, reverse),
+    );
     for (;;) {
       const next = this.#attempt(() => pairs.next());
       if (next === undefined || next.done === true) return;
