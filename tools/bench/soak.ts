@@ -12,7 +12,7 @@ import { removeDirectories } from '../../test/process/harness/places.ts';
 import { endAll } from '../../test/process/harness/running.ts';
 import { targetOf } from './db-target.ts';
 import { readOptions, say } from './move-bench.ts';
-import { memoryMiB, metricsOf } from './vitals.ts';
+import { leaseShareText, memoryMiB, metricsOf } from './vitals.ts';
 
 const options = readOptions(
   'Loads a cluster fully, and prints rate, memory and stalls of its stores over time.',
@@ -28,8 +28,6 @@ interface Vitals {
   readonly memoryMiB: number;
   /** How late a timer came at worst, since the last look. Waiting for a core counts, too. */
   readonly stallMs: number;
-  readonly reads: number;
-  readonly leaseReads: number;
 }
 
 async function vitalsOf(store: DevStore): Promise<Vitals> {
@@ -37,8 +35,6 @@ async function vitalsOf(store: DevStore): Promise<Vitals> {
   return {
     memoryMiB: memoryMiB(store),
     stallMs: Math.round(1000 * sum('nodejs_eventloop_lag_max_seconds')) - LOOP_SAMPLE_MS,
-    reads: sum('flotilla_read_batches_total'),
-    leaseReads: sum('flotilla_read_batches_total{basis="lease"}'),
   };
 }
 
@@ -60,8 +56,7 @@ async function soak({ stores }: Cluster, target: BenchTarget, operations: Operat
         `${load.errors} errors; memory ${each('memoryMiB').join(', ')} MiB; longest stalls ${each('stallMs').join(', ')} ms`,
     );
   }
-  const total = (field: keyof Vitals): number => each(field).reduce((left, right) => left + right);
-  say(`${total('leaseReads')} of ${total('reads')} batches of reads were answered under a lease`);
+  say(await leaseShareText(stores));
 }
 
 const workload = Object.entries(workloads).find(([name]) => name === options.workload)?.[1];

@@ -14,3 +14,12 @@ export async function metricsOf({ address }: DevStore): Promise<(name: string) =
   return (name) =>
     lines.reduce((sum, line) => sum + (line.startsWith(name) ? Number(line.split(' ').at(-1)) : 0), 0);
 }
+
+/** In words: how many of the reads of these stores so far needed no round of their own. */
+export async function leaseShareText(stores: readonly DevStore[]): Promise<string> {
+  const metrics = await Promise.all(stores.map(metricsOf));
+  const total = (name: string): number => metrics.reduce((sum, of) => sum + of(name), 0);
+  const batches = total('flotilla_read_batches_total');
+  const leased = total('flotilla_read_batches_total{basis="lease"}');
+  return `${leased} of ${batches} batches of reads were answered under a lease`;
+}

@@ -168,6 +168,7 @@ try {
       process.stderr.write(`round ${round} of ${rounds}: ${peer.name}\n`);
       const running = await peer.start();
       all.push(...(await measure(peer, running)));
+      if (running.remark !== undefined) say(`${peer.name}, round ${round}: ${await running.remark()}`);
       await running.stop();
       removeDirectories();
     }

@@ -19,6 +19,8 @@ export interface RunningPeer {
   readonly pids: readonly number[];
   put(key: Uint8Array, value: Uint8Array): Promise<unknown>;
   get(key: Uint8Array): Promise<unknown>;
+  /** What else is to be said of this round, at its end. */
+  remark?(): Promise<string>;
   stop(): Promise<void>;
 }
 

@@ -7,6 +7,7 @@ import { connect } from '../../../packages/client/src/index.ts';
 import { Cluster } from '../../../test/process/harness/cluster.ts';
 import { freePorts, temporaryDirectory } from '../../../test/process/harness/places.ts';
 import { Running } from '../../../test/process/harness/running.ts';
+import { leaseShareText } from '../vitals.ts';
 import { bare } from './bare/peer.ts';
 import { type Peer, type RunningPeer, stopAll, untilItWorks } from './peer.ts';
 
@@ -25,6 +26,7 @@ const flotilla: Peer = {
       pids: cluster.stores.map(({ pid }) => pid),
       put: (key, value) => db.put(key, value),
       get: (key) => db.get(key),
+      remark: () => leaseShareText(cluster.stores),
       async stop() {
         await db.close();
         await cluster.stop();
