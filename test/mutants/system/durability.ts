@@ -148,7 +148,7 @@ const rows: readonly Row[] = [
   [
     'written-ahead-for-good',
     'a record that changes after it went ahead of its checkpoint goes with that as well',
-    ['durability', 'state-machine safety'],
+    ['durability', 'state-machine safety', 'shard content'],
     { ...checkpoints, movesMs: 400, groups: 3 },
     table(
       '      this.#keep(item, 0, UNWRITTEN);',
