@@ -1,5 +1,5 @@
 import { Prng } from '@flotilla/base';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { outside } from './key-ranges.ts';
 
 const KEYS = Array.from({ length: 12 }, (_, key) => key);
@@ -23,6 +23,8 @@ test('a walk outside of ranges meets all other keys in order, and none inside, h
     const walk = (begin: Uint8Array, end: Uint8Array | undefined): number[] =>
       keys.filter((key) => within(key, begin, end));
     const wanted = walk(from, to).filter((key) => !ranges.some((each) => within(key, each.from, each.to)));
-    expect([...outside(ranges, from, to, reverse, walk)]).toEqual(wanted);
+    const watched = vi.fn(walk);
+    expect([...outside(ranges, from, to, reverse, watched)]).toEqual(wanted);
+    expect(watched.mock.results.flatMap(({ value }) => value)).toEqual(wanted);
   }
 });
