@@ -90,7 +90,7 @@ function p99(observed: readonly Observed[]): number {
 function aftermathMs(records: number): number {
   const { releaseKeysMax, releaseDelayMs } = storageTuning;
   const removalMs = 1.5 * Math.ceil(records / releaseKeysMax) * releaseDelayMs;
-  return 1.25 * checkpointLimits.paceMs + checkpointLimits.overtimeMs + removalMs;
+  return 1.25 * checkpointLimits.paceMs + removalMs;
 }
 
 /** What the writers saw in all stretches of time of one kind. */

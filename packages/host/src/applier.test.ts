@@ -136,3 +136,54 @@ test('a replica that goes writes back what belongs to the records that it has ap
   applier.drop(replica);
   expect(done).toEqual(['applied', 'written back']);
 });
+
+/** A store that answers when it is told to, and replicas that apply one entry at a time. */
+function gathering() {
+  const answers: (() => void)[] = [];
+  const durable: string[] = [];
+  const stateStore = {
+    beforeCommit: () => {},
+    commit: (done: () => void) => answers.push(done),
+    pendingBytes: 0,
+    isGathering: true,
+  };
+  const applier = applierOn(stateStore as unknown as StateStore, {
+    logStore: { bytes: () => 0 },
+    committer: { hasJustTaken: () => false, start: () => {} },
+  });
+  const replicaNamed = (name: string) => {
+    const applied = { index: 0 };
+    const applyQueue: unknown[] = [];
+    const machine = { durable: (index: number) => durable.push(`${name} ${index}`) };
+    const replica = { applyQueue, applied, machine, durableIndex: 0, applyEntry: () => applied.index++ };
+    return (): void => {
+      applyQueue.push({ entries: [{ index: applied.index + 1, data: new Uint8Array(10) }], responses: [] });
+      applier.add(replica as unknown as Replica);
+      applier.run(0);
+      applier.commit();
+    };
+  };
+  return { applier, stateStore, answers, durable, replicaNamed };
+}
+
+test('a commit waits for the disk from when its store has stopped gathering', () => {
+  const { applier, stateStore, replicaNamed } = gathering();
+  replicaNamed('a')();
+  applier.tick(60_000);
+  expect(applier.pendingMs(60_000)).toBe(0);
+  stateStore.isGathering = false;
+  applier.tick(61_000);
+  expect(applier.pendingMs(61_000)).toBe(1_000);
+});
+
+test('of commits that have gathered the last one tells each replica once, and none of what came later', () => {
+  const { applier, stateStore, answers, durable, replicaNamed } = gathering();
+  const [applyInA, applyInB] = [replicaNamed('a'), replicaNamed('b')];
+  for (const apply of [applyInA, applyInB, applyInA]) apply();
+  stateStore.isGathering = false;
+  applyInA();
+  for (const answer of answers.splice(0, 3)) answer();
+  expect([durable, applier.bytesPending]).toEqual([['a 2', 'b 1'], 10]);
+  answers[0]?.();
+  expect([durable.at(-1), applier.bytesPending]).toEqual(['a 3', 0]);
+});

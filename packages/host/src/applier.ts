@@ -1,4 +1,4 @@
-import { type Entry, Histogram } from '@flotilla/base';
+import { type Entry, Histogram, must } from '@flotilla/base';
 import {
   type CommitUrgency,
   type LogStore,
@@ -10,6 +10,20 @@ import { droppableTo } from './catch-up.ts';
 import type { Committer } from './committer.ts';
 import type { Replica } from './replica.ts';
 import type { HostTuning } from './tuning.ts';
+
+/** How far a replica had applied, and on which state. */
+interface Stand {
+  readonly generation: number;
+  readonly index: number;
+}
+
+interface StateCommit {
+  readonly since: number;
+  /** Of the entries that it holds. */
+  readonly bytes: number;
+  /** What is durable when it is answered. Undefined if a later commit tells that. */
+  stands: Map<Replica, Stand> | undefined;
+}
 
 /**
  * Applies what was committed, in slices, and makes the state durable behind it. Replies do not wait for that:
@@ -45,9 +59,11 @@ export class Applier {
   #bytesOpen = 0;
   /** Applied and not durable, those of the open transaction included. */
   #bytesPending = 0;
-  /** When each state commit that is not answered yet began; they are answered in order. */
-  readonly #pendingSince: number[] = [];
+  /** They are answered in order. */
+  readonly #unanswered: StateCommit[] = [];
   #answeredAt = 0;
+  /** When the store was last seen to keep them from its disk. */
+  #gatheredAt = 0;
   #stopped = false;
 
   constructor(options: {
@@ -118,11 +134,11 @@ export class Applier {
 
   /**
    * For how long a state commit has been waiting and none was answered, ms; 0 if none waits. Several may wait for one
-   * another where there is much to write, and a disk that gets on with them is not stuck.
+   * another where there is much to write, and a disk that gets on with them is not stuck. Nor is one that was not asked.
    */
   pendingMs(now: number): number {
-    const since = this.#pendingSince[0];
-    return since === undefined ? 0 : now - Math.max(since, this.#answeredAt);
+    const since = this.#unanswered[0]?.since;
+    return since === undefined ? 0 : now - Math.max(since, this.#answeredAt, this.#gatheredAt);
   }
 
   /** True if a slice could be applied now. */
@@ -209,6 +225,12 @@ export class Applier {
     }
   }
 
+  /** At each heartbeat. */
+  tick(now: number): void {
+    if (this.#stateStore.isGathering === true) this.#gatheredAt = now;
+    this.commit();
+  }
+
   /** Ends the state transaction, if anything was applied since the last one. */
   commit(): void {
     if (this.#uncommitted.size > 0) this.#commit('relaxed');
@@ -216,35 +238,45 @@ export class Applier {
 
   /** One that is wanted soon takes along what was committed before, also if there is nothing new. */
   #commit(urgency: CommitUrgency): void {
-    const stands = [...this.#uncommitted].map((replica) => ({
-      replica,
-      generation: replica.generation,
-      index: replica.applied.index,
-    }));
+    const stands = this.#takeGathered() ?? new Map<Replica, Stand>();
+    for (const replica of this.#uncommitted) {
+      stands.set(replica, { generation: replica.generation, index: replica.applied.index });
+    }
     this.#uncommitted.clear();
-    const bytes = this.#bytesOpen;
+    this.#unanswered.push({ since: this.#now(), bytes: this.#bytesOpen, stands });
     this.#bytesOpen = 0;
-    this.#pendingSince.push(this.#now());
-    this.#stateStore.commit((failure) => {
-      if (this.#stopped) return;
-      if (failure !== undefined) {
-        this.#failed(failure);
-        return;
-      }
-      this.#bytesPending -= bytes;
-      this.#answeredAt = this.#now();
-      this.syncMs.observe(this.#answeredAt - (this.#pendingSince.shift() as number));
-      for (const { replica, generation, index } of stands) {
-        if (replica.generation !== generation || replica.broken !== undefined) continue;
-        replica.durableIndex = Math.max(replica.durableIndex, index);
-        this.#guard(replica, () => {
-          replica.machine.durable(index);
-          this.#compact(replica);
-        });
-      }
-      this.#committer.start();
-      if (this.#queue.size > 0) this.#resume();
-    }, urgency);
+    this.#stateStore.commit((failure) => this.#answered(failure), urgency);
+  }
+
+  /** A thousand commits may be answered at once: then the last one speaks for all, and each log is compacted once. */
+  #takeGathered(): StateCommit['stands'] {
+    const last = this.#unanswered.at(-1);
+    if (last === undefined || this.#stateStore.isGathering !== true) return undefined;
+    const { stands } = last;
+    last.stands = undefined;
+    return stands;
+  }
+
+  #answered(failure: Error | undefined): void {
+    if (this.#stopped) return;
+    if (failure !== undefined) {
+      this.#failed(failure);
+      return;
+    }
+    const { since, bytes, stands } = must(this.#unanswered.shift(), 'the commit that is answered');
+    this.#bytesPending -= bytes;
+    this.#answeredAt = this.#now();
+    this.syncMs.observe(this.#answeredAt - Math.max(since, this.#gatheredAt));
+    for (const [replica, { generation, index }] of stands ?? []) {
+      if (replica.generation !== generation || replica.broken !== undefined) continue;
+      replica.durableIndex = Math.max(replica.durableIndex, index);
+      this.#guard(replica, () => {
+        replica.machine.durable(index);
+        this.#compact(replica);
+      });
+    }
+    this.#committer.start();
+    if (this.#queue.size > 0) this.#resume();
   }
 
   /**

@@ -517,7 +517,7 @@ export class Host {
       }
       this.#parts.reads.tick(replica, now);
     }
-    this.#parts.applier.commit();
+    this.#parts.applier.tick(now);
     this.#parts.room.tell(this.#peers.keys());
     this.#parts.sender.tick();
     this.#parts.receiver.tick();

@@ -3,28 +3,36 @@ import { expect, test } from 'vitest';
 import { CheckpointPace } from './checkpoint-pace.ts';
 import { checkpointLimits } from './limits.ts';
 
-const { paceMs, overtimeMs, savedBytesMin, writtenBytesMax } = checkpointLimits;
-const HELD_BYTES = 1_000;
+const { paceMs, busyBytesMin, savedBytesMin, writtenBytesMax } = checkpointLimits;
+const steady = Array.from({ length: 100 }, () => busyBytesMin);
 
 test.each([
-  ['of which few replace others wait for one pace', HELD_BYTES + savedBytesMin - 1, paceMs],
+  ['of which few replace others wait for one pace', steady, busyBytesMin - savedBytesMin + 1, 1],
+  ['that replace others, but are few, wait for one pace', [busyBytesMin - 1], 0, 1],
+  ['that replace others gather until a pace has brought few', [busyBytesMin, busyBytesMin, 1], 0, 3],
   [
-    'that mostly replace others gather for longer, but not for ever',
-    writtenBytesMax - 1,
-    paceMs + overtimeMs,
+    'that go on replacing others gather until it would take too long to apply them again',
+    steady,
+    busyBytesMin - savedBytesMin,
+    writtenBytesMax / busyBytesMin - 1,
   ],
-  ['that would take too long to apply again do not wait', writtenBytesMax, 0],
-])('writes %s', (_, bytes, waitMs) => {
+  ['that would take too long to apply again do not wait', [writtenBytesMax], 0, 0],
+])('writes %s', (_, bytesOfEachPace, heldBytes, paces) => {
   const time = new VirtualTime();
   const pace = new CheckpointPace(
     time,
     paceMs,
-    () => HELD_BYTES,
+    () => heldBytes,
     () => {},
   );
   pace.begun();
-  pace.committed(bytes, 'relaxed');
-  let waitedMs = 0;
-  for (; !pace.isDue && waitedMs <= waitMs; waitedMs += 100) time.advance(100);
-  expect(waitedMs).toBe(waitMs);
+  let waited = 0;
+  for (const bytes of bytesOfEachPace) {
+    pace.committed(bytes, 'relaxed');
+    if (pace.isDue) break;
+    time.advance(paceMs);
+    waited++;
+    if (pace.isDue) break;
+  }
+  expect([pace.isDue, waited]).toEqual([true, paces]);
 });

@@ -44,11 +44,7 @@ export class CheckpointPace {
     this.stop();
     this.#bytes = 0;
     this.#isAwaited = false;
-    this.#wait(this.#paceMs, () => {
-      const savedBytes = this.#bytes - this.#heldBytes();
-      if (savedBytes < checkpointLimits.savedBytesMin) this.#elapsed();
-      else this.#wait(checkpointLimits.overtimeMs, this.#elapsed);
-    });
+    this.#wait();
   }
 
   /** Nothing waits for the pace until the next checkpoint has begun. */
@@ -57,10 +53,15 @@ export class CheckpointPace {
     this.#timer = undefined;
   }
 
-  #wait(ms: number, then: () => void): void {
-    this.#timer = this.#timers.set(ms, () => {
+  /** Pace after pace while the table is busy and spares the disk: `writtenBytesMax` ends that. */
+  #wait(): void {
+    const formerBytes = this.#bytes;
+    this.#timer = this.#timers.set(this.#paceMs, () => {
       this.#timer = undefined;
-      then();
+      const isBusy = this.#bytes - formerBytes >= checkpointLimits.busyBytesMin;
+      const isSaving = this.#bytes - this.#heldBytes() >= checkpointLimits.savedBytesMin;
+      if (isBusy && isSaving) this.#wait();
+      else this.#elapsed();
     });
   }
 }

@@ -60,8 +60,8 @@ export interface CheckpointLimits extends TransactionLimits {
   readonly paceMs: number;
   /** A table that has spared the disk so much, because keys were written again, … */
   readonly savedBytesMin: number;
-  /** … gathers for so much longer. Not more: a store calls its disk stuck when no commit was answered for 10 s. */
-  readonly overtimeMs: number;
+  /** … gathers for another pace if so much was put in the last one. */
+  readonly busyBytesMin: number;
   /** Of all keys and values that were put, also where one replaced another: a crash applies them again. */
   readonly writtenBytesMax: number;
   /** So much of filled ranges is written ahead of its checkpoint, in a sync that is too short to hold up the log. */
@@ -78,7 +78,7 @@ export interface CheckpointLimits extends TransactionLimits {
 export const checkpointLimits: CheckpointLimits = {
   paceMs: 4_000,
   savedBytesMin: mebibyte,
-  overtimeMs: 2_000,
+  busyBytesMin: 4 * mebibyte,
   bytesMax: 28 * mebibyte,
   putsMax: 114_688,
   writtenBytesMax: 64 * mebibyte,

@@ -87,12 +87,11 @@ const rows: readonly Row[] = [
     ['durability'],
     { ...still, faults: ['disk', 'stall', 'crash', 'power-cut'] },
     applier(
-      '    this.#pendingSince.push(this.#now());\n    this.#stateStore.commit(',
-      `    for (const { replica, index } of stands) {
+      '    this.#stateStore.commit(',
+      `    for (const [replica, { index }] of stands) {
       replica.durableIndex = Math.max(replica.durableIndex, index);
       this.#compact(replica);
     }
-    this.#pendingSince.push(this.#now());
     this.#stateStore.commit(`,
     ),
   ],

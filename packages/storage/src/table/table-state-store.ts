@@ -142,6 +142,10 @@ export class TableStateStore implements StateStore {
     return this.#memory.pendingBytes;
   }
 
+  get isGathering(): boolean {
+    return this.#memory.sealedCount === 0;
+  }
+
   protected get tables(): Pick<TableStack, 'peek' | 'scan'> {
     return this.#memory;
   }

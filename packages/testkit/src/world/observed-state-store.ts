@@ -69,6 +69,10 @@ export class ObservedStateStore implements StateStore {
     return this.#inner.pendingBytes;
   }
 
+  get isGathering(): boolean {
+    return this.#inner.isGathering === true;
+  }
+
   commit(done: (failure: Error | undefined) => void, urgency?: CommitUrgency): void {
     // Here and not in the inner store: what is written back belongs to the digests of this transaction.
     this.#writeBack?.();
