@@ -1,14 +1,10 @@
-import {
-  type ClientRequest,
-  type IncomingMessage,
-  type ServerResponse,
-  validateHeaderValue,
-} from 'node:http';
+import type { ClientRequest, IncomingMessage, ServerResponse } from 'node:http';
 import { connect, isIP, type Socket as NetSocket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import type { Listener, Network, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import { type ClientOptions, WebSocket } from 'ws';
 import { type HostPort, parseAddress } from './address.ts';
+import { http } from './node-http.ts';
 import { type Refusal, readRefusal } from './refusal.ts';
 import { objectionTo } from './tls/proof.ts';
 import type { TlsIdentity } from './tls/tls-identity.ts';
@@ -63,7 +59,7 @@ export class WsNetwork implements Network {
       url = new URL(`ws://${address}${path}`);
       const token = this.#options.token?.();
       headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
-      if (token !== undefined) validateHeaderValue('authorization', token);
+      if (token !== undefined) http.validateHeaderValue('authorization', token);
       stream = this.#connect(target, path);
     } catch (error) {
       return failLater(address, (error as Error).message, handler);

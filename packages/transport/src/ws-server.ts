@@ -1,10 +1,4 @@
-import {
-  createServer,
-  type IncomingMessage,
-  type Server,
-  type ServerResponse,
-  STATUS_CODES,
-} from 'node:http';
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo, Socket as NetSocket } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -15,6 +9,7 @@ import { Allowance } from './allowance.ts';
 import { Credit } from './credit.ts';
 import { listenError } from './listen-error.ts';
 import { LoopTurns } from './loop-turns.ts';
+import { http } from './node-http.ts';
 import type { Refusal } from './refusal.ts';
 import { certificateNameText } from './tls/certificate-name.ts';
 import { noProofBecause, provenName } from './tls/proof.ts';
@@ -235,7 +230,7 @@ function makeServer(
     shouldUpgradeCallback: (request: IncomingMessage) =>
       request.headers.upgrade?.toLowerCase() === 'websocket',
   };
-  if (identity === undefined) return createServer(options, serve);
+  if (identity === undefined) return http.createServer(options, serve);
   let current = identity();
   const server = createTlsServer(
     {
@@ -296,7 +291,7 @@ function offersSubprotocol(incoming: IncomingMessage): boolean {
 function refuse(stream: NetSocket, { status, text }: Refusal): void {
   const body = `${text}\n`;
   stream.end(
-    `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\nContent-Type: text/plain\r\n` +
+    `HTTP/1.1 ${status} ${http.STATUS_CODES[status]}\r\nConnection: close\r\nContent-Type: text/plain\r\n` +
       `Content-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`,
     // A stranger that does not read its refusal must not keep the connection.
     () => stream.destroy(),

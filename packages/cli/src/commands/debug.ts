@@ -2,7 +2,6 @@ import { writeFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { gatherBundle } from '../debug/bundle.ts';
-import { metricsPage } from '../debug/metrics-page.ts';
 import { CommandFailure } from '../failure.ts';
 import type { CommandSpec } from '../program.ts';
 import { configJson } from '../text/config.ts';
@@ -30,6 +29,8 @@ export const debugCommand: CommandSpec = {
   },
   async run({ output, globals, database }, [what], options) {
     if (what !== 'bundle') throw new CommandFailure(`"${what}" is not known here: write debug bundle`);
+    // Not at the start of every command: `node:http` takes long to import.
+    const { metricsPage } = await import('../debug/metrics-page.ts');
     const atMs = Date.now();
     const cluster = await database();
     const bundle = await gatherBundle({
