@@ -1,5 +1,6 @@
 import { Prng, VirtualTime } from '@flotilla/base';
 import type { PeerLinks } from '@flotilla/ports';
+import { limits } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { type ForwardedQuestion, Forwarding, type ForwardOutcome } from './forwarding.ts';
 
@@ -22,9 +23,9 @@ function scene() {
     ask: (hops = 0, question = QUESTION) =>
       s1.ask('s2', question, { hops, timeoutMs: 2_500 }, (it) => outcomes.push(it)),
     lose: () => frames.splice(0).length,
-    deliver(): void {
+    deliver(from = 's1'): void {
       for (const { to, kind, body } of frames.splice(0)) {
-        if (to === 's2') s2.onFrame('s1', kind, body);
+        if (to === 's2') s2.onFrame(from, kind, body);
         else s1.onFrame('s2', kind, body);
       }
     },
@@ -71,6 +72,28 @@ test('the answers to the last 1,024 questions are kept, up to 8 KiB each; no oth
   expect(asked).toHaveLength(1_030);
   expect(lose()).toBe(1_023);
 });
+
+test.each([
+  [limits.storesMax - 1, 0],
+  [limits.storesMax, 1],
+])(
+  'that its questions were forgotten is known of as many stores as a cluster has: after %i others',
+  (others, again) => {
+    const { ask, deliver, advance, asked } = scene();
+    ask();
+    deliver();
+    // Only the first question is old enough to be repeated.
+    advance(500);
+    for (let other = 0; other < others + 1_024; other++) {
+      ask();
+      deliver(`other${other}`);
+    }
+    const before = asked.length;
+    advance(500);
+    deliver();
+    expect(asked.length - before).toBe(again);
+  },
+);
 
 test('a question passes through three stores at most', () => {
   const { ask, lose, outcomes } = scene();

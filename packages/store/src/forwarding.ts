@@ -63,7 +63,7 @@ export class Forwarding {
   #pendingBytes = 0;
   /** By store and id, oldest first. */
   readonly #taken = new Map<string, Taken>();
-  /** The highest id of each store that has left {@link #taken}. */
+  /** The highest id of each store that has left {@link #taken}; of as many stores as a cluster has at most, the latest last. */
   readonly #forgotten = new Map<StoreId, number>();
   #lastId: number;
 
@@ -171,8 +171,15 @@ export class Forwarding {
     for (const [name, { storeId, id }] of this.#taken) {
       if (this.#taken.size <= KEPT_MAX) return;
       this.#taken.delete(name);
-      if (!this.#mayBeForgotten(storeId, id)) this.#forgotten.set(storeId, id);
+      if (!this.#mayBeForgotten(storeId, id)) this.#noteForgotten(storeId, id);
     }
+  }
+
+  #noteForgotten(storeId: StoreId, id: number): void {
+    this.#forgotten.delete(storeId);
+    this.#forgotten.set(storeId, id);
+    const [longestSilent = storeId] = this.#forgotten.keys();
+    if (this.#forgotten.size > limits.storesMax) this.#forgotten.delete(longestSilent);
   }
 
   #answer(storeId: StoreId, id: number, cold: Uint8Array): void {
