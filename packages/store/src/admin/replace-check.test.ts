@@ -43,6 +43,7 @@ test('a damaged replica is replaced where it stands only while the others are a 
 
 test('a replica that its store has not made yet is not taken for a damaged one', () => {
   expect(problemOf(stores, [], 's2', { absent: 's2' })).toMatchObject({
+    code: 'replica-pending',
     message: expect.stringContaining('is not made yet'),
   });
 });

@@ -34,10 +34,10 @@ export function replaceProblem(
   const lost = others.filter((id) => !isSound(id));
   if (from === to) {
     if (isSound(from) || isStillToCome(config, group, reports.get(from))) {
-      const what = `the replica of ${name} on ${from} is ${isSound(from) ? 'sound' : 'not made yet'}`;
+      const [code, state] = isSound(from) ? ['replica-sound', 'sound'] : ['replica-pending', 'not made yet'];
       return failure(
-        'replica-sound',
-        `${what}: only a damaged one is replaced on its own store. Name another store`,
+        code,
+        `the replica of ${name} on ${from} is ${state}: only a damaged one is replaced on its own store. Name another store`,
       );
     }
     // Its data go before anything is copied, and what they hold may be all that is left.
