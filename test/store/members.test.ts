@@ -1,7 +1,8 @@
 import { CorruptionError, EntryKind } from '@flotilla/base';
+import type { StateStore } from '@flotilla/ports';
 import type { AdminReply } from '@flotilla/wire';
 import { BatchStatus } from '@flotilla/wire';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { Bench, type BenchOptions, type BenchStore } from './bench.ts';
 
 const SHARDS = 16;
@@ -437,4 +438,18 @@ describe('a store that was drained and stopped for good', () => {
     s4.start();
     bench.until(() => idsIn(s4) === 's4 s5 s6 s7');
   });
+});
+
+test('a state with a new member is not left to gather, since only its checkpoint makes a snapshot for that one', () => {
+  const bench = serving();
+  bench.run(500);
+  const commit = vi.spyOn(bench.leader(1).state as StateStore, 'commit');
+  const urgencies = (): unknown[] => commit.mock.calls.splice(0).map(([, urgency]) => urgency);
+  write(bench, 'before');
+  bench.run(100);
+  expect(urgencies()).toEqual(['relaxed']);
+  const from = bench.stores.slice(0, 3).find((store) => store !== bench.leader(1))?.id;
+  order(bench, 'replace', { gid: 1, from, to: 's4', plan: false });
+  bench.run(1_000);
+  expect(urgencies()).toContain('timely');
 });

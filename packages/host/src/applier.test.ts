@@ -138,24 +138,36 @@ test('a replica that goes writes back what belongs to the records that it has ap
 });
 
 /** A store that answers when it is told to, and replicas that apply one entry at a time. */
-function gathering() {
+function gathering(more: object = {}) {
+  const urgencies: string[] = [];
   const answers: (() => void)[] = [];
   const durable: string[] = [];
   const stateStore = {
     beforeCommit: () => {},
-    commit: (done: () => void) => answers.push(done),
+    commit: (done: () => void, urgency: string) => {
+      answers.push(done);
+      urgencies.push(urgency);
+    },
     pendingBytes: 0,
     isGathering: true,
   };
   const applier = applierOn(stateStore as unknown as StateStore, {
     logStore: { bytes: () => 0 },
     committer: { hasJustTaken: () => false, start: () => {} },
+    ...more,
   });
-  const replicaNamed = (name: string) => {
+  const replicaNamed = (name: string, fields: object = {}) => {
     const applied = { index: 0 };
     const applyQueue: unknown[] = [];
     const machine = { durable: (index: number) => durable.push(`${name} ${index}`) };
-    const replica = { applyQueue, applied, machine, durableIndex: 0, applyEntry: () => applied.index++ };
+    const replica = {
+      applyQueue,
+      applied,
+      machine,
+      durableIndex: 0,
+      applyEntry: () => applied.index++,
+      ...fields,
+    };
     return (): void => {
       applyQueue.push({ entries: [{ index: applied.index + 1, data: new Uint8Array(10) }], responses: [] });
       applier.add(replica as unknown as Replica);
@@ -163,7 +175,7 @@ function gathering() {
       applier.commit();
     };
   };
-  return { applier, stateStore, answers, durable, replicaNamed };
+  return { applier, stateStore, answers, urgencies, durable, replicaNamed };
 }
 
 test('a commit waits for the disk from when its store has stopped gathering', () => {
@@ -186,4 +198,28 @@ test('of commits that have gathered the last one tells each replica once, and no
   expect([durable, applier.bytesPending]).toEqual([['a 2', 'b 1'], 10]);
   answers[0]?.();
   expect([durable.at(-1), applier.bytesPending]).toEqual(['a 3', 0]);
+});
+
+test('a commit is timely where work waits for it, and once half of what a crash may take is used up', () => {
+  const { urgencies, replicaNamed } = gathering({ tuning: { ...hostTuning, replayBytesMax: 80 } });
+  const apply = replicaNamed('a');
+  for (const each of [apply, replicaNamed('b', { awaitsDurable: true }), apply, apply]) each();
+  expect(urgencies).toEqual(['relaxed', 'timely', 'relaxed', 'timely']);
+});
+
+test('a log that has grown far beyond its limit is cut to half of that at once', () => {
+  const writes: unknown[] = [];
+  const { answers, replicaNamed } = gathering({
+    logStore: { bytes: () => 5 * hostTuning.logKeepBytes, span: () => ({ first: 1, last: 101 }) },
+    tuning: { ...hostTuning, logHoldBytes: 0 },
+    committer: {
+      hasJustTaken: () => false,
+      start: () => {},
+      add: ({ write }: { write: unknown }) => writes.push(write),
+    },
+  });
+  const apply = replicaNamed('a', { raft: { appliedIndex: 101 } });
+  for (let index = 1; index <= 101; index++) apply();
+  for (const answer of answers) answer();
+  expect(writes).toEqual([{ compactTo: 91 }]);
 });

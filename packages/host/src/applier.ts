@@ -233,7 +233,11 @@ export class Applier {
 
   /** Ends the state transaction, if anything was applied since the last one. */
   commit(): void {
-    if (this.#uncommitted.size > 0) this.#commit('relaxed');
+    if (this.#uncommitted.size === 0) return;
+    // Entries that write little, such as failed conditions, use up the room without the store knowing.
+    const isFilling = this.#bytesPending >= this.#tuning.replayBytesMax / 2;
+    const isAwaited = [...this.#uncommitted].some((replica) => replica.awaitsDurable);
+    this.#commit(isFilling || isAwaited ? 'timely' : 'relaxed');
   }
 
   /** One that is wanted soon takes along what was committed before, also if there is nothing new. */
@@ -280,7 +284,7 @@ export class Applier {
   }
 
   /**
-   * Drops the older half of a log that grew beyond its limit, never past what the state has made durable, nor, unless it
+   * Cuts a log that grew beyond its limit to half of that, never past what the state has made durable, nor, unless it
    * grew beyond all measure, past what members still need behind a snapshot.
    */
   #compact(replica: Replica): void {
@@ -289,8 +293,8 @@ export class Applier {
     if (!isEarly && bytes <= this.#tuning.logKeepBytes) return;
     const { first, last } = this.#logStore.span(replica.group);
     const isHeld = !isEarly && bytes <= this.#tuning.logHoldBytes;
-    const half = isEarly ? last : Math.floor((first + last) / 2);
-    const most = isHeld ? Math.min(half, droppableTo(replica)) : half;
+    const kept = isEarly ? 0 : Math.ceil(((last - first) * this.#tuning.logKeepBytes) / (2 * bytes));
+    const most = isHeld ? Math.min(last - kept, droppableTo(replica)) : last - kept;
     // The core may know of less than what is durable, while a message is applied in parts, and still reads from there.
     const compactTo = Math.min(replica.durableIndex, replica.raft.appliedIndex, most);
     if (compactTo < first) return;

@@ -15,6 +15,8 @@ export interface GroupMachine {
    * released now. Comes after `load`, too.
    */
   durable(index: number): void;
+  /** It has work to do at the next `durable`. */
+  readonly awaitsDurable?: boolean;
 }
 
 export type MachineFactory = (group: GroupName, prefix: Uint8Array) => GroupMachine;

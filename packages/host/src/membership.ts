@@ -108,6 +108,11 @@ export class Membership {
     return must(this.#confs[0], 'there is always a configuration').confState;
   }
 
+  /** Whether the configuration has changed after this index. */
+  isNewerThan(index: number): boolean {
+    return must(this.#confs.at(-1), 'there is always a configuration').from > index;
+  }
+
   #index(): void {
     this.#places = new Map([...this.#told, ...this.#state.members].map((place) => [place.raftId, place]));
   }

@@ -329,6 +329,11 @@ export class Replica {
     this.membership.apply(entry.index, change, this.raft.applyConfChange(change));
   }
 
+  /** Work waits until what is applied is durable. A snapshot shows what is durable, and must name the member that gets it. */
+  get awaitsDurable(): boolean {
+    return this.machine.awaitsDurable === true || this.membership.isNewerThan(this.durableIndex);
+  }
+
   /** Writes memory and the host's record into the open transaction of the state store. */
   flush(): void {
     this.machine.flush();

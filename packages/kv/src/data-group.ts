@@ -276,6 +276,10 @@ export class DataGroup {
     this.#purge.durable(index);
   }
 
+  get awaitsDurable(): boolean {
+    return this.#purge.isWaiting;
+  }
+
   /** Answers a question about a shard that moves away, on the applied state of this replica. */
   answer(question: MoveQuestion): MoveReply {
     this.#sessions.flush();

@@ -47,9 +47,9 @@ function generationsOf(rig: Rig, shard: number): number[] {
 function expectPurge(rig: Rig, before: readonly number[], after: readonly number[]): void {
   rig.group.flush();
   rig.group.durable(rig.index - 1);
-  expect(generationsOf(rig, 0)).toEqual(before);
+  expect([generationsOf(rig, 0), rig.group.awaitsDurable]).toEqual([before, true]);
   rig.group.durable(rig.index);
-  expect(generationsOf(rig, 0)).toEqual(after);
+  expect([generationsOf(rig, 0), rig.group.awaitsDurable]).toEqual([after, false]);
   const count = releasedBy(rig);
   rig.group.durable(rig.index + 5);
   expect(releasedBy(rig)).toBe(count);

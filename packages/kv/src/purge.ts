@@ -26,6 +26,10 @@ export class Purge {
     this.#dropped.push({ shard, generation, index });
   }
 
+  get isWaiting(): boolean {
+    return this.#dropped.length > 0;
+  }
+
   durable(index: number): void {
     let count = 0;
     for (const { shard, generation, index: droppedAt } of this.#dropped) {

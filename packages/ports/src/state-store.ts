@@ -26,8 +26,11 @@ export interface StateSnapshot extends StateView {
   close(): void;
 }
 
-/** By default transactions may gather for a while: many writes then share a page. `soon`: somebody waits for it. */
-export type CommitUrgency = 'soon' | 'relaxed';
+/**
+ * By default transactions may gather for a minute or more: many writes then share a page. `timely`: for seconds at most, as
+ * work in the background goes on only after it. `soon`: somebody waits for it.
+ */
+export type CommitUrgency = 'soon' | 'timely' | 'relaxed';
 
 export interface StateStore extends StateView {
   /** At most `keyBytesMax` bytes of key. Key and value are copied. */

@@ -36,3 +36,22 @@ test.each([
   }
   expect([pace.isDue, waited]).toEqual([true, paces]);
 });
+
+test('a timely commit waits for the end of the pace that it came in, and the next table gathers again', () => {
+  const time = new VirtualTime();
+  const pace = new CheckpointPace(
+    time,
+    paceMs,
+    () => 0,
+    () => {},
+  );
+  const dues = (['timely', 'relaxed'] as const).flatMap((urgency) => {
+    pace.begun();
+    pace.committed(1, urgency);
+    pace.committed(busyBytesMin, 'relaxed');
+    const atOnce = pace.isDue;
+    time.advance(paceMs);
+    return [atOnce, pace.isDue];
+  });
+  expect(dues).toEqual([false, true, false, false]);
+});

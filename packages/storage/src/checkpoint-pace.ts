@@ -10,6 +10,7 @@ export class CheckpointPace {
   #timer: TimerId | undefined;
   #bytes = 0;
   #isAwaited = false;
+  #isLastPace = false;
 
   /** `heldBytes`: what the table takes. `elapsed`: the time between two checkpoints is over. */
   constructor(timers: Timers, paceMs: number, heldBytes: () => number, elapsed: () => void) {
@@ -37,6 +38,7 @@ export class CheckpointPace {
   committed(bytes: number, urgency: CommitUrgency): void {
     this.#bytes += bytes;
     if (urgency === 'soon') this.#isAwaited = true;
+    if (urgency === 'timely') this.#isLastPace = true;
   }
 
   /** A checkpoint takes all commits so far. */
@@ -44,6 +46,7 @@ export class CheckpointPace {
     this.stop();
     this.#bytes = 0;
     this.#isAwaited = false;
+    this.#isLastPace = false;
     this.#wait();
   }
 
@@ -60,7 +63,7 @@ export class CheckpointPace {
       this.#timer = undefined;
       const isBusy = this.#bytes - formerBytes >= checkpointLimits.busyBytesMin;
       const isSaving = this.#bytes - this.#heldBytes() >= checkpointLimits.savedBytesMin;
-      if (isBusy && isSaving) this.#wait();
+      if (isBusy && isSaving && !this.#isLastPace) this.#wait();
       else this.#elapsed();
     });
   }

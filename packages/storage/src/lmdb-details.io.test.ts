@@ -251,6 +251,25 @@ test('a released range goes in one wait for the pace, however many slices it tak
   await store.close();
 });
 
+test('a busy table gathers past its pace, but not while a released range waits for its checkpoint', async () => {
+  const timers = new VirtualTime();
+  const store = openVirtual(timers);
+  const busyPace = (): void => {
+    for (let turn = 0; turn < 4; turn++) {
+      store.put(new Uint8Array([9]), new Uint8Array(checkpointLimits.busyBytesMin / 4));
+      store.commit(() => {});
+    }
+    timers.advance(checkpointLimits.paceMs);
+  };
+  await new Promise((resolve) => store.commit(resolve));
+  busyPace();
+  expect(store.isGathering).toBe(true);
+  store.release(new Uint8Array([7]), new Uint8Array([8]));
+  busyPace();
+  expect(store.isGathering).toBe(false);
+  await store.close();
+});
+
 test('many small released ranges go in one transaction', async () => {
   const timers = new VirtualTime();
   const store = openVirtual(timers);

@@ -122,7 +122,8 @@ export class TableStateStore implements StateStore {
     this.#filled.commit();
     this.#transaction++;
     this.#gathered.push(done);
-    this.#pace.committed(this.#openBytes, urgency);
+    const holdsUpRelease = urgency === 'relaxed' && this.#releases.length > 0;
+    this.#pace.committed(this.#openBytes, holdsUpRelease ? 'timely' : urgency);
     this.#openBytes = 0;
     this.#writeIfDue();
   }
