@@ -432,29 +432,61 @@ describe('many moves', () => {
 });
 
 describe('a hot shard', () => {
-  test('moves, since its writers are held back, and only its own', () => {
+  const value = 'x'.repeat(20_000);
+
+  /** A copy may take half a million bytes a second, and forty large records are written in turn until the test says stop. */
+  function heated(op: Op, written: string, everyMs: number) {
     const bench = twoGroups({ pieceBytes: 65_536 });
-    const { to } = ends(bench);
     bench.policy({ moveBytesPerSecond: 500_000 });
-    const [own, other] = [bench.keys(0, 40, 'hot'), bench.keys(1, 1)];
-    const value = 'x'.repeat(20_000);
-    let isOver = false;
-    // A million bytes a second, twice what the copy may take.
-    const write = (turn: number): void => {
-      if (isOver) return;
-      bench.write(Op.put, own[turn % own.length] as string, value, {}, () => {});
-      bench.time.set(20, () => write(turn + 1));
+    const keys = bench.keys(0, 40, 'hot');
+    bench.fill(keys.map((key) => [key, value] as const));
+    const writes = { begun: 0, ended: 0, isOver: false };
+    const write = (): void => {
+      if (writes.isOver) return;
+      bench.write(op, keys[writes.begun++ % keys.length] as string, written, {}, () => writes.ended++);
+      bench.time.set(everyMs, write);
     };
-    write(0);
-    bench.run(1_000);
+    write();
+    const stop = (): number => {
+      writes.isOver = true;
+      bench.until(() => writes.ended === writes.begun);
+      return writes.ended;
+    };
+    return { bench, keys, stop, ...ends(bench) };
+  }
+
+  test('moves, since its writers are held back, and only its own', () => {
+    const { bench, keys, stop, to } = heated(Op.put, value, 20);
     bench.move(0, to);
     const took = bench.until(() => bench.config.shards[0]?.owner === to, 60_000);
-    isOver = true;
     expect(took).toBeGreaterThan(1_000);
     expect(bench.lines('move-throttled').length).toBe(1);
-    expect(bench.put(other[0] as string, 'not slowed down').status).toBe(Status.ok);
+    expect(bench.put(bench.keys(1, 1)[0] as string, 'not slowed down').status).toBe(Status.ok);
     expect(bench.lines('move-active')[0]?.pauseMs).toBeLessThan(300);
-    bench.run(10_000);
-    for (const key of own) expect(bench.get(key)).toBe(value);
+    stop();
+    for (const key of keys) expect(bench.get(key)).toBe(value);
+  });
+
+  test('moves although its writers send few bytes, which they append to large records', () => {
+    const { bench, keys, stop, to } = heated(Op.append, 'y', 20);
+    bench.move(0, to);
+    bench.until(() => bench.config.shards[0]?.owner === to, 90_000);
+    const appended = stop();
+    expect(keys.map((key) => bench.get(key)).join('')).toHaveLength(keys.length * value.length + appended);
+  });
+
+  test('is not held back for what was written while its move was paused', () => {
+    const { bench, stop, to } = heated(Op.put, value, 100);
+    const moveId = bench.move(0, to);
+    bench.until(() => bench.shardOf(to, 0)?.staging?.isComplete === true);
+    for (let pauses = 0; pauses < 12; pauses++) {
+      bench.order('pause', moveId);
+      bench.run(4_000);
+      bench.order('resume', moveId);
+      bench.run(500);
+      expect(bench.lines('move-throttled')).toEqual([]);
+    }
+    bench.until(() => bench.config.shards[0]?.owner === to);
+    stop();
   });
 });

@@ -154,6 +154,22 @@ describe('a copy', () => {
     expect(copier.isCatchingUp).toBe(false);
   });
 
+  test('that wins each race between its pages holds no writer back, however many there are', () => {
+    let place = start;
+    for (let race = 0; race < 5; race++) {
+      // Half a minute of pages lets eight megabytes pile up, and two seconds take them in.
+      now += 30_000;
+      for (let left = 7; left >= 1; left--) {
+        now += 250;
+        copier.copy('changes', source, place);
+        answer(changes(place.pos, place.pos + 1, left * MIB, MIB));
+        place = { ...place, pos: place.pos + 1 };
+        apply();
+      }
+    }
+    expect(copier.rounds.writersMax).toBeUndefined();
+  });
+
   test('lets the source forget what is applied here, eight megabytes at a time', () => {
     let place = start;
     for (let round = 1; round <= 8; round++) {

@@ -288,6 +288,8 @@ export class Copier {
     if (!this.#isResuming) this.rounds.told(reply.delta.length + reply.openBytes, nowMs);
     if (this.#isResuming || reply.openBytes <= world.tuning.caughtUpBytes) this.isCatchingUp = false;
     this.#isResuming = false;
+    // Back to pages, beside which changes pile up on purpose: this race is won, and the next one is another.
+    if (!place.isComplete && !this.isCatchingUp) this.rounds.restart();
     if (reply.frozen !== undefined) facts.sourceFroze(reply.frozen, nowMs);
     if (reply.delta.length > 0) {
       this.#arrived(source, storeId, pieceOfDelta(reply.delta, place, this.#order, world.hasher));

@@ -38,11 +38,15 @@ export class MoveLog {
   rate(nowMs: number): number {
     const ageMs = nowMs - this.#windowAtMs;
     // Nothing for a while: the last window says nothing any more.
-    if (ageMs > 3 * WINDOW_MS) return (this.#windowBytes * 1_000) / ageMs;
-    return this.#windowRate ?? (this.#taken * 1_000) / Math.max(1, nowMs - this.beganAtMs);
+    const lastRate = ageMs > 3 * WINDOW_MS ? undefined : this.#windowRate;
+    return lastRate ?? (this.#windowBytes * 1_000) / Math.max(1, ageMs);
   }
 
-  begun(isResumed: boolean): void {
+  /** It has its turn. The time that it waited for that is no part of its rate. */
+  begun(isResumed: boolean, nowMs: number): void {
+    this.#windowAtMs = nowMs;
+    this.#windowBytes = 0;
+    this.#windowRate = undefined;
     this.#line('info', isResumed ? 'move-resumed' : 'move-begun', {});
   }
 

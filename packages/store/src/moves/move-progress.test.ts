@@ -21,6 +21,12 @@ beforeEach(() => {
 });
 
 describe('what is told of a move', () => {
+  test('has a rate in which the wait for its turn has no part', () => {
+    log.begun(false, 600_000);
+    log.took(50_000, 600_050);
+    expect(log.rate(600_050)).toBe(1_000_000);
+  });
+
   test('is where it stands, and that it is held back only where that holds anything back', () => {
     expect(stateOf(order, 'copying')).toBe('copying');
     expect(stateOf({ ...order, isPaused: true }, 'catching-up')).toBe('paused');

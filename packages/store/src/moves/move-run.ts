@@ -84,7 +84,7 @@ export class MoveRun {
     const place = this.#place();
     this.#wasComplete = place?.isComplete === true;
     if (place?.isComplete === false) this.#copier.resume();
-    log.begun(place !== undefined);
+    log.begun(place !== undefined, world.now());
     if (parts.frozen !== undefined) this.#facts.sourceFroze(parts.frozen, world.now());
   }
 
@@ -193,7 +193,10 @@ export class MoveRun {
 
   /** Writers that are faster than the copy are held back until the freeze. */
   #holdWriters(): void {
-    const writersMax = this.#copier.rounds.writersMax;
+    const { rounds } = this.#copier;
+    // What piles up in a pause was not too fast for the copy.
+    if (this.#scene.isHeldBack) rounds.restart();
+    const { writersMax } = rounds;
     if (writersMax === undefined || this.#scene.isHeldBack || this.isPastFreeze) return;
     const isFirst = !this.#brake.isOn;
     this.#brake.hold(this.#scene.source, this.order, writersMax, this.#now);

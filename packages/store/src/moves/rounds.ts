@@ -2,11 +2,16 @@ import { limits } from '@flotilla/wire';
 
 /** Rounds after which what is open must have halved. */
 const PATIENCE = 3;
+/** A limit has reached the source, and has shown what it does, after this time. */
+const SETTLE_MS = 4_000;
 
 /**
  * Whether a copy catches up with its writers. A round begins with so many bytes open, and ends once as many
  * have been taken in. If three rounds in a row did not halve what is open, the writers are too fast: then they
  * are to be held below half of what the last round took in per second.
+ *
+ * The source counts the bytes of commands, and the copy carries whole records: an append of ten bytes may open a megabyte.
+ * So each time that three more rounds did not halve what is open, the writers get half as much again.
  */
 export class Rounds {
   #openedAtMs = 0;
@@ -15,11 +20,13 @@ export class Rounds {
   #lastRate = 0;
   /** What was open as each of the last rounds began. */
   #starts: number[] = [];
-  #isLosing = false;
+  /** The writers' part of `#lastRate`; 1 while they are not held back. */
+  #share = 1;
+  #lowerAfterMs = 0;
 
   /** Bytes per second for the writers; undefined while the copy gets ahead of them by itself. */
   get writersMax(): number | undefined {
-    return this.#isLosing ? Math.max(1, Math.floor(this.#lastRate / 2)) : undefined;
+    return this.#share < 1 ? Math.max(1, Math.floor(this.#lastRate * this.#share)) : undefined;
   }
 
   /** Changes were applied in the target. */
@@ -38,8 +45,13 @@ export class Rounds {
     if (this.#starts.length > PATIENCE + 1) this.#starts.shift();
     const first = this.#starts[0] as number;
     const isFull = this.#starts.length === PATIENCE + 1;
-    // Once begun it goes on until the freeze: writers let loose would only undo what was won.
-    if (isFull && openBytes > limits.freezeBytes && openBytes > first / 2) this.#isLosing = true;
+    const isLosing = isFull && openBytes > limits.freezeBytes && openBytes > first / 2;
+    // It is never raised before the freeze: writers let loose would only undo what was won.
+    if (isLosing && nowMs >= this.#lowerAfterMs) {
+      this.#share /= 2;
+      this.#lowerAfterMs = nowMs + SETTLE_MS;
+      this.#starts = [openBytes];
+    }
     this.#opened = Math.max(openBytes, limits.importPieceBytes);
     this.#openedAtMs = nowMs;
     this.#taken = 0;
@@ -50,11 +62,11 @@ export class Rounds {
    * lately may be nothing, because it was paused.
    */
   holdWriters(bytesPerSecond: number): void {
-    this.#isLosing = true;
+    this.#share = Math.min(this.#share, 1 / 2);
     this.#lastRate = Math.max(bytesPerSecond, limits.importPieceBytes);
   }
 
-  /** A new copy has new rounds; whether the writers are too fast does not change with that. */
+  /** What is open next says nothing about the rounds so far. Whether the writers are too fast does not change with that. */
   restart(): void {
     this.#starts = [];
     this.#taken = 0;
