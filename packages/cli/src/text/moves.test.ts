@@ -110,7 +110,7 @@ describe('the summary of moves', () => {
   test('tells how long it took when nothing is left', () => {
     const ended = move(2, { state: 'ended', bytesPerSecond: 0 });
     expect(summaryLine([done(5, 1200), { ...waiting(6), state: 'cancelled' }, ended], 14_000)).toBe(
-      '3 moves: 2 done, 1 cancelled; took 14 s; longest pause of writes 1.2 s',
+      '3 moves: 1 done, 1 cancelled, 1 ended unseen; took 14 s; longest pause of writes 1.2 s',
     );
   });
 });

@@ -152,8 +152,9 @@ export function summaryLine(moves: readonly MoveInput[], elapsedMs: number): str
   const open = moves.filter((move) => !hasEnded(move));
   const underWay = open.length - count(...idleStates);
   const counts = [
-    [count('done', 'ended'), 'done'],
+    [count('done'), 'done'],
     [count('cancelled'), 'cancelled'],
+    [count('ended'), 'ended unseen'],
     [underWay, 'under way'],
     [count('waiting'), 'waiting'],
     [count('paused'), 'paused'],
