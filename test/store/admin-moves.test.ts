@@ -242,7 +242,13 @@ describe('moves', () => {
     expect(problem?.what).toMatch(
       new RegExp(`^move ${moveId} of shard ${shard} from group 1 to group 2 has made no progress for \\d+ s`),
     );
-    expect(problem?.command).toBe(`flotilla cancel ${moveId}`);
+    expect(problem?.command).toBe(`flotilla cancel ${moveId}/${shard}`);
+    change('leave', { gids: [1], plan: false });
+    bench.run(100);
+    expect(status().problems[0]).toMatchObject({
+      command: '',
+      next: expect.stringContaining('group 1 is leaving'),
+    });
   });
 });
 

@@ -1,4 +1,4 @@
-import type { GroupStatus } from '@flotilla/wire';
+import type { ClusterConfig, GroupStatus } from '@flotilla/wire';
 import type { StuckMove } from '../move-watch.ts';
 import { listed, type Scene, timeWords } from './scene.ts';
 
@@ -22,18 +22,33 @@ export function findInMoves(scene: Scene): void {
   }
 }
 
-function tellStuck(move: StuckMove, { say }: Scene): void {
-  const { moveId, shard, source, target, isPastFreeze, stillMs, problem } = move;
+function tellStuck(move: StuckMove, { config, say }: Scene): void {
+  const { moveId, shard, source, target, stillMs, problem } = move;
   const from = source === 0 ? '' : ` from group ${source}`;
   say({
     severity: 'warning',
     what: `move ${moveId} of shard ${shard}${from} to group ${target} has made no progress for ${timeWords(stillMs)}`,
     evidence: problem,
-    next: isPastFreeze
-      ? `it is past cancelling: look at the logs of the stores of group ${target}`
-      : 'it goes on when that is mended; cancelled, the shard stays where it is',
-    command: isPastFreeze ? '' : `flotilla cancel ${moveId}`,
+    ...adviceFor(move, config),
   });
+}
+
+function adviceFor(
+  { moveId, shard, source, target, isPastFreeze }: StuckMove,
+  { groups }: ClusterConfig,
+): { readonly next: string; readonly command: string } {
+  if (isPastFreeze) {
+    return { next: `it is past cancelling: look at the logs of the stores of group ${target}`, command: '' };
+  }
+  if (groups.some(({ gid, leaving }) => gid === source && leaving)) {
+    return {
+      next: `it goes on when that is mended; group ${source} is leaving, so the shard cannot stay`,
+      command: '',
+    };
+  }
+  // The id alone would name all moves that its config ordered.
+  const command = `flotilla cancel ${moveId}/${shard}`;
+  return { next: 'it goes on when that is mended; cancelled, the shard stays where it is', command };
 }
 
 /** By source and target: shards whose source is frozen while nobody leads the target. */
