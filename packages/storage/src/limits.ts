@@ -62,6 +62,8 @@ export interface CheckpointLimits extends TransactionLimits {
   readonly savedBytesMin: number;
   /** … gathers for another pace if so much was put in the last one. */
   readonly busyBytesMin: number;
+  /** But not with so many deletions: scans walk over them until their checkpoint. */
+  readonly deletionsMax: number;
   /** Of all keys and values that were put, also where one replaced another: a crash applies them again. */
   readonly writtenBytesMax: number;
   /** So much of filled ranges is written ahead of its checkpoint, in a sync that is too short to hold up the log. */
@@ -79,6 +81,7 @@ export const checkpointLimits: CheckpointLimits = {
   paceMs: 4_000,
   savedBytesMin: mebibyte,
   busyBytesMin: 4 * mebibyte,
+  deletionsMax: 4_096,
   bytesMax: 28 * mebibyte,
   putsMax: 114_688,
   writtenBytesMax: 64 * mebibyte,

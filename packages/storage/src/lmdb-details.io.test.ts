@@ -251,7 +251,19 @@ test('a released range goes in one wait for the pace, however many slices it tak
   await store.close();
 });
 
-test('a busy table gathers past its pace, but not while a released range waits for its checkpoint', async () => {
+test.each<[string, (store: LmdbStateStore) => void]>([
+  [
+    'a released range waits for its checkpoint',
+    (store) => store.release(new Uint8Array([7]), new Uint8Array([8])),
+  ],
+  [
+    'scans have many deletions to walk over',
+    (store) => {
+      for (let at = 0; at < checkpointLimits.deletionsMax; at++)
+        store.delete(new Uint8Array([7, at >> 8, at & 255]));
+    },
+  ],
+])('a busy table gathers past its pace, but not while %s', async (_, disturb) => {
   const timers = new VirtualTime();
   const store = openVirtual(timers);
   const busyPace = (): void => {
@@ -264,7 +276,7 @@ test('a busy table gathers past its pace, but not while a released range waits f
   await new Promise((resolve) => store.commit(resolve));
   busyPace();
   expect(store.isGathering).toBe(true);
-  store.release(new Uint8Array([7]), new Uint8Array([8]));
+  disturb(store);
   busyPace();
   expect(store.isGathering).toBe(false);
   await store.close();

@@ -48,6 +48,8 @@ export class TableStateStore implements StateStore {
   readonly #releases: Release[] = [];
   /** Of the keys and values of the open transaction. */
   #openBytes = 0;
+  /** Since the last checkpoint began. */
+  #deletions = 0;
   /** Commits that no checkpoint has taken yet. */
   #gathered: TableWrite['done'][] = [];
   #transaction = 1;
@@ -122,8 +124,8 @@ export class TableStateStore implements StateStore {
     this.#filled.commit();
     this.#transaction++;
     this.#gathered.push(done);
-    const holdsUpRelease = urgency === 'relaxed' && this.#releases.length > 0;
-    this.#pace.committed(this.#openBytes, holdsUpRelease ? 'timely' : urgency);
+    const isInTheWay = this.#releases.length > 0 || this.#deletions >= checkpointLimits.deletionsMax;
+    this.#pace.committed(this.#openBytes, urgency === 'relaxed' && isInTheWay ? 'timely' : urgency);
     this.#openBytes = 0;
     this.#writeIfDue();
   }
@@ -169,6 +171,7 @@ export class TableStateStore implements StateStore {
     );
     this.#assertNotVisiting();
     this.#memory.write(key, value);
+    if (value === undefined) this.#deletions++;
     this.#openBytes += key.length + (value?.length ?? 0);
   }
 
@@ -202,6 +205,7 @@ export class TableStateStore implements StateStore {
     const { isAwaited } = this.#pace;
     const table = this.#memory.seal();
     this.#gathered = [];
+    this.#deletions = 0;
     this.#filled.sealed();
     this.#pace.begun();
     this.#file.write({
