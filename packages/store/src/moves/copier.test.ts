@@ -47,6 +47,7 @@ let now: number;
 let events: string[];
 let asked: { to: StoreId; question: MoveQuestion; answer: (reply: MoveReply | undefined) => void }[];
 let steps: MoveEntry[];
+let stepped: (reply: MoveStepReply) => void;
 let proposed: { piece: Piece; settle: (reply: MoveStepReply) => void }[];
 let rests: { ms: number; end: () => void }[];
 let wakes: number;
@@ -70,7 +71,10 @@ beforeEach(() => {
     leaderOf: () => 's1',
     ask: (to: StoreId, _group: unknown, question: MoveQuestion, answer: (reply?: MoveReply) => void) =>
       void asked.push({ to, question, answer }),
-    step: (_group: unknown, step: MoveEntry) => void steps.push(step),
+    step: (_group: unknown, step: MoveEntry, done: typeof stepped) => {
+      steps.push(step);
+      stepped = done;
+    },
   } as unknown as MoveCalls;
   const timers = { set: (ms: number, end: () => void) => rests.push({ ms, end }) };
   copier = new Copier(order, {
@@ -170,7 +174,7 @@ describe('a copy', () => {
     expect(copier.rounds.writersMax).toBeUndefined();
   });
 
-  test('lets the source forget what is applied here, eight megabytes at a time', () => {
+  test('lets the source forget what is applied here, eight megabytes at a time, and until it has', () => {
     let place = start;
     for (let round = 1; round <= 8; round++) {
       copier.copy('changes', source, place);
@@ -180,6 +184,17 @@ describe('a copy', () => {
       apply();
     }
     expect(steps).toEqual([{ step: MoveStep.trimExport, moveId: 17, shard: 4, to: 18 }]);
+    // The source drops only so many changes at a time.
+    const again = [12, 19].map((r0) => {
+      steps = [];
+      stepped({ fate: StepFate.answered, outcome: { answer: MoveAnswer.trimmed, r0 } });
+      copier.copy('changes', source, place);
+      answer(changes(place.pos, place.pos + 1, 9 * MIB));
+      place = { ...place, pos: place.pos + 1 };
+      apply();
+      return steps;
+    });
+    expect(again).toMatchObject([[{ to: 19 }], []]);
   });
 
   test('takes what a freeze would allow in small deltas, until one of them is left', () => {

@@ -3,6 +3,7 @@ import {
   AskKind,
   type GroupRecord,
   limits,
+  MoveAnswer,
   type MoveQuestion,
   type MoveReply,
   MoveStep,
@@ -349,7 +350,13 @@ export class Copier {
   /** What is applied in the target is never asked for again, so the source need not remember it. */
   #trim(source: GroupRecord, to: number): void {
     const { moveId, shard } = this.#order;
+    const { calls, world } = this.#parts;
     this.#trimmable = 0;
-    this.#parts.calls.step(source, { step: MoveStep.trimExport, moveId, shard, to }, () => {});
+    calls.step(source, { step: MoveStep.trimExport, moveId, shard, to }, (reply) => {
+      const outcome = reply?.fate === StepFate.answered ? reply.outcome : undefined;
+      // One entry drops a few thousand changes, and those may be small: the next delta brings the next one.
+      if (outcome?.answer === MoveAnswer.trimmed && outcome.r0 < to)
+        this.#trimmable += world.tuning.trimBytes;
+    });
   }
 }

@@ -32,6 +32,11 @@ export class CopyPace {
     this.#bytes.setRate(bytesPerSecond, nowMs);
   }
 
+  /** That of the policy; 0 if there is no limit. */
+  get bytesPerSecond(): number {
+    return this.#bytes.bytesPerSecond;
+  }
+
   /** True if a piece of this kind may be asked for now. */
   allows(kind: 'page' | 'changes', nowMs: number): boolean {
     return this.#bytes.allows(nowMs) && (kind === 'changes' || this.restMs(nowMs) === 0);

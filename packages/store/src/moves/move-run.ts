@@ -320,12 +320,14 @@ export class MoveRun {
         this.#backOff.failed(this.#now);
         return;
       }
-      this.#copier.reset();
       this.#facts.progressed(this.#now);
       if (wasCopying) this.log.restarted('the source dropped changes that the copy had not seen', base);
       else if (this.log.mismatches > 0) this.log.restarted('the digest did not fit', base);
       // A third attempt must not fail like the first two: its writers are held back from the first page on.
-      if (this.log.restarts >= 2) this.#copier.rounds.holdWriters(this.log.rate(this.#now));
+      // What it took in lately may be nothing, because it was paused.
+      const rate = Math.max(this.#parts.pace.bytesPerSecond, this.log.rate(this.#now));
+      if (this.log.restarts >= 2) this.#copier.rounds.holdWriters(rate);
+      this.#copier.reset();
     });
   }
 

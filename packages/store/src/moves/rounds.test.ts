@@ -88,3 +88,15 @@ test('a third attempt holds them back from its first page on', () => {
   rounds.holdWriters(0);
   expect(rounds.writersMax).toBe(limits.importPieceBytes / 2);
 });
+
+test.each([
+  ['outran it all the same get an eighth', [8, 40], 1 / 16],
+  ['were losing keep what they have', [64, 60], 1 / 2],
+  ['had no copy to race with keep what they have', [], 1 / 2],
+])('when it has to begin yet again, writers that %s', (_, opens, share) => {
+  const rounds = new Rounds();
+  rounds.holdWriters(4 * MIB);
+  for (const open of opens) rounds.told(open * MIB, 0);
+  rounds.holdWriters(4 * MIB);
+  expect(rounds.writersMax).toBe(4 * MIB * share);
+});

@@ -4,6 +4,8 @@ import { limits } from '@flotilla/wire';
 const PATIENCE = 3;
 /** A limit has reached the source, and has shown what it does, after this time. */
 const SETTLE_MS = 4_000;
+/** Writers that outrun a copy in spite of their limit leave no time for three rounds: it is divided by this at once. */
+const OUTRUN_DIVISOR = 8;
 
 /**
  * Whether a copy catches up with its writers. A round begins with so many bytes open, and ends once as many
@@ -17,6 +19,8 @@ export class Rounds {
   #openedAtMs = 0;
   #opened = 0;
   #taken = 0;
+  /** What the source said last. */
+  #open = 0;
   #lastRate = 0;
   /** What was open as each of the last rounds began. */
   #starts: number[] = [];
@@ -36,6 +40,7 @@ export class Rounds {
 
   /** The source was asked for changes, and so much was open then. */
   told(openBytes: number, nowMs: number): void {
+    this.#open = openBytes;
     if (this.#starts.length > 0 && this.#taken < this.#opened) return;
     if (this.#starts.length > 0) {
       const seconds = Math.max(1, nowMs - this.#openedAtMs) / 1_000;
@@ -57,12 +62,12 @@ export class Rounds {
     this.#taken = 0;
   }
 
-  /**
-   * The copy had to begin again for the second time: from now on writers are held back from the start. What it took in
-   * lately may be nothing, because it was paused.
-   */
+  /** The copy has to begin again, and not for the first time: writers are held back from the start, by what it can take. */
   holdWriters(bytesPerSecond: number): void {
-    this.#share = Math.min(this.#share, 1 / 2);
+    // Else it was away, or paused, and that is not their doing.
+    const wasOutrun = this.#starts.length > 0 && this.#open > this.#opened;
+    if (this.#share === 1) this.#share = 1 / 2;
+    else if (wasOutrun) this.#share /= OUTRUN_DIVISOR;
     this.#lastRate = Math.max(bytesPerSecond, limits.importPieceBytes);
   }
 

@@ -26,6 +26,10 @@ export class TokenBucket {
     this.#left = hadRate ? Math.min(this.#left, this.#full) : this.#full;
   }
 
+  get bytesPerSecond(): number {
+    return 1_000 * this.#bytesPerMs;
+  }
+
   get isLimited(): boolean {
     return this.#bytesPerMs > 0;
   }
