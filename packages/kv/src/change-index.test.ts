@@ -43,6 +43,12 @@ describe('the change index', () => {
     expect(dump.length).toBe(1 + 1 + 1 + 1);
   });
 
+  test('weighs a tombstone by what it removes, which the target has to read', () => {
+    const { move, entries } = exporting((rig) => rig.put('a', 'x'.repeat(64_000 - RECORD_OVERHEAD)));
+    move.source.run({ op: Op.delete, key: bytes('a') });
+    expect(entries().map(({ weight }) => weight)).toContain(ENTRY + 1 + 1_000);
+  });
+
   test('holds one entry for each item that changed, at its last change', () => {
     const { move, entries } = exporting((rig) => rig.put('old', 'x'));
     move.source.put('a', '12345');

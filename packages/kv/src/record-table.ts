@@ -18,6 +18,9 @@ const EXPIRES_AT = 17;
 const HASH_BYTES = 8;
 const PLAIN_BYTES = 17 + HASH_BYTES;
 
+/** A target reads each record that a tombstone removes. By this weight one delta makes it read 16 MiB at most. */
+const REMOVED_PER_WEIGHT = 64;
+
 const itemScratch = new Scratch();
 
 export function recordVersion(record: Uint8Array): number {
@@ -242,7 +245,8 @@ export class RecordTable {
     shard.recordBytes -= key.length + this.#storedValueBytes;
     shard.records.subtract(this.#storedHashHi, this.#storedHashLo);
     const expiresAt = this.#storedExpiresAt;
-    if (shard.openExport !== undefined) this.#note(shard, key, shard.revision, 0);
+    if (shard.openExport !== undefined)
+      this.#note(shard, key, shard.revision, Math.floor(this.#storedBytes / REMOVED_PER_WEIGHT));
     this.#stored = undefined;
     this.#store.delete(this.#fullKey);
     if (expiresAt !== 0) this.#store.delete(expiryKey(shard.expiryHead, expiresAt, key));

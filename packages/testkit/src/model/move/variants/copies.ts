@@ -134,8 +134,8 @@ export const copies: readonly Variant[] = [
     patches: [
       patch(
         'kv/src/record-table.ts',
-        'if (shard.openExport !== undefined) this.#note(shard, key, shard.revision, 0);',
-        '',
+        'this.#note(shard, key, shard.revision, Math.floor(this.#storedBytes / REMOVED_PER_WEIGHT));',
+        '{}',
       ),
       noDigest,
     ],
