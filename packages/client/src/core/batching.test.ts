@@ -110,6 +110,18 @@ test('a connection carries no more than its limit; the rest waits and goes on wi
   expect(writes.every((write) => write.end === 'ok')).toBe(true);
 });
 
+test('writers that fill a connection all the time take turns with a read', () => {
+  const harness = new Harness({ groups: [1], inFlightMax: 20 }).warm();
+  const write = (): void => {
+    harness.write('busy').onSettled = write;
+  };
+  for (let caller = 0; caller < 50; caller++) write();
+  harness.time.advance(10);
+  const read = harness.get('key');
+  harness.time.advance(10);
+  expect(read.end).toBe('absent');
+});
+
 test('large writes wait until the network has taken those before them', () => {
   const harness = new Harness({ groups: [1, 2] }).warm();
   const value = new Uint8Array(1024 * 1024);

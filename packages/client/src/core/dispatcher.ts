@@ -315,9 +315,12 @@ export class Dispatcher {
     this.#isFlushDue = false;
     const now = this.ports.clock.monoMs();
     for (const lane of [...this.#backlog]) {
-      while (this.#pump(lane, now));
+      let hasSent = false;
+      while (this.#pump(lane, now)) hasSent = true;
       if (lane.length > 0 && lane.sortedVersion !== this.routes.version) this.#sort(lane);
-      if (lane.length === 0) this.#backlog.delete(lane);
+      // Who has sent comes last the next time: one that is never empty would take all the room of its connection for ever.
+      if (hasSent || lane.length === 0) this.#backlog.delete(lane);
+      if (lane.length > 0) this.#backlog.add(lane);
     }
   }
 
