@@ -53,6 +53,21 @@ test('a scan goes on behind what is not visible any more, in both directions', (
   }
 });
 
+test('while one shard gives page after page, the others gather no more than their part of the bytes', () => {
+  const harness = new Harness({ shards: 64 }).warm();
+  const large = 'x'.repeat(150_000);
+  const run = Array.from({ length: 20 }, (_, at) => `a{tag}${at}`);
+  const later = Array.from({ length: 20 }, (_, at) => `b{other}${at}`);
+  harness.fill([...run, ...later], large);
+  const shard = harness.cluster.shardOfKey('b{other}');
+  harness.drain(harness.cursor(), ({ key }) => {
+    const asked = harness.cluster.seen
+      .flatMap((seen) => (seen.kind === 'read' ? seen.reads : []))
+      .filter((read) => read.shard === shard);
+    if (utf8Decode(key).startsWith('a')) expect(asked).toHaveLength(1);
+  });
+});
+
 test('a limit keeps a scan from fetching everything, and one frame per group is enough', () => {
   const harness = new Harness({ shards: 64 }).warm();
   harness.fill(keysOf(5000, 3));

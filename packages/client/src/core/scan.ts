@@ -46,6 +46,8 @@ interface Stream {
   readonly shard: number;
   records: readonly PageRecord[];
   at: number;
+  /** Of the records from `at` on. */
+  heldBytes: number;
   from: Uint8Array;
   to: Uint8Array | undefined;
   limit: number;
@@ -92,6 +94,7 @@ export class ScanCursor {
     if (stream === undefined) return undefined;
     const record = stream.records[stream.at++] as PageRecord;
     this.#left--;
+    stream.heldBytes -= bytesOf(record);
     if (stream.at < stream.records.length) {
       this.#sink(0);
     } else {
@@ -151,6 +154,7 @@ export class ScanCursor {
     const hadHead = stream.at < stream.records.length;
     stream.records = hadHead ? [...stream.records.slice(stream.at), ...result.records] : result.records;
     stream.at = 0;
+    for (const record of result.records) stream.heldBytes += bytesOf(record);
     stream.more = result.more;
     const last = result.records.at(-1);
     if (last !== undefined) this.#goOnAfter(stream, last.key);
@@ -181,6 +185,7 @@ export class ScanCursor {
       shard,
       records: [],
       at: 0,
+      heldBytes: 0,
       from: this.#range.from,
       to: this.#range.to,
       limit: Math.min(this.#pageRecordsMax, fair),
@@ -198,7 +203,8 @@ export class ScanCursor {
     for (const stream of this.#streams) {
       const held = stream.records.length - stream.at;
       const limit = Math.min(stream.limit, this.#left - held);
-      if (!stream.more || stream.pending !== undefined || held * 2 > stream.limit || limit <= 0) continue;
+      const isNearlyEmpty = held * 2 <= stream.limit && stream.heldBytes * 2 <= this.#pageBytesMax;
+      if (!stream.more || stream.pending !== undefined || !isNearlyEmpty || limit <= 0) continue;
       // Its fair part of what is left is here already.
       if (held > 0 && held * this.#streams.length >= this.#left) continue;
       const page = new Page(this, stream);
@@ -291,6 +297,10 @@ export class ScanCursor {
     }
     heap[at] = moving;
   }
+}
+
+function bytesOf({ key, value }: PageRecord): number {
+  return key.length + value.length;
 }
 
 function headKey(stream: Stream): Uint8Array {
