@@ -13,6 +13,8 @@ export const limits = {
   scanPageRecords: 1000,
   scanPageBytes: 1_048_576,
   rangeDeleteKeys: 1000,
+  /** Of all that a store has under way, and one more for each: less than 100 ms of work for each replica. */
+  rangeDeleteKeysInFlight: 16_000,
   /** Stored bytes after which a range delete, and a removal of what expired, end before they have all their keys. */
   removedBytes: 4_194_304,
   /** Stored bytes that the commands of one entry may read and write: what comes after that is told to come again. */

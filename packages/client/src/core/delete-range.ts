@@ -6,8 +6,8 @@ import { unfit } from './get-many.ts';
 import { WriteOperation } from './operation.ts';
 import { isEmptyRange, type KeyRange, shardsOfRange } from './range.ts';
 
-/** Shards that are emptied at once: each command may cost a store the work of a thousand. */
-const SHARDS_AT_ONCE = 16;
+/** Shards that are emptied at once: as many as one store takes. */
+const SHARDS_AT_ONCE = Math.floor(limits.rangeDeleteKeysInFlight / (limits.rangeDeleteKeys + 1));
 
 class Step extends WriteOperation {
   readonly #owner: DeleteRange;

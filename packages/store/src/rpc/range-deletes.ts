@@ -1,7 +1,5 @@
 import type { DataGroup } from '@flotilla/kv';
-
-/** Keys that the range deletes under way may remove together: less than 100 ms of work for each replica. */
-const KEYS_MAX = 16_000;
+import { limits } from '@flotilla/wire';
 
 /**
  * Range deletes alone make much work of few bytes, and a replica applies in one turn whatever was committed by then. So
@@ -14,7 +12,7 @@ export class RangeDeletes {
   admit(group: DataGroup, shard: number, keysMax: number): boolean {
     // One that finds nothing costs something, too.
     const keys = 1 + Math.min(keysMax, group.shard(shard)?.recordCount ?? 0);
-    if (this.keys + keys > KEYS_MAX) return false;
+    if (this.keys + keys > limits.rangeDeleteKeysInFlight) return false;
     this.keys += keys;
     return true;
   }
