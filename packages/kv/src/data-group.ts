@@ -364,10 +364,10 @@ export class DataGroup {
     for (const shard of this.#shards.known) if (isKnown(shard)) yield statusOf(shard);
   }
 
-  /** What each shard had to do on this replica since it was loaded: a hint for whoever balances. */
+  /** What each shard that is served had to do on this replica since it was loaded: a hint for whoever balances. */
   *loads(): Generator<ShardLoad> {
-    for (const { number, operations, trafficBytes } of this.#shards.known) {
-      if (operations > 0) yield { shard: number, operations, bytes: trafficBytes };
+    for (const { number, state, epoch, operations, trafficBytes } of this.#shards.known) {
+      if (state === ShardState.serving) yield { shard: number, epoch, operations, bytes: trafficBytes };
     }
   }
 

@@ -224,15 +224,16 @@ describe('the load of a shard', () => {
     rig.put('d', 'x', { shard: 1 });
     rig.put('gone', 'x', { epoch: 9 });
     expect([...rig.group.loads()]).toEqual([
-      { shard: 0, operations: 1, bytes: 8 },
-      { shard: 1, operations: 1, bytes: 2 },
+      { shard: 0, epoch: 1, operations: 1, bytes: 8 },
+      { shard: 1, epoch: 1, operations: 1, bytes: 2 },
+      { shard: 2, epoch: 1, operations: 0, bytes: 0 },
     ]);
     rig.get('abc');
     const [first] = [...rig.group.loads()];
     expect(first?.operations).toBe(2);
     expect(first?.bytes).toBeGreaterThan(8 + 3 + 5);
     rig.restart();
-    expect([...rig.group.loads()]).toEqual([]);
+    expect([...rig.group.loads()].map(({ operations }) => operations)).toEqual([0, 0, 0]);
   });
 
   test('counts all that an append touches, not only what it brings', () => {

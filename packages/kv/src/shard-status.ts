@@ -40,6 +40,7 @@ export interface StagingStatus {
 /** Counted by this replica since it was loaded: reads and commands that it executed or answered from a row. */
 export interface ShardLoad {
   readonly shard: number;
+  readonly epoch: number;
   readonly operations: number;
   /** Keys and values that were read, written or replaced. */
   readonly bytes: number;

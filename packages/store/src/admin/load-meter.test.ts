@@ -7,12 +7,14 @@ import { LoadMeter } from './load-meter.ts';
 class FakeReplica {
   isServing = true;
   applyMs = 0;
+  epoch = 1;
   counts = new Map<number, { operations: number; bytes: number }>();
   machine = this.fresh();
 
   /** Another machine counts from zero. */
   fresh(): DataGroup {
-    const loads = (): object[] => [...this.counts].map(([shard, counts]) => ({ shard, ...counts }));
+    const loads = (): object[] =>
+      [...this.counts].map(([shard, counts]) => ({ shard, epoch: this.epoch, ...counts }));
     this.counts = new Map();
     return Object.assign(Object.create(DataGroup.prototype), { loads });
   }
@@ -48,6 +50,7 @@ test('work is counted per second, and the time of the group is shared out by it'
   const work = (): void => {
     count(replica, 1, 300);
     count(replica, 2, 100);
+    count(replica, 3, 0);
     replica.applyMs += 8;
   };
   meter.run(9, work);
@@ -103,4 +106,18 @@ test('nothing is known of a replica that has just begun to lead, or whose state 
   expect(meter.rate(replica, 1)).toBeUndefined();
   meter.run(5, work);
   expect(meter.rate(replica, 1)?.work).toBe(100);
+});
+
+test('a shard that has come, or come back, is not taken for a light one: its first whole period counts', () => {
+  const replica = new FakeReplica();
+  const meter = meterOf(replica);
+  meter.run(14);
+  for (const operations of [1_000, 3_000]) {
+    const work = (): void => count(replica, 1, operations);
+    meter.run(1, work);
+    expect(meter.rate(replica, 1)).toBeUndefined();
+    meter.run(9, work);
+    expect(meter.rate(replica, 1)?.work).toBe(operations);
+    replica.epoch += 2;
+  }
 });

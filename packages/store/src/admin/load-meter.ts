@@ -44,7 +44,7 @@ interface Sample {
 
 /**
  * How busy the shards are whose groups are led here. Counters of replicas are looked at every few seconds; what
- * they rose by goes into an average that forgets slowly. A new leader knows nothing before the second look.
+ * they rose by goes into an average that forgets slowly. Nothing is known of a new leader, or a new shard, before the second look.
  */
 export class LoadMeter {
   readonly #host: Host;
@@ -78,8 +78,8 @@ export class LoadMeter {
   /** Undefined while nothing is known. The time of the group is shared out by work. */
   rate(replica: Replica, shard: number): ShardRate | undefined {
     const sample = this.#samples.get(replica);
-    if (sample?.applyRate === undefined) return undefined;
-    const work = sample.workRates.get(shard) ?? 0;
+    const work = sample?.workRates.get(shard);
+    if (sample?.applyRate === undefined || work === undefined) return undefined;
     return {
       work,
       operations: sample.operationRates.get(shard) ?? 0,
@@ -119,12 +119,12 @@ function sampleOf(
   let operations = 0;
   for (const load of machine.loads()) {
     loads.set(load.shard, load);
-    if (former === undefined) continue;
-    // What came since the last look is new from its first operation on.
-    const before = former.loads.get(load.shard);
-    const latest = perSecond(load.operations - (before?.operations ?? 0));
-    const work = latest + perSecond(load.bytes - (before?.bytes ?? 0)) / BYTES_PER_OPERATION;
-    const averageWork = averaged(former.workRates.get(load.shard), work);
+    const before = former?.loads.get(load.shard);
+    // One that came since the last look would seem lighter than it is, and be exchanged for the next one, for ever.
+    if (before?.epoch !== load.epoch) continue;
+    const latest = perSecond(load.operations - before.operations);
+    const work = latest + perSecond(load.bytes - before.bytes) / BYTES_PER_OPERATION;
+    const averageWork = averaged(former?.workRates.get(load.shard), work);
     operationRates.set(load.shard, latest);
     workRates.set(load.shard, averageWork);
     workRate += averageWork;
