@@ -50,6 +50,17 @@ describe('a move stands still', () => {
     expect(after(200, () => [waits])).toHaveLength(1);
   });
 
+  test('not as it gets its first turn after a long wait, or is cancelled before that', () => {
+    for (const state of ['copying', 'cancelling'] as const) {
+      const course = (second: number) => [
+        move(second < 602 ? 'waiting' : state, { moveId: 9, bytes: 0 }),
+        move('copying', { bytes: second }),
+      ];
+      expect(after(603, course)).toEqual([]);
+      expect(after(670, course)).toHaveLength(1);
+    }
+  });
+
   test('and of those that do fifty are named', () => {
     const many = Array.from({ length: 60 }, (_, shard) => move('copying', { shard }));
     expect(after(100, () => many)).toHaveLength(50);

@@ -47,11 +47,14 @@ export class MoveWatch {
     if (now - this.#lastAt < PERIOD_MS) return;
     this.#lastAt = now;
     const seen = new Map<string, Seen>();
-    for (const move of this.#moves()) {
-      if (isHeldOrOver(move)) continue;
+    const moves = this.#moves().filter((move) => !isHeldOrOver(move));
+    const anyRuns = moves.some(({ state }) => state !== 'waiting');
+    for (const move of moves) {
       const former = this.#seen.get(nameOf(move));
       const stage = Math.max(stages.indexOf(move.state), former?.stage ?? -1);
-      const isStill = former?.stage === stage && former.bytes === move.bytes;
+      // The wait for its first turn is no time in which it stood still.
+      const isInLine = anyRuns && stage === 0 && move.state === 'waiting';
+      const isStill = !isInLine && former?.stage === stage && former.bytes === move.bytes;
       seen.set(nameOf(move), { stage, bytes: move.bytes, sinceMs: isStill ? former.sinceMs : now });
     }
     this.#seen = seen;
