@@ -26,7 +26,15 @@ test('what is balanced in numbers and load stays as it is', () => {
     changed: false,
     message: 'the groups are balanced: nothing moves',
   });
-  expect(bench.ok({ kind: 'rebalance', loads: new Uint8Array(0) })).toMatchObject({ changed: false });
+  expect(bench.ok({ kind: 'rebalance', loads: new Uint8Array(0) })).toMatchObject({
+    changed: false,
+    message: expect.stringContaining('Not all loads are measured'),
+  });
+  bench.ok({ kind: 'move', shard: owned(bench, 1)[0] as number, gid: 2 });
+  bench.doneAll();
+  bench.ok(rebalance(bench));
+  bench.doneAll();
+  expect(bench.ok(rebalance(bench)).message).toContain('but for 1 shard placed by hand');
 });
 
 test('numbers come first: after cancelled moves the groups are made even again', () => {

@@ -6,6 +6,7 @@ import { homeOf, sendAll } from './intents.ts';
 import { levelLoads } from './load-planner.ts';
 import { decodeLoads, loadOf } from './loads.ts';
 import { type PlannedMove, plan, planInput } from './planner.ts';
+import { plural } from './words.ts';
 
 /**
  * Balances without a change of groups: first the numbers of shards, then, where groups differ much, the load. What
@@ -32,8 +33,16 @@ export function rebalance(config: ClusterConfig, column: Uint8Array): Decision {
   const changes: PlannedMove[] = [...moves.values()].filter(
     ({ shard, to }) => homeOf(must(config.shards[shard], 'a planned shard exists')) !== to,
   );
-  if (changes.length === 0) return unchanged('the groups are balanced: nothing moves');
+  if (changes.length === 0) return unchanged(restText(config, loads.length > 0));
   const shards = sendAll(config.shards, changes, config.number + 1);
   const lines = arrangedText(config, { ...config, shards });
   return { kind: 'changed', cause: 'rebalance', message: lines.join('\n'), shards };
+}
+
+/** Says what "balanced" has left out. */
+function restText(config: ClusterConfig, hasLoads: boolean): string {
+  const pinned = config.shards.filter((shard) => shard.pinned).length;
+  const but = pinned === 0 ? '' : `, but for ${plural(pinned, 'shard')} placed by hand`;
+  if (hasLoads) return `the groups are balanced${but}: nothing moves`;
+  return `the numbers of shards are balanced${but}: nothing moves. Not all loads are measured now: ask again in ten seconds`;
 }
