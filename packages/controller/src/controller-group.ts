@@ -48,6 +48,8 @@ export interface Preview {
   readonly moves: readonly PlannedMove[];
   /** All that would then be replaced, and is not yet. */
   readonly replacements: readonly Replacement[];
+  /** The config that it would make; the newest if it changes nothing. */
+  readonly after: ClusterConfig;
 }
 
 /** What there is before the first entry. */
@@ -137,13 +139,18 @@ export class ControllerGroup {
     try {
       parsed = parseControllerCommand(commandToCold(command));
     } catch (error) {
-      return { answer: unreadable(error), moves: [], replacements: [] };
+      return { answer: unreadable(error), moves: [], replacements: [], after: this.#config };
     }
     const decision = decide(this.#view, parsed);
     const answer = this.#answerOf(decision);
-    if (decision.kind !== 'changed') return { answer, moves: [], replacements: [] };
+    if (decision.kind !== 'changed') return { answer, moves: [], replacements: [], after: this.#config };
     const after = changedConfig(this.#config, decision, { author: '', atMs: this.#lastStamp });
-    return { answer, moves: movesBetween(this.#config, after), replacements: replacementsAhead(after) };
+    return {
+      answer,
+      moves: movesBetween(this.#config, after),
+      replacements: replacementsAhead(after),
+      after,
+    };
   }
 
   /** Reads the state from the store: at start, and after a snapshot came in under the prefix. */

@@ -6,6 +6,7 @@ import {
   encodeLoads,
   movesBetween,
   type PlannedMove,
+  type Preview,
   type Replacement,
   replacementsAhead,
 } from '@flotilla/controller';
@@ -235,10 +236,11 @@ export class Changes {
       reply(leaderChanged('its leader has just begun'));
       return;
     }
-    const { answer, moves, replacements } = machineOf(replica).preview(command);
+    const preview = machineOf(replica).preview(command);
+    const { answer, replacements } = preview;
     if (answer.ok && isAsked !== undefined) {
       reply(this.#withReplicas(answer, replacements.filter(isAsked), reports));
-    } else if (answer.ok) this.#withPlan(replica, answer, moves, reports, reply);
+    } else if (answer.ok) this.#withPlan(replica, answer, preview, reports, reply);
     else reply(answer);
   }
 
@@ -252,17 +254,17 @@ export class Changes {
     return success({ configNumber, changed, message: message + warning, replicas: shown });
   }
 
-  /** `moves`: what would move; undefined if the change is made: then its config tells, also after a repeat. */
+  /** `preview` is undefined if the change is made: then its config tells, also after a repeat. */
   #withPlan(
     replica: Replica,
     result: Omit<ChangeResult, 'plan'>,
-    moves: readonly PlannedMove[] | undefined,
+    preview: Preview | undefined,
     reports: Reports | undefined,
     reply: Answer,
   ): void {
     const machine = machineOf(replica);
-    const planned = moves ?? (result.changed ? movesOf(machine, result.configNumber) : []);
-    const { config } = machine;
+    const planned = preview?.moves ?? (result.changed ? movesOf(machine, result.configNumber) : []);
+    const config = preview?.after ?? machine.config;
     const finish = (known: Reports): void => {
       reply(success({ ...result, plan: makeMovePlan(planned, { config, reports: known }) }));
     };

@@ -87,8 +87,9 @@ describe('a plan', () => {
     expect(seconds([2, 3], { moveBytesPerSecond: 10_000_000 })).toBe(201);
     const apart = reportsOf(leader(1, serving([gib, gib])), leader(3, []));
     expect(seconds([2, 3], { moveBytesPerSecond: 10_000_000 }, apart)).toBe(101);
-    // Groups that are not founded yet are taken for groups on stores of their own.
-    expect(seconds([8, 9], { moveBytesPerSecond: 10_000_000 })).toBe(101);
+    // It takes as long as the store that has most to do.
+    const uneven = reportsOf(leader(1, serving([gib, 1])), leader(3, []));
+    expect(seconds([2, 3], { moveBytesPerSecond: 10_000_000 }, uneven)).toBe(101);
   });
 });
 

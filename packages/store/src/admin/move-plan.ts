@@ -35,8 +35,8 @@ export function shardLoads(config: ClusterConfig, reports: Reports): readonly Sh
 }
 
 /**
- * What moves come to. The time is an estimate: all bytes at the pace of the policy into each store that leads a
- * target, all of them at once, and a little for each move, as many at once as the policy lets such a store take.
+ * What moves come to, under the config that orders them. The time is an estimate for the store that has most to take in
+ * as the leader of targets: its bytes at the pace of the policy, and a little for each move, as many at once as that allows.
  */
 export function makeMovePlan(
   moves: readonly PlannedMove[],
@@ -47,25 +47,28 @@ export function makeMovePlan(
     return { shard, from, to, bytes: from === 0 ? 0 : (known.get(shard)?.bytes ?? 0) };
   });
   const bytes = sized.reduce((sum, move) => sum + move.bytes, 0);
-  const places = new Set(moves.map(({ to }) => leaderPlace(to, config, reports))).size;
   const { moveBytesPerSecond, movesPerStore } = config.policy;
   const pace = moveBytesPerSecond === 0 ? UNLIMITED_BYTES_PER_SECOND : moveBytesPerSecond;
-  const copying = moves.length === 0 ? 0 : bytes / (pace * places);
-  const steps = moves.length === 0 ? 0 : (MOVE_SECONDS * moves.length) / (movesPerStore * places);
+  const leaders = leadersOf(config, reports);
+  const secondsOfStores = new Map<StoreId | undefined, number>();
+  for (const move of sized) {
+    const store = leaders.get(move.to);
+    const seconds = move.bytes / pace + MOVE_SECONDS / movesPerStore;
+    secondsOfStores.set(store, (secondsOfStores.get(store) ?? 0) + seconds);
+  }
   return {
     moves: sized.slice(0, PLAN_MOVES_MAX),
     count: moves.length,
     bytes,
-    seconds: Math.ceil(copying + steps),
+    seconds: Math.ceil(Math.max(0, ...secondsOfStores.values())),
   };
 }
 
-/** The store that leads the group, or is the first to lead it; of a group that is not founded yet, the group itself. */
-function leaderPlace(gid: number, config: ClusterConfig, reports: Reports): string {
+/** By gid, the store that leads the group, or is the first to lead it. */
+function leadersOf({ groups }: ClusterConfig, reports: Reports): ReadonlyMap<number, StoreId | undefined> {
+  const leaders = new Map(groups.map(({ gid, replicas }) => [gid, replicas[0]?.storeId]));
   for (const [storeId, { replicas }] of reports) {
-    if (replicas.some((replica) => replica.gid === gid && replica.role === 'leader'))
-      return `store ${storeId}`;
+    for (const { gid, role } of replicas) if (role === 'leader') leaders.set(gid, storeId);
   }
-  const first = config.groups.find((group) => group.gid === gid)?.replicas[0];
-  return first === undefined ? `group ${gid}` : `store ${first.storeId}`;
+  return leaders;
 }
