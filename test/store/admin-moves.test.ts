@@ -222,6 +222,18 @@ describe('moves', () => {
     expect(status().problems).toEqual([]);
   });
 
+  test('are paged through from one survey of the stores, for a second', () => {
+    const [first, second] = config().shards.flatMap(({ owner }, shard) => (owner === 1 ? [shard] : []));
+    for (const id of TWO) bench.store(id).crash();
+    const later = (): number => (result('moves', { all: false, after: '1.0' }) as MovesPage).moves.length;
+    change('move', { shard: first, gid: 2, plan: false });
+    expect(moves().moves).toHaveLength(1);
+    change('move', { shard: second, gid: 2, plan: false });
+    expect(later()).toBe(1);
+    bench.run(1_000);
+    expect(later()).toBe(2);
+  });
+
   test('that stand still for a minute are in the status, and how to end that', () => {
     const shard = config().shards.findIndex(({ owner }) => owner === 1);
     for (const id of ONE) {

@@ -176,7 +176,7 @@ export class StoreNode {
       config,
       clusterId: () => this.#clusterId,
       vitals: () => this.#vitals(),
-      ...{ moves, loads: this.#loads, watch: this.#watch, health: this.#health },
+      ...{ now, moves, loads: this.#loads, watch: this.#watch, health: this.#health },
     });
     this.#founder = new Founder({
       storeId: options.storeId,

@@ -10,7 +10,7 @@ import {
 } from '@flotilla/wire';
 import type { MovesReport } from './moves-report.ts';
 
-interface Parts {
+export interface MovesSeen {
   readonly config: ClusterConfig;
   readonly reports: ReadonlyMap<StoreId, MovesReport>;
   /** Those that ended lately, too. */
@@ -21,7 +21,7 @@ interface Parts {
  * The moves of the cluster: what the config orders, told by the stores that drive it. The config says which moves
  * are open and what people want of them; the drivers say how far they are.
  */
-export function listMoves({ config, reports, all }: Parts): readonly MoveProgress[] {
+export function listMoves({ config, reports, all }: MovesSeen): readonly MoveProgress[] {
   const told = newest(reports);
   const leads = new Set([...reports.values()].flatMap((report) => report.leads));
   const moves: MoveProgress[] = [];
@@ -42,7 +42,7 @@ export function listMoves({ config, reports, all }: Parts): readonly MoveProgres
 }
 
 /** The same for clients. `after`: where the last page ended; empty for the first. */
-export function makeMovesPage({ after, ...parts }: Parts & { readonly after: string }): MovesPage {
+export function makeMovesPage({ after, ...parts }: MovesSeen & { readonly after: string }): MovesPage {
   return page(parts.config.number, listMoves(parts), after);
 }
 

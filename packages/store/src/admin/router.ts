@@ -20,7 +20,7 @@ import { Changes, type InternalCommand } from './changes.ts';
 import { configReply, configsReply } from './configs.ts';
 import type { LoadMeter } from './load-meter.ts';
 import type { MoveWatch } from './move-watch.ts';
-import { listMoves, makeMovesPage } from './moves-page.ts';
+import { listMoves, type MovesSeen, makeMovesPage } from './moves-page.ts';
 import { decodeMovesReport, encodeMovesReport, type MovesReport } from './moves-report.ts';
 import { makeOverview } from './overview.ts';
 import { Relay } from './relay.ts';
@@ -32,11 +32,15 @@ import { transfer } from './transfer.ts';
 import { transitionsPage } from './transitions.ts';
 import type { Vitals } from './vitals.ts';
 
+/** For so long further pages of moves are cut from the last survey: each one has all stores tell of all their moves. */
+const PAGING_MS = 1_000;
+
 export interface AdminRouterOptions {
   readonly storeId: StoreId;
   readonly host: Host;
   readonly links: PeerLinks;
   readonly timers: Timers;
+  readonly now: () => number;
   readonly codec: ColdCodec;
   readonly forwarding: () => Forwarding;
   readonly stampFor: (replica: Replica) => number;
@@ -59,6 +63,7 @@ export class AdminRouter {
   readonly #relay: Relay;
   readonly #survey: Survey;
   readonly #changes: Changes;
+  #lastMoves: (MovesSeen & { readonly atMs: number }) | undefined;
 
   constructor(options: AdminRouterOptions) {
     this.#options = options;
@@ -267,8 +272,15 @@ export class AdminRouter {
   }
 
   #moves({ all, after }: AdminParams['moves'], reply: Answer): void {
+    const { config, now } = this.#options;
+    const last = this.#lastMoves;
+    if (after !== '' && last?.all === all && now() - last.atMs < PAGING_MS) {
+      reply(success(makeMovesPage({ ...last, after })));
+      return;
+    }
     this.#allMoves(all, (reports) => {
-      reply(success(makeMovesPage({ config: this.#options.config(), reports, all, after })));
+      this.#lastMoves = { config: config(), reports, all, atMs: now() };
+      reply(success(makeMovesPage({ ...this.#lastMoves, after })));
     });
   }
 
