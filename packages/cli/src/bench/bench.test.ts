@@ -1,8 +1,8 @@
-import { describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { dice } from './dice.ts';
 import { type Distribution, keyChoice } from './key-choice.ts';
 import { Latencies } from './latencies.ts';
-import { type LoadPlan, runLoad } from './load.ts';
+import { type LoadPlan, type LoadResult, runLoad } from './load.ts';
 import { type BenchTarget, benchKey, Operations } from './operations.ts';
 import { compareRows, parseBenchFile, resultOf } from './result.ts';
 import { hundredths, type WorkloadName, workloads } from './workloads.ts';
@@ -66,6 +66,19 @@ describe('keys', () => {
     expect(Math.abs(first.key - second.key)).toBeGreaterThan(1);
   });
 
+  test('stay popular while more are added', () => {
+    const choose = keyChoice('zipfian');
+    const roll = dice(5);
+    const found = new Array<number>(51_000).fill(0);
+    for (let count = 1_000; count < 51_000; count++) (found[choose(count, roll)] as number)++;
+    const popular = (counts: number[]): number[] =>
+      [...counts.keys()]
+        .sort((left, right) => (counts[right] as number) - (counts[left] as number))
+        .slice(0, 3);
+    expect(popular(found)).toEqual(popular(drawn('zipfian', 1_000)));
+    expect(found.slice(1_000).some((count) => count > 0)).toBe(true);
+  });
+
   test('are the newest ones, also when more are added', () => {
     expect(drawn('latest', 100).at(-1)).toBeGreaterThan(5_000);
     const choose = keyChoice('latest');
@@ -94,6 +107,43 @@ test('a workload does what its shares say, and inserts new keys', async () => {
   for (let at = 0; at < 500; at++) await pairs.run(both, roll);
   expect(both.asked.get).toBe(500);
   expect(both.asked.put).toBeGreaterThan(150);
+});
+
+test('a new key is read only when its insert and all before it have ended, well or not', async () => {
+  const target = new Target();
+  const inserts: PromiseWithResolvers<void>[] = [];
+  target.put = () => {
+    const insert = Promise.withResolvers<void>();
+    inserts.push(insert);
+    return insert.promise;
+  };
+  const operations = operationsOf('ycsb-d', 100);
+  const roll = dice(3);
+  const newestRead = async (): Promise<string | undefined> => {
+    await immediate();
+    for (let at = 0; at < 500; at++) operations.run(target, roll).catch(() => {});
+    return [...target.keys].sort().at(-1);
+  };
+  expect(await newestRead()).toBe('bench-0000000099');
+  inserts[1]?.resolve();
+  expect(await newestRead()).toBe('bench-0000000099');
+  inserts[0]?.reject(new Error('no'));
+  expect(await newestRead()).toBe('bench-0000000101');
+});
+
+test.each([
+  [0, 512],
+  [1_048_576, 32],
+])('a preload of values of %i bytes writes %i at a time', async (valueBytes, writers) => {
+  const target = new Target();
+  const operations = new Operations({
+    workload: workloads.get,
+    distribution: 'uniform',
+    keys: 600,
+    valueBytes,
+  });
+  await operations.preload(target, dice(7));
+  expect([target.inFlightMax, target.keys.size]).toEqual([writers, 600]);
 });
 
 const plan: LoadPlan = { callers: 4, rate: undefined, seconds: 0.15, warmupSeconds: 0 };
@@ -133,6 +183,46 @@ test('an open loop counts the time that an operation waited for a free caller', 
   expect(latencies.percentileMs(80)).toBeGreaterThan(10);
 });
 
+describe('an open loop', () => {
+  beforeEach(() => void vi.useFakeTimers());
+  afterEach(() => void vi.useRealTimers());
+
+  const after = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+
+  async function loadOf(change: Partial<LoadPlan>, answer: () => Promise<void>): Promise<LoadResult> {
+    const target = new Target();
+    target.answer = answer;
+    const loaded = runLoad({ ...plan, rate: 1_000, seconds: 1, ...change }, operationsOf('put'), [target]);
+    await vi.runAllTimersAsync();
+    return loaded;
+  }
+
+  test('counts the wait of operations that a stall at the end kept from being sent', async () => {
+    const stallAt = performance.now() + 700;
+    const loaded = await loadOf({}, () => (performance.now() > stallAt ? after(400) : Promise.resolve()));
+    expect([loaded.operations, loaded.unsent]).toEqual([704, 296]);
+    expect(loaded.latencies.percentileMs(90)).toBeCloseTo(200, -1);
+  });
+
+  test('counts millions of unsent operations, but none that were due in the warm-up', async () => {
+    const loaded = await loadOf({ rate: 10_000_000, seconds: 5, warmupSeconds: 2 }, () => after(8_000));
+    expect([loaded.operations, loaded.unsent]).toEqual([4, 50_000_000]);
+    expect(loaded.latencies.percentileMs(50)).toBeCloseTo(2_500, -1);
+    expect(loaded.latencies.percentileMs(99)).toBeCloseTo(4_950, -1);
+  });
+
+  test('leaves nothing unsent while callers are free', async () => {
+    const loaded = await loadOf({ rate: 3_000 }, () => Promise.resolve());
+    expect([loaded.operations, loaded.unsent]).toEqual([3_000, 0]);
+  });
+
+  test('counts the time that an operation took to fail', async () => {
+    const loaded = await loadOf({ rate: 10 }, () => after(200).then(() => Promise.reject(new Error('no'))));
+    expect([loaded.operations, loaded.errors]).toEqual([0, 10]);
+    expect(loaded.latencies.percentileMs(50)).toBeCloseTo(200, -1);
+  });
+});
+
 test('no percentile is above the greatest latency', () => {
   const latencies = new Latencies();
   latencies.add(123.456);
@@ -142,7 +232,7 @@ test('no percentile is above the greatest latency', () => {
 test('a result keeps its latencies in a file, and two files can be compared', () => {
   const latencies = new Latencies();
   for (let ms = 1; ms <= 1_000; ms++) latencies.add(ms);
-  const load = { seconds: 2, operations: 1_000, errors: 0, latencies };
+  const load = { seconds: 2, operations: 1_000, errors: 0, unsent: 0, latencies };
   const file = { result: resultOf('put', 8, load), latencies: latencies.encode() };
   expect(file.result).toMatchObject({ opsPerSecond: 500, callers: 8 });
   expect(file.result.p99Ms).toBeCloseTo(990, -1);

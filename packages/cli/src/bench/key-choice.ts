@@ -20,7 +20,6 @@ function zipfianRanks(): KeyChoice {
   const firstTwo = 1 + 0.5 ** THETA;
   const alpha = 1 / (1 - THETA);
   return (count, roll) => {
-    if (count < summed) [summed, zeta] = [0, 0];
     for (; summed < count; summed++) zeta += 1 / (summed + 1) ** THETA;
     const share = roll(FRACTIONS - 1) / FRACTIONS;
     const area = share * zeta;
@@ -42,5 +41,11 @@ export function keyChoice(distribution: Distribution): KeyChoice {
   if (distribution === 'uniform') return (count, roll) => roll(count);
   const ranks = zipfianRanks();
   if (distribution === 'latest') return (count, roll) => count - 1 - ranks(count, roll);
-  return (count, roll) => scattered(ranks(count, roll), count);
+  // Scattered over a count that grows, a rank would get another key with each insert. Added keys take the last ranks.
+  let firstCount: number | undefined;
+  return (count, roll) => {
+    firstCount ??= count;
+    const rank = ranks(count, roll);
+    return rank < firstCount ? scattered(rank, firstCount) : rank;
+  };
 }

@@ -20,8 +20,9 @@ export class Latencies {
     return new Latencies(decodeFromCompressedBase64(text));
   }
 
-  add(ms: number): void {
-    this.#microseconds.recordValue(Math.min(MICROSECONDS_MAX, Math.max(1, Math.round(ms * 1000))));
+  add(ms: number, count = 1): void {
+    const microseconds = Math.min(MICROSECONDS_MAX, Math.max(1, Math.round(ms * 1000)));
+    this.#microseconds.recordValueWithCount(microseconds, count);
   }
 
   reset(): void {

@@ -34,6 +34,9 @@ export interface LoadResult {
   readonly seconds: number;
   readonly operations: number;
   readonly errors: number;
+  /** Of an open loop: due in the time that counts, and still without a free caller at its end. */
+  readonly unsent: number;
+  /** In an open loop also of failed operations, and of unsent ones up to the end. */
   readonly latencies: Latencies;
 }
 
@@ -41,6 +44,8 @@ const TICK_MS = 1;
 const SECOND_MS_MIN = 500;
 /** A target that refuses at once must not be asked in a tight loop. */
 const ERROR_PAUSE_MS = 10;
+/** Unsent operations may be tens of millions: neighbours share one latency. */
+const UNSENT_STEPS_MAX = 10_000;
 
 export function runLoad(
   plan: LoadPlan,
@@ -61,6 +66,8 @@ class Load {
   #count = 0;
   #countOfSecond = 0;
   #errors = 0;
+  #inFlight = 0;
+  #wake: (() => void) | undefined;
   #ended = false;
   #counting = false;
   #begin = performance.now();
@@ -74,30 +81,32 @@ class Load {
 
   async run(): Promise<LoadResult> {
     const { callers, rate, seconds, warmupSeconds } = this.#plan;
-    const end = setTimeout(
-      () => {
-        this.#ended = true;
-      },
-      (warmupSeconds + seconds) * 1000,
-    );
+    const end = setTimeout(() => this.#end(), (warmupSeconds + seconds) * 1000);
     const warm = setTimeout(() => this.#beginToCount(), warmupSeconds * 1000);
     let second = 0;
     const ticker = setInterval(() => {
       // The first look may come right after the warm-up.
       if (this.#counting && performance.now() - this.#begin > SECOND_MS_MIN) this.#tell(++second);
-      if (this.#hooks.stopped?.() === true) this.#ended = true;
+      if (this.#hooks.stopped?.() === true) this.#end();
     }, 1000);
     if (warmupSeconds === 0) this.#beginToCount();
+    let unsent = 0;
     if (rate === undefined) await Promise.all(Array.from({ length: callers }, (_, at) => this.#call(at)));
-    else await this.#keepRate(rate);
+    else unsent = await this.#keepRate(rate);
     for (const timer of [end, warm]) clearTimeout(timer);
     clearInterval(ticker);
     return {
       seconds: (performance.now() - this.#begin) / 1000,
       operations: this.#count,
       errors: this.#errors,
+      unsent,
       latencies: this.#latencies,
     };
+  }
+
+  #end(): void {
+    this.#ended = true;
+    this.#wake?.();
   }
 
   /** What happened so far was the warm-up. Errors count from the first operation on. */
@@ -132,40 +141,63 @@ class Load {
     }
   }
 
-  async #keepRate(rate: number): Promise<void> {
+  /** Returns how many operations were left unsent. */
+  async #keepRate(rate: number): Promise<number> {
     const roll = dice(1);
     const begin = performance.now();
     const { callers } = this.#plan;
-    const inFlight = new Set<Promise<void>>();
-    for (let sent = 0; !this.#ended; ) {
-      const due = ((performance.now() - begin) * rate) / 1000;
-      for (; sent < due && inFlight.size < callers; sent++) {
-        const target = this.#targets[sent % this.#targets.length] as BenchTarget;
-        const one = this.#one(target, roll, begin + (sent * 1000) / rate).then(() => {
-          inFlight.delete(one);
-        });
-        inFlight.add(one);
+    const dueBy = (time: number): number => Math.ceil(((time - begin) * rate) / 1000);
+    const dueAt = (number: number): number => begin + (number * 1000) / rate;
+    let sent = 0;
+    let due = 0;
+    // One more round follows the end: what came due in the last tick is sent if a caller is free.
+    for (;;) {
+      due = dueBy(performance.now());
+      for (; sent < due && this.#inFlight < callers; sent++) {
+        void this.#one(this.#targets[sent % this.#targets.length] as BenchTarget, roll, dueAt(sent));
       }
-      if (inFlight.size < callers) await new Promise((resolve) => setTimeout(resolve, TICK_MS));
-      else await Promise.race(inFlight);
+      if (this.#ended) break;
+      if (this.#inFlight < callers) await new Promise((resolve) => setTimeout(resolve, TICK_MS));
+      else await this.#woken();
     }
-    await Promise.all(inFlight);
+    // Without those that never got a caller, a stall at the end would hardly show in the percentiles.
+    const first = Math.max(sent, dueBy(this.#begin));
+    const step = Math.ceil((due - first) / UNSENT_STEPS_MAX);
+    const now = performance.now();
+    for (let at = first; at < due; at += step) this.#latencies.add(now - dueAt(at), Math.min(step, due - at));
+    while (this.#inFlight > 0) await this.#woken();
+    return due - first;
+  }
+
+  /** Resolves when a caller becomes free or the time ends. */
+  #woken(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#wake = resolve;
+    });
   }
 
   async #one(target: BenchTarget, roll: Dice, dueAt: number): Promise<void> {
+    this.#inFlight += 1;
     try {
       await this.#operations.run(target, roll);
       this.#answered(dueAt);
     } catch (error) {
+      this.#waited(performance.now() - dueAt);
       await this.#failed(error);
     }
+    this.#inFlight -= 1;
+    this.#wake?.();
+  }
+
+  #waited(ms: number): void {
+    this.#latencies.add(ms);
+    this.#ofSecond.add(ms);
   }
 
   /** Returns the time. */
   #answered(dueAt: number): number {
     const now = performance.now();
-    this.#latencies.add(now - dueAt);
-    this.#ofSecond.add(now - dueAt);
+    this.#waited(now - dueAt);
     this.#count += 1;
     this.#countOfSecond += 1;
     return now;

@@ -24,6 +24,8 @@ const SCAN_PREFIX_BYTES = KEY_BYTES - 2;
 /** An append grows its record: with pieces of this size none comes near the limit of a value. */
 const APPEND_BYTES = 8;
 const PRELOADS_AT_A_TIME = 512;
+/** Well below what a client takes before it refuses. */
+const PRELOAD_BYTES_AT_A_TIME = 32 * 1_048_576;
 
 const FIRST_KEY = new TextEncoder().encode('bench-0000000000');
 const DIGIT_ZERO = 0x30;
@@ -41,7 +43,11 @@ export function benchKey(number: number): Uint8Array {
 export class Operations {
   readonly #actions: readonly Action[];
   readonly #choose: KeyChoice;
+  /** The keys to choose from: no insert of one of them is still open. */
   #keyCount: number;
+  #nextInsert: number;
+  /** Inserts that ended before an earlier one did. */
+  readonly #endedEarly = new Set<number>();
   readonly #valueBytes: number;
   #value: Uint8Array | undefined;
 
@@ -49,6 +55,7 @@ export class Operations {
     this.#actions = hundredths(workload);
     this.#choose = keyChoice(distribution);
     this.#keyCount = keys;
+    this.#nextInsert = keys;
     this.#valueBytes = valueBytes;
   }
 
@@ -56,7 +63,7 @@ export class Operations {
     this.#value ??= randomBytes(this.#valueBytes, roll);
     const value = this.#value;
     const action = this.#actions[roll(this.#actions.length)] as Action;
-    if (action === 'insert') return target.put(benchKey(this.#keyCount++), value);
+    if (action === 'insert') return this.#insert(target, value);
     const key = benchKey(this.#choose(this.#keyCount, roll));
     switch (action) {
       case 'read':
@@ -74,6 +81,17 @@ export class Operations {
     }
   }
 
+  async #insert(target: BenchTarget, value: Uint8Array): Promise<void> {
+    const number = this.#nextInsert++;
+    try {
+      await target.put(benchKey(number), value);
+    } finally {
+      // Also after a failure, as in YCSB: else one error would hide all later keys.
+      this.#endedEarly.add(number);
+      while (this.#endedEarly.delete(this.#keyCount)) this.#keyCount++;
+    }
+  }
+
   /** Writes every key once, many at a time: reads need something to find. */
   async preload(target: BenchTarget, roll: Dice): Promise<void> {
     const value = randomBytes(this.#valueBytes, roll);
@@ -81,6 +99,7 @@ export class Operations {
     const writer = async (): Promise<void> => {
       while (next < this.#keyCount) await target.put(benchKey(next++), value);
     };
-    await Promise.all(Array.from({ length: PRELOADS_AT_A_TIME }, writer));
+    const fitting = Math.ceil(PRELOAD_BYTES_AT_A_TIME / (KEY_BYTES + this.#valueBytes));
+    await Promise.all(Array.from({ length: Math.min(PRELOADS_AT_A_TIME, fitting) }, writer));
   }
 }

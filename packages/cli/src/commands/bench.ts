@@ -10,7 +10,7 @@ import type { Database } from '../database.ts';
 import { CommandFailure, ExitCode, failureOf, QuietExit } from '../failure.ts';
 import type { Output } from '../output.ts';
 import type { CommandSpec, Context, Options } from '../program.ts';
-import { countText, tableLines } from '../text/table.ts';
+import { countText, plural, tableLines } from '../text/table.ts';
 
 const CALLERS_MAX = 65_536;
 const RATE_MAX = 10_000_000;
@@ -177,6 +177,11 @@ export const benchCommand: CommandSpec = {
         told = true;
       },
     });
+    if (loaded.unsent > 0) {
+      output.note(
+        `${plural(loaded.unsent, 'operation')} came due but found no free caller: the latencies include the wait until the end`,
+      );
+    }
     const result = resultOf(String(options.workload), load.callers, loaded);
     if (options.out !== undefined) {
       const file: BenchFile = { result, latencies: loaded.latencies.encode() };
