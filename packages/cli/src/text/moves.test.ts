@@ -107,6 +107,19 @@ describe('the summary of moves', () => {
     expect(summaryLine([waiting(3)], 0)).toBe('1 move: 1 waiting');
   });
 
+  test('looks at each move a few times only, however many wait', () => {
+    let looks = 0;
+    const watched = {
+      ...move(0),
+      get totalBytes() {
+        looks++;
+        return MIB;
+      },
+    };
+    summaryLine([watched, ...Array.from({ length: 100 }, (_, at) => waiting(1 + at))], 0);
+    expect(looks).toBeLessThan(10);
+  });
+
   test('tells how long it took when nothing is left', () => {
     const ended = move(2, { state: 'ended', bytesPerSecond: 0 });
     expect(summaryLine([done(5, 1200), { ...waiting(6), state: 'cancelled' }, ended], 14_000)).toBe(
@@ -146,19 +159,32 @@ describe('the live view', () => {
     );
   });
 
-  test('of many moves shows those under way and counts the others', () => {
+  test('of many moves shows those under way, fills up with idle ones and counts the rest', () => {
     const moves = [
       ...Array.from({ length: 12 }, (_, at) => done(at, at)),
       move(12),
       move(13),
       ...Array.from({ length: 37 }, (_, at) => waiting(14 + at)),
     ];
-    expect(liveLines(moves, 2000, '', { columns: 100, rows: 24 })).toEqual([
+    expect(liveLines(moves, 2000, '', { columns: 100, rows: 7 })).toEqual([
       '17/12  1 -> 3  copying  42 %  [============>                 ]  16 MiB/s  1.5 s left',
       '17/13  1 -> 3  copying  42 %  [============>                 ]  16 MiB/s  1.5 s left',
-      'and 37 waiting',
+      '17/14  1 -> 3  waiting',
+      '17/15  1 -> 3  waiting',
+      'and 35 waiting',
       '51 moves: 12 done, 2 under way, 37 waiting; 32 MiB/s; about 50 s left; longest pause of writes 11 m',
     ]);
+  });
+
+  test('of many idle moves shows first those with a problem, and counts paused ones as paused', () => {
+    const moves = [
+      ...Array.from({ length: 30 }, (_, at) => waiting(at)),
+      { ...waiting(30), state: 'paused' },
+      { ...waiting(31), problem: 'group 2 has no leader' },
+    ];
+    const lines = liveLines(moves, 0, '', { columns: 80, rows: 24 });
+    expect(lines[0]).toBe('17/31  1 -> 3  waiting  group 2 has no leader');
+    expect(lines.slice(21)).toEqual(['and 10 waiting, 1 paused', '32 moves: 31 waiting, 1 paused']);
   });
 
   test('never takes more lines than the terminal has', () => {

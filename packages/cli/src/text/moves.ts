@@ -138,19 +138,20 @@ export function planLines(plan: PlanInput): string[] {
   return [...table, '', `${whole}, about ${timeText(plan.seconds * 1000)} if the stores have time to spare`];
 }
 
-/** Nobody has looked yet how large a shard is whose turn has not come: then it is taken for one like the others. */
-function sizeOf(move: MoveInput, moves: readonly MoveInput[]): number {
-  if (move.state !== 'waiting' || move.totalBytes > 0) return move.totalBytes;
+function meanSize(moves: readonly MoveInput[]): number {
   const known = moves.filter(({ totalBytes }) => totalBytes > 0);
   return known.reduce((sum, { totalBytes }) => sum + totalBytes, 0) / Math.max(1, known.length);
 }
 
-/** The whole picture in one line. */
-export function summaryLine(moves: readonly MoveInput[], elapsedMs: number): string {
+/** Nobody has looked yet how large a shard is whose turn has not come: then it is taken for one like the others. */
+function sizeOf(move: MoveInput, meanBytes: number): number {
+  return move.state !== 'waiting' || move.totalBytes > 0 ? move.totalBytes : meanBytes;
+}
+
+function countsText(moves: readonly MoveInput[]): string {
   const count = (...states: readonly string[]): number =>
     moves.filter(({ state }) => states.includes(state)).length;
-  const open = moves.filter((move) => !hasEnded(move));
-  const underWay = open.length - count(...idleStates);
+  const underWay = moves.length - count(...endedStates, ...idleStates);
   const counts = [
     [count('done'), 'done'],
     [count('cancelled'), 'cancelled'],
@@ -160,9 +161,16 @@ export function summaryLine(moves: readonly MoveInput[], elapsedMs: number): str
     [count('paused'), 'paused'],
   ] as const;
   const told = counts.filter(([number]) => number > 0).map(([number, what]) => `${number} ${what}`);
-  const parts = [`${plural(moves.length, 'move')}: ${told.join(', ')}`];
+  return told.join(', ');
+}
+
+/** The whole picture in one line. */
+export function summaryLine(moves: readonly MoveInput[], elapsedMs: number): string {
+  const open = moves.filter((move) => !hasEnded(move));
+  const parts = [`${plural(moves.length, 'move')}: ${countsText(moves)}`];
   const rate = open.reduce((sum, { bytesPerSecond }) => sum + bytesPerSecond, 0);
-  const left = open.reduce((sum, move) => sum + Math.max(0, sizeOf(move, moves) - move.bytes), 0);
+  const meanBytes = meanSize(moves);
+  const left = open.reduce((sum, move) => sum + Math.max(0, sizeOf(move, meanBytes) - move.bytes), 0);
   if (open.length === 0) parts.push(`took ${timeText(elapsedMs)}`);
   else if (rate > 0) parts.push(rateText(rate), `about ${timeText((left / rate) * 1000)} left`);
   const pauses = moves.flatMap(({ pauseMs }) => (pauseMs === undefined ? [] : [pauseMs]));
@@ -209,7 +217,7 @@ export interface Screen {
 
 /**
  * Everything that a live view shows now, in lines that fit the screen. If not all moves fit, those under way
- * stay and the others are counted.
+ * come first, then idle ones that say why they do not go on, then other idle ones; the rest are counted.
  */
 export function liveLines(
   moves: readonly MoveInput[],
@@ -223,15 +231,15 @@ export function liveLines(
   if (moves.length <= room) {
     lines.push(...withBars(moves, screen.columns));
   } else {
-    const underWay = moves.filter((move) => !hasEnded(move) && !isIdle(move));
-    const shown = underWay.slice(0, Math.max(0, room - 1));
-    lines.push(...withBars(shown, screen.columns));
-    const waiting = moves.filter(isIdle).length;
-    const hidden = [
-      underWay.length > shown.length ? `${underWay.length - shown.length} under way` : '',
-      waiting > 0 ? `${waiting} waiting` : '',
-    ].filter((part) => part !== '');
-    if (hidden.length > 0 && room > 0) lines.push(`and ${hidden.join(', ')}`);
+    const idle = moves.filter(isIdle);
+    const open = [
+      ...moves.filter((move) => !hasEnded(move) && !isIdle(move)),
+      ...idle.filter(({ problem }) => problem !== ''),
+      ...idle.filter(({ problem }) => problem === ''),
+    ];
+    const hidden = open.splice(Math.max(0, room - 1));
+    lines.push(...withBars(open, screen.columns));
+    if (hidden.length > 0 && room > 0) lines.push(`and ${countsText(hidden)}`);
   }
   lines.push(summaryLine(moves, elapsedMs));
   if (note !== '') lines.push(note);
