@@ -2,6 +2,11 @@
 // take, how many writes are told to wait, and how long do all of them stand still.
 //
 //   node tools/bootstrap.mjs tools/bench/move-hot.ts [--rate 5000] [--moves 6]
+//
+// Two harder ones: writers that never repeat a key beside a long copy, and a few bytes that open whole records.
+//
+//   … --rate 2000 --keys 10000000 --bytes 400MB --moves 1
+//   … --rate 200 --keys 1000 --append-to 100KB --write-bytes 10 --moves 1
 import type { Cluster } from '../../test/process/harness/cluster.ts';
 import { tagOf } from '../../test/process/harness/shards.ts';
 import { pause } from '../../test/process/harness/waits.ts';
@@ -19,6 +24,7 @@ import {
   spreadOf,
   withCluster,
 } from './move-bench.ts';
+import { metricsOf } from './vitals.ts';
 
 const options = readOptions('Moves a shard there and back while it takes thousands of writes a second.', {
   rate: { fallback: '5000', help: 'writes a second to the moving shard' },
@@ -26,19 +32,21 @@ const options = readOptions('Moves a shard there and back while it takes thousan
   bytes: { fallback: '20MB', help: 'size of the shard at the beginning' },
   'write-bytes': { fallback: '128', help: 'size of a value that is written meanwhile' },
   keys: { fallback: '20000', help: 'number of keys that are written' },
+  'append-to': { fallback: '', help: 'the writes are appends, to values of this size' },
 });
 
 const WARM_MS = 3_000;
 
-/** Writes that all stores have told to wait since their start. */
-async function throttled(cluster: Cluster): Promise<number> {
-  const counts = await Promise.all(
-    cluster.endpoints.map(async (endpoint) => {
-      const text = await (await fetch(`http://${endpoint}/metrics`)).text();
-      return Number(/^\w*writes_throttled_total (\d+)/m.exec(text)?.[1] ?? 0);
-    }),
-  );
-  return counts.reduce((sum, count) => sum + count, 0);
+/** What all stores have counted since their start. */
+async function counted({
+  stores,
+}: Cluster): Promise<{ readonly throttled: number; readonly restarts: number }> {
+  const metrics = await Promise.all(stores.map(metricsOf));
+  const total = (name: string): number => metrics.reduce((sum, of) => sum + of(name), 0);
+  return {
+    throttled: total('flotilla_writes_throttled_total'),
+    restarts: total('flotilla_move_restarts_total'),
+  };
 }
 
 await withCluster(async (db, cluster) => {
@@ -46,18 +54,25 @@ await withCluster(async (db, cluster) => {
   const value = noise(bytesOf(options['write-bytes']));
   const keys = Number(options.keys);
   await fill(db, 'cold', bytesOf(options.bytes), 4_096);
-  const load = new OpenLoop(Number(options.rate), (at) => db.put(`hot${tag}${at % keys}`, value(at)));
+  const keyOf = (at: number): string => `hot${tag}${at % keys}`;
+  const operation = options['append-to'] === '' ? 'put' : 'append';
+  if (operation === 'append') {
+    const first = noise(bytesOf(options['append-to']));
+    for (let at = 0; at < keys; at++) await db.put(keyOf(at), first(at));
+  }
+  const load = new OpenLoop(Number(options.rate), (at) => db[operation](keyOf(at), value(at)));
   await pause(WARM_MS);
   load.take();
   const rows: { tookMs: number; pauseMs: number; gapMs: number; p99Ms: number; throttledShare: number }[] =
     [];
   let lost = 0;
   for (let at = 0; at < Number(options.moves); at++) {
-    const before = await throttled(cluster);
+    const before = await counted(cluster);
     const { tookMs, pauseMs } = await moveShard(db);
     const { latenciesMs, gapMs, errors, skipped } = load.take();
     lost += errors + skipped;
-    const told = (await throttled(cluster)) - before;
+    const after = await counted(cluster);
+    const told = after.throttled - before.throttled;
     const row = {
       tookMs: Math.round(tookMs),
       pauseMs,
@@ -68,7 +83,7 @@ await withCluster(async (db, cluster) => {
     rows.push(row);
     say(
       `move ${at + 1}: ${row.tookMs} ms, pause ${pauseMs} ms, gap ${row.gapMs} ms, p99 of its writes ${row.p99Ms} ms, ` +
-        `told to wait ${(row.throttledShare * 100).toFixed(1)} %`,
+        `told to wait ${(row.throttledShare * 100).toFixed(1)} %, ${after.restarts - before.restarts} restarts, ${errors + skipped} writes failed`,
     );
     await pause(WARM_MS);
     load.take();
