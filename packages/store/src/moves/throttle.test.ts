@@ -67,6 +67,7 @@ describe('the throttle', () => {
     throttle.request(1, 7, 1);
     throttle.request(1, 8, 1);
     now = 7_999;
+    throttle.admitsFor(1)?.(7, 1_000);
     expect(throttle.admitsFor(1)?.(7, 1)).toBe(false);
     throttle.request(1, 8, 1);
     now = 8_000;
@@ -82,4 +83,15 @@ describe('the throttle', () => {
     expect(throttle.request(1, 1_024, 5)).toBe(false);
     expect(throttle.request(1, 0, 5)).toBe(true);
   });
+});
+
+test('one large write under a tiny limit holds the others back for four seconds at most', () => {
+  let now = 0;
+  const throttle = new Throttle(() => now);
+  throttle.request(1, 7, 1_000);
+  const admitted = [0, 3_900, 4_000].map((atMs) => {
+    now = atMs;
+    return throttle.admitsFor(1)?.(7, 1_048_576);
+  });
+  expect(admitted).toEqual([true, false, true]);
 });

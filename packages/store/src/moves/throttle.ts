@@ -5,6 +5,9 @@ const LIFE_MS = 5_000;
 /** More than all stores together may move at a time into groups that lead elsewhere. */
 const SHARDS_MAX = 1_024;
 
+/** A limit that was lowered for tiny appends is tiny: one large put would stop all writers of the shard for minutes. */
+const DEBT_SECONDS_MAX = 4;
+
 interface Limit {
   readonly bucket: TokenBucket;
   untilMs: number;
@@ -71,7 +74,7 @@ export class Throttle {
       return true;
     }
     if (limit.bucket.allows(this.#nowMs)) {
-      limit.bucket.take(bytes);
+      limit.bucket.take(Math.min(bytes, limit.bucket.bytesPerSecond * DEBT_SECONDS_MAX));
       return true;
     }
     this.refused++;
