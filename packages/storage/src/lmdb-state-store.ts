@@ -180,7 +180,7 @@ class LmdbStateFile implements StateFile {
       const value = table.value(item);
       if (value === undefined) this.#table.remove(key);
       else this.#table.put(key, encodeState(take, this.#hasher, key, value));
-      if (slice.isOver()) return true;
+      if (slice.isOver(value?.length)) return true;
     }
     return false;
   }
