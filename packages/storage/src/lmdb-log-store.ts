@@ -167,6 +167,8 @@ export class LmdbLogStore implements LogStore {
     };
     let reads = 0;
     for (let index = lo + found.length; index < hi; ) {
+      // An entry that is larger by itself has used up the room: the next run would be read for nothing.
+      if (bytes > bytesMax) return end();
       const cached = index >= log.cache.first;
       if (!cached && reads++ === RUNS_READ_MAX) return end();
       const source = cached ? log.cache.entries : this.#readRun(log, log.runOf(index));
