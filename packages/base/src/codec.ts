@@ -114,7 +114,7 @@ export class Writer {
     return this.bytes.slice(0, this.length);
   }
 
-  /** What was written, without a copy: the writer must not be used afterwards. */
+  /** What was written, without a copy: the writer is left empty, and without memory. */
   take(): Uint8Array {
     const taken = this.bytes.subarray(0, this.length);
     this.bytes = EMPTY_BYTES;

@@ -110,6 +110,15 @@ describe('connections of clients', () => {
     return connection;
   }
 
+  test('do not keep the memory of a large reply', () => {
+    const connection = connected(true);
+    connection.replies.raw(new Uint8Array(MIB));
+    connection.flush();
+    expect(connection.waitingBytes).toBeGreaterThan(MIB);
+    expect(connection.replies.bytes.length).toBeLessThan(1_024);
+    connection.close('the test is over');
+  });
+
   test('that name the cluster are no strangers, whether they knew it before or have just heard it', () => {
     const vouched: string[] = [];
     const vouch = (standing: string): void => void vouched.push(standing);

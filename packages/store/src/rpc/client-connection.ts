@@ -28,6 +28,8 @@ import type { Backlog, BackloggedClient } from './backlog.ts';
 const HELLO_MS = 3_000;
 /** A reply frame that has grown so far leaves before the turn ends. */
 const REPLY_BYTES_SOFT = 262_144;
+/** A larger buffer of replies leaves with its frame: else each connection would keep the largest that it ever needed. */
+const KEPT_BYTES_MAX = 65_536;
 /** Reads are put off once more than this waits for their client, until it has read half of it. */
 const CROWDED_BYTES = 8_388_608;
 /** The same while much waits for all clients together. */
@@ -173,7 +175,8 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
   /** Sends what gathered. */
   flush(): void {
     if (this.#state !== 'open' || this.#replies.length === FRAME_HEADER_BYTES) return;
-    const frame = sealFrame(this.#replies, FrameKind.reply, this.#owner.hasher);
+    const isLarge = this.#replies.bytes.length > KEPT_BYTES_MAX;
+    const frame = sealFrame(this.#replies, FrameKind.reply, this.#owner.hasher, isLarge);
     beginFrame(this.#replies);
     this.#send(frame);
   }
