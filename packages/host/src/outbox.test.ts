@@ -131,6 +131,15 @@ test('no frame passes the limit, and the order of messages is kept over frames',
   ]);
 });
 
+test('much for one store goes in small frames, between which a heartbeat can pass', () => {
+  const { outbox, frames } = bench();
+  const entries = [{ index: 1, term: 1, kind: EntryKind.normal, data: new Uint8Array(100_000) }];
+  for (let count = 0; count < 5; count++)
+    outbox.add('s2', GROUP, { ...plainMessage(MessageKind.app, 1, 2, 3), entries });
+  outbox.flush();
+  expect(frames.map(({ body }) => messagesIn(body).length)).toEqual([2, 2, 1]);
+});
+
 test('what gathered for a store whose connection dropped is dropped with it', () => {
   const { outbox, frames } = bench();
   outbox.addBeat('s2', beat(1));

@@ -20,8 +20,8 @@ interface PeerOut {
   acks: BeatAck[];
 }
 
-/** Room that one more message may need, so that no frame passes its limit. */
-const FRAME_BYTES_SOFT: number = limits.peerFrameBytes - 1024;
+/** Only a message that is larger by itself makes a larger frame: a heartbeat overtakes frames, but not the rest of one. */
+const FRAME_BYTES_SOFT = 262_144;
 
 /** As many as a frame may name; more of one turn (a tick and a read in each group) take several frames. */
 function pages<T>(items: readonly T[], itemsMax: number): (readonly T[])[] {
