@@ -55,6 +55,21 @@ test('reads that a long turn leaves over are a reason for another turn', () => {
   expect([ends, desk.hasMore]).toEqual([['told', 'told'], false]);
 });
 
+test('a turn is not as many times as long as groups have reads, and the groups take turns', () => {
+  const { desk, replica, read } = deskWith();
+  const told: string[] = [];
+  for (const name of ['a', 'b']) {
+    const own = { ...replica, reads: new ReadQueue(1, new Prng(1)) } as unknown as Replica;
+    for (let count = 0; count < 2; count++) desk.add(own, { ...read(), deliver: () => told.push(name) });
+  }
+  const turns: string[] = [];
+  do {
+    desk.answer();
+    turns.push(told.splice(0).join());
+  } while (desk.hasMore);
+  expect(turns).toEqual(['a', 'b', 'a', 'b']);
+});
+
 test('reads that a long turn leaves over are a reason for nothing once their replica has ended', () => {
   const { desk, replica, read, ends } = deskWith();
   for (let count = 0; count < 2; count++) desk.add(replica, read());

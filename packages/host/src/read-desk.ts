@@ -54,9 +54,10 @@ export class ReadDesk {
     if (this.#waiting.size === 0) return [];
     const replicas = [...this.#waiting.keys()];
     const asked = this.reader.run(replicas);
-    for (const replica of replicas) {
-      if (replica.reads.isIdle) this.#waiting.delete(replica);
-      else this.#waiting.set(replica, replica.reads.olderCount);
+    // Those that the turn had no time for come first in the next one.
+    for (const replica of replicas.slice(0, this.reader.reached)) {
+      this.#waiting.delete(replica);
+      if (!replica.reads.isIdle) this.#waiting.set(replica, replica.reads.olderCount);
     }
     return asked ? replicas : [];
   }

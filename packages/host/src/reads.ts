@@ -25,6 +25,8 @@ export class LeaseReader {
   readonly #rare: RareBranches;
   #stopAt = 0;
   #cut = false;
+  /** How many of its replicas the last run came to. */
+  reached = 0;
   leaseReads = 0;
   indexReads = 0;
 
@@ -63,10 +65,17 @@ export class LeaseReader {
   run(replicas: Iterable<Replica>): boolean {
     const evaluated: Evaluated[] = [];
     let asked = false;
+    this.reached = 0;
     this.#cut = this.#rare.take('reads-next-turn');
     if (this.#cut) return false;
     this.#stopAt = this.#now() + SLICE_MS;
     for (const replica of replicas) {
+      // Each one answers a batch at least, and there may be hundreds of them.
+      if (this.reached > 0 && this.#now() >= this.#stopAt) {
+        this.#cut = true;
+        break;
+      }
+      this.reached++;
       if (replica.reads.isIdle || replica.broken !== undefined) continue;
       this.#guard(replica, () => {
         this.#deliverConfirmed(replica);
