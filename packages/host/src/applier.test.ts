@@ -18,6 +18,7 @@ function applierOn(stateStore: StateStore, more: object = {}): Applier {
     resume: () => {},
     failed: () => {},
     now: () => 0,
+    replicaCount: () => 1,
     ...more,
   });
 }
@@ -207,19 +208,26 @@ test('a commit is timely where work waits for it, and once half of what a crash 
   expect(urgencies).toEqual(['relaxed', 'timely', 'relaxed', 'timely']);
 });
 
-test('a log that has grown far beyond its limit is cut to half of that at once', () => {
-  const writes: unknown[] = [];
-  const { answers, replicaNamed } = gathering({
-    logStore: { bytes: () => 5 * hostTuning.logKeepBytes, span: () => ({ first: 1, last: 101 }) },
-    tuning: { ...hostTuning, logHoldBytes: 0 },
-    committer: {
-      hasJustTaken: () => false,
-      start: () => {},
-      add: ({ write }: { write: unknown }) => writes.push(write),
-    },
-  });
-  const apply = replicaNamed('a', { raft: { appliedIndex: 101 } });
-  for (let index = 1; index <= 101; index++) apply();
-  for (const answer of answers) answer();
-  expect(writes).toEqual([{ compactTo: 91 }]);
-});
+test.each([
+  [64, 91],
+  [640, 100],
+])(
+  'a log far beyond its limit, on a store of %i groups, is cut to half of that at once',
+  (groups, compactTo) => {
+    const writes: unknown[] = [];
+    const { answers, replicaNamed } = gathering({
+      logStore: { bytes: () => 5 * hostTuning.logKeepBytes, span: () => ({ first: 1, last: 101 }) },
+      tuning: { ...hostTuning, logHoldBytes: 0 },
+      replicaCount: () => groups,
+      committer: {
+        hasJustTaken: () => false,
+        start: () => {},
+        add: ({ write }: { write: unknown }) => writes.push(write),
+      },
+    });
+    const apply = replicaNamed('a', { raft: { appliedIndex: 101 } });
+    for (let index = 1; index <= 101; index++) apply();
+    for (const answer of answers) answer();
+    expect(writes).toEqual([{ compactTo }]);
+  },
+);

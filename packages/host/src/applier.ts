@@ -48,6 +48,7 @@ export class Applier {
   readonly #resume: () => void;
   readonly #failed: (cause: Error) => void;
   readonly #now: () => number;
+  readonly #replicaCount: () => number;
   readonly #rare: RareBranches;
   readonly #queue = new Set<Replica>();
   /** Followers that join the queue when the next acknowledgements have left, theirs or earlier ones. */
@@ -80,6 +81,7 @@ export class Applier {
     readonly resume: () => void;
     readonly failed: (cause: Error) => void;
     readonly now: () => number;
+    readonly replicaCount: () => number;
     readonly rare?: RareBranches | undefined;
   }) {
     this.#logStore = options.logStore;
@@ -92,6 +94,7 @@ export class Applier {
     this.#resume = options.resume;
     this.#failed = options.failed;
     this.#now = options.now;
+    this.#replicaCount = options.replicaCount;
     this.#rare = options.rare ?? neverRare;
     this.#stateStore.beforeCommit(() => this.#writeBack());
   }
@@ -290,11 +293,12 @@ export class Applier {
   #compact(replica: Replica): void {
     const isEarly = this.#rare.take('log-compacted-early');
     const bytes = this.#logStore.bytes(replica.group);
-    if (!isEarly && bytes <= this.#tuning.logKeepBytes) return;
+    const keepBytes = Math.min(this.#tuning.logKeepBytes, this.#tuning.logsKeepBytes / this.#replicaCount());
+    if (!isEarly && bytes <= keepBytes) return;
     const { first, last } = this.#logStore.span(replica.group);
     const isHeld = !isEarly && bytes <= this.#tuning.logHoldBytes;
-    const kept = isEarly ? 0 : Math.ceil(((last - first) * this.#tuning.logKeepBytes) / (2 * bytes));
-    const most = isHeld ? Math.min(last - kept, droppableTo(replica)) : last - kept;
+    const kept = isEarly ? 0 : Math.ceil(((last - first) * keepBytes) / (2 * bytes));
+    const most = isHeld ? droppableTo(replica, last - kept) : last - kept;
     // The core may know of less than what is durable, while a message is applied in parts, and still reads from there.
     const compactTo = Math.min(replica.durableIndex, replica.raft.appliedIndex, most);
     if (compactTo < first) return;

@@ -76,6 +76,10 @@ export class ReplicaShelf {
     this.#burials.stop();
   }
 
+  get count(): number {
+    return this.#replicas.size;
+  }
+
   all(): Iterable<Replica> {
     return this.#replicas.values();
   }

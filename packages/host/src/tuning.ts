@@ -51,7 +51,9 @@ export interface HostTuning {
   readonly messageBytesMax: number;
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;
-  /** Log kept behind the applied index for slow followers. */
+  /** Shared out evenly where there are very many groups: each commit that a log keeps takes memory, too. */
+  readonly logsKeepBytes: number;
+  /** Log kept behind the applied index for slow followers … */
   readonly logKeepBytes: number;
   /** … and, beyond that, for those that are being brought in by a snapshot. */
   readonly logHoldBytes: number;
@@ -100,6 +102,7 @@ export const hostTuning: HostTuning = {
   messageBytesMax: 1_048_576,
   inflightMessagesMax: 256,
   inflightBytesMax: 16_777_216,
+  logsKeepBytes: 1_073_741_824,
   logKeepBytes: 16_777_216,
   logHoldBytes: 1_073_741_824,
   inboxBytesMax: 67_108_864,
