@@ -67,7 +67,6 @@ describe('the throttle', () => {
     throttle.request(1, 7, 1);
     throttle.request(1, 8, 1);
     now = 7_999;
-    throttle.admitsFor(1)?.(7, 1_000);
     expect(throttle.admitsFor(1)?.(7, 1)).toBe(false);
     throttle.request(1, 8, 1);
     now = 8_000;
@@ -85,13 +84,20 @@ describe('the throttle', () => {
   });
 });
 
-test('one large write under a tiny limit holds the others back for four seconds at most', () => {
-  let now = 0;
-  const throttle = new Throttle(() => now);
-  throttle.request(1, 7, 1_000);
-  const admitted = [0, 3_900, 4_000].map((atMs) => {
-    now = atMs;
-    return throttle.admitsFor(1)?.(7, 1_048_576);
-  });
-  expect(admitted).toEqual([true, false, true]);
-});
+test.each([
+  [2_000_000, 4_000],
+  [100_000, 10_000],
+])(
+  'one large write under a tiny limit, which was %i at first, holds the others back for %i ms',
+  (firstRate, ms) => {
+    let now = 0;
+    const throttle = new Throttle(() => now);
+    throttle.request(1, 7, firstRate);
+    const admitted = [0, ms - 100, ms].map((atMs) => {
+      now = atMs;
+      throttle.request(1, 7, 1_000);
+      return throttle.admitsFor(1)?.(7, 1_000_000);
+    });
+    expect(admitted).toEqual([true, false, true]);
+  },
+);

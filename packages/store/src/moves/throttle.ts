@@ -5,11 +5,15 @@ const LIFE_MS = 5_000;
 /** More than all stores together may move at a time into groups that lead elsewhere. */
 const SHARDS_MAX = 1_024;
 
-/** A limit that was lowered for tiny appends is tiny: one large put would stop all writers of the shard for minutes. */
-const DEBT_SECONDS_MAX = 4;
+/**
+ * A limit that was lowered for tiny appends is tiny: one large put would stop all writers of the shard for minutes. It owes
+ * no more than this, or than it would have owed under the first limit, which is what the copy needs for it.
+ */
+const DEBT_SECONDS = 4;
 
 interface Limit {
   readonly bucket: TokenBucket;
+  readonly firstRate: number;
   untilMs: number;
 }
 
@@ -57,7 +61,11 @@ export class Throttle {
     if (limit === undefined && this.#limits.size >= SHARDS_MAX) return false;
     this.#untilMs = nowMs + LIFE_MS;
     if (limit === undefined) {
-      this.#limits.set(name, { bucket: new TokenBucket(rate, nowMs), untilMs: this.#untilMs });
+      this.#limits.set(name, {
+        bucket: new TokenBucket(rate, nowMs),
+        firstRate: rate,
+        untilMs: this.#untilMs,
+      });
     } else {
       limit.bucket.setRate(rate, nowMs);
       limit.untilMs = this.#untilMs;
@@ -74,7 +82,8 @@ export class Throttle {
       return true;
     }
     if (limit.bucket.allows(this.#nowMs)) {
-      limit.bucket.take(Math.min(bytes, limit.bucket.bytesPerSecond * DEBT_SECONDS_MAX));
+      const seconds = Math.max(DEBT_SECONDS, bytes / limit.firstRate);
+      limit.bucket.take(Math.min(bytes, limit.bucket.bytesPerSecond * seconds));
       return true;
     }
     this.refused++;
