@@ -18,7 +18,7 @@ function applierOn(stateStore: StateStore, more: object = {}): Applier {
     resume: () => {},
     failed: () => {},
     now: () => 0,
-    replicaCount: () => 1,
+    replicas: () => [],
     ...more,
   });
 }
@@ -209,16 +209,19 @@ test('a commit is timely where work waits for it, and once half of what a crash 
 });
 
 test.each([
-  [64, 91],
-  [640, 100],
+  [0, 91],
+  [hostTuning.logKeepBytes, 100],
 ])(
-  'a log far beyond its limit, on a store of %i groups, is cut to half of that at once',
-  (groups, compactTo) => {
+  'a log far beyond its limit, beside 640 others of %i bytes, is cut to half of that at once',
+  (otherBytes, compactTo) => {
     const writes: unknown[] = [];
     const { answers, replicaNamed } = gathering({
-      logStore: { bytes: () => 5 * hostTuning.logKeepBytes, span: () => ({ first: 1, last: 101 }) },
+      logStore: {
+        bytes: (group: unknown) => (group === 'other' ? otherBytes : 5 * hostTuning.logKeepBytes),
+        span: () => ({ first: 1, last: 101 }),
+      },
       tuning: { ...hostTuning, logHoldBytes: 0 },
-      replicaCount: () => groups,
+      replicas: () => Array.from({ length: 640 }, () => ({ group: 'other' })),
       committer: {
         hasJustTaken: () => false,
         start: () => {},

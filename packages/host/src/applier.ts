@@ -48,7 +48,7 @@ export class Applier {
   readonly #resume: () => void;
   readonly #failed: (cause: Error) => void;
   readonly #now: () => number;
-  readonly #replicaCount: () => number;
+  readonly #replicas: () => Iterable<Replica>;
   readonly #rare: RareBranches;
   readonly #queue = new Set<Replica>();
   /** Followers that join the queue when the next acknowledgements have left, theirs or earlier ones. */
@@ -81,7 +81,7 @@ export class Applier {
     readonly resume: () => void;
     readonly failed: (cause: Error) => void;
     readonly now: () => number;
-    readonly replicaCount: () => number;
+    readonly replicas: () => Iterable<Replica>;
     readonly rare?: RareBranches | undefined;
   }) {
     this.#logStore = options.logStore;
@@ -94,7 +94,7 @@ export class Applier {
     this.#resume = options.resume;
     this.#failed = options.failed;
     this.#now = options.now;
-    this.#replicaCount = options.replicaCount;
+    this.#replicas = options.replicas;
     this.#rare = options.rare ?? neverRare;
     this.#stateStore.beforeCommit(() => this.#writeBack());
   }
@@ -274,26 +274,38 @@ export class Applier {
     this.#bytesPending -= bytes;
     this.#answeredAt = this.#now();
     this.syncMs.observe(this.#answeredAt - Math.max(since, this.#gatheredAt));
-    for (const [replica, { generation, index }] of stands ?? []) {
+    if (stands !== undefined) this.#durable(stands);
+    this.#committer.start();
+    if (this.#queue.size > 0) this.#resume();
+  }
+
+  #durable(stands: ReadonlyMap<Replica, Stand>): void {
+    const keepBytes = this.#keepBytes();
+    for (const [replica, { generation, index }] of stands) {
       if (replica.generation !== generation || replica.broken !== undefined) continue;
       replica.durableIndex = Math.max(replica.durableIndex, index);
       this.#guard(replica, () => {
         replica.machine.durable(index);
-        this.#compact(replica);
+        this.#compact(replica, keepBytes);
       });
     }
-    this.#committer.start();
-    if (this.#queue.size > 0) this.#resume();
+  }
+
+  /** The limit of one log. */
+  #keepBytes(): number {
+    const { logKeepBytes, logsKeepBytes } = this.#tuning;
+    const sizes = [...this.#replicas()].map(({ group }) => this.#logStore.bytes(group));
+    const isTooMuch = sizes.reduce((sum, bytes) => sum + bytes, 0) > logsKeepBytes;
+    return isTooMuch ? Math.min(logKeepBytes, logsKeepBytes / sizes.length) : logKeepBytes;
   }
 
   /**
    * Cuts a log that grew beyond its limit to half of that, never past what the state has made durable, nor, unless it
    * grew beyond all measure, past what members still need behind a snapshot.
    */
-  #compact(replica: Replica): void {
+  #compact(replica: Replica, keepBytes: number): void {
     const isEarly = this.#rare.take('log-compacted-early');
     const bytes = this.#logStore.bytes(replica.group);
-    const keepBytes = Math.min(this.#tuning.logKeepBytes, this.#tuning.logsKeepBytes / this.#replicaCount());
     if (!isEarly && bytes <= keepBytes) return;
     const { first, last } = this.#logStore.span(replica.group);
     const isHeld = !isEarly && bytes <= this.#tuning.logHoldBytes;

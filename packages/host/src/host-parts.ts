@@ -128,7 +128,7 @@ export class HostParts {
       onApplied: options.onApplied,
       resume: hooks.wake,
       failed: (cause) => hooks.fatal('a commit of the state failed', cause),
-      replicaCount: () => this.shelf.count,
+      replicas: () => this.shelf.all(),
       now,
       rare,
     });

@@ -76,10 +76,6 @@ export class ReplicaShelf {
     this.#burials.stop();
   }
 
-  get count(): number {
-    return this.#replicas.size;
-  }
-
   all(): Iterable<Replica> {
     return this.#replicas.values();
   }

@@ -51,7 +51,7 @@ export interface HostTuning {
   readonly messageBytesMax: number;
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;
-  /** Shared out evenly where there are very many groups: each commit that a log keeps takes memory, too. */
+  /** Once all logs together have more, each keeps an equal part of it: each commit that a log keeps takes memory, too. */
   readonly logsKeepBytes: number;
   /** Log kept behind the applied index for slow followers … */
   readonly logKeepBytes: number;

@@ -90,7 +90,7 @@ const rows: readonly Row[] = [
       '    this.#stateStore.commit(',
       `    for (const [replica, { index }] of stands) {
       replica.durableIndex = Math.max(replica.durableIndex, index);
-      this.#compact(replica);
+      this.#compact(replica, this.#keepBytes());
     }
     this.#stateStore.commit(`,
     ),
