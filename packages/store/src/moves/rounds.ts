@@ -13,7 +13,7 @@ const OUTRUN_DIVISOR = 8;
  * are to be held below half of what the last round took in per second.
  *
  * The source counts the bytes of commands, and the copy carries whole records: an append of ten bytes may open a megabyte.
- * So each time that three more rounds did not halve what is open, the writers get half as much again.
+ * So each time that three more rounds did not halve what is open, the writers' limit is halved once more.
  */
 export class Rounds {
   #openedAtMs = 0;
