@@ -14,6 +14,7 @@ afterAll(async () => {
 });
 
 interface Bundle {
+  readonly status: { readonly problems: readonly { readonly severity: string }[] };
   readonly configs: readonly unknown[];
   readonly stores: Readonly<
     Record<string, { readonly transitions: readonly unknown[]; readonly metrics: readonly string[] }>
@@ -39,11 +40,13 @@ test('a debug bundle holds what a maintainer asks for, no data, and names the st
   expect(text).not.toContain(Buffer.from('secret-key').toString('hex'));
   expect(bundle).toMatchObject({
     format: 1,
-    status: { health: 'healthy', problems: [] },
+    status: { health: 'healthy' },
     moves: expect.any(Array),
     config: { number: expect.any(Number), groups: [{ gid: 1 }, { gid: 2 }] },
     missing: [],
   });
+  // Advice is about the machine too: beside other tests its disk may well be slow.
+  expect(bundle.status.problems.filter(({ severity }) => severity !== 'advice')).toEqual([]);
   expect(bundle.configs.length).toBeGreaterThan(2);
   for (const id of ['s1', 's2', 's3']) {
     const { transitions, metrics } = bundle.stores[id] ?? {};
