@@ -1,5 +1,5 @@
+import { TokenBucket } from '@flotilla/base';
 import { limits } from '@flotilla/wire';
-import { TokenBucket } from './token-bucket.ts';
 
 /** Of each second, how long pages of full size may be on their way into the logs and states of a group. */
 const BUSY_MS_PER_SECOND = 50;

@@ -1,42 +1,5 @@
 import { describe, expect, test } from 'vitest';
 import { Throttle } from './throttle.ts';
-import { TokenBucket } from './token-bucket.ts';
-
-describe('a bucket of bytes', () => {
-  test('lets one piece of any size through, and holds the rate over time', () => {
-    const bucket = new TokenBucket(1_000, 0);
-    let passed = 0;
-    for (let now = 0; now <= 60_000; now += 10) {
-      if (!bucket.allows(now)) continue;
-      bucket.take(5_000);
-      passed += 5_000;
-    }
-    expect(passed).toBeGreaterThanOrEqual(60_000);
-    expect(passed).toBeLessThanOrEqual(60_000 + 50 + 5_000);
-  });
-
-  test('without a rate lets everything through', () => {
-    const bucket = new TokenBucket(0, 0);
-    bucket.take(1e12);
-    expect(bucket.allows(0)).toBe(true);
-  });
-
-  test('keeps its debt when the rate changes, and pays it at the new one', () => {
-    const bucket = new TokenBucket(1_000, 0);
-    bucket.take(10_050);
-    bucket.setRate(10_000, 0);
-    expect(bucket.allows(999)).toBe(false);
-    expect(bucket.allows(1_001)).toBe(true);
-    bucket.setRate(0, 1_001);
-    expect(bucket.allows(1_001)).toBe(true);
-  });
-
-  test('that had no rate begins full with its first one', () => {
-    const bucket = new TokenBucket(0, 0);
-    bucket.setRate(1_000, 5_000);
-    expect(bucket.allows(5_000)).toBe(true);
-  });
-});
 
 describe('the throttle', () => {
   test('asks nothing of a batch while nobody is slowed down', () => {

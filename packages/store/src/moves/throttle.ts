@@ -1,4 +1,4 @@
-import { TokenBucket } from './token-bucket.ts';
+import { TokenBucket } from '@flotilla/base';
 
 /** A request is forgotten after this; whoever still needs it asks again. */
 const LIFE_MS = 5_000;
