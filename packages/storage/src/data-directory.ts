@@ -110,18 +110,15 @@ class OpenDirectory implements DataDirectory {
     this.#environments = [log, state];
     this.#expectations = expectations;
     const hasher = options.hasher ?? new Xxh64();
-    const storeOptions = {
-      timers: options.timers,
-      hasher,
-      ready: () => this.identity !== undefined,
-      mayGrow: () => this.disk.vacantBytes() > roomFreeBytesMin,
-    };
+    const common = { timers: options.timers, hasher, ready: () => this.identity !== undefined };
+    const vacantBytes = (): number => this.disk.vacantBytes();
+    const mayGrow = (): boolean => vacantBytes() > roomFreeBytesMin;
     const paceMs = statePaceMsOf(expectations.storeId, hasher);
-    this.logStore = sound(path, 'log', () => new LmdbLogStore(log.environment, storeOptions));
+    this.logStore = sound(path, 'log', () => new LmdbLogStore(log.environment, { ...common, mayGrow }));
     this.stateStore = sound(
       path,
       'state',
-      () => new LmdbStateStore(state.environment, state.meta, { ...storeOptions, paceMs }),
+      () => new LmdbStateStore(state.environment, state.meta, { ...common, vacantBytes, paceMs }),
     );
     // After all tables are open: it counts what they hold.
     this.disk = new SampledDiskSpace(path, () => state.environment.idleBytes());

@@ -24,9 +24,9 @@ export interface StorageTuning {
   readonly snapshotsMax: number;
   /** A snapshot ends when it was not read for so long … */
   readonly snapshotIdleMsMax: number;
-  /** … or once the file has grown by so much since it was opened, if the disk has little room left. */
-  readonly snapshotGrowthBytesMax: number;
-  readonly snapshotGrowthCheckMs: number;
+  /** … or before the pages that it keeps leave the disk less than so much. It may always keep the latter. */
+  readonly snapshotVacantBytesMin: number;
+  readonly snapshotSpareBytes: number;
   /** What is written between two samples must fit into the reserve that the host keeps. */
   readonly diskSampleMs: number;
 }
@@ -43,8 +43,8 @@ export const storageTuning: StorageTuning = {
   releaseDelayMs: 250,
   snapshotsMax: 2,
   snapshotIdleMsMax: 60 * 1000,
-  snapshotGrowthBytesMax: 128 * mebibyte,
-  snapshotGrowthCheckMs: 1_000,
+  snapshotVacantBytesMin: 512 * mebibyte,
+  snapshotSpareBytes: 64 * mebibyte,
   diskSampleMs: 200,
 };
 

@@ -4,6 +4,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { checkpointLimits, storageTuning } from './limits.ts';
 import { LmdbEnvironment } from './lmdb-environment.ts';
 import { openLog, pause, type TemporaryDirectory, temporaryDirectory } from './lmdb-harness.ts';
+import { spareRoom } from './lmdb-state-snapshot.ts';
 import { LmdbStateStore } from './lmdb-state-store.ts';
 
 const group = { gid: 3, incarnation: 9 };
@@ -158,6 +159,46 @@ test('a snapshot ends by itself when nobody reads it for a minute', async () => 
   const [first, second] = [store.snapshot(), store.snapshot()];
   expect(first !== undefined && second !== undefined).toBe(true);
   await store.close();
+});
+
+const MIB = 2 ** 20;
+
+test.each([
+  ['what the disk can spare', storageTuning.snapshotVacantBytesMin + 96 * MIB, 96 * MIB],
+  ['a little where it can spare nothing', 300 * MIB, storageTuning.snapshotSpareBytes],
+])(
+  'snapshots under writes make the file grow by %s, however many are tried',
+  async (_, roomBytes, grownBytes) => {
+    const environment = new LmdbEnvironment(join(directory.path, 'state'));
+    const vacantBytes = (): number => roomBytes - environment.usedBytes();
+    // Checksums of hundreds of megabytes would take most of the time.
+    const hasher = { hash: () => 0, high: 0, low: 0 };
+    const options = { timers: new VirtualTime(), hasher, vacantBytes };
+    const store = new LmdbStateStore(environment, environment.table('meta'), options);
+    const rewrite = (): Promise<unknown> => {
+      for (let at = 0; at < 8; at++) store.put(Uint8Array.of(1, at), new Uint8Array(MIB));
+      return new Promise((resolve) => store.commit(resolve, 'soon'));
+    };
+    await rewrite();
+    for (let attempt = 0; attempt < 3; attempt++) {
+      const snapshot = store.snapshot();
+      const readAll = async (): Promise<void> => {
+        for (let left = 20; left > 0; left--) {
+          snapshot?.get(Uint8Array.of(1, 0));
+          await rewrite();
+        }
+      };
+      await expect(readAll()).rejects.toThrow(/more pages than the disk has room for/);
+      // The data itself, and what two checkpoints need in any case.
+      expect(Math.abs(environment.usedBytes() - grownBytes)).toBeLessThan(25 * MIB);
+    }
+    await store.close();
+  },
+);
+
+test('snapshots take at most half of the room that the data leaves on a large disk', () => {
+  expect(spareRoom(100_000 * MIB, 0)).toBe(50_000 * MIB);
+  expect(spareRoom(50_000 * MIB, 50_000 * MIB)).toBe(0);
 });
 
 test('a snapshot shows nothing of a transaction that is open over turns', async () => {

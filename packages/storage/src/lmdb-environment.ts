@@ -1,5 +1,3 @@
-import { statSync } from 'node:fs';
-import { join } from 'node:path';
 import { assert } from '@flotilla/base';
 import * as lmdb from 'lmdb';
 import { describeFlags } from './lmdb-flags.ts';
@@ -104,6 +102,10 @@ export class LmdbEnvironment {
     return true;
   }
 
+  pageBytes(): number {
+    return (this.#root.getStats() as { readonly pageSize: number }).pageSize;
+  }
+
   /** Bytes up to the end of the last page that was ever used. */
   usedBytes(): number {
     const { lastPageNumber, pageSize } = this.#root.getStats() as {
@@ -111,10 +113,6 @@ export class LmdbEnvironment {
       readonly pageSize: number;
     };
     return (lastPageNumber + 1) * pageSize;
-  }
-
-  fileBytes(): number {
-    return statSync(join(this.path, 'data.mdb')).size;
   }
 
   /** Bytes of the file in which nothing is stored: most of what comes goes there before the file grows. */

@@ -6,9 +6,14 @@ import { type LmdbEnvironment, type LmdbTable, type LmdbTransaction, plain } fro
 import { soundRange, type Visit } from './lmdb-range.ts';
 import { decodeAhead, decodeState } from './state-format.ts';
 
+/** By how much the file may grow for snapshots. It never shrinks: so what lies idle in it stays below what the disk has left. */
+export function spareRoom(vacantBytes: number, idleBytes: number): number {
+  return Math.min((vacantBytes - idleBytes) / 2, vacantBytes - storageTuning.snapshotVacantBytesMin);
+}
+
 /**
  * A read transaction held open. As long as it is, LMDB cannot reuse a single page that was freed since. So it ends when
- * nobody reads it for a while, or when the file has grown by much and the disk has little room left, whether its owner
+ * nobody reads it for a while, or before it makes the file grow beyond what the disk can spare, whether its owner
  * likes it or not. One that is read may take as long as it needs: a large state takes hours over a slow link.
  */
 export class LmdbStateSnapshot implements StateSnapshot {
@@ -20,7 +25,8 @@ export class LmdbStateSnapshot implements StateSnapshot {
   /** Written ahead of a checkpoint that this snapshot does not show. */
   #ahead: readonly KeyRange[] | undefined;
   #idleTimer: TimerId;
-  #growthTimer: TimerId | undefined;
+  /** What checkpoints may still write without making the file grow much. */
+  #spareBytes: number;
   #transaction: LmdbTransaction | undefined;
   #why = 'was closed';
 
@@ -31,9 +37,6 @@ export class LmdbStateSnapshot implements StateSnapshot {
     options: {
       readonly meta: LmdbTable;
       readonly timers: Timers;
-      readonly fileBytes: () => number;
-      /** False while the disk has little room. */
-      readonly mayGrow: (() => boolean) | undefined;
       readonly closed: () => void;
     },
   ) {
@@ -45,15 +48,14 @@ export class LmdbStateSnapshot implements StateSnapshot {
     environment.refresh();
     this.#transaction = table.useReadTransaction();
     this.#idleTimer = this.#watchIdle();
-    const bytesMax = options.fileBytes() + storageTuning.snapshotGrowthBytesMax;
-    const watch = (): void => {
-      this.#growthTimer = this.#timers.set(storageTuning.snapshotGrowthCheckMs, () => {
-        if (options.fileBytes() > bytesMax && options.mayGrow?.() !== true)
-          this.#end('made the file grow too far');
-        else watch();
-      });
-    };
-    watch();
+    // Not their sum: what one snapshot made the file grow is idle for the next, and attempts must not add up.
+    this.#spareBytes = Math.max(environment.idleBytes(), storageTuning.snapshotSpareBytes);
+  }
+
+  /** A checkpoint is about to write at most so many bytes of pages. `mayGrow`: the disk can spare them. */
+  beforeCheckpoint(bytes: number, mayGrow: boolean): void {
+    this.#spareBytes -= bytes;
+    if (this.#spareBytes < 0 && !mayGrow) this.#end('keeps more pages than the disk has room for');
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
@@ -95,7 +97,6 @@ export class LmdbStateSnapshot implements StateSnapshot {
     this.#transaction.done();
     this.#transaction = undefined;
     this.#timers.clear(this.#idleTimer);
-    if (this.#growthTimer !== undefined) this.#timers.clear(this.#growthTimer);
     this.#closed();
   }
 

@@ -5,7 +5,7 @@ import { type KeyRange, KeyRanges } from './key-ranges.ts';
 import { checkpointLimits, stateRestMs, stateRestsMsMax, stateSliceMs, storageTuning } from './limits.ts';
 import { type LmdbEnvironment, type LmdbTable, plain } from './lmdb-environment.ts';
 import { readStored, soundRange, storedKeys } from './lmdb-range.ts';
-import { LmdbStateSnapshot } from './lmdb-state-snapshot.ts';
+import { LmdbStateSnapshot, spareRoom } from './lmdb-state-snapshot.ts';
 import { LmdbWriter, type WriterWork } from './lmdb-writer.ts';
 import { Slice } from './slice.ts';
 import { decodeAhead, decodeState, encodeAhead, encodeState } from './state-format.ts';
@@ -25,8 +25,8 @@ export interface LmdbStateOptions {
   readonly hasher: Hasher;
   /** Commits are refused as a fault of the caller while this says false. */
   readonly ready?: () => boolean;
-  /** False while the disk has better use for its space than the pages that an open snapshot keeps. */
-  readonly mayGrow?: () => boolean;
+  /** What the disk has free for any file; endless if not given. */
+  readonly vacantBytes?: () => number;
   readonly paceMs?: number;
 }
 
@@ -58,7 +58,7 @@ class LmdbStateFile implements StateFile {
   readonly #meta: LmdbTable;
   readonly #hasher: Hasher;
   readonly #timers: Timers;
-  readonly #mayGrow: (() => boolean) | undefined;
+  readonly #vacantBytes: () => number;
   readonly #writer: LmdbWriter<TableWrite & WriterWork>;
   readonly #scratch = new Scratch();
   readonly #snapshots = new Set<LmdbStateSnapshot>();
@@ -71,7 +71,7 @@ class LmdbStateFile implements StateFile {
     this.#environment = environment;
     this.#hasher = options.hasher;
     this.#timers = options.timers;
-    this.#mayGrow = options.mayGrow;
+    this.#vacantBytes = options.vacantBytes ?? (() => Number.POSITIVE_INFINITY);
     this.#table = environment.fleetingTable('records');
     this.#meta = meta;
     for (const range of decodeAhead(this.#hasher, commitNote(meta))) this.#ahead.add(range);
@@ -115,6 +115,7 @@ class LmdbStateFile implements StateFile {
   write(write: TableWrite): void {
     // A part is no larger than its table.
     const { bytes, keyCount } = write.table;
+    if (write.ahead === undefined && this.#snapshots.size > 0) this.#warnSnapshots(bytes, keyCount);
     this.#writer.submit({ ...write, bytes, puts: keyCount });
   }
 
@@ -131,8 +132,6 @@ class LmdbStateFile implements StateFile {
     const snapshot = new LmdbStateSnapshot(this.#environment, this.#table, this.#hasher, {
       meta: this.#meta,
       timers: this.#timers,
-      fileBytes: () => this.#environment.fileBytes(),
-      mayGrow: this.#mayGrow,
       closed: () => this.#snapshots.delete(snapshot),
     });
     this.#snapshots.add(snapshot);
@@ -148,6 +147,16 @@ class LmdbStateFile implements StateFile {
     for (const snapshot of this.#snapshots) snapshot.close();
     await this.#writer.close();
     await this.#environment.close();
+  }
+
+  #warnSnapshots(tableBytes: number, keyCount: number): void {
+    const environment = this.#environment;
+    const idleBytes = environment.idleBytes();
+    // Each key may change a page of its own, but none twice.
+    const bytes =
+      tableBytes + Math.min(keyCount * environment.pageBytes(), environment.usedBytes() - idleBytes);
+    const mayGrow = bytes <= spareRoom(this.#vacantBytes(), idleBytes);
+    for (const snapshot of this.#snapshots) snapshot.beforeCheckpoint(bytes, mayGrow);
   }
 
   /** Inside a transaction that is held open over turns. The tables stay in front of it until it is durable. */
