@@ -5,6 +5,11 @@ import { describe, expect, test } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
 
 const SMALL_LOG = { logKeepBytes: 2_000, snapshotSilenceMs: 2_000 };
+const GROUP = { gid: 1, incarnation: 1 };
+
+function count(store: BenchStore, name: string): number {
+  return store.events.filter((event) => event.startsWith(name)).length;
+}
 
 /** A cluster in which one store was away for so long that the log does not reach back to it. */
 function laggard(
@@ -20,9 +25,7 @@ function laggard(
   away.crash();
   for (let at = 0; at < lines; at++) bench.write(`line ${at} ${'x'.repeat(lineBytes)}`);
   bench.run(100);
-  expect(bench.leader().replica().raft.firstIndex).toBeGreaterThan(
-    away.log.span({ gid: 1, incarnation: 1 }).last + 1,
-  );
+  expect(bench.leader().replica().raft.firstIndex).toBeGreaterThan(away.log.span(GROUP).last + 1);
   return { bench, away };
 }
 
@@ -56,8 +59,7 @@ describe('a snapshot', () => {
 
   test('begins anew at once when the bulk lane breaks alone: what was on it is lost without a word', () => {
     const { bench, away } = laggard();
-    const offers = (): number =>
-      bench.leader().events.filter((event) => event.startsWith('snapshot-send')).length;
+    const offers = (): number => count(bench.leader(), 'snapshot-send');
     bench.wires.tap = (frame) => frame.lane !== Lane.bulk;
     away.start();
     bench.until(() => offers() === 1);
@@ -107,25 +109,70 @@ describe('a snapshot', () => {
       leader.propose(`meanwhile ${at} ${'x'.repeat(100)}`);
       bench.run(2);
     }
-    expect(away.events.filter((event) => event.startsWith('snapshot-installed')).length).toBe(1);
+    expect(count(away, 'snapshot-installed')).toBe(1);
   });
 
-  test('that takes too long is followed by no log: that is held up to its limit, and not beyond', () => {
-    const { bench, away } = laggard(60, 100, { logHoldBytes: 20_000 });
+  test('is followed by a log that is longer than its limit, if the snapshot is longer still', () => {
+    const { bench, away } = laggard(40, 100_000, { logHoldBytes: 500_000, snapshotBytesPerSecond: 4e6 });
     away.start();
-    bench.until(() => bench.leader().events.some((event) => event.startsWith('snapshot-send')));
-    away.pause();
-    const { log } = bench.leader();
-    let most = 0;
-    for (let at = 0; at < 400; at++) {
-      bench.write('x'.repeat(100));
-      most = Math.max(most, log.bytes({ gid: 1, incarnation: 1 }));
+    const leader = bench.leader();
+    for (let at = 0; count(away, 'snapshot-installed') === 0; at++) {
+      expect(at).toBeLessThan(100);
+      leader.propose('x'.repeat(100_000));
+      bench.run(50);
     }
-    // What is not durable yet is kept in any case.
-    expect(most).toBeGreaterThan(20_000);
-    expect(most).toBeLessThan(30_000);
+    expect(leader.log.bytes(GROUP)).toBeGreaterThan(1_500_000);
+    bench.until(() => caughtUp(bench, away));
+    expect(count(leader, 'snapshot-send')).toBe(1);
+  });
+
+  test.each([
+    ['its limit and the four chunks that were sent', { logHoldBytes: 50_000 }, 1e12, 850_000],
+    ['what the disk has free', { diskFullBytes: 1_000, diskReserveBytes: 1_000 }, 300_000, 300_000],
+  ])('that takes too long is given up: the log is held up to %s', (_, tuning, freeBytes, heldBytes) => {
+    const { bench, away } = laggard(10, 100_000, { ...tuning, snapshotSilenceMs: 60_000 });
+    const leader = bench.leader();
+    leader.freeBytes = freeBytes;
+    away.start();
+    bench.until(() => count(leader, 'snapshot-send') === 1);
+    away.pause();
+    bench.run(1_000);
+    let most = 0;
+    for (let at = 0; count(leader, 'snapshot-abandoned') === 0; at++) {
+      expect(at).toBeLessThan(200);
+      bench.write('x'.repeat(10_000));
+      bench.run(20);
+      most = Math.max(most, leader.log.bytes(GROUP));
+    }
+    expect(Math.abs(most - heldBytes)).toBeLessThan(30_000);
     away.resume();
     bench.until(() => caughtUp(bench, away));
+  });
+
+  test('does not wait for a slow disk with each window, and is never far ahead of it', () => {
+    const { bench, away } = laggard(48, 250_000, { snapshotAheadBytesMax: 4_000_000 });
+    away.start();
+    away.state.stall();
+    let chunks = 0;
+    bench.wires.tap = ({ kind }) => {
+      if (kind === FrameKind.snapshotChunk) chunks++;
+      return true;
+    };
+    bench.run(1_000);
+    // 15 fit into the bytes, and a window is on its way.
+    expect(chunks).toBe(15 + 4);
+    away.state.resume();
+    bench.until(() => caughtUp(bench, away));
+    expect(count(bench.leader(), 'snapshot-send')).toBe(1);
+    expect(same(away, bench.leader())).toBe(true);
+  });
+
+  test('keeps to the pace of its sender', () => {
+    const { bench, away } = laggard(40, 100_000, { snapshotBytesPerSecond: 1e6 });
+    away.start();
+    const tookMs = bench.until(() => caughtUp(bench, away));
+    expect(tookMs).toBeGreaterThan(3_700);
+    expect(tookMs).toBeLessThan(4_300);
   });
 
   test('is old state or new, never a mix, wherever the receiver loses power (S17)', () => {
@@ -247,7 +294,7 @@ describe('a snapshot', () => {
       let most = 0;
       bench.wires.tap = ({ kind, body }) => {
         if (kind === FrameKind.snapshotAck && readSnapshotAck(body).verdict === SnapshotVerdict.done) done++;
-        const begun = away.events.filter((event) => event.startsWith('snapshot-receive')).length;
+        const begun = count(away, 'snapshot-receive');
         most = Math.max(most, begun - done);
         return true;
       };
@@ -314,7 +361,7 @@ describe('a snapshot', () => {
     const durable = leader.replica().durableIndex;
     leader.state.stall();
     for (let at = 0; at < 50; at++) bench.write(`line ${at} ${'x'.repeat(200)}`);
-    expect(leader.log.span({ gid: 1, incarnation: 1 }).first).toBeLessThanOrEqual(durable + 1);
+    expect(leader.log.span(GROUP).first).toBeLessThanOrEqual(durable + 1);
     leader.powerCut();
     leader.start();
     expect(bench.settle()).toHaveLength(50);

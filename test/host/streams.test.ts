@@ -107,7 +107,7 @@ test('a view that outlives its time ends its stream, and the next one begins wit
     body: out.finish(),
   });
   bench.until(() => caughtUp(bench, away));
-  expect(sender.events.some((event) => event.startsWith('snapshot-view-ended'))).toBe(true);
+  expect(sender.events.some((event) => event.startsWith('snapshot-abandoned'))).toBe(true);
   expect(sender.replica().broken).toBeUndefined();
 });
 

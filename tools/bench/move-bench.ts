@@ -86,22 +86,27 @@ export function noise(bytes: number): (at: number) => Uint8Array {
   return (at) => pool.subarray(at % 4_096, (at % 4_096) + bytes);
 }
 
+const TAG = tagOf(SHARD, SHARDS);
+
+/** Of the record that `fill` puts in that place. */
+export function keyOf(name: string, at: number): string {
+  return `${name}${TAG}${String(at).padStart(8, '0')}`;
+}
+
 /** Fills the shard with records up to a size; returns how many there are. */
 export async function fill(db: Db, name: string, bytes: number, valueBytes: number): Promise<number> {
-  const tag = tagOf(SHARD, SHARDS);
   const value = noise(valueBytes);
-  const keyOf = (at: number): string => `${name}${tag}${String(at).padStart(8, '0')}`;
-  const records = Math.max(1, Math.round(bytes / (valueBytes + keyOf(0).length)));
+  const records = Math.max(1, Math.round(bytes / (valueBytes + keyOf(name, 0).length)));
   let next = 0;
   const writer = async (): Promise<void> => {
-    for (let at = next++; at < records; at = next++) await db.put(keyOf(at), value(at));
+    for (let at = next++; at < records; at = next++) await db.put(keyOf(name, at), value(at));
   };
   await Promise.all(Array.from({ length: FILL_IN_FLIGHT }, writer));
   return records;
 }
 
 export async function empty(db: Db, name: string): Promise<void> {
-  await db.deleteRange({ prefix: `${name}${tagOf(SHARD, SHARDS)}` });
+  await db.deleteRange({ prefix: `${name}${TAG}` });
 }
 
 export interface Moved {

@@ -10,6 +10,7 @@ function applierOn(stateStore: StateStore, more: object = {}): Applier {
   return new Applier({
     logStore: {} as LogStore,
     stateStore,
+    disk: { freeBytes: () => 1e12, totalBytes: () => 1e12 },
     tuning: hostTuning,
     committer: { hasJustTaken: () => false } as unknown as Committer,
     guard: (_replica, work) => work(),
@@ -95,6 +96,7 @@ test('a log is not dropped beyond what its core knows to be applied, whatever is
       applied.index = index;
     },
     machine: { durable: () => {} },
+    catchingUp: new Map(),
   } as unknown as Replica;
   applier.add(replica);
   for (let part = 0; part < 3; part++) applier.run(0);
@@ -166,6 +168,7 @@ function gathering(more: object = {}) {
       applied,
       machine,
       durableIndex: 0,
+      catchingUp: new Map(),
       applyEntry: () => applied.index++,
       ...fields,
     };
@@ -220,7 +223,6 @@ test.each([
         bytes: (group: unknown) => (group === 'other' ? otherBytes : 5 * hostTuning.logKeepBytes),
         span: () => ({ first: 1, last: 101 }),
       },
-      tuning: { ...hostTuning, logHoldBytes: 0 },
       replicas: () => Array.from({ length: 640 }, () => ({ group: 'other' })),
       committer: {
         hasJustTaken: () => false,

@@ -1,6 +1,7 @@
 import { type Entry, Histogram, must } from '@flotilla/base';
 import {
   type CommitUrgency,
+  type DiskSpace,
   type LogStore,
   neverRare,
   type RareBranches,
@@ -40,6 +41,7 @@ export class Applier {
   readonly syncMs: Histogram = new Histogram();
   readonly #logStore: LogStore;
   readonly #stateStore: StateStore;
+  readonly #disk: DiskSpace;
   readonly #tuning: HostTuning;
   readonly #committer: Committer;
   readonly #guard: (replica: Replica, work: () => void) => void;
@@ -70,6 +72,7 @@ export class Applier {
   constructor(options: {
     readonly logStore: LogStore;
     readonly stateStore: StateStore;
+    readonly disk: DiskSpace;
     readonly tuning: HostTuning;
     readonly committer: Committer;
     /** Runs the work; a fault of the replica's own data stops that replica and nothing else. */
@@ -86,6 +89,7 @@ export class Applier {
   }) {
     this.#logStore = options.logStore;
     this.#stateStore = options.stateStore;
+    this.#disk = options.disk;
     this.#tuning = options.tuning;
     this.#committer = options.committer;
     this.#guard = options.guard;
@@ -300,6 +304,14 @@ export class Applier {
   }
 
   /**
+   * The limit of a log that members need behind their snapshots. It grows with those, so that one of any size is followed by
+   * the log as long as it is sent faster than the group writes. It takes at most half of the room that the disk had.
+   */
+  #holdBytes({ catchingUp }: Replica): number {
+    return Math.min(this.#tuning.logHoldBytes + Math.max(0, ...catchingUp.values()), this.#disk.freeBytes());
+  }
+
+  /**
    * Cuts a log that grew beyond its limit to half of that, never past what the state has made durable, nor, unless it
    * grew beyond all measure, past what members still need behind a snapshot.
    */
@@ -308,9 +320,11 @@ export class Applier {
     const bytes = this.#logStore.bytes(replica.group);
     if (!isEarly && bytes <= keepBytes) return;
     const { first, last } = this.#logStore.span(replica.group);
-    const isHeld = !isEarly && bytes <= this.#tuning.logHoldBytes;
     const kept = isEarly ? 0 : Math.ceil(((last - first) * keepBytes) / (2 * bytes));
-    const most = isHeld ? droppableTo(replica, last - kept) : last - kept;
+    const heldFrom = droppableTo(replica, last - kept);
+    // What an earlier stream has held does not count against the next one.
+    const isHeld = !isEarly && bytes * (last - heldFrom) <= this.#holdBytes(replica) * (last - first + 1);
+    const most = isHeld ? heldFrom : last - kept;
     // The core may know of less than what is durable, while a message is applied in parts, and still reads from there.
     const compactTo = Math.min(replica.durableIndex, replica.raft.appliedIndex, most);
     if (compactTo < first) return;

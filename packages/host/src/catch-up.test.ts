@@ -9,6 +9,6 @@ test.each([
 ])('a member behind a snapshot %s', (_, match, usualTo, to, isHeld) => {
   const progress = new Map([[2, { state: 'replicate', match }]]);
   const raft = { status: () => ({ progress, firstIndex: 1, commitIndex: 1_000 }) };
-  const replica = { catchingUp: new Set([2]), raft } as unknown as Replica;
+  const replica = { catchingUp: new Map([[2, 0]]), raft } as unknown as Replica;
   expect([droppableTo(replica, usualTo), replica.catchingUp.has(2)]).toEqual([to, isHeld]);
 });

@@ -21,7 +21,7 @@ export function droppableTo(replica: Replica, usualTo: number): number {
   if (catchingUp.size === 0) return usualTo;
   const { progress, firstIndex, commitIndex } = replica.raft.status();
   let to = usualTo;
-  for (const id of catchingUp) {
+  for (const id of catchingUp.keys()) {
     const member = progress.get(id);
     const reached = member === undefined ? 0 : reachedBy(member);
     // A few entries behind may be more than the log keeps, if they are large.

@@ -121,6 +121,7 @@ export class HostParts {
     this.applier = new Applier({
       logStore: ports.logStore,
       stateStore: ports.stateStore,
+      disk: ports.disk,
       tuning,
       committer: this.committer,
       guard: hooks.guard,

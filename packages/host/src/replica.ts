@@ -100,9 +100,9 @@ export class Replica {
   readonly notifiedAt: Map<RaftId, number> = new Map();
   /** Where the last append with entries to each follower began, when it left, and how long the same one waits. */
   readonly appendedAt: Map<RaftId, { term: number; index: number; at: number; restMs: number }> = new Map();
-  /** Members that this leader sent a snapshot, until they have what came after it. */
-  readonly catchingUp: Set<RaftId> = new Set();
-  /** Members that refused a snapshot: how long each is left alone, and until when. */
+  /** Members that this leader sent a snapshot, and its bytes so far, until they have what came after it. */
+  readonly catchingUp: Map<RaftId, number> = new Map();
+  /** Members whose snapshot was refused or in vain: how long each is left alone, and until when. */
   readonly snapshotRests: Map<RaftId, { readonly restMs: number; readonly until: number }> = new Map();
   /** When to pre-campaign because the leader's store went away; undefined when it did not. */
   campaignAt: number | undefined;

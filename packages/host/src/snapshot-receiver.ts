@@ -41,6 +41,10 @@ interface Stream {
   readonly storeId: StoreId;
   readonly generation: number;
   nextChunk: number;
+  /** Staged and not durable. */
+  pendingBytes: number;
+  /** The chunk that waits for its acknowledgement, which speaks for all before it. Never the last: that has its verdict. */
+  owed: number | undefined;
   digest: number;
   /** When the last chunk came; a sender that gave up need not say so. */
   heardAt: number;
@@ -144,6 +148,8 @@ export class SnapshotReceiver {
       storeId,
       generation: replica.generationsUsed,
       nextChunk: 0,
+      pendingBytes: 0,
+      owed: undefined,
       digest: 0,
       heardAt: this.#now(),
     });
@@ -170,7 +176,11 @@ export class SnapshotReceiver {
       this.#refuse(key, stream, chunk.number, problem);
       return;
     }
+    const { number, last } = chunk;
+    const bytes = chunk.items.length;
     stream.nextChunk++;
+    stream.pendingBytes += bytes;
+    if (!last) stream.owed = number;
     this.#stateStore.commit((failure) => {
       if (this.#stopped) return;
       if (failure !== undefined) {
@@ -178,9 +188,11 @@ export class SnapshotReceiver {
         return;
       }
       if (this.#streams.get(key) !== stream) return;
-      if (chunk.last) this.#finish(key, stream, chunk.number);
-      else this.#ack(storeId, chunk.stream, chunk.number, SnapshotVerdict.next);
+      stream.pendingBytes -= bytes;
+      if (last) this.#finish(key, stream, number);
+      else this.#askForMore(stream);
     }, 'soon');
+    this.#askForMore(stream);
   }
 
   dropped(storeId: StoreId): void {
@@ -189,6 +201,16 @@ export class SnapshotReceiver {
 
   forget(replica: Replica): void {
     for (const [key, stream] of this.#streams) if (stream.replica === replica) this.#drop(key, stream);
+  }
+
+  /**
+   * Promises nothing, so it need not wait for the disk: a checkpoint also takes what all other groups wrote, and a window
+   * for each would be a few megabytes a second on a busy store.
+   */
+  #askForMore(stream: Stream): void {
+    if (stream.owed === undefined || stream.pendingBytes > this.#tuning.snapshotAheadBytesMax) return;
+    this.#ack(stream.storeId, stream.offer.stream, stream.owed, SnapshotVerdict.next);
+    stream.owed = undefined;
   }
 
   /** Puts the items of the chunk under the new generation, or says what is wrong with them. */

@@ -6,6 +6,7 @@ import {
   Reader,
   type SnapshotMeta,
   type StoreId,
+  TokenBucket,
   Writer,
 } from '@flotilla/base';
 import {
@@ -31,7 +32,7 @@ import { decodeMeta, generationPrefix, metaKey, PREFIX_BYTES, type ReplicaMeta }
 import type { Replica } from './replica.ts';
 import type { HostTuning } from './tuning.ts';
 
-/** How long a member that refused a snapshot is left alone; twice as long after each further refusal. */
+/** How long a member is left alone whose snapshot was refused or in vain; twice as long after each further one. */
 const REST_MS_MIN = 50;
 const REST_MS_MAX = 10_000;
 
@@ -41,11 +42,14 @@ interface Stream {
   readonly message: Message;
   readonly storeId: StoreId;
   readonly view: StateSnapshot;
+  /** The applied index at which the view stands. */
+  readonly index: number;
   readonly end: Uint8Array | undefined;
   /** First key of the next chunk, with prefix; undefined once the last one is out. */
   cursor: Uint8Array | undefined;
   nextChunk: number;
   acknowledged: number;
+  sentBytes: number;
   digest: number;
   /** When the receiver was heard last; acknowledgements get lost like all else. */
   heardAt: number;
@@ -77,6 +81,7 @@ export class SnapshotSender {
   readonly #now: () => number;
   readonly #rare: RareBranches;
   readonly #streams = new Map<number, Stream>();
+  readonly #pace: TokenBucket;
   #lastId = 0;
 
   constructor(options: {
@@ -101,6 +106,7 @@ export class SnapshotSender {
     this.#guard = options.guard;
     this.#now = options.now;
     this.#rare = options.rare ?? neverRare;
+    this.#pace = new TokenBucket(options.tuning.snapshotBytesPerSecond, options.now());
   }
 
   get active(): number {
@@ -128,10 +134,12 @@ export class SnapshotSender {
       message,
       storeId,
       view,
+      index: meta.appliedIndex,
       end: prefixEnd(prefix),
       cursor: prefix,
       nextChunk: 0,
       acknowledged: 0,
+      sentBytes: 0,
       digest: 0,
       heardAt: this.#now(),
     };
@@ -152,7 +160,7 @@ export class SnapshotSender {
       this.#fail(stream);
       return;
     }
-    replica.catchingUp.add(message.to);
+    replica.catchingUp.set(message.to, 0);
     this.#pump(stream);
   }
 
@@ -193,11 +201,13 @@ export class SnapshotSender {
     for (const stream of [...this.#streams.values()]) if (stream.replica === replica) this.#end(stream);
   }
 
-  /** Streams whose bulk lane was full go on; those whose receiver fell silent end. */
+  /** Streams that waited for their pace or their lane go on; those that lead nowhere any more end. */
   tick(): void {
     const before = this.#now() - this.#tuning.snapshotSilenceMs;
     for (const stream of [...this.#streams.values()]) {
       if (stream.heardAt < before || this.#rare.take('snapshot-given-up')) this.#fail(stream);
+      else if (stream.index + 1 < stream.replica.raft.firstIndex)
+        this.#abandon(stream, 'the group wrote more meanwhile than its log can hold');
       else this.#pump(stream);
     }
   }
@@ -206,6 +216,14 @@ export class SnapshotSender {
     this.failed++;
     this.#end(stream);
     this.#report(stream.replica, stream.message.to, false);
+  }
+
+  /** The load that it lost against may last, and the receiver has to remove what it got. */
+  #abandon(stream: Stream, why: string): void {
+    const { replica, message, storeId } = stream;
+    this.#log.log('warn', 'snapshot-abandoned', { group: replica.name, to: storeId, why });
+    this.#rest(replica, message.to);
+    this.#fail(stream);
   }
 
   /** The core asks anew at each heartbeat, and a whole window is on its way before a receiver without room can say so. */
@@ -249,8 +267,7 @@ export class SnapshotSender {
         // The port promises no class for it, only that reads throw; damage and our own mistakes have theirs.
         if (!(cause instanceof Error) || Object.getPrototypeOf(cause) !== Error.prototype) throw cause;
         // The view was not read for long, or made the file grow too far: the next one begins with a newer state.
-        this.#log.log('warn', 'snapshot-view-ended', { group: stream.replica.name, why: cause.message });
-        this.#fail(stream);
+        this.#abandon(stream, cause.message);
       }
     });
   }
@@ -258,6 +275,7 @@ export class SnapshotSender {
   #sendChunks(stream: Stream): void {
     const window = this.#rare.take('snapshot-window-of-one') ? 1 : this.#tuning.snapshotWindow;
     while (stream.cursor !== undefined && stream.nextChunk - stream.acknowledged < window) {
+      if (!this.#pace.allows(this.#now())) return;
       const chunk = this.#nextChunk(stream, stream.cursor);
       const out = new Writer(chunk.items.length + 32);
       writeSnapshotChunk(out, {
@@ -271,6 +289,9 @@ export class SnapshotSender {
       stream.digest = chunk.digest;
       stream.cursor = chunk.next;
       stream.nextChunk++;
+      stream.sentBytes += chunk.items.length;
+      this.#pace.take(chunk.items.length);
+      stream.replica.catchingUp.set(stream.message.to, stream.sentBytes);
     }
   }
 

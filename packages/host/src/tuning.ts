@@ -55,7 +55,7 @@ export interface HostTuning {
   readonly logsKeepBytes: number;
   /** Log kept behind the applied index for slow followers … */
   readonly logKeepBytes: number;
-  /** … and, beyond that, for those that are being brought in by a snapshot. */
+  /** … and, beyond that and the size of their snapshot, for those that are being brought in by one. */
   readonly logHoldBytes: number;
   readonly inboxBytesMax: number;
   /** Free disk bytes below which new replicas and snapshots are refused … */
@@ -68,6 +68,10 @@ export interface HostTuning {
   readonly snapshotsOutMax: number;
   /** Chunks under way and not acknowledged. */
   readonly snapshotWindow: number;
+  /** Of one stream, acknowledged and not durable: the next chunks come while the disk writes. */
+  readonly snapshotAheadBytesMax: number;
+  /** All streams that a store sends, together. */
+  readonly snapshotBytesPerSecond: number;
   /** A stream whose other end says nothing for so long is given up. */
   readonly snapshotSilenceMs: number;
 }
@@ -112,6 +116,8 @@ export const hostTuning: HostTuning = {
   snapshotsInMax: 2,
   snapshotsOutMax: 2,
   snapshotWindow: 4,
+  snapshotAheadBytesMax: 8_388_608,
+  snapshotBytesPerSecond: 67_108_864,
   snapshotSilenceMs: 30_000,
 };
 

@@ -1,0 +1,78 @@
+// How long a store that was away needs to come back by a snapshot while clients write, and what that costs them.
+//
+//   node tools/bootstrap.mjs tools/bench/catch-up.ts [--bytes 200MB] [--values 128] [--rate 5000]
+import { randomInt } from 'node:crypto';
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import { connect, type Db } from '../../packages/client/src/index.ts';
+import { Fleet } from '../../test/process/harness/fleet.ts';
+import { removeDirectories } from '../../test/process/harness/places.ts';
+import { endAll } from '../../test/process/harness/running.ts';
+import { pause } from '../../test/process/harness/waits.ts';
+import {
+  bytesOf,
+  fill,
+  keyOf,
+  noise,
+  type Observed,
+  OpenLoop,
+  readOptions,
+  SHARDS,
+  say,
+  spreadOf,
+} from './move-bench.ts';
+
+const QUIET_MS = 10_000;
+const NAME = 'catch-up';
+
+const options = readOptions('Brings a store back by a snapshot while clients write all over the data.', {
+  bytes: { fallback: '200MB', help: 'keys and values of the group together' },
+  values: { fallback: '128', help: 'size of a value' },
+  rate: { fallback: '5000', help: 'writes a second meanwhile, to keys at random' },
+});
+
+function latencyText({ latenciesMs, errors, skipped }: Observed): string {
+  const { median, p99 } = spreadOf(latenciesMs);
+  return `median ${median} ms, p99 ${p99} ms, ${errors + skipped} failed`;
+}
+
+function stateMegabytes(fleet: Fleet, id: string): number {
+  return Math.round((statSync(join(fleet.data(id), 'state', 'data.mdb')).blocks * 512) / 1e6);
+}
+
+async function leaderOf(db: Db): Promise<string> {
+  const { groups } = await db.admin.status();
+  return groups.find(({ gid }) => gid === 1)?.leader ?? '';
+}
+
+try {
+  const fleet = await Fleet.around({ more: 0, args: ['--groups', '1', '--shards', String(SHARDS)] });
+  await using db = await connect({ endpoints: fleet.endpoints, timeoutMs: 60_000 });
+  const away = (await leaderOf(db)) === 's3' ? 's2' : 's3';
+  await fleet.kill(away);
+  const bytes = bytesOf(options.bytes);
+  const records = await fill(db, NAME, bytes, bytesOf(options.values));
+  const value = noise(bytesOf(options.values));
+  const writers = new OpenLoop(Number(options.rate), (at) =>
+    db.put(keyOf(NAME, randomInt(records)), value(at)),
+  );
+  await pause(QUIET_MS);
+  say(`writes before: ${latencyText(writers.take())}`);
+
+  const leader = await leaderOf(db);
+  const megabytesBefore = stateMegabytes(fleet, leader);
+  // A store is ready only when it has caught up.
+  const revived = fleet.revive(away);
+  await fleet.line(away, /snapshot-receive/);
+  writers.take();
+  const begin = performance.now();
+  await fleet.line(away, /snapshot-installed/);
+  const seconds = (performance.now() - begin) / 1_000;
+  say(`writes meanwhile: ${latencyText(writers.take())}`);
+  await Promise.all([writers.stop(), revived]);
+  say(`${records} records came in ${seconds.toFixed(1)} s: ${(bytes / seconds / 1e6).toFixed(1)} MB/s`);
+  say(`the state of the leader grew from ${megabytesBefore} to ${stateMegabytes(fleet, leader)} MB`);
+} finally {
+  await endAll();
+  removeDirectories();
+}
