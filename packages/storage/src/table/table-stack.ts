@@ -28,6 +28,7 @@ export class TableStack {
   readonly #cache = new RecordCache();
   #spare: MemoryTable | undefined;
   readonly #key = new PackedKey();
+  #deletionsPassed = 0;
 
   get active(): Omit<MemoryTable, 'write' | 'seal' | 'clear'> {
     return this.#active;
@@ -35,6 +36,11 @@ export class TableStack {
 
   get sealedCount(): number {
     return this.#pending.length - 1;
+  }
+
+  /** How often scans have walked over a deletion that only the next checkpoint will take out of their way. */
+  get deletionsPassed(): number {
+    return this.sealedCount === 0 ? this.#deletionsPassed : 0;
   }
 
   /** Memory of what is not durable. */
@@ -67,6 +73,7 @@ export class TableStack {
     const visitPending = (): void => {
       const { key, value } = pending;
       if (key !== undefined && value !== undefined) wantsMore = visit(key, value);
+      else this.#deletionsPassed++;
       pending.advance();
     };
     stored.walk(from, to, reverse, (key, read) => {
@@ -102,6 +109,7 @@ export class TableStack {
     assert(this.sealedCount > 0, 'only a sealed table becomes durable');
     this.#spare = this.#pending.pop();
     this.#spare?.clear();
+    this.#deletionsPassed = 0;
   }
 
   /** For whoever changes the disk past the tables. */

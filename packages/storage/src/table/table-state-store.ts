@@ -124,8 +124,7 @@ export class TableStateStore implements StateStore {
     this.#filled.commit();
     this.#transaction++;
     this.#gathered.push(done);
-    const isInTheWay = this.#releases.length > 0 || this.#deletions >= checkpointLimits.deletionsMax;
-    this.#pace.committed(this.#openBytes, urgency === 'relaxed' && isInTheWay ? 'timely' : urgency);
+    this.#pace.committed(this.#openBytes, this.#raised(urgency));
     this.#openBytes = 0;
     this.#writeIfDue();
   }
@@ -173,6 +172,13 @@ export class TableStateStore implements StateStore {
     this.#memory.write(key, value);
     if (value === undefined) this.#deletions++;
     this.#openBytes += key.length + (value?.length ?? 0);
+  }
+
+  /** Whoever takes from the head of a queue scans over all that was taken since the last checkpoint, each time. */
+  #raised(urgency: CommitUrgency): CommitUrgency {
+    if (this.#memory.deletionsPassed >= checkpointLimits.deletionsPassedMax) return 'soon';
+    const isInTheWay = this.#releases.length > 0 || this.#deletions >= checkpointLimits.deletionsMax;
+    return urgency === 'relaxed' && isInTheWay ? 'timely' : urgency;
   }
 
   #writeIfDue(): void {
