@@ -247,6 +247,7 @@ export class DataGroup {
       const now = this.#now(shard);
       const parts = [this.#store, this.#records, this.#sessions, this.#changes, shard, now] as const;
       left -= removeDue(...parts, share.items, left);
+      if (left <= 0) return;
     }
   }
 
@@ -348,9 +349,11 @@ export class DataGroup {
       if (items === 0) findNextDue(this.#store, shard, shard.nextDue);
       else shares.push({ shard: shard.number, items });
       left -= items;
-      this.#upkeepAt = shard.number + 1;
     }
-    return shares.length === 0 ? undefined : timeEntry(shares, stamp);
+    if (shares[0] === undefined) return undefined;
+    // Only the first is sure to be served: large records may use up the entry before it comes to the others.
+    this.#upkeepAt = shares[0].shard + 1;
+    return timeEntry(shares, stamp);
   }
 
   /** Undefined for a shard that never was here: Absent, with fence 0. */

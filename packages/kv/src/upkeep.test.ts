@@ -25,6 +25,14 @@ function fill(rig: Rig, count: number, ttl: number, shard = 0, tag = 1): void {
   }
 }
 
+/** So many records of the largest size, which expire in a millisecond. */
+function fillLarge(rig: Rig, count: number, shard: number): void {
+  const value = new Uint8Array(limits.valueBytes);
+  for (let at = 0; at < count; at++) {
+    rig.run({ op: Op.put, shard, key: bytes(`k${rig.index}`), value, flags: Flag.ttl, ttl: 1 });
+  }
+}
+
 describe('what falls due', () => {
   test('a group without anything that ends is never due', () => {
     const rig = Rig.serving();
@@ -144,6 +152,26 @@ describe('the limit of a time entry', () => {
     keepUp(rig);
     expect(status(rig, 1).recordCount).toBe(0);
     expect(status(rig, 0).recordCount).toBeLessThan(2500);
+  });
+
+  test('ends after 4 MiB of records, however many shards it names', () => {
+    const shards = Array.from({ length: 12 }, (_, shard) => shard);
+    const rig = Rig.serving(shards, { shardCount: shards.length });
+    for (const shard of shards) fillLarge(rig, 1, shard);
+    rig.now++;
+    const left: number[] = [];
+    while (keepUp(rig)) left.push(shards.filter((shard) => status(rig, shard).recordCount > 0).length);
+    expect(left).toEqual([8, 4, 0]);
+  });
+
+  test('a shard whose large records use up every entry does not keep others waiting', () => {
+    const rig = Rig.serving([0, 1, 2]);
+    fillLarge(rig, 12, 0);
+    for (const shard of [1, 2]) rig.put('a', 'x', { shard, flags: Flag.ttl, ttl: 1 });
+    rig.now++;
+    keepUp(rig);
+    keepUp(rig);
+    expect([0, 1, 2].map((shard) => status(rig, shard).recordCount)).toEqual([4, 0, 0]);
   });
 
   test('an entry over the limit, or of unknown shards, removes nothing', () => {
