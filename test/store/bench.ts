@@ -209,9 +209,11 @@ export class BenchStore {
 
 export class Bench {
   readonly time = new VirtualTime();
+  /** How long a message takes. */
+  delayMs: (from: string, to: string) => number = () => 0.3;
   readonly hub: MemoryNetworkHub = new MemoryNetworkHub({
     timers: this.time,
-    policy: { route: () => 0.3 },
+    policy: { route: (from, to) => this.delayMs(from, to) },
   });
   readonly stores: readonly BenchStore[];
   readonly shardCount: number;

@@ -90,6 +90,21 @@ describe('a replica is replaced', () => {
     expect(bench.store('s4').events.some((event) => event.startsWith('snapshot-installed'))).toBe(true);
   });
 
+  test('by a distant one, which always lacks hundreds of entries while writers go on', () => {
+    const bench = serving();
+    const leader = bench.leader(1);
+    const from = leader.id === 's3' ? 's2' : 's3';
+    const client = bench.client(leader);
+    bench.delayMs = (...ends) => (ends.includes('s4') ? 20 : 0.3);
+    const writeOn = (): void => {
+      for (let at = 0; at < 10; at++) client.put(['a'], SHARDS);
+      bench.time.set(1, writeOn);
+    };
+    writeOn();
+    order(bench, 'replace', { plan: false, gid: 1, from, to: 's4' });
+    bench.until(() => leader.node.host.replica(1)?.confState.voters.includes(4) === true, 2_000);
+  });
+
   test('also if it leads: another one does before it goes', () => {
     const bench = serving();
     const leader = bench.leader(1);

@@ -8,7 +8,8 @@ test.each([
   ['that lacks no more than the log keeps is a member like all others', 992, 992, 992, false],
 ])('a member behind a snapshot %s', (_, match, usualTo, to, isHeld) => {
   const progress = new Map([[2, { state: 'replicate', match }]]);
-  const raft = { status: () => ({ progress, firstIndex: 1, commitIndex: 1_000 }) };
-  const replica = { catchingUp: new Map([[2, 0]]), raft } as unknown as Replica;
+  const raft = { status: () => ({ progress, firstIndex: 1 }) };
+  const trail = { keepsUp: (reached: number) => reached >= 936 };
+  const replica = { catchingUp: new Map([[2, 0]]), raft, trail } as unknown as Replica;
   expect([droppableTo(replica, usualTo), replica.catchingUp.has(2)]).toEqual([to, isHeld]);
 });

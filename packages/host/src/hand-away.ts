@@ -1,7 +1,6 @@
 import { EMPTY_BYTES, type RaftId, type StoreId } from '@flotilla/base';
 import { Lane, type LogSink, type PeerLinks } from '@flotilla/ports';
 import { FrameKind } from '@flotilla/wire';
-import { keepsUp } from './catch-up.ts';
 import type { DiskRoom } from './disk-room.ts';
 import type { Replica } from './replica.ts';
 import type { HostTuning } from './tuning.ts';
@@ -80,8 +79,7 @@ export class HandAway {
   }
 
   /**
-   * One leadership, and in no hurry: writers wait until its target has the whole log, so that may lack only little of what
-   * is committed. What is not is on its way to all.
+   * One leadership, and in no hurry: writers wait until its target has the whole log, so that has to keep up.
    * `toAnyStore`: also to one that shall lead nothing, if there is no other. `leaving`: the replica that is about to
    * leave the group, if any.
    */
@@ -89,7 +87,7 @@ export class HandAway {
     const target = this.#bestFollower(replica, toAnyStore, leaving);
     if (target === undefined) return;
     const { id, recentActive, match } = target;
-    if (recentActive && keepsUp(match, replica.raft.commitIndex)) this.#hand(replica, id);
+    if (recentActive && replica.trail.keepsUp(match)) this.#hand(replica, id);
   }
 
   /** One leadership to that very store. False unless it can take it from one moment to the next. */
@@ -97,7 +95,7 @@ export class HandAway {
     if (replica.raft.transferee !== 0) return false;
     for (const { id, recentActive, isAvoided, match, ...target } of this.#followers(replica)) {
       if (target.store !== store || !recentActive || isAvoided) continue;
-      if (!keepsUp(match, replica.raft.commitIndex)) return false;
+      if (!replica.trail.keepsUp(match)) return false;
       this.#hand(replica, id);
       return true;
     }

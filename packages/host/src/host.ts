@@ -7,7 +7,7 @@ import {
   type RaftId,
   type StoreId,
 } from '@flotilla/base';
-import type { PeerHandler, PeerIdentity, TimerId } from '@flotilla/ports';
+import type { PeerIdentity, TimerId } from '@flotilla/ports';
 import { type ConfChange, RaftStateError } from '@flotilla/raft';
 import { FrameKind, type ReplicaPlace } from '@flotilla/wire';
 import { refusalOf } from './admission.ts';
@@ -75,7 +75,7 @@ export class Host {
   /** Opens every replica that the log knows and begins to work. */
   start(): void {
     const { clock, links } = this.#ports;
-    const handler: PeerHandler = {
+    links.bind({
       onUp: (peer) => {
         this.#peers.set(peer.storeId, peer);
         // Before anybody there can be elected with the votes of this store.
@@ -91,8 +91,7 @@ export class Host {
         else if (kind === FrameKind.diskRoom) this.#parts.room.note(storeId, false);
         else if (this.#parts.mail.take({ storeId, lane, kind, body })) this.#wake();
       },
-    };
-    links.bind(handler);
+    });
     const holdBackUntil = clock.monoMs() + this.#parts.holdBackMs();
     for (const replica of this.#parts.shelf.openAll(holdBackUntil)) {
       this.#parts.failover.started(replica, replica.isAlone ? clock.monoMs() : holdBackUntil);
@@ -508,6 +507,7 @@ export class Host {
     this.#parts.stalls.observe();
     for (const replica of this.#parts.shelf.all()) {
       if (replica.broken !== undefined || replica.quiet.isQuiesced) continue;
+      if (replica.isLeader) replica.trail.tick();
       if (replica.isLeader) this.#parts.quiescence.tick(replica, now);
       // A promise also binds its giver: no campaign of its own meanwhile.
       if (replica.isLeader || replica.isAlone || !replica.promise.holds(now)) {

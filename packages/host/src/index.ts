@@ -1,4 +1,3 @@
-export { keepsUp } from './catch-up.ts';
 export type { HostFigures } from './figures.ts';
 export { Host } from './host.ts';
 export type { HostOptions, HostPorts } from './host-ports.ts';

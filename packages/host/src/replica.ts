@@ -16,6 +16,7 @@ import type { LogStore, Random, RareBranches, ReplicaRecord, StateStore } from '
 import { decodeConfChange, RaftNode, type RaftStorage } from '@flotilla/raft';
 import type { ReplicaPlace } from '@flotilla/wire';
 import { BeatAge } from './beat-age.ts';
+import { CommitTrail } from './commit-trail.ts';
 import { MetaEncoder, machinePrefix, metaKey, type ReplicaMeta } from './layout.ts';
 import { LeaderLease, VotePromise } from './lease.ts';
 import type { GroupMachine, MachineFactory, Proposal, Refusal } from './machine.ts';
@@ -66,6 +67,7 @@ export class Replica {
   readonly raft: RaftNode;
   readonly promise: VotePromise;
   readonly lease: LeaderLease = new LeaderLease();
+  readonly trail: CommitTrail;
   readonly reads: ReadQueue;
   readonly seen: Sighting = new Sighting();
   readonly quiet: Quiet = new Quiet();
@@ -157,6 +159,7 @@ export class Replica {
       inflightBytesMax: tuning.inflightBytesMax,
       random: (limit) => random.below(limit),
     });
+    this.trail = new CommitTrail(this.raft, tuning);
     this.machine = this.#openMachine();
   }
 

@@ -88,12 +88,12 @@ export class MemberDriver {
 type ReportKind = Extract<MemberStep, { kind: 'report' }>['command'] | 'membersFailed';
 
 function stepOf(replica: Replica, change: MemberChange): MemberStep {
-  const { progress, commitIndex, pendingConfIndex, transferee } = replica.raft.status();
+  const { progress, pendingConfIndex, transferee } = replica.raft.status();
   return nextMemberStep(change, {
     leaderId: replica.raftId,
     state: replica.membership.state,
     isPending: pendingConfIndex > replica.applied.index || transferee !== 0,
-    commitIndex,
+    keepsUp: (match) => replica.trail.keepsUp(match),
     progress: progress.get(change.add.raftId),
   });
 }

@@ -29,7 +29,7 @@ function view(conf: Partial<ConfState>, rest: Partial<MemberView> = {}, settledC
   const ids = new Set([...confState.voters, ...confState.votersOutgoing, ...confState.learners]);
   const members = [...ids].sort((left, right) => left - right).map(place);
   const state = { confState, members, settledChange };
-  return { leaderId: 1, state, isPending: false, commitIndex: 100, progress, ...rest };
+  return { leaderId: 1, state, isPending: false, keepsUp: () => true, progress, ...rest };
 }
 
 /** In short: what is proposed, or what happens instead. */
@@ -85,9 +85,9 @@ describe('a replacement goes on from the replicated state alone', () => {
 });
 
 describe('a learner gets no vote (R21)', () => {
-  test('before it lacks no more than 64 entries that are committed', () => {
-    expect(stepText(ordered, view(learning, { commitIndex: 164 }))).toMatch(/add-voter/);
-    expect(stepText(ordered, view(learning, { commitIndex: 165 }))).toBe('wait');
+  test('before it keeps up', () => {
+    expect(stepText(ordered, view(learning, { keepsUp: (match) => match >= 100 }))).toMatch(/add-voter/);
+    expect(stepText(ordered, view(learning, { keepsUp: (match) => match >= 101 }))).toBe('wait');
   });
 
   test.each([{ state: 'snapshot' as const }, { state: 'probe' as const }, { recentActive: false }])(

@@ -1,5 +1,5 @@
 import { EMPTY_BYTES, type RaftId } from '@flotilla/base';
-import { encodeChangeNote, keepsUp, type MembershipState, settlingChange } from '@flotilla/host';
+import { encodeChangeNote, type MembershipState, settlingChange } from '@flotilla/host';
 import type { ConfChange, ProgressView } from '@flotilla/raft';
 import type { MemberChange } from '@flotilla/wire';
 
@@ -10,7 +10,8 @@ export interface MemberView {
   readonly state: MembershipState;
   /** A change of members may be in its log and is not applied, or somebody else is about to lead. */
   readonly isPending: boolean;
-  readonly commitIndex: number;
+  /** Whether a member that has the log up to there is only a moment behind. */
+  readonly keepsUp: (match: number) => boolean;
   /** Of the new replica, once it is a member. */
   readonly progress: ProgressView | undefined;
 }
@@ -74,9 +75,9 @@ export function nextMemberStep(ordered: MemberChange, view: MemberView): MemberS
 }
 
 /** A voter that lacks much of the log would count for the majority, and could not help it. */
-function isCaughtUp({ progress, commitIndex }: MemberView): boolean {
+function isCaughtUp({ progress, keepsUp }: MemberView): boolean {
   if (progress?.state !== 'replicate' || !progress.recentActive) return false;
-  return keepsUp(progress.match, commitIndex);
+  return keepsUp(progress.match);
 }
 
 function propose(change: ConfChange): MemberStep {

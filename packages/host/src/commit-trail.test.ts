@@ -1,0 +1,32 @@
+import { expect, test } from 'vitest';
+import { CommitTrail } from './commit-trail.ts';
+import { hostTuning } from './tuning.ts';
+
+/** A leader that commits one entry between two ticks. */
+function leader() {
+  const raft = { term: 1, commitIndex: 100 };
+  const trail = new CommitTrail(raft, hostTuning);
+  const tick = (): void => {
+    trail.tick();
+    raft.commitIndex++;
+  };
+  for (let at = 0; at < 20; at++) tick();
+  return { raft, trail, tick };
+}
+
+test('who is 250 ms behind always keeps up, and who is more than 500 ms behind never does', () => {
+  const { raft, trail, tick } = leader();
+  for (let at = 0; at < 20; at++) {
+    tick();
+    expect([5, 11].map((ticks) => trail.keepsUp(raft.commitIndex - ticks))).toEqual([true, false]);
+  }
+});
+
+test('what was noted in an earlier leadership counts for nothing', () => {
+  const { raft, trail, tick } = leader();
+  Object.assign(raft, { term: 3, commitIndex: 1_000 });
+  for (let at = 0; at < 5; at++) {
+    expect([1_000, 999].map((match) => trail.keepsUp(match))).toEqual([true, false]);
+    tick();
+  }
+});
