@@ -1,3 +1,5 @@
+import { MessageKind, Reader } from '@flotilla/base';
+import { FrameKind, readRaftMessage } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
 
@@ -13,6 +15,94 @@ function three(bench: Bench): Three {
   const [first, second] = bench.withLeader().followers() as [BenchStore, BenchStore];
   return { bench, leader: bench.leader(), first, second };
 }
+
+/** The first follower takes entries into its log, and applies none until its state disk goes on. */
+function withLaggard(): Three {
+  const group = three(new Bench(3, { replayBytesMax: 10_000, commitStuckMs: 3_600_000 }));
+  group.first.state.stall();
+  for (let at = 0; at < 20; at++) group.bench.write('x'.repeat(1_000));
+  group.bench.run(100);
+  return group;
+}
+
+/** For so long, one write each 50 ms, and as often the wish to hand over. Returns for how many ms writes failed. */
+function writeAndWish({ bench, leader }: Three, ms: number, wish: () => void): number {
+  let failedMs = 0;
+  for (let at = 0; at < ms; at += 50) {
+    wish();
+    bench.run(25);
+    const line = (bench.leaderOf() ?? leader).propose('a');
+    bench.run(25);
+    if (line.fate !== 'applied') failedMs += 50;
+  }
+  return failedMs;
+}
+
+describe('a follower that has the log and is far behind in applying it', () => {
+  test.each<[string, (leader: BenchStore) => void]>([
+    ['is unfit to lead', (leader) => leader.host.handAway(leader.replica(), false, 0)],
+    ['is about to stop', (leader) => leader.host.drain()],
+  ])('is tried once by a store that %s, and then the other one', (_, wish) => {
+    const group = withLaggard();
+    const { bench, leader, second } = group;
+    const failedMs = writeAndWish(group, 10_000, () => {
+      if (leader.replica().isLeader) wish(leader);
+    });
+    expect(failedMs).toBeLessThanOrEqual(1_100);
+    expect(bench.leader().id).toBe(second.id);
+  });
+
+  test('is tried less and less often if no other will do, and leads once it has caught up', () => {
+    const group = withLaggard();
+    const { bench, leader, first } = group;
+    const triedAt: number[] = [];
+    const wish = (): void => {
+      const isTried = leader.replica().isLeader && leader.host.handTo(leader.replica(), first.id);
+      if (isTried) triedAt.push(bench.time.monoMs());
+    };
+    for (let second = 0; second < 800; second++) {
+      wish();
+      bench.run(1_000);
+    }
+    const gaps = triedAt.slice(1).map((at, before) => Math.round((at - (triedAt[before] as number)) / 1_000));
+    expect(gaps).toEqual([4, 8, 16, 32, 64, 128, 256, 256]);
+    bench.write('a');
+    first.state.resume();
+    bench.run(256_000);
+    wish();
+    bench.run(100);
+    expect(bench.leader().id).toBe(first.id);
+  });
+
+  test('does not keep a store that stops from asking the other one again, whose order got lost', () => {
+    const group = withLaggard();
+    const { bench, leader, second } = group;
+    let isLost = false;
+    bench.wires.tap = ({ to, kind, body }) => {
+      if (isLost || to !== second.id || kind !== FrameKind.raft) return true;
+      isLost = readRaftMessage(new Reader(body)).message.kind === MessageKind.timeoutNow;
+      return !isLost;
+    };
+    writeAndWish(group, 3_500, () => leader.host.drain());
+    expect([isLost, bench.leader().id]).toEqual([true, second.id]);
+  });
+
+  test('does not follow the order any more when its leader has gone on', () => {
+    const group = withLaggard();
+    const { bench, leader, first } = group;
+    const { term } = leader.replica().raft;
+    expect(leader.host.handTo(leader.replica(), first.id)).toBe(true);
+    writeAndWish(group, 2_000, () => {});
+    // It catches up while an entry is on its way: it would depose the leader, and get no vote.
+    bench.wires.hold(leader.id, first.id);
+    bench.write('b');
+    first.state.resume();
+    bench.run(20);
+    bench.wires.release(leader.id, first.id);
+    expect(writeAndWish(group, 3_000, () => {})).toBe(0);
+    expect(leader.replica().raft.term).toBe(term);
+  });
+});
 
 describe('a follower keeps up by time, not by entries', () => {
   test('40 ms away it takes a leadership over, though it always lacks hundreds of them', () => {

@@ -119,7 +119,9 @@ export class Arrivals {
     const { takeover, raft } = replica;
     if (takeover === undefined || raft.commitIndex > raft.appliedIndex) return;
     replica.takeover = undefined;
-    if (takeover.term === raft.term) this.step(replica, takeover);
+    // A leader that appends again has given up. A campaign would depose it, and might lack entries to win.
+    const { order, lastIndex } = takeover;
+    if (order.term === raft.term && lastIndex === raft.lastIndex) this.step(replica, order);
   }
 
   /** Into the core; then, if the leader of the core's own term spoke, the promise, before anything else. */
@@ -156,7 +158,7 @@ export class Arrivals {
         // It counts in exactly the term in which it was sent: later it would break somebody else's promise.
         if (message.term !== replica.raft.term) return;
         if (replica.raft.commitIndex > replica.raft.appliedIndex) {
-          replica.takeover = message;
+          replica.takeover = { order: message, lastIndex: replica.raft.lastIndex };
           return;
         }
         break;

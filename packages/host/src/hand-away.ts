@@ -5,6 +5,10 @@ import type { DiskRoom } from './disk-room.ts';
 import type { Replica } from './replica.ts';
 import type { HostTuning } from './tuning.ts';
 
+/** From one attempt with a follower to the next, in election timeouts: doubled each time. */
+const REST_MIN = 4;
+const REST_MAX = 256;
+
 /** A follower that could lead. */
 interface Candidate {
   readonly id: RaftId;
@@ -12,17 +16,23 @@ interface Candidate {
   readonly recentActive: boolean;
   readonly isAvoided: boolean;
   readonly match: number;
+  /** Until when it is left alone, since it did not take over when it was asked; 0 if it is not. */
+  readonly restsUntil: number;
 }
 
 /**
  * Gives leaderships to other stores: before a planned stop, and when the own disk is too slow to lead. Stores that
  * are about to stop say so to each other, else two of them would hand the same leadership to and fro.
+ *
+ * A follower may have the log and be far from having applied it. Nobody sees that here, and writers wait for an election
+ * timeout until the attempt is given up. So who was asked in vain is left alone for a growing time.
  */
 export class HandAway {
   readonly #tuning: HostTuning;
   readonly #links: PeerLinks;
   readonly #room: DiskRoom;
   readonly #log: LogSink;
+  readonly #now: () => number;
   readonly #transfer: (replica: Replica, to: RaftId) => void;
   /** Stores that said, over the connection of now, that they drain. */
   readonly #draining = new Set<StoreId>();
@@ -35,12 +45,14 @@ export class HandAway {
     readonly links: PeerLinks;
     readonly room: DiskRoom;
     readonly log: LogSink;
+    readonly now: () => number;
     readonly transfer: (replica: Replica, to: RaftId) => void;
   }) {
     this.#tuning = options.tuning;
     this.#links = options.links;
     this.#room = options.room;
     this.#log = options.log;
+    this.#now = options.now;
     this.#transfer = options.transfer;
   }
 
@@ -85,26 +97,29 @@ export class HandAway {
    */
   one(replica: Replica, toAnyStore: boolean, leaving: RaftId): void {
     const target = this.#bestFollower(replica, toAnyStore, leaving);
-    if (target === undefined) return;
-    const { id, recentActive, match } = target;
-    if (recentActive && replica.trail.keepsUp(match)) this.#hand(replica, id);
+    if (target !== undefined && isReady(replica, target)) this.#hand(replica, target.id);
   }
 
   /** One leadership to that very store. False unless it can take it from one moment to the next. */
   to(replica: Replica, store: StoreId): boolean {
     if (replica.raft.transferee !== 0) return false;
-    for (const { id, recentActive, isAvoided, match, ...target } of this.#followers(replica)) {
-      if (target.store !== store || !recentActive || isAvoided) continue;
-      if (!replica.trail.keepsUp(match)) return false;
-      this.#hand(replica, id);
-      return true;
-    }
-    return false;
+    const target = [...this.#followers(replica)].find((follower) => follower.store === store);
+    if (target === undefined || target.isAvoided || !isReady(replica, target)) return false;
+    this.#hand(replica, target.id);
+    return true;
   }
 
   #hand(replica: Replica, target: RaftId): void {
+    const { transferee, term } = replica.raft;
     // One transfer at a time: another target would end the first.
-    if (replica.raft.transferee === 0) this.#transfer(replica, target);
+    if (transferee !== 0) return;
+    // Noted in advance: an attempt that succeeds ends the term, and with it the rest.
+    const { electionMs } = this.#tuning;
+    const last = replica.handOverRests.get(target);
+    const restMs =
+      last?.term === term ? Math.min(last.restMs * 2, REST_MAX * electionMs) : REST_MIN * electionMs;
+    replica.handOverRests.set(target, { term, restMs, until: this.#now() + restMs });
+    this.#transfer(replica, target);
   }
 
   /** `pendingMs`: how long the log commit under way takes so far. Once per slow commit. */
@@ -137,13 +152,22 @@ export class HandAway {
       if (id === replica.raftId || !isVoter || store === undefined) continue;
       if (!this.#links.isUp(store) || this.#draining.has(store)) continue;
       const isAvoided = this.#avoided.has(store) || this.#room.isShortAt(store);
-      yield { id, store, recentActive, isAvoided, match };
+      const rest = replica.handOverRests.get(id);
+      const restsUntil = rest?.term === replica.raft.term && rest.until > this.#now() ? rest.until : 0;
+      yield { id, store, recentActive, isAvoided, match, restsUntil };
     }
   }
 }
 
+/** For a hand-over that can wait. One that cannot takes the best there is. */
+function isReady({ trail }: Replica, { recentActive, match, restsUntil }: Candidate): boolean {
+  return recentActive && restsUntil === 0 && trail.keepsUp(match);
+}
+
 /** A damaged replica is silent while its store is well. Of those that answer, the one that is furthest. */
 function isBetter(left: Candidate, right: Candidate): boolean {
+  // First of all: as an attempt is given up the core forgets who has answered, and the nearest would be chosen again.
+  if (left.restsUntil !== right.restsUntil) return left.restsUntil < right.restsUntil;
   if (left.recentActive !== right.recentActive) return left.recentActive;
   if (left.isAvoided !== right.isAvoided) return right.isAvoided;
   return left.match > right.match;

@@ -153,6 +153,7 @@ export class HostParts {
       links: ports.links,
       room: this.room,
       log: ports.log,
+      now,
       transfer: hooks.transfer,
     });
     this.receiver = new SnapshotReceiver({

@@ -96,8 +96,10 @@ export class Replica {
   readonly beatAge: BeatAge = new BeatAge();
   /** The newest round that each follower of this leader has answered. */
   readonly answeredRounds: Map<RaftId, number> = new Map();
-  /** The leader wants this replica to lead; it has to apply something first. */
-  takeover: Message | undefined;
+  /** The leader wants this replica to lead; it has to apply something first. `lastIndex`: of its log as the order came. */
+  takeover: { readonly order: Message; readonly lastIndex: number } | undefined;
+  /** The last attempt to hand the leadership of a term to each follower: how long no other follows, and until when. */
+  readonly handOverRests: Map<RaftId, { term: number; restMs: number; until: number }> = new Map();
   /** When each follower was last sent an append without entries. */
   readonly notifiedAt: Map<RaftId, number> = new Map();
   /** Where the last append with entries to each follower began, when it left, and how long the same one waits. */
