@@ -275,12 +275,16 @@ describe('a log that fails', () => {
     expect(after).toBe(0);
   });
 
-  test('of the state that never ends costs the process after 20 s, although nobody waits for it', () => {
+  test('of the state that never ends costs the leadership after 20 s, and the process after 3 minutes', () => {
     const bench = new Bench().withLeader();
     const sick = bench.leader();
     sick.state.stall();
     sick.propose('a');
     bench.run(19_000);
+    expect(bench.leader()).toBe(sick);
+    bench.run(2_000);
+    expect(bench.leader()).not.toBe(sick);
+    bench.run(158_000);
     expect(sick.fatal).toEqual([]);
     bench.run(2_000);
     expect(sick.fatal).toHaveLength(1);

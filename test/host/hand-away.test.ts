@@ -18,7 +18,9 @@ function three(bench: Bench): Three {
 
 /** The first follower takes entries into its log, and applies none until its state disk goes on. */
 function withLaggard(): Three {
-  const group = three(new Bench(3, { replayBytesMax: 10_000, commitStuckMs: 3_600_000 }));
+  const group = three(
+    new Bench(3, { replayBytesMax: 10_000, stateSlowMs: 3_600_000, stateStuckMs: 7_200_000 }),
+  );
   group.first.state.stall();
   for (let at = 0; at < 20; at++) group.bench.write('x'.repeat(1_000));
   group.bench.run(100);

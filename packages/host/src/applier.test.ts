@@ -26,13 +26,16 @@ function applierOn(stateStore: StateStore, more: object = {}): Applier {
 
 /** A replica with one message of so many entries, each of which writes `perEntry` bytes that stay pending. */
 function partly(count: number) {
-  const pending = { bytes: 0, perEntry: 0 };
+  const pending = { bytes: 0, perEntry: 0, isCongested: false };
   const answers: unknown[] = [];
   const stateStore = {
     beforeCommit: () => {},
     commit: () => {},
     get pendingBytes() {
       return pending.bytes;
+    },
+    get isCongested() {
+      return pending.isCongested;
     },
   } as unknown as StateStore;
   const entries = Array.from({ length: count }, (_, at): Entry => {
@@ -67,6 +70,16 @@ test('a message that writes much is applied in parts, and its answer comes after
   pending.bytes = 0;
   run();
   expect([applyQueue.length, answers.length]).toEqual([0, 1]);
+});
+
+test('nothing is applied while the disk of the state is behind', () => {
+  const { answers, run, pending } = partly(1);
+  pending.isCongested = true;
+  run();
+  expect(answers).toEqual([]);
+  pending.isCongested = false;
+  run();
+  expect(answers).toEqual(['applied']);
 });
 
 test('a log is not dropped beyond what its core knows to be applied, whatever is durable', () => {

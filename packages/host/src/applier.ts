@@ -155,6 +155,7 @@ export class Applier {
 
   get #hasRoom(): boolean {
     const { replayBytesMax, stateBytesPendingMax } = this.#tuning;
+    if (this.#stateStore.isCongested === true) return false;
     // Small entries may have written much.
     return this.#bytesPending < replayBytesMax && this.#stateStore.pendingBytes < stateBytesPendingMax;
   }

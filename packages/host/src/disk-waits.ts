@@ -1,3 +1,5 @@
+import type { HostTuning } from './tuning.ts';
+
 /** So long no tick takes to come, unless the process was stopped. */
 const PAUSE_MS = 1_000;
 
@@ -9,17 +11,36 @@ export interface Waits {
 
 /** Counts the waits only while this process runs: nothing that is under way can end while it is stopped. */
 export class DiskWaits {
+  readonly #tuning: HostTuning;
   #tickedAt = 0;
   #waits: Waits = { log: 0, state: 0 };
 
+  constructor(tuning: HostTuning) {
+    this.#tuning = tuning;
+  }
+
   /** At each tick, with the waits as the clock has them. */
-  tick(now: number, { log, state }: Waits): Waits {
+  tick(now: number, { log, state }: Waits): void {
     const ranMs = Math.min(now - this.#tickedAt, PAUSE_MS);
     this.#tickedAt = now;
     this.#waits = {
       log: Math.min(log, this.#waits.log + ranMs),
       state: Math.min(state, this.#waits.state + ranMs),
     };
-    return this.#waits;
+  }
+
+  /** The wait for which others should lead; undefined if there is none. */
+  get slowMs(): number | undefined {
+    const { log, state } = this.#waits;
+    if (log > this.#tuning.commitSlowMs) return log;
+    return state > this.#tuning.stateSlowMs ? state : undefined;
+  }
+
+  /** Why the process has to end. Nobody waits for the state, but apply stops behind a commit of it that never ends. */
+  get whyStuck(): string | undefined {
+    const { log, state } = this.#waits;
+    if (log > this.#tuning.commitStuckMs) return `a log commit has been pending for ${Math.round(log)} ms`;
+    if (state <= this.#tuning.stateStuckMs) return undefined;
+    return `a commit of the state has been pending for ${Math.round(state)} ms`;
   }
 }

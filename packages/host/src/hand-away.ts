@@ -122,9 +122,9 @@ export class HandAway {
     this.#transfer(replica, target);
   }
 
-  /** `pendingMs`: how long the log commit under way takes so far. Once per slow commit. */
-  watch(pendingMs: number, replicas: Iterable<Replica>): void {
-    if (pendingMs <= this.#tuning.commitSlowMs) {
+  /** `pendingMs`: how long a commit has taken so far, if that is too long. Once per slow commit. */
+  watch(pendingMs: number | undefined, replicas: Iterable<Replica>): void {
+    if (pendingMs === undefined) {
       this.#isSlow = false;
       return;
     }

@@ -5,6 +5,7 @@ import { Arrivals } from './arrivals.ts';
 import { type AppendWork, Committer } from './committer.ts';
 import { Departures } from './departures.ts';
 import { DiskRoom } from './disk-room.ts';
+import { DiskWaits } from './disk-waits.ts';
 import { Failover } from './failover.ts';
 import type { HostFigures } from './figures.ts';
 import { HandAway } from './hand-away.ts';
@@ -56,6 +57,7 @@ export class HostParts {
   readonly departures: Departures;
   readonly handAway: HandAway;
   readonly room: DiskRoom;
+  readonly diskWaits: DiskWaits;
   readonly receiver: SnapshotReceiver;
   readonly mail: Mail;
   readonly quiescence: Quiescence;
@@ -73,6 +75,7 @@ export class HostParts {
     this.witness = new Witness(ports.clock);
     this.stalls = new StallGuard(ports.clock, tuning);
     this.room = new DiskRoom(ports.disk, ports.links, tuning, now);
+    this.diskWaits = new DiskWaits(tuning);
     this.outbox = new Outbox(ports.links, this.rounds, now, rare);
     this.shelf = new ReplicaShelf(ports, options, tuning, hooks.fatal);
     this.committer = new Committer({

@@ -14,7 +14,6 @@ import { refusalOf } from './admission.ts';
 import { makeLogWrite } from './appends.ts';
 import { plainMessage } from './beats.ts';
 import type { AppendWork } from './committer.ts';
-import { DiskWaits } from './disk-waits.ts';
 import { isReplicaFault } from './faults.ts';
 import type { HostFigures } from './figures.ts';
 import { HostParts } from './host-parts.ts';
@@ -45,7 +44,6 @@ export class Host {
   readonly #peers = new Map<StoreId, PeerIdentity>();
   readonly #dirty = new Set<Replica>();
   #doubtAt = 0;
-  readonly #diskWaits = new DiskWaits();
   #turnPlanned = false;
   #inTurn = false;
   #stopped = false;
@@ -539,17 +537,10 @@ export class Host {
   }
 
   #watchCommit(now: number): void {
-    const { committer, applier } = this.#parts;
-    // State commits gather on purpose and hold nobody up, but one that never ends would: apply stops behind it.
-    const waits = { log: committer.pendingMs(now), state: applier.pendingMs(now) };
-    const { log: pending, state: statePending } = this.#diskWaits.tick(now, waits);
-    if (pending > this.#tuning.commitStuckMs) {
-      this.#fatal(`a log commit has been pending for ${Math.round(pending)} ms`, undefined);
-    } else if (statePending > this.#tuning.commitStuckMs) {
-      this.#fatal(`a commit of the state has been pending for ${Math.round(statePending)} ms`, undefined);
-    } else {
-      this.#parts.handAway.watch(pending, this.#parts.shelf.all());
-    }
+    const { committer, applier, diskWaits, handAway, shelf } = this.#parts;
+    diskWaits.tick(now, { log: committer.pendingMs(now), state: applier.pendingMs(now) });
+    if (diskWaits.whyStuck !== undefined) this.#fatal(diskWaits.whyStuck, undefined);
+    else handAway.watch(diskWaits.slowMs, shelf.all());
   }
 
   // Faults

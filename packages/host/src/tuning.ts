@@ -32,6 +32,9 @@ export interface HostTuning {
   readonly commitSlowMs: number;
   /** … and one that takes longer than this ends the process. */
   readonly commitStuckMs: number;
+  /** The same for the state, of which one commit may be a hundred thousand pages for a disk that is slow and sound. */
+  readonly stateSlowMs: number;
+  readonly stateStuckMs: number;
   /** A ReadIndex round that nobody answered is asked again after this. */
   readonly readRetryMs: number;
 
@@ -93,6 +96,8 @@ export const hostTuning: HostTuning = {
   gatherBytesMax: 131_072,
   commitSlowMs: 3_000,
   commitStuckMs: 20_000,
+  stateSlowMs: 20_000,
+  stateStuckMs: 180_000,
   readRetryMs: 250,
   commitBytesMax: 4_194_304,
   commitWritesMax: 2_000,
@@ -140,4 +145,5 @@ export function checkTuning(tuning: HostTuning): void {
   assert(tuning.electionMs % tuning.heartbeatMs === 0, 'an election timeout is a whole number of ticks');
   assert(tuning.diskReserveBytes <= tuning.diskFullBytes, 'deletes go on where writes are refused');
   assert(tuning.commitSlowMs < tuning.commitStuckMs, 'slow comes before stuck');
+  assert(tuning.stateSlowMs < tuning.stateStuckMs, 'slow comes before stuck for the state, too');
 }

@@ -54,6 +54,8 @@ export interface StateStore extends StateView {
   commit(done: (failure: Error | undefined) => void, urgency?: CommitUrgency): void;
   /** Memory that is taken by keys and values that are written and not durable. */
   readonly pendingBytes: number;
+  /** True while the disk is so far behind that nothing more should be written until a commit is answered. */
+  readonly isCongested?: boolean;
   /** True while all commits that are not answered wait by the store's own choice, for a later one, and not for its disk. */
   readonly isGathering?: boolean;
   /** Opens a view of all that is durable now. At most two at a time; undefined if that many are open. */

@@ -58,6 +58,9 @@ export const logLimits: TransactionLimits = { bytesMax: 4 * mebibyte, putsMax: 2
 export interface CheckpointLimits extends TransactionLimits {
   /** Between the beginnings of two checkpoints, unless there is a reason for one. */
   readonly paceMs: number;
+  /** A checkpoint that takes two such steps makes tables smaller, down to `putsMin`; a full one within one, larger again. */
+  readonly stepMs: number;
+  readonly putsMin: number;
   /** A table that has spared the disk so much, because keys were written again, … */
   readonly savedBytesMin: number;
   /** … gathers for another pace if so much was put in the last one. */
@@ -81,6 +84,8 @@ export interface CheckpointLimits extends TransactionLimits {
  */
 export const checkpointLimits: CheckpointLimits = {
   paceMs: 4_000,
+  stepMs: 2_000,
+  putsMin: 2_048,
   savedBytesMin: mebibyte,
   busyBytesMin: 4 * mebibyte,
   deletionsMax: 4_096,

@@ -93,14 +93,11 @@ describe('a group', () => {
 });
 
 describe('a process', () => {
-  test('is to be started anew when its disk has not answered a commit for more than ten seconds', () => {
-    pending = { logPendingMs: 10_000, statePendingMs: 10_000 };
+  test('is to be started anew when its disk has not answered a commit of the log for more than ten seconds', () => {
+    pending = { logPendingMs: 10_000, statePendingMs: 60_000 };
     expect(health.fatigue()).toEqual([]);
     pending = { logPendingMs: 10_001, statePendingMs: 12_000 };
-    expect(health.fatigue()).toEqual([
-      'the disk has not answered a commit of the log for 10 s',
-      'the disk has not answered a commit of the state for 12 s',
-    ]);
+    expect(health.fatigue()).toEqual(['the disk has not answered a commit of the log for 10 s']);
   });
 
   test('is to be started anew when it answers and its store stands still', () => {

@@ -8,7 +8,7 @@ const STUCK_MS = 5_000;
 const STALE_MS = 5_000;
 /** Committed entries that a replica may have left to apply and still pass for caught up. */
 const BEHIND_MAX = 1_000;
-/** A commit that the disk has not answered for so long; twice that ends the process. */
+/** A log commit that the disk has not answered for so long; twice that ends the process. */
 const DISK_MS = 10_000;
 
 interface Seen {
@@ -91,14 +91,13 @@ export class Health {
 
   /** Why this process should be started anew. Never for lack of a quorum: a restart would make that worse. */
   fatigue(): readonly string[] {
-    const { logPendingMs, statePendingMs } = this.#host.figures();
+    const { logPendingMs } = this.#host.figures();
     const reasons: string[] = [];
     const stillMs = this.#now() - this.#lastAt;
     if (stillMs > DISK_MS) reasons.push(`the loop of this store has not turned for ${seconds(stillMs)}`);
-    for (const [what, pendingMs] of [['log', logPendingMs] as const, ['state', statePendingMs] as const]) {
-      if (pendingMs <= DISK_MS) continue;
-      reasons.push(`the disk has not answered a commit of the ${what} for ${seconds(pendingMs)}`);
-    }
+    // Not the state: a large checkpoint may take longer on a sound disk, and would come again after the restart.
+    if (logPendingMs > DISK_MS)
+      reasons.push(`the disk has not answered a commit of the log for ${seconds(logPendingMs)}`);
     return reasons;
   }
 }

@@ -1,6 +1,7 @@
 import { assert, compareBytes } from '@flotilla/base';
 import type { CommitUrgency, StateSnapshot, StateStore, StateView, Timers } from '@flotilla/ports';
 import { CheckpointPace } from '../checkpoint-pace.ts';
+import { CheckpointSize } from '../checkpoint-size.ts';
 import type { KeyRange } from '../key-ranges.ts';
 import { checkpointLimits, keyBytesMax, portionBytesOf } from '../limits.ts';
 import { FilledRanges } from './filled-ranges.ts';
@@ -43,6 +44,7 @@ interface Release extends KeyRange {
 export class TableStateStore implements StateStore {
   readonly #file: StateFile;
   readonly #pace: CheckpointPace;
+  readonly #size: CheckpointSize;
   readonly #memory = new TableStack();
   readonly #filled: FilledRanges;
   readonly #releases: Release[] = [];
@@ -67,6 +69,7 @@ export class TableStateStore implements StateStore {
       () => this.#memory.active.bytes,
       () => this.#writeIfDue(),
     );
+    this.#size = new CheckpointSize(timers);
     this.#filled = new FilledRanges(portionBytesOf(paceMs));
     // The table hides them, and its checkpoint removes them: a start needs no write of its own.
     for (const key of file.orphans()) this.#memory.write(key, undefined);
@@ -144,6 +147,12 @@ export class TableStateStore implements StateStore {
     return this.#memory.pendingBytes;
   }
 
+  /** One table is being written, and the next is full. */
+  get isCongested(): boolean {
+    const { sealedCount } = this.#memory;
+    return sealedCount > 1 || (sealedCount === 1 && this.#isFull);
+  }
+
   get isGathering(): boolean {
     return this.#memory.sealedCount === 0;
   }
@@ -181,14 +190,18 @@ export class TableStateStore implements StateStore {
     return urgency === 'relaxed' && isInTheWay ? 'timely' : urgency;
   }
 
+  get #isFull(): boolean {
+    const { keyCount, bytes } = this.#memory.active;
+    return keyCount >= this.#size.keysMax || bytes >= checkpointLimits.bytesMax;
+  }
+
   #writeIfDue(): void {
     if (this.#gathered.length === 0) return;
-    const { active, sealedCount } = this.#memory;
-    const isFull = active.keyCount >= checkpointLimits.putsMax || active.bytes >= checkpointLimits.bytesMax;
+    const { sealedCount } = this.#memory;
     // While the disk is busy with one table, the next loses nothing by gathering on.
     const isDue = sealedCount === 0 && (this.#pace.isDue || this.#filled.floods(this.#pace.writtenBytes));
     // After a failure the file answers with it at once.
-    if (isFull || isDue || this.#file.hasFailed) this.#checkpoint();
+    if (this.#isFull || isDue || this.#file.hasFailed) this.#checkpoint();
     else if (sealedCount === 0 && !this.#isWritingAhead && this.#filled.isDue) this.#writeAhead();
   }
 
@@ -214,11 +227,13 @@ export class TableStateStore implements StateStore {
     this.#deletions = 0;
     this.#filled.sealed();
     this.#pace.begun();
+    this.#size.begun(table.keyCount);
     this.#file.write({
       table,
       ahead: undefined,
       isUrgent: () => isAwaited || (this.#gathered.length > 0 && this.#pace.isDue),
       done: (failure) => {
+        this.#size.ended();
         if (failure === undefined) {
           this.#durableTransaction = transaction;
           this.#memory.retire();

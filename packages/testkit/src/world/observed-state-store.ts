@@ -69,6 +69,10 @@ export class ObservedStateStore implements StateStore {
     return this.#inner.pendingBytes;
   }
 
+  get isCongested(): boolean {
+    return this.#inner.isCongested === true;
+  }
+
   get isGathering(): boolean {
     return this.#inner.isGathering === true;
   }

@@ -1,0 +1,59 @@
+import { putU32Big, VirtualTime } from '@flotilla/base';
+import { expect, test } from 'vitest';
+import { checkpointLimits } from './limits.ts';
+import { type StateFile, TableStateStore, type TableWrite } from './table/table-state-store.ts';
+
+const TURN_MS = 50;
+
+/** Tables before a disk on which each key costs one operation, and writers that stop when they are told to. */
+function onDisk(keysPerSecond: number) {
+  const time = new VirtualTime();
+  const disk = { keysPerSecond, freeAt: 0, keyCounts: [] as number[] };
+  const write = ({ table, done }: TableWrite): void => {
+    disk.keyCounts.push(table.keyCount);
+    disk.freeAt = Math.max(disk.freeAt, time.monoMs()) + (1_000 * table.keyCount) / disk.keysPerSecond;
+    time.set(disk.freeAt - time.monoMs(), () => done(undefined));
+  };
+  const file = { write, orphans: () => [], assertOpen: () => {} } as unknown as StateFile;
+  const store = new TableStateStore(file, time, checkpointLimits.paceMs);
+  const key = new Uint8Array(4);
+  let written = 0;
+  /** Returns the longest time in which nothing could be written. */
+  const load = (putsPerSecond: number, seconds: number): number => {
+    let stillMs = 0;
+    let longestMs = 0;
+    for (let ms = 0; ms < 1_000 * seconds; ms += TURN_MS) {
+      stillMs = store.isCongested ? stillMs + TURN_MS : 0;
+      longestMs = Math.max(longestMs, stillMs);
+      for (let left = stillMs > 0 ? 0 : (putsPerSecond * TURN_MS) / 1_000; left > 0; left--) {
+        putU32Big(key, 0, written++);
+        store.put(key, key);
+      }
+      store.commit(() => {});
+      time.advance(TURN_MS);
+    }
+    return longestMs;
+  };
+  return { disk, load, written: () => written };
+}
+
+test('writers that outrun a slow disk get all it can do, and never stand still for long', () => {
+  const { load, written } = onDisk(3_000);
+  expect(load(5_000, 120)).toBeLessThan(5_000);
+  expect(written()).toBeGreaterThan(115 * 3_000);
+});
+
+test('a burst meets one long checkpoint, and short ones from then on', () => {
+  const { load } = onDisk(3_000);
+  load(40_000, 90);
+  expect(load(40_000, 30)).toBeLessThan(2 * checkpointLimits.stepMs);
+});
+
+test('tables are as large as ever when the disk is quick again', () => {
+  const { disk, load } = onDisk(1_000);
+  load(5_000, 60);
+  expect(disk.keyCounts.at(-1)).toBeLessThan(5_000);
+  disk.keysPerSecond = 200_000;
+  load(40_000, 15);
+  expect(disk.keyCounts.at(-1)).toBeGreaterThanOrEqual(checkpointLimits.putsMax);
+});
