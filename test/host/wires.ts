@@ -8,6 +8,7 @@ import type {
   Timers,
   Urgency,
 } from '@flotilla/ports';
+import { Narrows } from './narrows.ts';
 
 /** A frame as it leaves a store. */
 export interface Sent {
@@ -30,6 +31,7 @@ export class Wires {
   readonly #cut = new Set<string>();
   readonly #silent = new Set<string>();
   readonly #held = new Map<string, Sent[]>();
+  readonly #narrows = new Map<string, Narrows>();
   /** Sees every frame as it leaves; false loses it. */
   tap: (frame: Sent) => boolean = () => true;
   frames = 0;
@@ -78,6 +80,17 @@ export class Wires {
     this.#held.set(`${from}>${to}`, []);
   }
 
+  /** This direction carries only so much from now on, and so much may wait for it. */
+  narrow(from: StoreId, to: StoreId, bytesPerSecond: number, queueBytesMax: number): Narrows {
+    const narrows = new Narrows(this.#time, bytesPerSecond, queueBytesMax);
+    this.#narrows.set(`${from}>${to}`, narrows);
+    return narrows;
+  }
+
+  queuedBytes(from: StoreId, to: StoreId): number {
+    return this.#narrows.get(`${from}>${to}`)?.queuedBytes ?? 0;
+  }
+
   /** The frame comes again, over the connection of now. */
   replay(frame: Sent): void {
     this.#deliver(frame);
@@ -113,7 +126,7 @@ export class Wires {
     return this.#refuse;
   }
 
-  send(end: WireEnd, frame: Sent): boolean {
+  send(end: WireEnd, frame: Sent, urgency: Urgency): boolean {
     const refuse = this.#refuse;
     if (refuse !== undefined && refuse.left > 0 && refuse.which(frame)) {
       refuse.left--;
@@ -130,6 +143,8 @@ export class Wires {
       return true;
     }
     if (this.#ends.get(frame.from) !== end) return false;
+    const narrows = this.#narrows.get(direction);
+    if (narrows !== undefined) return narrows.push(frame.body.length, urgency, () => this.#deliver(frame));
     this.#deliver(frame);
     return true;
   }
@@ -207,9 +222,9 @@ class WireEnd implements PeerLinks {
     this.#timers.set(0, () => this.#handler?.onFrame(from, lane, kind, body));
   }
 
-  send(to: StoreId, lane: Lane, kind: number, body: Uint8Array, _urgency: Urgency): boolean {
+  send(to: StoreId, lane: Lane, kind: number, body: Uint8Array, urgency: Urgency): boolean {
     if (!this.#up.has(to)) return false;
-    return this.#wires.send(this, { from: this.self.storeId, to, lane, kind, body: body.slice() });
+    return this.#wires.send(this, { from: this.self.storeId, to, lane, kind, body: body.slice() }, urgency);
   }
 
   isUp(storeId: StoreId): boolean {
@@ -220,8 +235,8 @@ class WireEnd implements PeerLinks {
     return undefined;
   }
 
-  queuedBytes(): number {
-    return 0;
+  queuedBytes(to: StoreId): number {
+    return this.#wires.queuedBytes(this.self.storeId, to);
   }
 
   want(): void {}

@@ -1,5 +1,6 @@
 import type { Message, RaftId, StoreId } from '@flotilla/base';
 import { neverRare, type RareBranches } from '@flotilla/ports';
+import { AppendPacer } from './append-pacer.ts';
 import { Applier } from './applier.ts';
 import { Arrivals } from './arrivals.ts';
 import { type AppendWork, Committer } from './committer.ts';
@@ -47,6 +48,7 @@ export class HostParts {
   readonly stalls: StallGuard;
   readonly rounds: Rounds = new Rounds();
   readonly outbox: Outbox;
+  readonly pacer: AppendPacer;
   readonly shelf: ReplicaShelf;
   readonly committer: Committer;
   readonly failover: Failover;
@@ -77,7 +79,8 @@ export class HostParts {
     this.room = new DiskRoom(ports.disk, ports.links, tuning, now);
     this.diskWaits = new DiskWaits(tuning);
     this.outbox = new Outbox(ports.links, this.rounds, now, rare);
-    this.shelf = new ReplicaShelf(ports, options, tuning, hooks.fatal);
+    this.pacer = new AppendPacer(ports.links, tuning, hooks.act, rare);
+    this.shelf = new ReplicaShelf(ports, options, tuning, this.pacer, hooks.fatal);
     this.committer = new Committer({
       logStore: ports.logStore,
       tuning,

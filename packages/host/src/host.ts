@@ -301,6 +301,7 @@ export class Host {
     this.#parts.handAway.dropped(storeId);
     this.#parts.room.dropped(storeId);
     this.#parts.outbox.drop(storeId);
+    this.#parts.pacer.drop(storeId);
     this.#bulkDown(storeId);
     this.#parts.failover.dropped(storeId, this.#parts.shelf.all());
     for (const replica of this.#parts.shelf.all()) {
@@ -361,6 +362,7 @@ export class Host {
     if (!this.#stopped) this.#answerReads();
     // After a fatal fault nothing leaves any more: neither frames nor replies.
     if (!this.#stopped) this.#parts.outbox.flush();
+    if (!this.#stopped) this.#parts.pacer.endTurn();
     if (!this.#stopped) this.#options.onTurnEnd?.();
     this.#inTurn = false;
     if (this.#againDue || this.#hasWork || this.#parts.wantsAnotherTurn()) this.#wake();

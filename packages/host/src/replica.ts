@@ -13,7 +13,7 @@ import {
   type StoreId,
 } from '@flotilla/base';
 import type { LogStore, Random, RareBranches, ReplicaRecord, StateStore } from '@flotilla/ports';
-import { decodeConfChange, RaftNode, type RaftStorage } from '@flotilla/raft';
+import { type AppendGate, decodeConfChange, RaftNode, type RaftStorage } from '@flotilla/raft';
 import type { ReplicaPlace } from '@flotilla/wire';
 import { BeatAge } from './beat-age.ts';
 import { CommitTrail } from './commit-trail.ts';
@@ -54,6 +54,7 @@ export interface ReplicaParts {
   readonly generationsUsed: number;
   /** Bytes proposed and not applied, all groups of the store together. */
   readonly budget: { bytes: number };
+  readonly gateOf: (replica: Replica) => AppendGate;
   readonly rare: RareBranches;
 }
 
@@ -159,6 +160,7 @@ export class Replica {
       uncommittedBytesMax: tuning.groupUncommittedBytesMax,
       inflightMessagesMax: tuning.inflightMessagesMax,
       inflightBytesMax: tuning.inflightBytesMax,
+      gate: parts.gateOf(this),
       random: (limit) => random.below(limit),
     });
     this.trail = new CommitTrail(this.raft, tuning);

@@ -10,6 +10,7 @@ import {
 } from '@flotilla/base';
 import { neverRare, type ReplicaRecord, type StateStore } from '@flotilla/ports';
 import type { ReplicaPlace } from '@flotilla/wire';
+import type { AppendPacer } from './append-pacer.ts';
 import { Burials } from './burials.ts';
 import { isReplicaFault } from './faults.ts';
 import type { HostOptions, HostPorts } from './host-ports.ts';
@@ -49,6 +50,7 @@ export class ReplicaShelf {
   readonly #ports: HostPorts;
   readonly #options: HostOptions;
   readonly #tuning: HostTuning;
+  readonly #pacer: AppendPacer;
   readonly #failed: (what: string, cause: Error) => void;
   readonly #replicas = new Map<number, Replica>();
   readonly #creating = new Map<number, GroupName>();
@@ -61,8 +63,10 @@ export class ReplicaShelf {
     ports: HostPorts,
     options: HostOptions,
     tuning: HostTuning,
+    pacer: AppendPacer,
     failed: (what: string, cause: Error) => void,
   ) {
+    this.#pacer = pacer;
     this.#failed = failed;
     this.#ports = ports;
     this.#options = options;
@@ -154,6 +158,7 @@ export class ReplicaShelf {
       holdBackUntil,
       generationsUsed,
       budget: this.budget,
+      gateOf: (leader) => this.#pacer.gateOf(leader),
       rare,
     });
     this.#replicas.set(group.gid, replica);

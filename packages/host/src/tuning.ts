@@ -54,6 +54,8 @@ export interface HostTuning {
   readonly messageBytesMax: number;
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;
+  /** While the link to a store holds so much, no group makes appends for it. Twice what its socket takes at once. */
+  readonly linkBacklogBytes: number;
   /** Once all logs together have more, each keeps an equal part of it: each commit that a log keeps takes memory, too. */
   readonly logsKeepBytes: number;
   /** Log kept behind the applied index for slow followers … */
@@ -111,6 +113,7 @@ export const hostTuning: HostTuning = {
   messageBytesMax: 1_048_576,
   inflightMessagesMax: 256,
   inflightBytesMax: 16_777_216,
+  linkBacklogBytes: 2_097_152,
   logsKeepBytes: 1_073_741_824,
   logKeepBytes: 16_777_216,
   logHoldBytes: 1_073_741_824,

@@ -37,6 +37,7 @@ export const rarePoints = {
   'commit-not-told': 'a heartbeat does not say what its leader has committed',
   'quiesce-early': 'a leader offers its group to do without heartbeats although something just happened',
   'append-to-majority': 'entries do not go to a follower that the majority does not need',
+  'link-backed-up': 'a leader waits in line for a link that has room',
   'notice-held-back': 'an append without entries is left to the next heartbeat',
   'notice-unasked': 'an append without entries goes out right after the one before',
   'raft-frame-of-one': 'a message between cores travels in a frame of its own',

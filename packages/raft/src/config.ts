@@ -5,6 +5,14 @@ import type { RaftStorage } from './storage.ts';
 /** How a leader proves itself before a read: by a round of heartbeats, or by trusting its lease. */
 export type ReadOnlyMode = 'safe' | 'lease-based';
 
+/** Lets a host hold entries back for reasons that no core knows: the way to a member may be shared with other groups. */
+export interface AppendGate {
+  /** Asked before entries from `index` on are read for that member. After a no it is sent nothing; see `resumeAppends`. */
+  admits(to: RaftId, index: number): boolean;
+  /** An append with so many payload bytes was made. */
+  passed(to: RaftId, bytes: number): void;
+}
+
 export interface RaftConfig {
   /** Own id, above 0; never another node's, never used twice in a group. */
   readonly id: RaftId;
@@ -45,6 +53,8 @@ export interface RaftConfig {
   readonly inflightMessagesMax: number;
   /** Payload bytes in flight to one follower; at least `messageBytesMax`. */
   readonly inflightBytesMax: number;
+  /** Without one, only the window of each follower limits what it is sent. */
+  readonly gate?: AppendGate | undefined;
   /** A uniform random number in [0, limit), for election timeouts only. */
   readonly random: (limit: number) => number;
   readonly logger?: RaftLogger | undefined;

@@ -5,7 +5,7 @@ export type {
   ConfChangeTransition,
 } from './conf-change.ts';
 export { decodeConfChange, encodeConfChange, LEAVE_JOINT } from './conf-change.ts';
-export type { RaftConfig, ReadOnlyMode } from './config.ts';
+export type { AppendGate, RaftConfig, ReadOnlyMode } from './config.ts';
 export { RaftStateError } from './config.ts';
 export type { ReadState } from './core.ts';
 export type { ProgressView, Role } from './describe.ts';

@@ -13,6 +13,7 @@ import {
   maybeCommit,
   resumeAfterAck,
   sendAppend,
+  sendMissing,
 } from './replication.ts';
 import { becomeFollower } from './roles.ts';
 import type { StepResult } from './step-result.ts';
@@ -58,10 +59,8 @@ function handleAck(core: Core, progress: Progress, index: number): void {
     sendAppend(core, progress, true);
   }
   if (isSelf) return;
-  // There is room again. Each message takes what fits, so one answer may release several.
-  while (sendAppend(core, progress, false)) {
-    // Sent one; try the next.
-  }
+  // There is room again: one answer may release several messages.
+  sendMissing(core, progress);
   if (progress.id === core.transferee && progress.match === core.log.lastIndex) {
     core.logger?.log(
       'info',

@@ -9,6 +9,7 @@ import { type Proposal, proposeChange, proposeData } from './proposals.ts';
 import { requestRead } from './reads.ts';
 import { type Ready, ReadyMaker } from './ready.ts';
 import { applyConfChange } from './reconfigure.ts';
+import { sendMissing } from './replication.ts';
 import { becomeFollower } from './roles.ts';
 import { type Status, statusOf } from './status.ts';
 import type { StepResult } from './step-result.ts';
@@ -95,6 +96,13 @@ export class RaftNode {
   /** The last message to that member was not delivered. */
   reportUnreachable(id: RaftId): void {
     this.#local(MessageKind.unreachable, id);
+  }
+
+  /** The gate may admit entries for that member again. Ignored by whoever does not lead it any more. */
+  resumeAppends(id: RaftId): void {
+    const core = this.#core;
+    const progress = core.tracker.get(id);
+    if (core.role === 'leader' && progress !== undefined) sendMissing(core, progress);
   }
 
   /** The snapshot for that member was delivered, or it failed. Every `snap` message needs one of the two. */

@@ -153,6 +153,38 @@ describe('flow control (paper 5.3, thesis 10.2.2)', () => {
     expect(cluster.member(2).appliedTexts().length).toBe(5);
   });
 
+  test('behind a shut gate a member is sent nothing, and on resuming as much as the gate admits', () => {
+    let admitted = Number.POSITIVE_INFINITY;
+    const passed: number[] = [];
+    const gate = { admits: () => admitted-- > 0, passed: (_to: number, bytes: number) => passed.push(bytes) };
+    const cluster = new TestCluster(2, { config: { gate, messageBytesMax: 100 } });
+    cluster.elect(1);
+    admitted = 0;
+    for (let count = 0; count < 5; count++) cluster.propose(1, 'x'.repeat(60));
+    cluster.node(1).step(messageOf({ kind: MessageKind.heartbeatResp, from: 2, to: 1, term: 1 }));
+    cluster.work(1);
+    expect(cluster.inFlight(MessageKind.app)).toEqual([]);
+    admitted = 2;
+    cluster.node(1).resumeAppends(2);
+    cluster.work(1);
+    expect(cluster.inFlight(MessageKind.app).length).toBe(2);
+    expect(passed).toEqual([60, 60]);
+  });
+
+  test('who waited at the gate and leads no more sends nothing on resuming', () => {
+    let isOpen = true;
+    const cluster = new TestCluster(2, { config: { gate: { admits: () => isOpen, passed: () => {} } } });
+    cluster.elect(1);
+    isOpen = false;
+    cluster.propose(1, 'a');
+    cluster.node(1).step(messageOf({ kind: MessageKind.heartbeat, from: 2, to: 1, term: 2 }));
+    isOpen = true;
+    cluster.node(1).resumeAppends(2);
+    cluster.node(1).resumeAppends(9);
+    cluster.work(1);
+    expect(cluster.inFlight(MessageKind.app)).toEqual([]);
+  });
+
   test('messages keep to their size, and a larger entry goes alone', () => {
     const cluster = new TestCluster(2, {
       config: { messageBytesMax: entryBytes(entryOf(1, 1, 'xxxx')) * 2 },

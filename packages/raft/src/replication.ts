@@ -67,9 +67,17 @@ export function broadcastMissing(core: Core): void {
   }
 }
 
+/** Sends what the member lacks, as far as its window and the gate allow. Each message takes what fits. */
+export function sendMissing(core: Core, progress: Progress): void {
+  while (sendAppend(core, progress, false)) {
+    // Sent one; try the next.
+  }
+}
+
 /**
  * Sends one append message, or a snapshot where the entries are gone. False if nothing was sent: the member
- * is paused, or has everything and an empty message (which tells the commit index) was not asked for.
+ * is paused, or the gate is shut, or it has everything and an empty message (which tells the commit index) was not
+ * asked for.
  */
 export function sendAppend(core: Core, progress: Progress, evenIfEmpty: boolean): boolean {
   if (progress.paused) return false;
@@ -80,6 +88,8 @@ export function sendAppend(core: Core, progress: Progress, evenIfEmpty: boolean)
   let entries: readonly Entry[] = NO_ENTRIES;
   // With a full window only empty messages go: they find out whether what is in flight was lost.
   if (progress.state !== 'replicate' || !progress.inflights.full) {
+    const isLacking = progress.next <= log.lastIndex;
+    if (isLacking && core.config.gate?.admits(progress.id, progress.next) === false) return false;
     const found = log.entriesFrom(progress.next, core.config.messageBytesMax);
     if (found === undefined) return sendSnapshot(core, progress);
     entries = found;
@@ -91,7 +101,9 @@ export function sendAppend(core: Core, progress: Progress, evenIfEmpty: boolean)
   message.entries = entries;
   message.commit = log.committed;
   core.send(message);
-  progress.noteSent(entries.length, payloadBytes(entries));
+  const bytes = payloadBytes(entries);
+  progress.noteSent(entries.length, bytes);
+  if (bytes > 0) core.config.gate?.passed(progress.id, bytes);
   progress.sentCommit = log.committed;
   return true;
 }

@@ -132,7 +132,7 @@ export const flow: readonly Mutant[] = mutantsOf('raft', [
     'one-message-per-answer',
     'an answer that makes room releases as many messages as fit',
     "etcd's raft",
-    leader('while (sendAppend(core, progress, false)) {', 'if (sendAppend(core, progress, false)) {'),
+    replication('while (sendAppend(core, progress, false)) {', 'if (sendAppend(core, progress, false)) {'),
   ],
   [
     'commit-told-again-and-again',

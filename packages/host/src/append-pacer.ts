@@ -1,0 +1,126 @@
+import type { RaftId, StoreId } from '@flotilla/base';
+import { Lane, type PeerLinks, type RareBranches } from '@flotilla/ports';
+import type { AppendGate } from '@flotilla/raft';
+import type { Replica } from './replica.ts';
+import type { HostTuning } from './tuning.ts';
+
+/** Leaders that wait, in order, each with the follower that it has entries for. */
+type Line = Map<Replica, RaftId>;
+
+/** The link to one store, and who waits for it. */
+interface Way {
+  /** What the link held when it was first asked in this turn; undefined before. */
+  queuedBytes: number | undefined;
+  /** Entries of this turn. Cores make them while the inbox is read, long before the link sees any. */
+  madeBytes: number;
+  /** Those whose entries were not committed when they asked: a client may wait for this very follower. */
+  readonly current: Line;
+  /** Those whose follower catches up. */
+  readonly behind: Line;
+}
+
+/**
+ * All groups share the link to a store, and each core knows only its own window. So a core asks here before it reads
+ * entries for a follower, and waits in line while that link is backed up (decision 54).
+ *
+ * There are two lines, which take turns: else each small append of a group that keeps up would wait for a full one of
+ * every group that does not. Nothing tells when a link has drained, and no timer asks: what left is answered, and each
+ * answer or tick brings a turn.
+ */
+export class AppendPacer {
+  readonly #links: PeerLinks;
+  readonly #tuning: HostTuning;
+  readonly #act: (replica: Replica, work: () => void) => void;
+  readonly #rare: RareBranches;
+  readonly #ways = new Map<StoreId, Way>();
+  /** The core that asks next was called from its line, for one append. */
+  #isCalled = false;
+
+  constructor(
+    links: PeerLinks,
+    tuning: HostTuning,
+    act: (replica: Replica, work: () => void) => void,
+    rare: RareBranches,
+  ) {
+    this.#links = links;
+    this.#tuning = tuning;
+    this.#act = act;
+    this.#rare = rare;
+  }
+
+  gateOf(replica: Replica): AppendGate {
+    return {
+      admits: (to, index) => this.#admits(replica, to, index),
+      passed: (to, bytes) => {
+        const store = replica.storeOf(to);
+        if (store !== undefined) this.#way(store).madeBytes += bytes;
+      },
+    };
+  }
+
+  /** The links have what this turn made. Where there is room, those that wait make appends for the next one. */
+  endTurn(): void {
+    this.#ways.forEach(this.#reopen);
+  }
+
+  /** Who waited for that store asks again when it answers a heartbeat. */
+  drop(store: StoreId): void {
+    this.#ways.delete(store);
+  }
+
+  // Made once: it runs in every turn.
+  readonly #reopen = (way: Way, store: StoreId): void => {
+    way.queuedBytes = undefined;
+    way.madeBytes = 0;
+    if (!isAwaited(way) || !this.#hasRoom(way, store)) return;
+    this.#serve(way, way.current);
+    this.#serve(way, way.behind);
+  };
+
+  #admits(replica: Replica, to: RaftId, index: number): boolean {
+    if (this.#isCalled) {
+      this.#isCalled = false;
+      return true;
+    }
+    const store = replica.storeOf(to);
+    if (store === undefined) return true;
+    const way = this.#way(store);
+    // Room that comes while others wait is theirs.
+    if (!isAwaited(way) && this.#hasRoom(way, store)) return true;
+    if (!way.current.has(replica) && !way.behind.has(replica)) {
+      (index > replica.raft.commitIndex ? way.current : way.behind).set(replica, to);
+    }
+    return false;
+  }
+
+  /** One append each, until the line has had half of the largest: a full one is mostly a little short of that. */
+  #serve(way: Way, line: Line): void {
+    const bytesEnd = way.madeBytes + this.#tuning.messageBytesMax / 2;
+    for (const [replica, to] of line) {
+      line.delete(replica);
+      this.#isCalled = true;
+      this.#act(replica, () => replica.raft.resumeAppends(to));
+      this.#isCalled = false;
+      if (way.madeBytes >= bytesEnd) return;
+    }
+  }
+
+  #hasRoom(way: Way, store: StoreId): boolean {
+    if (this.#rare.take('link-backed-up')) return false;
+    way.queuedBytes ??= this.#links.queuedBytes(store, Lane.consensus);
+    return way.queuedBytes + way.madeBytes < this.#tuning.linkBacklogBytes;
+  }
+
+  #way(store: StoreId): Way {
+    let way = this.#ways.get(store);
+    if (way === undefined) {
+      way = { queuedBytes: undefined, madeBytes: 0, current: new Map(), behind: new Map() };
+      this.#ways.set(store, way);
+    }
+    return way;
+  }
+}
+
+function isAwaited({ current, behind }: Way): boolean {
+  return current.size > 0 || behind.size > 0;
+}
