@@ -1,0 +1,55 @@
+import { utf8Decode } from '@flotilla/base';
+import { Status, sessionLimits, writeWait } from '@flotilla/wire';
+import { expect, test } from 'vitest';
+import type { Action } from '../testing/fake-store.ts';
+import { Harness } from '../testing/harness.ts';
+
+// Writes that a moving shard holds back: why they keep their numbers, and what that costs (decision 48).
+
+const THROTTLED: Action = { result: (out) => writeWait(out, Status.throttled, 100) };
+
+test('a write that was held back is applied once although its frame comes again and is let through', () => {
+  const harness = new Harness({ shards: 1, stores: ['s1'], groups: [1] }).warm();
+  const store = harness.cluster.store('s1');
+  const receive = store.onMessage.bind(store);
+  let again: (() => void) | undefined;
+  store.onMessage = (end, bytes) => {
+    again ??= () => receive(end, bytes);
+    receive(end, bytes);
+  };
+  store.script = () => THROTTLED;
+  const write = harness.append('a', 'x');
+  harness.time.advance(50);
+  store.script = () => 'serve';
+  again?.();
+  harness.time.advance(1_000);
+  expect(write.end).toBe('ok');
+  expect(harness.cluster.writes.length).toBe(3);
+  const records = [...(harness.cluster.shards[0]?.records.values() ?? [])];
+  expect(records.map(({ value }) => utf8Decode(value))).toEqual(['x']);
+});
+
+test('while writes to one shard are held back again and again, other shards get about a window of writes a second', () => {
+  const harness = new Harness({ shards: 2, stores: ['s1'], groups: [1, 2] }).warm();
+  const [slow, fast] = [harness.cluster.keyIn(0), harness.cluster.keyIn(1)];
+  harness.cluster.store('s1').script = (seen) => (seen.gid === 1 ? THROTTLED : 'serve');
+  let written = 0;
+  const write = (): void => {
+    harness.write(fast).onSettled = () => {
+      written++;
+      write();
+    };
+  };
+  for (let caller = 0; caller < 128; caller++) write();
+  harness.time.advance(200);
+  const freePerSecond = written * 5;
+  written = 0;
+  for (let ms = 0; ms < 5_000; ms += 10) {
+    harness.write(slow);
+    harness.time.advance(10);
+  }
+  const heldPerSecond = written / 5;
+  expect(freePerSecond).toBeGreaterThan(5 * sessionLimits.window);
+  expect(heldPerSecond).toBeGreaterThan(sessionLimits.window);
+  expect(heldPerSecond).toBeLessThan(2 * sessionLimits.window);
+});
