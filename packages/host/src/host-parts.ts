@@ -208,6 +208,14 @@ export class HostParts {
     };
   }
 
+  /** What that store said over a link that is gone, and what waited for that link, counts no more. */
+  forget(storeId: StoreId): void {
+    this.handAway.dropped(storeId);
+    this.room.dropped(storeId);
+    this.outbox.drop(storeId);
+    this.pacer.drop(storeId);
+  }
+
   /** A turn left something to the next one. */
   wantsAnotherTurn(): boolean {
     return this.reads.hasMore || this.mail.hasMore || this.rare.take('turn-once-more');

@@ -298,10 +298,7 @@ export class Host {
   #peerDown(storeId: StoreId): void {
     if (this.#stopped) return;
     this.#peers.delete(storeId);
-    this.#parts.handAway.dropped(storeId);
-    this.#parts.room.dropped(storeId);
-    this.#parts.outbox.drop(storeId);
-    this.#parts.pacer.drop(storeId);
+    this.#parts.forget(storeId);
     this.#bulkDown(storeId);
     this.#parts.failover.dropped(storeId, this.#parts.shelf.all());
     for (const replica of this.#parts.shelf.all()) {
