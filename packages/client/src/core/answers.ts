@@ -226,13 +226,14 @@ export class Answers implements BatchOwner {
 
   /**
    * The session was opened by a clock that was ahead of the shard's time. That may be a moment, or hours: after some
-   * attempts the write takes another session, unless an attempt before may have been executed under this one.
+   * attempts later writes take another session. This one keeps its number, since the refusal does not last:
+   *
+   * 1. Number 7 is refused, and goes again as number 1 of a new session, which is executed.
+   * 2. The time of the shard reaches the old session, and a late copy of number 7 is executed, too.
    */
   #sessionFromAhead(operation: WriteOperation): void {
-    if (operation.session === undefined || operation.doubtful) return;
-    if (operation.sessionPauses++ < SESSION_PAUSES_MAX) return;
-    operation.session.isRefused = true;
-    this.#dispatcher.forgetSession(operation);
+    if (operation.session !== undefined && operation.sessionPauses++ >= SESSION_PAUSES_MAX)
+      operation.session.isRefused = true;
   }
 
   #sessionExpired(operation: WriteOperation): void {

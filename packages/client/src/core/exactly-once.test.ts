@@ -216,7 +216,7 @@ test('after SessionExpired a write that was surely not executed goes on under a 
   expect(new Set(attempts(harness, 'a').map((name) => name.split('/')[0])).size).toBe(2);
 });
 
-test('a session that a clock far ahead has opened is given up after some attempts', () => {
+test('a session that a clock far ahead has opened is given up after some attempts, but not by a write that has its number', () => {
   const harness = new Harness({ groups: [1], stores: ['s1'] }).warm();
   let first = '';
   harness.cluster.store('s1').script = (seen) => {
@@ -225,10 +225,11 @@ test('a session that a clock far ahead has opened is given up after some attempt
     return seen.session === first ? { result: answers.badSession } : 'serve';
   };
   const write = harness.append('a', 'x', 5000);
-  harness.time.advance(5000);
-  expect(write.end).toBe('ok');
-  expect(new Set(attempts(harness, 'a').map((name) => name.split('/')[0])).size).toBe(2);
-  expect(value(harness, 'a')).toBe('x');
+  harness.time.advance(2000);
+  const later = harness.append('b', 'x', 1000);
+  harness.time.advance(4000);
+  expect([write.end, later.end]).toEqual(['deadline/not-applied', 'ok']);
+  expect(new Set(attempts(harness, 'a')).size).toBe(1);
 });
 
 test('after SessionExpired a write in doubt ends with an unknown outcome and is not sent again (C2)', () => {
