@@ -54,6 +54,19 @@ export interface ScanObservation {
   readonly respondedMs?: number;
 }
 
+/**
+ * Whether a store lists `key` after `other`: by their bytes in UTF-8, which is by code points. `>` goes by UTF-16,
+ * where a character beyond U+FFFF comes before U+E000. Nothing is encoded, since the simulator asks this often.
+ */
+export function isAfter(key: string, other: string): boolean {
+  const shorter = Math.min(key.length, other.length);
+  for (let at = 0; at < shorter; at++) {
+    if (key.charCodeAt(at) !== other.charCodeAt(at))
+      return (key.codePointAt(at) as number) > (other.codePointAt(at) as number);
+  }
+  return key.length > other.length;
+}
+
 export function isUnknown(operation: Operation): boolean {
   return operation.outcome.kind === 'unknown' || operation.respondedAt === undefined;
 }
@@ -145,7 +158,7 @@ export function byKey(
     const records = new Map(scan.records.map((record) => [record.key, record]));
     for (const [key, list] of keys) {
       if (!key.startsWith(scan.prefix)) continue;
-      if (scan.limited && (last === undefined || key > last)) continue;
+      if (scan.limited && (last === undefined || isAfter(key, last))) continue;
       const record = records.get(key);
       list.push({
         client: `${scan.client} (scan)`,

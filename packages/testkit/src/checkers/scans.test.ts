@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { ScanObservation } from './history.ts';
+import { byKey, isAfter, type ScanObservation } from './history.ts';
 import { parseHistory } from './history-text.ts';
 import { checkScans } from './scans.ts';
 
@@ -60,5 +60,34 @@ describe('scans', () => {
   ];
   test.each(bad)('%s', (_title, observation, message) => {
     expect(() => checkScans(writes, [observation])).toThrow(message);
+  });
+});
+
+describe('keys beyond ASCII', () => {
+  const wide = parseHistory(`
+    a> put x！ 1
+    a< ok
+    a> put x😀 2
+    a< ok
+  `);
+
+  test('are in the order of their bytes, as in a store', () => {
+    const keys = ['', 'x', 'xa', 'xé', 'x\ud7ff', 'x\ue000', 'x！', 'x😀', 'x😀a', 'x😁', 'x\u{10ffff}', 'y'];
+    for (const key of keys) {
+      const before = keys.filter((other) => Buffer.compare(Buffer.from(key), Buffer.from(other)) > 0);
+      expect(keys.filter((other) => isAfter(key, other))).toEqual(before);
+    }
+  });
+
+  test('must be listed in that order', () => {
+    checkScans(wide, [scan('x！ x😀')]);
+    expect(() => checkScans(wide, [scan('x😀 x！')])).toThrow('x！ comes after x😀');
+  });
+
+  test('are cut off by a limit in that order', () => {
+    const first = scan('x！', { limited: true });
+    checkScans(wide, [first]);
+    expect(byKey(wide, [first]).get('x😀')).toHaveLength(1);
+    expect(() => checkScans(wide, [scan('x😀', { limited: true })])).toThrow('x！ is missing');
   });
 });

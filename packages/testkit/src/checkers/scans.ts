@@ -1,5 +1,12 @@
 import { CheckFailure } from './failure.ts';
-import { isUnknown, mayChange, type Operation, operationWords, type ScanObservation } from './history.ts';
+import {
+  isAfter,
+  isUnknown,
+  mayChange,
+  type Operation,
+  operationWords,
+  type ScanObservation,
+} from './history.ts';
 
 /** What may have changed one key: whatever may have put something there, and whatever may have taken it away. */
 interface Writes {
@@ -36,14 +43,14 @@ function checkScan(scan: ScanObservation, writes: ReadonlyMap<string, Writes>): 
   for (const { key } of scan.records) {
     if (!key.startsWith(scan.prefix)) fail(`${key} is not in its range`);
     if (last !== undefined && key === last) fail(`${key} is listed twice`);
-    if (last !== undefined && key < last) fail(`${key} comes after ${last}`);
+    if (last !== undefined && isAfter(last, key)) fail(`${key} comes after ${last}`);
     last = key;
     if (!writes.has(key)) fail(`${key} was never written`);
   }
   const listed = new Set(scan.records.map((record) => record.key));
   for (const [key, ofKey] of writes) {
     if (!key.startsWith(scan.prefix)) continue;
-    if (scan.limited && (last === undefined || key > last)) continue;
+    if (scan.limited && (last === undefined || isAfter(key, last))) continue;
     if (listed.has(key)) {
       if (surelyAbsent(ofKey, scan))
         fail(`${key} was absent all the while`, ofKey.removals.slice(-6).map(operationWords));
