@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import type { CommandSpec } from '../program.ts';
-import { bytesOfHex, bytesOfText, jsonField, shown } from '../text/bytes.ts';
+import { bytesOfArgument, jsonField, shown } from '../text/bytes.ts';
 import { configJson, configLines, summaryLine } from '../text/config.ts';
 import { gidOf, groupsOf, numberOf, storeIdOf } from './arguments.ts';
 import { planOption, tellChange } from './change.ts';
@@ -81,7 +81,7 @@ const where: CommandSpec = {
     const { output } = context;
     const text = args[0] as string;
     const hex = options.hex === true;
-    const key = hex ? bytesOfHex(text, 'the key') : bytesOfText(text, 'the key');
+    const key = bytesOfArgument(text, 'the key', hex);
     const database = await context.database();
     const { shard, gid, epoch, leader, replicas, configNumber } = await database.where(key);
     if (output.json) {

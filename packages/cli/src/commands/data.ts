@@ -4,12 +4,12 @@ import type { WriteConditions } from '../database.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import type { CommandSpec, Context, Options } from '../program.ts';
 import { readAll } from '../stdin.ts';
-import { bytesOfHex, bytesOfText, hexOf, jsonField, jsonRecord, shown } from '../text/bytes.ts';
+import { bytesOfArgument, hexOf, jsonField, jsonRecord, shown } from '../text/bytes.ts';
 
 /** Commands on single keys. */
 
 function bytesOf(text: string, what: string, options: Options): Uint8Array {
-  return options.hex === true ? bytesOfHex(text, what) : bytesOfText(text, what);
+  return bytesOfArgument(text, what, options.hex === true);
 }
 
 function keyOf(args: readonly string[], options: Options): Uint8Array {

@@ -1,7 +1,7 @@
 import type { Output } from '../output.ts';
 import type { CommandSpec } from '../program.ts';
 import { inputBytes, openInput } from '../stdin.ts';
-import { bytesOfHex, bytesOfText, jsonField } from '../text/bytes.ts';
+import { bytesOfArgument, jsonField } from '../text/bytes.ts';
 import { Progress } from '../text/progress.ts';
 import { bytesText, countText, plural, timeText } from '../text/table.ts';
 import { readLines } from '../transfer/line-reader.ts';
@@ -97,8 +97,7 @@ const dump: CommandSpec = {
   },
   async run(context, args, options) {
     const { output, globals } = context;
-    const text = args[0] ?? '';
-    const prefix = options.hex === true ? bytesOfHex(text, 'the prefix') : bytesOfText(text, 'the prefix');
+    const prefix = bytesOfArgument(args[0] ?? '', 'the prefix', options.hex === true);
     const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : LOAD_TIMEOUT_MS);
     for await (const { key, value } of database.scan({ prefix }, globals.read)) {
       if (output.closed) break;

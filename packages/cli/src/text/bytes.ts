@@ -42,6 +42,21 @@ export function bytesOfText(text: string, what: string): Uint8Array {
   return encoder.encode(text);
 }
 
+/**
+ * A key or value from the command line. Node has put U+FFFD for whatever was no UTF-8 there, and the bytes are lost:
+ * taking that character would make one key of many.
+ */
+export function bytesOfArgument(text: string, what: string, hex: boolean): Uint8Array {
+  if (hex) return bytesOfHex(text, what);
+  if (text.includes('\ufffd')) {
+    throw new CommandFailure(
+      `${what} is not UTF-8, or contains U+FFFD, which an argument has in place of such bytes: ` +
+        'write the arguments in hexadecimal with --hex, or give put and append their value with --file',
+    );
+  }
+  return bytesOfText(text, what);
+}
+
 export interface RecordLike {
   readonly key: Uint8Array;
   readonly value: Uint8Array;

@@ -1,0 +1,40 @@
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { Database } from './database.ts';
+import { inputOf, runHere } from './testing/run-here.ts';
+
+// Whole commands, with a stand-in for the cluster.
+
+const put = vi.fn<Database['put']>();
+const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
+const record = (key: string): string => JSON.stringify({ key, value: 'v' });
+
+beforeEach(() => {
+  put.mockReset().mockResolvedValue({ version: 1 });
+  vi.spyOn(Database, 'open').mockResolvedValue({ put, close: async () => {} } as unknown as Database);
+});
+
+afterEach(() => {
+  vi.restoreAllMocks();
+});
+
+describe('U+FFFD, which Node puts for bytes that are no UTF-8,', () => {
+  test.each([
+    [['put', 'caf\ufffd', 'v'], 'the key'],
+    [['put', 'k', 'caf\ufffd'], 'the value'],
+    [['cas', 'k', 'caf\ufffd', 'v'], 'the expected value'],
+    [['scan', 'caf\ufffd'], 'the prefix'],
+    [['dump', 'caf\ufffd'], 'the prefix'],
+    [['where', 'caf\ufffd'], 'the key'],
+  ])('is refused in %j before the cluster is asked', async (argv, what) => {
+    const { code, err } = await runHere(argv);
+    expect(err).toMatch(new RegExp(`^error: ${what} is not UTF-8.*--hex.*--file`));
+    expect(code).toBe(1);
+    expect(Database.open).not.toHaveBeenCalled();
+  });
+
+  test('is a character like any other in hexadecimal and in the lines of load', async () => {
+    await runHere(['put', 'efbfbd', '00', '--hex']);
+    await runHere(['load', '-'], { stdin: inputOf([record('\ufffd')]) });
+    expect(put.mock.calls.map(([key]) => key)).toEqual([bytes('\ufffd'), bytes('\ufffd')]);
+  });
+});
