@@ -38,3 +38,8 @@ describe('U+FFFD, which Node puts for bytes that are no UTF-8,', () => {
     expect(put.mock.calls.map(([key]) => key)).toEqual([bytes('\ufffd'), bytes('\ufffd')]);
   });
 });
+
+test('cas gives the key the time to live that it is told', async () => {
+  expect((await runHere(['cas', 'lock', 'me', 'me', '--ttl', '30s'])).code).toBe(0);
+  expect(put).toHaveBeenCalledWith(bytes('lock'), bytes('me'), { ifValue: bytes('me'), ttl: 30_000 });
+});

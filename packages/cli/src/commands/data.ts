@@ -178,14 +178,19 @@ const incr: CommandSpec = {
 const cas: CommandSpec = {
   usage: 'cas <key> <expected> <new>',
   summary: 'replace a value if it is the expected one; exits 1 if it is not',
-  examples: ['cas greeting hello goodbye', 'cas lock "" me --json'],
-  options: hexOption,
+  // The second one renews a lock. To take one is `put --if-absent --ttl`: an absent key has no value to expect.
+  examples: ['cas greeting hello goodbye', 'cas lock me me --ttl 30s'],
+  options: (command) => {
+    hexOption(command);
+    command.option('--ttl <time>', 'remove the key after this time; without this it no longer expires');
+  },
   async run(context, args, options) {
     const key = keyOf(args, options);
     const expected = bytesOf(args[1] ?? '', 'the expected value', options);
     const value = bytesOf(args[2] ?? '', 'the new value', options);
+    const conditions = { ...conditionsOf(options), ifValue: expected };
     const database = await context.database();
-    await changed(context, key, options, await database.put(key, value, { ifValue: expected }));
+    await changed(context, key, options, await database.put(key, value, conditions));
   },
 };
 
