@@ -21,5 +21,7 @@ restartForStore(process);
 enableCompileCache();
 
 const { run } = await import('./program.ts');
-const { stdin, stdout, stderr, env } = process;
+const { writingAll } = await import('./output.ts');
+const { stdin, stderr, env } = process;
+const stdout = writingAll(process.stdout);
 process.exit(await run(process.argv.slice(2), { stdin, stdout, stderr, environment: env }));

@@ -1,4 +1,6 @@
-import type { Writable } from 'node:stream';
+import { writeFileSync } from 'node:fs';
+import { Socket } from 'node:net';
+import { Writable } from 'node:stream';
 
 /** Enough to make system calls rare, little enough to feel immediate. */
 const CHUNK_BYTES = 32 * 1024;
@@ -18,6 +20,25 @@ export interface Terminal {
   readonly columns: number;
   readonly rows: number;
   write(text: string): void;
+}
+
+/**
+ * Standard output that writes all or fails. Terminals and pipes do; Node's stream for a file does not look how much
+ * was written, and a disk that fills takes a part without an error.
+ */
+export function writingAll(stdout: Writable & { readonly fd: number }): OutputOptions['stdout'] {
+  if (stdout instanceof Socket) return stdout;
+  return new Writable({
+    write(chunk: Buffer, _encoding, done) {
+      try {
+        // Goes on after a short write, and so meets the error.
+        writeFileSync(stdout.fd, chunk);
+      } catch (error) {
+        return done(error as Error);
+      }
+      done();
+    },
+  });
 }
 
 /**

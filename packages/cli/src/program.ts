@@ -23,14 +23,14 @@ import {
   QuietExit,
 } from './failure.ts';
 import { addGlobals, type Globals, readGlobals } from './globals.ts';
-import { Output } from './output.ts';
+import { Output, type OutputOptions } from './output.ts';
 import { version } from './version.ts';
 
 /** The command line: which commands there are, how they are run, and how everything that fails is told. */
 
 export interface Io {
   readonly stdin: NodeJS.ReadStream;
-  readonly stdout: NodeJS.WriteStream;
+  readonly stdout: OutputOptions['stdout'];
   readonly stderr: NodeJS.WriteStream;
   readonly environment: Readonly<Record<string, string | undefined>>;
 }
