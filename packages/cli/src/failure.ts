@@ -79,6 +79,7 @@ function isCoded(error: unknown): error is Coded {
 }
 
 const CONFLICT = 'FLOTILLA_CONFLICT';
+const OUTPUT = 'FLOTILLA_OUTPUT';
 
 /** Codes that say: nobody was able to answer. Any other one is a refusal. */
 const unavailableCodes: readonly string[] = [
@@ -103,11 +104,16 @@ const systemAdvice: Readonly<Record<string, string>> = {
   ENOSPC: 'the disk is full',
 };
 
-/** What was printed went into a file or a program that did not take all of it. */
+/**
+ * A command succeeded, and what it printed went into a file or a program that did not take all of it. Of the two
+ * outcomes that programs know, only `unknown` keeps them from making its change a second time.
+ */
 export function outputFailure(error: NodeJS.ErrnoException): CommandFailure {
   const why = systemAdvice[error.code ?? ''] ?? error.message;
-  const message = `the output is not complete: ${why} (${error.code}); what was printed so far is no whole result`;
-  return new CommandFailure(message, ExitCode.refused, 'FLOTILLA_FILE');
+  const message =
+    `the output is not complete: ${why} (${error.code}); what was printed so far is no whole result. ` +
+    'Only printing failed: if the command changes something, that is done, so do not repeat it';
+  return new CommandFailure(message, ExitCode.refused, OUTPUT, { retry: 'never', outcome: 'unknown' });
 }
 
 export function failureOf(error: unknown): Failure {
@@ -137,6 +143,7 @@ export function failureOf(error: unknown): Failure {
 }
 
 export function failureText({ report }: Failure): string {
-  const doubt = report.outcome === 'unknown' ? '\nIt is not known whether the change took effect.' : '';
+  const isInDoubt = report.outcome === 'unknown' && report.code !== OUTPUT;
+  const doubt = isInDoubt ? '\nIt is not known whether the change took effect.' : '';
   return `error: ${report.message}${doubt}`;
 }

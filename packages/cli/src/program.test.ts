@@ -1,3 +1,4 @@
+import { Writable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { Database } from './database.ts';
 import { inputOf, runHere } from './testing/run-here.ts';
@@ -42,4 +43,13 @@ describe('U+FFFD, which Node puts for bytes that are no UTF-8,', () => {
 test('cas gives the key the time to live that it is told', async () => {
   expect((await runHere(['cas', 'lock', 'me', 'me', '--ttl', '30s'])).code).toBe(0);
   expect(put).toHaveBeenCalledWith(bytes('lock'), bytes('me'), { ifValue: bytes('me'), ttl: 30_000 });
+});
+
+test('a write whose answer cannot be printed is not told as one that did not happen', async () => {
+  const full = Object.assign(new Error('no space'), { code: 'ENOSPC' });
+  const fullDisk = () => new Writable({ write: (_chunk, _encoding, done) => done(full) });
+  const { code, err } = await runHere(['put', 'k', 'v', '--json'], { stdout: fullDisk() });
+  expect([code, JSON.parse(err).error]).toMatchObject([1, { retry: 'never', outcome: 'unknown' }]);
+  const plain = await runHere(['put', 'k', 'v'], { stdout: fullDisk() });
+  expect(plain.err).toMatch(/the disk is full .* that is done, so do not repeat it\n$/);
 });
