@@ -55,6 +55,7 @@ export class Output {
   #pendingBytes = 0;
   #closed = false;
   #failure: Error | undefined;
+  #lastNote: Promise<void> = Promise.resolve();
 
   constructor(options: OutputOptions) {
     this.json = options.json;
@@ -138,11 +139,16 @@ export class Output {
 
   /** For people: warnings, progress, summaries. Never part of the result. */
   note(text: string): void {
-    this.#stderr.write(`${text}\n`);
+    this.draw(`${text}\n`);
   }
 
   /** Raw text for a line that is drawn again and again. */
   draw(text: string): void {
-    this.#stderr.write(text);
+    this.#lastNote = new Promise((resolve) => this.#stderr.write(text, () => resolve()));
+  }
+
+  /** Resolves when all notes so far were handed over, or their reader is gone. Until then they are in memory only. */
+  notesTaken(): Promise<void> {
+    return this.#lastNote;
   }
 }

@@ -16,6 +16,7 @@ beforeEach(() => {
 
 afterEach(() => {
   vi.restoreAllMocks();
+  vi.useRealTimers();
 });
 
 describe('U+FFFD, which Node puts for bytes that are no UTF-8,', () => {
@@ -52,4 +53,42 @@ test('a write whose answer cannot be printed is not told as one that did not hap
   expect([code, JSON.parse(err).error]).toMatchObject([1, { retry: 'never', outcome: 'unknown' }]);
   const plain = await runHere(['put', 'k', 'v'], { stdout: fullDisk() });
   expect(plain.err).toMatch(/the disk is full .* that is done, so do not repeat it\n$/);
+});
+
+describe('standard error', () => {
+  /** Takes one write in each turn of the event loop. */
+  class SlowReader extends Writable {
+    readonly lines: string[] = [];
+    queuedBytesMax = 0;
+
+    override _write(chunk: Buffer, _encoding: string, done: () => void): void {
+      setImmediate(() => {
+        this.queuedBytesMax = Math.max(this.queuedBytesMax, this.writableLength);
+        this.lines.push(String(chunk));
+        done();
+      });
+    }
+  }
+
+  test('that is read slowly gets every line before the command ends, and few wait in memory', async () => {
+    const stderr = new SlowReader();
+    const stdin = inputOf(Array.from({ length: 500 }, () => 'nonsense'));
+    await runHere(['load', '-', '--continue-on-error'], { stdin, stderr });
+    expect(stderr.lines).toHaveLength(501);
+    expect(stderr.lines.at(-1)).toMatch(/^error: 500 lines of standard input could not be stored/);
+    expect(stderr.queuedBytesMax).toBeLessThan(1_000);
+  });
+
+  test('whose reader is gone keeps no command from ending', async () => {
+    const stderr = new Writable({ write: (_chunk, _encoding, done) => done(new Error('EPIPE')) });
+    const stdin = inputOf(['nonsense', 'nonsense', record('a')]);
+    const { code, out } = await runHere(['load', '-', '--continue-on-error'], { stdin, stderr });
+    expect([code, out]).toEqual([1, expect.stringMatching(/^stored 1 record /)]);
+  });
+
+  test('that nobody reads keeps no store from ending', async () => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    const stderr = new Writable({ write: () => void setImmediate(() => vi.runAllTimers()) });
+    expect((await runHere(['--json', 'store', '--no-such-flag'], { stderr })).code).toBe(1);
+  });
 });

@@ -60,6 +60,10 @@ export type Options = Readonly<Record<string, unknown>>;
 
 const EXIT_CODES = 'Exit codes: 0 done, 1 wrong usage or refused, 2 cluster degraded, 3 unavailable.';
 
+/** Commands that run unattended: whoever restarts them waits for their end, and may never read what they say. */
+const SERVICES: readonly (string | undefined)[] = ['store', 'dev'];
+const SERVICE_NOTES_WAIT_MS = 1_000;
+
 const specs: readonly CommandSpec[] = [
   devCommand,
   storeCommand,
@@ -81,15 +85,29 @@ export async function run(argv: readonly string[], io: Io): Promise<number> {
   const json = wantsJson(argv);
   const output = new Output({ json, stdout: io.stdout, stderr: io.stderr });
   let exitCode: number = ExitCode.done;
+  let program: Command | undefined;
   try {
-    const program = await build(argv, io, output);
+    program = await build(argv, io, output);
     await program.parseAsync([...argv], { from: 'user' });
   } catch (error) {
     exitCode = report(error, output);
   }
   await output.flush();
-  if (output.failure === undefined || exitCode !== ExitCode.done) return exitCode;
-  return tell(failureOf(outputFailure(output.failure)), output);
+  if (output.failure !== undefined && exitCode === ExitCode.done)
+    exitCode = tell(failureOf(outputFailure(output.failure)), output);
+  const taken = output.notesTaken();
+  await (SERVICES.includes(program?.args[0]) ? atMost(SERVICE_NOTES_WAIT_MS, taken) : taken);
+  return exitCode;
+}
+
+function atMost(ms: number, work: Promise<void>): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, ms);
+    void work.then(() => {
+      clearTimeout(timer);
+      resolve();
+    });
+  });
 }
 
 /** Known before anything is parsed, since a failure to parse is told in the same form. */

@@ -30,9 +30,10 @@ class Failures {
     this.#beforeTelling = beforeTelling;
   }
 
-  add(line: number, message: string): void {
+  add(line: number, message: string): Promise<void> {
     if (this.#immediate) this.#tell(line, message);
     else this.#kept.push({ line, message });
+    return this.#output.notesTaken();
   }
 
   tellRest(): void {

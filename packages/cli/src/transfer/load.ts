@@ -16,8 +16,8 @@ export interface LoadOptions {
   readonly continueOnError: boolean;
   readonly writesMax?: number;
   readonly bytesMax?: number;
-  /** A line that was not stored, as soon as that is known. */
-  readonly onFailure: (line: number, message: string) => void;
+  /** A line that was not stored, as soon as that is known. Awaited, so that a slow reader of these slows the load. */
+  readonly onFailure: (line: number, message: string) => Promise<void>;
   readonly onProgress: (stored: number, endOffset: number) => void;
   /** True to stop early, e.g. after Ctrl-C. */
   readonly stopped?: () => boolean;
@@ -51,9 +51,9 @@ export async function loadLines(
   let writeFailure: Failure | undefined;
   let wake: (() => void) | undefined;
 
-  const fail = (line: number, message: string): void => {
+  const fail = (line: number, message: string): Promise<void> => {
     failed += 1;
-    options.onFailure(line, message);
+    return options.onFailure(line, message);
   };
   const mustStop = (): boolean => (failed > 0 && !options.continueOnError) || options.stopped?.() === true;
   const someWriteEnded = (): Promise<void> =>
@@ -70,7 +70,7 @@ export async function loadLines(
     } catch (error) {
       const failure = failureOf(error);
       if (writeFailure === undefined || failure.report.outcome === 'unknown') writeFailure = failure;
-      fail(line, failure.report.message);
+      await fail(line, failure.report.message);
     }
     inFlight.delete(name);
     bytesInFlight -= size;
@@ -90,7 +90,7 @@ export async function loadLines(
       if (line.text === undefined) throw new Error(line.fault);
       record = parseRecordLine(line.text);
     } catch (error) {
-      fail(line.number, (error as Error).message);
+      await fail(line.number, (error as Error).message);
       continue;
     }
     const name = Buffer.from(record.key).toString('latin1');

@@ -117,7 +117,7 @@ async function load(store: Store, lines: readonly string[], options: Partial<Loa
   const failures: string[] = [];
   const summary = await loadLines(readLines(chunksOf(`${lines.join('\n')}\n`)), store, {
     continueOnError: false,
-    onFailure: (line, message) => failures.push(`${line}: ${message}`),
+    onFailure: async (line, message) => void failures.push(`${line}: ${message}`),
     onProgress: () => {},
     ...options,
   });
@@ -183,7 +183,7 @@ describe('load', () => {
     };
     const lines = [line('a', '1'), line('b', '2'), line('c', '3')].join('\n');
     const put = async (key: Uint8Array) => Promise.reject(errors[text(key)]);
-    const options = { continueOnError: true, onFailure: () => {}, onProgress: () => {} };
+    const options = { continueOnError: true, onFailure: async () => {}, onProgress: () => {} };
     const summary = await loadLines(readLines(chunksOf(lines)), { put }, options);
     const { exitCode, report } = failureOf(loadFailure('a file', summary, true));
     expect(exitCode).toBe(ExitCode.unavailable);
