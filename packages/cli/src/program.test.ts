@@ -1,4 +1,5 @@
 import { Writable } from 'node:stream';
+import { OverloadedError, UnavailableError } from '@flotilla/client';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { Database } from './database.ts';
 import { inputOf, runHere } from './testing/run-here.ts';
@@ -91,4 +92,25 @@ describe('standard error', () => {
     const stderr = new Writable({ write: () => void setImmediate(() => vi.runAllTimers()) });
     expect((await runHere(['--json', 'store', '--no-such-flag'], { stderr })).code).toBe(1);
   });
+});
+
+describe('a load that ends early', () => {
+  test.each([new UnavailableError('no leader'), new OverloadedError('the disk is full')])(
+    'does so at "$message" even if told to go on, and names the line to go on with',
+    async (outage) => {
+      put.mockResolvedValueOnce({ version: 1 });
+      put.mockImplementation(() => new Promise((_resolve, reject) => setImmediate(reject, outage)));
+      const records = Array.from({ length: 5_000 }, (_, at) => record(`k${at}`));
+      const stdin = inputOf(['nonsense', ...records]);
+      const { code, out, err } = await runHere(['load', '-', '--continue-on-error', '--json'], { stdin });
+      expect([code, JSON.parse(out)]).toMatchObject([3, { stored: 1, complete: false, resumeLine: 3 }]);
+      expect(put.mock.calls.length).toBeLessThan(records.length);
+      const told = err
+        .trimEnd()
+        .split('\n')
+        .map((line) => JSON.parse(line));
+      expect(told.map(({ line }) => line)).toEqual([1, 3, 4, 5, undefined]);
+      expect(told.at(-1).error.message).toContain('Line 3 is the first that is not known to be stored');
+    },
+  );
 });

@@ -12,27 +12,25 @@ import { loadFailure, loadLines } from '../transfer/load.ts';
 /** A long job should outlive an election or the restart of a store. */
 const LOAD_TIMEOUT_MS = 30_000;
 
-/** Lines told of a load that ends at its first failure; what else was on its way tells nothing new. */
+/** Lines told of a failure that ends a load; what else was on its way tells nothing new. */
 const FAILURES_TOLD = 3;
 
 /** Tells failed lines: each at once when the load goes on, else the first ones, in order, at the end. */
 class Failures {
   readonly #output: Output;
   readonly #file: string;
-  readonly #immediate: boolean;
   readonly #beforeTelling: () => void;
   #kept: { readonly line: number; readonly message: string }[] = [];
 
-  constructor(output: Output, file: string, immediate: boolean, beforeTelling: () => void) {
+  constructor(output: Output, file: string, beforeTelling: () => void) {
     this.#output = output;
     this.#file = file;
-    this.#immediate = immediate;
     this.#beforeTelling = beforeTelling;
   }
 
-  add(line: number, message: string): Promise<void> {
-    if (this.#immediate) this.#tell(line, message);
-    else this.#kept.push({ line, message });
+  add(line: number, message: string, endsLoad: boolean): Promise<void> {
+    if (endsLoad) this.#kept.push({ line, message });
+    else this.#tell(line, message);
     return this.#output.notesTaken();
   }
 
@@ -56,7 +54,10 @@ const load: CommandSpec = {
   summary: 'store the records of a file with lines {"key": …, "value": …}; - is standard input',
   examples: ['load records.jsonl', 'load - --continue-on-error'],
   options: (command) => {
-    command.option('--continue-on-error', 'go on after a line that cannot be stored');
+    command.option(
+      '--continue-on-error',
+      'go on after a bad line; a cluster that is unavailable or full still ends the load',
+    );
   },
   async run(context, args, options) {
     const { output, globals, io } = context;
@@ -66,18 +67,19 @@ const load: CommandSpec = {
     const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : LOAD_TIMEOUT_MS);
     const progress = new Progress(output, 'records');
     const continueOnError = options.continueOnError === true;
-    const failures = new Failures(output, name, continueOnError, () => progress.clear());
+    const failures = new Failures(output, name, () => progress.clear());
     const summary = await loadLines(readLines(openInput(file, io)), database, {
       continueOnError,
-      onFailure: (line, message) => failures.add(line, message),
+      onFailure: (line, message, endsLoad) => failures.add(line, message, endsLoad),
       onProgress: (stored, endOffset) => progress.update(endOffset, total, stored),
     });
     failures.tellRest();
     progress.clear();
     const seconds = progress.elapsedMs / 1000;
-    const { stored, failed, bytes } = summary;
+    const { stored, failed, bytes, resumeLine } = summary;
     if (output.json) {
-      await output.value({ event: 'loaded', stored, failed, bytes, seconds, complete: summary.complete });
+      const complete = resumeLine === undefined;
+      await output.value({ event: 'loaded', stored, failed, bytes, seconds, complete, resumeLine });
     } else {
       const rate = `${countText(stored / Math.max(seconds, 0.001))}/s`;
       await output.line(
@@ -85,7 +87,7 @@ const load: CommandSpec = {
           (failed > 0 ? `; ${plural(failed, 'line')} failed` : ''),
       );
     }
-    if (failed > 0) throw loadFailure(name, summary, continueOnError);
+    if (failed > 0) throw loadFailure(name, summary);
   },
 };
 

@@ -1,4 +1,4 @@
-import { CommandFailure, type Failure, failureOf } from '../failure.ts';
+import { CommandFailure, ExitCode, type Failure, failureOf } from '../failure.ts';
 import { plural } from '../text/table.ts';
 import { parseRecordLine } from './json-line.ts';
 import type { Line } from './line-reader.ts';
@@ -8,16 +8,19 @@ import type { Line } from './line-reader.ts';
  * shows: a line waits for an earlier one with the same key, so that the last line of a key wins.
  */
 
+const TWICE = 'a record that is stored twice is stored once';
+
 export interface LoadTarget {
   put(key: Uint8Array, value: Uint8Array): Promise<unknown>;
 }
 
 export interface LoadOptions {
+  /** Of lines that are bad or refused. A cluster that takes no writes ends a load all the same. */
   readonly continueOnError: boolean;
   readonly writesMax?: number;
   readonly bytesMax?: number;
   /** A line that was not stored, as soon as that is known. Awaited, so that a slow reader of these slows the load. */
-  readonly onFailure: (line: number, message: string) => Promise<void>;
+  readonly onFailure: (line: number, message: string, endsLoad: boolean) => Promise<void>;
   readonly onProgress: (stored: number, endOffset: number) => void;
   /** True to stop early, e.g. after Ctrl-C. */
   readonly stopped?: () => boolean;
@@ -28,10 +31,15 @@ export interface LoadSummary {
   readonly failed: number;
   /** Keys and values of what was stored. */
   readonly bytes: number;
-  /** False when it ended at a failure or was stopped before the end of the stream. */
-  readonly complete: boolean;
-  /** The failure to end with, when a write (and not a line) was at fault: if one left doubt, such a one. */
+  /** Of a load that ended early: each line before this one was stored, or failed and was passed over. */
+  readonly resumeLine: number | undefined;
+  /** The failure to end with, when a write (and not a line) was at fault: the gravest one. */
   readonly writeFailure: Failure | undefined;
+}
+
+/** Doubt must be told, whatever else happened; then an outage says more than a refusal. */
+function gravity({ exitCode, report }: Failure): number {
+  return (exitCode === ExitCode.unavailable ? 1 : 0) + (report.outcome === 'unknown' ? 2 : 0);
 }
 
 export async function loadLines(
@@ -47,15 +55,20 @@ export async function loadLines(
   let failed = 0;
   let bytes = 0;
   let endOffset = 0;
-  let complete = true;
+  let resumeLine: number | undefined;
   let writeFailure: Failure | undefined;
   let wake: (() => void) | undefined;
 
-  const fail = (line: number, message: string): Promise<void> => {
-    failed += 1;
-    return options.onFailure(line, message);
+  const endAt = (line: number): void => {
+    resumeLine = Math.min(line, resumeLine ?? line);
   };
-  const mustStop = (): boolean => (failed > 0 && !options.continueOnError) || options.stopped?.() === true;
+  const fail = (line: number, message: string, isOutage = false): Promise<void> => {
+    const endsLoad = isOutage || !options.continueOnError;
+    failed += 1;
+    if (endsLoad) endAt(line);
+    return options.onFailure(line, message, endsLoad);
+  };
+  const mustStop = (): boolean => resumeLine !== undefined || options.stopped?.() === true;
   const someWriteEnded = (): Promise<void> =>
     new Promise((resolve) => {
       wake = resolve;
@@ -69,8 +82,8 @@ export async function loadLines(
       bytes += size;
     } catch (error) {
       const failure = failureOf(error);
-      if (writeFailure === undefined || failure.report.outcome === 'unknown') writeFailure = failure;
-      await fail(line, failure.report.message);
+      if (writeFailure === undefined || gravity(failure) > gravity(writeFailure)) writeFailure = failure;
+      await fail(line, failure.report.message, failure.exitCode === ExitCode.unavailable);
     }
     inFlight.delete(name);
     bytesInFlight -= size;
@@ -80,7 +93,7 @@ export async function loadLines(
 
   for await (const line of lines) {
     if (mustStop()) {
-      complete = false;
+      endAt(line.number);
       break;
     }
     endOffset = line.endOffset;
@@ -101,32 +114,33 @@ export async function loadLines(
       (inFlight.size > 0 && bytesInFlight + size > bytesMax);
     while (mustWait()) await someWriteEnded();
     if (mustStop()) {
-      complete = false;
+      endAt(line.number);
       break;
     }
     bytesInFlight += size;
     inFlight.set(name, write(name, line.number, record.key, record.value));
   }
   await Promise.all(inFlight.values());
-  if (failed > 0 && !options.continueOnError) complete = false;
-  return { stored, failed, bytes, complete, writeFailure };
+  return { stored, failed, bytes, resumeLine, writeFailure };
 }
 
 /** How a load of that name ends if lines failed: as its writes did, or else because of the lines. */
-export function loadFailure(
-  name: string,
-  { failed, writeFailure }: LoadSummary,
-  continueOnError: boolean,
-): CommandFailure {
+export function loadFailure(name: string, { failed, resumeLine, writeFailure }: LoadSummary): CommandFailure {
   const lines = `${plural(failed, 'line')} of ${name}`;
+  const howFar = resumeLine === undefined ? '' : `${resumeText(resumeLine)}. `;
   if (writeFailure === undefined) {
-    const advice = continueOnError
-      ? 'Correct these lines and load them again: a record that is stored twice is stored once'
-      : 'Correct the line and load the file again, or use --continue-on-error to store all others';
-    return new CommandFailure(`${lines} could not be stored. ${advice}`);
+    const advice =
+      resumeLine === undefined
+        ? `Correct these lines and load them again: ${TWICE}`
+        : 'Correct the line and load the file again, or use --continue-on-error to store all others';
+    return new CommandFailure(`${lines} could not be stored. ${howFar}${advice}`);
   }
   const { exitCode, report } = writeFailure;
   const what = report.outcome === 'unknown' ? 'may not have been stored' : 'could not be stored';
-  const advice = 'Load the file again when that is over: a record that is stored twice is stored once';
-  return new CommandFailure(`${lines} ${what}. ${advice}`, exitCode, report.code, report);
+  const advice = `Load the file again when that is over: ${TWICE}`;
+  return new CommandFailure(`${lines} ${what}. ${howFar}${advice}`, exitCode, report.code, report);
+}
+
+function resumeText(line: number): string {
+  return `Line ${line} is the first that is not known to be stored, unless an earlier one is named above`;
 }

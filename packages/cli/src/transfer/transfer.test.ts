@@ -131,7 +131,7 @@ describe('load', () => {
     const store = new Store();
     const lines = Array.from({ length: 500 }, (_, at) => line(`k${at}`, `v${at}`));
     const { summary } = await load(store, lines, { writesMax: 16 });
-    expect(summary).toMatchObject({ stored: 500, failed: 0, complete: true });
+    expect(summary).toMatchObject({ stored: 500, failed: 0, resumeLine: undefined });
     expect(store.values.size).toBe(500);
     expect(store.inFlightMax).toBe(16);
   });
@@ -161,7 +161,7 @@ describe('load', () => {
     const { summary, failures } = await load(store, [line('a', '1'), '', 'nonsense', line('b', '2')]);
     expect(failures).toHaveLength(1);
     expect(failures[0]).toMatch(/^3: not JSON/);
-    expect(summary).toMatchObject({ stored: 1, failed: 1, complete: false });
+    expect(summary).toMatchObject({ stored: 1, failed: 1, resumeLine: 3 });
     expect(store.values.has('b')).toBe(false);
   });
 
@@ -171,7 +171,7 @@ describe('load', () => {
     const lines = [line('a', '1'), 'nonsense', line('c', '3'), line('d', '4')];
     const { summary, failures } = await load(store, lines, { continueOnError: true });
     expect(failures.map((failure) => failure.slice(0, 2)).sort()).toEqual(['2:', '3:']);
-    expect(summary).toMatchObject({ stored: 2, failed: 2, complete: true });
+    expect(summary).toMatchObject({ stored: 2, failed: 2, resumeLine: undefined });
     expect(summary.writeFailure?.report.message).toContain('no c today');
   });
 
@@ -182,12 +182,15 @@ describe('load', () => {
       c: new OverloadedError('full again'),
     };
     const lines = [line('a', '1'), line('b', '2'), line('c', '3')].join('\n');
-    const put = async (key: Uint8Array) => Promise.reject(errors[text(key)]);
+    const put = (key: Uint8Array) =>
+      new Promise((_resolve, reject) => setImmediate(reject, errors[text(key)]));
     const options = { continueOnError: true, onFailure: async () => {}, onProgress: () => {} };
     const summary = await loadLines(readLines(chunksOf(lines)), { put }, options);
-    const { exitCode, report } = failureOf(loadFailure('a file', summary, true));
+    const { exitCode, report } = failureOf(loadFailure('a file', summary));
     expect(exitCode).toBe(ExitCode.unavailable);
     expect(report).toMatchObject({ code: 'FLOTILLA_DEADLINE', retry: 'backoff', outcome: 'unknown' });
-    expect(report.message).toMatch(/^3 lines of a file may not have been stored\. Load the file again/);
+    expect(report.message).toMatch(
+      /^3 lines of a file may not have been stored\. Line 1 .* Load the file again/,
+    );
   });
 });
