@@ -100,6 +100,7 @@ const systemAdvice: Readonly<Record<string, string>> = {
   ENOENT: 'there is no such file',
   EACCES: 'this user may not read it',
   EISDIR: 'it is a directory',
+  EIO: 'its disk or device failed',
   EFBIG: 'the file may not grow any more',
   ENOSPC: 'the disk is full',
 };

@@ -1,4 +1,4 @@
-import { Writable } from 'node:stream';
+import { PassThrough, Readable, Writable } from 'node:stream';
 import { OverloadedError, UnavailableError } from '@flotilla/client';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { Database } from './database.ts';
@@ -113,4 +113,56 @@ describe('a load that ends early', () => {
       expect(told.at(-1).error.message).toContain('Line 3 is the first that is not known to be stored');
     },
   );
+
+  /** Has these lines, and then neither more nor an end. */
+  function idleAfter(...lines: string[]): PassThrough {
+    const stdin = new PassThrough();
+    stdin.write(`${lines.join('\n')}\n`);
+    return stdin;
+  }
+
+  const soon = () => new Promise<{ version: number }>((resolve) => setImmediate(resolve, { version: 1 }));
+
+  test('at Ctrl-C waits for the writes on their way, and says how far it got', async () => {
+    put.mockImplementationOnce(soon).mockImplementationOnce(() => {
+      setImmediate(() => process.emit('SIGINT'));
+      return soon();
+    });
+    const stdin = idleAfter(record('a'), '', record('b'));
+    const { code, out, err } = await runHere(['load', '-', '--json'], { stdin });
+    expect([code, JSON.parse(out)]).toMatchObject([1, { stored: 2, complete: false, resumeLine: 4 }]);
+    expect(JSON.parse(err).error.message).toMatch(/^the load was stopped by a signal\. Line 4 is the first/);
+  });
+
+  test('at Ctrl-C does not count a line that was read and not yet sent', async () => {
+    put.mockImplementationOnce(() => {
+      setImmediate(() => process.emit('SIGINT'));
+      return soon();
+    });
+    const { out } = await runHere(['load', '-', '--json'], { stdin: idleAfter(record('a'), record('a')) });
+    expect(JSON.parse(out)).toMatchObject({ stored: 1, complete: false, resumeLine: 2 });
+  });
+
+  test('at an input that cannot be read blames the input, and says how far it got', async () => {
+    const stdin = new Readable({ read: () => {} });
+    stdin.push(`${record('a')}\n{"key":`);
+    put.mockImplementationOnce(() => {
+      stdin.destroy(Object.assign(new Error('i/o error'), { code: 'EIO' }));
+      return soon();
+    });
+    const { code, out, err } = await runHere(['load', '-'], { stdin });
+    expect(err).toMatch(/^error: cannot use standard input: .* \(EIO\)\. Line 2 is the first/);
+    expect([code, out]).toEqual([1, expect.stringMatching(/^stored 1 record /)]);
+  });
+
+  test('at a bad line or a failed write does not wait for another line', async () => {
+    expect((await runHere(['load', '-'], { stdin: idleAfter('nonsense') })).code).toBe(1);
+    put.mockImplementation(() => soon().then(() => Promise.reject(new UnavailableError('no leader'))));
+    expect((await runHere(['load', '-'], { stdin: idleAfter(record('a')) })).code).toBe(3);
+  });
+});
+
+test('a value from a directory is a mistake of the caller, and no defect', async () => {
+  const { code, err } = await runHere(['put', 'k', '--file', '.']);
+  expect([code, err]).toEqual([1, 'error: cannot use .: it is a directory (EISDIR)\n']);
 });

@@ -10,8 +10,18 @@ export const STANDARD_INPUT = '-';
 /** A value fits into memory; a file that is larger than any value need not be read to the end. */
 const VALUE_BYTES_MAX = 1_048_576;
 
-export function openInput(file: string, io: Io): AsyncIterable<Uint8Array> {
-  return file === STANDARD_INPUT ? io.stdin : createReadStream(file, { highWaterMark: 256 * 1024 });
+export function inputName(file: string): string {
+  return file === STANDARD_INPUT ? 'standard input' : file;
+}
+
+export async function* openInput(file: string, io: Io): AsyncGenerator<Uint8Array> {
+  try {
+    yield* file === STANDARD_INPUT ? io.stdin : createReadStream(file, { highWaterMark: 256 * 1024 });
+  } catch (error) {
+    // Node names the file if opening fails, but not if reading does; and an error without one passes for a defect.
+    (error as NodeJS.ErrnoException).path ??= inputName(file);
+    throw error;
+  }
 }
 
 /** Size of a regular file; 0 for anything whose end nobody knows. Throws if there is no such file. */
@@ -28,8 +38,7 @@ export async function readAll(file: string, io: Io): Promise<Uint8Array> {
     parts.push(part);
     bytes += part.length;
     if (bytes > VALUE_BYTES_MAX) {
-      const name = file === STANDARD_INPUT ? 'standard input' : file;
-      throw new CommandFailure(`${name} is larger than a value may be (${VALUE_BYTES_MAX} bytes)`);
+      throw new CommandFailure(`${inputName(file)} is larger than a value may be (${VALUE_BYTES_MAX} bytes)`);
     }
   }
   return new Uint8Array(Buffer.concat(parts));

@@ -1,6 +1,6 @@
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import type { CommandSpec, Context } from '../program.ts';
-import { openInput, STANDARD_INPUT } from '../stdin.ts';
+import { inputName, openInput, STANDARD_INPUT } from '../stdin.ts';
 import { readLines } from '../transfer/line-reader.ts';
 
 /** Judges a history that a program recorded: the checkers of the simulator, on calls of real processes. */
@@ -17,7 +17,7 @@ function unusable(place: string, why: string): CommandFailure {
 
 async function readHistory(file: string, { io }: Context, testkit: Testkit): Promise<History> {
   const reader = new testkit.HistoryReader();
-  const name = file === STANDARD_INPUT ? 'standard input' : file;
+  const name = inputName(file);
   let last = 0;
   try {
     for await (const { number, text, fault } of readLines(openInput(file, io))) {

@@ -1,6 +1,7 @@
+import { untilSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
 import type { CommandSpec } from '../program.ts';
-import { inputBytes, openInput } from '../stdin.ts';
+import { inputBytes, inputName, openInput } from '../stdin.ts';
 import { bytesOfArgument, jsonField } from '../text/bytes.ts';
 import { Progress } from '../text/progress.ts';
 import { bytesText, countText, plural, timeText } from '../text/table.ts';
@@ -62,17 +63,20 @@ const load: CommandSpec = {
   async run(context, args, options) {
     const { output, globals, io } = context;
     const file = args[0] as string;
-    const name = file === '-' ? 'standard input' : file;
+    const name = inputName(file);
     const total = await inputBytes(file);
     const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : LOAD_TIMEOUT_MS);
     const progress = new Progress(output, 'records');
     const continueOnError = options.continueOnError === true;
     const failures = new Failures(output, name, () => progress.clear());
-    const summary = await loadLines(readLines(openInput(file, io)), database, {
-      continueOnError,
-      onFailure: (line, message, endsLoad) => failures.add(line, message, endsLoad),
-      onProgress: (stored, endOffset) => progress.update(endOffset, total, stored),
-    });
+    const summary = await untilSignal((signal) =>
+      loadLines(readLines(openInput(file, io)), database, {
+        continueOnError,
+        signal,
+        onFailure: (line, message, endsLoad) => failures.add(line, message, endsLoad),
+        onProgress: (stored, endOffset) => progress.update(endOffset, total, stored),
+      }),
+    );
     failures.tellRest();
     progress.clear();
     const seconds = progress.elapsedMs / 1000;
@@ -87,7 +91,7 @@ const load: CommandSpec = {
           (failed > 0 ? `; ${plural(failed, 'line')} failed` : ''),
       );
     }
-    if (failed > 0) throw loadFailure(name, summary);
+    if (failed > 0 || resumeLine !== undefined) throw loadFailure(name, summary);
   },
 };
 

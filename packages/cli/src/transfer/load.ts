@@ -10,6 +10,8 @@ import type { Line } from './line-reader.ts';
 
 const TWICE = 'a record that is stored twice is stored once';
 
+const STOPPED = new CommandFailure('the load was stopped by a signal', ExitCode.refused, 'FLOTILLA_ABORTED');
+
 export interface LoadTarget {
   put(key: Uint8Array, value: Uint8Array): Promise<unknown>;
 }
@@ -22,8 +24,8 @@ export interface LoadOptions {
   /** A line that was not stored, as soon as that is known. Awaited, so that a slow reader of these slows the load. */
   readonly onFailure: (line: number, message: string, endsLoad: boolean) => Promise<void>;
   readonly onProgress: (stored: number, endOffset: number) => void;
-  /** True to stop early, e.g. after Ctrl-C. */
-  readonly stopped?: () => boolean;
+  /** Ctrl-C: nothing more is sent, and what is on its way is waited for. */
+  readonly signal?: AbortSignal;
 }
 
 export interface LoadSummary {
@@ -35,6 +37,8 @@ export interface LoadSummary {
   readonly resumeLine: number | undefined;
   /** The failure to end with, when a write (and not a line) was at fault: the gravest one. */
   readonly writeFailure: Failure | undefined;
+  /** Why the lines were not read to their end, if no line and no write was at fault. */
+  readonly interruption: Failure | undefined;
 }
 
 /** Doubt must be told, whatever else happened; then an outage says more than a refusal. */
@@ -57,6 +61,8 @@ export async function loadLines(
   let endOffset = 0;
   let resumeLine: number | undefined;
   let writeFailure: Failure | undefined;
+  let interruption: Failure | undefined;
+  let linesDone = 0;
   let wake: (() => void) | undefined;
 
   const endAt = (line: number): void => {
@@ -68,10 +74,24 @@ export async function loadLines(
     if (endsLoad) endAt(line);
     return options.onFailure(line, message, endsLoad);
   };
-  const mustStop = (): boolean => resumeLine !== undefined || options.stopped?.() === true;
-  const someWriteEnded = (): Promise<void> =>
+  const mustStop = (): boolean => resumeLine !== undefined || interruption !== undefined;
+  const interrupt = (error: unknown): void => {
+    interruption ??= failureOf(error);
+    wake?.();
+  };
+  const onSignal = (): void => interrupt(STOPPED);
+  const somethingEnded = (): Promise<void> =>
     new Promise((resolve) => {
       wake = resolve;
+    });
+  const reader = lines[Symbol.asyncIterator]();
+  // An input may be idle for hours, and a reason to stop does not wait for its next line.
+  const nextLine = (): Promise<Line | undefined> =>
+    new Promise((resolve) => {
+      wake = () => {
+        if (mustStop()) resolve(undefined);
+      };
+      reader.next().then(({ value }) => resolve(value), interrupt);
     });
 
   const write = async (name: string, line: number, key: Uint8Array, value: Uint8Array): Promise<void> => {
@@ -91,11 +111,10 @@ export async function loadLines(
     wake?.();
   };
 
-  for await (const line of lines) {
-    if (mustStop()) {
-      endAt(line.number);
-      break;
-    }
+  options.signal?.addEventListener('abort', onSignal);
+  for (; !mustStop(); linesDone++) {
+    const line = await nextLine();
+    if (line === undefined || mustStop()) break;
     endOffset = line.endOffset;
     if (line.text !== undefined && line.text.trim() === '') continue;
     let record: { readonly key: Uint8Array; readonly value: Uint8Array };
@@ -112,22 +131,30 @@ export async function loadLines(
       inFlight.has(name) ||
       inFlight.size >= writesMax ||
       (inFlight.size > 0 && bytesInFlight + size > bytesMax);
-    while (mustWait()) await someWriteEnded();
-    if (mustStop()) {
-      endAt(line.number);
-      break;
-    }
+    while (mustWait()) await somethingEnded();
+    if (mustStop()) break;
     bytesInFlight += size;
     inFlight.set(name, write(name, line.number, record.key, record.value));
   }
+  // Not awaited: the input is closed only after a read that may still be waiting.
+  void reader.return?.();
   await Promise.all(inFlight.values());
-  return { stored, failed, bytes, resumeLine, writeFailure };
+  options.signal?.removeEventListener('abort', onSignal);
+  // Also after the last line: Ctrl-C ends the program that feeds a pipe, too, which looks like the end of the input.
+  if (interruption !== undefined) endAt(linesDone + 1);
+  return { stored, failed, bytes, resumeLine, writeFailure, interruption };
 }
 
-/** How a load of that name ends if lines failed: as its writes did, or else because of the lines. */
-export function loadFailure(name: string, { failed, resumeLine, writeFailure }: LoadSummary): CommandFailure {
+/** How a load of that name ends if not all was stored: as its writes did, or its input, or else because of the lines. */
+export function loadFailure(name: string, summary: LoadSummary): CommandFailure {
+  const { failed, resumeLine, writeFailure, interruption } = summary;
   const lines = `${plural(failed, 'line')} of ${name}`;
   const howFar = resumeLine === undefined ? '' : `${resumeText(resumeLine)}. `;
+  if (writeFailure === undefined && interruption !== undefined) {
+    const { exitCode, report } = interruption;
+    const advice = `Load ${name} again, whole or from that line on: ${TWICE}`;
+    return new CommandFailure(`${report.message}. ${howFar}${advice}`, exitCode, report.code, report);
+  }
   if (writeFailure === undefined) {
     const advice =
       resumeLine === undefined
@@ -137,8 +164,9 @@ export function loadFailure(name: string, { failed, resumeLine, writeFailure }: 
   }
   const { exitCode, report } = writeFailure;
   const what = report.outcome === 'unknown' ? 'may not have been stored' : 'could not be stored';
+  const also = interruption === undefined ? '' : `, and ${interruption.report.message}`;
   const advice = `Load the file again when that is over: ${TWICE}`;
-  return new CommandFailure(`${lines} ${what}. ${howFar}${advice}`, exitCode, report.code, report);
+  return new CommandFailure(`${lines} ${what}${also}. ${howFar}${advice}`, exitCode, report.code, report);
 }
 
 function resumeText(line: number): string {
