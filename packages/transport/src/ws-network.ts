@@ -4,6 +4,7 @@ import { connect as connectTls } from 'node:tls';
 import type { Listener, Network, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import { type ClientOptions, WebSocket } from 'ws';
 import { type HostPort, parseAddress } from './address.ts';
+import { Lookups } from './lookups.ts';
 import { http } from './node-http.ts';
 import { type Refusal, readRefusal } from './refusal.ts';
 import { objectionTo } from './tls/proof.ts';
@@ -43,6 +44,7 @@ interface MoreClientOptions extends ClientOptions {
 export class WsNetwork implements Network {
   readonly #options: WsNetworkOptions;
   readonly #tuning: WsTuning;
+  readonly #lookups = new Lookups();
 
   constructor(options: WsNetworkOptions = {}) {
     this.#options = options;
@@ -111,16 +113,18 @@ export class WsNetwork implements Network {
 
   #connect({ host, port }: HostPort, path: SocketPath): NetSocket {
     const identity = this.#options.identity?.();
-    if (identity === undefined) return connect({ host, port, noDelay: true });
-    const { name, context } = identity;
-    return connectTls({
-      host,
-      port,
-      secureContext: context,
-      // For proxies that choose by name and pass everything on; the store itself does not look at it.
-      ...(isIP(host) === 0 ? { servername: host } : {}),
-      checkServerIdentity: (_host, certificate) => objectionTo(certificate, name, path),
-    }).setNoDelay(true);
+    const target = { host, port, lookup: this.#lookups.of(() => !stream.destroyed) };
+    const stream: NetSocket =
+      identity === undefined
+        ? connect(target)
+        : connectTls({
+            ...target,
+            secureContext: identity.context,
+            // For proxies that choose by name and pass everything on; the store itself does not look at it.
+            ...(isIP(host) === 0 ? { servername: host } : {}),
+            checkServerIdentity: (_host, certificate) => objectionTo(certificate, identity.name, path),
+          });
+    return stream.setNoDelay(true);
   }
 }
 

@@ -1,0 +1,67 @@
+import dns from 'node:dns';
+import { afterEach, expect, test, vi } from 'vitest';
+import { WsNetwork } from './ws-network.ts';
+
+// Real dials, and a resolver that answers when the test says so. Nobody listens on port 1: a dial that got its address is refused.
+
+type Answer = (error: Error | null, addresses?: readonly dns.LookupAddress[]) => void;
+
+const loopback = [{ address: '127.0.0.1', family: 4 }];
+
+function slowResolver() {
+  const asked: Answer[] = [];
+  const lookup = (_host: string, _options: object, answer: Answer): void => void asked.push(answer);
+  vi.spyOn(dns, 'lookup').mockImplementation(lookup as never);
+  const network = new WsNetwork();
+  const dial = (host = 'store.test') => {
+    const { promise: ended, resolve: onClose } = Promise.withResolvers<string>();
+    const socket = network.dial(`${host}:1`, '/peer', { onOpen: () => {}, onMessage: () => {}, onClose });
+    return { socket, ended };
+  };
+  const giveUp = async (): Promise<void> => {
+    const { socket, ended } = dial();
+    socket.terminate();
+    await ended;
+  };
+  return { asked, dial, giveUp };
+}
+
+afterEach(() => {
+  vi.restoreAllMocks();
+});
+
+test('dials of one host share the look-up that is under way, and a later one asks anew', async () => {
+  const { asked, dial, giveUp } = slowResolver();
+  await giveUp();
+  const dials = [dial(), dial()];
+  expect(asked).toHaveLength(1);
+  asked[0]?.(null, loopback);
+  for (const { ended } of dials) expect(await ended).toMatch(/refused/i);
+  await giveUp();
+  expect(asked).toHaveLength(2);
+  dial('other.test').socket.terminate();
+  expect(asked).toHaveLength(3);
+});
+
+test('an answer that comes after its dials gave up serves the next dial, and only that', async () => {
+  const { asked, dial, giveUp } = slowResolver();
+  await giveUp();
+  asked[0]?.(null, loopback);
+  const { ended } = dial();
+  expect(asked).toHaveLength(1);
+  expect(await ended).toMatch(/refused/i);
+  await giveUp();
+  expect(asked).toHaveLength(2);
+});
+
+test('a late failure is not kept, nor is a late answer beyond ten seconds', async () => {
+  const { asked, giveUp } = slowResolver();
+  await giveUp();
+  asked[0]?.(new Error('no such name'));
+  await giveUp();
+  expect(asked).toHaveLength(2);
+  asked[1]?.(null, loopback);
+  vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 10_001);
+  await giveUp();
+  expect(asked).toHaveLength(3);
+});
