@@ -17,7 +17,7 @@ spec:
       targetPort: store
 ---
 # Where clients begin: any store. From there they learn the names of all. Also those that are not ready, since a single
-# group without a majority makes all its stores so: clients pass over stores that do not answer.
+# group without a majority makes all its stores so: a client dials again if it meets one that does not answer.
 apiVersion: v1
 kind: Service
 metadata:

@@ -144,9 +144,8 @@ export class PodCluster {
       if (spec.clusterIP === 'None') {
         return [...this.#found].map(([name, address]) => [`${name}.${metadata.name}`, [address]]);
       }
-      return [
-        [metadata.name as string, this.#pods.filter(({ isReady }) => isReady).map(({ address }) => address)],
-      ];
+      const pods = this.#pods.filter(({ isReady }) => isReady || spec.publishNotReadyAddresses === true);
+      return [[metadata.name as string, pods.map(({ address }) => address)]];
     });
     const names: Names = Object.fromEntries(
       found.flatMap(([name, addresses]) => [

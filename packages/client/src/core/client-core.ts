@@ -71,7 +71,7 @@ export class ClientCore implements LinkOwner {
   /** Makes the first connection. Operations may be submitted before it is there. */
   start(done: (failure: ClientFailure | undefined) => void): void {
     assert(this.#starter === undefined && !this.#closed, 'a client is started once');
-    this.#starter = new Starter(this.ports, this.links.all(), this.settings.connectTimeoutMs, done);
+    this.#starter = new Starter(this.ports, this.links, this.settings.connectTimeoutMs, done);
     this.#starter.begin();
     this.#pulse();
   }

@@ -31,6 +31,38 @@ test('endpoints that all stay silent end the attempt when its time is up', () =>
   expect(harness.started).toMatchObject({ message: expect.stringContaining('no answer within 2000 ms') });
 });
 
+test('a lone endpoint may be a balancer: it is dialled again until it leads to a store that runs', () => {
+  const harness = new Harness({ endpoints: ['all:1'] });
+  harness.time.set(4.5, () => harness.network.peers.set('all:1', harness.cluster.store('s2')));
+  harness.connect();
+  expect(harness.started).toBe('connected');
+  harness.time.advance(10_000);
+  expect(harness.network.dials).toHaveLength(5);
+  expect(
+    harness.core.links
+      .all()
+      .map((link) => link.storeId)
+      .sort(),
+  ).toEqual(['s1', 's2', 's3']);
+});
+
+test('a lone endpoint that leads to a silent machine is dialled again beside that attempt', () => {
+  const harness = new Harness({ endpoints: ['all:1'] });
+  harness.network.peers.set('all:1', 'silent');
+  harness.connect();
+  harness.time.advance(3500);
+  expect(harness.started).toBeUndefined();
+  harness.network.peers.set('all:1', harness.cluster.store('s2'));
+  harness.time.advance(1000);
+  expect(harness.started).toBe('connected');
+});
+
+test('a lone endpoint where nothing runs fails at once, after eight attempts, and is named once', () => {
+  const harness = new Harness({ endpoints: ['a:1'] }).connect();
+  expect(harness.started).toMatchObject({ message: expect.stringContaining('(a:1: connection refused)') });
+  expect(harness.network.dials).toHaveLength(8);
+});
+
 test('a store that speaks another protocol refuses, and the failure says so', () => {
   const harness = new Harness({ stores: ['s1'] }, (cluster) => {
     cluster.store('s1').refusal = { code: 'wrong-protocol', message: 'this store speaks protocol 7 to 9' };
@@ -40,6 +72,7 @@ test('a store that speaks another protocol refuses, and the failure says so', ()
     retry: 'never',
     message: expect.stringContaining('this store speaks protocol 7 to 9'),
   });
+  expect(harness.network.dials).toHaveLength(1);
 });
 
 test('a store of another cluster is refused, in both directions', () => {

@@ -47,6 +47,24 @@ export class Links {
     return true;
   }
 
+  /** One more link to an endpoint, until {@link dropDoubles}. */
+  double(address: string): Link {
+    const link = new Link(this.#owner, address);
+    this.#strangers.push(link);
+    return link;
+  }
+
+  /** Closes endpoints that an earlier link, or that of a store, leads to as well. */
+  dropDoubles(): void {
+    const known = new Set([...this.#byStore.values()].flatMap((link) => link.addresses));
+    for (const link of this.#strangers.splice(0)) {
+      const address = link.addresses[0] as string;
+      if (known.has(address)) link.close('another attempt was enough');
+      else this.#strangers.push(link);
+      known.add(address);
+    }
+  }
+
   /** Learns new stores and new addresses; connections stay as they are until they are needed. */
   take(config: ClusterConfig): void {
     for (const store of config.stores) {

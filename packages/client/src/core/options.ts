@@ -78,6 +78,10 @@ export function settingsOf(options: ClientOptions): Settings {
 export const tuning = {
   /** A store that does not take a connection within this time is passed over. */
   skip: 200,
+  /** Attempts at the first connection to a lone endpoint: with one of three stores down, one start in 6,561 fails. */
+  loneDials: 8,
+  /** One of them that is silent for so long gets the next beside it. A store that is only busy should not get many. */
+  loneSkip: 1_000,
   handshake: 3_000,
   /** Silence on a connection with requests on their way: ask, then close. */
   askBusy: 1_000,

@@ -1,6 +1,7 @@
 import type { TimerId } from '@flotilla/ports';
 import { type ClientFailure, type FailureCode, failure } from './failure.ts';
 import type { Link } from './link.ts';
+import type { Links } from './links.ts';
 import { type ClientPorts, tuning } from './options.ts';
 
 const ADVICE = 'check that the cluster runs and that the endpoints are right';
@@ -18,10 +19,15 @@ const verdicts: Readonly<Record<string, { readonly code: FailureCode; readonly a
  * The first connection: endpoints are dialled in random order, the next one as soon as one fails or takes
  * longer than a moment. One welcome is enough; it ends in failure once every endpoint has failed, or when
  * the time is up, with the reason of each.
+ *
+ * A lone endpoint may be a balancer that picks a store for each connection, also one that is down. So it is dialled
+ * several times. Pauses would not better the odds, and without them a cluster that does not run is still told at once.
  */
 export class Starter {
   readonly #ports: ClientPorts;
+  readonly #links: Links;
   readonly #rest: Link[];
+  #repeatsLeft: number;
   readonly #tried: { readonly link: Link; readonly address: string }[] = [];
   readonly #done: (failure: ClientFailure | undefined) => void;
   readonly #timeoutMs: number;
@@ -31,14 +37,16 @@ export class Starter {
 
   constructor(
     ports: ClientPorts,
-    links: readonly Link[],
+    links: Links,
     timeoutMs: number,
     done: (failure: ClientFailure | undefined) => void,
   ) {
     this.#ports = ports;
     this.#done = done;
     this.#timeoutMs = timeoutMs;
-    this.#rest = [...links];
+    this.#links = links;
+    this.#rest = links.all();
+    this.#repeatsLeft = this.#rest.length === 1 ? tuning.loneDials - 1 : 0;
     for (let at = this.#rest.length - 1; at > 0; at--) {
       const other = ports.random.below(at + 1);
       const link = this.#rest[at] as Link;
@@ -59,7 +67,8 @@ export class Starter {
   onDown(): void {
     if (this.#isDone) return;
     const isWaiting = this.#tried.some(({ link }) => link.isDialling);
-    if (this.#rest.length > 0) this.#dialNext();
+    if (this.#verdict() !== undefined) this.#repeatsLeft = 0;
+    if (this.#rest.length > 0 || this.#repeatsLeft > 0) this.#dialNext();
     else if (!isWaiting) this.#finish(this.#failure());
   }
 
@@ -72,19 +81,34 @@ export class Starter {
   #dialNext(): void {
     if (this.#next !== undefined) this.#ports.timers.clear(this.#next);
     this.#next = undefined;
-    const link = this.#rest.shift();
+    const link = this.#rest.shift() ?? this.#repeat();
     if (link === undefined || this.#isDone) return;
     this.#tried.push({ link, address: link.addresses[0] as string });
     link.readiness(this.#ports.clock.monoMs());
     if (this.#rest.length > 0) this.#next = this.#ports.timers.set(tuning.skip, () => this.#dialNext());
+    else if (this.#repeatsLeft > 0)
+      this.#next = this.#ports.timers.set(tuning.loneSkip, () => this.#dialNext());
+  }
+
+  /** A link of its own, so that an attempt that is only slow goes on beside it. */
+  #repeat(): Link | undefined {
+    const [first] = this.#tried;
+    if (first === undefined || this.#repeatsLeft === 0) return undefined;
+    this.#repeatsLeft--;
+    return this.#links.double(first.address);
+  }
+
+  #verdict(): string | undefined {
+    const refusals = this.#tried.map(({ link }) => link.lastEnd?.refusal ?? '');
+    return refusals.find((refusal) => Object.hasOwn(verdicts, refusal));
   }
 
   #failure(): ClientFailure {
-    const reasons = this.#tried.map(({ link, address }) => {
+    const all = this.#tried.map(({ link, address }) => {
       return `${address}: ${link.lastEnd?.reason ?? `no answer within ${this.#timeoutMs} ms`}`;
     });
-    const refusals = this.#tried.map(({ link }) => link.lastEnd?.refusal ?? '');
-    const decisive = refusals.find((refusal) => Object.hasOwn(verdicts, refusal)) ?? '';
+    const reasons = [...new Set(all)];
+    const decisive = this.#verdict() ?? '';
     const { code, advice } = verdicts[decisive] ?? { code: 'unavailable', advice: ADVICE };
     return failure(code, `no store could be used (${reasons.join('; ')}): ${advice}`, 'not-applied', {
       reasons,
@@ -95,6 +119,7 @@ export class Starter {
   #finish(result: ClientFailure | undefined): void {
     if (this.#isDone) return;
     this.stop();
+    this.#links.dropDoubles();
     this.#done(result);
   }
 }
