@@ -6,8 +6,8 @@ metadata:
     app.kubernetes.io/name: flotilla
 spec:
   maxUnavailable: 1
-  # A pod that is broken anyway must not keep its node from being emptied.
-  unhealthyPodEvictionPolicy: AlwaysAllow
+  # A pod that is not ready may still vote. It may go while it is the only one, so that it does not hold up its node.
+  unhealthyPodEvictionPolicy: IfHealthyBudget
   selector:
     matchLabels:
       app.kubernetes.io/name: flotilla

@@ -90,6 +90,19 @@ describe('a replica is replaced', () => {
     expect(bench.store('s4').events.some((event) => event.startsWith('snapshot-installed'))).toBe(true);
   });
 
+  test('by one on a store that stays ready while it is filled: nothing rests on it yet', () => {
+    const bench = serving();
+    const store = bench.store('s4');
+    bench.until(() => store.node.readiness().ready);
+    const reasons = new Set<string>();
+    order(bench, 'replace', { plan: false, gid: 1, from: 's3', to: 's4' });
+    bench.until(() => {
+      for (const reason of store.node.readiness().reasons) reasons.add(reason);
+      return store.node.host.replica(1)?.confState.learners.includes(4) === true;
+    });
+    expect([...reasons]).toEqual([]);
+  });
+
   test('by a distant one, which always lacks hundreds of entries while writers go on', () => {
     const bench = serving();
     const leader = bench.leader(1);
@@ -279,6 +292,15 @@ describe('a store', () => {
     expect(lost.node.host.replica(1)?.raftId).toBe(4);
     bench.store('s1').crash();
     write(bench, 'c');
+  });
+
+  test('that comes back with a blank disk is not ready before its new replicas vote', () => {
+    const bench = serving(3);
+    const lost = bench.store('s2');
+    lost.wipe();
+    lost.start();
+    bench.until(() => lost.node.readiness().ready);
+    for (const gid of [0, 1]) expect(lost.node.host.replica(gid)?.confState.voters).toContain(4);
   });
 
   test('that drains leads nothing soon, and holds nothing in the end', () => {

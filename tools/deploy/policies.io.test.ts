@@ -47,6 +47,7 @@ test.each([
   ['Service', 'spec.selector', { app: 'flotilla' }, /leads to no pod/],
   ['Service', 'spec.ports.0.targetPort', 'web', /its pods open no port web/],
   ['PodDisruptionBudget', 'spec.maxUnavailable', 2, /emptied of two/],
+  ['PodDisruptionBudget', 'spec.unhealthyPodEvictionPolicy', 'AlwaysAllow', /emptied of two/],
   ['PodDisruptionBudget', 'spec.selector.matchLabels', { app: 'x' }, /emptied of two/],
   ['NetworkPolicy', 'spec.podSelector.matchLabels', { app: 'x' }, /protects no pod/],
   ['NetworkPolicy', 'spec.ingress.0.from.1', {}, /keeps out pods with .*"command"/],

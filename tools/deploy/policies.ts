@@ -86,8 +86,8 @@ function* storeProblems({ spec }: StatefulSet, resources: readonly Resource[]): 
   const budget = ofKind(resources, 'PodDisruptionBudget').find((each) =>
     fits(template, each.spec.selector.matchLabels),
   );
-  if (!has(budget?.spec, { maxUnavailable: 1, unhealthyPodEvictionPolicy: 'AlwaysAllow' })) {
-    yield 'nodes may be emptied of two of its pods at once, or not be emptied of a broken one';
+  if (!has(budget?.spec, { maxUnavailable: 1, unhealthyPodEvictionPolicy: 'IfHealthyBudget' })) {
+    yield 'nodes may be emptied of two of its pods at once';
   }
   const volumes = [
     ...volumeClaimTemplates.map(({ metadata }) => metadata.name),

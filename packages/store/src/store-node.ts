@@ -307,7 +307,7 @@ export class StoreNode {
     this.host.stop();
   }
 
-  /** Ready: in a cluster, with a config, not draining, each own replica sound, caught up and getting on. */
+  /** Ready: in a cluster, with a config, not draining, each own voter sound, caught up and getting on. */
   readiness(): { readonly ready: boolean; readonly reasons: readonly string[] } {
     const reasons: string[] = [];
     if (this.#clusterId === '') reasons.push('this store belongs to no cluster yet');
@@ -319,15 +319,27 @@ export class StoreNode {
     }
     const { controller, groups, stores } = this.#holder.config;
     const isDraining = stores.some((store) => store.storeId === this.#options.storeId && store.draining);
+    const filling = new Set<Replica>();
     for (const { gid, replicas, change } of [controller, ...groups]) {
+      const here = this.host.replica(gid);
+      // No majority rests on a new replica before it votes, and its snapshot may take long. If it makes up for one
+      // that this store has lost, that one is missed below.
+      if (
+        here !== undefined &&
+        here.raftId === change?.add.raftId &&
+        !here.confState.voters.includes(here.raftId)
+      ) {
+        filling.add(here);
+      }
       const own = replicas.find((place) => place.storeId === this.#options.storeId);
       // One that drains is given none here. Others are, while it is looked after; where nobody can be, it would never end.
       if (isDraining && change?.remove !== own?.raftId) continue;
-      if (own !== undefined && this.host.replica(gid)?.raftId !== own.raftId) {
+      if (own !== undefined && here?.raftId !== own.raftId) {
         reasons.push(`${gid === 0 ? 'the controller group' : `group ${gid}`} has no replica here yet`);
       }
     }
     for (const replica of this.host.replicas()) {
+      if (filling.has(replica)) continue;
       const problem = this.#health.problemOf(replica);
       if (problem !== undefined) reasons.push(problem);
     }
