@@ -12,9 +12,6 @@ spec:
   serviceName: flotilla-peers
   # The first three found the cluster together: none of them can become ready alone.
   podManagementPolicy: Parallel
-  # A pod that was just updated has to stay ready for so long before the next one is stopped. By then everybody finds
-  # it at its new address: answers about names may be 30 s old.
-  minReadySeconds: 35
   selector:
     matchLabels: *labels
   # A store whose volume is gone comes back as a new incarnation without replicas. Nothing deletes one by itself.
@@ -112,6 +109,10 @@ spec:
             httpGet:
               path: /readyz
               port: store
+            # No other pod is stopped before stores and clients find this one at its new address: answers about names
+            # may be 30 s old, and a dial to the old one has to end. It serves meanwhile. `minReadySeconds` would not
+            # do: evictions ignore it, and so do many versions of Kubernetes beside `Parallel`.
+            initialDelaySeconds: 40
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2

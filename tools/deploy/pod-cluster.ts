@@ -1,8 +1,9 @@
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Running } from '../../test/process/harness/running.ts';
-import { type Home, Pod, startContainer } from './pod.ts';
+import { HASTE, type Home, Pod, startContainer } from './pod.ts';
 import type { Names } from './pod-names.ts';
+import { ANSWER_SECONDS } from './policies.ts';
 import { type Job, type Labels, ofKind, type Resource, type StatefulSet } from './resources.ts';
 
 /**
@@ -11,10 +12,6 @@ import { type Job, type Labels, ofKind, type Resource, type StatefulSet } from '
  */
 
 const NAMESPACE = 'default';
-/** Whoever has asked for a name goes on with that answer for so long: the usual lifetime of records in a cluster. */
-const ANSWER_MS = 30_000;
-/** How much faster than in Kubernetes names change, and pods wait for that. */
-const HASTE = 7;
 
 export class PodCluster {
   /** For processes that are to know the names of this cluster. */
@@ -51,11 +48,11 @@ export class PodCluster {
     return this.scale(this.#set.spec.replicas);
   }
 
-  /** More pods all at once, or fewer, the last ones first; resolves when all are available, or gone. */
+  /** More pods all at once, or fewer, the last ones first; resolves when all are ready, or gone. */
   async scale(replicas: number): Promise<void> {
     while (this.#pods.length < replicas) this.#startPod(this.#pods.length);
     await Promise.all(this.#pods.splice(replicas).map((pod) => pod.stop()));
-    await this.#available();
+    await this.#ready();
   }
 
   /** Ends all pods; their volumes stay. */
@@ -68,7 +65,7 @@ export class PodCluster {
     for (let ordinal = this.#pods.length - 1; ordinal >= 0; ordinal--) {
       await this.#pods[ordinal]?.stop();
       this.#startPod(ordinal);
-      await this.#available();
+      await this.#ready();
     }
   }
 
@@ -91,8 +88,8 @@ export class PodCluster {
     return lines;
   }
 
-  async #available(): Promise<void> {
-    await Promise.all(this.#pods.map((pod) => pod.available((this.#set.spec.minReadySeconds ?? 0) / HASTE)));
+  async #ready(): Promise<void> {
+    await Promise.all(this.#pods.map((pod) => pod.ready()));
   }
 
   #startPod(ordinal: number): void {
@@ -107,7 +104,7 @@ export class PodCluster {
       this.#found.set(name, pod.address);
       this.#publish();
     };
-    if (this.#found.has(name)) setTimeout(find, ANSWER_MS / HASTE);
+    if (this.#found.has(name)) setTimeout(find, (ANSWER_SECONDS * 1_000) / HASTE);
     else find();
   }
 

@@ -17,6 +17,9 @@ import type { Container, PodSpec, Probe } from './resources.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 
+/** How much faster than in Kubernetes names change, and probes wait for that. */
+export const HASTE = 7;
+
 /** Where a pod lives here. */
 export interface Home {
   /** An address of the loopback network that no other pod has. */
@@ -65,8 +68,8 @@ export class Pod {
   readonly #running: Running;
   readonly #changed: () => void;
   readonly #stopped = new AbortController();
-  /** When its readiness probe succeeded after it had not; undefined while it is not ready. */
-  #readySinceMs: number | undefined;
+  readonly #startedMs = performance.now();
+  #isReady = false;
   #trouble: string | undefined;
 
   constructor(identity: PodIdentity, spec: PodSpec, home: Home, changed: () => void) {
@@ -89,17 +92,15 @@ export class Pod {
   }
 
   get isReady(): boolean {
-    return this.#readySinceMs !== undefined;
+    return this.#isReady;
   }
 
-  /** Resolves once it has been ready for so long without a break. */
-  async available(seconds: number): Promise<void> {
+  async ready(): Promise<void> {
     await until(
-      `pod ${this.name} to be ready for ${seconds} s`,
+      `pod ${this.name} to be ready`,
       () => {
         this.check();
-        const since = this.#readySinceMs;
-        return since !== undefined && performance.now() - since >= seconds * 1_000 ? true : undefined;
+        return this.#isReady || undefined;
       },
       180_000,
     );
@@ -149,7 +150,9 @@ export class Pod {
   async #follow(probe: Probe, wasWell: boolean, changed: (isWell: boolean) => void): Promise<void> {
     let isWell = wasWell;
     let failures = 0;
+    const firstMs = this.#startedMs + ((probe.initialDelaySeconds ?? 0) * 1_000) / HASTE;
     do {
+      if (performance.now() < firstMs) continue;
       failures = (await this.#ask(probe)) ? 0 : failures + 1;
       const before = isWell;
       isWell = failures === 0 || (isWell && failures < (probe.failureThreshold ?? 3));
@@ -180,7 +183,7 @@ export class Pod {
   }
 
   #setReady(isReady: boolean): void {
-    this.#readySinceMs = isReady ? performance.now() : undefined;
+    this.#isReady = isReady;
     this.#changed();
   }
 }

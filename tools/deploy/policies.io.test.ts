@@ -34,6 +34,7 @@ test.each([
   [`${container}.securityContext.readOnlyRootFilesystem`, false, /write to its own image/],
   [`${container}.startupProbe`, undefined, /store: has no startupProbe/],
   [`${container}.readinessProbe.httpGet.port`, 'web', /readinessProbe asks a port that it does not open/],
+  [`${container}.readinessProbe.initialDelaySeconds`, undefined, /may lead to its old address/],
   [`${container}.livenessProbe.httpGet.path`, '/readyz', /because others are down/],
   [`${container}.volumeMounts.0.name`, 'disk', /there is no volume disk/],
   ['spec.selector.matchLabels', { app: 'flotilla' }, /does not fit its own pods/],

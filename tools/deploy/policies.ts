@@ -13,6 +13,9 @@ import {
  * selector that fits nothing, a probe of a port that nobody opens, a container that may do everything.
  */
 
+/** Whoever has asked for a name goes on with that answer for so long: the usual lifetime of records in a cluster. */
+export const ANSWER_SECONDS = 30;
+
 /** All that is wrong, one line each. */
 export function checkManifests(resources: readonly Resource[]): string[] {
   const owners = [...ofKind(resources, 'StatefulSet'), ...ofKind(resources, 'Job')];
@@ -107,6 +110,9 @@ function* probeProblems(container: Container): Generator<string> {
     else if (portOf(container, probe.httpGet.port) === undefined) {
       yield `${name}: its ${kind} asks a port that it does not open`;
     }
+  }
+  if ((readinessProbe?.initialDelaySeconds ?? 0) <= ANSWER_SECONDS) {
+    yield `${name}: lets the next pod be stopped while its own name may lead to its old address`;
   }
   // A store without a majority is not ready, but starting it again would not bring the others back.
   if (livenessProbe?.httpGet.path !== '/livez') yield `${name}: is started again because others are down`;

@@ -24,7 +24,6 @@ export interface StatefulSet extends Resource {
   readonly spec: {
     readonly replicas: number;
     readonly serviceName: string;
-    readonly minReadySeconds?: number;
     readonly selector: Selector;
     readonly template: PodTemplate;
     readonly volumeClaimTemplates: readonly { readonly metadata: Metadata }[];
@@ -109,6 +108,7 @@ export interface EnvironmentVariable {
 
 export interface Probe {
   readonly httpGet: { readonly path: string; readonly port: string | number; readonly scheme?: 'HTTPS' };
+  readonly initialDelaySeconds?: number;
   readonly periodSeconds?: number;
   readonly timeoutSeconds?: number;
   readonly failureThreshold?: number;
