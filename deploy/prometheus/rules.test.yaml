@@ -1,4 +1,4 @@
-# `promtool test rules deploy/prometheus/rules.test.yaml`: alerts that look at how fast something rises. Those that compare one
+# `promtool test rules deploy/prometheus/rules.test.yaml`: alerts that look at more than one moment. Those that compare one
 # number are tested without a Prometheus.
 rule_files: [rules.yaml]
 evaluation_interval: 1m
@@ -52,3 +52,43 @@ tests:
             exp_annotations:
               summary: Groups on s1 change their leaders again and again
               runbook: docs/runbooks/leaders-unstable.md
+
+  - name: a store that handed over its leaders and was drained is no alert
+    interval: 1m
+    input_series:
+      - { series: 'flotilla_leader_changes_total{instance="s1"}', values: 0x20 3x20 }
+      - { series: 'flotilla_replicas{instance="s1"}', values: 3x21 0x19 }
+    alert_rule_test:
+      - { eval_time: 30m, alertname: FlotillaLeadersUnstable, exp_alerts: [] }
+
+  - name: a cluster whose stores are all gone is an alert, beside one that has a store left
+    interval: 1m
+    input_series:
+      - { series: 'flotilla_ready{namespace="a", instance="s1"}', values: 1x10 stale }
+      - { series: 'flotilla_ready{namespace="a", instance="s2"}', values: 1x10 stale }
+      - { series: 'flotilla_ready{namespace="b", instance="s1"}', values: 1x10 stale }
+      - { series: 'flotilla_ready{namespace="b", instance="s2"}', values: 0x20 }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: FlotillaAllStoresDown, exp_alerts: [] }
+      - eval_time: 13m
+        alertname: FlotillaAllStoresDown
+        exp_alerts:
+          - exp_labels: { severity: critical, namespace: a }
+            exp_annotations:
+              summary: No store of the cluster answers Prometheus any more
+              runbook: docs/runbooks/all-stores-down.md
+
+  - name: a snapshot that fails every twenty minutes is an alert, and ten that fail together are none
+    interval: 1m
+    input_series:
+      - { series: 'flotilla_snapshots_failed_total{instance="s1"}', values: 0x9 1x19 2x19 3x19 }
+      - { series: 'flotilla_snapshots_failed_total{instance="s2"}', values: 0x9 10x59 }
+    alert_rule_test:
+      - { eval_time: 35m, alertname: FlotillaSnapshotsFail, exp_alerts: [] }
+      - eval_time: 60m
+        alertname: FlotillaSnapshotsFail
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: s1 }
+            exp_annotations:
+              summary: "Snapshots from s1 fail again and again: a replica stays behind"
+              runbook: docs/runbooks/snapshots-fail.md

@@ -26,6 +26,23 @@ groups:
           summary: "No store reaches {{ $labels.peer }}: the groups on it have one replica less"
           runbook: docs/runbooks/store-unreachable.md
 
+      - alert: FlotillaAllStoresDown
+        # All other alerts need a store that tells. `absent` would be silent while another cluster is well.
+        expr: count by (namespace, job) (last_over_time(flotilla_ready[1d])) unless count by (namespace, job) (flotilla_ready)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No store of the cluster answers Prometheus any more"
+          runbook: docs/runbooks/all-stores-down.md
+
+      - alert: FlotillaStoreNotReady
+        expr: flotilla_ready < 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} runs and does not get ready: no other store should be stopped meanwhile"
+          runbook: docs/runbooks/store-not-ready.md
+
       - alert: FlotillaReplicaQuarantined
         expr: flotilla_replicas_quarantined > 0
         labels: { severity: critical }
@@ -60,12 +77,22 @@ groups:
           runbook: docs/runbooks/writes-refused.md
 
       - alert: FlotillaLeadersUnstable
-        expr: increase(flotilla_leader_changes_total[15m]) > 5 * flotilla_replicas
+        # A store that was drained meanwhile has seen the changes of replicas that it has no more.
+        expr: increase(flotilla_leader_changes_total[15m]) > 5 * max_over_time(flotilla_replicas[15m])
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "Groups on {{ $labels.instance }} change their leaders again and again"
           runbook: docs/runbooks/leaders-unstable.md
+
+      - alert: FlotillaSnapshotsFail
+        # The wait is longer than the window, so that those which one restart breaks off are no alert, however many.
+        expr: increase(flotilla_snapshots_failed_total[30m]) > 0
+        for: 45m
+        labels: { severity: warning }
+        annotations:
+          summary: "Snapshots from {{ $labels.instance }} fail again and again: a replica stays behind"
+          runbook: docs/runbooks/snapshots-fail.md
 
       - alert: FlotillaMoveStuck
         expr: flotilla_moves_stuck > 0

@@ -84,6 +84,7 @@ describe('the alert rules', () => {
     ['FlotillaGroupWithoutLeader', 0, 1],
     ['FlotillaGroupStuck', 0, 1],
     ['FlotillaStoreUnreachable', 1, 0],
+    ['FlotillaStoreNotReady', 1, 0],
     ['FlotillaReplicaQuarantined', 0, 1],
     ['FlotillaDiskAlmostFull', 50e9, 1e9],
     ['FlotillaMoveStuck', 0, 2],
