@@ -30,6 +30,11 @@ test.each([
   [`${container}.image`, 'flotilla', /the image flotilla may be another one/],
   [`${container}.image`, 'host:5000/flotilla:latest', /may be another one/],
   [`${container}.resources.limits.memory`, '8Gi', /the same memory as its limit/],
+  [
+    `${container}.resources`,
+    { requests: { cpu: '1', memory: '1Gi' }, limits: { memory: '1Gi' } },
+    /may be killed for memory/,
+  ],
   [`${container}.resources.limits.cpu`, '1', /processor time is limited/],
   [`${container}.securityContext.readOnlyRootFilesystem`, false, /write to its own image/],
   [`${container}.startupProbe`, undefined, /store: has no startupProbe/],

@@ -16,6 +16,9 @@ import {
 /** Whoever has asked for a name goes on with that answer for so long: the usual lifetime of records in a cluster. */
 export const ANSWER_SECONDS = 30;
 
+/** A store under load, the pages of a checkpoint, and what waits for clients: see "Memory" in docs/limits.md. */
+const STORE_MEBIBYTES = 330 + 448 + 384;
+
 /** All that is wrong, one line each. */
 export function checkManifests(resources: readonly Resource[]): string[] {
   const owners = [...ofKind(resources, 'StatefulSet'), ...ofKind(resources, 'Job')];
@@ -98,9 +101,18 @@ function* storeProblems({ spec }: StatefulSet, resources: readonly Resource[]): 
   ];
   for (const container of template.spec.containers) {
     yield* probeProblems(container);
+    if (mebibytesOf(container.resources?.limits?.memory) < STORE_MEBIBYTES) {
+      yield `${container.name}: may be killed for memory that a store is allowed to use`;
+    }
     const mounts = (container.volumeMounts ?? []).map((mount) => mount.name);
     for (const mount of mounts) if (!volumes.includes(mount)) yield `there is no volume ${mount}`;
   }
+}
+
+/** 0 for other units than Mi and Gi. */
+function mebibytesOf(quantity = ''): number {
+  const [, count = 0, unit] = /^(\d+)(Mi|Gi)$/.exec(quantity) ?? [];
+  return Number(count) * (unit === 'Gi' ? 1_024 : 1);
 }
 
 function* probeProblems(container: Container): Generator<string> {
