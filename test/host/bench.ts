@@ -74,6 +74,8 @@ export class BenchStore {
   wallOffsetMs = 0;
   monoOffsetMs = 0;
   freeBytes = 100 * GIB;
+  /** Room inside the file of the states, beside that. */
+  idleBytes = 0;
   readonly fatal: string[] = [];
   readonly events: string[] = [];
   readonly leaderships: string[] = [];
@@ -118,7 +120,11 @@ export class BenchStore {
         logStore: this.hooks.logStore?.(this.log) ?? this.log,
         stateStore: state,
         links: wires.attach(this.id, this.incarnation, timers),
-        disk: { freeBytes: () => this.freeBytes, totalBytes: () => 200 * GIB },
+        disk: {
+          freeBytes: () => this.freeBytes + this.idleBytes,
+          vacantBytes: () => this.freeBytes,
+          totalBytes: () => 200 * GIB,
+        },
         log: { log: (_level, event, fields) => this.events.push(`${event} ${JSON.stringify(fields)}`) },
       },
       {

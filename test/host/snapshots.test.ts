@@ -1,4 +1,4 @@
-import type { HostTuning } from '@flotilla/host';
+import { type HostTuning, hostTuning } from '@flotilla/host';
 import { Lane } from '@flotilla/ports';
 import { FrameKind, readSnapshotAck, SnapshotVerdict } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
@@ -128,11 +128,12 @@ describe('a snapshot', () => {
 
   test.each([
     ['its limit and the four chunks that were sent', { logHoldBytes: 50_000 }, 1e12, 850_000],
-    ['what the disk has free', { diskFullBytes: 1_000, diskReserveBytes: 1_000 }, 300_000, 300_000],
+    ['what the disk has free for it', {}, hostTuning.diskFullBytes + 300_000, 300_000],
   ])('that takes too long is given up: the log is held up to %s', (_, tuning, freeBytes, heldBytes) => {
     const { bench, away } = laggard(10, 100_000, { ...tuning, snapshotSilenceMs: 60_000 });
     const leader = bench.leader();
     leader.freeBytes = freeBytes;
+    leader.idleBytes = 1e12;
     away.start();
     bench.until(() => count(leader, 'snapshot-send') === 1);
     away.pause();

@@ -146,7 +146,11 @@ export class BenchStore {
         logStore: this.log,
         stateStore: this.state,
         links: fabric,
-        disk: { freeBytes: () => this.freeBytes, totalBytes: () => PLENTY },
+        disk: {
+          freeBytes: () => this.freeBytes,
+          vacantBytes: () => this.freeBytes,
+          totalBytes: () => PLENTY,
+        },
         log,
         codec,
       },

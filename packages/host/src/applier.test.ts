@@ -10,7 +10,7 @@ function applierOn(stateStore: StateStore, more: object = {}): Applier {
   return new Applier({
     logStore: {} as LogStore,
     stateStore,
-    disk: { freeBytes: () => 1e12, totalBytes: () => 1e12 },
+    disk: { vacantBytes: () => 1e12 },
     tuning: hostTuning,
     committer: { hasJustTaken: () => false } as unknown as Committer,
     guard: (_replica, work) => work(),

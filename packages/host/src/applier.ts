@@ -41,7 +41,7 @@ export class Applier {
   readonly syncMs: Histogram = new Histogram();
   readonly #logStore: LogStore;
   readonly #stateStore: StateStore;
-  readonly #disk: DiskSpace;
+  readonly #disk: Pick<DiskSpace, 'vacantBytes'>;
   readonly #tuning: HostTuning;
   readonly #committer: Committer;
   readonly #guard: (replica: Replica, work: () => void) => void;
@@ -72,7 +72,7 @@ export class Applier {
   constructor(options: {
     readonly logStore: LogStore;
     readonly stateStore: StateStore;
-    readonly disk: DiskSpace;
+    readonly disk: Pick<DiskSpace, 'vacantBytes'>;
     readonly tuning: HostTuning;
     readonly committer: Committer;
     /** Runs the work; a fault of the replica's own data stops that replica and nothing else. */
@@ -306,10 +306,14 @@ export class Applier {
 
   /**
    * The limit of a log that members need behind their snapshots. It grows with those, so that one of any size is followed by
-   * the log as long as it is sent faster than the group writes. It takes at most half of the room that the disk had.
+   * the log as long as it is sent faster than the group writes. Its file never shrinks: it leaves the disk more than it takes.
    */
   #holdBytes({ catchingUp }: Replica): number {
-    return Math.min(this.#tuning.logHoldBytes + Math.max(0, ...catchingUp.values()), this.#disk.freeBytes());
+    const { logHoldBytes, diskFullBytes } = this.#tuning;
+    return Math.min(
+      logHoldBytes + Math.max(0, ...catchingUp.values()),
+      this.#disk.vacantBytes() - diskFullBytes,
+    );
   }
 
   /**

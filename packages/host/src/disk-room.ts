@@ -15,7 +15,7 @@ const HOLDS_MS = 3_000;
  * of its group, and with it the deletes and moves that make room.
  */
 export class DiskRoom {
-  readonly #disk: DiskSpace;
+  readonly #disk: Pick<DiskSpace, 'freeBytes'>;
   readonly #links: PeerLinks;
   readonly #tuning: HostTuning;
   readonly #now: () => number;
@@ -25,7 +25,7 @@ export class DiskRoom {
   /** When this store last said so to another. */
   readonly #told = new Map<StoreId, number>();
 
-  constructor(disk: DiskSpace, links: PeerLinks, tuning: HostTuning, now: () => number) {
+  constructor(disk: Pick<DiskSpace, 'freeBytes'>, links: PeerLinks, tuning: HostTuning, now: () => number) {
     this.#now = now;
     this.#disk = disk;
     this.#links = links;

@@ -26,12 +26,7 @@ const CONF = { voters: [1, 2, 3], votersOutgoing: [], learners: [4], learnersNex
 
 describe('admission', () => {
   const roomOf = (freeBytes: number): DiskRoom =>
-    new DiskRoom(
-      { freeBytes: () => freeBytes, totalBytes: () => 1e12 },
-      {} as PeerLinks,
-      hostTuning,
-      () => 0,
-    );
+    new DiskRoom({ freeBytes: () => freeBytes }, {} as PeerLinks, hostTuning, () => 0);
   const room = roomOf(hostTuning.diskFullBytes);
   const full = roomOf(hostTuning.diskFullBytes - 1);
   const replica = (parts: object = {}): Replica =>
@@ -80,7 +75,7 @@ describe('admission', () => {
   test('refuses what most members have no room for, whatever the leader has', () => {
     const up = new Set(['s2', 's3', 's4']);
     const links = { isUp: (storeId: string) => up.has(storeId) } as unknown as PeerLinks;
-    const disk = { freeBytes: () => hostTuning.diskFullBytes, totalBytes: () => 1e12 };
+    const disk = { freeBytes: () => hostTuning.diskFullBytes };
     const group = replica({ raftId: 1, confState: CONF, storeOf: (id: number) => `s${id}` });
     const rooms = new DiskRoom(disk, links, hostTuning, () => 0);
     const refusal = (spares = false) => refusalOf(group, proposal(1, spares), { ...store, room: rooms });
@@ -102,7 +97,7 @@ describe('admission', () => {
 
   test('takes data again once there is clearly more room', () => {
     let freeBytes = hostTuning.diskFullBytes;
-    const disk = { freeBytes: () => freeBytes, totalBytes: () => 1e12 };
+    const disk = { freeBytes: () => freeBytes };
     const rooms = new DiskRoom(disk, {} as PeerLinks, hostTuning, () => 0);
     const seen = [0, -1, 1, hostTuning.diskFullBytes / 4, 1].map((change) => {
       freeBytes = hostTuning.diskFullBytes + change;

@@ -31,7 +31,6 @@ export class SampledDiskSpace implements DiskSpace {
     return this.#freeBytes;
   }
 
-  /** Free for any file. */
   vacantBytes(): number {
     return this.#vacantBytes;
   }

@@ -217,7 +217,11 @@ export class SimStore {
         logStore,
         stateStore,
         links,
-        disk: { freeBytes: () => this.freeBytes, totalBytes: () => 2 * PLENTY },
+        disk: {
+          freeBytes: () => this.freeBytes,
+          vacantBytes: () => this.freeBytes,
+          totalBytes: () => 2 * PLENTY,
+        },
         log,
         rare,
         codec: new MsgpackColdCodec(),
