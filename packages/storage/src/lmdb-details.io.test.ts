@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { checkpointLimits, storageTuning } from './limits.ts';
 import { LmdbEnvironment } from './lmdb-environment.ts';
 import { openLog, pause, type TemporaryDirectory, temporaryDirectory } from './lmdb-harness.ts';
-import { spareRoom } from './lmdb-state-snapshot.ts';
+import { isTooCostly } from './lmdb-state-snapshot.ts';
 import { LmdbStateStore } from './lmdb-state-store.ts';
 
 const group = { gid: 3, incarnation: 9 };
@@ -196,9 +196,13 @@ test.each([
   },
 );
 
-test('snapshots take at most half of the room that the data leaves on a large disk', () => {
-  expect(spareRoom(100_000 * MIB, 0)).toBe(50_000 * MIB);
-  expect(spareRoom(50_000 * MIB, 50_000 * MIB)).toBe(0);
+test.each([
+  ['ends when it has made the file grow, and more lies idle than is free', 1, 5_000, true],
+  ['goes on while less does', 3_000, 3_999, false],
+  ['goes on while the file has not grown, whatever it might have cost', 0, 5_000, false],
+])('a snapshot on a large disk %s', (_, grownMiB, idleMiB, isEnded) => {
+  const worst = { checkpointBytes: 400 * MIB, spareBytes: -1, vacantBytes: 4_000 * MIB };
+  expect(isTooCostly({ ...worst, grownBytes: grownMiB * MIB, idleBytes: idleMiB * MIB })).toBe(isEnded);
 });
 
 test('a snapshot shows nothing of a transaction that is open over turns', async () => {

@@ -6,9 +6,28 @@ import { type LmdbEnvironment, type LmdbTable, type LmdbTransaction, plain } fro
 import { soundRange, type Visit } from './lmdb-range.ts';
 import { decodeAhead, decodeState } from './state-format.ts';
 
-/** By how much the file may grow for snapshots. It never shrinks: so what lies idle in it stays below what the disk has left. */
-export function spareRoom(vacantBytes: number, idleBytes: number): number {
-  return Math.min((vacantBytes - idleBytes) / 2, vacantBytes - storageTuning.snapshotVacantBytesMin);
+/** Where a snapshot and its disk stand before a checkpoint, in bytes. */
+export interface SnapshotCost {
+  /** The most that this checkpoint may write. */
+  readonly checkpointBytes: number;
+  /** Left of what lay idle as the snapshot was opened, if each checkpoint since, and this one, writes the most. */
+  readonly spareBytes: number;
+  /** Of the file, since then. */
+  readonly grownBytes: number;
+  readonly idleBytes: number;
+  readonly vacantBytes: number;
+}
+
+/** The last room of a disk is kept by the worst that may happen; above it counts what has happened. The file never shrinks. */
+export function isTooCostly({
+  checkpointBytes,
+  spareBytes,
+  grownBytes,
+  idleBytes,
+  vacantBytes,
+}: SnapshotCost): boolean {
+  if (spareBytes < 0 && vacantBytes - checkpointBytes < storageTuning.snapshotVacantBytesMin) return true;
+  return grownBytes > 0 && idleBytes > vacantBytes;
 }
 
 /**
@@ -25,7 +44,8 @@ export class LmdbStateSnapshot implements StateSnapshot {
   /** Written ahead of a checkpoint that this snapshot does not show. */
   #ahead: readonly KeyRange[] | undefined;
   #idleTimer: TimerId;
-  /** What checkpoints may still write without making the file grow much. */
+  /** Of the file, as this was opened. */
+  readonly #usedBytes: number;
   #spareBytes: number;
   #transaction: LmdbTransaction | undefined;
   #why = 'was closed';
@@ -48,14 +68,16 @@ export class LmdbStateSnapshot implements StateSnapshot {
     environment.refresh();
     this.#transaction = table.useReadTransaction();
     this.#idleTimer = this.#watchIdle();
+    this.#usedBytes = environment.usedBytes();
     // Not their sum: what one snapshot made the file grow is idle for the next, and attempts must not add up.
     this.#spareBytes = Math.max(environment.idleBytes(), storageTuning.snapshotSpareBytes);
   }
 
-  /** A checkpoint is about to write at most so many bytes of pages. `mayGrow`: the disk can spare them. */
-  beforeCheckpoint(bytes: number, mayGrow: boolean): void {
-    this.#spareBytes -= bytes;
-    if (this.#spareBytes < 0 && !mayGrow) this.#end('keeps more pages than the disk has room for');
+  /** `usedBytes`: of the file, now. */
+  beforeCheckpoint(usedBytes: number, cost: Omit<SnapshotCost, 'spareBytes' | 'grownBytes'>): void {
+    this.#spareBytes -= cost.checkpointBytes;
+    if (isTooCostly({ ...cost, spareBytes: this.#spareBytes, grownBytes: usedBytes - this.#usedBytes }))
+      this.#end('keeps more pages than the disk has room for');
   }
 
   get(key: Uint8Array): Uint8Array | undefined {

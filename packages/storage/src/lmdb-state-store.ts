@@ -5,7 +5,7 @@ import { type KeyRange, KeyRanges } from './key-ranges.ts';
 import { checkpointLimits, stateRestMs, stateRestsMsMax, stateSliceMs, storageTuning } from './limits.ts';
 import { type LmdbEnvironment, type LmdbTable, plain } from './lmdb-environment.ts';
 import { readStored, soundRange, storedKeys } from './lmdb-range.ts';
-import { LmdbStateSnapshot, spareRoom } from './lmdb-state-snapshot.ts';
+import { LmdbStateSnapshot } from './lmdb-state-snapshot.ts';
 import { LmdbWriter, type WriterWork } from './lmdb-writer.ts';
 import { Slice } from './slice.ts';
 import { decodeAhead, decodeState, encodeAhead, encodeState } from './state-format.ts';
@@ -152,11 +152,11 @@ class LmdbStateFile implements StateFile {
   #warnSnapshots(tableBytes: number, keyCount: number): void {
     const environment = this.#environment;
     const idleBytes = environment.idleBytes();
+    const usedBytes = environment.usedBytes();
     // Each key may change a page of its own, but none twice.
-    const bytes =
-      tableBytes + Math.min(keyCount * environment.pageBytes(), environment.usedBytes() - idleBytes);
-    const mayGrow = bytes <= spareRoom(this.#vacantBytes(), idleBytes);
-    for (const snapshot of this.#snapshots) snapshot.beforeCheckpoint(bytes, mayGrow);
+    const checkpointBytes = tableBytes + Math.min(keyCount * environment.pageBytes(), usedBytes - idleBytes);
+    const cost = { checkpointBytes, idleBytes, vacantBytes: this.#vacantBytes() };
+    for (const snapshot of this.#snapshots) snapshot.beforeCheckpoint(usedBytes, cost);
   }
 
   /** Inside a transaction that is held open over turns. The tables stay in front of it until it is durable. */
