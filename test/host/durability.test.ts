@@ -275,7 +275,7 @@ describe('a log that fails', () => {
     expect(after).toBe(0);
   });
 
-  test('of the state that never ends costs the leadership after 20 s, and the process after 3 minutes', () => {
+  test('of the state that never ends costs the leadership after 20 s, again and again, and the process after 3 minutes', () => {
     const bench = new Bench().withLeader();
     const sick = bench.leader();
     sick.state.stall();
@@ -284,7 +284,12 @@ describe('a log that fails', () => {
     expect(bench.leader()).toBe(sick);
     bench.run(2_000);
     expect(bench.leader()).not.toBe(sick);
-    bench.run(158_000);
+    bench.leader().host.transferLeader(bench.leader().replica(), sick.replica().raftId);
+    bench.run(1_000);
+    expect(bench.leader()).toBe(sick);
+    bench.run(10_000);
+    expect(bench.leader()).not.toBe(sick);
+    bench.run(147_000);
     expect(sick.fatal).toEqual([]);
     bench.run(2_000);
     expect(sick.fatal).toHaveLength(1);

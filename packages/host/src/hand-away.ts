@@ -8,6 +8,8 @@ import type { HostTuning } from './tuning.ts';
 /** From one attempt with a follower to the next, in election timeouts: doubled each time. */
 const REST_MIN = 4;
 const REST_MAX = 256;
+/** From one attempt of a slow store to the next. Not at once: the others may be as slow, and hand all back. */
+const SLOW_RETRY = 10;
 
 /** A follower that could lead. */
 interface Candidate {
@@ -38,7 +40,8 @@ export class HandAway {
   readonly #draining = new Set<StoreId>();
   /** Stores that shall lead nothing, connected or not. */
   #avoided: ReadonlySet<StoreId> = new Set();
-  #isSlow = false;
+  /** When a disk that is still slow gives leaderships away again; 0 while it is not slow. */
+  #retryAt = 0;
 
   constructor(options: {
     readonly tuning: HostTuning;
@@ -122,14 +125,14 @@ export class HandAway {
     this.#transfer(replica, target);
   }
 
-  /** `pendingMs`: how long a commit has taken so far, if that is too long. Once per slow commit. */
+  /** `pendingMs`: how long a commit has taken so far, if that is too long. */
   watch(pendingMs: number | undefined, replicas: Iterable<Replica>): void {
     if (pendingMs === undefined) {
-      this.#isSlow = false;
+      this.#retryAt = 0;
       return;
     }
-    if (this.#isSlow) return;
-    this.#isSlow = true;
+    if (this.#now() < this.#retryAt) return;
+    this.#retryAt = this.#now() + SLOW_RETRY * this.#tuning.electionMs;
     this.#log.log('warn', 'slow-disk', { pendingMs: Math.round(pendingMs) });
     this.#all(replicas);
   }
