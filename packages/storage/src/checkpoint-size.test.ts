@@ -49,6 +49,17 @@ test('a burst meets one long checkpoint, and short ones from then on', () => {
   expect(load(40_000, 30)).toBeLessThan(2 * checkpointLimits.stepMs);
 });
 
+test('a disk that stalls under a few keys does not make tables smaller', () => {
+  const { disk, load } = onDisk(1);
+  load(20, 10);
+  disk.keysPerSecond = 200_000;
+  load(0, 120);
+  disk.keyCounts.length = 0;
+  load(40_000, 2);
+  // One may be due by the pace.
+  expect(disk.keyCounts.length).toBeLessThanOrEqual(1);
+});
+
 test('tables are as large as ever when the disk is quick again', () => {
   const { disk, load } = onDisk(1_000);
   load(5_000, 60);

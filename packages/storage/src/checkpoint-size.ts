@@ -39,6 +39,8 @@ export class CheckpointSize {
 
   /** Learns while the checkpoint lasts: the next table fills meanwhile. */
   #watch(keyCount: number): void {
+    // So few keys are not why a checkpoint takes long.
+    if (keyCount < this.#keysMax / 16) return;
     this.#timer = this.#timers.set(checkpointLimits.stepMs, () => {
       this.#steps++;
       const fitting = Math.max(checkpointLimits.putsMin, Math.floor((2 * keyCount) / (this.#steps + 1)));

@@ -67,8 +67,9 @@ export interface CheckpointLimits extends TransactionLimits {
   readonly busyBytesMin: number;
   /** But not with so many deletions: scans walk over them until their checkpoint. */
   readonly deletionsMax: number;
-  /** Scans that have walked over so many have cost as much as a checkpoint, which then does not wait for its pace. */
-  readonly deletionsPassedMax: number;
+  /** What a checkpoint costs, in steps of scans over deletions. Once those have cost as much, it does not wait for its pace. */
+  readonly passesPerCheckpoint: number;
+  readonly passesPerKey: number;
   /** Of all keys and values that were put, also where one replaced another: a crash applies them again. */
   readonly writtenBytesMax: number;
   /** So much of filled ranges is written ahead of its checkpoint, in a sync that is too short to hold up the log. */
@@ -89,7 +90,8 @@ export const checkpointLimits: CheckpointLimits = {
   savedBytesMin: mebibyte,
   busyBytesMin: 4 * mebibyte,
   deletionsMax: 4_096,
-  deletionsPassedMax: 65_536,
+  passesPerCheckpoint: 65_536,
+  passesPerKey: 16,
   bytesMax: 28 * mebibyte,
   putsMax: 114_688,
   writtenBytesMax: 64 * mebibyte,

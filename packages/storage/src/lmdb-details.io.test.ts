@@ -336,7 +336,8 @@ test('deletions that scans walk over again and again do not wait for the pace', 
     store.scan(Uint8Array.of(7), Uint8Array.of(8), () => true);
     store.commit(() => {});
   };
-  for (let scans = 1; scans < checkpointLimits.deletionsPassedMax / count; scans++) scanAndCommit();
+  const { passesPerCheckpoint, passesPerKey } = checkpointLimits;
+  for (let scans = 1; scans < passesPerCheckpoint / count + passesPerKey; scans++) scanAndCommit();
   expect(store.isGathering).toBe(true);
   scanAndCommit();
   expect(store.isGathering).toBe(false);

@@ -185,7 +185,9 @@ export class TableStateStore implements StateStore {
 
   /** Whoever takes from the head of a queue scans over all that was taken since the last checkpoint, each time. */
   #raised(urgency: CommitUrgency): CommitUrgency {
-    if (this.#memory.deletionsPassed >= checkpointLimits.deletionsPassedMax) return 'soon';
+    const { deletionsPassed, active } = this.#memory;
+    const { passesPerCheckpoint, passesPerKey } = checkpointLimits;
+    if (deletionsPassed >= passesPerCheckpoint + passesPerKey * active.keyCount) return 'soon';
     const isInTheWay = this.#releases.length > 0 || this.#deletions >= checkpointLimits.deletionsMax;
     return urgency === 'relaxed' && isInTheWay ? 'timely' : urgency;
   }
