@@ -176,6 +176,17 @@ describe('a snapshot', () => {
     expect(tookMs).toBeLessThan(4_300);
   });
 
+  test('shares that pace with the other one that is under way', () => {
+    const bench = new Bench(5, { ...SMALL_LOG, snapshotBytesPerSecond: 1e6 }).withLeader();
+    const away = bench.followers().slice(0, 2);
+    for (const store of away) store.crash();
+    for (let at = 0; at < 10; at++) bench.write('x'.repeat(200_000));
+    bench.run(100);
+    for (const store of away) store.start();
+    bench.until(() => away.some((store) => caughtUp(bench, store)));
+    expect(bench.until(() => away.every((store) => caughtUp(bench, store)))).toBeLessThan(500);
+  });
+
   test('is old state or new, never a mix, wherever the receiver loses power (S17)', () => {
     // First learn how long it takes, then cut the power at every half millisecond of it.
     const rehearsal = laggard(4, 100_000);

@@ -291,6 +291,9 @@ export class SnapshotSender {
       stream.nextChunk++;
       stream.sentBytes += chunk.items.length;
       this.#pace.take(chunk.items.length);
+      // It comes last at the next tick: a window of large records takes all that the pace allows.
+      this.#streams.delete(stream.id);
+      this.#streams.set(stream.id, stream);
       stream.replica.catchingUp.set(stream.message.to, stream.sentBytes);
     }
   }
