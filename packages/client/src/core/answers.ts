@@ -8,7 +8,7 @@ import { type Operation, Phase, WriteOperation } from './operation.ts';
 import { tuning } from './options.ts';
 import { isReachable } from './targets.ts';
 
-/** So often a write waits for the time of its shard to reach that of its session. */
+/** So often a write finds its session ahead of the time of its shard, before later ones take another. */
 const SESSION_PAUSES_MAX = 3;
 
 /**
@@ -232,8 +232,10 @@ export class Answers implements BatchOwner {
    * 2. The time of the shard reaches the old session, and a late copy of number 7 is executed, too.
    */
   #sessionFromAhead(operation: WriteOperation): void {
-    if (operation.session !== undefined && operation.sessionPauses++ >= SESSION_PAUSES_MAX)
-      operation.session.isRefused = true;
+    if (operation.session === undefined || operation.sessionPauses++ < SESSION_PAUSES_MAX) return;
+    operation.session.isRefused = true;
+    // No later write raises the floor of that session above it.
+    operation.doubtful = true;
   }
 
   #sessionExpired(operation: WriteOperation): void {

@@ -228,7 +228,7 @@ test('a session that a clock far ahead has opened is given up after some attempt
   harness.time.advance(2000);
   const later = harness.append('b', 'x', 1000);
   harness.time.advance(4000);
-  expect([write.end, later.end]).toEqual(['deadline/not-applied', 'ok']);
+  expect([write.end, later.end]).toEqual(['deadline/unknown', 'ok']);
   expect(new Set(attempts(harness, 'a')).size).toBe(1);
 });
 
