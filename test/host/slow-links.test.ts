@@ -17,6 +17,7 @@ function range(count: number, first = 1): number[] {
 function fleet(count: number) {
   const bench = new Bench(3, {
     messageBytesMax: hostTuning.messageBytesMax / SCALE,
+    frameBytes: hostTuning.frameBytes / SCALE,
     inflightBytesMax: hostTuning.inflightBytesMax / SCALE,
     linkBacklogBytes: hostTuning.linkBacklogBytes / SCALE,
   }).start();

@@ -72,9 +72,10 @@ export class AppendPacer {
   readonly #reopen = (way: Way, store: StoreId): void => {
     way.queuedBytes = undefined;
     way.madeBytes = 0;
-    if (!isAwaited(way) || !this.#hasRoom(way, store)) return;
-    this.#serve(way, way.current);
-    this.#serve(way, way.behind);
+    while (isAwaited(way) && this.#hasRoom(way, store)) {
+      this.#serve(way, way.current);
+      this.#serve(way, way.behind);
+    }
   };
 
   #admits(replica: Replica, to: RaftId, index: number): boolean {

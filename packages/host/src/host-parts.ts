@@ -78,7 +78,7 @@ export class HostParts {
     this.stalls = new StallGuard(ports.clock, tuning);
     this.room = new DiskRoom(ports.disk, ports.links, tuning, now);
     this.diskWaits = new DiskWaits(tuning);
-    this.outbox = new Outbox(ports.links, this.rounds, now, rare);
+    this.outbox = new Outbox(ports.links, this.rounds, tuning.frameBytes, now, rare);
     this.pacer = new AppendPacer(ports.links, tuning, hooks.act, rare);
     this.shelf = new ReplicaShelf(ports, options, tuning, this.pacer, hooks.fatal);
     this.committer = new Committer({

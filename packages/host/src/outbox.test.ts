@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { plainMessage } from './beats.ts';
 import { Rounds } from './lease.ts';
 import { Outbox } from './outbox.ts';
+import { hostTuning } from './tuning.ts';
 
 const GROUP = { gid: 1, incarnation: 1 };
 
@@ -18,7 +19,7 @@ function bench() {
       return true;
     },
   } as unknown as PeerLinks;
-  const outbox = new Outbox(links, rounds, () => {
+  const outbox = new Outbox(links, rounds, hostTuning.frameBytes, () => {
     clock.readings++;
     return clock.now++;
   });

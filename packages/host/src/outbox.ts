@@ -20,9 +20,6 @@ interface PeerOut {
   acks: BeatAck[];
 }
 
-/** Only a message that is larger by itself makes a larger frame: a heartbeat overtakes frames, but not the rest of one. */
-const FRAME_BYTES_SOFT = 262_144;
-
 /** As many as a frame may name; more of one turn (a tick and a read in each group) take several frames. */
 function pages<T>(items: readonly T[], itemsMax: number): (readonly T[])[] {
   if (items.length <= itemsMax) return [items];
@@ -38,15 +35,23 @@ function pages<T>(items: readonly T[], itemsMax: number): (readonly T[])[] {
 export class Outbox {
   readonly #links: PeerLinks;
   readonly #rounds: Rounds;
+  readonly #frameBytes: number;
   readonly #now: () => number;
   readonly #rare: RareBranches;
   /** For one frame of heartbeats, or of their answers, at a time. */
   readonly #beats = new Writer();
   readonly #peers = new Map<StoreId, PeerOut>();
 
-  constructor(links: PeerLinks, rounds: Rounds, now: () => number, rare: RareBranches = neverRare) {
+  constructor(
+    links: PeerLinks,
+    rounds: Rounds,
+    frameBytes: number,
+    now: () => number,
+    rare: RareBranches = neverRare,
+  ) {
     this.#links = links;
     this.#rounds = rounds;
+    this.#frameBytes = frameBytes;
     this.#now = now;
     this.#rare = rare;
   }
@@ -55,7 +60,7 @@ export class Outbox {
     const peer = this.#peer(to);
     const isUrgent = message.kind !== MessageKind.app && message.kind !== MessageKind.appResp;
     const out = isUrgent ? peer.urgent : peer.normal;
-    const isFull = out.length > 0 && out.length + raftMessageBytes(message) > FRAME_BYTES_SOFT;
+    const isFull = out.length > 0 && out.length + raftMessageBytes(message) > this.#frameBytes;
     if (isFull || (out.length > 0 && this.#rare.take('raft-frame-of-one'))) this.#send(to, out, isUrgent);
     writeRaftMessage(out, group, message);
   }

@@ -52,6 +52,8 @@ export interface HostTuning {
   /** Committed entries that wait for apply before proposals are refused. */
   readonly applyLagMax: number;
   readonly messageBytesMax: number;
+  /** Only a message that is larger by itself makes a larger frame: a heartbeat overtakes frames, but not the rest of one. */
+  readonly frameBytes: number;
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;
   /** While the link to a store holds so much, no group makes appends for it. Twice what its socket takes at once. */
@@ -111,6 +113,7 @@ export const hostTuning: HostTuning = {
   storeUncommittedBytesMax: 268_435_456,
   applyLagMax: 5_000,
   messageBytesMax: 1_048_576,
+  frameBytes: 262_144,
   inflightMessagesMax: 256,
   inflightBytesMax: 16_777_216,
   linkBacklogBytes: 2_097_152,
