@@ -18,3 +18,15 @@ test.skipIf(process.platform === 'win32')(
     expect(status).toBe(1);
   },
 );
+
+test.skipIf(process.platform !== 'linux')(
+  'a command that has failed does not wait for the writer of a named pipe',
+  () => {
+    const cwd = mkdtempSync(join(tmpdir(), 'flotilla-input-'));
+    onTestFinished(() => rmSync(cwd, { recursive: true }));
+    // The shell keeps the pipe open until the command has ended.
+    const line = `mkfifo pipe; exec 3<>pipe; echo nonsense >&3; exec ${shellLine(ownInvocation(['check', 'pipe']))}`;
+    const { status, stderr } = spawnSync('sh', ['-c', line], { cwd, encoding: 'utf8', timeout: 25_000 });
+    expect([status, stderr]).toEqual([1, expect.stringMatching(/^error: pipe, line 1: not JSON/)]);
+  },
+);

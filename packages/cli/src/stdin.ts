@@ -1,5 +1,6 @@
-import { createReadStream } from 'node:fs';
+import { constants, createReadStream, openSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
+import { Socket } from 'node:net';
 import { CommandFailure } from './failure.ts';
 import type { Io } from './program.ts';
 
@@ -14,9 +15,16 @@ export function inputName(file: string): string {
   return file === STANDARD_INPUT ? 'standard input' : file;
 }
 
+/** A thread that waits for an idle pipe would keep the process from ending. Only Linux tells a poll where a named one ends. */
+async function openFile(file: string): Promise<AsyncIterable<Uint8Array>> {
+  if (process.platform !== 'linux' || !(await stat(file)).isFIFO())
+    return createReadStream(file, { highWaterMark: 256 * 1024 });
+  return new Socket({ fd: openSync(file, constants.O_RDONLY | constants.O_NONBLOCK), writable: false });
+}
+
 export async function* openInput(file: string, io: Io): AsyncGenerator<Uint8Array> {
   try {
-    yield* file === STANDARD_INPUT ? io.stdin : createReadStream(file, { highWaterMark: 256 * 1024 });
+    yield* file === STANDARD_INPUT ? io.stdin : await openFile(file);
   } catch (error) {
     // Node names the file if opening fails, but not if reading does; and an error without one passes for a defect.
     (error as NodeJS.ErrnoException).path ??= inputName(file);

@@ -1,13 +1,20 @@
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** Runs work that a person may end with Ctrl-C at any time; the first one asks, a second one kills as usual. */
+/** One Ctrl-C comes several times within this: from the terminal, and from each wrapper that passes it on. */
+const SAME_SIGNAL_MS = 1_000;
+
+/** Runs work that a person may end with Ctrl-C at any time; the first one asks, a later one kills as usual. */
 export async function untilSignal<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const stop = new AbortController();
   const onSignal = (): void => stop.abort();
-  for (const signal of signals) process.once(signal, onSignal);
+  const release = (): void => {
+    for (const signal of signals) process.off(signal, onSignal);
+  };
+  for (const signal of signals) process.on(signal, onSignal);
+  stop.signal.addEventListener('abort', () => setTimeout(release, SAME_SIGNAL_MS).unref());
   try {
     return await work(stop.signal);
   } finally {
-    for (const signal of signals) process.off(signal, onSignal);
+    if (!stop.signal.aborted) release();
   }
 }
