@@ -205,6 +205,11 @@ test.each([
   expect(isTooCostly({ ...worst, grownBytes: grownMiB * MIB, idleBytes: idleMiB * MIB })).toBe(isEnded);
 });
 
+test('a snapshot is not blamed for a file that grows a little while much lies idle in it', () => {
+  const cost = { checkpointBytes: MIB, grownBytes: MIB, idleBytes: 5_000 * MIB, vacantBytes: 4_000 * MIB };
+  expect(isTooCostly({ ...cost, spareBytes: 4_900 * MIB })).toBe(false);
+});
+
 test('a snapshot shows nothing of a transaction that is open over turns', async () => {
   const timers = new VirtualTime();
   const store = openVirtual(timers);

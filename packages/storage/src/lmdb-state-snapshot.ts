@@ -26,7 +26,8 @@ export function isTooCostly({
   idleBytes,
   vacantBytes,
 }: SnapshotCost): boolean {
-  if (spareBytes < 0 && vacantBytes - checkpointBytes < storageTuning.snapshotVacantBytesMin) return true;
+  if (spareBytes >= 0) return false;
+  if (vacantBytes - checkpointBytes < storageTuning.snapshotVacantBytesMin) return true;
   return grownBytes > 0 && idleBytes > vacantBytes;
 }
 
