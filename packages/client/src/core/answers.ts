@@ -232,10 +232,10 @@ export class Answers implements BatchOwner {
    * 2. The time of the shard reaches the old session, and a late copy of number 7 is executed, too.
    */
   #sessionFromAhead(operation: WriteOperation): void {
-    if (operation.session === undefined || operation.sessionPauses++ < SESSION_PAUSES_MAX) return;
-    operation.session.isRefused = true;
-    // No later write raises the floor of that session above it.
+    // Any write may be the one that gives the session up, and then no later one raises its floor above this.
     operation.doubtful = true;
+    if (operation.session !== undefined && operation.sessionPauses++ >= SESSION_PAUSES_MAX)
+      operation.session.isRefused = true;
   }
 
   #sessionExpired(operation: WriteOperation): void {
