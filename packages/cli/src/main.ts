@@ -20,6 +20,11 @@ restartForStore(process);
 // Parsed modules are kept between runs: commands and stores start in half the time.
 enableCompileCache();
 
+if (import.meta.url.endsWith('.ts')) {
+  const { shortenSourceImports } = await import('./source-imports.ts');
+  shortenSourceImports();
+}
+
 const { run } = await import('./program.ts');
 const { writingAll } = await import('./output.ts');
 const { stdin, stderr, env } = process;
