@@ -14,7 +14,14 @@ const never = ['**/node_modules/**', '**/dist/**'];
 const beside = { maxWorkers: Math.max(2, availableParallelism() - 1), sequence: { groupOrder: 0 } };
 const inThrees = { maxWorkers: 3, sequence: { groupOrder: 1 } };
 const alone = { maxWorkers: 1, fileParallelism: false, sequence: { groupOrder: 2 } };
-const processes = { testTimeout: 120_000, hookTimeout: 60_000 };
+// Node's own imports cost nothing at each use: simulations take a sixth less time.
+const native = {
+  experimental: { viteModuleRunner: false },
+  execArgv: conditions.map((name) => `--conditions=${name}`),
+};
+// Files without I/O share their workers: loading and optimizing the same code for each takes longer than most of them.
+const pure = { ...native, isolate: false };
+const processes = { ...native, testTimeout: 120_000, hookTimeout: 60_000 };
 const timed = 'test/process/{attacks,kill,start,trouble}.test.ts';
 
 export default defineConfig({
@@ -30,6 +37,7 @@ export default defineConfig({
         extends: true,
         test: {
           ...beside,
+          ...pure,
           name: 'unit',
           include: ['{packages,tools,test}/**/*.test.ts'],
           exclude: [...never, '**/*.{io,sim}.test.ts', 'test/process/**'],
@@ -52,10 +60,8 @@ export default defineConfig({
         extends: true,
         test: {
           ...beside,
+          ...pure,
           name: 'sim',
-          // Node's own imports cost nothing at each use: simulations take a sixth less time.
-          experimental: { viteModuleRunner: false },
-          execArgv: conditions.map((name) => `--conditions=${name}`),
           include: ['{packages,test,examples}/**/*.sim.test.ts'],
           exclude: [...never, 'test/process/**'],
           testTimeout: 120_000,
