@@ -74,6 +74,7 @@ export default defineConfig({
           ...inThrees,
           ...processes,
           name: 'process',
+          globalSetup: 'test/process/harness/warm-up.ts',
           include: ['test/process/**/*.test.ts'],
           exclude: [...never, timed],
         },
