@@ -14,7 +14,9 @@ function listen(port: number): Promise<Server | undefined> {
 }
 
 /** Below the range from which the system takes ports of outgoing connections. */
-const PORTS = { first: 12_000, count: 9_000 };
+const PORTS = { first: 12_000, count: 6_000 };
+/** As many as test files run at a time. */
+const RANGES = 3;
 
 /**
  * The first of `count` ports in a row that nobody uses. Test files that run side by side have ranges of their own: the
@@ -23,7 +25,7 @@ const PORTS = { first: 12_000, count: 9_000 };
 export async function freePorts(count: number): Promise<number> {
   for (;;) {
     const { VITEST_POOL_ID: worker } = process.env;
-    const range = Number(worker ?? 0) % 2;
+    const range = Number(worker ?? 0) % RANGES;
     const first = PORTS.first + Math.floor((range + Math.random()) * PORTS.count);
     const servers: Server[] = [];
     for (let at = 0; at < count; at++) {
