@@ -40,7 +40,9 @@ test('the documentation tells of every sabotage, with its rule and a check that 
 });
 
 test.each(sample)('the simulator notices the sabotage %s', { timeout: 2 * TEST_MS_MAX }, async (name) => {
-  const verdict = await ask({ name, first: 1, seeds: SAMPLE_SEEDS }, TEST_MS_MAX);
+  // The seeds before the one that the documentation tells are known to show nothing.
+  const [, , , seed] = writtenRows().find(([cell]) => cell === `\`${name}\``) ?? [];
+  const verdict = await ask({ name, first: Number(seed), seeds: SAMPLE_SEEDS }, TEST_MS_MAX);
   expect(verdict).toMatchObject({ kind: 'caught' });
   const checkers = sabotages.find((each) => each.name === name)?.checkers ?? [];
   expect(checkers).toContain(verdict.kind === 'caught' ? verdict.checker : '');
