@@ -16,6 +16,8 @@ const suites = {
   attacks: [vitest('test/process/attacks'), { FLOTILLA_ATTACK_MEGABYTES: '1000', FLOTILLA_SEED: seed }],
   // Replicas change their stores twenty times, and a store is killed each time.
   members: [vitest('test/process/members'), { FLOTILLA_ROUNDS: '20', FLOTILLA_SEED: seed }],
+  // Pods are restarted, added and removed under writers that hardly rest.
+  pods: [vitest('test/process/kubernetes'), { FLOTILLA_REST_MS: '15' }],
   // Power cuts on real data files.
   'crash-images': [bootstrap('test/crash-images/main.ts', '--images', '5000', '--seed', seed)],
   simulator: [bootstrap(sim, '--seed', seed, '--seeds', '300', '--seconds', '30')],

@@ -17,6 +17,8 @@ import { until } from './harness/waits.ts';
 // and grace period that they give it (`tools/deploy`). Clients write all the time, and none may notice more than a pause.
 
 const deploy = join(root, 'deploy');
+/** Of each writer between its appends. Pods mostly wait, and a load that fills a core meanwhile is for `npm run test:long`. */
+const restMs = Number(process.env.FLOTILLA_REST_MS ?? 75);
 
 /** A job as it stands there, or with another store in its arguments. */
 function job(name: string, store = ''): Job {
@@ -52,7 +54,7 @@ test('pods are restarted one by one, added and removed, and no request of a clie
   resolveFrom(pods.names);
   const db = await connect('flotilla://flotilla:7401');
   const keys = Array.from({ length: 24 }, (_, at) => `key${at}`);
-  const load = new Appenders(db, { writers: 8, keys, restMs: 15 });
+  const load = new Appenders(db, { writers: 8, keys, restMs });
   const stories: string[] = [];
   /** Does something to the cluster under load, and remembers what its clients noticed. */
   const during = async (what: string, work: () => Promise<unknown>): Promise<void> => {
