@@ -6,11 +6,10 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
  */
 const slow = [
   'process/scenarios',
-  'process/commands',
   'process/dev',
   'process/kubernetes',
-  'process/move-commands',
-  'process/command-line',
+  'process/moves',
+  'process/examples',
   'process/inspect',
   'process/members',
   'model/model.io',

@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { flotilla, root } from './harness/running.ts';
+import { call } from './harness/in-process.ts';
+import { flotilla, type Result, root } from './harness/running.ts';
 
 // `flotilla check`: what it says of histories, and its exit codes.
 
@@ -17,9 +18,9 @@ const write = {
 };
 const read = { client: 'b', call: 'get', key: 'k', invoked: 3, responded: 4, outcome: 'ok' };
 
-function check(lines: readonly unknown[], ...more: readonly string[]): ReturnType<typeof flotilla> {
+function check(lines: readonly unknown[], ...more: readonly string[]): Promise<Result> {
   const input = lines.map((line) => (typeof line === 'string' ? line : JSON.stringify(line))).join('\n');
-  return flotilla(['check', '-', ...more], { input });
+  return call(['check', '-', ...more], { input });
 }
 
 test('a history that some order explains ends with 0', async () => {

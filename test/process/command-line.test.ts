@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
+import { call } from './harness/in-process.ts';
 import { freePorts, occupy, removeDirectories, temporaryDirectory } from './harness/places.ts';
 import { endAll, flotilla, root } from './harness/running.ts';
 
@@ -40,7 +41,7 @@ describe('help', () => {
   });
 
   test.each(commands)('of %s ends with two examples and the exit codes', async (command) => {
-    const { code, out } = await flotilla(['help', command]);
+    const { code, out } = await call(['help', command]);
     expect(code).toBe(0);
     const lines = out.split('\n');
     const [head, first, second, blank, codes] = lines.slice(-5);
@@ -93,7 +94,7 @@ describe('a mistake', () => {
     [['dev', '--groups', '3', '--shards', '2'], /--groups 3 is more than --shards 2/],
     [['dev', '--port', '65535'], /--port 65535 leaves no room for 3 stores/],
   ] as const)('in flotilla %j is told in one clear line, exit code 1', async (args, message) => {
-    const { code, out, err } = await flotilla(args);
+    const { code, out, err } = await call(args);
     expect(err).toMatch(message);
     expect(err).toMatch(/^error: /);
     expect(err.split('\n')).toHaveLength(1);

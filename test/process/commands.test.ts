@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Cluster } from './harness/cluster.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from './harness/places.ts';
 import { commandLine, endAll, flotilla, Running, runShell } from './harness/running.ts';
+import { until } from './harness/waits.ts';
 
 // Every command against one cluster: what it prints, and what it exits with.
 
@@ -24,7 +25,7 @@ const errorOf = (err: string) => JSON.parse(err.split('\n').at(-1) as string).er
 describe('single keys', () => {
   test('put and get give back the value, with a newline for people', async () => {
     expect(await cluster.run(['put', 'a', 'hello'])).toMatchObject({ code: 0, out: 'ok, version 1' });
-    const { code, bytes } = await cluster.run(['get', 'a']);
+    const { code, bytes } = await cluster.spawn(['get', 'a']);
     expect([code, Buffer.from(bytes).toString()]).toEqual([0, 'hello\n']);
     const [record] = await cluster.json(['get', 'a']);
     expect(record).toMatchObject({ key: 'a', value: 'hello' });
@@ -32,14 +33,14 @@ describe('single keys', () => {
   });
 
   test('an absent key prints nothing and exits 1; with --json it is null', async () => {
-    expect(await cluster.run(['get', 'absent'])).toMatchObject({ code: 1, out: '', err: '' });
+    expect(await cluster.spawn(['get', 'absent'])).toMatchObject({ code: 1, out: '', err: '' });
     expect(await cluster.run(['get', 'absent', '--json'])).toMatchObject({ code: 1, out: 'null', err: '' });
   });
 
   test('every read level finds what was written', async () => {
     await cluster.run(['put', 'levels', 'x']);
     for (const level of ['linearizable', 'follower', 'stale', 'stale=10s']) {
-      const { code, out } = await cluster.run(['get', 'levels', '--read', level]);
+      const { code, out } = await cluster.spawn(['get', 'levels', '--read', level]);
       expect([level, code, out]).toEqual([level, 0, 'x']);
     }
   });
@@ -101,9 +102,9 @@ describe('single keys', () => {
     const file = join(temporaryDirectory(), 'value');
     writeFileSync(file, value);
     expect((await cluster.run(['put', 'file', '--file', file])).code).toBe(0);
-    const { bytes } = await cluster.run(['get', 'file']);
+    const { bytes } = await cluster.spawn(['get', 'file']);
     expect(Buffer.compare(Buffer.from(bytes.subarray(0, -1)), value)).toBe(0);
-    expect((await cluster.run(['put', 'input', '--file', '-'], { input: 'from input\n' })).code).toBe(0);
+    expect((await cluster.spawn(['put', 'input', '--file', '-'], { input: 'from input\n' })).code).toBe(0);
     const [record] = await cluster.json(['get', 'input']);
     expect(record?.value).toBe('from input\n');
   });
@@ -129,9 +130,14 @@ describe('single keys', () => {
 
   test('--ttl takes the key away in time', async () => {
     await cluster.run(['put', 'brief', 'x', '--ttl', '300ms']);
-    let code: number | undefined = 0;
-    const deadline = performance.now() + 20_000;
-    while (code === 0 && performance.now() < deadline) ({ code } = await cluster.run(['get', 'brief']));
+    const code = await until(
+      'the end of the key',
+      async () => {
+        const found = await cluster.run(['get', 'brief']);
+        return found.code === 0 ? undefined : found.code;
+      },
+      20_000,
+    );
     expect(code).toBe(1);
   });
 });
@@ -172,7 +178,7 @@ describe('many keys', () => {
       { keyHex: '64756d702fff', valueHex: '00ff' },
     ]);
     await cluster.run(['del', 'dump/text']);
-    expect((await cluster.run(['load', '-'], { input: dumped.out })).code).toBe(0);
+    expect((await cluster.spawn(['load', '-'], { input: dumped.out })).code).toBe(0);
     expect((await cluster.run(['dump', 'dump/'])).out).toBe(dumped.out);
   });
 
@@ -330,7 +336,7 @@ describe('without a majority', () => {
 
   test('load ends as its writes do, and blames no line', async () => {
     const input = '{"key":"held/1","value":1}';
-    const { code, err } = await cluster.run(['load', '-', '--timeout', '1s', '--json'], { input });
+    const { code, err } = await cluster.spawn(['load', '-', '--timeout', '1s', '--json'], { input });
     expect(code).toBe(3);
     expect(errorOf(err)).toMatchObject({
       code: expect.stringMatching(/^FLOTILLA_(DEADLINE|UNAVAILABLE)$/),
@@ -340,7 +346,7 @@ describe('without a majority', () => {
 
   test('bench prints that nothing succeeded, and exits 3', async () => {
     const words = ['--duration', '500ms', '--warmup', '0ms', '--callers', '2', '--timeout', '1s'];
-    const { code, out } = await cluster.run(['bench', ...words, '--json']);
+    const { code, out } = await cluster.spawn(['bench', ...words, '--json']);
     expect([code, JSON.parse(out)]).toMatchObject([3, { operations: 0, maxMs: 0 }]);
   });
 });

@@ -54,7 +54,7 @@ test('a debug bundle holds what a maintainer asks for, no data, and names the st
     expect(metrics?.some((line) => line.startsWith('flotilla_'))).toBe(true);
   }
 
-  const printed = await cluster.run(['debug', 'bundle', '--out', '-']);
+  const printed = await cluster.spawn(['debug', 'bundle', '--out', '-']);
   expect([printed.code, printed.err]).toEqual([0, '']);
   expect(JSON.parse(gunzipSync(printed.bytes).toString())).toMatchObject({ format: 1, missing: [] });
 

@@ -1,12 +1,19 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cluster } from './harness/cluster.ts';
 import { makeDesk, runProgram } from './harness/desk.ts';
+import { call } from './harness/in-process.ts';
 import { removeDirectories } from './harness/places.ts';
-import { endAll, flotilla, Running, root } from './harness/running.ts';
+import { endAll, Running, root } from './harness/running.ts';
 
 // People paste the examples of --help first, so each of them is run as it stands there.
+
+let cluster: Cluster;
+
+beforeAll(async () => {
+  cluster = await Cluster.start();
+});
 
 afterAll(async () => {
   await endAll();
@@ -21,7 +28,7 @@ const commands = [
 ];
 
 async function examplesOf(command: string): Promise<string[]> {
-  const { out } = await flotilla(['help', command]);
+  const { out } = await call(['help', command]);
   const lines = out.split('\n');
   return lines.slice(lines.indexOf('Examples:') + 1, -2).map((line) => line.trim());
 }
@@ -33,7 +40,6 @@ function linesOfReadme(): string[] {
 }
 
 test('every example of help, and of the README, is a command that this version understands', async () => {
-  const cluster = await Cluster.start();
   const { cwd, env } = makeDesk(cluster.endpoints);
   writeFileSync(join(cwd, 'entry.txt'), 'entry\n');
   writeFileSync(join(cwd, 'records.jsonl'), '{"key":"user:1","value":{"name":"a"}}\n');
@@ -55,7 +61,6 @@ test('every example of help, and of the README, is a command that this version u
 });
 
 test('the program that the README begins with runs, and says what it says there', async () => {
-  const cluster = await Cluster.start();
   const [, program = ''] =
     /^```ts\n([\s\S]*?)^```$/m.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? [];
   const endpoints = cluster.endpoints.map((endpoint) => `'${endpoint}'`).join(', ');

@@ -5,6 +5,7 @@ import { Cluster } from './harness/cluster.ts';
 import { type Desk, makeDesk } from './harness/desk.ts';
 import { freePorts, removeDirectories } from './harness/places.ts';
 import { endAll, Running, root } from './harness/running.ts';
+import { until } from './harness/waits.ts';
 
 // People follow the guides word by word, so every command in them is run here, in order, and prints what stands there.
 
@@ -66,7 +67,11 @@ test('the commands of the guides do what the guides say', async () => {
   // The second guide goes on with a cluster of two groups.
   await follow({ command: 'flotilla leave 3', expected: ['…'] }, desk);
   const isLeft = (lines: readonly string[]): boolean => !lines.some((line) => /^ +3 /.test(line));
-  for (let gone = false; !gone; ) gone = isLeft((await cluster.run(['config'])).out.split('\n'));
+  await until(
+    'the end of group 3',
+    async () => isLeft((await cluster.run(['config'])).out.split('\n')) || undefined,
+    120_000,
+  );
   for (const step of stepsOf('operating.md'))
     await follow({ ...step, command: ownPorts(step.command) }, desk);
 });

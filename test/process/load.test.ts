@@ -21,7 +21,7 @@ test.skipIf(absent)(
   '20,000 Debian packages are loaded, counted in key order, and equal byte by byte',
   async () => {
     const cluster = await Cluster.start();
-    const loaded = await cluster.run(['load', file, '--json']);
+    const loaded = await cluster.spawn(['load', file, '--json']);
     expect(loaded.code).toBe(0);
     expect(JSON.parse(loaded.out)).toMatchObject({
       event: 'loaded',
@@ -30,7 +30,7 @@ test.skipIf(absent)(
       complete: true,
     });
 
-    const scanned = await cluster.run(['scan', 'package/', '--json']);
+    const scanned = await cluster.spawn(['scan', 'package/', '--json']);
     const found = scanned.out.split('\n').map((line) => JSON.parse(line).key as string);
     expect(found).toHaveLength(20_000);
     const sorted = [...found].sort((left, right) => Buffer.compare(Buffer.from(left), Buffer.from(right)));

@@ -5,7 +5,7 @@ import { afterAll, expect, test } from 'vitest';
 import { Appenders } from './harness/appenders.ts';
 import { Fleet } from './harness/fleet.ts';
 import { removeDirectories } from './harness/places.ts';
-import { endAll } from './harness/running.ts';
+import { endAll, flotilla } from './harness/running.ts';
 import { pause, until } from './harness/waits.ts';
 
 // The promise of changes of members: replicas go from store to store while they are written and stores are killed, and
@@ -115,7 +115,8 @@ test('replace and drain tell how far they are, end when it is done, and refuse w
   expect((await fleet.run(['forget', 's2'])).err).toMatch(/^error: store s2 is still connected: stop it/);
   await fleet.stop('s2');
   expect(await fleet.run(['put', 'a', 'b'])).toMatchObject({ code: 0 });
-  expect((await fleet.run(['forget', 's2'])).out).toMatch(/^store s2 is forgotten/);
+  const forgotten = await flotilla(['forget', 's2', '--endpoints', fleet.endpoints.join(',')]);
+  expect(forgotten.out).toMatch(/^store s2 is forgotten/);
   const { out } = await fleet.run(['status']);
   expect(out).toMatch(/^Healthy: 3 stores up/);
   expect(out).not.toMatch(/\bs2\b/);

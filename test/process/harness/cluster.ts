@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { type CallOptions, call } from './in-process.ts';
 import { freePorts, temporaryDirectory } from './places.ts';
 import { flotilla, type Result, Running, type StartOptions } from './running.ts';
 
@@ -53,9 +54,14 @@ export class Cluster {
     return found;
   }
 
-  /** Runs a command against this cluster. */
-  run(args: readonly string[], options: StartOptions = {}): Promise<Result> {
+  /** Runs a command against this cluster, in a process of its own. */
+  spawn(args: readonly string[], options: StartOptions = {}): Promise<Result> {
     return flotilla([...args, '--endpoints', this.endpoints.join(',')], options);
+  }
+
+  /** Runs a command against this cluster, in the process of the test. */
+  run(args: readonly string[], options: CallOptions = {}): Promise<Result> {
+    return call([...args, '--endpoints', this.endpoints.join(',')], options);
   }
 
   /** The same, with --json; one value for each line. */

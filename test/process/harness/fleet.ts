@@ -1,8 +1,9 @@
 import { join } from 'node:path';
 import { Cluster, type ClusterOptions } from './cluster.ts';
+import { call } from './in-process.ts';
 import { freePorts, temporaryDirectory } from './places.ts';
 import { ends } from './processes.ts';
-import { commandLine, flotilla, type Result, type Running, runShell, type StartOptions } from './running.ts';
+import { commandLine, type Result, type Running, runShell } from './running.ts';
 
 /**
  * The stores of one cluster, each a process that can be killed and started again: those of a `flotilla dev`, and
@@ -119,9 +120,9 @@ export class Fleet {
     await Promise.all(ids.map((id) => this.#start(id)));
   }
 
-  /** Runs a command against the stores that are up. */
-  run(args: readonly string[], options: StartOptions = {}): Promise<Result> {
-    return flotilla([...args, '--endpoints', this.endpoints.join(',')], options);
+  /** Runs a command against the stores that are up, in the process of the test. */
+  run(args: readonly string[]): Promise<Result> {
+    return call([...args, '--endpoints', this.endpoints.join(',')]);
   }
 
   /** Ends all that still run; the data stays. */
