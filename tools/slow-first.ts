@@ -8,7 +8,6 @@ const slow = [
   'process/scenarios',
   'process/dev',
   'process/kubernetes',
-  'process/moves',
   'process/examples',
   'process/inspect',
   'process/members',
