@@ -95,6 +95,8 @@ export class Appenders {
         if (outcome === 'unknown') this.#doubtful += 1;
         this.#record(`w${writer}`, key, call, invokedMs, { kind: outcome });
         this.refusals.set(`${code} ${outcome}`, (this.refusals.get(`${code} ${outcome}`) ?? 0) + 1);
+        // A test that fails closes its client, which then refuses at once: no timer would ever run again.
+        if (code === 'FLOTILLA_CLOSED') return;
       }
     }
   }
