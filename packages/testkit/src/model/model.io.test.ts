@@ -43,7 +43,7 @@ test('a minute of moves in the real groups and the real controller breaks no pro
 test('three nodes with the real core break no promise, whatever arrives, is lost or crashes', {
   timeout: 300_000,
 }, async () => {
-  const { code, output } = await model('raft', '--clean', '--minutes', '0.25', '--seed', '1');
+  const { code, output } = await model('raft', '--clean', '--minutes', '1', '--seed', '1');
   expect(output).not.toContain('then:');
   expect(code).toBe(0);
   // The smallest ones are explored to their end on any machine.
