@@ -21,7 +21,8 @@ const native = {
 };
 // Files without I/O share their workers: loading and optimizing the same code for each takes longer than most of them.
 const pure = { ...native, isolate: false };
-const processes = { ...native, testTimeout: 120_000, hookTimeout: 60_000 };
+// Only ever reached by a test that hangs: on a slow machine, beside two others, some take two minutes.
+const processes = { ...native, testTimeout: 360_000, hookTimeout: 240_000 };
 const timed = 'test/process/{attacks,kill,start,trouble}.test.ts';
 
 export default defineConfig({

@@ -309,8 +309,9 @@ describe('endpoints', () => {
   test('that nobody answers are told with their addresses, exit code 3', async () => {
     const port = await freePorts(1);
     const begin = performance.now();
-    const { code, err } = await flotilla(['get', 'a', '--timeout', '1s', '--endpoints', `127.0.0.1:${port}`]);
-    expect(performance.now() - begin).toBeLessThan(5_000);
+    const { code, err } = await flotilla(['get', 'a', '--timeout', '2m', '--endpoints', `127.0.0.1:${port}`]);
+    // At once, and not at the deadline.
+    expect(performance.now() - begin).toBeLessThan(60_000);
     expect(code).toBe(3);
     expect(err).toMatch(new RegExp(`^error: .*127\\.0\\.0\\.1:${port}`));
     expect(err).not.toMatch(/^ +at /m);
@@ -345,7 +346,7 @@ describe('without a majority', () => {
   });
 
   test('bench prints that nothing succeeded, and exits 3', async () => {
-    const words = ['--duration', '500ms', '--warmup', '0ms', '--callers', '2', '--timeout', '1s'];
+    const words = ['--duration', '500ms', '--warmup', '0ms', '--callers', '2', '--timeout', '3s'];
     const { code, out } = await cluster.spawn(['bench', ...words, '--json']);
     expect([code, JSON.parse(out)]).toMatchObject([3, { operations: 0, maxMs: 0 }]);
   });

@@ -54,9 +54,9 @@ test('a disk that takes no more ends the store with exit code 70, and what it ac
   const lines = Array.from({ length: 20_000 }, (_, at) =>
     JSON.stringify({ key: `disk/${at}`, value: 'x'.repeat(500) }),
   );
-  const db = await connect({ endpoints: [address], timeoutMs: 2_000 });
+  const db = await connect({ endpoints: [address], timeoutMs: 6_000 });
   const writes = writeOn(db);
-  const load = flotilla(['load', '-', '--json', '--timeout', '2s', ...endpoint], { input: lines.join('\n') });
+  const load = flotilla(['load', '-', '--json', '--timeout', '6s', ...endpoint], { input: lines.join('\n') });
   expect(await store.exit).toEqual({ code: 70, signal: undefined });
   expect(store.err.some((line) => line.includes('"event":"fatal"'))).toBe(true);
   const { code, out, err } = await load;

@@ -6,7 +6,7 @@ import { Appenders } from './harness/appenders.ts';
 import { Fleet } from './harness/fleet.ts';
 import { removeDirectories } from './harness/places.ts';
 import { endAll, flotilla } from './harness/running.ts';
-import { pause, until } from './harness/waits.ts';
+import { health, pause, until } from './harness/waits.ts';
 
 // The promise of changes of members: replicas go from store to store while they are written and stores are killed, and
 // nothing that was acknowledged is lost, doubled or out of order.
@@ -117,7 +117,6 @@ test('replace and drain tell how far they are, end when it is done, and refuse w
   expect(await fleet.run(['put', 'a', 'b'])).toMatchObject({ code: 0 });
   const forgotten = await flotilla(['forget', 's2', '--endpoints', fleet.endpoints.join(',')]);
   expect(forgotten.out).toMatch(/^store s2 is forgotten/);
-  const { out } = await fleet.run(['status']);
-  expect(out).toMatch(/^Healthy: 3 stores up/);
-  expect(out).not.toMatch(/\bs2\b/);
+  expect(await health(fleet, 'Healthy')).toMatch(/^Healthy: 3 stores up/);
+  expect((await fleet.run(['status'])).out).not.toMatch(/\bs2\b/);
 });

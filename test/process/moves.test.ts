@@ -49,9 +49,7 @@ async function strike(fleet: Fleet, db: Db, old: readonly string[], fresh: reado
   }
 }
 
-test('groups join and leave under writers while stores of both sides and the controller die', {
-  timeout: 300_000,
-}, async () => {
+test('groups join and leave under writers while stores of both sides and the controller die', async () => {
   const fleet = await Fleet.around({ more: 3 });
   const old = ['s1', 's2', 's3'];
   const fresh = ['s4', 's5', 's6'];

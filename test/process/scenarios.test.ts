@@ -78,13 +78,12 @@ describe('groups that are down', () => {
   test('a stopped group takes exactly its own shards away, and all answer after its start', async () => {
     const config = await arrange(1, 2, 3);
     await ledger.append('one;');
-    const missing = (...gids: number[]) => ledger.keys(gids.flatMap((gid) => shardsOf(config, gid)));
-    const others = (...gids: number[]) => ledger.keys().filter((key) => !missing(...gids).includes(key));
-    expect(missing(2)).toHaveLength(20);
+    const shards = (...gids: number[]) => gids.flatMap((gid) => shardsOf(config, gid));
+    expect([ledger.keys(shards(2)).length, shards(1, 2, 3).length]).toEqual([20, SHARDS]);
     await fleet.kill(...of(2));
-    expect((await ledger.answering(2_000)).sort()).toEqual(others(2).sort());
+    expect([await ledger.answering(2_000, shards(2)), await ledger.check(shards(1, 3))]).toEqual([[], []]);
     await fleet.kill(...of(3));
-    expect((await ledger.answering(2_000)).sort()).toEqual(others(2, 3).sort());
+    expect([await ledger.answering(2_000, shards(2, 3)), await ledger.check(shards(1))]).toEqual([[], []]);
     await fleet.revive(...of(2), ...of(3));
     expect(await ledger.check()).toEqual([]);
     await ledger.append('two;');

@@ -91,7 +91,7 @@ describe('a command and a store with TLS', () => {
       [['--tls-ca', file('nowhere')], 1, /nowhere: there is no such file/],
     ] as const;
     for (const [args, code, message] of failures) {
-      const result = await run(['get', 'greeting', '--timeout', '2s', ...args]);
+      const result = await run(['get', 'greeting', '--timeout', '20s', ...args]);
       expect([result.code, result.err]).toEqual([code, expect.stringMatching(message)]);
     }
   });

@@ -287,17 +287,17 @@ test('a released range goes in one wait for the pace, however many slices it tak
   // Somebody writes all the time, so that a commit always waits.
   store.put(new Uint8Array([9]), new Uint8Array(8));
   store.commit(() => {});
-  let left = 1;
+  const left = (): number => {
+    let count = 0;
+    store.scan(new Uint8Array([7]), new Uint8Array([8]), () => ++count > 0);
+    return count;
+  };
   const pastMs = timers.monoMs();
-  for (; left > 0 && timers.monoMs() < pastMs + checkpointLimits.paceMs; await pause(50)) {
+  for (let before = left(); before > 0; before = left()) {
     timers.advance(storageTuning.releaseDelayMs);
-    left = 0;
-    store.scan(new Uint8Array([7]), new Uint8Array([8]), () => {
-      left++;
-      return true;
-    });
+    await until(() => left() <= Math.max(0, before - storageTuning.releaseKeysMax / 2));
   }
-  expect(left).toBe(0);
+  expect(timers.monoMs() - pastMs).toBeLessThan(checkpointLimits.paceMs);
   await store.close();
 });
 

@@ -44,10 +44,10 @@ export class Ledger {
     return found.flat();
   }
 
-  /** The keys that are read within so many ms. */
-  async answering(timeout: number): Promise<string[]> {
+  /** The keys of these shards that are read within so many ms. */
+  async answering(timeout: number, shards: readonly number[]): Promise<string[]> {
     const found = await Promise.all(
-      this.keys().map((key) =>
+      this.keys(shards).map((key) =>
         this.#db.get(key, { timeout }).then(
           () => [key],
           () => [],
