@@ -76,6 +76,7 @@ export class BenchStore {
   freeBytes = 100 * GIB;
   /** Room inside the file of the states, beside that. */
   idleBytes = 0;
+  turns = 0;
   readonly fatal: string[] = [];
   readonly events: string[] = [];
   readonly leaderships: string[] = [];
@@ -131,6 +132,7 @@ export class BenchStore {
         machines: (_group, prefix) => new Journal(state, prefix),
         spares: (_group, data) => sparesRoom(data),
         tuning,
+        onTurnEnd: () => this.turns++,
         onFatal: (reason, code) => {
           this.fatal.push(`${code} ${reason}`);
           this.onFatal();

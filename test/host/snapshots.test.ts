@@ -1,6 +1,7 @@
+import { Reader } from '@flotilla/base';
 import { type HostTuning, hostTuning } from '@flotilla/host';
 import { Lane } from '@flotilla/ports';
-import { FrameKind, readSnapshotAck, SnapshotVerdict } from '@flotilla/wire';
+import { FrameKind, readSnapshotAck, readSnapshotChunk, SnapshotVerdict } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
 
@@ -9,6 +10,15 @@ const GROUP = { gid: 1, incarnation: 1 };
 
 function count(store: BenchStore, name: string): number {
   return store.events.filter((event) => event.startsWith(name)).length;
+}
+
+function countItems(items: Uint8Array): number {
+  let found = 0;
+  for (const from = new Reader(items); from.remaining > 0; found++) {
+    from.bytes16(items.length);
+    from.bytes32(items.length);
+  }
+  return found;
 }
 
 /** A cluster in which one store was away for so long that the log does not reach back to it. */
@@ -166,6 +176,23 @@ describe('a snapshot', () => {
     bench.until(() => caughtUp(bench, away));
     expect(count(bench.leader(), 'snapshot-send')).toBe(1);
     expect(same(away, bench.leader())).toBe(true);
+  });
+
+  test('of small records is read a thousand at a time, and clients have a turn in between', () => {
+    const { bench, away } = laggard(3_000, 1);
+    const leader = bench.leader();
+    const turns: number[] = [];
+    const counts: number[] = [];
+    bench.wires.tap = ({ kind, body }) => {
+      if (kind !== FrameKind.snapshotChunk) return true;
+      turns.push(leader.turns);
+      counts.push(countItems(readSnapshotChunk(body).items));
+      return true;
+    };
+    away.start();
+    bench.until(() => caughtUp(bench, away));
+    expect(counts.slice(0, -1)).toEqual([1_024, 1_024]);
+    expect(new Set(turns).size).toBe(3);
   });
 
   test('keeps to the pace of its sender', () => {

@@ -361,6 +361,7 @@ export class Host {
     if (!this.#stopped) this.#parts.outbox.flush();
     if (!this.#stopped) this.#parts.pacer.endTurn();
     if (!this.#stopped) this.#options.onTurnEnd?.();
+    if (!this.#stopped && this.#parts.sender.turn()) this.#againDue = true;
     this.#inTurn = false;
     if (this.#againDue || this.#hasWork || this.#parts.wantsAnotherTurn()) this.#wake();
   }

@@ -36,6 +36,16 @@ import type { HostTuning } from './tuning.ts';
 const REST_MS_MIN = 50;
 const REST_MS_MAX = 10_000;
 
+/** Small records cost by their number: so many take a few milliseconds at each end. */
+const CHUNK_ITEMS_MAX = 1_024;
+
+interface Chunk {
+  readonly items: Uint8Array;
+  /** First key of the one behind it. */
+  readonly next: Uint8Array | undefined;
+  readonly digest: number;
+}
+
 interface Stream {
   readonly id: number;
   readonly replica: Replica;
@@ -50,6 +60,8 @@ interface Stream {
   nextChunk: number;
   acknowledged: number;
   sentBytes: number;
+  /** Its lane was full: no chunk is read in vain again before the next tick. */
+  isBlocked: boolean;
   digest: number;
   /** When the receiver was heard last; acknowledgements get lost like all else. */
   heardAt: number;
@@ -140,6 +152,7 @@ export class SnapshotSender {
       nextChunk: 0,
       acknowledged: 0,
       sentBytes: 0,
+      isBlocked: false,
       digest: 0,
       heardAt: this.#now(),
     };
@@ -161,7 +174,19 @@ export class SnapshotSender {
       return;
     }
     replica.catchingUp.set(message.to, 0);
-    this.#pump(stream);
+  }
+
+  /** One chunk in each turn of the host, whose clients wait meanwhile. True if one was sent: the next may follow. */
+  turn(): boolean {
+    if (this.#streams.size === 0 || !this.#pace.allows(this.#now())) return false;
+    for (const stream of this.#streams.values()) {
+      if (stream.isBlocked || !this.#sendChunk(stream)) continue;
+      // The other one comes first the next time.
+      this.#streams.delete(stream.id);
+      this.#streams.set(stream.id, stream);
+      return true;
+    }
+    return false;
   }
 
   onAck(storeId: StoreId, body: Uint8Array): void {
@@ -172,7 +197,6 @@ export class SnapshotSender {
     if (ack.verdict === SnapshotVerdict.next) {
       if (ack.number + 1 > stream.acknowledged)
         stream.acknowledged = Math.min(ack.number + 1, stream.nextChunk);
-      this.#pump(stream);
       return;
     }
     const isWhole = ack.verdict === SnapshotVerdict.done;
@@ -201,14 +225,14 @@ export class SnapshotSender {
     for (const stream of [...this.#streams.values()]) if (stream.replica === replica) this.#end(stream);
   }
 
-  /** Streams that waited for their pace or their lane go on; those that lead nowhere any more end. */
+  /** Streams whose lane was full try again; those that lead nowhere any more end. */
   tick(): void {
     const before = this.#now() - this.#tuning.snapshotSilenceMs;
     for (const stream of [...this.#streams.values()]) {
       if (stream.heardAt < before || this.#rare.take('snapshot-given-up')) this.#fail(stream);
       else if (stream.index + 1 < stream.replica.raft.firstIndex)
         this.#abandon(stream, 'the group wrote more meanwhile than its log can hold');
-      else this.#pump(stream);
+      else stream.isBlocked = false;
     }
   }
 
@@ -259,10 +283,40 @@ export class SnapshotSender {
     return this.#links.send(stream.storeId, Lane.bulk, FrameKind.snapshotOffer, out.take(), 'normal');
   }
 
-  #pump(stream: Stream): void {
+  /** False if the stream has to wait for its receiver or its lane. */
+  #sendChunk(stream: Stream): boolean {
+    const window = this.#rare.take('snapshot-window-of-one') ? 1 : this.#tuning.snapshotWindow;
+    if (stream.cursor === undefined || stream.nextChunk - stream.acknowledged >= window) return false;
+    const chunk = this.#readChunk(stream, stream.cursor);
+    if (chunk === undefined) return false;
+    const { items, next, digest } = chunk;
+    const out = new Writer(items.length + 32);
+    writeSnapshotChunk(out, {
+      stream: stream.id,
+      number: stream.nextChunk,
+      last: next === undefined,
+      digest,
+      items,
+    });
+    if (!this.#links.send(stream.storeId, Lane.bulk, FrameKind.snapshotChunk, out.take(), 'normal')) {
+      stream.isBlocked = true;
+      return false;
+    }
+    stream.digest = digest;
+    stream.cursor = next;
+    stream.nextChunk++;
+    stream.sentBytes += items.length;
+    this.#pace.take(items.length);
+    stream.replica.catchingUp.set(stream.message.to, stream.sentBytes);
+    return true;
+  }
+
+  /** Undefined if the stream has ended over it. */
+  #readChunk(stream: Stream, from: Uint8Array): Chunk | undefined {
+    let chunk: Chunk | undefined;
     this.#guard(stream.replica, () => {
       try {
-        this.#sendChunks(stream);
+        chunk = this.#nextChunk(stream, from);
       } catch (cause) {
         // The port promises no class for it, only that reads throw; damage and our own mistakes have theirs.
         if (!(cause instanceof Error) || Object.getPrototypeOf(cause) !== Error.prototype) throw cause;
@@ -270,44 +324,18 @@ export class SnapshotSender {
         this.#abandon(stream, cause.message);
       }
     });
+    return chunk;
   }
 
-  #sendChunks(stream: Stream): void {
-    const window = this.#rare.take('snapshot-window-of-one') ? 1 : this.#tuning.snapshotWindow;
-    while (stream.cursor !== undefined && stream.nextChunk - stream.acknowledged < window) {
-      if (!this.#pace.allows(this.#now())) return;
-      const chunk = this.#nextChunk(stream, stream.cursor);
-      const out = new Writer(chunk.items.length + 32);
-      writeSnapshotChunk(out, {
-        stream: stream.id,
-        number: stream.nextChunk,
-        last: chunk.next === undefined,
-        digest: chunk.digest,
-        items: chunk.items,
-      });
-      if (!this.#links.send(stream.storeId, Lane.bulk, FrameKind.snapshotChunk, out.take(), 'normal')) return;
-      stream.digest = chunk.digest;
-      stream.cursor = chunk.next;
-      stream.nextChunk++;
-      stream.sentBytes += chunk.items.length;
-      this.#pace.take(chunk.items.length);
-      // It comes last at the next tick: a window of large records takes all that the pace allows.
-      this.#streams.delete(stream.id);
-      this.#streams.set(stream.id, stream);
-      stream.replica.catchingUp.set(stream.message.to, stream.sentBytes);
-    }
-  }
-
-  #nextChunk(
-    stream: Stream,
-    from: Uint8Array,
-  ): { readonly items: Uint8Array; readonly next: Uint8Array | undefined; readonly digest: number } {
+  #nextChunk(stream: Stream, from: Uint8Array): Chunk {
     const out = new Writer(limits.snapshotChunkBytes);
     let digest = stream.digest;
     let next: Uint8Array | undefined;
     const bytesMax = this.#rare.take('snapshot-chunk-of-one') ? 0 : limits.snapshotChunkBytes;
+    let count = 0;
     stream.view.scan(from, stream.end, (key, value) => {
-      if (out.length > 0 && out.length + key.length + value.length > bytesMax) {
+      const isFull = count === CHUNK_ITEMS_MAX || out.length + key.length + value.length > bytesMax;
+      if (count++ > 0 && isFull) {
         next = key.slice();
         return false;
       }
