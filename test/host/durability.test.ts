@@ -275,6 +275,24 @@ describe('a log that fails', () => {
     expect(after).toBe(0);
   });
 
+  test('of the state that holds entries up for a second has further writes refused, until they are applied', () => {
+    const bench = new Bench(3, { replayBytesMax: 10 }).withLeader();
+    const leader = bench.leader();
+    bench.found(2, bench.places([leader.id]));
+    bench.until(() => bench.leaderOf(2) !== undefined);
+    leader.state.stall();
+    bench.write('more than there is room for');
+    const waiting = [leader.propose('a')];
+    bench.run(950);
+    waiting.push(leader.propose('b'));
+    bench.run(200);
+    expect(leader.propose('c')).toMatchObject({ fate: 'overloaded' });
+    waiting.push(leader.propose('of a group that has not waited', 2));
+    leader.state.resume();
+    bench.until(() => waiting.every(({ fate }) => fate === 'applied'));
+    bench.write('d');
+  });
+
   test('of the state that never ends costs the leadership after 20 s, again and again, and the process after 3 minutes', () => {
     const bench = new Bench().withLeader();
     const sick = bench.leader();

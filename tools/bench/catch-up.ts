@@ -22,7 +22,7 @@ import {
   spreadOf,
 } from './move-bench.ts';
 
-const QUIET_MS = 10_000;
+const QUIET_MS = 20_000;
 const NAME = 'catch-up';
 
 const options = readOptions('Brings a store back by a snapshot while clients write all over the data.', {
@@ -56,6 +56,9 @@ try {
   const writers = new OpenLoop(Number(options.rate), (at) =>
     db.put(keyOf(NAME, randomInt(records)), value(at)),
   );
+  // Until the stores have written what filled them.
+  await pause(QUIET_MS / 2);
+  writers.take();
   await pause(QUIET_MS);
   say(`writes before: ${latencyText(writers.take())}`);
 

@@ -15,6 +15,7 @@ export function refusalOf(
   store: {
     readonly room: Pick<DiskRoom, 'isShort' | 'hasQuorum'>;
     readonly budgetBytes: number;
+    readonly isApplyBehind: boolean;
     readonly tuning: HostTuning;
     readonly rare?: RareBranches;
   },
@@ -37,5 +38,8 @@ export function refusalOf(
   if (replica.raft.commitIndex - replica.applied.index > tuning.applyLagMax) {
     return overloaded('apply-lag', `group ${gid} applies too slowly`, 50);
   }
+  // What ends a move, or relieves this store, waits like all that came before.
+  if (store.isApplyBehind && !proposal.spares())
+    return overloaded('apply-lag', 'the disk of the leader is too slow for what is written', 250);
   return undefined;
 }

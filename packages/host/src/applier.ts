@@ -67,6 +67,8 @@ export class Applier {
   #answeredAt = 0;
   /** When the store was last seen to keep them from its disk. */
   #gatheredAt = 0;
+  /** Of those in the queue, since when each has been there without room. */
+  readonly #waitingSince = new Map<Replica, number>();
   #stopped = false;
 
   constructor(options: {
@@ -122,7 +124,7 @@ export class Applier {
 
   /** Nothing of this replica is applied any more. What it applied takes up room until the next commit all the same. */
   drop(replica: Replica): void {
-    this.#queue.delete(replica);
+    this.#dequeue(replica);
     this.#held.delete(replica);
     // A crash may bring back one that is about to go: its records must not be durable without what belongs to them.
     if (this.#unwritten.delete(replica) && replica.broken === undefined)
@@ -146,6 +148,12 @@ export class Applier {
   pendingMs(now: number): number {
     const since = this.#unanswered[0]?.since;
     return since === undefined ? 0 : now - Math.max(since, this.#answeredAt, this.#gatheredAt);
+  }
+
+  /** The disk of the state has held its entries up for long, and still does: more of them might not be answered in time. */
+  isBehind(replica: Replica): boolean {
+    const since = this.#waitingSince.get(replica);
+    return since !== undefined && !this.#hasRoom && this.#now() - since > this.#tuning.applyWaitMsMax;
   }
 
   /** True if a slice could be applied now. */
@@ -180,7 +188,7 @@ export class Applier {
       replica.applyMs += endedAt - begunAt;
       this.applyMs.observe(endedAt - begunAt);
       begunAt = endedAt;
-      if (replica.applyQueue.length === 0 || replica.broken !== undefined) this.#queue.delete(replica);
+      if (replica.applyQueue.length === 0 || replica.broken !== undefined) this.#dequeue(replica);
     }
     // Without room nothing more is applied, and only what is durable makes room.
     if (!this.#hasRoom) this.#commit('soon');
@@ -193,8 +201,13 @@ export class Applier {
     const begunAt = this.#now();
     while (replica.applyQueue.length > 0) this.#applyOne(replica);
     replica.applyMs += this.#now() - begunAt;
-    this.#queue.delete(replica);
+    this.#dequeue(replica);
     if (this.#uncommitted.has(replica)) this.commit();
+  }
+
+  #dequeue(replica: Replica): void {
+    this.#queue.delete(replica);
+    this.#waitingSince.delete(replica);
   }
 
   /** One storage message of the replica, or its part before an entry at which `isOver` says so. Returns its bytes. */
@@ -236,6 +249,10 @@ export class Applier {
   /** At each heartbeat. */
   tick(now: number): void {
     if (this.#stateStore.isGathering === true) this.#gatheredAt = now;
+    if (this.#queue.size > 0 && !this.#hasRoom) {
+      for (const replica of this.#queue)
+        if (!this.#waitingSince.has(replica)) this.#waitingSince.set(replica, now);
+    }
     this.commit();
   }
 

@@ -176,6 +176,7 @@ export class Host {
     const refusal = refusalOf(replica, proposal, {
       room: this.#parts.room,
       budgetBytes: this.#parts.shelf.budget.bytes,
+      isApplyBehind: this.#parts.applier.isBehind(replica),
       tuning: this.#tuning,
       rare: this.#parts.rare,
     });

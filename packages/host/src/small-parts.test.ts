@@ -39,7 +39,7 @@ describe('admission', () => {
       applied: { index: 10, term: 1 },
       ...parts,
     }) as unknown as Replica;
-  const store = { room, budgetBytes: 0, tuning: hostTuning };
+  const store = { room, budgetBytes: 0, isApplyBehind: false, tuning: hostTuning };
   const proposal = (bytes: number, spares = false): { data: Uint8Array; spares: () => boolean } => ({
     data: new Uint8Array(bytes),
     spares: () => spares,
@@ -52,6 +52,7 @@ describe('admission', () => {
     expect(refusalOf(replica(), proposal(5), { ...store, budgetBytes: all - 5 })).toBeUndefined();
     const lagging = replica({ raft: { commitIndex: 10 + hostTuning.applyLagMax } });
     expect(refusalOf(lagging, proposal(5), store)).toBeUndefined();
+    expect(refusalOf(replica(), proposal(5, true), { ...store, isApplyBehind: true })).toBeUndefined();
   });
 
   test('refuses one past each limit, names it, and says when to come again', () => {

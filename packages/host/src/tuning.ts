@@ -51,6 +51,8 @@ export interface HostTuning {
   readonly storeUncommittedBytesMax: number;
   /** Committed entries that wait for apply before proposals are refused. */
   readonly applyLagMax: number;
+  /** The same in time, where it is the disk that they wait for. */
+  readonly applyWaitMsMax: number;
   readonly messageBytesMax: number;
   /** Only a message that is larger by itself makes a larger frame: a heartbeat overtakes frames, but not the rest of one. */
   readonly frameBytes: number;
@@ -112,6 +114,7 @@ export const hostTuning: HostTuning = {
   groupUncommittedBytesMax: 67_108_864,
   storeUncommittedBytesMax: 268_435_456,
   applyLagMax: 5_000,
+  applyWaitMsMax: 1_000,
   messageBytesMax: 1_048_576,
   frameBytes: 262_144,
   inflightMessagesMax: 256,
