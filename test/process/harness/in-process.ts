@@ -1,5 +1,5 @@
-import { Readable, Writable } from 'node:stream';
-import { type Io, run } from '@flotilla/cli';
+import { Readable } from 'node:stream';
+import { runHere } from '../../../packages/cli/src/testing/run-here.ts';
 import type { Result, StartOptions } from './running.ts';
 
 /**
@@ -9,29 +9,8 @@ import type { Result, StartOptions } from './running.ts';
 
 export type CallOptions = Pick<StartOptions, 'input'>;
 
-class Sink extends Writable {
-  readonly #chunks: Buffer[] = [];
-
-  get bytes(): Buffer {
-    return Buffer.concat(this.#chunks);
-  }
-
-  /** As the lines of a process are joined: without the end of the last one. */
-  get text(): string {
-    return this.bytes.toString().replace(/\n$/, '');
-  }
-
-  override _write(chunk: Buffer, _encoding: string, done: () => void): void {
-    this.#chunks.push(chunk);
-    done();
-  }
-}
-
-/** Runs one command to its end. */
+/** Runs one command to its end. Its lines are joined as those of a process: without the end of the last one. */
 export async function call(args: readonly string[], { input = '' }: CallOptions = {}): Promise<Result> {
-  const stdin = Readable.from([Buffer.from(input)]);
-  const [stdout, stderr] = [new Sink(), new Sink()];
-  // Like pipes, these streams lack what only terminals have.
-  const code = await run(args, { stdin, stdout, stderr, environment: {} } as unknown as Io);
-  return { code, out: stdout.text, err: stderr.text, bytes: new Uint8Array(stdout.bytes) };
+  const { code, out, err, bytes } = await runHere(args, { stdin: Readable.from([Buffer.from(input)]) });
+  return { code, out: out.replace(/\n$/, ''), err: err.replace(/\n$/, ''), bytes };
 }

@@ -7,6 +7,8 @@ export interface Ran {
   readonly code: number;
   readonly out: string;
   readonly err: string;
+  /** Standard output as it came, for values that are no text. */
+  readonly bytes: Uint8Array;
 }
 
 export interface Streams {
@@ -16,17 +18,18 @@ export interface Streams {
 }
 
 export async function runHere(argv: readonly string[], streams: Streams = {}): Promise<Ran> {
-  const texts = { out: '', err: '' };
-  const into = (name: keyof typeof texts): Writable =>
+  const [out, err]: [Buffer[], Buffer[]] = [[], []];
+  const into = (chunks: Buffer[]): Writable =>
     new Writable({
       write(chunk, _encoding, done) {
-        texts[name] += chunk;
+        chunks.push(chunk);
         done();
       },
     });
-  const io = { stdin: Readable.from([]), stdout: into('out'), stderr: into('err'), ...streams };
+  const io = { stdin: Readable.from([]), stdout: into(out), stderr: into(err), ...streams };
   const code = await run(argv, { ...io, environment: {} } as Io);
-  return { code, ...texts };
+  const bytes = Buffer.concat(out);
+  return { code, out: bytes.toString(), err: Buffer.concat(err).toString(), bytes: new Uint8Array(bytes) };
 }
 
 export function inputOf(lines: readonly string[]): Readable {
