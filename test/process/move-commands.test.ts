@@ -95,7 +95,9 @@ test('a move is paused, resumed and cancelled by its name', async () => {
   const becomes = (wanted: string): Promise<true> =>
     until(`a move that is ${wanted}`, async () => ((await state()) === wanted ? true : undefined));
   await becomes('copying');
-  expect(await said('moves')).toMatch(new RegExp(`^${moveId}/0 +${home} -> ${away} +copying .*left`));
+  // The time that is left is known once a page has come.
+  const line = new RegExp(`^${moveId}/0 +${home} -> ${away} +copying .*left`);
+  await until(`a line like ${line}`, async () => line.test(await said('moves')) || undefined);
   await said('pause', `${moveId}/0`);
   await becomes('paused');
   await said('resume', String(moveId));
