@@ -1,7 +1,7 @@
 import { EMPTY_BYTES, type RaftId, type StoreId } from '@flotilla/base';
 import { Lane, type LogSink, type PeerLinks } from '@flotilla/ports';
 import { FrameKind } from '@flotilla/wire';
-import type { DiskRoom } from './disk-room.ts';
+import type { Notice } from './notice.ts';
 import type { Replica } from './replica.ts';
 import type { HostTuning } from './tuning.ts';
 
@@ -32,7 +32,7 @@ interface Candidate {
 export class HandAway {
   readonly #tuning: HostTuning;
   readonly #links: PeerLinks;
-  readonly #room: DiskRoom;
+  readonly #troubles: readonly Notice[];
   readonly #log: LogSink;
   readonly #now: () => number;
   readonly #transfer: (replica: Replica, to: RaftId) => void;
@@ -46,14 +46,15 @@ export class HandAway {
   constructor(options: {
     readonly tuning: HostTuning;
     readonly links: PeerLinks;
-    readonly room: DiskRoom;
+    /** A store that tells of one of these shall lead nothing. */
+    readonly troubles: readonly Notice[];
     readonly log: LogSink;
     readonly now: () => number;
     readonly transfer: (replica: Replica, to: RaftId) => void;
   }) {
     this.#tuning = options.tuning;
     this.#links = options.links;
-    this.#room = options.room;
+    this.#troubles = options.troubles;
     this.#log = options.log;
     this.#now = options.now;
     this.#transfer = options.transfer;
@@ -154,7 +155,7 @@ export class HandAway {
       const isVoter = replica.confState.voters.includes(id);
       if (id === replica.raftId || !isVoter || store === undefined) continue;
       if (!this.#links.isUp(store) || this.#draining.has(store)) continue;
-      const isAvoided = this.#avoided.has(store) || this.#room.isShortAt(store);
+      const isAvoided = this.#avoided.has(store) || this.#troubles.some((trouble) => trouble.holdsAt(store));
       const rest = replica.handOverRests.get(id);
       const restsUntil = rest?.term === replica.raft.term && rest.until > this.#now() ? rest.until : 0;
       yield { id, store, recentActive, isAvoided, match, restsUntil };

@@ -13,6 +13,7 @@ import { HandAway } from './hand-away.ts';
 import type { HostOptions, HostPorts } from './host-ports.ts';
 import { Rounds } from './lease.ts';
 import { Mail } from './mail.ts';
+import type { Notice } from './notice.ts';
 import { Outbox } from './outbox.ts';
 import { Quiescence } from './quiescence.ts';
 import { ReadDesk } from './read-desk.ts';
@@ -60,6 +61,8 @@ export class HostParts {
   readonly handAway: HandAway;
   readonly room: DiskRoom;
   readonly diskWaits: DiskWaits;
+  /** All that stores tell each other about their disks. */
+  readonly troubles: readonly Notice[];
   readonly receiver: SnapshotReceiver;
   readonly mail: Mail;
   readonly quiescence: Quiescence;
@@ -78,6 +81,7 @@ export class HostParts {
     this.stalls = new StallGuard(ports.clock, tuning);
     this.room = new DiskRoom(ports.disk, ports.links, tuning, now);
     this.diskWaits = new DiskWaits(tuning);
+    this.troubles = [this.room.shortage];
     this.outbox = new Outbox(ports.links, this.rounds, tuning.frameBytes, now, rare);
     this.pacer = new AppendPacer(ports.links, tuning, hooks.act, rare);
     this.shelf = new ReplicaShelf(ports, options, tuning, this.pacer, hooks.fatal);
@@ -157,7 +161,7 @@ export class HostParts {
     this.handAway = new HandAway({
       tuning,
       links: ports.links,
-      room: this.room,
+      troubles: this.troubles,
       log: ports.log,
       now,
       transfer: hooks.transfer,
@@ -208,10 +212,15 @@ export class HostParts {
     };
   }
 
+  /** What is the matter with the disks of this store, if anything. */
+  tellTroubles(peers: readonly StoreId[]): void {
+    this.room.shortage.tell(peers, this.room.isShort);
+  }
+
   /** What that store said over a link that is gone, and what waited for that link, counts no more. */
   forget(storeId: StoreId): void {
     this.handAway.dropped(storeId);
-    this.room.dropped(storeId);
+    for (const trouble of this.troubles) trouble.dropped(storeId);
     this.outbox.drop(storeId);
     this.pacer.drop(storeId);
   }

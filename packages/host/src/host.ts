@@ -77,16 +77,14 @@ export class Host {
       onUp: (peer) => {
         this.#peers.set(peer.storeId, peer);
         // Before anybody there can be elected with the votes of this store.
-        this.#parts.room.tell([peer.storeId]);
+        this.#parts.tellTroubles([peer.storeId]);
         this.#options.onPeer?.(peer.storeId, true);
       },
       onDown: (storeId) => this.#peerDown(storeId),
       onBulkDown: (storeId) => this.#bulkDown(storeId),
       onFrame: (storeId, lane, kind, body) => {
-        if (this.#stopped) return;
+        if (this.#stopped || this.#parts.troubles.some((trouble) => trouble.take(storeId, kind))) return;
         if (kind === FrameKind.draining) this.#parts.handAway.noteDraining(storeId);
-        else if (kind === FrameKind.diskShort) this.#parts.room.note(storeId, true);
-        else if (kind === FrameKind.diskRoom) this.#parts.room.note(storeId, false);
         else if (this.#parts.mail.take({ storeId, lane, kind, body })) this.#wake();
       },
     });
@@ -517,7 +515,7 @@ export class Host {
       this.#parts.reads.tick(replica, now);
     }
     this.#parts.applier.tick(now);
-    this.#parts.room.tell(this.#peers.keys());
+    this.#parts.tellTroubles([...this.#peers.keys()]);
     this.#parts.sender.tick();
     this.#parts.receiver.tick();
     this.#watchCommit(now);

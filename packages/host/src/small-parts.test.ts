@@ -1,5 +1,6 @@
 import { CorruptionError, EntryKind, type Message, MessageKind, Prng } from '@flotilla/base';
 import type { LogStore, PeerLinks } from '@flotilla/ports';
+import { FrameKind } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { refusalOf } from './admission.ts';
 import { makeLogWrite } from './appends.ts';
@@ -80,19 +81,19 @@ describe('admission', () => {
     const group = replica({ raftId: 1, confState: CONF, storeOf: (id: number) => `s${id}` });
     const rooms = new DiskRoom(disk, links, hostTuning, () => 0);
     const refusal = (spares = false) => refusalOf(group, proposal(1, spares), { ...store, room: rooms });
-    rooms.note('s2', true);
+    rooms.shortage.take('s2', FrameKind.diskShort);
     // A learner is not asked for its vote.
-    rooms.note('s4', true);
+    rooms.shortage.take('s4', FrameKind.diskShort);
     expect(refusal()).toBeUndefined();
-    rooms.note('s3', true);
+    rooms.shortage.take('s3', FrameKind.diskShort);
     expect(refusal()).toMatchObject({ kind: 'overloaded', shortage: 'disk-full' });
     expect(refusal(true)).toBeUndefined();
-    rooms.note('s3', false);
+    rooms.shortage.take('s3', FrameKind.diskRoom);
     expect(refusal()).toBeUndefined();
     // Nobody knows what room one has that is away, and the other may lose its own.
     up.delete('s3');
     expect(refusal()).toMatchObject({ shortage: 'disk-full' });
-    rooms.note('s2', false);
+    rooms.shortage.take('s2', FrameKind.diskRoom);
     expect(refusal()).toBeUndefined();
   });
 
