@@ -304,10 +304,8 @@ describe('a log that fails', () => {
     expect(bench.leader()).not.toBe(sick);
     bench.leader().host.transferLeader(bench.leader().replica(), sick.replica().raftId);
     bench.run(1_000);
-    expect(bench.leader()).toBe(sick);
-    bench.run(10_000);
-    expect(bench.leader()).not.toBe(sick);
-    bench.run(147_000);
+    expect(sick.leaderships).toEqual(['1.1 true', '1.1 false', '1.1 true', '1.1 false']);
+    bench.run(157_000);
     expect(sick.fatal).toEqual([]);
     bench.run(2_000);
     expect(sick.fatal).toHaveLength(1);

@@ -67,7 +67,7 @@ export class Applier {
   #answeredAt = 0;
   /** When the store was last seen to keep them from its disk. */
   #gatheredAt = 0;
-  /** Of those in the queue, since when each has been there without room. */
+  /** When each first waited in the queue without room, until it has applied all that is committed. */
   readonly #waitingSince = new Map<Replica, number>();
   #stopped = false;
 
@@ -153,15 +153,16 @@ export class Applier {
   /** The disk of the state has held its entries up for long, and still does: more of them might not be answered in time. */
   isBehind(replica: Replica): boolean {
     const since = this.#waitingSince.get(replica);
-    return since !== undefined && !this.#hasRoom && this.#now() - since > this.#tuning.applyWaitMsMax;
+    return since !== undefined && !this.hasRoom && this.#now() - since > this.#tuning.applyWaitMsMax;
   }
 
   /** True if a slice could be applied now. */
   get hasWork(): boolean {
-    return this.#queue.size > 0 && this.#hasRoom;
+    return this.#queue.size > 0 && this.hasRoom;
   }
 
-  get #hasRoom(): boolean {
+  /** False while the state has to make something durable before it takes more. */
+  get hasRoom(): boolean {
     const { replayBytesMax, stateBytesPendingMax } = this.#tuning;
     if (this.#stateStore.isCongested === true) return false;
     // Small entries may have written much.
@@ -175,7 +176,7 @@ export class Applier {
     let bytes = 0;
     let begunAt = this.#now();
     const stopAt = begunAt + msMax;
-    const isOver = (): boolean => !this.#hasRoom || this.#now() > stopAt;
+    const isOver = (): boolean => !this.hasRoom || this.#now() > stopAt;
     for (const replica of [...this.#queue]) {
       if (bytes >= this.#tuning.applyBytesPerTurn || (bytes > 0 && (isOne || isOver()))) break;
       // Whoever is not done with its message comes last the next time.
@@ -188,10 +189,13 @@ export class Applier {
       replica.applyMs += endedAt - begunAt;
       this.applyMs.observe(endedAt - begunAt);
       begunAt = endedAt;
-      if (replica.applyQueue.length === 0 || replica.broken !== undefined) this.#dequeue(replica);
+      if (replica.applyQueue.length === 0 || replica.broken !== undefined) this.#queue.delete(replica);
+      // An empty queue says less: a core hands out a backlog piece by piece.
+      if (this.#waitingSince.has(replica) && replica.applied.index >= replica.raft.commitIndex)
+        this.#waitingSince.delete(replica);
     }
     // Without room nothing more is applied, and only what is durable makes room.
-    if (!this.#hasRoom) this.#commit('soon');
+    if (!this.hasRoom) this.#commit('soon');
     else if (this.#rare.take('state-commit-at-once')) this.commit();
     return stopAt - this.#now();
   }
@@ -249,7 +253,7 @@ export class Applier {
   /** At each heartbeat. */
   tick(now: number): void {
     if (this.#stateStore.isGathering === true) this.#gatheredAt = now;
-    if (this.#queue.size > 0 && !this.#hasRoom) {
+    if (this.#queue.size > 0 && !this.hasRoom) {
       for (const replica of this.#queue)
         if (!this.#waitingSince.has(replica)) this.#waitingSince.set(replica, now);
     }

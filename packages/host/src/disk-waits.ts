@@ -14,26 +14,39 @@ export class DiskWaits {
   readonly #tuning: HostTuning;
   #tickedAt = 0;
   #waits: Waits = { log: 0, state: 0 };
+  /** Time in which the state had no room, less the time in which it had some. */
+  #crowdedMs = 0;
+  #isStateSlow = false;
 
   constructor(tuning: HostTuning) {
     this.#tuning = tuning;
   }
 
   /** At each tick, with the waits as the clock has them. */
-  tick(now: number, { log, state }: Waits): void {
+  tick(now: number, { log, state }: Waits, stateHasRoom: boolean): void {
+    const { stateSlowMs } = this.#tuning;
     const ranMs = Math.min(now - this.#tickedAt, PAUSE_MS);
     this.#tickedAt = now;
     this.#waits = {
       log: Math.min(log, this.#waits.log + ranMs),
       state: Math.min(state, this.#waits.state + ranMs),
     };
+    // Tables shrink until each commit is short, however slow the disk is: then it shows only in the lack of room.
+    const crowdedMs = Math.max(this.#crowdedMs + (stateHasRoom ? -ranMs : ranMs), 0);
+    this.#crowdedMs = this.#waits.state > stateSlowMs ? stateSlowMs : Math.min(crowdedMs, stateSlowMs);
+    if (this.#crowdedMs === stateSlowMs) this.#isStateSlow = true;
+    else if (this.#crowdedMs === 0) this.#isStateSlow = false;
   }
 
-  /** The wait for which others should lead; undefined if there is none. */
-  get slowMs(): number | undefined {
-    const { log, state } = this.#waits;
-    if (log > this.#tuning.commitSlowMs) return log;
-    return state > this.#tuning.stateSlowMs ? state : undefined;
+  /** The wait for the log for which others should lead; undefined if there is none. */
+  get slowLogMs(): number | undefined {
+    const { log } = this.#waits;
+    return log > this.#tuning.commitSlowMs ? log : undefined;
+  }
+
+  /** The state is slower than what is written, or hangs. It takes as long to be trusted again (decision 57). */
+  get isStateSlow(): boolean {
+    return this.#isStateSlow;
   }
 
   /** Why the process has to end. Nobody waits for the state, but apply stops behind a commit of it that never ends. */

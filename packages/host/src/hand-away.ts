@@ -126,7 +126,7 @@ export class HandAway {
     this.#transfer(replica, target);
   }
 
-  /** `pendingMs`: how long a commit has taken so far, if that is too long. */
+  /** `pendingMs`: how long a commit of the log has taken so far, if that is too long. */
   watch(pendingMs: number | undefined, replicas: Iterable<Replica>): void {
     if (pendingMs === undefined) {
       this.#retryAt = 0;

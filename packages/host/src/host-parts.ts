@@ -1,5 +1,6 @@
 import type { Message, RaftId, StoreId } from '@flotilla/base';
-import { neverRare, type RareBranches } from '@flotilla/ports';
+import { type LogSink, neverRare, type RareBranches } from '@flotilla/ports';
+import { FrameKind } from '@flotilla/wire';
 import { AppendPacer } from './append-pacer.ts';
 import { Applier } from './applier.ts';
 import { Arrivals } from './arrivals.ts';
@@ -13,7 +14,7 @@ import { HandAway } from './hand-away.ts';
 import type { HostOptions, HostPorts } from './host-ports.ts';
 import { Rounds } from './lease.ts';
 import { Mail } from './mail.ts';
-import type { Notice } from './notice.ts';
+import { Notice } from './notice.ts';
 import { Outbox } from './outbox.ts';
 import { Quiescence } from './quiescence.ts';
 import { ReadDesk } from './read-desk.ts';
@@ -68,6 +69,8 @@ export class HostParts {
   readonly quiescence: Quiescence;
   readonly witness: Witness;
   readonly rare: RareBranches;
+  readonly #slowState: Notice;
+  readonly #log: LogSink;
   readonly #promiseMs: number;
   readonly #now: () => number;
 
@@ -77,11 +80,13 @@ export class HostParts {
     this.rare = rare;
     this.#promiseMs = tuning.promiseMs;
     this.#now = now;
+    this.#log = ports.log;
     this.witness = new Witness(ports.clock);
     this.stalls = new StallGuard(ports.clock, tuning);
     this.room = new DiskRoom(ports.disk, ports.links, tuning, now);
     this.diskWaits = new DiskWaits(tuning);
-    this.troubles = [this.room.shortage];
+    this.#slowState = new Notice(ports.links, now, FrameKind.stateSlow, FrameKind.stateQuick);
+    this.troubles = [this.room.shortage, this.#slowState];
     this.outbox = new Outbox(ports.links, this.rounds, tuning.frameBytes, now, rare);
     this.pacer = new AppendPacer(ports.links, tuning, hooks.act, rare);
     this.shelf = new ReplicaShelf(ports, options, tuning, this.pacer, hooks.fatal);
@@ -215,6 +220,26 @@ export class HostParts {
   /** What is the matter with the disks of this store, if anything. */
   tellTroubles(peers: readonly StoreId[]): void {
     this.room.shortage.tell(peers, this.room.isShort);
+    this.#slowState.tell(peers, this.diskWaits.isStateSlow);
+  }
+
+  /** At each tick: hands away what a slow disk holds up. Returns why the process has to end, if it has. */
+  watchDisks(now: number): string | undefined {
+    const { committer, applier, diskWaits, handAway, shelf } = this;
+    const wasSlow = diskWaits.isStateSlow;
+    diskWaits.tick(now, { log: committer.pendingMs(now), state: applier.pendingMs(now) }, applier.hasRoom);
+    const { whyStuck, slowLogMs, isStateSlow } = diskWaits;
+    if (whyStuck !== undefined) return whyStuck;
+    if (isStateSlow && !wasSlow) this.#log.log('warn', 'slow-state', {});
+    if (wasSlow && !isStateSlow) this.#log.log('info', 'slow-state-over', {});
+    handAway.watch(slowLogMs, shelf.all());
+    if (!isStateSlow && applier.hasRoom) return undefined;
+    for (const replica of shelf.all()) {
+      // Votes go by the log, so one may be elected that serves nobody before it has worked off a long backlog.
+      if (replica.isLeader && (isStateSlow || (!replica.isServing && applier.isBehind(replica))))
+        handAway.one(replica, false, 0);
+    }
+    return undefined;
   }
 
   /** What that store said over a link that is gone, and what waited for that link, counts no more. */

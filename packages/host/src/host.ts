@@ -518,7 +518,8 @@ export class Host {
     this.#parts.tellTroubles([...this.#peers.keys()]);
     this.#parts.sender.tick();
     this.#parts.receiver.tick();
-    this.#watchCommit(now);
+    const whyStuck = this.#parts.watchDisks(now);
+    if (whyStuck !== undefined) this.#fatal(whyStuck, undefined);
     this.#watchLeaders(now);
     this.#turn();
   }
@@ -533,13 +534,6 @@ export class Host {
       const leader = replica.quiet.isQuiesced ? replica.leaderStore() : undefined;
       if (leader !== undefined && doubtful.has(leader)) this.rouse(replica);
     }
-  }
-
-  #watchCommit(now: number): void {
-    const { committer, applier, diskWaits, handAway, shelf } = this.#parts;
-    diskWaits.tick(now, { log: committer.pendingMs(now), state: applier.pendingMs(now) });
-    if (diskWaits.whyStuck !== undefined) this.#fatal(diskWaits.whyStuck, undefined);
-    else handAway.watch(diskWaits.slowMs, shelf.all());
   }
 
   // Faults

@@ -32,8 +32,9 @@ export interface HostTuning {
   readonly commitSlowMs: number;
   /** … and one that takes longer than this ends the process. */
   readonly commitStuckMs: number;
-  /** The same for the state, of which one commit may be a hundred thousand pages for a disk that is slow and sound. */
+  /** A state is slow if one commit takes longer, or if it has been without room for so much longer than with some. */
   readonly stateSlowMs: number;
+  /** As for the log, but one commit may be a hundred thousand pages for a disk that is slow and sound. */
   readonly stateStuckMs: number;
   /** A ReadIndex round that nobody answered is asked again after this. */
   readonly readRetryMs: number;

@@ -43,6 +43,9 @@ export const FrameKind = {
   snapshotAck: 34,
   moveAsk: 35,
   moveReply: 36,
+  /** The state of the sender is slower than its writers, or not any more. As `diskShort`, on the consensus lane. */
+  stateSlow: 40,
+  stateQuick: 41,
   /** Between client and store. */
   write: 48,
   read: 49,

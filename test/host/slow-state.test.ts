@@ -1,0 +1,109 @@
+import { describe, expect, test } from 'vitest';
+import { Bench, type BenchStore } from './bench.ts';
+
+const ROOM_BYTES = 10_000;
+const SYNC_MS = 3_000;
+const WRITE_MS = 50;
+const LINE = 'x'.repeat(1_000);
+
+function withLittleRoom(): Bench {
+  return new Bench(3, { replayBytesMax: ROOM_BYTES }).withLeader();
+}
+
+/** From now on its state takes a sixth of what {@link load} writes. Returns what makes it quick again. */
+function slowDown({ time }: Bench, { state }: BenchStore): () => void {
+  let isSlow = true;
+  const sync = (): void => {
+    state.resume();
+    if (!isSlow) return;
+    state.stall();
+    time.set(SYNC_MS, sync);
+  };
+  sync();
+  return () => {
+    isSlow = false;
+  };
+}
+
+/** Writes at a steady rate, whatever becomes of it. Returns the share that was applied at once. */
+function load(bench: Bench, ms: number): number {
+  let applied = 0;
+  for (let at = 0; at < ms; at += WRITE_MS) {
+    const line = bench.leaderOf()?.propose(LINE);
+    bench.run(WRITE_MS);
+    if (line?.fate === 'applied') applied++;
+  }
+  return (applied * WRITE_MS) / ms;
+}
+
+describe('a store whose state is slower than its writers', () => {
+  test('hands its leadership to one that is quick, which serves them all', () => {
+    const bench = withLittleRoom();
+    const slow = bench.leader();
+    slowDown(bench, slow);
+    expect(load(bench, 20_000)).toBeLessThan(0.2);
+    expect(bench.leader()).toBe(slow);
+    load(bench, 10_000);
+    expect(load(bench, 10_000)).toBe(1);
+    expect(slow.events.filter((event) => event.startsWith('slow-state'))).toHaveLength(1);
+  });
+
+  test('keeps it while the others are as slow', () => {
+    const bench = withLittleRoom();
+    const leader = bench.leader();
+    const { term } = leader.replica().raft;
+    for (const store of bench.followers()) slowDown(bench, store);
+    load(bench, 10_000);
+    slowDown(bench, leader);
+    load(bench, 60_000);
+    expect(leader.replica().raft.term).toBe(term);
+    expect(leader.replica().handOverRests.size).toBe(0);
+  });
+
+  test('is handed none until it has had room for as long', () => {
+    const bench = withLittleRoom();
+    const [leader, slow] = [bench.leader(), bench.followers()[0] as BenchStore];
+    const speedUp = slowDown(bench, slow);
+    load(bench, 25_000);
+    speedUp();
+    bench.settle();
+    bench.run(15_000);
+    expect(leader.host.handTo(leader.replica(), slow.id)).toBe(false);
+    bench.run(6_000);
+    expect(leader.host.handTo(leader.replica(), slow.id)).toBe(true);
+    bench.until(() => bench.leaderOf() === slow);
+  });
+
+  test('does not keep a group waiting for its backlog when it wins an election', () => {
+    const bench = withLittleRoom();
+    const [slow, quick] = bench.followers() as [BenchStore, BenchStore];
+    slowDown(bench, slow);
+    // Too short for the store to count as slow; it needs 25 s for what is left.
+    load(bench, 5_000);
+    bench.leader().crash();
+    expect(bench.until(() => bench.leaderOf() !== undefined, 60_000)).toBeLessThan(500);
+    expect([slow.leaderships, bench.leader().id]).toEqual([['1.1 true', '1.1 false'], quick.id]);
+  });
+
+  test('goes on refusing writes while a backlog of large entries stands', () => {
+    const bench = withLittleRoom();
+    const leader = bench.leader();
+    slowDown(bench, leader);
+    // Each is more than a core hands out at a time.
+    for (let at = 0; at < 4; at++) leader.propose('x'.repeat(300_000));
+    bench.run(SYNC_MS + 200);
+    expect(leader.propose('a')).toMatchObject({ fate: 'overloaded' });
+  });
+});
+
+test('a state that has no room now and then costs no leadership', () => {
+  const bench = withLittleRoom();
+  const leader = bench.leader();
+  for (let round = 0; round < 12; round++) {
+    leader.state.stall();
+    load(bench, 3_000);
+    leader.state.resume();
+    load(bench, 3_000);
+  }
+  expect(leader.leaderships).toHaveLength(1);
+});
