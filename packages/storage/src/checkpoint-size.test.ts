@@ -1,5 +1,6 @@
 import { putU32Big, VirtualTime } from '@flotilla/base';
 import { expect, test } from 'vitest';
+import { CheckpointSize } from './checkpoint-size.ts';
 import { checkpointLimits } from './limits.ts';
 import { type StateFile, TableStateStore, type TableWrite } from './table/table-state-store.ts';
 
@@ -43,14 +44,32 @@ test('writers that outrun a slow disk get all it can do, and never stand still f
   expect(written()).toBeGreaterThan(115 * 3_000);
 });
 
-test('a burst meets one long checkpoint, and short ones from then on', () => {
-  const { load } = onDisk(3_000);
+test('a store that starts with a backlog before a very slow disk does not meet the largest table', () => {
+  const { load } = onDisk(300);
+  // The host ends after three minutes, and would begin with the same backlog again.
+  expect(load(100_000, 300)).toBeLessThan(90_000);
+});
+
+test('on a quick disk only the first full table is small', () => {
+  const { disk, load } = onDisk(200_000);
+  load(80_000, 3);
+  // The very first is due by the pace.
+  expect(disk.keyCounts).toEqual([4_000, 20_000, 116_000]);
+});
+
+test('a burst on a disk that has become slow meets one long checkpoint, and short ones from then on', () => {
+  const { disk, load } = onDisk(200_000);
+  load(40_000, 1);
+  disk.keysPerSecond = 3_000;
   load(40_000, 90);
   expect(load(40_000, 30)).toBeLessThan(2 * checkpointLimits.stepMs);
 });
 
 test('a disk that stalls under a few keys does not make tables smaller', () => {
-  const { disk, load } = onDisk(1);
+  const { disk, load } = onDisk(200_000);
+  load(40_000, 1);
+  load(0, 10);
+  disk.keysPerSecond = 1;
   load(20, 10);
   disk.keysPerSecond = 200_000;
   load(0, 120);
@@ -67,4 +86,16 @@ test('tables are as large as ever when the disk is quick again', () => {
   disk.keysPerSecond = 200_000;
   load(40_000, 15);
   expect(disk.keyCounts.at(-1)).toBeGreaterThanOrEqual(checkpointLimits.putsMax);
+});
+
+test('a checkpoint that is answered together with a slow one does not count as quick', () => {
+  const time = new VirtualTime();
+  const size = new CheckpointSize(time);
+  size.begun(size.keysMax);
+  size.begun(size.keysMax);
+  time.advance(10_000);
+  size.ended();
+  const { keysMax } = size;
+  size.ended();
+  expect(size.keysMax).toBe(keysMax);
 });

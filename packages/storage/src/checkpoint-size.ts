@@ -8,10 +8,14 @@ import { checkpointLimits } from './limits.ts';
  */
 export class CheckpointSize {
   readonly #timers: Timers;
-  #keysMax = checkpointLimits.putsMax;
+  #keysMax = checkpointLimits.putsFirst;
+  /** Of tables after a full one that was quick. A disk that was never seen to be slow gets the largest at once. */
+  #growth = Number.POSITIVE_INFINITY;
   /** Of the checkpoints that are not durable, the one that is being written first. */
   readonly #keyCounts: number[] = [];
   #steps = 0;
+  /** One transaction may take several checkpoints, and the later ones then seem to take no time. */
+  #isBehindSlow = false;
   #timer: TimerId = 0;
 
   constructor(timers: Timers) {
@@ -31,9 +35,11 @@ export class CheckpointSize {
   ended(): void {
     this.#timers.clear(this.#timer);
     const wasFull = (this.#keyCounts.shift() ?? 0) >= this.#keysMax;
-    if (wasFull && this.#steps === 0) this.#keysMax = Math.min(2 * this.#keysMax, checkpointLimits.putsMax);
+    const wasQuick = this.#steps === 0 && !this.#isBehindSlow;
+    if (wasFull && wasQuick) this.#keysMax = Math.min(this.#growth * this.#keysMax, checkpointLimits.putsMax);
     this.#steps = 0;
     const [next] = this.#keyCounts;
+    this.#isBehindSlow = next !== undefined && !wasQuick;
     if (next !== undefined) this.#watch(next);
   }
 
@@ -44,7 +50,10 @@ export class CheckpointSize {
     this.#timer = this.#timers.set(checkpointLimits.stepMs, () => {
       this.#steps++;
       const fitting = Math.max(checkpointLimits.putsMin, Math.floor((2 * keyCount) / (this.#steps + 1)));
-      if (this.#steps >= 2) this.#keysMax = Math.min(this.#keysMax, fitting);
+      if (this.#steps >= 2) {
+        this.#keysMax = Math.min(this.#keysMax, fitting);
+        this.#growth = 2;
+      }
       this.#watch(keyCount);
     });
   }

@@ -61,6 +61,8 @@ export interface CheckpointLimits extends TransactionLimits {
   /** A checkpoint that takes two such steps makes tables smaller, down to `putsMin`; a full one within one, larger again. */
   readonly stepMs: number;
   readonly putsMin: number;
+  /** Of a table before a disk that has not shown its speed yet. */
+  readonly putsFirst: number;
   /** A table that has spared the disk so much, because keys were written again, … */
   readonly savedBytesMin: number;
   /** … gathers for another pace if so much was put in the last one. */
@@ -87,6 +89,7 @@ export const checkpointLimits: CheckpointLimits = {
   paceMs: 4_000,
   stepMs: 2_000,
   putsMin: 2_048,
+  putsFirst: 16_384,
   savedBytesMin: mebibyte,
   busyBytesMin: 4 * mebibyte,
   deletionsMax: 4_096,
