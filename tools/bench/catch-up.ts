@@ -9,18 +9,8 @@ import { Fleet } from '../../test/process/harness/fleet.ts';
 import { removeDirectories } from '../../test/process/harness/places.ts';
 import { endAll } from '../../test/process/harness/running.ts';
 import { pause } from '../../test/process/harness/waits.ts';
-import {
-  bytesOf,
-  fill,
-  keyOf,
-  noise,
-  type Observed,
-  OpenLoop,
-  readOptions,
-  SHARDS,
-  say,
-  spreadOf,
-} from './move-bench.ts';
+import { fill, keyOf, noise, type Observed, OpenLoop, SHARDS, spreadOf } from './move-bench.ts';
+import { bytesOf, readOptions, say } from './program.ts';
 
 const QUIET_MS = 20_000;
 const NAME = 'catch-up';

@@ -7,7 +7,6 @@
 // data file and a plot in docs/performance.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { parseArgs } from 'node:util';
 import { dice } from '../../packages/cli/src/bench/dice.ts';
 import { type LoadPlan, type LoadResult, runLoad } from '../../packages/cli/src/bench/load.ts';
 import { Operations } from '../../packages/cli/src/bench/operations.ts';
@@ -17,8 +16,8 @@ import { Cluster } from '../../test/process/harness/cluster.ts';
 import { removeDirectories } from '../../test/process/harness/places.ts';
 import { endAll } from '../../test/process/harness/running.ts';
 import { targetOf } from './db-target.ts';
-import { bytesOf, say } from './move-bench.ts';
 import { type Plot, plotSvg, type Series } from './plot.ts';
+import { bytesOf, readOptions, say } from './program.ts';
 
 const FOLDER = fileURLToPath(new URL('../../docs/performance/', import.meta.url));
 const KEYS = 100_000;
@@ -26,12 +25,10 @@ const VALUE_BYTES = 128;
 const CALLERS = 128;
 const WARMUP_SECONDS = 1;
 
-const { values: options } = parseArgs({
-  options: {
-    only: { type: 'string', default: 'callers,values,groups,data,load' },
-    seconds: { type: 'string', default: '4' },
-    'data-max': { type: 'string', default: '1GB' },
-  },
+const options = readOptions('Measures how cost grows, and writes data files and plots to docs/performance.', {
+  only: { fallback: 'callers,values,groups,data,load', help: 'the curves to measure' },
+  seconds: { fallback: '4', help: 'for each point' },
+  'data-max': { fallback: '1GB', help: 'the largest size of the curve over data' },
 });
 
 interface Shape {

@@ -5,7 +5,6 @@
 //
 // The numbers include everything that a client waits for: that it notices the lost connection, that a new leader is
 // elected, and that the client finds it.
-import { parseArgs } from 'node:util';
 import { Xxh64 } from '../../packages/base/src/index.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { shardOf } from '../../packages/wire/src/index.ts';
@@ -13,19 +12,21 @@ import { Fleet } from '../../test/process/harness/fleet.ts';
 import { removeDirectories } from '../../test/process/harness/places.ts';
 import { endAll } from '../../test/process/harness/running.ts';
 import { pause } from '../../test/process/harness/waits.ts';
+import { readOptions } from './program.ts';
 
 /** Load before the kill, so that connections, caches and compiled code are as they are in daily life. */
 const WARM_MS = 1_000;
 /** How long every group must have answered again before a run counts as over. */
 const SETTLED_MS = 1_500;
 
-const { values: options } = parseArgs({
-  options: {
-    runs: { type: 'string', default: '10' },
-    callers: { type: 'string', default: '16' },
-    json: { type: 'boolean', default: false },
+const options = readOptions(
+  'Kills a store that leads groups, under load, and prints how long their writes stand still.',
+  {
+    runs: { fallback: '10', help: 'kills' },
+    callers: { fallback: '16', help: 'writers of each group' },
+    json: { fallback: false, help: 'one value for each run, and one for all' },
   },
-});
+);
 
 /** Writers of one group, and the longest time that passed without an acknowledgement. */
 class GroupLoad {

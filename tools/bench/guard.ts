@@ -11,12 +11,12 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { parseArgs } from 'node:util';
 import { utf8Encode } from '../../packages/base/src/index.ts';
 import { ReadOperation, WriteOperation } from '../../packages/client/src/core/index.ts';
 import { checkpointLimits } from '../../packages/storage/src/limits.ts';
 import { type SimClient, SimCluster } from '../../packages/testkit/src/internal.ts';
 import { limits } from '../../packages/wire/src/index.ts';
+import { readOptions } from './program.ts';
 
 const BASELINE = fileURLToPath(new URL('guard.json', import.meta.url));
 const GROWTH_MAX = 0.03;
@@ -154,14 +154,18 @@ function compare(now: Costs, baseline: Costs): boolean {
   return hasGrown;
 }
 
-const { values: options } = parseArgs({
-  options: { measure: { type: 'boolean' }, update: { type: 'boolean' } },
-});
-if (options.measure === true) {
+const options = readOptions(
+  'Counts what a call costs on virtual time, and fails if that has grown beyond the baseline.',
+  {
+    update: { fallback: false, help: 'make what is counted now the baseline' },
+    measure: { fallback: false, help: 'only count, in this process, and print JSON' },
+  },
+);
+if (options.measure) {
   process.stdout.write(JSON.stringify(measure()));
 } else {
   const now = measureAlone();
-  if (options.update === true) writeFileSync(BASELINE, `${JSON.stringify(now, undefined, 2)}\n`);
+  if (options.update) writeFileSync(BASELINE, `${JSON.stringify(now, undefined, 2)}\n`);
   const hasGrown = compare(now, JSON.parse(readFileSync(BASELINE, 'utf8')));
   if (hasGrown) {
     console.log(

@@ -8,7 +8,7 @@ import { endAll } from '../../test/process/harness/running.ts';
 import { settled } from '../../test/process/harness/shards.ts';
 import { pause } from '../../test/process/harness/waits.ts';
 import { processorMs } from './compare/peer.ts';
-import { readOptions, say } from './move-bench.ts';
+import { readOptions, say } from './program.ts';
 import { memoryMiB, metricsOf } from './vitals.ts';
 
 const options = readOptions(

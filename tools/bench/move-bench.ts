@@ -2,7 +2,6 @@
 // that keep to a rate whatever the answers do, and moves there and back.
 import { randomBytes } from 'node:crypto';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { parseArgs } from 'node:util';
 import { type ClientEvent, connect, type Db, EVENT_CHANNEL } from '../../packages/client/src/index.ts';
 import { Cluster } from '../../test/process/harness/cluster.ts';
 import { removeDirectories } from '../../test/process/harness/places.ts';
@@ -15,57 +14,6 @@ export const SHARDS = 16;
 export const SHARD = 0;
 const FILL_IN_FLIGHT = 256;
 const TICK_MS = 1;
-
-const units: Readonly<Record<string, number>> = {
-  '': 1,
-  KB: 1e3,
-  MB: 1e6,
-  GB: 1e9,
-  KiB: 1024,
-  MiB: 1024 ** 2,
-};
-
-/** `100MB`, `4KiB` or a bare number. */
-export function bytesOf(text: string): number {
-  const [, digits, unit = ''] = /^(\d+(?:\.\d+)?)([KMG]i?B)?$/.exec(text) ?? [];
-  const factor = units[unit];
-  if (digits === undefined || factor === undefined)
-    throw new Error(`"${text}" is no size: write 100MB or 4KiB`);
-  return Number(digits) * factor;
-}
-
-export interface Option {
-  readonly fallback: string;
-  readonly help: string;
-}
-
-/** Options with their defaults; `--help` prints what the program does and them, and ends it. */
-export function readOptions<N extends string>(
-  about: string,
-  options: Readonly<Record<N, Option>>,
-): Record<N, string> {
-  const names = Object.keys(options) as N[];
-  const { values } = parseArgs({
-    options: {
-      help: { type: 'boolean' },
-      ...Object.fromEntries(names.map((name) => [name, { type: 'string' as const }])),
-    },
-  });
-  const given = values as Readonly<Record<string, string | boolean | undefined>>;
-  if (given.help === true) {
-    const lines = names.map(
-      (name) => `  --${name.padEnd(16)} ${options[name].help} (default ${options[name].fallback})`,
-    );
-    process.stdout.write(`${about}\n\n${lines.join('\n')}\n`);
-    process.exit(0);
-  }
-  const chosen = (name: N): string => (given[name] as string | undefined) ?? options[name].fallback;
-  return Object.fromEntries(names.map((name) => [name, chosen(name)])) as Record<N, string>;
-}
-
-export function say(line: string): void {
-  process.stdout.write(`${line}\n`);
-}
 
 /** Runs a measurement on a fresh cluster and removes all of it afterwards. */
 export async function withCluster(run: (db: Db, cluster: Cluster) => Promise<void>): Promise<void> {

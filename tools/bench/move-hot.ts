@@ -11,19 +11,17 @@ import type { Cluster } from '../../test/process/harness/cluster.ts';
 import { tagOf } from '../../test/process/harness/shards.ts';
 import { pause } from '../../test/process/harness/waits.ts';
 import {
-  bytesOf,
   fill,
   moveShard,
   noise,
   OpenLoop,
   percentile,
-  readOptions,
   SHARD,
   SHARDS,
-  say,
   spreadOf,
   withCluster,
 } from './move-bench.ts';
+import { bytesOf, readOptions, say } from './program.ts';
 import { metricsOf } from './vitals.ts';
 
 const options = readOptions('Moves a shard there and back while it takes thousands of writes a second.', {

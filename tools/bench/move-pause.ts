@@ -11,7 +11,6 @@ import { checkpointLimits, storageTuning } from '../../packages/storage/src/limi
 import { shardOfKey, tagOf } from '../../test/process/harness/shards.ts';
 import { pause } from '../../test/process/harness/waits.ts';
 import {
-  bytesOf,
   empty,
   fill,
   type Moved,
@@ -20,13 +19,12 @@ import {
   type Observed,
   OpenLoop,
   percentile,
-  readOptions,
   SHARD,
   SHARDS,
-  say,
   spreadOf,
   withCluster,
 } from './move-bench.ts';
+import { bytesOf, readOptions, say } from './program.ts';
 
 const options = readOptions(
   'Moves a shard back and forth under open-loop writes, for several sizes, and prints gaps, pauses and the latency of other shards.',

@@ -1,7 +1,8 @@
 // How fast a shard is copied when nothing paces the move and nobody else writes.
 //
 //   node tools/bootstrap.mjs tools/bench/move-rate.ts [--values 4KiB,128] [--bytes 200MB] [--moves 5]
-import { bytesOf, empty, fill, moveShard, readOptions, say, spreadOf, withCluster } from './move-bench.ts';
+import { empty, fill, moveShard, spreadOf, withCluster } from './move-bench.ts';
+import { bytesOf, readOptions, say } from './program.ts';
 
 const options = readOptions(
   'Copies a shard between two groups without pacing and prints bytes and records a second.',

@@ -5,15 +5,17 @@
 //
 // A ring is drawn anew for each of `--rings` seeds; its cells show the mean and, in brackets, what one ring in twenty
 // exceeds. The placement of fixed shards has no chance in it: they hold equal parts of the keys.
-import { parseArgs } from 'node:util';
 import { Xxh64 } from '../../packages/base/src/index.ts';
 import { type PlanShard, plan } from '../../packages/controller/src/index.ts';
+import { readOptions } from './program.ts';
 
 const SHARDS = [64, 256, 1024];
 const VIRTUAL_NODES = [16, 64, 256, 1024];
 const GROUPS = [3, 4, 5, 8, 16, 32];
 
-const { values: options } = parseArgs({ options: { rings: { type: 'string', default: '100' } } });
+const options = readOptions('Compares fixed shards with consistent hashing: imbalance, and what moves.', {
+  rings: { fallback: '100', help: 'drawn for each cell' },
+});
 const rings = Number(options.rings);
 
 interface Outcome {

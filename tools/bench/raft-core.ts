@@ -12,7 +12,6 @@ import { spawnSync } from 'node:child_process';
 import { PerformanceObserver } from 'node:perf_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { parseArgs } from 'node:util';
 import {
   APPEND_THREAD,
   APPLY_THREAD,
@@ -22,6 +21,7 @@ import {
 } from '../../packages/base/src/index.ts';
 import { RaftNode } from '../../packages/raft/src/index.ts';
 import { confOf, MemoryStorage, messageOf, TEST_CONFIG } from '../../packages/raft/src/testing.ts';
+import { readOptions } from './program.ts';
 
 const ENTRY_BYTES = 128;
 const BATCHES = [1, 16, 256];
@@ -29,9 +29,13 @@ const FOLLOWERS = 1_000;
 const LOG_ENTRIES_MAX = 5_000;
 const COUNTED_ENTRIES = 20_480;
 
-const { values: options } = parseArgs({
-  options: { seconds: { type: 'string', default: '3' }, allocations: { type: 'boolean', default: false } },
-});
+const options = readOptions(
+  'Times three Raft cores that are wired in memory, and counts what they allocate.',
+  {
+    seconds: { fallback: '3', help: 'for each size of batches' },
+    allocations: { fallback: false, help: 'only count allocations, in this process' },
+  },
+);
 const seconds = Number(options.seconds);
 
 class Member {

@@ -14,8 +14,8 @@
 // the checks if any function on its stack is one of them, whatever that calls. `--functions N` lists the N functions
 // that cost most by themselves.
 import { type Profiler, Session } from 'node:inspector';
-import { parseArgs } from 'node:util';
 import { type SimulationResult, simulate } from '../../packages/testkit/src/index.ts';
+import { readOptions } from './program.ts';
 
 /** What only looks at the stores and at the history. */
 const CHECKS = [
@@ -26,17 +26,18 @@ const CHECKS = [
 const PARTS = /\/packages\/([a-z]+)\/src\//;
 const MS = 1_000;
 
-const { values: options } = parseArgs({
-  options: {
-    seeds: { type: 'string', default: '4' },
-    first: { type: 'string', default: '1' },
-    seconds: { type: 'string', default: '60' },
-    functions: { type: 'string', default: '0' },
-    callers: { type: 'string', default: '2' },
-    burst: { type: 'string', default: '32' },
-    think: { type: 'string', default: '60' },
+const options = readOptions(
+  'Prints simulated seconds for each second of processor time, and where that time goes.',
+  {
+    seeds: { fallback: '4', help: 'clusters' },
+    first: { fallback: '1', help: 'the first seed' },
+    seconds: { fallback: '60', help: 'simulated in each cluster' },
+    functions: { fallback: '0', help: 'list so many of those that cost most' },
+    callers: { fallback: '2', help: 'of each client' },
+    burst: { fallback: '32', help: 'calls that a caller begins in one turn' },
+    think: { fallback: '60', help: 'ms that it pauses then' },
   },
-});
+);
 const SHAPE = {
   stores: 5,
   groups: 3,

@@ -11,7 +11,7 @@ import { Cluster, type DevStore } from '../../test/process/harness/cluster.ts';
 import { removeDirectories } from '../../test/process/harness/places.ts';
 import { endAll } from '../../test/process/harness/running.ts';
 import { targetOf } from './db-target.ts';
-import { readOptions, say } from './move-bench.ts';
+import { readOptions, say } from './program.ts';
 import { leaseShareText, memoryMiB, metricsOf } from './vitals.ts';
 
 const options = readOptions(

@@ -5,7 +5,6 @@
 //
 // Servers and callers share the machine, as they do for every system here. Rounds are interleaved, because machines
 // are not equally fast from minute to minute; the table shows medians over the rounds.
-import { parseArgs } from 'node:util';
 import { dice } from '../../../packages/cli/src/bench/dice.ts';
 import { runLoad } from '../../../packages/cli/src/bench/load.ts';
 import { type BenchTarget, Operations } from '../../../packages/cli/src/bench/operations.ts';
@@ -13,18 +12,20 @@ import { type Workload, workloads } from '../../../packages/cli/src/bench/worklo
 import { countText, tableLines } from '../../../packages/cli/src/text/table.ts';
 import { removeDirectories } from '../../../test/process/harness/places.ts';
 import { endAll } from '../../../test/process/harness/running.ts';
+import { readOptions } from '../program.ts';
 import { isInstalled, type Peer, processorMs, type RunningPeer } from './peer.ts';
 import { peers } from './peers.ts';
 
-const { values: options } = parseArgs({
-  options: {
-    callers: { type: 'string', default: '1,16,128,512,2048' },
-    seconds: { type: 'string', default: '5' },
-    warmup: { type: 'string', default: '15' },
-    rounds: { type: 'string', default: '3' },
-    only: { type: 'string', default: peers.map(({ name }) => name).join(',') },
+const options = readOptions(
+  'Runs the same puts and gets against Flotilla and the other systems that are installed, and prints a table.',
+  {
+    callers: { fallback: '1,16,128,512,2048', help: 'one measurement for each number' },
+    seconds: { fallback: '5', help: 'of each measurement' },
+    warmup: { fallback: '15', help: 'seconds of puts after a system has started' },
+    rounds: { fallback: '3', help: 'over all systems' },
+    only: { fallback: peers.map(({ name }) => name).join(','), help: 'the systems' },
   },
-});
+);
 const callersList = options.callers.split(',').map(Number);
 const seconds = Number(options.seconds);
 const rounds = Number(options.rounds);

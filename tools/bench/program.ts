@@ -1,0 +1,57 @@
+// What all programs here share: their options, sizes among them, and their output.
+import { parseArgs } from 'node:util';
+
+const units: Readonly<Record<string, number>> = {
+  '': 1,
+  KB: 1e3,
+  MB: 1e6,
+  GB: 1e9,
+  KiB: 1024,
+  MiB: 1024 ** 2,
+};
+
+/** `100MB`, `4KiB` or a bare number. */
+export function bytesOf(text: string): number {
+  const [, digits, unit = ''] = /^(\d+(?:\.\d+)?)([KMG]i?B)?$/.exec(text) ?? [];
+  const factor = units[unit];
+  if (digits === undefined || factor === undefined)
+    throw new Error(`"${text}" is no size: write 100MB or 4KiB`);
+  return Number(digits) * factor;
+}
+
+export interface Option {
+  /** False for a flag, which takes no value. */
+  readonly fallback: string | false;
+  readonly help: string;
+}
+
+type Chosen<O extends Record<string, Option>> = {
+  readonly [N in keyof O]: O[N]['fallback'] extends string ? string : boolean;
+};
+
+/** Options with their defaults. `--help` prints what the program does and them, and ends it; so does a mistake, with 1. */
+export function readOptions<O extends Record<string, Option>>(about: string, options: O): Chosen<O> {
+  const entries = Object.entries(options);
+  const lines = entries.map(
+    ([name, { fallback, help }]) =>
+      `  --${name.padEnd(16)} ${help}${fallback ? ` (default ${fallback})` : ''}`,
+  );
+  const usage = `${about}\n\n${lines.join('\n')}`;
+  const known = entries.map(([name, { fallback }]) => [
+    name,
+    { type: fallback === false ? 'boolean' : 'string', default: fallback },
+  ]);
+  try {
+    const { values } = parseArgs({ options: { help: { type: 'boolean' }, ...Object.fromEntries(known) } });
+    if (!('help' in values)) return values as Chosen<O>;
+  } catch (cause) {
+    process.stderr.write(`${(cause as Error).message}\n\n${usage}\n`);
+    process.exit(1);
+  }
+  say(usage);
+  process.exit(0);
+}
+
+export function say(line: string): void {
+  process.stdout.write(`${line}\n`);
+}
