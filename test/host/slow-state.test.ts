@@ -45,6 +45,7 @@ describe('a store whose state is slower than its writers', () => {
     expect(bench.leader()).toBe(slow);
     load(bench, 10_000);
     expect(load(bench, 10_000)).toBe(1);
+    expect(bench.stores.filter(({ host }) => host.figures().isStateSlow)).toEqual([slow]);
     expect(slow.events.filter((event) => event.startsWith('slow-state'))).toHaveLength(1);
   });
 

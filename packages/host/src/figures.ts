@@ -22,6 +22,8 @@ export interface HostFigures {
   /** How long the commits under way have been waiting for the disk. */
   readonly logPendingMs: number;
   readonly statePendingMs: number;
+  /** The state is slower than what is written, so this store leads only what no quicker one can. */
+  readonly isStateSlow: boolean;
   readonly inboxBytes: number;
   /** Frames that found the inbox full. */
   readonly inboxDropped: number;

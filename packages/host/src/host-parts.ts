@@ -205,6 +205,7 @@ export class HostParts {
       applyMs: applier.applyMs,
       logPendingMs: committer.pendingMs(now),
       statePendingMs: applier.pendingMs(now),
+      isStateSlow: this.diskWaits.isStateSlow,
       inboxBytes: mail.inbox.bytes,
       inboxDropped: mail.inbox.dropped,
       uncommittedBytes: shelf.budget.bytes,

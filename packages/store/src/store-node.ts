@@ -463,7 +463,8 @@ export class StoreNode {
       writeMs: this.#writePace.p99Ms,
       readMs: this.#readPace.p99Ms,
     };
-    return makeVitals({ version, aheadMs, ...latencies, disk, tuning, peers: links.peers() });
+    const { isStateSlow } = this.host.figures();
+    return makeVitals({ version, aheadMs, isStateSlow, ...latencies, disk, tuning, peers: links.peers() });
   }
 
   #tick(): void {

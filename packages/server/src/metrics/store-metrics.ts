@@ -297,6 +297,11 @@ export const metricAreas: readonly MetricArea[] = [
       ({ figures }) => figures.host.statePendingMs / 1_000,
     ],
     ['state_pending_bytes', 'Applied here and not durable yet.', ({ figures }) => figures.host.stateBytes],
+    [
+      'state_slow',
+      '1 while the disk is slower than the state changes, and others should lead.',
+      ({ figures }) => Number(figures.host.isStateSlow),
+    ],
   ]),
   area('Moves of shards', [
     [

@@ -11,6 +11,7 @@ const report: StoreReport = {
       diskFreeBytes: 5,
       diskTotalBytes: 9,
       diskRoom: 'low',
+      isStateSlow: true,
       syncMs: 0.75,
       writeMs: 12,
       readMs: 0.25,

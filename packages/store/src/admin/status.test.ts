@@ -45,7 +45,7 @@ function leader(gid: number, serving: readonly number[]): ReplicaReport {
 }
 
 function reportOf(storeId: string, replicas: readonly ReplicaReport[]): StoreReport {
-  const disk = { diskFreeBytes: 1e12, diskTotalBytes: 1e12, diskRoom: 'enough' } as const;
+  const disk = { diskFreeBytes: 1e12, diskTotalBytes: 1e12, diskRoom: 'enough', isStateSlow: false } as const;
   const times = { syncMs: 0, writeMs: 0, readMs: 0 };
   const vitals = { version: '1.0.0', aheadMs: 0, ...disk, ...times, links: [] };
   return { storeId, vitals, replicas, stuck: [] };
@@ -159,11 +159,11 @@ test('a group that was just founded may have no leader yet, one that holds shard
   expect(serving.problems[0]?.evidence).toBe('a majority of its stores answers, and none of them leads it');
 });
 
-test('a slow disk is advice, at the very bound', () => {
+test('a slow disk is advice, at the very bound, and so is a slow state', () => {
   const config = configOf(1);
   const sound = reportOf('s1', [leader(0, []), leader(1, [...config.shards.keys()])]);
-  const found = (syncMs: number): string[] => {
-    const report = { ...sound, vitals: { ...sound.vitals, syncMs } };
+  const found = (syncMs: number, isStateSlow = false): string[] => {
+    const report = { ...sound, vitals: { ...sound.vitals, syncMs, isStateSlow } };
     const { problems } = makeStatus({
       clusterId: 'c',
       config,
@@ -174,6 +174,7 @@ test('a slow disk is advice, at the very bound', () => {
   };
   expect(found(49.9)).toEqual([]);
   expect(found(50)).toEqual(['advice: the disk of store s1 is slow']);
+  expect(found(0, true)).toEqual(['advice: store s1 does not keep up with what is written']);
 });
 
 test('a pod that is down is no command to start, but one that shows what keeps it from starting', () => {

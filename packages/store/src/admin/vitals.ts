@@ -27,6 +27,8 @@ export interface Vitals {
   readonly diskFreeBytes: number;
   readonly diskTotalBytes: number;
   readonly diskRoom: DiskRoom;
+  /** Its disk is slower than its state changes. */
+  readonly isStateSlow: boolean;
   /** How long its disk takes for a commit of the log, lately; 0 if there was none. */
   readonly syncMs: number;
   /** From the log of a leader here to the commit by a majority, lately, for 99 of 100 writes; 0 if there was none. */
@@ -39,6 +41,7 @@ export interface Vitals {
 export interface VitalsParts {
   readonly version: string;
   readonly aheadMs: number;
+  readonly isStateSlow: boolean;
   readonly syncMs: number;
   readonly writeMs: number;
   readonly readMs: number;
@@ -72,6 +75,7 @@ export function writeVitals(out: Writer, vitals: Vitals): void {
   out.u53(vitals.diskFreeBytes);
   out.u53(vitals.diskTotalBytes);
   out.u8(diskRooms.indexOf(vitals.diskRoom));
+  out.bool(vitals.isStateSlow);
   out.f64(vitals.syncMs);
   out.f64(vitals.writeMs);
   out.f64(vitals.readMs);
@@ -91,6 +95,7 @@ export function readVitals(from: Reader): Vitals {
   const aheadMs = from.f64();
   const disk = { diskFreeBytes: from.u53(), diskTotalBytes: from.u53() };
   const diskRoom = diskRooms[from.u8()] ?? 'enough';
+  const isStateSlow = from.bool();
   const latencies = { syncMs: from.f64(), writeMs: from.f64(), readMs: from.f64() };
   const links: LinkReport[] = [];
   for (let left = from.count(limits.storesMax, 31); left > 0; left--) {
@@ -103,5 +108,5 @@ export function readVitals(from: Reader): Vitals {
       trouble: from.text(4 * TROUBLE_MAX),
     });
   }
-  return { version, aheadMs, ...disk, diskRoom, ...latencies, links };
+  return { version, aheadMs, ...disk, diskRoom, isStateSlow, ...latencies, links };
 }

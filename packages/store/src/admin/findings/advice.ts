@@ -17,6 +17,7 @@ export function findAdvice(scene: Scene): void {
   roundTrips(scene);
   behind(scene);
   slowDisks(scene);
+  slowStates(scene);
   smallRoom(scene);
   draining(scene);
 }
@@ -105,6 +106,20 @@ function slowDisks({ reports, say }: Scene): void {
       what: `the disk of store ${storeId} is slow`,
       evidence: `it takes ${timeWords(vitals.syncMs)} for a commit of the log, on the average of the last seconds`,
       next: 'a write waits for a majority of such disks; look at what else uses it',
+      command: 'iostat -x 1',
+    });
+  }
+}
+
+function slowStates({ reports, say }: Scene): void {
+  for (const [storeId, { vitals }] of reports) {
+    if (!vitals.isStateSlow) continue;
+    say({
+      severity: 'advice',
+      what: `store ${storeId} does not keep up with what is written`,
+      evidence:
+        'committed writes mostly wait for its disk; it leads only what no quicker store can, and makes those writers wait',
+      next: 'write less, or give it a disk with more operations a second',
       command: 'iostat -x 1',
     });
   }
