@@ -40,6 +40,16 @@ describe('acknowledgements (paper 5.3)', () => {
     expect(sent(cluster)).toEqual([]);
   });
 
+  test('of index 0 answer an append of an earlier term, and do not send a probe back to the begin of the log', () => {
+    const cluster = leading({ preVote: true });
+    cluster.elect(3);
+    cluster.isolate(2);
+    const { term } = cluster.elect(1);
+    expect(progressOf(cluster)).toMatchObject({ state: 'probe', match: 0, next: 6 });
+    answer(cluster, 2, { term, index: 0 });
+    expect(progressOf(cluster)).toMatchObject({ state: 'probe', match: 0, next: 6 });
+  });
+
   test('release the wait of the member that answered, not that of others', () => {
     const cluster = leading();
     for (const id of [2, 3]) cluster.node(1).reportUnreachable(id);

@@ -46,8 +46,9 @@ export function handleAppendResponse(core: Core, message: Message): StepResult {
 }
 
 function handleAck(core: Core, progress: Progress, index: number): void {
-  // A probe that is answered with what we knew has still told us that the logs agree there.
-  const agreed = progress.match === index && progress.state === 'probe';
+  // A probe that is answered with what we knew has still told us that the logs agree there. Index 0 answers no probe, but
+  // an append of an earlier term of ours: to go on from there would send the whole log, or a snapshot.
+  const agreed = index > 0 && progress.match === index && progress.state === 'probe';
   if (!progress.advance(index) && !agreed) return;
   const isSelf = progress.id === core.id;
   resumeAfterAck(core, progress);
