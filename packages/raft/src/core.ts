@@ -53,6 +53,8 @@ export class Core {
   confBeforeSnapshot: ConfState | undefined = undefined;
   /** Index of the newest change of membership that may be unapplied. No other is accepted until it is. */
   pendingConfIndex = 0;
+  /** Up to here entries are committed, and none is an unapplied change of membership. Only saves reading them again. */
+  scannedIndex = 0;
   /** Leader: index of the empty entry with which its term began. */
   termFirstIndex = 0;
   /** Leader: payload bytes proposed in this term and not applied. */

@@ -1,9 +1,17 @@
-import { EMPTY_BYTES, EntryKind, InvariantError, MessageKind, Prng, Writer } from '@flotilla/base';
-import { describe, expect, test } from 'vitest';
+import {
+  APPEND_THREAD,
+  EMPTY_BYTES,
+  EntryKind,
+  InvariantError,
+  MessageKind,
+  Prng,
+  Writer,
+} from '@flotilla/base';
+import { describe, expect, test, vi } from 'vitest';
 import { encodeConfChange } from './conf-change.ts';
 import { MemoryStorage } from './memory-storage.ts';
 import { RaftNode } from './node.ts';
-import { ask, lone } from './test-alone.ts';
+import { ask, hear, lone } from './test-alone.ts';
 import { confOf, entryOf, messageOf, TEST_CONFIG, TestCluster, TestMember } from './test-cluster.ts';
 
 describe('one vote per term (paper 5.2)', () => {
@@ -233,6 +241,32 @@ describe('who may campaign (thesis 4.1, 4.2)', () => {
       node.campaign();
       expect(node.role).toBe(role);
     }
+  });
+
+  test('who is far behind in applying reads the log that it started with once, and none that came since', () => {
+    const member = lone([1, 1, 1], 1, { preVote: true });
+    hear(member, { kind: MessageKind.app, index: 3, logTerm: 1, entries: [entryOf(4, 1)], commit: 4 });
+    // Durable, and not applied.
+    const { hardState, entries } = member.node.ready();
+    member.persist(hardState, undefined, entries);
+    hear(member, { kind: MessageKind.storageAppendResp, from: APPEND_THREAD, index: 4, logTerm: 1 });
+    const reads = vi.spyOn(member.storage, 'entries');
+    member.node.campaign();
+    member.node.campaign();
+    expect(member.node.role).toBe('pre-candidate');
+    expect(reads.mock.calls.map(([lo, hi]) => [lo, hi])).toEqual([[1, 4]]);
+  });
+
+  test('a change that comes after a campaign stands against the next ones', () => {
+    const member = lone([1, 1], 1, { preVote: true });
+    hear(member, { kind: MessageKind.heartbeat, commit: 1 });
+    member.node.campaign();
+    // In the place of an entry that was there, and not committed, at that campaign.
+    const entries = [{ ...entryOf(2, 2), kind: EntryKind.confChangeV2 }, entryOf(3, 2)];
+    hear(member, { kind: MessageKind.app, term: 2, index: 1, logTerm: 1, entries, commit: 3 });
+    member.node.campaign();
+    member.node.campaign();
+    expect(member.node.role).toBe('follower');
   });
 
   test('a leader ignores the wish to campaign', () => {

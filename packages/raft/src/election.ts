@@ -44,15 +44,19 @@ export function campaignIfAllowed(core: Core, campaign: Campaign): void {
  *
  * What is committed is enough to look at: as long as at most one change is under way, majorities of
  * neighbouring configurations overlap.
+ *
+ * Whoever is far behind in applying would read for seconds, and its host with it. So nothing is read twice, and nothing
+ * behind the last entry that may be a change.
  */
 function hasUnappliedConfChange(core: Core): boolean {
   const { log } = core;
-  let next = log.applied + 1;
-  while (next <= log.committed) {
-    const entries = log.slice(next, log.committed + 1, SCAN_BYTES);
+  const last = Math.min(log.committed, log.confIndexMax);
+  core.scannedIndex = Math.max(core.scannedIndex, log.applied);
+  while (core.scannedIndex < last) {
+    const entries = log.slice(core.scannedIndex + 1, last + 1, SCAN_BYTES);
     assert(entries !== undefined, 'entries are kept until they are applied');
     for (const entry of entries) if (entry.kind !== EntryKind.normal) return true;
-    next += entries.length;
+    core.scannedIndex += entries.length;
   }
   return false;
 }

@@ -1,4 +1,4 @@
-import { assert, type Entry, type SnapshotMeta } from '@flotilla/base';
+import { assert, type Entry, EntryKind, type SnapshotMeta } from '@flotilla/base';
 import type { RaftLogger } from './logger.ts';
 import { countWithin, entriesBytes, type RaftStorage } from './storage.ts';
 import { UnstableLog } from './unstable.ts';
@@ -18,6 +18,7 @@ export class RaftLog {
   #committed: number;
   #applying: number;
   #applied: number;
+  #confIndexMax: number;
   #applyingBytes = 0;
   #applyingPaused = false;
 
@@ -35,6 +36,7 @@ export class RaftLog {
     this.#committed = committed;
     this.#applying = applied;
     this.#applied = applied;
+    this.#confIndexMax = storage.lastIndex();
     assert(
       applied <= committed && committed <= storage.lastIndex(),
       'a log begins with its positions in order',
@@ -51,6 +53,11 @@ export class RaftLog {
 
   get applied(): number {
     return this.#applied;
+  }
+
+  /** No change of membership lies behind this index. Any entry that was stored before the start may be one. */
+  get confIndexMax(): number {
+    return this.#confIndexMax;
   }
 
   get firstIndex(): number {
@@ -128,6 +135,8 @@ export class RaftLog {
     const from = (entries[0] as Entry).index;
     assert(from > this.#committed, () => `appending at ${from} would overwrite committed ${this.#committed}`);
     this.unstable.append(entries);
+    // What lay behind these entries is gone.
+    for (const { kind, index } of entries) if (kind !== EntryKind.normal) this.#confIndexMax = index;
   }
 
   /**

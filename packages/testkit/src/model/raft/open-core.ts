@@ -30,6 +30,7 @@ export interface OpenLog {
   $committed: number;
   $applying: number;
   $applied: number;
+  $confIndexMax: number;
   $applyingBytes: number;
   $applyingPaused: boolean;
   readonly lastIndex: number;
@@ -85,13 +86,13 @@ const SHAPES: readonly (readonly [string, (node: OpenNode) => object, string])[]
     'Core',
     (node) => node.$core,
     'confBeforeSnapshot config electionElapsed heartbeatElapsed id leaderId log logger outbox outboxAfterAppend ' +
-      'pendingConfIndex randomizedElectionTicks readStates reads role term termFirstIndex tracker transferee ' +
-      'uncommittedBytes vote waitingReads',
+      'pendingConfIndex randomizedElectionTicks readStates reads role scannedIndex term termFirstIndex tracker ' +
+      'transferee uncommittedBytes vote waitingReads',
   ],
   [
     'RaftLog',
     (node) => node.$core.log,
-    '$applied $applying $applyingBytes $applyingBytesMax $applyingPaused $committed $logger storage unstable',
+    '$applied $applying $applyingBytes $applyingBytesMax $applyingPaused $committed $confIndexMax $logger storage unstable',
   ],
   [
     'UnstableLog',

@@ -391,6 +391,8 @@ export class Replica {
     unstable.$offset = from.byte();
     unstable.$entries = from.entries();
     unstable.$offsetInProgress = unstable.$offset + unstable.$entries.length;
+    // This and `scannedIndex` only save reading, so they are no part of the state: both stand as after a start.
+    log.$confIndexMax = log.lastIndex;
     tracker.configure(conf, [1, 2, 3], log.lastIndex);
     replica.#thawMembers(from);
     replica.writes = from.list(() => ({
