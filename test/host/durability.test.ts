@@ -2,7 +2,7 @@ import { MessageKind, Prng, Reader } from '@flotilla/base';
 import { hostTuning } from '@flotilla/host';
 import type { LogStore, LogWrite } from '@flotilla/ports';
 import { FrameKind, readRaftMessage } from '@flotilla/wire';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
 import type { Sent } from './wires.ts';
 
@@ -369,8 +369,11 @@ test('a follower whose disk is nearly full takes only what spares room, and the 
     if (to === follower.id && kind === FrameKind.raft) appends++;
     return true;
   };
+  const reads = vi.spyOn(bench.leader().log, 'entries');
   bench.run(10_000);
   expect(appends).toBeLessThanOrEqual(20);
+  // And what is not sent is not read.
+  expect(reads.mock.calls.length).toBeLessThanOrEqual(appends);
 
   follower.freeBytes = hostTuning.diskReserveBytes;
   bench.settle();

@@ -60,10 +60,11 @@ test('groups that catch up over a slow link send everything once, and keep the l
   expect(ms).toBeLessThan(1.1 * idealMs);
 });
 
-test('they take turns: when the first has all, none lacks more than one append', () => {
+test('they take turns: when the first has all, none lacks more than two appends', () => {
   const { bench, gids, lacks } = behind(8);
   bench.until(() => gids.some((gid) => lacks(gid) === 0), 300_000);
-  expect(Math.max(...gids.map(lacks)) * LINE.length).toBeLessThanOrEqual(MIB);
+  // Not one: who waits for the answer to its first probe does not stand in line, and may miss a round.
+  expect(Math.max(...gids.map(lacks)) * LINE.length).toBeLessThanOrEqual(2 * MIB);
 });
 
 test('a group that is not behind does not wait for the turns of those that are', () => {

@@ -4,6 +4,9 @@ import type { AppendGate } from '@flotilla/raft';
 import type { Replica } from './replica.ts';
 import type { HostTuning } from './tuning.ts';
 
+/** How long an append that a follower does not take is held back at most. */
+const REPEAT_MS_MAX = 5_000;
+
 /** Leaders that wait, in order, each with the follower that it has entries for. */
 type Line = Map<Replica, RaftId>;
 
@@ -31,6 +34,7 @@ export class AppendPacer {
   readonly #links: PeerLinks;
   readonly #tuning: HostTuning;
   readonly #act: (replica: Replica, work: () => void) => void;
+  readonly #now: () => number;
   readonly #rare: RareBranches;
   readonly #ways = new Map<StoreId, Way>();
   /** The core that asks next was called from its line, for one append. */
@@ -40,11 +44,13 @@ export class AppendPacer {
     links: PeerLinks,
     tuning: HostTuning,
     act: (replica: Replica, work: () => void) => void,
+    now: () => number,
     rare: RareBranches,
   ) {
     this.#links = links;
     this.#tuning = tuning;
     this.#act = act;
+    this.#now = now;
     this.#rare = rare;
   }
 
@@ -78,7 +84,24 @@ export class AppendPacer {
     }
   };
 
+  /**
+   * An append that begins where the last one began is a repeat. A core wants one at each heartbeat, perhaps of a megabyte
+   * from its disk, and a follower without room takes none of them: so they pass less and less often.
+   */
   #admits(replica: Replica, to: RaftId, index: number): boolean {
+    const now = this.#now();
+    const { term } = replica.raft;
+    const last = replica.appendedAt.get(to);
+    const isRepeat = last?.index === index && last.term === term;
+    if (isRepeat && now < last.at + last.restMs) return false;
+    if (!this.#takesTurn(replica, to, index)) return false;
+    const restMs = isRepeat ? Math.min(last.restMs * 2, REPEAT_MS_MAX) : this.#tuning.noticeMs;
+    replica.appendedAt.set(to, { term, index, at: now, restMs });
+    return true;
+  }
+
+  /** Who cannot go now stands in line afterwards. */
+  #takesTurn(replica: Replica, to: RaftId, index: number): boolean {
     if (this.#isCalled) {
       this.#isCalled = false;
       return true;

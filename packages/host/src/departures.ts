@@ -4,9 +4,6 @@ import type { Outbox } from './outbox.ts';
 import type { Replica } from './replica.ts';
 import type { SnapshotSender } from './snapshot-sender.ts';
 
-/** How long an append that a follower does not take is held back at most. */
-const REPEAT_MS_MAX = 5_000;
-
 const NO_ECHO = { to: 0, term: 0, round: 0 };
 
 /** Messages of the cores on their way to other stores: heartbeats and their answers by frame, snapshots as streams. */
@@ -62,11 +59,11 @@ export class Departures {
         });
         return;
       }
-      case MessageKind.app: {
-        const isNotice = message.entries.length === 0;
-        if (!(isNotice ? this.#mayNotify(replica, message.to) : this.#mayAppend(replica, message))) return;
+      case MessageKind.app:
+        if (message.entries.length === 0) {
+          if (!this.#mayNotify(replica, message.to)) return;
+        } else if (this.#rare.take('append-to-majority') && isSpare(replica, message.to)) return;
         break;
-      }
       case MessageKind.snap:
         this.#sender.start(replica, message, store);
         return;
@@ -90,21 +87,6 @@ export class Departures {
     if (isSoon && !this.#rare.take('notice-unasked')) return false;
     if (!isSoon && this.#rare.take('notice-held-back')) return false;
     replica.notifiedAt.set(to, now);
-    return true;
-  }
-
-  /**
-   * An append that begins where the last one began is a repeat. A core makes one at each heartbeat, perhaps of a megabyte,
-   * and a follower without room on its disk takes none of them: so they pass less and less often.
-   */
-  #mayAppend(replica: Replica, { to, term, index }: Message): boolean {
-    const now = this.#now();
-    const last = replica.appendedAt.get(to);
-    const isRepeat = last?.index === index && last.term === term;
-    if (isRepeat && now < last.at + last.restMs) return false;
-    if (this.#rare.take('append-to-majority') && isSpare(replica, to)) return false;
-    const restMs = isRepeat ? Math.min(last.restMs * 2, REPEAT_MS_MAX) : this.#noticeMs;
-    replica.appendedAt.set(to, { term, index, at: now, restMs });
     return true;
   }
 }

@@ -88,7 +88,7 @@ export class HostParts {
     this.#slowState = new Notice(ports.links, now, FrameKind.stateSlow, FrameKind.stateQuick);
     this.troubles = [this.room.shortage, this.#slowState];
     this.outbox = new Outbox(ports.links, this.rounds, tuning.frameBytes, now, rare);
-    this.pacer = new AppendPacer(ports.links, tuning, hooks.act, rare);
+    this.pacer = new AppendPacer(ports.links, tuning, hooks.act, now, rare);
     this.shelf = new ReplicaShelf(ports, options, tuning, this.pacer, hooks.fatal);
     this.committer = new Committer({
       logStore: ports.logStore,
