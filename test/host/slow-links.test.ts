@@ -1,6 +1,8 @@
 import { hostTuning } from '@flotilla/host';
+import { entriesBytes } from '@flotilla/raft';
 import { defaultFabricTuning } from '@flotilla/transport';
-import { expect, test } from 'vitest';
+import { FrameKind } from '@flotilla/wire';
+import { expect, test, vi } from 'vitest';
 import { Bench } from './bench.ts';
 
 /** All sizes and rates are this part of the real ones, so all times are the real ones. */
@@ -19,6 +21,7 @@ function fleet(count: number) {
     messageBytesMax: hostTuning.messageBytesMax / SCALE,
     frameBytes: hostTuning.frameBytes / SCALE,
     inflightBytesMax: hostTuning.inflightBytesMax / SCALE,
+    storeInflightBytesMax: hostTuning.storeInflightBytesMax / SCALE,
     linkBacklogBytes: hostTuning.linkBacklogBytes / SCALE,
   }).start();
   const [s1, s3] = [bench.store('s1'), bench.store('s3')];
@@ -102,4 +105,73 @@ test('who waited for a link that broke goes on when there is a new one', () => {
   bench.wires.heal();
   expect(gids.every((gid) => lacks(gid) > 0)).toBe(true);
   bench.until(() => gids.every((gid) => lacks(gid) === 0), 5_000);
+});
+
+/** The same behind a fast link, but the log of s3 takes only 100 MB/s. */
+function behindSlowLog(count: number) {
+  const made = behind(count, 100 * LINK_BYTES_PER_SECOND);
+  const { bench, s1, pair, neededBytes } = made;
+  // A busy leader has turns all the time, and fills the link in each.
+  bench.found(pair + 1, bench.places(['s1']));
+  const work = (): void => {
+    s1.propose('other', pair + 1);
+    bench.time.set(4, work);
+  };
+  bench.time.set(4, work);
+  const { log } = bench.store('s3');
+  const bytesPerMs = 100_000 / SCALE;
+  const commit = log.commit.bind(log);
+  vi.spyOn(log, 'commit').mockImplementation((writes, done) => {
+    const bytes = entriesBytes(writes.flatMap(({ entries = [] }) => entries));
+    commit(writes, (failure) => bench.time.set(bytes / bytesPerMs, () => done(failure)));
+  });
+  return { ...made, idealMs: neededBytes / bytesPerMs };
+}
+
+test('a slow log is kept busy and sent everything once, and a small write waits for one window of the store', () => {
+  const { bench, s1, pair, gids, link, neededBytes, idealMs } = behindSlowLog(16);
+  const hasAll = (gid: number) => s1.replica(gid).raft.matchOf(3) === s1.replica(gid).raft.lastIndex;
+  const begin = bench.time.monoMs();
+  const waits: number[] = [];
+  bench.run(100);
+  while (!gids.every(hasAll)) {
+    const line = bench.leader(pair).propose('small', pair);
+    waits.push(bench.until(() => line.fate === 'applied'));
+  }
+  expect(Math.max(...waits)).toBeLessThan(500);
+  expect(bench.time.monoMs() - begin).toBeLessThan(1.1 * idealMs);
+  expect(link.offeredBytes).toBeLessThan(1.2 * neededBytes);
+});
+
+test('a group that fills its own window leaves room for the others', () => {
+  const { bench, s1, pair } = fleet(1);
+  bench.store('s3').log.stall();
+  for (const _ of range(20 * 16)) s1.propose(LINE, 1);
+  bench.run(10);
+  s1.propose('small', pair);
+  bench.run(10);
+  const lastAt = (id: string, gid: number): number => bench.store(id).replica(gid).raft.lastIndex;
+  expect(lastAt('s3', 1) * LINE.length).toBeGreaterThan(16 * MIB);
+  expect(lastAt('s3', pair)).toBe(lastAt('s1', pair));
+});
+
+test('a window of the store that was lost whole holds the others up for an election timeout', () => {
+  const { bench, s1, gids, pair } = fleet(3);
+  bench.wires.tap = ({ to, kind }) => to !== 's3' || kind !== FrameKind.raft;
+  for (const gid of gids) for (const _ of range(12 * 16)) s1.propose(LINE, gid);
+  bench.run(20);
+  bench.wires.tap = () => true;
+  const line = s1.propose('small', pair);
+  expect(bench.until(() => line.fate === 'applied')).toBeLessThan(hostTuning.electionMs + 100);
+});
+
+test('what was made for a store while it was away takes no room in its window', () => {
+  const { bench, s1, gids, pair } = fleet(36);
+  bench.store('s3').crash();
+  bench.run(1);
+  for (const gid of gids) s1.propose('x'.repeat(MIB), gid);
+  bench.run(200);
+  bench.store('s3').start();
+  const line = s1.propose('small', pair);
+  expect(bench.until(() => line.fate === 'applied')).toBeLessThan(200);
 });

@@ -1,7 +1,8 @@
-import type { RaftId, StoreId } from '@flotilla/base';
+import { must, type RaftId, type StoreId } from '@flotilla/base';
 import { Lane, type PeerLinks, type RareBranches } from '@flotilla/ports';
 import type { AppendGate } from '@flotilla/raft';
 import type { Replica } from './replica.ts';
+import { StoreWindow } from './store-window.ts';
 import type { HostTuning } from './tuning.ts';
 
 /** How long an append that a follower does not take is held back at most. */
@@ -16,6 +17,7 @@ interface Way {
   queuedBytes: number | undefined;
   /** Entries of this turn. Cores make them while the inbox is read, long before the link sees any. */
   madeBytes: number;
+  readonly window: StoreWindow;
   /** Those whose entries were not committed when they asked: a client may wait for this very follower. */
   readonly current: Line;
   /** Those whose follower catches up. */
@@ -24,7 +26,7 @@ interface Way {
 
 /**
  * All groups share the link to a store, and each core knows only its own window. So a core asks here before it reads
- * entries for a follower, and waits in line while that link is backed up (decision 54).
+ * entries for a follower, and waits in line while that link is backed up (decision 54), or the log behind it (decision 58).
  *
  * There are two lines, which take turns: else each small append of a group that keeps up would wait for a full one of
  * every group that does not. Nothing tells when a link has drained, and no timer asks: what left is answered, and each
@@ -57,10 +59,7 @@ export class AppendPacer {
   gateOf(replica: Replica): AppendGate {
     return {
       admits: (to, index) => this.#admits(replica, to, index),
-      passed: (to, bytes) => {
-        const store = replica.storeOf(to);
-        if (store !== undefined) this.#way(store).madeBytes += bytes;
-      },
+      passed: (to, bytes) => this.#passed(replica, to, bytes),
     };
   }
 
@@ -78,6 +77,7 @@ export class AppendPacer {
   readonly #reopen = (way: Way, store: StoreId): void => {
     way.queuedBytes = undefined;
     way.madeBytes = 0;
+    way.window.settle();
     while (isAwaited(way) && this.#hasRoom(way, store)) {
       this.#serve(way, way.current);
       this.#serve(way, way.behind);
@@ -96,8 +96,19 @@ export class AppendPacer {
     if (isRepeat && now < last.at + last.restMs) return false;
     if (!this.#takesTurn(replica, to, index)) return false;
     const restMs = isRepeat ? Math.min(last.restMs * 2, REPEAT_MS_MAX) : this.#tuning.noticeMs;
-    replica.appendedAt.set(to, { term, index, at: now, restMs });
+    replica.appendedAt.set(to, { term, index, isRepeat, at: now, restMs });
     return true;
+  }
+
+  #passed(replica: Replica, to: RaftId, bytes: number): void {
+    const store = replica.storeOf(to);
+    if (store === undefined) return;
+    const way = this.#way(store);
+    way.madeBytes += bytes;
+    const { index, isRepeat } = must(replica.appendedAt.get(to), 'the append that was just admitted');
+    // A repeat is not written twice, and the answer to the first would pass for its own and free all between them.
+    // What finds no link is lost at once, and must not hold up a store that comes back.
+    if (!isRepeat && this.#links.isUp(store)) way.window.add(replica, to, index, bytes);
   }
 
   /** Who cannot go now stands in line afterwards. */
@@ -130,7 +141,7 @@ export class AppendPacer {
   }
 
   #hasRoom(way: Way, store: StoreId): boolean {
-    if (this.#rare.take('link-backed-up')) return false;
+    if (way.window.isFull || this.#rare.take('link-backed-up')) return false;
     way.queuedBytes ??= this.#links.queuedBytes(store, Lane.consensus);
     return way.queuedBytes + way.madeBytes < this.#tuning.linkBacklogBytes;
   }
@@ -138,7 +149,8 @@ export class AppendPacer {
   #way(store: StoreId): Way {
     let way = this.#ways.get(store);
     if (way === undefined) {
-      way = { queuedBytes: undefined, madeBytes: 0, current: new Map(), behind: new Map() };
+      const window = new StoreWindow(this.#tuning, this.#now);
+      way = { queuedBytes: undefined, madeBytes: 0, window, current: new Map(), behind: new Map() };
       this.#ways.set(store, way);
     }
     return way;

@@ -33,6 +33,15 @@ interface Pending {
   readonly proposal: Proposal;
 }
 
+/** Where an append began, whether the one before began there too, when it left, and how long the same one waits. */
+interface LastAppend {
+  readonly term: number;
+  readonly index: number;
+  readonly isRepeat: boolean;
+  readonly at: number;
+  readonly restMs: number;
+}
+
 /** What a core is short of that takes no proposals. */
 const shortageOf = { overloaded: 'group-uncommitted', transferring: 'leader-transfer' } as const;
 
@@ -103,8 +112,8 @@ export class Replica {
   readonly handOverRests: Map<RaftId, { term: number; restMs: number; until: number }> = new Map();
   /** When each follower was last sent an append without entries. */
   readonly notifiedAt: Map<RaftId, number> = new Map();
-  /** Where the last append with entries to each follower began, when it left, and how long the same one waits. */
-  readonly appendedAt: Map<RaftId, { term: number; index: number; at: number; restMs: number }> = new Map();
+  /** The last append with entries to each follower. */
+  readonly appendedAt: Map<RaftId, LastAppend> = new Map();
   /** Members that this leader sent a snapshot, and its bytes so far, until they have what came after it. */
   readonly catchingUp: Map<RaftId, number> = new Map();
   /** Members whose snapshot was refused or in vain: how long each is left alone, and until when. */

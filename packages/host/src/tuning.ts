@@ -59,6 +59,8 @@ export interface HostTuning {
   readonly frameBytes: number;
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;
+  /** In flight to one store, all groups together: what its log may have to write before anything else. */
+  readonly storeInflightBytesMax: number;
   /** While the link to a store holds so much, no group makes appends for it. Twice what its socket takes at once. */
   readonly linkBacklogBytes: number;
   /** Once all logs together have more, each keeps an equal part of it: each commit that a log keeps takes memory, too. */
@@ -120,6 +122,7 @@ export const hostTuning: HostTuning = {
   frameBytes: 262_144,
   inflightMessagesMax: 256,
   inflightBytesMax: 16_777_216,
+  storeInflightBytesMax: 33_554_432,
   linkBacklogBytes: 2_097_152,
   logsKeepBytes: 1_073_741_824,
   logKeepBytes: 16_777_216,
@@ -153,6 +156,7 @@ export function checkTuning(tuning: HostTuning): void {
   assert(tuning.heartbeatMs * 2 <= tuning.stallMs, 'a tick that comes a little late is no stall');
   assert(tuning.electionMs >= 4 * tuning.promiseMs, 'an election timeout must outlast promises by far');
   assert(tuning.electionMs % tuning.heartbeatMs === 0, 'an election timeout is a whole number of ticks');
+  assert(tuning.inflightBytesMax < tuning.storeInflightBytesMax, 'one group leaves room for others');
   assert(tuning.diskReserveBytes <= tuning.diskFullBytes, 'deletes go on where writes are refused');
   assert(tuning.commitSlowMs < tuning.commitStuckMs, 'slow comes before stuck');
   assert(tuning.stateSlowMs < tuning.stateStuckMs, 'slow comes before stuck for the state, too');
