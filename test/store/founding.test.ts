@@ -1,3 +1,6 @@
+import { Writer } from '@flotilla/base';
+import { Lane } from '@flotilla/ports';
+import { diffConfig, FrameKind, writeConfig, writeConfigDelta } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
 
@@ -16,6 +19,17 @@ describe('a founding', () => {
     expect(ids.size).toBe(1);
     bench.until(() => bench.stores.every(hasController));
     bench.until(() => bench.stores.every((store) => store.node.readiness().ready));
+  });
+
+  test('is told at once to those who joined by the cluster id before the founder had its replica', () => {
+    const bench = new Bench();
+    bench.store('s1').diskMs = 120;
+    for (const store of bench.stores) {
+      store.bootstrap = ['s1', 's2', 's3'];
+      store.start();
+    }
+    bench.until(() => hasController(bench.store('s1')));
+    expect(bench.until(() => bench.stores.every(hasController))).toBeLessThan(200);
   });
 
   test('waits for all stores that it names', () => {
@@ -145,6 +159,27 @@ describe('the config', () => {
     const newest = bench.store('s1').node.config.number;
     bench.until(() => away.node.config.number >= newest);
   });
+
+  test.each(['config', 'configDelta'] as const)(
+    'is not taken as a %s from a store that is not known to be of this cluster',
+    (kind) => {
+      const bench = new Bench({ count: 4 });
+      const [own, stranger] = [bench.store('s1'), bench.store('s4')];
+      // Its links go on saying that it is blank.
+      stranger.holdClusterId = () => {};
+      own.bootstrap = ['s1'];
+      for (const store of bench.stores) store.start();
+      bench.until(() => own.node.config.stores.length === 3 && stranger.links.isUp('s1'));
+      const { config } = own.node;
+      const foreign = { ...config, number: config.number + 1 };
+      const out = new Writer();
+      if (kind === 'config') writeConfig(out, foreign);
+      else writeConfigDelta(out, diffConfig(config, foreign));
+      expect(stranger.links.send('s1', Lane.consensus, FrameKind[kind], out.take(), 'normal')).toBe(true);
+      bench.run(10);
+      expect(own.node.config.number).toBe(config.number);
+    },
+  );
 
   test('assigns every shard once, whoever leads the target in between', () => {
     const bench = new Bench({ shardCount: 64 }).bootstrap();

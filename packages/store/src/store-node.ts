@@ -404,6 +404,8 @@ export class StoreNode {
     }
     // A blank store keeps nothing of a cluster before its identity is on disk.
     if (this.#clusterId === '' || this.#moves.onFrame(storeId, kind, body)) return;
+    // A config does not say whose it is, and one of another cluster would end the groups of this one.
+    if (this.#ports.links.clusterOf(storeId) !== this.#clusterId) return;
     if (kind === FrameKind.configAsk) this.#subscriber.onAsk(storeId, body);
     else if (kind === FrameKind.config) this.#subscriber.onConfig(body);
     else if (kind === FrameKind.configDelta) this.#subscriber.onDelta(storeId, body);

@@ -25,8 +25,6 @@ export interface FounderOptions {
 }
 
 const CONTROLLER = { gid: 0, incarnation: 0 };
-/** Ticks between two tellings of the founding to one who may have got its replica already. */
-const TELL_TICKS = 20;
 /** Ticks without any config after which a founding that a crash interrupted is taken up again. */
 const RESUME_TICKS = 60;
 
@@ -50,7 +48,6 @@ export class Founder {
   #creating = false;
   /** In this life the cluster id came from others. */
   #joined = false;
-  #ticks = 0;
   #idleTicks = 0;
 
   constructor(options: FounderOptions) {
@@ -60,7 +57,6 @@ export class Founder {
   /** Looks whether there is something to do; called now and then. */
   tick(): void {
     const { host, clusterId, configNumber } = this.#options;
-    this.#ticks++;
     if (this.#adopting || this.#creating) return;
     const replica = host.replica(0);
     if (replica !== undefined) {
@@ -149,18 +145,19 @@ export class Founder {
 
   #tell(founding: Founding): void {
     const { links, storeId } = this.#options;
-    const again = this.#ticks % TELL_TICKS === 0;
-    const blank = founding.members.filter((each) => {
+    const listeners = founding.members.filter((each) => {
       if (each.storeId === storeId) return false;
       const cluster = links.clusterOf(each.storeId);
-      return cluster === '' || (again && cluster === founding.clusterId);
+      // One that has joined by the cluster id alone still lacks its replica.
+      return cluster === '' || cluster === founding.clusterId;
     });
-    if (blank.length === 0) return;
+    if (listeners.length === 0) return;
     const out = new Writer(256);
     out.bytes16(utf8Encode(founding.clusterId));
     writeReplicas(out, founding.members);
     const body = out.take();
-    for (const { storeId: to } of blank) links.send(to, Lane.consensus, FrameKind.founding, body, 'normal');
+    for (const { storeId: to } of listeners)
+      links.send(to, Lane.consensus, FrameKind.founding, body, 'normal');
   }
 }
 

@@ -173,11 +173,15 @@ export class Fabric implements PeerLinks {
     return this.#clusterId;
   }
 
-  /** Called once when a blank store founds or joins a cluster. Links to any other cluster end. */
+  /**
+   * Called once when a blank store founds or joins a cluster. Links to any other cluster end. The rest hear of it before
+   * any frame that follows: a store that was blank, too, may have joined another cluster meanwhile.
+   */
   setClusterId(clusterId: string): void {
     assert(this.#clusterId === '' || this.#clusterId === clusterId, 'a store never changes its cluster');
     this.#clusterId = clusterId;
     for (const link of this.#peers.links()) this.#checkCluster(link, link.clusterId);
+    for (const link of this.#peers.links()) this.#pulse.ping(link);
   }
 
   /** The cluster that a connected store said it belongs to; empty if to none, undefined if not connected. */

@@ -193,6 +193,19 @@ describe('the handshake of an accepted socket', () => {
     expect(() => blank.fabric.setClusterId('c2')).toThrow(/never changes/);
   });
 
+  test('of two blank stores that join different clusters neither hears what the other says next', () => {
+    const lab = new FabricLab();
+    const b1 = lab.store('b1', { clusterId: '' });
+    const b2 = lab.store('b2', { clusterId: '', seeds: [b1.address] });
+    b2.fabric.want(['b1']);
+    lab.time.advance(500);
+    b1.fabric.setClusterId('c1');
+    b2.fabric.setClusterId('c2');
+    expect(b1.fabric.send('b2', Lane.consensus, FrameKind.config, Uint8Array.of(1), 'urgent')).toBe(true);
+    lab.time.advance(5);
+    expect([b2.host.heard, b2.host.frames]).toEqual([['up b1', 'down b1'], []]);
+  });
+
   test('a peer that founds another cluster later is left as its ping says so', () => {
     const lab = new FabricLab();
     const s1 = lab.store('s1');
