@@ -48,7 +48,7 @@ function commitState(): Promise<void> {
 async function live(count: number): Promise<void> {
   const directory = await openDataDirectory(path as string, { storeId: 's1' }, { timers });
   if (directory.identity === undefined) {
-    await directory.establish({ clusterId: 'c1', storeId: 's1', incarnation: 'a1' });
+    await directory.establish('c1');
     witness.note({ kind: 'established' });
   }
   witness.use(directory);

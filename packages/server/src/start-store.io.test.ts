@@ -102,6 +102,12 @@ describe('a store with everything real', () => {
     expect(await probe.text()).toBe('not ready\n- this store belongs to no cluster yet\n');
   });
 
+  test('that is still blank comes back as the incarnation that a founding may have named', async () => {
+    for (let life = 0; life < 2; life++) await (await start({ bootstrap: 's1,s2,s3' })).stopNow();
+    const [first, second] = lines.filter(({ event }) => event === 'store-started');
+    expect(second?.fields).toMatchObject({ clusterId: '', incarnation: first?.fields.incarnation });
+  });
+
   test('joins where others found, though it was given their list', async () => {
     const first = await start();
     await ready(first);

@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import type { LogSink, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
-import { type DataDirectory, openDataDirectory, randomIncarnation } from '@flotilla/storage';
+import { type DataDirectory, openDataDirectory } from '@flotilla/storage';
 import { StoreNode } from '@flotilla/store';
 import {
   createWasmHasher,
@@ -74,7 +74,7 @@ async function compose(
   hasher: Awaited<ReturnType<typeof createWasmHasher>>,
 ): Promise<RunningStore> {
   const { id: storeId, zone } = config;
-  const incarnation = directory.identity?.incarnation ?? randomIncarnation();
+  const { incarnation } = directory;
   const clusterId = directory.identity?.clusterId;
   const clock = new NodeClock();
 
@@ -151,7 +151,7 @@ async function compose(
       shardCount: config.shards,
       tuning: hostTuningOf(config),
       onClusterId: (newClusterId, done) => {
-        identityStored = directory.establish({ clusterId: newClusterId, storeId, incarnation }).then(
+        identityStored = directory.establish(newClusterId).then(
           () => {
             log.log('info', 'cluster-joined', { clusterId: newClusterId, incarnation });
             fabric.setClusterId(newClusterId);

@@ -13,7 +13,7 @@ import { idleLimits } from './limits.ts';
 import { LmdbEnvironment } from './lmdb-environment.ts';
 import { openLog, realTimers, type TemporaryDirectory, temporaryDirectory } from './lmdb-harness.ts';
 
-const identity = { clusterId: 'c-1', storeId: 's1', incarnation: 'aa01' };
+const identity = { clusterId: 'c-1', storeId: 's1' };
 const group = { gid: 1, incarnation: 1 };
 const confState = { voters: [1], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 const replica = { group, raftId: 1, generation: 1, start: { index: 0, term: 0, confState }, removed: false };
@@ -42,13 +42,15 @@ async function problem(opening: Promise<DataDirectory>): Promise<DataDirectoryEr
   throw new Error('the directory was opened');
 }
 
-async function established(): Promise<void> {
+/** Resolves to the incarnation. */
+async function established(): Promise<string> {
   const directory = await open();
-  await directory.establish(identity);
+  await directory.establish(identity.clusterId);
   await new Promise((resolve) => directory.logStore.commit([{ group, replica }], resolve));
   directory.stateStore.put(new Uint8Array([1]), new Uint8Array([2]));
   await new Promise<unknown>((resolve) => directory.stateStore.commit(resolve));
   await directory.close();
+  return directory.incarnation;
 }
 
 test('a blank directory has no identity and takes no commits until it is established', async () => {
@@ -57,16 +59,36 @@ test('a blank directory has no identity and takes no commits until it is establi
   expect(directory.logStore.replicas()).toEqual([]);
   expect(() => directory.logStore.commit([{ group, replica }], () => undefined)).toThrow(/identity/);
   expect(() => directory.stateStore.commit(() => undefined)).toThrow(/identity/);
-  await directory.establish(identity);
+  await directory.establish(identity.clusterId);
   expect(directory.identity).toMatchObject(identity);
   await directory.close();
 });
 
-test('a blank directory that was opened and left is still blank', async () => {
-  await (await open()).close();
+test('a blank directory that was opened and left is still blank, and keeps its incarnation for good', async () => {
+  const first = await open();
+  await first.close();
+  expect(await established()).toBe(first.incarnation);
   const directory = await open();
-  expect(directory.identity).toBeUndefined();
+  expect(directory.identity?.incarnation).toBe(first.incarnation);
   await directory.close();
+});
+
+test('a blank directory may go to another store and any cluster, as another incarnation', async () => {
+  const first = await open();
+  await first.close();
+  const directory = await open({ storeId: 's2', clusterId: 'c-2' });
+  expect(directory.identity).toBeUndefined();
+  expect(directory.incarnation).not.toBe(first.incarnation);
+  await directory.close();
+});
+
+test('data is refused under the identity file of its blank days', async () => {
+  await (await open()).close();
+  const file = join(path, 'identity.json');
+  const blank = readFileSync(file);
+  await established();
+  writeFileSync(file, blank);
+  expect((await problem(open())).problem).toBe('identity-missing');
 });
 
 test('an established directory comes back with its identity and its data', async () => {
@@ -96,7 +118,7 @@ test('the directory of another store or cluster is refused, naming both', async 
 
 test('a store may not establish the identity of another one', async () => {
   const directory = await open({ clusterId: 'c-9' });
-  await expect(directory.establish(identity)).rejects.toThrow(/"c-1".*"c-9"/);
+  await expect(directory.establish(identity.clusterId)).rejects.toThrow(/"c-1".*"c-9"/);
   await directory.close();
 });
 
@@ -129,7 +151,7 @@ test.each([
   ['the order of keys', 2, (page: Buffer, at: number) => page.writeUInt8(0x80, at - KEY_TO_KIND)],
 ])('a log that lost %s is refused: nobody knows whose votes went with it', async (_what, kind, damage) => {
   const directory = await open();
-  await directory.establish(identity);
+  await directory.establish(identity.clusterId);
   const writes = Array.from({ length: 300 }, (_, at) => {
     const name = { gid: at + 1, incarnation: 1 };
     const entry = { index: 1, term: 1, kind: 0 as const, data: new Uint8Array(20) };
@@ -165,25 +187,25 @@ test('so is a log that was written to, even where nothing else is left', async (
 });
 
 test('environments of two incarnations are never mixed', async () => {
-  await established();
+  const incarnation = await established();
   await writeIdentity(path, {
     identity: { ...identity, incarnation: 'bb02', formatVersion: 1 },
     state: 'established',
   });
   const error = await problem(open());
   expect(error.problem).toBe('other-incarnation');
-  expect(error.message).toMatch(/aa01.*bb02/);
+  expect(error.message).toMatch(new RegExp(`${incarnation}.*bb02`));
 });
 
 test('an identity file that is cut or changed is refused with a clear error', async () => {
-  await established();
+  const incarnation = await established();
   const file = join(path, 'identity.json');
   const text = readFileSync(file, 'utf8');
   for (let length = 0; length < text.length - 1; length += 17) {
     writeFileSync(file, text.slice(0, length));
     expect((await problem(open())).problem).toBe('identity-damaged');
   }
-  writeFileSync(file, text.replace('aa01', 'aa02'));
+  writeFileSync(file, text.replace(incarnation, 'aa02'));
   const error = await problem(open());
   expect(error.problem).toBe('identity-damaged');
   expect(error.message).toContain(file);
@@ -191,14 +213,20 @@ test('an identity file that is cut or changed is refused with a clear error', as
 
 test('a newer storage format is refused and not touched', async () => {
   await established();
-  await writeIdentity(path, { identity: { ...identity, formatVersion: 2 }, state: 'established' });
+  await writeIdentity(path, {
+    identity: { ...identity, incarnation: 'aa01', formatVersion: 2 },
+    state: 'established',
+  });
   const error = await problem(open());
   expect(error.problem).toBe('newer-format');
 });
 
 test('a crash while the identity was being established is finished by the next start', async () => {
   await (await open()).close();
-  await writeIdentity(path, { identity: { ...identity, formatVersion: 1 }, state: 'establishing' });
+  await writeIdentity(path, {
+    identity: { ...identity, incarnation: 'aa01', formatVersion: 1 },
+    state: 'establishing',
+  });
   const directory = await open();
   expect(directory.identity).toMatchObject(identity);
   await directory.close();

@@ -10,9 +10,11 @@ import {
   decodeIdentity,
   encodeIdentity,
   type IdentityFile,
+  randomIncarnation,
   readIdentity,
   STORAGE_FORMAT_VERSION,
   type StoreIdentity,
+  unlessBlank,
   writeIdentity,
 } from './identity.ts';
 import { roomFreeBytesMin, statePaceMsOf } from './limits.ts';
@@ -35,6 +37,8 @@ export interface DirectoryOptions {
 /** An open data directory. This process holds its lock until `close`. */
 export interface DataDirectory {
   readonly path: string;
+  /** Durable from the first opening on: a founding may name it before the directory has heard of its cluster. */
+  readonly incarnation: string;
   /** Undefined for a blank directory, until `establish`. */
   readonly identity: StoreIdentity | undefined;
   /** Before the directory has an identity both stores are empty and take no commits. */
@@ -42,7 +46,7 @@ export interface DataDirectory {
   readonly stateStore: LmdbStateStore;
   readonly disk: DiskSpace;
   /** Gives a blank directory its identity, once; it is durable when the promise resolves. */
-  establish(identity: Omit<StoreIdentity, 'formatVersion'>): Promise<void>;
+  establish(clusterId: string): Promise<void>;
   /** Makes durable what was committed, closes all files and gives up the lock. */
   close(): Promise<void>;
 }
@@ -65,11 +69,14 @@ export async function openDataDirectory(
   const lock = await DataLock.take(path);
   const opened: LmdbEnvironment[] = [];
   try {
-    const file = await readIdentity(path);
+    const found = await readIdentity(path);
+    const file = unlessBlank(found);
     if (file !== undefined) compare(path, file.identity, expectations);
     const log = openEnvironment(path, 'log', file, opened);
     const state = openEnvironment(path, 'state', file, opened);
-    const directory = new OpenDirectory(path, lock, log, state, file?.identity, expectations, options);
+    const own =
+      found?.identity.storeId === expectations.storeId ? found : await markBlank(path, expectations.storeId);
+    const directory = new OpenDirectory(path, lock, log, state, own, expectations, options);
     if (file?.state === 'establishing') await directory.finishEstablishing(file.identity);
     return directory;
   } catch (error) {
@@ -79,6 +86,18 @@ export async function openDataDirectory(
   }
 }
 
+async function markBlank(path: string, storeId: StoreId): Promise<IdentityFile> {
+  const identity = {
+    clusterId: '',
+    storeId,
+    incarnation: randomIncarnation(),
+    formatVersion: STORAGE_FORMAT_VERSION,
+  };
+  const file: IdentityFile = { identity, state: 'blank' };
+  await writeIdentity(path, file);
+  return file;
+}
+
 interface CheckedEnvironment {
   readonly environment: LmdbEnvironment;
   readonly meta: LmdbTable;
@@ -86,6 +105,7 @@ interface CheckedEnvironment {
 
 class OpenDirectory implements DataDirectory {
   readonly path: string;
+  readonly incarnation: string;
   readonly logStore: LmdbLogStore;
   readonly stateStore: LmdbStateStore;
   readonly disk: SampledDiskSpace;
@@ -100,12 +120,13 @@ class OpenDirectory implements DataDirectory {
     lock: DataLock,
     log: CheckedEnvironment,
     state: CheckedEnvironment,
-    identity: StoreIdentity | undefined,
+    file: IdentityFile,
     expectations: DirectoryExpectations,
     options: DirectoryOptions,
   ) {
     this.path = path;
-    this.identity = identity;
+    this.incarnation = file.identity.incarnation;
+    this.identity = unlessBlank(file)?.identity;
     this.#lock = lock;
     this.#environments = [log, state];
     this.#expectations = expectations;
@@ -124,9 +145,10 @@ class OpenDirectory implements DataDirectory {
     this.disk = new SampledDiskSpace(path, () => state.environment.idleBytes());
   }
 
-  async establish(given: Omit<StoreIdentity, 'formatVersion'>): Promise<void> {
+  async establish(clusterId: string): Promise<void> {
     assert(this.identity === undefined && !this.#establishing, 'a data directory gets one identity, once');
-    const { clusterId, storeId, incarnation } = given;
+    const { storeId } = this.#expectations;
+    const { incarnation } = this;
     const identity = { clusterId, storeId, incarnation, formatVersion: STORAGE_FORMAT_VERSION };
     compare(this.path, identity, this.#expectations);
     this.#establishing = true;

@@ -17,12 +17,14 @@ export interface StoreIdentity {
 }
 
 /**
- * The identity file. It is written twice: as `establishing` before the sentinels are put into the two LMDB
- * environments, as `established` afterwards. Only the second one claims that data must be there.
+ * The identity file. It is written three times: as `blank`, with an empty cluster id, when the directory is first
+ * opened; as `establishing` before the sentinels are put into the two LMDB environments; as `established` afterwards.
+ * Only the last one claims that data must be there. A file of its own for the incarnation could outlive the data, and
+ * an empty store would come back under a name that has voted.
  */
 export interface IdentityFile {
   readonly identity: StoreIdentity;
-  readonly state: 'establishing' | 'established';
+  readonly state: 'blank' | 'establishing' | 'established';
 }
 
 const FILE_NAME = 'identity.json';
@@ -56,12 +58,17 @@ export function decodeIdentity(text: string): IdentityFile | string {
     isStoreId(storeId) &&
     typeof incarnation === 'string' &&
     typeof formatVersion === 'number' &&
-    (state === 'establishing' || state === 'established');
+    (state === 'blank' || state === 'establishing' || state === 'established');
   if (!sound) return 'a field is missing or has another type';
   return { identity: { clusterId, storeId, incarnation, formatVersion }, state };
 }
 
-/** The identity of the directory; undefined if it has none. */
+/** The file of a blank directory ties it to no store and no cluster, and vouches for no data. */
+export function unlessBlank(file: IdentityFile | undefined): IdentityFile | undefined {
+  return file?.state === 'blank' ? undefined : file;
+}
+
+/** The identity file of the directory; undefined if it has none. */
 export async function readIdentity(directory: string): Promise<IdentityFile | undefined> {
   const path = join(directory, FILE_NAME);
   let text: string;

@@ -4,7 +4,7 @@ export { SampledDiskSpace } from './disk-space.ts';
 export type { DataDirectoryProblem } from './errors.ts';
 export { DataDirectoryError } from './errors.ts';
 export type { StoreIdentity } from './identity.ts';
-export { randomIncarnation, STORAGE_FORMAT_VERSION } from './identity.ts';
+export { STORAGE_FORMAT_VERSION } from './identity.ts';
 export type { StorageTuning } from './limits.ts';
 export { keyBytesMax, storageTuning } from './limits.ts';
 export type { LmdbLogOptions } from './lmdb-log-store.ts';

@@ -37,7 +37,7 @@ function open(): Promise<DataDirectory> {
 /** Two groups with three runs each, the first of which is partly compacted, and some state. */
 async function fill(): Promise<void> {
   const data = await open();
-  await data.establish({ clusterId: 'c', storeId: 's1', incarnation: 'i' });
+  await data.establish('c');
   const { logStore, stateStore } = data;
   const commit = (write: Parameters<typeof logStore.commit>[0][number]): Promise<unknown> =>
     new Promise((resolve) => logStore.commit([write], resolve));
@@ -130,7 +130,7 @@ function countState(stopped: StoppedState): { readonly sound: number; readonly d
 test('a stopped store shows its identity, logs and state, and not one byte changes', async () => {
   await fill();
   await look(openStoppedLogs, (stopped) => {
-    expect(stopped.identity).toMatchObject({ clusterId: 'c', storeId: 's1', incarnation: 'i' });
+    expect(stopped.identity).toMatchObject({ clusterId: 'c', storeId: 's1' });
     expect(stopped.damage).toEqual([]);
     const [first, second, ...more] = [...stopped.logs()];
     expect(more).toEqual([]);

@@ -6,7 +6,7 @@ import { commitNote } from './commit-record.ts';
 import { checkSentinel, noSentinel } from './data-directory.ts';
 import { DataLock } from './data-lock.ts';
 import { DataDirectoryError } from './errors.ts';
-import { type IdentityFile, readIdentity, type StoreIdentity } from './identity.ts';
+import { type IdentityFile, readIdentity, type StoreIdentity, unlessBlank } from './identity.ts';
 import { type KeyRange, outside } from './key-ranges.ts';
 import type { LmdbTable } from './lmdb-environment.ts';
 import type { Visit } from './lmdb-range.ts';
@@ -78,7 +78,7 @@ async function open(path: string, name: 'log' | 'state'): Promise<Opened> {
 
 async function identityOf(path: string, damage: string[]): Promise<IdentityFile | undefined> {
   try {
-    return await readIdentity(path);
+    return unlessBlank(await readIdentity(path));
   } catch (error) {
     if (!(error instanceof DataDirectoryError) || error.problem === 'newer-format') throw error;
     damage.push(error.message);

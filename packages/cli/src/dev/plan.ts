@@ -76,7 +76,9 @@ function identityIn(data: string): FoundIdentity | undefined {
   try {
     const found = JSON.parse(readFileSync(join(data, 'identity.json'), 'utf8'));
     const { storeId, clusterId } = found as FoundIdentity;
-    return typeof storeId === 'string' && typeof clusterId === 'string' ? { storeId, clusterId } : undefined;
+    // That of a store that was stopped before the founding names no cluster.
+    const isNamed = typeof storeId === 'string' && typeof clusterId === 'string' && clusterId !== '';
+    return isNamed ? { storeId, clusterId } : undefined;
   } catch {
     return undefined;
   }

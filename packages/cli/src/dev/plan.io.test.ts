@@ -1,0 +1,15 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { checkData, planDev } from './plan.ts';
+
+test('a store that was stopped while it was blank is not taken for one of another cluster', () => {
+  const directory = mkdtempSync(join(tmpdir(), 'flotilla-plan-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  for (const [storeId, clusterId] of Object.entries({ s1: 'c1', s2: '' })) {
+    mkdirSync(join(directory, storeId));
+    writeFileSync(join(directory, storeId, 'identity.json'), JSON.stringify({ storeId, clusterId }));
+  }
+  expect(checkData(planDev({ directory, stores: 2, port: 7401, groups: 1, shards: 4 }))).toBe(true);
+});
