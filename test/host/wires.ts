@@ -235,6 +235,10 @@ class WireEnd implements PeerLinks {
     return undefined;
   }
 
+  expectsCluster(): boolean {
+    return false;
+  }
+
   queuedBytes(to: StoreId): number {
     return this.#wires.queuedBytes(this.self.storeId, to);
   }

@@ -12,6 +12,15 @@ function hasController(store: BenchStore): boolean {
   return store.isRunning && store.node.host.replica(0) !== undefined;
 }
 
+/** How long s1, with s2 and s3 as its seeds, takes to found alone while these of them run. */
+function founderAmong(running: readonly string[]): number {
+  const bench = new Bench();
+  const founder = bench.store('s1');
+  founder.bootstrap = ['s1'];
+  for (const id of ['s1', ...running]) bench.store(id).start();
+  return bench.until(() => founder.clusterId !== undefined);
+}
+
 describe('a founding', () => {
   test('makes one cluster of blank stores, each with a replica of the controller group', () => {
     const bench = new Bench().bootstrap();
@@ -121,6 +130,24 @@ describe('a founding', () => {
     }
     bench.until(() => founder.node.config.number > 0);
     expect(bench.store('s2').node.host.replica(0)?.raft.leaderId).not.toBe(0);
+  });
+
+  test('by one store alone is not repeated when it comes back blank to a cluster that is slow to answer', () => {
+    const bench = new Bench({ count: 2 });
+    const founder = bench.store('s1');
+    founder.bootstrap = ['s1'];
+    for (const store of bench.stores) store.start();
+    bench.until(() => founded(bench));
+    founder.wipe();
+    bench.delayMs = () => 200;
+    founder.start();
+    bench.until(() => founder.clusterId !== undefined);
+    expect(founder.clusterId).toBe(bench.store('s2').clusterId);
+  });
+
+  test('waits ten seconds for a seed that is silent, and not for those that are blank', () => {
+    expect(founderAmong(['s2', 's3'])).toBeLessThan(200);
+    expect(Math.floor(founderAmong(['s2']) / 100)).toBe(100);
   });
 
   test('a blank store without a list joins whom it meets; one of another cluster is refused', () => {

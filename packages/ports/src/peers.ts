@@ -61,6 +61,8 @@ export interface PeerLinks {
   isUp(storeId: StoreId): boolean;
   /** The cluster that a connected store says it belongs to: empty for a blank one; undefined if not connected. */
   clusterOf(storeId: StoreId): string | undefined;
+  /** Whether the seeds of a blank store lead to a cluster, or have not had their time to say so. */
+  expectsCluster(): boolean;
   /** Bytes queued for that lane, in the fabric and in the socket. */
   queuedBytes(storeId: StoreId, lane: Lane): number;
   /**

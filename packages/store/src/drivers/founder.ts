@@ -104,6 +104,8 @@ export class Founder {
     const stores = [...new Set(bootstrap)].sort();
     if (stores[0] !== storeId) return;
     const own = clusterId();
+    // It may have founded before, and lost its disk since.
+    if (own === '' && links.expectsCluster()) return;
     for (const { storeId: id } of host.connectedPeers()) {
       if (!stores.includes(id) && links.clusterOf(id) !== '') return;
     }

@@ -103,6 +103,10 @@ export class ObservedLinks implements PeerLinks {
     return this.#parts.inner.clusterOf(storeId);
   }
 
+  expectsCluster(): boolean {
+    return this.#parts.inner.expectsCluster();
+  }
+
   queuedBytes(storeId: StoreId, lane: Lane): number {
     return this.#parts.inner.queuedBytes(storeId, lane);
   }

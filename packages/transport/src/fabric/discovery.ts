@@ -2,9 +2,13 @@ import type { TimerId, Timers } from '@flotilla/ports';
 import type { Backoff } from './backoff.ts';
 import type { Link } from './link.ts';
 
+/** What a seed last said. `blank` also if it is this very store; `taken` if it has a cluster, or turned us away. */
+export type SeedAnswer = 'none' | 'blank' | 'taken';
+
 interface Seed {
   readonly address: string;
   readonly backoff: Backoff;
+  answer: SeedAnswer;
   link: Link | undefined;
   timer: TimerId | undefined;
 }
@@ -33,6 +37,7 @@ export class Discovery {
     this.#seeds = [...new Set(options.seeds)].map((address) => ({
       address,
       backoff: options.makeBackoff(),
+      answer: 'none',
       link: undefined,
       timer: undefined,
     }));
@@ -49,6 +54,17 @@ export class Discovery {
         else seed.backoff.reset();
       });
     }
+  }
+
+  /** Notes the answer, if the link is one of ours. */
+  answered(link: Link, answer: SeedAnswer): void {
+    const seed = this.#seeds.find((candidate) => candidate.link === link);
+    if (seed !== undefined) seed.answer = answer;
+  }
+
+  /** The answers of all seeds but those at these addresses. */
+  answersBut(addresses: readonly (string | undefined)[]): readonly SeedAnswer[] {
+    return this.#seeds.filter(({ address }) => !addresses.includes(address)).map(({ answer }) => answer);
   }
 
   /** True if the link was one of ours; the seed is tried again later if it is still needed. */

@@ -12,11 +12,19 @@ import {
   type Timers,
   type Urgency,
 } from '@flotilla/ports';
-import { type AddressEntry, FrameKind, type Hello, protocol, readHello } from '@flotilla/wire';
+import {
+  type AddressEntry,
+  FrameKind,
+  type Hello,
+  protocol,
+  type Refusal,
+  readHello,
+  readRefusal,
+} from '@flotilla/wire';
 import { AddressBook } from './address-book.ts';
 import { Backoff } from './backoff.ts';
 import { BookNotice } from './book-notice.ts';
-import { Discovery } from './discovery.ts';
+import { Discovery, type SeedAnswer } from './discovery.ts';
 import { Greeter } from './greeter.ts';
 import { DISCOVERY, judge, judgeProof, laneName, type Self, type Verdict } from './greeting.ts';
 import { Link, type LinkOwner } from './link.ts';
@@ -69,6 +77,7 @@ export class Fabric implements PeerLinks {
   /** No other store belongs to the cluster than those that are wanted. */
   #wantsAll = false;
   #clusterId: string;
+  readonly #bornAtMs: number;
   #handler: PeerHandler | undefined;
   #state: 'new' | 'running' | 'stopped' = 'new';
 
@@ -77,6 +86,7 @@ export class Fabric implements PeerLinks {
     this.#storeId = options.identity.storeId;
     this.#run = options.random.fork('run').u32();
     this.#clock = options.clock;
+    this.#bornAtMs = options.clock.monoMs();
     this.#timers = options.timers;
     this.#tuning = fabricTuning(options.tuning);
     this.#owner = {
@@ -189,6 +199,13 @@ export class Fabric implements PeerLinks {
     return this.#peers.get(storeId)?.slots[Lane.consensus].link?.clusterId;
   }
 
+  expectsCluster(): boolean {
+    const answers = this.#seedAnswers();
+    // At the first start of a cluster some seeds are not up yet, and some never will be.
+    const isEarly = this.#clock.monoMs() - this.#bornAtMs < this.#tuning.seedsWaitMs;
+    return answers.includes('taken') || (isEarly && answers.includes('none'));
+  }
+
   /** What others should dial, for example after `listen` has chosen a port. */
   setAddress(address: string): void {
     if (this.#book.setOwnAddress(address)) this.#notice.changed();
@@ -291,10 +308,20 @@ export class Fabric implements PeerLinks {
     return this.#dial(address, DISCOVERY, undefined);
   }
 
-  /** Seeds help a store that knows nobody, misses the address of somebody, or reaches nobody it knows. */
+  /** A blank store that is linked need not answer as a seed as well, which would take a back-off longer. */
+  #seedAnswers(): readonly SeedAnswer[] {
+    const blank = this.knownStores().filter((storeId) => this.clusterOf(storeId) === '');
+    return this.#discovery.answersBut(blank.map((storeId) => this.addressOf(storeId)));
+  }
+
+  /**
+   * Seeds help a store that knows nobody, misses the address of somebody, or reaches nobody it knows; and a blank one as
+   * long as any of them may lead to a cluster.
+   */
   #needsDiscovery(): boolean {
     if (this.#state !== 'running') return false;
     if (this.knownStores().length === 0 || this.#owner.rare.take('seeds-asked')) return true;
+    if (this.#clusterId === '' && this.#seedAnswers().some((answer) => answer !== 'blank')) return true;
     let reached = this.#wanted.size === 0;
     for (const storeId of this.#wanted) {
       if (this.addressOf(storeId) === undefined) return true;
@@ -352,15 +379,21 @@ export class Fabric implements PeerLinks {
   #greeted(link: Link, kind: number, body: Uint8Array): void {
     if (!link.dialled && kind === FrameKind.hello) this.#accept(link, readHello(body));
     else if (link.dialled && kind === FrameKind.welcome) this.#welcomed(link, readHello(body));
-    else if (link.dialled && kind === FrameKind.refusal) {
-      const code = this.#greeter.refused(link, body, this.#slotOf.get(link)?.peer.storeId);
-      if (code === 'second-run' && this.#twins.refused()) {
-        this.#options.onTwin?.(
-          `another process runs as store ${this.#storeId} on a copy of this data: stop it, or start this one with an ` +
-            'empty data directory and an id of its own',
-        );
-      }
-    } else link.abort(`frame kind ${kind} before the handshake`);
+    else if (link.dialled && kind === FrameKind.refusal) this.#refused(link, readRefusal(body));
+    else link.abort(`frame kind ${kind} before the handshake`);
+  }
+
+  /** A refusal on a socket that we dialled. */
+  #refused(link: Link, refusal: Refusal): void {
+    const { code } = refusal;
+    this.#discovery.answered(link, code === 'self-connection' ? 'blank' : 'taken');
+    this.#greeter.refused(link, refusal, this.#slotOf.get(link)?.peer.storeId);
+    if (code === 'second-run' && this.#twins.refused()) {
+      this.#options.onTwin?.(
+        `another process runs as store ${this.#storeId} on a copy of this data: stop it, or start this one with an ` +
+          'empty data directory and an id of its own',
+      );
+    }
   }
 
   /** A hello on an accepted socket. */
@@ -406,6 +439,7 @@ export class Fabric implements PeerLinks {
 
   /** A welcome on a socket that we dialled. */
   #welcomed(link: Link, welcome: Hello): void {
+    this.#discovery.answered(link, welcome.clusterId === '' ? 'blank' : 'taken');
     const slot = this.#slotOf.get(link);
     let verdict = this.#judge(link, welcome, link.lane) ?? this.#meet(welcome);
     if (slot !== undefined) {

@@ -1,5 +1,5 @@
 import type { StoreId } from '@flotilla/base';
-import { FrameKind, type Hello, readRefusal, writeHello, writeRefusal } from '@flotilla/wire';
+import { FrameKind, type Hello, type Refusal, writeHello, writeRefusal } from '@flotilla/wire';
 import type { AddressBook } from './address-book.ts';
 import { makeHello, type Self, type Verdict } from './greeting.ts';
 import type { Link } from './link.ts';
@@ -46,16 +46,14 @@ export class Greeter {
     link.close(verdict.code);
   }
 
-  /** The other side turned us away; returns its code. */
-  refused(link: Link, body: Uint8Array, storeId: StoreId | undefined): string {
-    const { code, message } = readRefusal(body);
+  /** The other side turned us away. */
+  refused(link: Link, { code, message }: Refusal, storeId: StoreId | undefined): void {
     link.quiet = expected.has(code);
     if (!link.quiet) {
       const fields = { address: link.remoteAddress, storeId, code, message };
       this.#log.seldom(`${link.remoteAddress} ${code}`, 'warn', 'peer-refused-us', fields);
     }
     link.close(`refused: ${code}`);
-    return code;
   }
 
   #introduce(link: Link, kind: number): void {

@@ -391,6 +391,35 @@ describe('the handshake of an accepted socket', () => {
   });
 });
 
+describe('the seeds of a blank store', () => {
+  test.each([
+    ['belongs to one', 's2', 'c1'],
+    ['refuses the store', 's1', ''],
+  ])(
+    'let it expect a cluster for good if one %s, though that one falls silent',
+    (_what, storeId, clusterId) => {
+      const lab = new FabricLab();
+      const identity = { storeId, incarnation: 'other' };
+      const seed = lab.store(storeId, { identity, clusterId, address: 'seed:1' }, 'seed');
+      const { fabric } = lab.store('s1', { clusterId: '', seeds: [seed.address] });
+      lab.time.advance(1000);
+      seed.kill();
+      lab.time.advance(60_000);
+      expect(fabric.expectsCluster()).toBe(true);
+    },
+  );
+
+  test('are not waited for once each is the store itself, or blank and linked', () => {
+    const lab = new FabricLab();
+    const { fabric } = lab.store('s1', { clusterId: '', seeds: ['s1:7401', 's2:7401'] });
+    lab.time.advance(5000);
+    expect(fabric.expectsCluster()).toBe(true);
+    lab.store('s2', { clusterId: '', seeds: ['s1:7401'] }).fabric.want(['s1']);
+    lab.until(() => fabric.isUp('s2'));
+    expect(fabric.expectsCluster()).toBe(false);
+  });
+});
+
 describe('the handshake of a dialled socket', () => {
   test('a different store at the address is left, and the right one found through its book', () => {
     const lab = new FabricLab();

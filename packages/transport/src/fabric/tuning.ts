@@ -13,6 +13,8 @@ export interface FabricTuning {
   readonly silentMs: number;
   /** How long a link may take to answer when someone else claims to be its store. */
   readonly probeMs: number;
+  /** How long after its start a blank store waits for silent seeds before it may found a cluster. */
+  readonly seedsWaitMs: number;
   readonly backoffMinMs: number;
   readonly backoffMaxMs: number;
   /** A link that lived this long was a working one: it is dialled again at once when it drops. */
@@ -37,6 +39,7 @@ export const defaultFabricTuning: FabricTuning = {
   pingMs: 1000,
   silentMs: 15_000,
   probeMs: 1000,
+  seedsWaitMs: 10_000,
   backoffMinMs: 50,
   backoffMaxMs: 2000,
   stableMs: 1000,
