@@ -36,7 +36,7 @@ import { QuietLog } from './quiet-log.ts';
 import { judgeStore, type Ruling, ruleOnDuplicate, ruleOnRun } from './rules.ts';
 import { Traffic } from './traffic.ts';
 import { type FabricTuning, fabricTuning } from './tuning.ts';
-import { TwinWatch } from './twin-watch.ts';
+import { TwinWatch, twinReason } from './twin-watch.ts';
 
 /**
  * All sockets of one store to other stores. Synchronous and without any knowledge of the machine, so that
@@ -388,12 +388,8 @@ export class Fabric implements PeerLinks {
     const { code } = refusal;
     this.#discovery.answered(link, code === 'self-connection' ? 'blank' : 'taken');
     this.#greeter.refused(link, refusal, this.#slotOf.get(link)?.peer.storeId);
-    if (code === 'second-run' && this.#twins.refused()) {
-      this.#options.onTwin?.(
-        `another process runs as store ${this.#storeId} on a copy of this data: stop it, or start this one with an ` +
-          'empty data directory and an id of its own',
-      );
-    }
+    const reason = twinReason(this.#self(), code);
+    if (reason !== undefined && this.#twins.refused()) this.#options.onTwin?.(reason);
   }
 
   /** A hello on an accepted socket. */

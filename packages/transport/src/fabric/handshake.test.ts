@@ -15,6 +15,7 @@ import {
 } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { FabricLab, type LabStore } from '../../contract/fabric-lab.ts';
+import type { FabricOptions } from './options.ts';
 
 /** A program that speaks to a store by hand. */
 class Stranger implements SocketHandler {
@@ -100,15 +101,22 @@ class Twin {
   readonly store: LabStore;
   end: string | undefined;
 
-  constructor(lab: FabricLab, machine: string, addressBook: readonly AddressEntry[]) {
+  constructor(
+    lab: FabricLab,
+    machine: string,
+    addressBook: readonly AddressEntry[],
+    changes: Partial<FabricOptions> = {},
+  ) {
     const onTwin = (reason: string): void => {
       this.end = reason;
       this.store.kill();
     };
-    this.store = lab.store('s3', { address: `${machine}:1`, addressBook, onTwin }, machine);
+    this.store = lab.store('s3', { address: `${machine}:1`, addressBook, onTwin, ...changes }, machine);
     this.store.fabric.want(['s1', 's2']);
   }
 }
+
+const blankS3 = { clusterId: '', identity: { storeId: 's3', incarnation: 's3-life-2' } };
 
 describe('the handshake of an accepted socket', () => {
   test('a good hello is answered with welcome and a ping', () => {
@@ -360,6 +368,44 @@ describe('the handshake of an accepted socket', () => {
     expect(copy.store.host.heard).toEqual([]);
     for (const store of [s1, s2])
       expect(store.host.heard.filter((what) => /s3/.test(what))).toEqual(['up s3']);
+  });
+
+  test.each(['s1', 's3'])(
+    'a blank store under the id of one that runs ends itself after 15 seconds, with %s as its seed (P8)',
+    (seed) => {
+      const lab = new FabricLab();
+      const [s1] = lab.cluster('s1', 's2', 's3') as [LabStore];
+      lab.time.advance(5000);
+      const mistake = new Twin(lab, 'elsewhere', [], { ...blankS3, seeds: [`${seed}:7401`] });
+      lab.time.advance(14_900);
+      expect(mistake.end).toBeUndefined();
+      lab.time.advance(5000);
+      expect(mistake.end).toMatch(/^another store runs under the id s3: /);
+      expect(s1.host.heard.filter((what) => /s3/.test(what))).toEqual(['up s3']);
+      expect(s1.fabric.addressOf('s3')).toBe('s3:7401');
+    },
+  );
+
+  test('a blank store takes the place of a dead one whose links are still half open', () => {
+    const lab = new FabricLab();
+    const [s1, , s3] = lab.cluster('s1', 's2', 's3') as [LabStore, LabStore, LabStore];
+    lab.time.advance(5000);
+    s3.kill({ silently: true });
+    const heir = new Twin(lab, 'elsewhere', [], { ...blankS3, seeds: [s1.address] });
+    lab.time.advance(60_000);
+    expect(heir.store.events('peer-refused-us')[0]).toMatchObject({ code: 'incarnation-busy' });
+    expect([heir.end, s1.host.up.get('s3')?.incarnation]).toEqual([undefined, 's3-life-2']);
+  });
+
+  test('a store with data does not end for a blank one that holds its id', () => {
+    const lab = new FabricLab();
+    const [s1] = lab.cluster('s1', 's2') as [LabStore];
+    new Twin(lab, 'elsewhere', s1.book, blankS3);
+    lab.time.advance(5000);
+    const real = new Twin(lab, 's3', s1.book);
+    lab.time.advance(60_000);
+    expect(real.store.events('peer-refused-us')[0]).toMatchObject({ code: 'incarnation-busy' });
+    expect(real.end).toBeUndefined();
   });
 
   test('of a store and its copy that each found another peer first one at most remains', () => {

@@ -26,7 +26,7 @@ export interface FabricOptions {
   readonly addressBook?: readonly AddressEntry[];
   /** Called with the whole book, at most once a turn, after it changed: the owner makes it durable. */
   readonly onAddressBook?: (entries: readonly AddressEntry[]) => void;
-  /** Another process runs on a copy of this store's data, and this one must end before both have voted. */
+  /** Another process runs as this store, and this one must end: it has a copy of the other's data, or is blank. */
   readonly onTwin?: (reason: string) => void;
   readonly network: Network;
   readonly timers: Timers;
