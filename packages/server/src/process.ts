@@ -39,6 +39,7 @@ function tuneCollector(): void {
 export async function runStoreProcess(config: StoreConfig, hooks: ProcessHooks): Promise<number> {
   tuneCollector();
   const log = new PinoSink({ level: config.logLevel, storeId: config.id });
+  process.on('exit', () => log.flush());
   guardProcess(log);
   const asked = askedToEnd();
   const parentGone = endOf(hooks.parent);

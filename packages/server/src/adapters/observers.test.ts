@@ -4,7 +4,14 @@ import { PinoSink } from './pino-sink.ts';
 
 logSinkContract('PinoSink', () => {
   const lines: string[] = [];
-  const sink = new PinoSink({ level: 'debug', storeId: 's1', write: (line) => lines.push(line) });
+  const sink = new PinoSink({
+    level: 'debug',
+    storeId: 's1',
+    write: (bytes) => {
+      lines.push(Buffer.from(bytes).toString());
+      return bytes.length;
+    },
+  });
   return {
     sink,
     read: () =>

@@ -1,5 +1,5 @@
 import type { LogLevel } from '@flotilla/ports';
-import { describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { PinoSink } from './pino-sink.ts';
 
 function sinkOf(level: LogLevel = 'info') {
@@ -8,7 +8,10 @@ function sinkOf(level: LogLevel = 'info') {
   const sink = new PinoSink({
     level,
     storeId: 's1',
-    write: (line) => lines.push(JSON.parse(line)),
+    write: (bytes) => {
+      lines.push(JSON.parse(Buffer.from(bytes).toString()));
+      return bytes.length;
+    },
     nowMs: () => time.now,
   });
   return { lines, time, sink };
@@ -51,5 +54,84 @@ describe('log lines', () => {
     const { lines, sink } = sinkOf();
     for (let at = 0; at < 50; at++) sink.log('error', 'broken', { at });
     expect(lines).toHaveLength(50);
+  });
+});
+
+/** A sink before a destination that takes `room` bytes, and then fails with that code. */
+function cloggedSink(code: string) {
+  const destination = { room: 0, refusals: 0, opensAfter: Number.POSITIVE_INFINITY, text: '' };
+  const sink = new PinoSink({
+    level: 'error',
+    storeId: 's1',
+    write: (bytes) => {
+      const taken =
+        destination.refusals >= destination.opensAfter ? bytes : bytes.subarray(0, destination.room);
+      destination.room -= taken.length;
+      destination.text += Buffer.from(taken).toString();
+      if (taken.length > 0) return taken.length;
+      destination.refusals++;
+      throw Object.assign(new Error(code), { code });
+    },
+  });
+  const lines = (): Record<string, unknown>[] =>
+    destination.text
+      .trimEnd()
+      .split('\n')
+      .map((line) => JSON.parse(line));
+  return { destination, sink, lines };
+}
+
+describe('log lines that are not taken', () => {
+  beforeEach(() => void vi.useFakeTimers());
+  afterEach(() => void vi.useRealTimers());
+
+  test.each(['EAGAIN', 'ENOSPC', 'EIO', 'EPIPE'])(
+    'for %s come later by themselves, whole and in order',
+    (code) => {
+      const { destination, sink, lines } = cloggedSink(code);
+      destination.room = 10;
+      for (const event of ['first', 'second']) sink.log('error', event, {});
+      vi.advanceTimersByTime(1_000);
+      destination.opensAfter = 0;
+      vi.runAllTimers();
+      expect(lines().map(({ event }) => event)).toEqual(['first', 'second']);
+    },
+  );
+
+  test.each([0, 1, 5])(
+    'wait up to a mebibyte behind the one that was begun; %i more push out the oldest, and are counted',
+    (more) => {
+      const { destination, sink, lines } = cloggedSink('EAGAIN');
+      const sample = cloggedSink('EAGAIN');
+      sample.destination.opensAfter = 0;
+      sample.sink.log('error', 'line', { text: '' });
+      const textOf = (at: number): string => String(at).padEnd(1024 - sample.destination.text.length);
+      destination.room = 10;
+      const texts = Array.from({ length: 1 + 1024 + more }, (_, at) => textOf(at));
+      for (const text of texts) sink.log('error', 'line', { text });
+      destination.opensAfter = 0;
+      vi.runAllTimers();
+      const count = more === 0 ? [] : [{ event: 'log-lines-dropped', lines: more }];
+      expect(lines()).toMatchObject([...texts.toSpliced(1, more).map((text) => ({ text })), ...count]);
+    },
+  );
+
+  test('come out at the exit if their reader catches up', () => {
+    const { destination, sink, lines } = cloggedSink('EAGAIN');
+    destination.opensAfter = 3;
+    sink.log('error', 'fatal', {});
+    sink.flush();
+    expect(lines()).toMatchObject([{ event: 'fatal' }]);
+  });
+
+  test.each([
+    ['EAGAIN', 51],
+    ['ENOSPC', 1],
+  ])('for %s hold up the exit for %i tries and no more', (code, tries) => {
+    const { destination, sink } = cloggedSink(code);
+    sink.log('error', 'fatal', {});
+    destination.refusals = 0;
+    sink.flush();
+    expect(destination.refusals).toBe(tries);
   });
 });

@@ -1,5 +1,7 @@
+import { writeSync } from 'node:fs';
 import type { LogFields, LogLevel, LogSink } from '@flotilla/ports';
-import { destination, type Logger, pino, stdTimeFunctions } from 'pino';
+import { type Logger, pino, stdTimeFunctions } from 'pino';
+import { LineQueue, type WriteSome } from './line-queue.ts';
 
 /** Lines of one event beyond this in one second are counted and not written. */
 const REPEATS_MAX = 20;
@@ -14,8 +16,8 @@ interface Window {
 export interface PinoSinkOptions {
   readonly level: LogLevel;
   readonly storeId: string;
-  /** Takes finished lines; default: standard error, written at once, so that nothing is lost at an exit. */
-  readonly write?: (line: string) => void;
+  /** Default: standard error. */
+  readonly write?: WriteSome;
   readonly nowMs?: () => number;
 }
 
@@ -26,12 +28,15 @@ export interface PinoSinkOptions {
  */
 export class PinoSink implements LogSink {
   readonly #logger: Logger;
+  readonly #lines: LineQueue;
   readonly #nowMs: () => number;
   readonly #windows = new Map<string, Window>();
 
   constructor(options: PinoSinkOptions) {
-    const { write } = options;
-    const stream = write === undefined ? destination({ fd: 2, sync: true }) : { write };
+    // An error, so that it is told at every level.
+    this.#lines = new LineQueue(options.write ?? writeStandardError, (lines) =>
+      this.log('error', 'log-lines-dropped', { lines }),
+    );
     this.#logger = pino(
       {
         level: options.level,
@@ -40,7 +45,7 @@ export class PinoSink implements LogSink {
         timestamp: stdTimeFunctions.isoTime,
         formatters: { level: (label) => ({ level: label }) },
       },
-      stream,
+      this.#lines,
     );
     this.#nowMs = options.nowMs ?? (() => performance.now());
   }
@@ -51,6 +56,11 @@ export class PinoSink implements LogSink {
     if (dropped === undefined) return;
     const rest = plain(fields);
     this.#logger[level](dropped === 0 ? rest : { ...rest, repeatsDropped: dropped }, event);
+  }
+
+  /** Call as the process exits: lines may wait for a reader that is behind. */
+  flush(): void {
+    this.#lines.flush();
   }
 
   /** How many lines of this event were dropped before this one; undefined to drop this one too. */
@@ -70,6 +80,11 @@ export class PinoSink implements LogSink {
     window.dropped += 1;
     return undefined;
   }
+}
+
+function writeStandardError(bytes: Uint8Array): number {
+  // Not a plain 2: by making its stream, Node sets a pipe or a socket to refuse when it is full, and not to wait.
+  return writeSync(process.stderr.fd, bytes);
 }
 
 /** An error becomes its message with those of its causes: a log line is no place for stack traces. */

@@ -1,0 +1,37 @@
+import { execFileSync } from 'node:child_process';
+import { closeSync, constants, existsSync, openSync, writeSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, afterEach, expect, onTestFinished, test } from 'vitest';
+import { removeDirectories, temporaryDirectory } from './harness/places.ts';
+import { commandLine, endAll, runShell } from './harness/running.ts';
+
+// A log is never worth a store.
+
+afterEach(endAll);
+afterAll(removeDirectories);
+
+async function livesWithLogTo(path: string): Promise<void> {
+  const data = join(temporaryDirectory(), 's1');
+  const args = ['store', '--id', 's1', '--data', data, '--listen', '127.0.0.1:0', '--bootstrap', 's1'];
+  const store = runShell(`${commandLine(args)} 2>${path}`);
+  await store.line(/^store s1 is ready/);
+  expect(await store.stop()).toEqual({ code: 0, signal: undefined });
+}
+
+test.runIf(existsSync('/dev/full'))(
+  'a store whose log cannot be written gets ready, and stops in good order',
+  async () => {
+    await livesWithLogTo('/dev/full');
+  },
+);
+
+test('a store whose log nobody reads gets ready, and stops in good order', async () => {
+  const path = join(temporaryDirectory(), 'pipe');
+  execFileSync('mkfifo', [path]);
+  const pipe = openSync(path, constants.O_RDWR | constants.O_NONBLOCK);
+  onTestFinished(() => closeSync(pipe));
+  expect(() => {
+    for (;;) writeSync(pipe, new Uint8Array(4096));
+  }).toThrow(/EAGAIN/);
+  await livesWithLogTo(path);
+});
