@@ -138,6 +138,14 @@ describe('flotilla dev', () => {
     await cluster.stop();
   });
 
+  test('takes a signal that comes twice, as under npm start, for one, and kills no store', async () => {
+    const { dev, directory } = await Cluster.start({ stores: 1, args: ['--groups', '0'] });
+    // Two of one kind may arrive as one.
+    dev.signal('SIGINT');
+    expect(await dev.stop('SIGTERM')).toEqual({ code: 0, signal: undefined });
+    expect(readFileSync(join(directory, 'logs', 's1.log'), 'utf8')).toContain('"store-stopped"');
+  });
+
   test('is ready without groups if none is wanted', async () => {
     const cluster = await Cluster.start({ stores: 1, args: ['--groups', '0'] });
     expect(await cluster.json(['config'])).toMatchObject([{ groups: [] }]);

@@ -3,6 +3,7 @@ import type { LogSink } from '@flotilla/ports';
 import { errorText, PinoSink } from './adapters/pino-sink.ts';
 import type { StoreConfig } from './config/settings.ts';
 import type { StaticPages } from './http.ts';
+import { onAskedToEnd } from './signals.ts';
 import { type RunningStore, startStore } from './start-store.ts';
 
 /** A store as a process of its own: signals, announcements, exit codes. */
@@ -10,8 +11,6 @@ import { type RunningStore, startStore } from './start-store.ts';
 /** A defect, or storage that cannot be trusted: whoever restarts processes should see that this one broke. */
 export const EXIT_BROKEN = 70;
 
-/** Repeated asks to end within this time are the same one, sent to a whole process group. */
-const SAME_SIGNAL_MS = 1_000;
 const READY_POLL_MS = 100;
 /** Once it was ready only the log waits for a look, which goes through all groups. */
 const READY_WATCH_MS = 1_000;
@@ -83,17 +82,12 @@ function watchReadiness(store: RunningStore, firstReady: (text: string) => void)
 /** Resolves at the first request to end; an impatient second one ends the process at once. */
 function askedToEnd(): Promise<string> {
   return new Promise((resolve) => {
-    let firstMs: number | undefined;
-    const onSignal = (signal: string): void => {
-      const now = performance.now();
-      if (firstMs === undefined) {
-        firstMs = now;
-        resolve(signal);
-      } else if (signal === 'SIGINT' && now - firstMs > SAME_SIGNAL_MS) {
-        process.exit(130);
-      }
-    };
-    for (const signal of ['SIGTERM', 'SIGINT'] as const) process.on(signal, onSignal);
+    onAskedToEnd(['SIGTERM', 'SIGINT'], {
+      asked: resolve,
+      askedAgain: (signal) => {
+        if (signal === 'SIGINT') process.exit(130);
+      },
+    });
   });
 }
 

@@ -1,4 +1,5 @@
 import { rmSync } from 'node:fs';
+import { onAskedToEnd } from '@flotilla/server/signals';
 import { ownInvocation, shellLine } from '../child-command.ts';
 import type { Database } from '../database.ts';
 import { CommandFailure, ExitCode } from '../failure.ts';
@@ -53,9 +54,10 @@ export class Supervisor {
     const gone = new Promise<void>((resolve) => {
       this.#allGone = resolve;
     });
-    const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-    const onSignal = (): void => this.#stop();
-    for (const signal of signals) process.on(signal, onSignal);
+    const unlisten = onAskedToEnd(['SIGINT', 'SIGTERM', 'SIGHUP'], {
+      asked: () => this.#stop(),
+      askedAgain: () => this.#kill(),
+    });
     // All stores may be down at once and come back by hand: waiting for a signal alone keeps no process.
     const stay = setInterval(() => {}, STAY_MS);
     for (const line of this.#options.greeting) this.#options.output.note(line);
@@ -66,7 +68,7 @@ export class Supervisor {
       await gone;
     } finally {
       clearInterval(stay);
-      for (const signal of signals) process.off(signal, onSignal);
+      unlisten();
       const { temporaryDirectory } = this.#options;
       if (temporaryDirectory !== undefined) rmSync(temporaryDirectory, { recursive: true, force: true });
     }
@@ -153,23 +155,21 @@ export class Supervisor {
     void this.#tell('store-started', { id: seat.plan.id, pid }, `store ${seat.plan.id} was started again`);
   }
 
-  /** The first call asks the stores to end, a second one makes them. */
+  /** Asks the stores to end, and makes them when their time is up. */
   #stop(): void {
-    const running = this.#seats.filter((seat) => seat.process.running);
-    if (this.#stopping) {
-      for (const seat of running) seat.process.kill();
-      return;
-    }
+    if (this.#stopping) return;
     this.#stopping = true;
+    const running = this.#seats.filter((seat) => seat.process.running);
     if (running.length === 0) {
       this.#allGone();
       return;
     }
     for (const seat of running) seat.process.stop();
-    const grace = setTimeout(() => {
-      for (const seat of this.#seats) seat.process.kill();
-    }, GRACE_MS);
-    grace.unref();
+    setTimeout(() => this.#kill(), GRACE_MS).unref();
+  }
+
+  #kill(): void {
+    for (const seat of this.#seats) seat.process.kill();
   }
 
   async #tell(event: string, fields: Readonly<Record<string, unknown>>, text: string): Promise<void> {

@@ -1,7 +1,6 @@
-const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+import { SAME_SIGNAL_MS } from '@flotilla/server/signals';
 
-/** One Ctrl-C comes several times within this: from the terminal, and from each wrapper that passes it on. */
-const SAME_SIGNAL_MS = 1_000;
+const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /** Runs work that a person may end with Ctrl-C at any time; the first one asks, a later one kills as usual. */
 export async function untilSignal<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
