@@ -145,9 +145,9 @@ describe('a founding', () => {
     expect(founder.clusterId).toBe(bench.store('s2').clusterId);
   });
 
-  test('waits ten seconds for a seed that is silent, and not for those that are blank', () => {
+  test('waits three seconds for a seed that is silent, and not for those that are blank', () => {
     expect(founderAmong(['s2', 's3'])).toBeLessThan(200);
-    expect(Math.floor(founderAmong(['s2']) / 100)).toBe(100);
+    expect(Math.floor(founderAmong(['s2']) / 100)).toBe(30);
   });
 
   test('a blank store without a list joins whom it meets; one of another cluster is refused', () => {

@@ -39,7 +39,7 @@ export const defaultFabricTuning: FabricTuning = {
   pingMs: 1000,
   silentMs: 15_000,
   probeMs: 1000,
-  seedsWaitMs: 10_000,
+  seedsWaitMs: 3_000,
   backoffMinMs: 50,
   backoffMaxMs: 2000,
   stableMs: 1000,
