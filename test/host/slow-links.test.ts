@@ -175,3 +175,10 @@ test('what was made for a store while it was away takes no room in its window', 
   const line = s1.propose('small', pair);
   expect(bench.until(() => line.fate === 'applied')).toBeLessThan(200);
 });
+
+test('the first appends for a store that comes back count for its window, too', () => {
+  const { bench, link } = behindSlowLog(48);
+  bench.store('s3').log.stall();
+  bench.run(500);
+  expect(link.offeredBytes).toBeLessThan(36 * MIB);
+});

@@ -107,8 +107,9 @@ export class AppendPacer {
     way.madeBytes += bytes;
     const { index, isRepeat } = must(replica.appendedAt.get(to), 'the append that was just admitted');
     // A repeat is not written twice, and the answer to the first would pass for its own and free all between them.
-    // What finds no link is lost at once, and must not hold up a store that comes back.
-    if (!isRepeat && this.#links.isUp(store)) way.window.add(replica, to, index, bytes);
+    // What finds no link is lost at once: it takes no room, and the same append for a store that is back is no repeat.
+    if (!this.#links.isUp(store)) replica.appendedAt.delete(to);
+    else if (!isRepeat) way.window.add(replica, to, index, bytes);
   }
 
   /** Who cannot go now stands in line afterwards. */
