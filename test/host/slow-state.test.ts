@@ -10,14 +10,14 @@ function withLittleRoom(): Bench {
   return new Bench(3, { replayBytesMax: ROOM_BYTES }).withLeader();
 }
 
-/** From now on its state takes a sixth of what {@link load} writes. Returns what makes it quick again. */
-function slowDown({ time }: Bench, { state }: BenchStore): () => void {
+/** From now on its state takes, by default, a sixth of what {@link load} writes. Returns what makes it quick again. */
+function slowDown({ time }: Bench, { state }: BenchStore, syncMs = SYNC_MS): () => void {
   let isSlow = true;
   const sync = (): void => {
     state.resume();
     if (!isSlow) return;
     state.stall();
-    time.set(SYNC_MS, sync);
+    time.set(syncMs, sync);
   };
   sync();
   return () => {
@@ -59,6 +59,26 @@ describe('a store whose state is slower than its writers', () => {
     load(bench, 60_000);
     expect(leader.replica().raft.term).toBe(term);
     expect(leader.replica().handOverRests.size).toBe(0);
+  });
+
+  test('does not hand back to a replica that is about to leave', () => {
+    const bench = withLittleRoom();
+    const slow = bench.leader();
+    const [leaving, away] = bench.followers() as [BenchStore, BenchStore];
+    away.crash();
+    slow.host.avoid(new Set(), new Map([[1, leaving.replica().raftId]]));
+    slowDown(bench, slow);
+    load(bench, 30_000);
+    expect([slow.host.figures().isStateSlow, leaving.leaderships]).toEqual([true, []]);
+  });
+
+  test('hands over even to a store that shall lead nothing when it hangs', () => {
+    const bench = new Bench().withLeader();
+    const sick = bench.leader();
+    sick.host.avoid(new Set(bench.followers().map(({ id }) => id)), new Map());
+    sick.state.stall();
+    load(bench, 21_000);
+    expect(bench.leader()).not.toBe(sick);
   });
 
   test('is handed none until it has had room for as long', () => {
@@ -107,4 +127,17 @@ test('a state that has no room now and then costs no leadership', () => {
     load(bench, 3_000);
   }
   expect(leader.leaderships).toHaveLength(1);
+});
+
+test('a backlog that never ends, but in which nothing waits for a second, has no write refused', () => {
+  const bench = withLittleRoom();
+  const leader = bench.leader();
+  slowDown(bench, leader, 200);
+  const lines = Array.from({ length: 25 }, () => leader.propose(LINE));
+  for (let ms = 0; ms < 3_000; ms += 10) {
+    bench.run(10);
+    const open = lines.filter(({ fate }) => fate === 'open').length;
+    for (let at = open; at < 25; at++) lines.push(leader.propose(LINE));
+  }
+  expect(new Set(lines.map(({ fate }) => fate))).toEqual(new Set(['applied', 'open']));
 });

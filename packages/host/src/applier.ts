@@ -67,8 +67,8 @@ export class Applier {
   #answeredAt = 0;
   /** When the store was last seen to keep them from its disk. */
   #gatheredAt = 0;
-  /** When each first waited in the queue without room, until it has applied all that is committed. */
-  readonly #waitingSince = new Map<Replica, number>();
+  /** Since when each has waited in the queue without room, until it has applied what was committed then. */
+  readonly #waits = new Map<Replica, { readonly since: number; readonly index: number }>();
   #stopped = false;
 
   constructor(options: {
@@ -152,7 +152,7 @@ export class Applier {
 
   /** The disk of the state has held its entries up for long, and still does: more of them might not be answered in time. */
   isBehind(replica: Replica): boolean {
-    const since = this.#waitingSince.get(replica);
+    const since = this.#waits.get(replica)?.since;
     return since !== undefined && !this.hasRoom && this.#now() - since > this.#tuning.applyWaitMsMax;
   }
 
@@ -191,8 +191,8 @@ export class Applier {
       begunAt = endedAt;
       if (replica.applyQueue.length === 0 || replica.broken !== undefined) this.#queue.delete(replica);
       // An empty queue says less: a core hands out a backlog piece by piece.
-      if (this.#waitingSince.has(replica) && replica.applied.index >= replica.raft.commitIndex)
-        this.#waitingSince.delete(replica);
+      const wait = this.#waits.get(replica);
+      if (wait !== undefined && replica.applied.index >= wait.index) this.#waits.delete(replica);
     }
     // Without room nothing more is applied, and only what is durable makes room.
     if (!this.hasRoom) this.#commit('soon');
@@ -211,7 +211,7 @@ export class Applier {
 
   #dequeue(replica: Replica): void {
     this.#queue.delete(replica);
-    this.#waitingSince.delete(replica);
+    this.#waits.delete(replica);
   }
 
   /** One storage message of the replica, or its part before an entry at which `isOver` says so. Returns its bytes. */
@@ -255,7 +255,8 @@ export class Applier {
     if (this.#stateStore.isGathering === true) this.#gatheredAt = now;
     if (this.#queue.size > 0 && !this.hasRoom) {
       for (const replica of this.#queue)
-        if (!this.#waitingSince.has(replica)) this.#waitingSince.set(replica, now);
+        if (!this.#waits.has(replica))
+          this.#waits.set(replica, { since: now, index: replica.raft.commitIndex });
     }
     this.commit();
   }

@@ -38,10 +38,11 @@ export class DiskWaits {
     else if (this.#crowdedMs === 0) this.#isStateSlow = false;
   }
 
-  /** The wait for the log for which others should lead; undefined if there is none. */
-  get slowLogMs(): number | undefined {
-    const { log } = this.#waits;
-    return log > this.#tuning.commitSlowMs ? log : undefined;
+  /** The wait of a commit for which any other store should lead; undefined if there is none. */
+  get slowMs(): number | undefined {
+    const { log, state } = this.#waits;
+    if (log > this.#tuning.commitSlowMs) return log;
+    return state > this.#tuning.stateSlowMs ? state : undefined;
   }
 
   /** The state is slower than what is written, or hangs. It takes as long to be trusted again (decision 57). */

@@ -40,6 +40,8 @@ export class HandAway {
   readonly #draining = new Set<StoreId>();
   /** Stores that shall lead nothing, connected or not. */
   #avoided: ReadonlySet<StoreId> = new Set();
+  /** By gid, the replica that is about to leave its group: it would only hand the leadership back. */
+  #leaving: ReadonlyMap<number, RaftId> = new Map();
   /** When a disk that is still slow gives leaderships away again; 0 while it is not slow. */
   #retryAt = 0;
 
@@ -70,8 +72,9 @@ export class HandAway {
     this.#draining.delete(storeId);
   }
 
-  avoid(stores: ReadonlySet<StoreId>): void {
+  avoid(stores: ReadonlySet<StoreId>, leaving: ReadonlyMap<number, RaftId>): void {
     this.#avoided = stores;
+    this.#leaving = leaving;
   }
 
   /** A frame may get lost, and a transfer fail: to be repeated. True once nobody could take what is led here. */
@@ -96,11 +99,10 @@ export class HandAway {
 
   /**
    * One leadership, and in no hurry: writers wait until its target has the whole log, so that has to keep up.
-   * `toAnyStore`: also to one that shall lead nothing, if there is no other. `leaving`: the replica that is about to
-   * leave the group, if any.
+   * `toAnyStore`: also to one that shall lead nothing, if there is no other.
    */
-  one(replica: Replica, toAnyStore: boolean, leaving: RaftId): void {
-    const target = this.#bestFollower(replica, toAnyStore, leaving);
+  one(replica: Replica, toAnyStore: boolean): void {
+    const target = this.#bestFollower(replica, toAnyStore, this.#leaving.get(replica.group.gid));
     if (target !== undefined && isReady(replica, target)) this.#hand(replica, target.id);
   }
 
@@ -126,7 +128,7 @@ export class HandAway {
     this.#transfer(replica, target);
   }
 
-  /** `pendingMs`: how long a commit of the log has taken so far, if that is too long. */
+  /** `pendingMs`: how long a commit has taken so far, if that is too long. */
   watch(pendingMs: number | undefined, replicas: Iterable<Replica>): void {
     if (pendingMs === undefined) {
       this.#retryAt = 0;

@@ -229,16 +229,16 @@ export class HostParts {
     const { committer, applier, diskWaits, handAway, shelf } = this;
     const wasSlow = diskWaits.isStateSlow;
     diskWaits.tick(now, { log: committer.pendingMs(now), state: applier.pendingMs(now) }, applier.hasRoom);
-    const { whyStuck, slowLogMs, isStateSlow } = diskWaits;
+    const { whyStuck, slowMs, isStateSlow } = diskWaits;
     if (whyStuck !== undefined) return whyStuck;
     if (isStateSlow && !wasSlow) this.#log.log('warn', 'slow-state', {});
     if (wasSlow && !isStateSlow) this.#log.log('info', 'slow-state-over', {});
-    handAway.watch(slowLogMs, shelf.all());
+    handAway.watch(slowMs, shelf.all());
     if (!isStateSlow && applier.hasRoom) return undefined;
     for (const replica of shelf.all()) {
       // Votes go by the log, so one may be elected that serves nobody before it has worked off a long backlog.
       if (replica.isLeader && (isStateSlow || (!replica.isServing && applier.isBehind(replica))))
-        handAway.one(replica, false, 0);
+        handAway.one(replica, false);
     }
     return undefined;
   }

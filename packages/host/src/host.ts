@@ -234,11 +234,11 @@ export class Host {
   }
 
   /**
-   * Hands this leadership to the best of the other voters, if that can go quickly, but not to `leaving`, which is about to
-   * leave the group. Only with `toAnyStore` one on a store to {@link avoid} will do if there is no other.
+   * Hands this leadership to the best of the other voters, if that can go quickly.
+   * Only with `toAnyStore` one on a store to {@link avoid} will do if there is no other.
    */
-  handAway(replica: Replica, toAnyStore: boolean, leaving: RaftId): void {
-    this.#parts.handAway.one(replica, toAnyStore, leaving);
+  handAway(replica: Replica, toAnyStore: boolean): void {
+    this.#parts.handAway.one(replica, toAnyStore);
   }
 
   /** Hands this leadership to that store; false if it could not take it at once. */
@@ -246,9 +246,9 @@ export class Host {
     return this.#parts.handAway.to(replica, store);
   }
 
-  /** These stores shall lead nothing: no leadership is handed to them from now on. */
-  avoid(stores: ReadonlySet<StoreId>): void {
-    this.#parts.handAway.avoid(stores);
+  /** From now on no leadership is handed to these stores, nor to the replica that is `leaving` each group, by gid. */
+  avoid(stores: ReadonlySet<StoreId>, leaving: ReadonlyMap<number, RaftId>): void {
+    this.#parts.handAway.avoid(stores, leaving);
   }
 
   /** The disk is full: leaders here can only refuse writes. */

@@ -45,8 +45,8 @@ export function campaignIfAllowed(core: Core, campaign: Campaign): void {
  * What is committed is enough to look at: as long as at most one change is under way, majorities of
  * neighbouring configurations overlap.
  *
- * Whoever is far behind in applying would read for seconds, and its host with it. So nothing is read twice, and nothing
- * behind the last entry that may be a change.
+ * Whoever is far behind in applying would read for seconds, and its host with it. So a scan goes on where the last ended, and
+ * reads nothing behind the last entry that may be a change.
  */
 function hasUnappliedConfChange(core: Core): boolean {
   const { log } = core;

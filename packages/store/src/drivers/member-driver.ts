@@ -62,7 +62,7 @@ export class MemberDriver {
       case 'wait':
         return;
       case 'hand-away':
-        host.handAway(replica, true, change.remove);
+        host.handAway(replica, true);
         return;
       case 'propose': {
         const what = step.change.changes

@@ -25,7 +25,7 @@ export class UnfitLeaders {
   #draining: ReadonlySet<StoreId> = new Set();
   #wasTrusted = true;
   #clockRestUntilMs = Number.NEGATIVE_INFINITY;
-  /** By gid, the replica that is about to leave its group: it would only hand the leadership back. */
+  /** By gid, the replica that is about to leave its group. */
   #leaving: ReadonlyMap<number, RaftId> = new Map();
 
   constructor(options: UnfitLeadersOptions) {
@@ -42,7 +42,10 @@ export class UnfitLeaders {
     const { storeId, host, stamps, log, now } = this.#options;
     const { isTrusted, storesOff } = stamps;
     // Else two stores with wrong clocks would hand a leadership to and fro.
-    host.avoid(storesOff.size === 0 ? this.#draining : new Set([...this.#draining, ...storesOff]));
+    host.avoid(
+      storesOff.size === 0 ? this.#draining : new Set([...this.#draining, ...storesOff]),
+      this.#leaving,
+    );
     if (!isTrusted && this.#wasTrusted) log.log('warn', 'clock-off', {});
     this.#wasTrusted = isTrusted;
     if (!this.#draining.has(storeId) && !host.isShortOfRoom) {
@@ -50,7 +53,7 @@ export class UnfitLeaders {
       this.#clockRestUntilMs = now() + CLOCK_REST_MS;
     }
     for (const replica of host.replicas()) {
-      if (replica.isLeader) host.handAway(replica, false, this.#leaving.get(replica.group.gid) ?? 0);
+      if (replica.isLeader) host.handAway(replica, false);
     }
   }
 }
