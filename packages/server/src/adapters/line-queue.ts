@@ -3,6 +3,8 @@ const WAITING_BYTES_MAX = 1024 * 1024;
 const RETRY_MS = 50;
 /** A store that broke has a second to end. */
 const FLUSH_WAIT_MS = 500;
+/** What is left for a reader that has not caught up in half of that time. */
+const LAST_WORDS_BYTES = 8 * 1024;
 
 /** Takes as many bytes as it can without waiting and says how many; throws like `writeSync` if it takes none. */
 export type WriteSome = (bytes: Uint8Array) => number;
@@ -35,17 +37,24 @@ export class LineQueue {
     this.#waiting.push(bytes);
     this.#waitingBytes += bytes.length;
     this.#advance();
-    while (this.#waitingBytes > WAITING_BYTES_MAX) {
-      this.#takeOldest();
-      this.#dropped++;
-    }
+    this.#dropBeyond(WAITING_BYTES_MAX);
   }
 
   /** For the end of the process: holds the thread for a moment, if a reader is behind. */
   flush(): void {
     const pause = new Int32Array(new SharedArrayBuffer(4));
-    for (let ms = 0; this.#advance() === 'EAGAIN' && ms < FLUSH_WAIT_MS; ms += 10)
+    for (let ms = 0; this.#advance() === 'EAGAIN' && ms < FLUSH_WAIT_MS; ms += 10) {
+      if (ms === FLUSH_WAIT_MS / 2) this.#dropBeyond(LAST_WORDS_BYTES);
       Atomics.wait(pause, 0, 0, 10);
+    }
+  }
+
+  /** The newest line stays, however long it is. */
+  #dropBeyond(bytes: number): void {
+    while (this.#waitingBytes > bytes && this.#waiting.length > 1) {
+      this.#takeOldest();
+      this.#dropped++;
+    }
   }
 
   /** Writes what is taken now; returns the code of the error that kept the rest. */

@@ -124,6 +124,17 @@ describe('log lines that are not taken', () => {
     expect(lines()).toMatchObject([{ event: 'fatal' }]);
   });
 
+  test('give way to the last words at the exit if their reader is slow', () => {
+    const { destination, sink, lines } = cloggedSink('EAGAIN');
+    for (let at = 0; at < 100; at++) sink.log('error', 'line', { text: 'x'.repeat(1_000) });
+    sink.log('error', 'fatal', {});
+    destination.refusals = 0;
+    destination.opensAfter = 40;
+    sink.flush();
+    expect(lines().length).toBeLessThan(12);
+    expect(lines().slice(-2)).toMatchObject([{ event: 'fatal' }, { event: 'log-lines-dropped' }]);
+  });
+
   test.each([
     ['EAGAIN', 51],
     ['ENOSPC', 1],
