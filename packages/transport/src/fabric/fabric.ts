@@ -308,7 +308,7 @@ export class Fabric implements PeerLinks {
     return this.#dial(address, DISCOVERY, undefined);
   }
 
-  /** A blank store that is linked need not answer as a seed as well, which would take a back-off longer. */
+  /** A blank store that is linked under the very address of a seed need not answer there as well: that takes a back-off longer. */
   #seedAnswers(): readonly SeedAnswer[] {
     const blank = this.knownStores().filter((storeId) => this.clusterOf(storeId) === '');
     return this.#discovery.answersBut(blank.map((storeId) => this.addressOf(storeId)));
