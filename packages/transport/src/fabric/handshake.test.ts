@@ -458,7 +458,7 @@ describe('the seeds of a blank store', () => {
   test('are not waited for once each is the store itself, or blank and linked', () => {
     const lab = new FabricLab();
     const { fabric } = lab.store('s1', { clusterId: '', seeds: ['s1:7401', 's2:7401'] });
-    lab.time.advance(5000);
+    lab.time.advance(2500);
     expect(fabric.expectsCluster()).toBe(true);
     lab.store('s2', { clusterId: '', seeds: ['s1:7401'] }).fabric.want(['s1']);
     lab.until(() => fabric.isUp('s2'));
