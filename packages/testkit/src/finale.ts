@@ -127,8 +127,10 @@ export class Finale {
   /** Every group is back at its number of replicas, on stores that stay, and none is on its way. */
   endReplacements(): void {
     this.#begin();
-    // Also those that are not marked: a drain whose answer never came may be carried out just now.
-    for (const { storeId } of this.#config.stores) this.#ask('undrain', { store: storeId });
+    // Also those that are not marked, and again: a drain whose answer never came may be carried out just now.
+    do {
+      for (const { storeId } of this.#config.stores) this.#ask('undrain', { store: storeId });
+    } while (this.#config.stores.some(({ draining }) => draining));
     const open = (): string[] =>
       [this.#config.controller, ...this.#config.groups].flatMap(({ gid, replicas, founders, change }) => {
         const isWhole = change === undefined && replicas.length === founders.length;
