@@ -52,6 +52,11 @@ export function readOptions<O extends Record<string, Option>>(about: string, opt
   process.exit(0);
 }
 
+// A reader that has seen enough must not end a program before it has removed its cluster's gigabytes.
+process.stdout.on('error', (error: NodeJS.ErrnoException) => {
+  if (error.code !== 'EPIPE') throw error;
+});
+
 export function say(line: string): void {
   process.stdout.write(`${line}\n`);
 }
