@@ -1,7 +1,5 @@
 import { CorruptionError } from '@flotilla/base';
-import type { Hasher } from '@flotilla/ports';
 import type { LmdbTable, LmdbTransaction } from './lmdb-environment.ts';
-import { decodeState } from './state-format.ts';
 
 export type Visit = (key: Uint8Array, value: Uint8Array) => boolean;
 
@@ -42,12 +40,12 @@ export function* guardWalk<T>(table: LmdbTable, pairs: Iterable<T>): Generator<T
   }
 }
 
-/** The stored value of the key, verified; valid until the next read of any table. */
-export function readStored(table: LmdbTable, hasher: Hasher, key: Uint8Array): Uint8Array | undefined {
+/** What is stored under the key; valid until the next read of any table. */
+export function readShared(table: LmdbTable, key: Uint8Array): Uint8Array | undefined {
   const bytes = guardRead(table, () => table.getBinaryFast(key));
   if (bytes === undefined) return undefined;
   // What came is a buffer that LMDB uses for every read; only its length field tells how much of it is ours.
-  return decodeState(hasher, key, new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
+  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
 /** Stored pairs of [from, to) in either direction. */

@@ -110,6 +110,10 @@ export class LmdbReader {
     }
   }
 
+  pageBytes(): number {
+    return (this.#root.getStats() as { readonly pageSize: number }).pageSize;
+  }
+
   /** Bytes up to the end of the last page that was ever used. */
   usedBytes(): number {
     const { lastPageNumber, pageSize } = this.#root.getStats() as {

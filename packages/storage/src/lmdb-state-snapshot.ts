@@ -5,6 +5,7 @@ import { storageTuning } from './limits.ts';
 import { type LmdbEnvironment, type LmdbTable, type LmdbTransaction, plain } from './lmdb-environment.ts';
 import { soundRange, type Visit } from './lmdb-range.ts';
 import { decodeAhead, decodeState } from './state-format.ts';
+import type { ValueTails } from './value-tails.ts';
 
 /** Where a snapshot and its disk stand before a checkpoint, in bytes. */
 export interface SnapshotCost {
@@ -38,6 +39,7 @@ export function isTooCostly({
  */
 export class LmdbStateSnapshot implements StateSnapshot {
   readonly #table: LmdbTable;
+  readonly #tails: ValueTails;
   readonly #hasher: Hasher;
   readonly #timers: Timers;
   readonly #closed: () => void;
@@ -56,12 +58,14 @@ export class LmdbStateSnapshot implements StateSnapshot {
     table: LmdbTable,
     hasher: Hasher,
     options: {
+      readonly tails: ValueTails;
       readonly meta: LmdbTable;
       readonly timers: Timers;
       readonly closed: () => void;
     },
   ) {
     this.#table = table;
+    this.#tails = options.tails;
     this.#meta = options.meta;
     this.#hasher = hasher;
     this.#timers = options.timers;
@@ -106,7 +110,8 @@ export class LmdbStateSnapshot implements StateSnapshot {
     );
     for (const pair of pairs) {
       const key = plain(pair.key);
-      if (!visit(key, decodeState(this.#hasher, key, pair.value))) return;
+      const stored = this.#tails.join(key, pair.value, transaction);
+      if (!visit(key, decodeState(this.#hasher, key, stored))) return;
     }
   }
 

@@ -4,13 +4,14 @@ import { commitNote } from './commit-record.ts';
 import { type KeyRange, KeyRanges } from './key-ranges.ts';
 import { checkpointLimits, stateRestMs, stateRestsMsMax, stateSliceMs, storageTuning } from './limits.ts';
 import { type LmdbEnvironment, type LmdbTable, plain } from './lmdb-environment.ts';
-import { readStored, soundRange, storedKeys } from './lmdb-range.ts';
+import { readShared, soundRange, storedKeys } from './lmdb-range.ts';
 import { LmdbStateSnapshot } from './lmdb-state-snapshot.ts';
 import { LmdbWriter, type WriterWork } from './lmdb-writer.ts';
 import { Slice } from './slice.ts';
 import { decodeAhead, decodeState, encodeAhead, encodeState } from './state-format.ts';
 import { NO_ITEM } from './table/key-index.ts';
 import { type StateFile, TableStateStore, type TableWrite } from './table/table-state-store.ts';
+import { ValueTails } from './value-tails.ts';
 
 /** Keys that are looked up together before they are removed. */
 const runReleases = 128;
@@ -55,6 +56,7 @@ export class LmdbStateStore extends TableStateStore {
 class LmdbStateFile implements StateFile {
   readonly #environment: LmdbEnvironment;
   readonly #table: LmdbTable;
+  readonly #tails: ValueTails;
   readonly #meta: LmdbTable;
   readonly #hasher: Hasher;
   readonly #timers: Timers;
@@ -73,6 +75,7 @@ class LmdbStateFile implements StateFile {
     this.#timers = options.timers;
     this.#vacantBytes = options.vacantBytes ?? (() => Number.POSITIVE_INFINITY);
     this.#table = environment.fleetingTable('records');
+    this.#tails = new ValueTails(environment.fleetingTable('tails'), environment.pageBytes());
     this.#meta = meta;
     for (const range of decodeAhead(this.#hasher, commitNote(meta))) this.#ahead.add(range);
     this.#writer = new LmdbWriter(
@@ -96,13 +99,14 @@ class LmdbStateFile implements StateFile {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    return readStored(this.#table, this.#hasher, key);
+    const stored = readShared(this.#table, key);
+    return stored && this.#decode(key, stored);
   }
 
   walk(...[from, to, reverse, visit]: Parameters<StateFile['walk']>): void {
     for (const pair of soundRange(this.#table, from, to, reverse)) {
       const key = plain(pair.key);
-      if (!visit(key, () => decodeState(this.#hasher, key, pair.value))) return;
+      if (!visit(key, () => this.#decode(key, pair.value))) return;
     }
   }
 
@@ -130,6 +134,7 @@ class LmdbStateFile implements StateFile {
   snapshot(): StateSnapshot | undefined {
     if (this.#snapshots.size >= storageTuning.snapshotsMax) return undefined;
     const snapshot = new LmdbStateSnapshot(this.#environment, this.#table, this.#hasher, {
+      tails: this.#tails,
       meta: this.#meta,
       timers: this.#timers,
       closed: () => this.#snapshots.delete(snapshot),
@@ -147,6 +152,15 @@ class LmdbStateFile implements StateFile {
     for (const snapshot of this.#snapshots) snapshot.close();
     await this.#writer.close();
     await this.#environment.close();
+  }
+
+  #decode(key: Uint8Array, stored: Uint8Array): Uint8Array {
+    return decodeState(this.#hasher, key, this.#tails.join(key, stored));
+  }
+
+  #remove(key: Uint8Array): void {
+    this.#table.remove(key);
+    this.#tails.remove(key);
   }
 
   #warnSnapshots(tableBytes: number, keyCount: number): void {
@@ -187,8 +201,8 @@ class LmdbStateFile implements StateFile {
     for (let item = next(); item !== NO_ITEM; item = next()) {
       const key = table.key(item);
       const value = table.value(item);
-      if (value === undefined) this.#table.remove(key);
-      else this.#table.put(key, encodeState(take, this.#hasher, key, value));
+      if (value === undefined) this.#remove(key);
+      else this.#table.put(key, this.#tails.cut(key, encodeState(take, this.#hasher, key, value)));
       if (slice.isOver(value?.length)) return true;
     }
     return false;
@@ -220,7 +234,7 @@ class LmdbStateFile implements StateFile {
       const keys = storedKeys(this.#table, release.from, release.to, runReleases);
       let isOver = false;
       for (const key of keys) {
-        this.#table.remove(key);
+        this.#remove(key);
         isOver = slice.isOver() || isOver;
       }
       const last = keys.at(-1);

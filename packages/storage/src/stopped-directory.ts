@@ -13,6 +13,7 @@ import type { Visit } from './lmdb-range.ts';
 import { LmdbReader } from './lmdb-reader.ts';
 import { decodeAhead, decodeState } from './state-format.ts';
 import { type StoredLog, storedLogs } from './stored-logs.ts';
+import { ValueTails } from './value-tails.ts';
 
 /**
  * A look into the data directory of a store that does not run, in which nothing is changed. Unlike
@@ -150,6 +151,7 @@ const nothing: StateView = { get: () => undefined, scan: () => {} };
 class SoundView implements StateView {
   readonly #reader: LmdbReader;
   readonly #records: LmdbTable;
+  readonly #tails: ValueTails | undefined;
   readonly #hasher = new Xxh64();
   readonly #damaged: (why: CorruptionError) => void;
   /** Written ahead of a checkpoint that never came. */
@@ -159,6 +161,8 @@ class SoundView implements StateView {
     this.#reader = reader;
     this.#records = records;
     this.#damaged = damaged;
+    const tails = this.#attempt(() => reader.table('tails', true));
+    this.#tails = tails && new ValueTails(tails, reader.pageBytes());
     const meta = this.#attempt(() => reader.table('meta'));
     const ahead =
       meta && this.#attempt(() => reader.guard(() => decodeAhead(this.#hasher, commitNote(meta))));
@@ -188,7 +192,9 @@ class SoundView implements StateView {
       const next = this.#attempt(() => pairs.next());
       if (next === undefined || next.done === true) return;
       const { key, value } = next.value;
-      const sound = this.#attempt(() => decodeState(this.#hasher, key, value));
+      const sound = this.#attempt(() =>
+        this.#reader.guard(() => decodeState(this.#hasher, key, this.#tails?.join(key, value) ?? value)),
+      );
       if (sound === undefined || visit(key, sound)) continue;
       pairs.return(undefined);
       return;

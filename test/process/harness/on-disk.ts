@@ -101,8 +101,9 @@ interface TableStats {
 
 export function statePages(data: string): Promise<Pages> {
   return look(data, 'state', (environment) => {
-    const stats = tableOf(environment, 'records').getStats() as TableStats;
-    const live = stats.treeBranchPageCount + stats.treeLeafPageCount + stats.overflowPages;
+    const live = ['records', 'tails']
+      .map((name) => tableOf(environment, name).getStats() as TableStats)
+      .reduce((sum, each) => sum + each.treeBranchPageCount + each.treeLeafPageCount + each.overflowPages, 0);
     return { live, used: environment.usedBytes() / pageBytes };
   });
 }

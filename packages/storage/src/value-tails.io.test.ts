@@ -1,0 +1,156 @@
+import { join } from 'node:path';
+import { CorruptionError, EMPTY_BYTES, must, VirtualTime, Xxh64 } from '@flotilla/base';
+import type { StateView } from '@flotilla/ports';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { storageTuning } from './limits.ts';
+import { LmdbEnvironment } from './lmdb-environment.ts';
+import { type TemporaryDirectory, temporaryDirectory } from './lmdb-harness.ts';
+import { LmdbStateStore } from './lmdb-state-store.ts';
+import { openStoppedState } from './stopped-directory.ts';
+
+/** The header of a page, and the checksum. */
+const OVERHEAD_BYTES = 28;
+
+let directory: TemporaryDirectory;
+let environment: LmdbEnvironment;
+let store: LmdbStateStore;
+let timers: VirtualTime;
+let page: number;
+
+function open(): void {
+  environment = new LmdbEnvironment(join(directory.path, 'state'));
+  timers = new VirtualTime();
+  store = new LmdbStateStore(environment, environment.table('meta'), { timers, hasher: new Xxh64() });
+  page = environment.pageBytes();
+}
+
+/** Nothing is in a memory table or in the cache afterwards. */
+async function reopen(meanwhile?: () => Promise<void>): Promise<void> {
+  await store.close();
+  await meanwhile?.();
+  open();
+}
+
+beforeEach(() => {
+  directory = temporaryDirectory();
+  open();
+});
+afterEach(async () => {
+  await store.close();
+  directory.remove();
+});
+
+const keyOf = (at: number): Uint8Array => Uint8Array.of(0, at >> 8, at);
+
+function bytesOf(length: number, salt = 0): Uint8Array {
+  return Uint8Array.from({ length }, (_, at) => (at % 251) + salt);
+}
+
+/** Value after value under `keyOf`, durably; undefined deletes. */
+async function write(values: readonly (Uint8Array | undefined)[]): Promise<void> {
+  for (const [at, value] of values.entries()) {
+    if (value === undefined) store.delete(keyOf(at));
+    else store.put(keyOf(at), value);
+  }
+  expect(await new Promise((resolve) => store.commit(resolve, 'soon'))).toBeUndefined();
+}
+
+const text = (value: Uint8Array | undefined): string => Buffer.from(must(value, 'a value')).toString('hex');
+
+function scanned(view: StateView, reverse = false): string[] {
+  const found: string[] = [];
+  view.scan(EMPTY_BYTES, undefined, (_key, value) => found.push(text(value)) > 0, { reverse });
+  return reverse ? found.reverse() : found;
+}
+
+function expectToHold(view: StateView, values: readonly Uint8Array[]): void {
+  const wanted = values.map(text);
+  expect(scanned(view)).toEqual(wanted);
+  expect(scanned(view, true)).toEqual(wanted);
+  expect(values.map((_, at) => text(view.get(keyOf(at))))).toEqual(wanted);
+}
+
+function tailCount(): number {
+  return (environment.table('tails').getStats() as { readonly entryCount: number }).entryCount;
+}
+
+test.each([1, 2, 4])(
+  'values of the size of %i pages take hardly more of the file than that',
+  async (pages) => {
+    const before = environment.usedBytes();
+    await write(Array.from({ length: 200 }, () => bytesOf(pages * page)));
+    expect((environment.usedBytes() - before) / page / 200).toBeLessThan(pages + 0.1);
+  },
+);
+
+test('values of all lengths around a cut come back whole from the store, a snapshot and a stopped directory', async () => {
+  const values = [1, 2, 4, 5].flatMap((pages) =>
+    [-1, 0, 1, page / 4, page / 4 + 1].map((beyond) =>
+      bytesOf(pages * page - OVERHEAD_BYTES + beyond, beyond),
+    ),
+  );
+  await write(values);
+  expect(tailCount()).toBe(6);
+  await reopen(async () => {
+    const stopped = await openStoppedState(directory.path);
+    expectToHold(
+      stopped.view((why) => expect.unreachable(why.message)),
+      values,
+    );
+    await stopped.close();
+  });
+  expectToHold(store, values);
+  expectToHold(must(store.snapshot(), 'a snapshot'), values);
+});
+
+test('a tail goes with its value, also in a store that has written none since its start', async () => {
+  await write([bytesOf(page), bytesOf(page), bytesOf(page), bytesOf(page)]);
+  await reopen();
+  const values = [bytesOf(page - OVERHEAD_BYTES, 1), bytesOf(10), bytesOf(2 * page, 2)];
+  await write([...values, undefined]);
+  expect(tailCount()).toBe(1);
+  await reopen();
+  expectToHold(store, values);
+});
+
+test('the tails of a released range are removed with it', async () => {
+  await write([bytesOf(page), bytesOf(page), bytesOf(page)]);
+  const transactions = vi.spyOn(environment, 'transaction');
+  store.release(keyOf(0), keyOf(2));
+  timers.advance(storageTuning.releaseDelayMs);
+  await vi.waitFor(() => expect(transactions).toHaveResolved(), { interval: 1, timeout: 20_000 });
+  await reopen();
+  expect(tailCount()).toBe(1);
+});
+
+test('a snapshot keeps the tails that it was opened on, while and after they are replaced', async () => {
+  const values = [bytesOf(page), bytesOf(page, 1)];
+  await write(values);
+  const snapshot = must(store.snapshot(), 'a snapshot');
+  const transaction = environment.transaction.bind(environment);
+  const meanwhile: string[][] = [];
+  vi.spyOn(environment, 'transaction').mockImplementationOnce((steps) =>
+    transaction(function* () {
+      yield* steps();
+      meanwhile.push(scanned(snapshot));
+    }),
+  );
+  await write([bytesOf(page, 2), undefined]);
+  expect(meanwhile).toEqual([values.map(text)]);
+  expectToHold(snapshot, values);
+});
+
+test.each([
+  ['lost', undefined],
+  ['changed', new Uint8Array(OVERHEAD_BYTES)],
+  ['too long', new Uint8Array(70_000)],
+])('a tail that is %s is damage of that value and no other', async (_how, tail) => {
+  await write([bytesOf(page), bytesOf(page, 1)]);
+  const tails = environment.table('tails');
+  await environment.batch(
+    () => void (tail === undefined ? tails.remove(keyOf(0)) : tails.put(keyOf(0), tail)),
+  );
+  await reopen();
+  expect(() => store.get(keyOf(0))).toThrow(CorruptionError);
+  expect(text(store.get(keyOf(1)))).toBe(text(bytesOf(page, 1)));
+});
