@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import { createServer as createTlsServer, connect as tlsConnect } from 'node:tls';
 import type { Socket, SocketPath } from '@flotilla/ports';
 import { networkContract } from '@flotilla/ports/contract';
-import { TlsIdentity, WsNetwork, type WsNetworkOptions } from '@flotilla/transport';
+import { provenName, TlsIdentity, WsNetwork, type WsNetworkOptions } from '@flotilla/transport';
 import { realLab, TestNetwork, until } from '@flotilla/transport/contract';
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { Authority } from './certificates.ts';
@@ -101,6 +101,42 @@ describe('TLS between stores and clients', () => {
     await until(() => result !== undefined);
     return { socket, result: result as string, refusal, messages };
   }
+
+  /** Writes `text` at once, and waits until the store has closed the connection. */
+  async function say(address: string, identity: Identities, text: string): Promise<void> {
+    const stream = tlsConnect({
+      host: '127.0.0.1',
+      port: Number(address.split(':')[1]),
+      secureContext: identity().context,
+      checkServerIdentity: () => undefined,
+    });
+    stream.on('error', () => {});
+    stream.resume().write(text);
+    await new Promise((resolve) => stream.on('close', resolve));
+  }
+
+  test('an upgrade in the packet that has cost its sender the connection is not looked at', async () => {
+    const door = await listen(s1);
+    const get = 'GET /livez HTTP/1.1\r\nHost: x\r\n\r\n';
+    const upgrade =
+      'GET /peer HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n' +
+      'Sec-WebSocket-Protocol: flotilla.v1\r\n\r\n';
+    await say(door.address, s2, get + get + upgrade);
+    expect(door.turnedAway).toEqual([]);
+    expect((await dial(door.address, '/peer', s2)).result).toBe('open s1');
+  });
+
+  test('a connection that is gone proves nobody', async () => {
+    const proven: (string | undefined)[] = [];
+    const door = await listen(s1, {
+      onHttpRequest: ({ socket }) => {
+        proven.push(provenName(socket)?.id);
+        proven.push(provenName(socket.destroy())?.id);
+      },
+    });
+    await say(door.address, program, 'GET /api/status HTTP/1.1\r\nHost: x\r\n\r\n');
+    expect(proven).toEqual(['shop', undefined]);
+  });
 
   test('stores prove to each other which stores they are', async () => {
     const door = await listen(s1);

@@ -174,6 +174,8 @@ class WsListener implements Listener {
   #upgrade(incoming: IncomingMessage, duplex: Duplex, head: Buffer): void {
     const stream = duplex as NetSocket;
     stream.on('error', () => {}); // Reported by its close.
+    // Node hands over the rest of a packet even after `#serve` has cut its sender off.
+    if (stream.destroyed) return;
     const path = pathOf(incoming);
     const refusal = this.#refusal(incoming, path);
     if (refusal !== undefined) {

@@ -6,7 +6,9 @@ import { type CertificateName, certificateNameIn, certificateNameText } from './
 /** Whom the other end of a connection has proved to be; undefined without TLS or a certificate that counts. */
 export function provenName(stream: Duplex | undefined): CertificateName | undefined {
   if (!(stream instanceof TLSSocket) || !stream.authorized) return undefined;
-  return certificateNameIn(stream.getPeerCertificate().subjectaltname);
+  // Null once the connection is gone, whatever the types say, while `authorized` stays.
+  const certificate = stream.getPeerCertificate() as PeerCertificate | null;
+  return certificateNameIn(certificate?.subjectaltname);
 }
 
 /** Why {@link provenName} found nobody, as the end of a sentence that begins with the certificate. */
