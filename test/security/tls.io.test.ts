@@ -1,10 +1,14 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { createServer as createTlsServer, connect as tlsConnect } from 'node:tls';
 import type { Socket, SocketPath } from '@flotilla/ports';
 import { networkContract } from '@flotilla/ports/contract';
 import { provenName, TlsIdentity, WsNetwork, type WsNetworkOptions } from '@flotilla/transport';
 import { realLab, TestNetwork, until } from '@flotilla/transport/contract';
-import { afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { metricsPage } from '../../packages/cli/src/debug/metrics-page.ts';
 import { Authority } from './certificates.ts';
 
 type Identities = () => TlsIdentity;
@@ -35,6 +39,7 @@ networkContract('the WebSocket network over TLS', async () => realLab({ identity
 describe('TLS between stores and clients', () => {
   const networks: TestNetwork[] = [];
   afterEach(async () => {
+    vi.unstubAllEnvs();
     await Promise.all(networks.splice(0).map((network) => network.closeAll()));
   });
 
@@ -197,6 +202,29 @@ describe('TLS between stores and clients', () => {
     expect(result).toMatch(/^its certificate speaks for flotilla:\/\/c1\/client\/shop, and \/client needs/);
     await new Promise((resolve) => impostor.close(resolve));
     expect(heard).toEqual([]);
+  });
+
+  describe('where the environment tells Node to believe every certificate', () => {
+    async function listenAsImpostor(): Promise<Door> {
+      vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', '0');
+      return listen(await identityOf('flotilla://c1/store/s1', await Authority.make('another authority')));
+    }
+
+    test('a client still believes its authority only', async () => {
+      const door = await listenAsImpostor();
+      const { result } = await dial(door.address, '/client', nobody, 'the-secret-of-the-client');
+      expect(result).toMatch(/certificate/);
+      expect(door.accepted).toEqual([]);
+    });
+
+    test('a debug bundle still takes no metrics from a stranger', async () => {
+      const directory = mkdtempSync(join(tmpdir(), 'flotilla-security-'));
+      onTestFinished(() => rmSync(directory, { recursive: true }));
+      const ca = join(directory, 'ca.pem');
+      writeFileSync(ca, authority.ca);
+      const { address } = await listenAsImpostor();
+      await expect(metricsPage(address, ca, 5_000)).rejects.toThrow(/certificate/);
+    });
   });
 
   test('where one end speaks TLS and the other does not, the error says so', async () => {

@@ -120,6 +120,8 @@ export class WsNetwork implements Network {
         : connectTls({
             ...target,
             secureContext: identity.context,
+            // The default yields to NODE_TLS_REJECT_UNAUTHORIZED, which an application may have set for others.
+            rejectUnauthorized: true,
             // For proxies that choose by name and pass everything on; the store itself does not look at it.
             ...(isIP(host) === 0 ? { servername: host } : {}),
             checkServerIdentity: (_host, certificate) => objectionTo(certificate, identity.name, path),

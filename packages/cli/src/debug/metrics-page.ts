@@ -12,8 +12,14 @@ export async function metricsPage(
   const signal = AbortSignal.timeout(timeoutMs);
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const options: RequestOptions = { signal };
-    // Certificates of stores name no hosts. One of the cluster's authority is enough for a page that is no secret.
-    const secure = { ...options, ca: tlsCa && readFileSync(tlsCa), checkServerIdentity: () => undefined };
+    const secure = {
+      ...options,
+      ca: tlsCa && readFileSync(tlsCa),
+      // The default yields to NODE_TLS_REJECT_UNAUTHORIZED.
+      rejectUnauthorized: true,
+      // Certificates of stores name no hosts. One of the cluster's authority is enough for a page that is no secret.
+      checkServerIdentity: () => undefined,
+    };
     const request =
       tlsCa === undefined
         ? get(`http://${address}/metrics`, options, resolve)
