@@ -141,6 +141,16 @@ describe('sockets and their attackers', () => {
     expect(raw.text).toContain('you asked for /livez');
   });
 
+  for (const expectation of ['x', '100-continue']) {
+    test(`a request that expects ${expectation} is neither asked for its body nor read to its end`, async () => {
+      const head = `POST /livez HTTP/1.1\r\nHost: x\r\nExpect: ${expectation}\r\nTransfer-Encoding: chunked`;
+      const raw = new Raw(port, `${head}\r\n\r\n`);
+      await until(() => raw.ended);
+      expect(raw.status).toBe('200');
+      expect(raw.text).toContain('connection: close');
+    });
+  }
+
   test('HTTP shares the port, and the socket paths tell browsers what they are', async () => {
     const page = await fetch(`http://127.0.0.1:${port}/livez`);
     expect(await page.text()).toBe('you asked for /livez');

@@ -97,6 +97,10 @@ class WsListener implements Listener {
       request.onTurnedAway?.(dropped?.remoteAddress ?? '?', why);
     });
     this.server.on('connection', (stream: NetSocket) => this.#visitors.enter(stream));
+    // Left to itself, Node asks for the body, or answers 417 and reads on, past all that `#serve` guards against.
+    for (const event of ['checkContinue', 'checkExpectation'] as const) {
+      this.server.on(event, (incoming, response) => this.#serve(incoming, response));
+    }
     this.server.on('upgrade', (incoming, stream, head) => this.#upgrade(incoming, stream, head));
   }
 
