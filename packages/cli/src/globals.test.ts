@@ -7,6 +7,18 @@ test('an empty variable is no variable', () => {
   expect(readGlobals({}, empty)).toEqual(readGlobals({}, {}));
 });
 
+test('a secret in the place of its path is refused, and not repeated', () => {
+  const advice = 'this looks like what a file holds: write it to a file, and give the path of that';
+  const key = '-----BEGIN PRIVATE KEY----- secret';
+  expect(() => readGlobals({ tlsCa: 'ca.crt', tlsKey: key }, {})).toThrow(
+    new RegExp(`^--tls-key: ${advice}$`),
+  );
+  for (const name of ['TLS_CA', 'TLS_CERT', 'TLS_KEY', 'TOKEN_FILE']) {
+    const environment = { [`FLOTILLA_${name}`]: 'secret\nsecret' };
+    expect(() => readGlobals({}, environment)).toThrow(new RegExp(`^FLOTILLA_${name}: ${advice}$`));
+  }
+});
+
 test('the age of a stale read is left to the client unless it is given', () => {
   expect(readGlobals({ read: 'stale' }, {}).read).toEqual({ read: 'stale' });
   expect(readGlobals({ read: 'stale=2s' }, {}).read).toEqual({ read: 'stale', maxAge: 2_000 });

@@ -1,4 +1,4 @@
-import { parseAddresses, parseDuration } from '@flotilla/server/texts';
+import { parseAddresses, parseDuration, parseSecretPath } from '@flotilla/server/texts';
 import type { Command } from 'commander';
 import { CommandFailure } from './failure.ts';
 
@@ -84,11 +84,17 @@ export function readGlobals(options: Readonly<Record<string, unknown>>, environm
 }
 
 function readAccess(options: Readonly<Record<string, string | undefined>>, environment: Environment): Access {
+  const path = (given: string | undefined, flag: string, name: string): string | undefined => {
+    const text = given ?? variable(environment, name);
+    return text === undefined
+      ? undefined
+      : at(given === undefined ? name : flag, () => parseSecretPath(text));
+  };
   const access = {
-    tlsCa: options.tlsCa ?? variable(environment, 'FLOTILLA_TLS_CA'),
-    tlsCert: options.tlsCert ?? variable(environment, 'FLOTILLA_TLS_CERT'),
-    tlsKey: options.tlsKey ?? variable(environment, 'FLOTILLA_TLS_KEY'),
-    tokenFile: options.tokenFile ?? variable(environment, 'FLOTILLA_TOKEN_FILE'),
+    tlsCa: path(options.tlsCa, '--tls-ca', 'FLOTILLA_TLS_CA'),
+    tlsCert: path(options.tlsCert, '--tls-cert', 'FLOTILLA_TLS_CERT'),
+    tlsKey: path(options.tlsKey, '--tls-key', 'FLOTILLA_TLS_KEY'),
+    tokenFile: path(options.tokenFile, '--token-file', 'FLOTILLA_TOKEN_FILE'),
   };
   if (access.tlsCa !== undefined || (access.tlsCert === undefined && access.tlsKey === undefined))
     return access;

@@ -100,6 +100,16 @@ describe('settings of a store', () => {
     expect(mistakeOf({ flags: { data: 'd' }, environment })).toMatch(/^FLOTILLA_TLS_CA: TLS needs all three/);
   });
 
+  test('a secret in the place of its path is refused, and not repeated', () => {
+    for (const name of ['TLS_CERT', 'TLS_KEY', 'TLS_CA', 'TOKEN_FILE']) {
+      for (const text of ['-----BEGIN PRIVATE KEY----- secret', 'secret\nsecret']) {
+        expect(mistakeOf({ flags: { data: 'd' }, environment: { [`FLOTILLA_${name}`]: text } })).toBe(
+          `FLOTILLA_${name}: this looks like what a file holds: write it to a file, and give the path of that`,
+        );
+      }
+    }
+  });
+
   test('one address may be allowed 1 to 4,096 connections', () => {
     const allow = (connectionsPerAddress: string) => ({ flags: { data: 'd', connectionsPerAddress } });
     expect(load({ flags: { data: 'd' } }).config.connectionsPerAddress).toBe(1024);

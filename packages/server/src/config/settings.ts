@@ -1,7 +1,15 @@
 import { CONTROLLER_GID, parseStoreId, UsageError } from '@flotilla/base';
 import { limits } from '@flotilla/wire';
 import { z } from 'zod';
-import { addressText, isLoopback, isWildcard, parseAddress, parseAddresses, parseDuration } from './texts.ts';
+import {
+  addressText,
+  isLoopback,
+  isWildcard,
+  parseAddress,
+  parseAddresses,
+  parseDuration,
+  parseSecretPath,
+} from './texts.ts';
 
 /**
  * Every setting of a store process, once. Flags (`--log-level`), environment (`FLOTILLA_LOG_LEVEL`), the keys
@@ -77,6 +85,7 @@ const someText = parsed((text) => {
   return text;
 });
 
+const secretPath = parsed(parseSecretPath, someText);
 const address = parsed((text) => addressText(parseAddress(text)));
 const duration = parsed(parseDuration);
 
@@ -188,25 +197,25 @@ export const settings: { readonly [K in keyof StoreConfig]: Setting<StoreConfig[
     help: 'allow to listen on other addresses than loopback without TLS',
   },
   tlsCert: {
-    schema: someText,
+    schema: secretPath,
     fallback: undefined,
     placeholder: 'FILE',
     help: 'certificate of this store (PEM), with the URI flotilla://CLUSTER/store/ID',
   },
   tlsKey: {
-    schema: someText,
+    schema: secretPath,
     fallback: undefined,
     placeholder: 'FILE',
     help: 'private key of that certificate (PEM)',
   },
   tlsCa: {
-    schema: someText,
+    schema: secretPath,
     fallback: undefined,
     placeholder: 'FILE',
     help: 'certificates of the authorities that stores and clients have theirs from (PEM)',
   },
   tokenFile: {
-    schema: someText,
+    schema: secretPath,
     fallback: undefined,
     placeholder: 'FILE',
     help: 'tokens that let clients in, one a line',

@@ -195,3 +195,9 @@ export function nearest(word: string, candidates: readonly string[]): string | u
   }
   return best;
 }
+
+/** The path of a file of secrets. Errors about a file quote its path, so the secret itself must not pass for one. */
+export function parseSecretPath(text: string): string {
+  if (!text.includes('\n') && !text.includes('-----BEGIN')) return text;
+  throw new UsageError('this looks like what a file holds: write it to a file, and give the path of that');
+}
