@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createServer as createTlsServer, connect as tlsConnect } from 'node:tls';
+import { createServer as createTlsServer, type TLSSocket, connect as tlsConnect } from 'node:tls';
 import type { Socket, SocketPath } from '@flotilla/ports';
 import { networkContract } from '@flotilla/ports/contract';
 import { provenName, TlsIdentity, WsNetwork, type WsNetworkOptions } from '@flotilla/transport';
@@ -107,15 +107,20 @@ describe('TLS between stores and clients', () => {
     return { socket, result: result as string, refusal, messages };
   }
 
-  /** Writes `text` at once, and waits until the store has closed the connection. */
-  async function say(address: string, identity: Identities, text: string): Promise<void> {
+  function connectAs(identity: Identities, address: string, session?: Buffer): TLSSocket {
     const stream = tlsConnect({
       host: '127.0.0.1',
       port: Number(address.split(':')[1]),
       secureContext: identity().context,
       checkServerIdentity: () => undefined,
+      session,
     });
-    stream.on('error', () => {});
+    return stream.on('error', () => {});
+  }
+
+  /** Writes `text` at once, and waits until the store has closed the connection. */
+  async function say(address: string, identity: Identities, text: string): Promise<void> {
+    const stream = connectAs(identity, address);
     stream.resume().write(text);
     await new Promise((resolve) => stream.on('close', resolve));
   }
@@ -259,6 +264,27 @@ describe('TLS between stores and clients', () => {
     expect(door.accepted[0]?.provenStoreId).toBe('s2');
     early.socket.send(Uint8Array.of(1));
     await until(() => early.messages.length === 1);
+  });
+
+  test('no session is resumed, so that a certificate is checked for every connection', async () => {
+    let current = s1();
+    const { address } = await listen(() => current);
+    const visit = async (earlier?: Buffer) => {
+      const stream = connectAs(program, address, earlier);
+      const sessions: Buffer[] = [];
+      let isResumed: boolean | undefined;
+      stream.on('session', (session) => sessions.push(session));
+      stream.on('secureConnect', () => {
+        isResumed = stream.isSessionReused();
+      });
+      stream.resume().write('GET /livez HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n');
+      await new Promise((resolve) => stream.on('close', resolve));
+      return { session: sessions.at(-1), isResumed };
+    };
+    const comeBack = async () => (await visit((await visit()).session)).isResumed;
+    expect(await comeBack()).toBe(false);
+    current = (await identityOf('flotilla://c1/store/s1'))();
+    expect(await comeBack()).toBe(false);
   });
 
   test('a handshake that is begun and not finished is cut off in time, and so is silence (X4)', async () => {

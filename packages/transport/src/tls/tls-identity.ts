@@ -1,4 +1,4 @@
-import { X509Certificate } from 'node:crypto';
+import { constants, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext, type SecureVersion } from 'node:tls';
 import { UsageError } from '@flotilla/base';
 import { type CertificateName, certificateNameIn, certificateNameText } from './certificate-name.ts';
@@ -26,6 +26,7 @@ export class TlsIdentity {
     readonly cert: string | undefined;
     readonly key: string | undefined;
     readonly minVersion: SecureVersion;
+    readonly secureOptions: number;
   };
   /** For dials. */
   readonly context: SecureContext;
@@ -51,7 +52,15 @@ export class TlsIdentity {
     this.expiresAtMs = Math.min(...[...authorities, ...own].map(({ validTo }) => Date.parse(validTo)));
     // Written anew: OpenSSL passes over a certificate that begins on the line where another one ends.
     const ownText = own.length === 0 ? undefined : own.join('');
-    this.options = { ca: authorities.join(''), cert: ownText, key, minVersion: MIN_VERSION };
+    this.options = {
+      ca: authorities.join(''),
+      cert: ownText,
+      key,
+      minVersion: MIN_VERSION,
+      // A resumed session shows no certificate, so one that has ended would go on opening connections. TLS 1.3
+      // still sends tickets, but they only point into a cache of sessions, and Node keeps none.
+      secureOptions: constants.SSL_OP_NO_TICKET,
+    };
     try {
       this.context = createSecureContext(this.options);
     } catch (cause) {
