@@ -45,6 +45,20 @@ describe('settings of a store', () => {
     expect(config.bootstrap).toEqual(['s1', 's2']);
   });
 
+  test('what looks like a number or a truth in the file is taken as it is written', () => {
+    const file = yaml(
+      'id: 007\ndata: 01\nzone: 1.10\nbootstrap: [007, 1e3, True]\nshards: 16\nlease: False\n',
+    );
+    expect(loadConfig({ flags: {}, environment: {}, file }).config).toMatchObject({
+      id: '007',
+      data: '01',
+      zone: '1.10',
+      bootstrap: ['007', '1e3', 'True'],
+      shards: 16,
+      lease: false,
+    });
+  });
+
   test('a switch is on by its bare flag and takes words elsewhere', () => {
     expect(load({ flags: { data: 'd', insecure: true } }).config.insecure).toBe(true);
     expect(load({ flags: { data: 'd' }, environment: { FLOTILLA_LEASE: 'off' } }).config.lease).toBe(false);

@@ -1,5 +1,5 @@
 import { type ErrorDetails, UsageError } from '@flotilla/base';
-import { isMap, isScalar, LineCounter, parseDocument } from 'yaml';
+import { isMap, isScalar, LineCounter, parseDocument, visit } from 'yaml';
 import {
   canHoldLease,
   checkTogether,
@@ -57,6 +57,12 @@ function readFile(path: string, text: string): ReadonlyMap<string, Found> {
       path,
     });
   }
+  // Settings read text, as from a flag. YAML would make store 7 of `007`, and zone 1.1 of `1.10`.
+  visit(document, {
+    Scalar: (_key, node) => {
+      if (node.value !== null) node.value = node.source;
+    },
+  });
   const known = settingNames.map(kebab);
   const mistakes: string[] = [];
   for (const { key, value } of document.contents.items) {

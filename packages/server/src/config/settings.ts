@@ -57,9 +57,7 @@ export interface Setting<T> {
 }
 
 type Scalar = z.ZodType<string>;
-const scalar: Scalar = z
-  .union([z.string(), z.number(), z.boolean()], { error: 'a single value is wanted here' })
-  .transform(String);
+const scalar: Scalar = z.string({ error: 'a single value is wanted here' });
 
 /** A schema out of a function that throws {@link UsageError}. */
 function parsed<T>(parse: (text: string) => T, from: Scalar = scalar): z.ZodType<T> {
@@ -74,11 +72,9 @@ function parsed<T>(parse: (text: string) => T, from: Scalar = scalar): z.ZodType
   });
 }
 
-const listText: Scalar = z
-  .union([z.string(), z.number().transform(String), z.array(scalar).transform((items) => items.join(','))], {
-    error: 'a list is wanted here: a,b,c or one item a line',
-  })
-  .transform(String);
+const listText: Scalar = z.union([z.string(), z.array(scalar).transform((items) => items.join(','))], {
+  error: 'a list is wanted here: a,b,c or one item a line',
+});
 
 const someText = parsed((text) => {
   if (text.trim() === '') throw new UsageError('it is empty');
