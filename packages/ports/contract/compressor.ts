@@ -19,6 +19,14 @@ export function compressorContract(name: string, make: () => Compressor): void {
       }
     });
 
+    test('gives bytes whose slice is a copy, so that a part which is kept does not keep the whole', () => {
+      const compressor = make();
+      const packed = compressor.compress(repetitive, 1);
+      for (const bytes of [packed, compressor.decompress(packed, repetitive.length)]) {
+        expect(bytes.slice(0, 4).buffer.byteLength).toBe(4);
+      }
+    });
+
     test('makes repetitive bytes smaller', () => {
       expect(make().compress(repetitive, 1).length).toBeLessThan(repetitive.length / 10);
     });

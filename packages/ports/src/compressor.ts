@@ -1,4 +1,7 @@
-/** General-purpose compression of whole messages (zstd). Synchronous, so messages keep their order. */
+/**
+ * General-purpose compression of whole messages (zstd). Synchronous, so messages keep their order. Results are plain
+ * arrays, whose `slice` copies.
+ */
 export interface Compressor {
   /** Level 1 is for traffic that is in a hurry, 3 for bulk. */
   compress(bytes: Uint8Array, level: number): Uint8Array;
