@@ -55,3 +55,13 @@ test('an entry without data has no parts, and one that nobody would execute cann
   expect(() => entryParts(batch.subarray(0, 40))).toThrow(DecodeError);
   expect(() => entryParts(Uint8Array.of(9, ...batch.subarray(1)))).toThrow('entry format 9 is not known');
 });
+
+test('an entry that cannot be read counts as one that needs room', () => {
+  const withUnknownOp = entryOf(EntryBody.clientBatch, 2, (out) => {
+    writeBatchHead(out, { session: new Uint8Array(16), floor: 1 });
+    for (const op of [Op.delete, 9 as Op]) writeCommand(out, { ...blankCommand(), op, key: utf8Encode('k') });
+  });
+  expect(sparesRoom(withUnknownOp)).toBe(false);
+  expect(sparesRoom(batch.subarray(0, 40))).toBe(false);
+  expect(sparesRoom(Uint8Array.of(9, ...batch.subarray(1)))).toBe(false);
+});

@@ -29,7 +29,7 @@ function nameOf<Name extends string>(codes: Readonly<Record<Name, number>>, code
   return found;
 }
 
-/** None for an entry that a leader begins its term with. Throws `DecodeError` for what no group would execute. */
+/** None for an entry that a leader begins its term with. Throws `DecodeError` for what no group would execute whole. */
 export function entryParts(entry: Uint8Array): readonly EntryPart[] {
   if (entry.length === 0) return [];
   const { format, kind, count, bodyAt } = readEntryHead(entry);
@@ -56,7 +56,15 @@ export function entryParts(entry: Uint8Array): readonly EntryPart[] {
   }
 }
 
-/** True for an entry of a data group that goes on while a disk is nearly full. */
+/**
+ * True for an entry of a data group that goes on while a disk is nearly full. Any bytes get an answer: a leader takes a
+ * batch with an unknown operation and refuses that command alone, so such entries are proposed and reach followers.
+ */
 export function sparesRoom(entry: Uint8Array): boolean {
-  return !entryParts(entry).some(({ name }) => takesRoom.has(name));
+  try {
+    return !entryParts(entry).some(({ name }) => takesRoom.has(name));
+  } catch (error) {
+    if (error instanceof DecodeError) return false;
+    throw error;
+  }
 }

@@ -48,7 +48,6 @@ export class WriteBatch implements Proposal {
     this.#rangeKeys = rangeKeys;
   }
 
-  /** The batch was walked before, so it can be walked again. */
   spares(): boolean {
     return sparesRoom(this.data);
   }
