@@ -306,6 +306,11 @@ export class DataGroup {
     this.#storedStamp = this.#lastStamp;
   }
 
+  /** Grows by the size of each expired record that is looked up: work of which the answer to a get shows nothing. */
+  get expiredBytesRead(): number {
+    return this.#records.expiredBytes;
+  }
+
   /** Answers one read on the applied state with one result. */
   read(read: Read, out: Writer): void {
     const shard = this.#shards.get(read.shard);

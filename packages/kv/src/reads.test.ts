@@ -105,6 +105,23 @@ describe('scan', () => {
     expect(scan(rig, { ...below, to: last.next })).toEqual({ keys: ['a'], more: false });
   });
 
+  test('goes past 4 MiB of expired records at most, and the next one goes on from there', () => {
+    const rig = Rig.serving();
+    const value = new Uint8Array(limits.valueBytes);
+    for (const key of 'bcdefgh') rig.run({ op: Op.put, key: bytes(key), value, flags: Flag.ttl, ttl: 5 });
+    rig.now += 5;
+    for (const key of ['a', 'z']) rig.put(key, 'x');
+    expect(scan(rig)).toEqual({ keys: ['a'], more: true });
+    expect(rig.read({ kind: ReadKind.scan, key: bytes('b') })).toEqual({
+      status: Status.gap,
+      next: bytes('f'),
+    });
+    expect(scan(rig, { key: bytes('f') })).toEqual({ keys: ['z'], more: false });
+    const below = { kind: ReadKind.scan, reverse: true, hasEnd: true };
+    expect(rig.read({ ...below, to: bytes('z') })).toEqual({ status: Status.gap, next: bytes('d') });
+    expect(scan(rig, { ...below, to: bytes('d') })).toEqual({ keys: ['a'], more: false });
+  });
+
   test('gives 1,000 records at most', () => {
     const rig = Rig.serving();
     const puts = Array.from({ length: 1001 }, (_, at) =>
@@ -182,4 +199,16 @@ describe('scan', () => {
       expect(found).toEqual(inside.map(textOf));
     }
   });
+});
+
+test('a group counts the bytes that gets read in vain because they had expired, and no others', () => {
+  const rig = Rig.serving();
+  rig.run({ op: Op.put, key: bytes('old'), value: new Uint8Array(1_000), flags: Flag.ttl, ttl: 5 });
+  rig.get('old');
+  rig.now += 5;
+  rig.put('new', 'x');
+  for (const key of ['new', 'never']) rig.get(key);
+  expect(rig.group.expiredBytesRead).toBe(0);
+  rig.get('old');
+  expect(rig.group.expiredBytesRead).toBeGreaterThan(1_000);
 });

@@ -95,6 +95,8 @@ export class RecordTable {
   createVersion = 0;
   /** 0 if it does not expire. */
   expiresAt = 0;
+  /** Of all records that were found expired so far. */
+  expiredBytes = 0;
 
   constructor(store: StateStore, hasher: Hasher, changes: ChangeIndex, nameAt: number) {
     this.#changes = changes;
@@ -121,7 +123,10 @@ export class RecordTable {
     this.expiresAt = 0;
     if (stored === undefined) return;
     this.#remember(stored);
-    if (isExpired(this.#storedExpiresAt, now)) return;
+    if (isExpired(this.#storedExpiresAt, now)) {
+      this.expiredBytes += stored.length;
+      return;
+    }
     this.version = recordVersion(stored);
     this.createVersion = recordCreateVersion(stored);
     this.expiresAt = this.#storedExpiresAt;

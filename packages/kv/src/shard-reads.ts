@@ -29,6 +29,8 @@ const PAGE_RECORD_BYTES = 22;
 
 /** Records that have expired and are still stored, past which one scan goes: a few ms of work. */
 const EXPIRED_MAX = 4_096;
+/** The same for their bytes. One record always goes, so that the next scan begins further on. */
+const EXPIRED_BYTES_MAX = 4_194_304;
 
 /** Answers a read on a shard that is served here, as of shard time `now`. */
 export function answerRead(
@@ -68,6 +70,7 @@ function answerScan(store: StateStore, shard: Shard, read: Read, now: number, ou
   const begin = out.length;
   const countAt = beginPage(out);
   let expiredLeft = EXPIRED_MAX;
+  let expiredBytes = 0;
   let gapEnd: Uint8Array | undefined;
   let count = 0;
   let bytes = 0;
@@ -78,7 +81,10 @@ function answerScan(store: StateStore, shard: Shard, read: Read, now: number, ou
       to,
       (key, record) => {
         if (isExpired(recordExpiresAt(record), now)) {
-          if (expiredLeft-- > 0) return true;
+          if (expiredLeft-- > 0 && expiredBytes < EXPIRED_BYTES_MAX) {
+            expiredBytes += record.length;
+            return true;
+          }
           if (count > 0) more = true;
           else gapEnd = key.slice(head.length);
           return false;

@@ -21,6 +21,11 @@ import type { BatchOwner } from './write-batch.ts';
 /** Each read takes 3 ms. */
 class SlowGroup extends DataGroup {
   nowMs = 0;
+  expiredBytesEach = 0;
+
+  override get expiredBytesRead(): number {
+    return (this.nowMs / 3) * this.expiredBytesEach;
+  }
 
   override read(_read: Read, out: Writer): void {
     this.nowMs += 3;
@@ -34,10 +39,11 @@ interface Answer {
   readonly vouched: number;
 }
 
-function answerTo(kinds: readonly ReadKind[], junk = new Uint8Array(0)): Answer {
+function answerTo(kinds: readonly ReadKind[], junk = new Uint8Array(0), expiredBytesEach = 0): Answer {
   const nothing = {} as never;
   const parts = { store: nothing, hasher: nothing, prefix: new Uint8Array(1) };
   const machine = new SlowGroup({ gid: 1, shardCount: 1, ...parts });
+  machine.expiredBytesEach = expiredBytesEach;
   const out = new Writer();
   for (const kind of kinds) writeRead(out, { ...blankRead(), kind });
   out.raw(junk);
@@ -72,6 +78,20 @@ test('scans that take long leave the rest of their batch for another one', () =>
   const answersTo = (kinds: readonly ReadKind[]) => answerTo(kinds).statuses;
   expect(answersTo([scan, scan, scan, scan, get])).toEqual([absent, absent, absent, notReady, notReady]);
   expect(answersTo([get, get, get, scan, get])).toEqual([absent, absent, absent, absent, notReady]);
+});
+
+test('gets that take long leave the rest, too, once they have read 4 MiB of expired records', () => {
+  const gets = new Array<ReadKind>(6).fill(ReadKind.get);
+  const { absent, notReady } = Status;
+  expect(answerTo(gets, undefined, 1_048_576).statuses).toEqual([
+    absent,
+    absent,
+    absent,
+    absent,
+    notReady,
+    notReady,
+  ]);
+  expect(answerTo(gets, undefined, 1_000).statuses).toEqual(gets.map(() => absent));
 });
 
 test('only reads that make sense let their client be read at full speed', () => {

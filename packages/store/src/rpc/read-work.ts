@@ -21,6 +21,8 @@ import type { BatchOwner } from './write-batch.ts';
 export const RESULT_BYTES_SOFT = 2_097_152;
 /** Scans of one batch may take so long, ms; what comes after them waits for another batch, too. */
 const SLICE_MS = 8;
+/** The same holds for gets once they have read so much that had expired, which takes no room among the results. */
+const EXPIRED_BYTES_UNTIMED = 4_194_304;
 
 /**
  * A client's batch of reads. It is walked anew at each evaluation: on the way it holds no decoded reads and
@@ -77,6 +79,7 @@ export class ReadWork implements ReadBatch {
       const from = new Reader(this.#body, this.#bodyAt);
       const read = blankRead();
       const stopAt = this.#owner.now() + SLICE_MS;
+      const timedFrom = machine.expiredBytesRead + EXPIRED_BYTES_UNTIMED;
       let isLate = false;
       for (let at = 0; at < this.#head.count; at++) {
         readRead(from, read);
@@ -85,8 +88,9 @@ export class ReadWork implements ReadBatch {
           continue;
         }
         machine.read(read, out);
-        // As many gets as a batch can hold take no longer than that, and are not worth a look at the clock each.
-        if (read.kind === ReadKind.scan) isLate = this.#owner.now() >= stopAt;
+        // As many other gets as a batch can hold take no longer than that, and are not worth a look at the clock each.
+        if (read.kind === ReadKind.scan || machine.expiredBytesRead >= timedFrom)
+          isLate = this.#owner.now() >= stopAt;
       }
       from.expectEnd();
       if (this.#head.count > 0) this.#connection.vouch();
