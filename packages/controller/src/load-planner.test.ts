@@ -80,7 +80,7 @@ test('one hot shard stays alone where it is, and the others are looked at withou
 });
 
 test('a group that is set aside does not make the others be levelled more eagerly', () => {
-  const { moved } = level(placed({ 1: [10_000, 500], 2: [600, 600], 3: [400, 400] }), [1, 2, 3]);
+  const { moved } = level(placed({ 1: [10_000, 500], 2: [600, 600], 3: [0, 400] }), [1, 2, 3]);
   // Only the exchange that relieves group 1; 1,200 and 900 are within 1.25 times their mean.
   expect([...moved]).toEqual([
     [1, 3],
@@ -103,6 +103,34 @@ test('one call sets aside at most 64 groups that cannot be relieved', () => {
 
 test('gains of less than a hundredth of what a group bears too much are not worth a copy', () => {
   expect(level(placed({ 1: [10_000, 40], 2: [0, 1], 3: [0, 1] }), [1, 2, 3]).moved.size).toBe(0);
+});
+
+test.each([
+  { groupCount: 4, hot: 2000, percent: 5, isPinned: false },
+  { groupCount: 4, hot: 2000, percent: 20, isPinned: false },
+  { groupCount: 2, hot: 5000, percent: 20, isPinned: false },
+  { groupCount: 4, hot: 2000, percent: 20, isPinned: true },
+])(
+  'beside one hot shard the noise of the others moves nothing: %o',
+  ({ groupCount, hot, percent, isPinned }) => {
+    const random = new Prng(23);
+    const groups = Array.from({ length: groupCount }, (_, at) => at + 1);
+    for (let run = 0; run < 120; run++) {
+      const shards = Array.from({ length: 64 }, (_, at) => ({
+        gid: (at % groupCount) + 1,
+        load: ((at === 0 ? hot : 100) / 100) * (100 - percent + random.below(2 * percent + 1)),
+        mayMove: at > 0 || !isPinned,
+      }));
+      expect(level(shards, groups).moved.size).toBe(0);
+    }
+  },
+);
+
+test('small steps are taken where they are no noise: for idle shards beside a hot one, and where all are warmer', () => {
+  const all = (load: number): number[] => new Array<number>(31).fill(load);
+  const hot = { gid: 1, load: 5000, mayMove: false };
+  expect(level([hot, ...placed({ 1: all(100), 2: [0, ...all(0)] })], [1, 2]).moved.size).toBe(16);
+  expect(level(placed({ 1: all(150), 2: all(80) }), [1, 2]).moved.size).toBe(16);
 });
 
 test('groups that differ by no more than rounding are level: by one for each shard of the heaviest', () => {

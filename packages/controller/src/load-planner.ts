@@ -12,6 +12,11 @@ import { LOAD_MAX } from './loads.ts';
  * cannot be relieved, since one shard is its load, is set aside, and the others are looked at in the same way:
  * that is what keeps hot shards apart while there are groups without any.
  *
+ * A group with one hot shard stays heavy whatever is done, and noise always offers it a step: a shard that is a little
+ * warmer than another just now, or the hot one itself to where the others are a little colder. Such a step gains less
+ * than half of the load that it gives away. It is taken only if it gains a fifth of what the group bears too much, or
+ * of its hottest shard: the latter is for a group whose shards are all warmer, where many small steps add up.
+ *
  * Loads are rounded, which makes equal groups differ by up to one for each shard. So a group is heavy only if it bears
  * more than that above the mean of the others: shards with half an operation a second would be exchanged for ever.
  */
@@ -41,6 +46,8 @@ export const loadLimits = {
 
 /** A step relieves a group of at least this part of what it bears too much. */
 const GAIN_PART = 100;
+/** And one that may be noise, of this part of that or of its hottest shard. */
+const DOUBTFUL_GAIN_PART = 5;
 
 assert(
   loadLimits.begin > loadLimits.end && loadLimits.end > 20,
@@ -91,12 +98,14 @@ interface Bearer {
   count: number;
   /** Those that may move, ascending load. Each moves once. */
   movable: readonly Loaded[];
+  /** The highest load among the others. */
+  fixedLoadMax: number;
 }
 
 function bearersOf({ homes, loads, mayMove, groups }: LoadInput): readonly Bearer[] {
   const bearers = new Map<number, Bearer & { movable: Loaded[] }>();
   for (const gid of [...groups].sort((left, right) => left - right)) {
-    bearers.set(gid, { gid, load: 0, count: 0, movable: [] });
+    bearers.set(gid, { gid, load: 0, count: 0, movable: [], fixedLoadMax: 0 });
   }
   for (const [shard, home] of homes.entries()) {
     const bearer = must(bearers.get(home), 'every shard has a live home when loads are levelled');
@@ -104,6 +113,7 @@ function bearersOf({ homes, loads, mayMove, groups }: LoadInput): readonly Beare
     bearer.load += load;
     bearer.count++;
     if (mayMove[shard] === true) bearer.movable.push({ shard, load });
+    else bearer.fixedLoadMax = Math.max(bearer.fixedLoadMax, load);
   }
   for (const { movable } of bearers.values()) {
     movable.sort((left, right) => left.load - right.load || left.shard - right.shard);
@@ -132,10 +142,12 @@ function bestStep(
   movesLeft: number,
 ): Step | undefined {
   let best: Step | undefined;
+  const hottest = Math.max(donor.fixedLoadMax, donor.movable.at(-1)?.load ?? 0);
   const offer = (receiver: Bearer, give: Loaded, take: Loaded | undefined): void => {
     const shift = give.load - (take?.load ?? 0);
     const relief = Math.min(shift, donor.load - receiver.load - shift);
     if (relief <= 0 || relief * GAIN_PART < excess) return;
+    if (relief * 2 < give.load && relief * DOUBTFUL_GAIN_PART < Math.min(excess, hottest)) return;
     const step = { receiver, give, take, relief };
     const isBetter =
       best === undefined || relief > best.relief || (relief === best.relief && cost(step) < cost(best));
@@ -172,5 +184,6 @@ function hand(from: Bearer, to: Bearer, { shard, load }: Loaded, moved: Map<numb
   from.count--;
   to.load += load;
   to.count++;
+  to.fixedLoadMax = Math.max(to.fixedLoadMax, load);
   moved.set(shard, to.gid);
 }
