@@ -32,7 +32,6 @@ import {
 import { ConfigHistory } from './history.ts';
 import { movesBetween } from './intents.ts';
 import type { PlannedMove } from './planner.ts';
-import { type Replacement, replacementsAhead } from './replacements.ts';
 
 export interface ControllerGroupOptions {
   readonly store: StateStore;
@@ -46,8 +45,6 @@ export interface Preview {
   /** As if it were carried out, but for the number: that of the newest config as it is. */
   readonly answer: ControllerAnswer;
   readonly moves: readonly PlannedMove[];
-  /** All that would then be replaced, and is not yet. */
-  readonly replacements: readonly Replacement[];
   /** The config that it would make; the newest if it changes nothing. */
   readonly after: ClusterConfig;
 }
@@ -139,18 +136,13 @@ export class ControllerGroup {
     try {
       parsed = parseControllerCommand(commandToCold(command));
     } catch (error) {
-      return { answer: unreadable(error), moves: [], replacements: [], after: this.#config };
+      return { answer: unreadable(error), moves: [], after: this.#config };
     }
     const decision = decide(this.#view, parsed);
     const answer = this.#answerOf(decision);
-    if (decision.kind !== 'changed') return { answer, moves: [], replacements: [], after: this.#config };
+    if (decision.kind !== 'changed') return { answer, moves: [], after: this.#config };
     const after = changedConfig(this.#config, decision, { author: '', atMs: this.#lastStamp });
-    return {
-      answer,
-      moves: movesBetween(this.#config, after),
-      replacements: replacementsAhead(after),
-      after,
-    };
+    return { answer, moves: movesBetween(this.#config, after), after };
   }
 
   /** Reads the state from the store: at start, and after a snapshot came in under the prefix. */

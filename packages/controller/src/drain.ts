@@ -2,7 +2,7 @@ import type { StoreId } from '@flotilla/base';
 import type { ClusterConfig, GroupRecord, StoreRecord } from '@flotilla/wire';
 import { type Decision, refused, unchanged } from './decision.ts';
 import { nameOf } from './members.ts';
-import { type Replacement, replacementsAhead } from './replacements.ts';
+import { canDecide, isLost, type Replacement, replacementsAhead, storesOf } from './replacements.ts';
 import { listed, plural } from './words.ts';
 
 /**
@@ -12,7 +12,10 @@ import { listed, plural } from './words.ts';
 export function drain(config: ClusterConfig, storeId: StoreId): Decision {
   const store = config.stores.find((each) => each.storeId === storeId);
   if (store === undefined) return unknownStore(config, storeId);
-  if (store.draining) return unchanged(`store ${storeId} is draining already${leftText(config, storeId)}`);
+  if (store.draining) {
+    const left = leavingText(config, storeId, [], 'it holds nothing any more');
+    return unchanged(`store ${storeId} is draining already${left}`);
+  }
   const stores = marked(config, store, true);
   const stay = stores.filter((each) => !each.draining);
   // Also those that are on their way out of another store: this one may be where they would go.
@@ -23,7 +26,7 @@ export function drain(config: ClusterConfig, storeId: StoreId): Decision {
   return {
     kind: 'changed',
     cause: `drain store ${storeId}`,
-    message: `store ${storeId} drains${leavingText(replacementsAhead(after), storeId)}`,
+    message: `store ${storeId} drains${leavingText(after, storeId, replacementsAhead(after), 'it holds no replica')}`,
     stores,
   };
 }
@@ -81,15 +84,44 @@ function tooFewStores(
   );
 }
 
-/** `: group 1 goes to s4, group 2 goes to s5`. */
-function leavingText(ahead: readonly Replacement[], storeId: StoreId): string {
-  const own = ahead.filter(({ from }) => from === storeId);
-  if (own.length === 0) return ': it holds no replica';
+/** Replacements that an answer names. */
+const NAMED_MAX = 16;
+
+/** `: group 1 goes to s4, group 2 goes to s5`; `none` if the store holds nothing. */
+function leavingText(
+  config: ClusterConfig,
+  storeId: StoreId,
+  ahead: readonly Replacement[],
+  none: string,
+): string {
+  const held = groupsOn(config, [storeId]);
+  if (held.length === 0) return `: ${none}`;
+  const stores = storesOf(config);
+  const going = held.filter((group) => canDecide(stores, group));
+  const lost = lostText(
+    stores,
+    storeId,
+    held.filter((group) => !canDecide(stores, group)),
+  );
+  if (going.length === 0) return lost;
+  const own = ahead.filter(({ from }) => from === storeId).slice(0, NAMED_MAX);
+  if (own.length === 0) return `: ${listed(going.map(nameOf))} still to go${lost}`;
   const parts = own.map(({ gid, to }) => `${nameOf({ gid })} goes to ${to}`);
-  return `: ${listed(parts)}`;
+  const more = going.length > own.length ? ` and ${going.length - own.length} more` : '';
+  return `: ${parts.join(', ')}${more}${lost}`;
 }
 
-function leftText(config: ClusterConfig, storeId: StoreId): string {
-  const left = groupsOn(config, [storeId]);
-  return left.length === 0 ? ': it holds nothing any more' : `: ${listed(left.map(nameOf))} still to go`;
+/** A line of its own: what the store has of such groups may be all that is left of them. */
+function lostText(
+  stores: ReadonlyMap<StoreId, StoreRecord>,
+  storeId: StoreId,
+  groups: readonly GroupRecord[],
+): string {
+  if (groups.length === 0) return '';
+  const hasData = groups.some(({ replicas }) =>
+    replicas.some((place) => place.storeId === storeId && !isLost(stores, place)),
+  );
+  const have = groups.length === 1 ? 'has lost its' : 'have lost their';
+  const keep = hasData ? `: keep the data directory of ${storeId}` : '';
+  return `\n${listed(groups.map(nameOf))} ${have} majority and cannot move${keep}`;
 }

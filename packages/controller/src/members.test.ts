@@ -181,6 +181,38 @@ describe('a store that drains', () => {
     expect(bench.ok({ kind: 'drain', store: 's3' }).message).toContain('it holds nothing any more');
   });
 
+  test('is told where its first replicas go and how many follow, without playing all of it through', () => {
+    const bench = founded(4);
+    bench.join(Object.fromEntries(Array.from({ length: 200 }, (_, at) => [at + 2, 's1 s2 s3'])));
+    expect(bench.ok({ kind: 'drain', store: 's1' }).message).toMatch(/, group 15 goes to s4 and 186 more$/);
+    expect(replacementsAhead(bench.config)).toHaveLength(32);
+  });
+
+  test('is told which replicas are to go, if those of another store come first for long', () => {
+    const bench = founded(5);
+    bench.join(Object.fromEntries(Array.from({ length: 200 }, (_, at) => [at + 2, 's1 s2 s3'])));
+    bench.join({ 300: 's4 s2 s3' });
+    bench.ok({ kind: 'drain', store: 's1' });
+    expect(bench.ok({ kind: 'drain', store: 's4' }).message).toBe('store s4 drains: group 300 still to go');
+  });
+
+  test.each([
+    { when: 'before', drainsFirst: false },
+    { when: 'after', drainsFirst: true },
+  ])('is told of a group that lost its majority $when its replacement was ordered', ({ drainsFirst }) => {
+    const bench = founded(7);
+    bench.join({ 2: 's4 s5 s6' });
+    if (drainsFirst) bench.ok(replace('s6', 's7', 2));
+    for (const id of ['s4', 's5']) bench.ok({ kind: 'registerStore', ...storeRecord(id, 'blank') });
+    const lost = '\ngroup 2 has lost its majority and cannot move';
+    const keep = `${lost}: keep the data directory of s6`;
+    expect(bench.ok({ kind: 'drain', store: 's6' }).message).toBe(`store s6 drains${keep}`);
+    expect(bench.ok({ kind: 'drain', store: 's6' }).message).toBe(`store s6 is draining already${keep}`);
+    expect(replacementsAhead(bench.config)).toEqual([]);
+    // A blank disk has nothing to keep.
+    expect(bench.ok({ kind: 'drain', store: 's4' }).message).toBe(`store s4 drains${lost}`);
+  });
+
   test('does not wait for a store that is down, where others have less than their share', () => {
     const bench = founded(5);
     bench.join({ 2: 's1 s2 s5', 3: 's1 s2 s5', 4: 's2' });

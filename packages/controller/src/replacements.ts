@@ -10,6 +10,9 @@ import type { ClusterConfig, GroupRecord, ReplicaPlace, StoreRecord } from '@flo
 /** New replicas that one store is filled with at a time, for its disk's and its network's sake. */
 const FILLING_PER_STORE_MAX = 2;
 
+/** Rounds of replacements that are foreseen. Each costs a look at all groups, and a drain has hundreds of them. */
+const ROUNDS_AHEAD_MAX = 16;
+
 /** One replica that goes, and the store that gets another one for it. */
 export interface Replacement {
   readonly gid: number;
@@ -21,7 +24,7 @@ type Groups = Pick<ClusterConfig, 'groups' | 'controller'>;
 
 /** The groups with all changes of members that are due and have room; those that became senseless are cancelled. */
 export function orderReplacements(config: ClusterConfig): Groups {
-  const stores = new Map(config.stores.map((store) => [store.storeId, store]));
+  const stores = storesOf(config);
   const isDue = (group: GroupRecord): boolean =>
     group.change === undefined
       ? group.replicas.some((place) => mustGo(stores, place)) && canDecide(stores, group)
@@ -66,22 +69,32 @@ export function replacedIn(group: GroupRecord): GroupRecord {
   return { ...group, replicas: [...stay, change.add], change: undefined };
 }
 
-/** Everything that is going to be replaced, as far as the config of now tells; in the order in which it is due. */
+/** The first that are going to be replaced, as far as the config of now tells; in the order in which it is due. */
 export function replacementsAhead(config: ClusterConfig): readonly Replacement[] {
   const ahead: Replacement[] = [];
-  for (let now = config; ; ) {
+  const stores = storesOf(config);
+  const goesOn = (group: GroupRecord): boolean => group.change !== undefined && canDecide(stores, group);
+  let now = config;
+  for (let round = 0; round < ROUNDS_AHEAD_MAX; round++) {
     const ordered = orderReplacements(now);
-    const open = [ordered.controller, ...ordered.groups].filter((group) => group.change !== undefined);
-    if (open.length === 0) return ahead;
+    const open = [ordered.controller, ...ordered.groups].filter(goesOn);
+    if (open.length === 0) break;
     for (const { gid, replicas, change } of open) {
       const gone = replicas.find((place) => place.raftId === change?.remove);
       if (gone === undefined || change === undefined || change.cancelling) continue;
       ahead.push({ gid, from: gone.storeId, to: change.add.storeId });
     }
-    const end = (group: GroupRecord): GroupRecord =>
-      group.change?.cancelling === true ? { ...group, change: undefined } : replacedIn(group);
+    const end = (group: GroupRecord): GroupRecord => {
+      if (!goesOn(group)) return group;
+      return group.change?.cancelling === true ? { ...group, change: undefined } : replacedIn(group);
+    };
     now = { ...now, controller: end(ordered.controller), groups: ordered.groups.map(end) };
   }
+  return ahead;
+}
+
+export function storesOf(config: ClusterConfig): ReadonlyMap<StoreId, StoreRecord> {
+  return new Map(config.stores.map((store) => [store.storeId, store]));
 }
 
 /** A store that drains gives its replicas away. One with a blank disk has none of those that it had. */
@@ -89,7 +102,7 @@ function mustGo(stores: ReadonlyMap<StoreId, StoreRecord>, place: ReplicaPlace):
   return isLost(stores, place) || stores.get(place.storeId)?.draining === true;
 }
 
-function isLost(stores: ReadonlyMap<StoreId, StoreRecord>, place: ReplicaPlace): boolean {
+export function isLost(stores: ReadonlyMap<StoreId, StoreRecord>, place: ReplicaPlace): boolean {
   return stores.get(place.storeId)?.incarnation !== place.storeIncarnation;
 }
 
@@ -97,7 +110,7 @@ function isLost(stores: ReadonlyMap<StoreId, StoreRecord>, place: ReplicaPlace):
  * False if most of its disks are lost: such a group changes nothing any more, its members included. Its change would
  * wait for ever, and keep others out of the store that it was to fill.
  */
-function canDecide(stores: ReadonlyMap<StoreId, StoreRecord>, { replicas }: GroupRecord): boolean {
+export function canDecide(stores: ReadonlyMap<StoreId, StoreRecord>, { replicas }: GroupRecord): boolean {
   return replicas.filter((place) => !isLost(stores, place)).length * 2 > replicas.length;
 }
 

@@ -237,9 +237,10 @@ export class Changes {
       return;
     }
     const preview = machineOf(replica).preview(command);
-    const { answer, replacements } = preview;
+    const { answer, after } = preview;
     if (answer.ok && isAsked !== undefined) {
-      reply(this.#withReplicas(answer, replacements.filter(isAsked), reports));
+      const ahead = answer.changed ? replacementsAhead(after) : [];
+      reply(this.#withReplicas(answer, ahead.filter(isAsked), reports));
     } else if (answer.ok) this.#withPlan(replica, answer, preview, reports, reply);
     else reply(answer);
   }
