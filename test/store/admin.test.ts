@@ -59,6 +59,36 @@ test('a controller leader that is cut off while it changes something says that t
   bench.until(() => again.value !== undefined, 20_000);
 });
 
+test('a controller leader that is cut off tells old configs, but not which is the newest, nor that one is missing', () => {
+  const bench = new Bench().bootstrap();
+  const leader = controllerLeader(bench);
+  const client = bench.client(leader);
+  const ask = (number: number | undefined) => client.admin('config', number === undefined ? {} : { number });
+  // Long enough to quiesce: nothing tells it then that it is cut off.
+  bench.run(30_000);
+  const newest = leader.node.config.number;
+  bench.hub.policy = {
+    route: (from, to) =>
+      from.startsWith('client') || to.startsWith('client') ? 0.3 : Number.POSITIVE_INFINITY,
+  };
+  const slots = [ask(undefined), ask(newest + 1), ask(newest)];
+  bench.until(() => slots.every((slot) => slot.value !== undefined), 4_000);
+  const again = { ok: false, code: 'no-leader', retry: 'backoff' };
+  expect(slots.map((slot) => slot.value)).toMatchObject([again, again, { ok: true }]);
+});
+
+test('a controller that was idle for long tells its newest config, and that a later one is missing, at first asking', () => {
+  const bench = new Bench().bootstrap();
+  const client = bench.client(controllerLeader(bench));
+  const replies = [{}, { number: 1_000 }].map((params) => {
+    bench.run(30_000);
+    const slot = client.admin('config', params);
+    bench.until(() => slot.value !== undefined, 100);
+    return slot.value;
+  });
+  expect(replies).toMatchObject([{ ok: true }, { ok: false, code: 'no-such-config', retry: 'never' }]);
+});
+
 test('an answer of another store that cannot be read is an answer all the same', () => {
   const bench = new Bench().bootstrap();
   const leader = controllerLeader(bench);

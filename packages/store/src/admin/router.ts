@@ -17,7 +17,7 @@ import {
 import type { Forwarding } from '../forwarding.ts';
 import type { Health } from '../health.ts';
 import { Changes, type InternalCommand } from './changes.ts';
-import { configReply, configsReply } from './configs.ts';
+import { configRead, configReply, configsReply, leaderInDoubt } from './configs.ts';
 import type { LoadMeter } from './load-meter.ts';
 import type { MoveWatch } from './move-watch.ts';
 import { listMoves, type MovesSeen, makeMovesPage } from './moves-page.ts';
@@ -198,14 +198,17 @@ export class AdminRouter {
       this.#relay.passOn(0, { ...request, author } as unknown as ColdValue, hops, reply);
       return;
     }
-    let answer: AdminReply = failure(
-      'no-leader',
-      'the controller group changes its leader: try again',
-      'backoff',
-    );
+    const machine = replica.machine as ControllerGroup;
+    if (
+      request.method === 'config' &&
+      (request.params.number ?? Number.POSITIVE_INFINITY) > machine.config.number
+    ) {
+      this.#options.host.read(replica, configRead(replica, request.params, this.#options.now(), reply));
+      return;
+    }
+    let answer = leaderInDoubt();
     // What is stored may prove damaged: then this replica stops, and nothing else.
     this.#options.host.attempt(replica, () => {
-      const machine = replica.machine as ControllerGroup;
       const { method, params } = request;
       answer = method === 'config' ? configReply(machine, params) : configsReply(machine, params);
     });
