@@ -215,3 +215,21 @@ test('a group stays as long as an intent names it as the target of what is to be
   expect(bench.config.cause).toMatch(/^cancelled move 4 of shard \d+; group 3 dismantled$/);
   expect(bench.config.groups).toHaveLength(2);
 });
+
+test('a leave names the paused moves that hold it up, also when it is repeated, and no others', () => {
+  const bench = serving(12, 1, 2);
+  const moveId = bench.ok(joinCommand({ 3: 's1 s2 s3' })).configNumber;
+  bench.ok({ kind: 'pause', moveId, shard: undefined });
+  const line = `move ${moveId} of shards 0-1 is paused and holds this up: flotilla resume ${moveId}`;
+  expect(bench.ok(leave(1)).message.split('\n').at(-1)).toBe(line);
+  expect(bench.ok(leave(1)).message).toBe(`group 1 is leaving already; see flotilla moves\n${line}`);
+  bench.ok({ kind: 'resume', moveId, shard: undefined });
+  expect(bench.ok(leave(1)).message).not.toContain('paused');
+});
+
+test('a paused move that a leave cancels does not hold it up', () => {
+  const bench = serving(12, 1, 2);
+  const moveId = bench.ok(joinCommand({ 3: 's1 s2 s3' })).configNumber;
+  bench.ok({ kind: 'pause', moveId, shard: undefined });
+  expect(bench.ok(leave(3)).message).not.toContain('paused');
+});

@@ -1,9 +1,9 @@
-import type { ClusterConfig } from '@flotilla/wire';
+import { type ClusterConfig, MovePhase, type ShardRecord } from '@flotilla/wire';
 import { arrange, arrangedText } from './arrange.ts';
 import { type Decision, type Refused, refused, unchanged } from './decision.ts';
 import { dismantle } from './dismantle.ts';
 import { controllerLimits } from './format.ts';
-import { groupWords, listed } from './words.ts';
+import { groupWords, listed, moveWords } from './words.ts';
 
 /**
  * Groups that leave give their shards to the others, and end when the last one has gone. All groups of one leave
@@ -16,9 +16,8 @@ export function leave(config: ClusterConfig, wanted: readonly number[]): Decisio
   const leaving = new Set(config.groups.filter((group) => group.leaving).map((group) => group.gid));
   const fresh = gids.filter((gid) => !leaving.has(gid));
   if (fresh.length === 0) {
-    return unchanged(
-      `${groupWords(gids)} ${gids.length === 1 ? 'is' : 'are'} leaving already; see flotilla moves`,
-    );
+    const already = `${groupWords(gids)} ${gids.length === 1 ? 'is' : 'are'} leaving already; see flotilla moves`;
+    return unchanged([already, ...pausedText(config.shards, gids)].join('\n'));
   }
   const marked = config.groups.map((group) =>
     fresh.includes(group.gid) ? { ...group, leaving: true } : group,
@@ -40,6 +39,7 @@ export function leave(config: ClusterConfig, wanted: readonly number[]): Decisio
   ];
   if (later.length > 0)
     lines.push(`${groupWords(later)} ${later.length === 1 ? 'goes' : 'go'} with the last shard`);
+  lines.push(...pausedText(shards, gids));
   return {
     kind: 'changed',
     cause: `leave ${listed(fresh)}${note}`,
@@ -47,6 +47,24 @@ export function leave(config: ClusterConfig, wanted: readonly number[]): Decisio
     groups,
     shards,
   };
+}
+
+/** Paused moves that an answer names, the oldest first. */
+const PAUSED_NAMED_MAX = 8;
+
+/** A paused move that still serves the plan stays paused, and its source stays with it. A cancelled one does not wait. */
+function pausedText(shards: readonly ShardRecord[], gids: readonly number[]): readonly string[] {
+  const byMove = new Map<number, number[]>();
+  for (const [shard, { owner, intent }] of shards.entries()) {
+    if (intent?.phase !== MovePhase.moving || !intent.paused || !gids.includes(owner)) continue;
+    const held = byMove.get(intent.moveId) ?? [];
+    held.push(shard);
+    byMove.set(intent.moveId, held);
+  }
+  return [...byMove]
+    .sort(([left], [right]) => left - right)
+    .slice(0, PAUSED_NAMED_MAX)
+    .map(([id, held]) => `${moveWords(id, held)} is paused and holds this up: flotilla resume ${id}`);
 }
 
 function misfit(config: ClusterConfig, gids: readonly number[]): Refused | undefined {
