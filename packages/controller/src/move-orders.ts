@@ -1,7 +1,8 @@
 import { type ClusterConfig, type MoveIntent, MovePhase, type ShardRecord } from '@flotilla/wire';
 import type { MoveOrderCommand } from './command.ts';
 import { type Decision, type Refused, refused, unchanged } from './decision.ts';
-import { listed, moveWords, plural, ranges } from './words.ts';
+import { homeOf } from './intents.ts';
+import { groupWords, listed, moveWords, plural, ranges } from './words.ts';
 
 /**
  * What people may tell an open move: to stop, to wait, to go on. An order names all open moves that one config
@@ -27,7 +28,7 @@ export function order(config: ClusterConfig, command: MoveOrderCommand): Decisio
   return {
     kind: 'changed',
     cause: `${command.kind} ${moveWords(moveId, changed)}`,
-    message: message(config, command, changed),
+    message: message(config, command, changed) + missedText(config, command),
     shards,
   };
 }
@@ -63,6 +64,32 @@ function message(
   const anew =
     homeless === 0 ? '' : `; ${plural(homeless, 'shard')} that nobody serves yet will be assigned anew`;
   return `${moves} is being cancelled: what is not past its cut-over stays where it is${anew}`;
+}
+
+/**
+ * A shard that a join or leave turned round keeps the id of its old move, and gets a new one when that has ended: an
+ * order to the join misses it. A config does not tell who redirected what, so all that goes to the same groups is named.
+ */
+function missedText({ shards }: ClusterConfig, { kind, moveId, shard }: MoveOrderCommand): string {
+  if (kind === 'resume' || shard !== undefined) return '';
+  const targets = new Set(shards.flatMap(({ intent }) => (intent?.moveId === moveId ? [intent.target] : [])));
+  const missed = shards.flatMap((record, at) => {
+    const { owner, intent } = record;
+    const home = homeOf(record);
+    if (intent === undefined || intent.moveId === moveId || home === owner || !targets.has(home)) return [];
+    // A pause does not hold back a cancel, nor the move after it.
+    return intent.paused && intent.phase === MovePhase.moving ? [] : [{ at, home, id: intent.moveId }];
+  });
+  if (missed.length === 0) return '';
+  const distinct = (numbers: readonly number[]): readonly number[] =>
+    [...new Set(numbers)].sort((a, b) => a - b);
+  const ids = distinct(missed.map(({ id }) => id));
+  const [noun, verb] = missed.length === 1 ? ['shard', 'goes'] : ['shards', 'go'];
+  return (
+    `\n${noun} ${ranges(missed.map(({ at }) => at))} ${verb} to ${groupWords(distinct(missed.map(({ home }) => home)))} ` +
+    `all the same, by ${ids.length === 1 ? 'move' : 'moves'} ${listed(ids)}: a shard that was redirected has another ` +
+    'move id; see flotilla moves'
+  );
 }
 
 function unknownMove(config: ClusterConfig, { kind, moveId, shard }: MoveOrderCommand): Refused {

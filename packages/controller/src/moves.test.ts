@@ -349,3 +349,22 @@ test('the policy changes in what is named, within its bounds, and a repeat chang
   ];
   for (const parts of bad) expect(refusedBy(bench, () => bench.run(policy(parts))).code).toBe('bad-request');
 });
+
+test.each(['cancel', 'pause'] as const)(
+  '%s of a join tells of the shards that it redirected, which go on',
+  (kind) => {
+    const bench = new ControllerBench();
+    bench.found(64, 3);
+    bench.join({ 1: 's1', 2: 's2' });
+    bench.doneAll();
+    const first = bench.ok(joinCommand({ 3: 's3' })).configNumber;
+    const moveId = bench.ok(joinCommand({ 4: 's3' })).configNumber;
+    const [one] = bench.open().filter((move) => move.moveId === moveId);
+    const single = bench.group.preview({ kind, moveId, shard: one?.shard }).answer;
+    expect(single.message).not.toContain('all the same');
+    expect(bench.ok({ kind, moveId, shard: undefined }).message.split('\n')[1]).toBe(
+      `shards 0-4 go to group 4 all the same, by move ${first}: a shard that was redirected has another move id; ` +
+        'see flotilla moves',
+    );
+  },
+);
