@@ -12,6 +12,9 @@ import { homeOf } from './intents.ts';
  * largest ones of today. Then exactly the homeless shards and what is above a group's size have to change.
  * Among these plans the copying is kept small, without a proof that it is least: who can go back to its owner
  * goes back, and a copy that is under way is turned round only where nothing else could go.
+ *
+ * While moves are open, the fewest changes of home are not the fewest copies: a group may go on giving its own shards
+ * away and be sent others (join 3, and at once leave 1 of 2 groups: 43 copies of 64 shards, where 32 would do).
  */
 
 export interface PlanShard {
