@@ -175,6 +175,7 @@ class LmdbStateFile implements StateFile {
 
   /** Inside a transaction that is held open over turns. The tables stay in front of it until it is durable. */
   *#write(writes: readonly TableWrite[]): Generator<number> {
+    this.#tails.begin();
     const slice = new Slice(stateSliceMs);
     const restsUntil = performance.now() + stateRestsMsMax;
     for (const { table, ahead, isUrgent } of writes) {
@@ -226,6 +227,7 @@ class LmdbStateFile implements StateFile {
 
   /** Inside a transaction of its own. No cursor stays open while the event loop has its turn. */
   *#releaseSlice(): Generator<number> {
+    this.#tails.begin();
     const slice = new Slice(stateSliceMs);
     const restsUntil = performance.now() + stateRestsMsMax;
     for (let left = storageTuning.releaseKeysMax; left > 0; ) {

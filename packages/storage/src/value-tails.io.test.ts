@@ -7,6 +7,7 @@ import { LmdbEnvironment } from './lmdb-environment.ts';
 import { type TemporaryDirectory, temporaryDirectory } from './lmdb-harness.ts';
 import { LmdbStateStore } from './lmdb-state-store.ts';
 import { openStoppedState } from './stopped-directory.ts';
+import { ValueTails } from './value-tails.ts';
 
 /** The header of a page, and the checksum. */
 const OVERHEAD_BYTES = 28;
@@ -111,6 +112,20 @@ test('a tail goes with its value, also in a store that has written none since it
   expect(tailCount()).toBe(1);
   await reopen();
   expectToHold(store, values);
+});
+
+test('once the last tail has gone, writes do not look for tails any more', async () => {
+  const table = environment.fleetingTable('tails');
+  const tails = new ValueTails(table, page);
+  const removals = vi.spyOn(table, 'remove');
+  for (const length of [page, 10, 10]) {
+    await environment.transaction(function* () {
+      tails.begin();
+      tails.cut(keyOf(0), bytesOf(length));
+      yield 0;
+    });
+  }
+  expect(removals).toHaveBeenCalledOnce();
 });
 
 test('the tails of a released range are removed with it', async () => {

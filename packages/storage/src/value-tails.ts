@@ -18,13 +18,18 @@ export class ValueTails {
   readonly #table: LmdbTable;
   readonly #pageBytes: number;
   readonly #joined = new Scratch();
-  /** Undefined until the first write asks. A store that never had a tail pays nothing for them. */
+  /** Undefined until a write of the transaction asks. A store without tails pays nothing for them. */
   #isUsed: boolean | undefined;
 
   /** `table`: a fleeting one. */
   constructor(table: LmdbTable, pageBytes: number) {
     this.#table = table;
     this.#pageBytes = pageBytes;
+  }
+
+  /** A transaction begins: the last one may have removed the last tail. */
+  begin(): void {
+    this.#isUsed = undefined;
   }
 
   /** Inside a transaction: stores the tail of the value in place of any former one, and returns the head, as a view. */
