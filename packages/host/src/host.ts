@@ -83,7 +83,8 @@ export class Host {
       onDown: (storeId) => this.#peerDown(storeId),
       onBulkDown: (storeId) => this.#bulkDown(storeId),
       onFrame: (storeId, lane, kind, body) => {
-        if (this.#stopped || this.#parts.troubles.some((trouble) => trouble.take(storeId, kind))) return;
+        if (this.#stopped) return;
+        for (const trouble of this.#parts.troubles) if (trouble.take(storeId, kind)) return;
         if (kind === FrameKind.draining) this.#parts.handAway.noteDraining(storeId);
         else if (this.#parts.mail.take({ storeId, lane, kind, body })) this.#wake();
       },
