@@ -15,7 +15,8 @@ import { LOAD_MAX } from './loads.ts';
  * A group with one hot shard stays heavy whatever is done, and noise always offers it a step: a shard that is a little
  * warmer than another just now, or the hot one itself to where the others are a little colder. Such a step gains less
  * than half of the load that it gives away. It is taken only if it gains a fifth of what the group bears too much, or
- * of its hottest shard: the latter is for a group whose shards are all warmer, where many small steps add up.
+ * of its hottest shard: the latter is for a group whose shards are all warmer, where many small steps add up. Beside
+ * a hot shard such steps cannot be told from noise, and are left undone.
  *
  * Loads are rounded, which makes equal groups differ by up to one for each shard. So a group is heavy only if it bears
  * more than that above the mean of the others: shards with half an operation a second would be exchanged for ever.
