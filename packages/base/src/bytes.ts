@@ -155,3 +155,8 @@ export function hexDecode(text: string): Uint8Array | undefined {
   for (let at = 0; at < bytes.length; at++) bytes[at] = Number.parseInt(text.slice(at * 2, at * 2 + 2), 16);
   return bytes;
 }
+
+/** The same memory as a plain array. The `slice` of Node's `Buffer` shares memory, and whoever keeps a part relies on a copy. */
+export function plainBytes(bytes: Uint8Array): Uint8Array {
+  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}

@@ -7,6 +7,7 @@ export {
   equalBytes,
   hexDecode,
   hexEncode,
+  plainBytes,
   prefixEnd,
   startsWithBytes,
   utf8Decode,

@@ -172,11 +172,3 @@ const fixedOptions = {
   // failed commit would end the process as an unhandled rejection instead of being answered.
   eventTurnBatching: false,
 } as const;
-
-/**
- * LMDB hands out buffers of Node, whose `slice` does not copy. Whatever leaves this package is a plain byte
- * array over the same bytes.
- */
-export function plain(bytes: Uint8Array): Uint8Array {
-  return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-}

@@ -6,12 +6,13 @@ import {
   groupNameText,
   type HardState,
   must,
+  plainBytes,
 } from '@flotilla/base';
 import type { Hasher, LogStore, LogWrite, ReplicaRecord, TimerId, Timers } from '@flotilla/ports';
 import { Arena } from './arena.ts';
 import type { GroupMap } from './group-map.ts';
 import { logLimits, storageTuning } from './limits.ts';
-import { type LmdbEnvironment, type LmdbTable, plain } from './lmdb-environment.ts';
+import type { LmdbEnvironment, LmdbTable } from './lmdb-environment.ts';
 import { LmdbLogGroup, type LogPlan } from './lmdb-log-group.ts';
 import { guardRead } from './lmdb-range.ts';
 import { LmdbWriter } from './lmdb-writer.ts';
@@ -275,7 +276,7 @@ export class LmdbLogStore implements LogStore {
         { group: log.text, first },
       );
     }
-    return decodeRun(this.#hasher, key, plain(bytes)).entries;
+    return decodeRun(this.#hasher, key, plainBytes(bytes)).entries;
   }
 
   /** Inside a transaction. */

@@ -10,9 +10,9 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { CorruptionError, EMPTY_BYTES, equalBytes, FlotillaError } from '@flotilla/base';
+import { CorruptionError, EMPTY_BYTES, equalBytes, FlotillaError, plainBytes } from '@flotilla/base';
 import * as lmdb from 'lmdb';
-import { fleeting, type LmdbTable, mapBytes, plain, tableOptions } from './lmdb-environment.ts';
+import { fleeting, type LmdbTable, mapBytes, tableOptions } from './lmdb-environment.ts';
 import { storedRange } from './lmdb-range.ts';
 
 /** A database begins with two pages that name their format here. */
@@ -97,8 +97,8 @@ export class LmdbReader {
     let last: Uint8Array = EMPTY_BYTES;
     try {
       for (const pair of storedRange(table, from, to, reverse)) {
-        last = plain(pair.key);
-        yield { key: last, value: plain(pair.value) };
+        last = plainBytes(pair.key);
+        yield { key: last, value: plainBytes(pair.value) };
       }
       // Damaged pages can end a walk without a word; seen from the other end there is more then.
       for (const { key } of storedRange(table, from, to, !reverse)) {

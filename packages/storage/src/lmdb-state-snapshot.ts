@@ -1,8 +1,9 @@
+import { plainBytes } from '@flotilla/base';
 import type { Hasher, StateSnapshot, TimerId, Timers } from '@flotilla/ports';
 import { commitNote } from './commit-record.ts';
 import { type KeyRange, outside } from './key-ranges.ts';
 import { storageTuning } from './limits.ts';
-import { type LmdbEnvironment, type LmdbTable, type LmdbTransaction, plain } from './lmdb-environment.ts';
+import type { LmdbEnvironment, LmdbTable, LmdbTransaction } from './lmdb-environment.ts';
 import { soundRange, type Visit } from './lmdb-range.ts';
 import { decodeAhead, decodeState } from './state-format.ts';
 import type { ValueTails } from './value-tails.ts';
@@ -109,7 +110,7 @@ export class LmdbStateSnapshot implements StateSnapshot {
       soundRange(this.#table, begin, end, reverse, transaction),
     );
     for (const pair of pairs) {
-      const key = plain(pair.key);
+      const key = plainBytes(pair.key);
       const stored = this.#tails.join(key, pair.value, transaction);
       if (!visit(key, decodeState(this.#hasher, key, stored))) return;
     }

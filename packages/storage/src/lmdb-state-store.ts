@@ -1,9 +1,9 @@
-import { Scratch } from '@flotilla/base';
+import { plainBytes, Scratch } from '@flotilla/base';
 import type { Hasher, StateSnapshot, Timers } from '@flotilla/ports';
 import { commitNote } from './commit-record.ts';
 import { type KeyRange, KeyRanges } from './key-ranges.ts';
 import { checkpointLimits, stateRestMs, stateRestsMsMax, stateSliceMs, storageTuning } from './limits.ts';
-import { type LmdbEnvironment, type LmdbTable, plain } from './lmdb-environment.ts';
+import type { LmdbEnvironment, LmdbTable } from './lmdb-environment.ts';
 import { readShared, soundRange, storedKeys } from './lmdb-range.ts';
 import { LmdbStateSnapshot } from './lmdb-state-snapshot.ts';
 import { LmdbWriter, type WriterWork } from './lmdb-writer.ts';
@@ -105,7 +105,7 @@ class LmdbStateFile implements StateFile {
 
   walk(...[from, to, reverse, visit]: Parameters<StateFile['walk']>): void {
     for (const pair of soundRange(this.#table, from, to, reverse)) {
-      const key = plain(pair.key);
+      const key = plainBytes(pair.key);
       if (!visit(key, () => this.#decode(key, pair.value))) return;
     }
   }

@@ -5,10 +5,11 @@ import {
   type GroupName,
   groupNameText,
   must,
+  plainBytes,
 } from '@flotilla/base';
 import type { Hasher, ReplicaRecord } from '@flotilla/ports';
 import { GroupMap } from './group-map.ts';
-import { type LmdbTable, plain } from './lmdb-environment.ts';
+import type { LmdbTable } from './lmdb-environment.ts';
 import { LmdbLogGroup } from './lmdb-log-group.ts';
 import { guardRead, guardWalk } from './lmdb-range.ts';
 import {
@@ -78,7 +79,7 @@ export function recoverLogs(
   for (const { key, value } of wholeTable(tables.runs, 'entries', RUN_KEY_BYTES)) {
     const group = groupFor(groups, groupOfKey(key), 'entries');
     const { epoch, first } = positionOfRunKey(key);
-    const run = attempt(() => decodeRun(hasher, key, plain(value)));
+    const run = attempt(() => decodeRun(hasher, key, plainBytes(value)));
     // Also among what nobody needs any more: a changed key may have brought it there.
     if (run instanceof CorruptionError) noteStray(tables.runs, value);
     if (group.damage !== undefined) {

@@ -1,10 +1,10 @@
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
-import { DecodeError } from '@flotilla/base';
+import { DecodeError, plainBytes } from '@flotilla/base';
 import type { Compressor } from '@flotilla/ports';
 
 export class ZstdCompressor implements Compressor {
   compress(bytes: Uint8Array, level: number): Uint8Array {
-    return plain(zstdCompressSync(bytes, { params: { [constants.ZSTD_c_compressionLevel]: level } }));
+    return plainBytes(zstdCompressSync(bytes, { params: { [constants.ZSTD_c_compressionLevel]: level } }));
   }
 
   decompress(bytes: Uint8Array, rawLength: number): Uint8Array {
@@ -18,7 +18,7 @@ export class ZstdCompressor implements Compressor {
         { cause },
       );
     }
-    return checkLength(plain(raw), rawLength);
+    return checkLength(plainBytes(raw), rawLength);
   }
 }
 
@@ -52,11 +52,6 @@ export class RunLengthCompressor implements Compressor {
     }
     return checkLength(raw.subarray(0, end), rawLength);
   }
-}
-
-/** The `slice` of a Buffer shares memory, and whoever keeps a few bytes of a frame relies on a copy. */
-function plain(buffer: Uint8Array): Uint8Array {
-  return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.length);
 }
 
 function checkLength(raw: Uint8Array, rawLength: number): Uint8Array {

@@ -1,4 +1,4 @@
-import { DecodeError, FlotillaError } from '@flotilla/base';
+import { DecodeError, FlotillaError, plainBytes } from '@flotilla/base';
 import type { ColdCodec, ColdValue } from '@flotilla/ports';
 import { Packr, Unpackr } from 'msgpackr';
 import { emptyObject, toPlain } from './cold-value.ts';
@@ -28,7 +28,7 @@ export class MsgpackColdCodec implements ColdCodec {
     let decoded: unknown;
     try {
       // Its own view, because the library attaches a property to what it reads.
-      decoded = this.#unpackr.unpack(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength));
+      decoded = this.#unpackr.unpack(plainBytes(bytes));
     } catch (cause) {
       if (cause instanceof FlotillaError) throw cause;
       throw new DecodeError(`a cold message cannot be decoded: ${(cause as Error).message}`, {}, { cause });

@@ -1,5 +1,5 @@
 import type { Socket as NetSocket } from 'node:net';
-import { assert, type StoreId } from '@flotilla/base';
+import { assert, plainBytes, type StoreId } from '@flotilla/base';
 import type { Socket, SocketHandler, Standing } from '@flotilla/ports';
 import type { WebSocket } from 'ws';
 import { Intake, type IntakeRules } from './intake.ts';
@@ -160,8 +160,7 @@ export class WsSocket implements Socket {
       this.#close(NO_TEXT, 'only binary messages are spoken here');
       return;
     }
-    // A plain array: Buffer's `slice` shares memory where Uint8Array's copies, and the readers rely on a copy.
-    this.#handler?.onMessage(new Uint8Array(data.buffer, data.byteOffset, data.byteLength));
+    this.#handler?.onMessage(plainBytes(data));
   }
 
   #closed(code: number, text: string): void {
