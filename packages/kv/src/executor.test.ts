@@ -3,7 +3,6 @@ import { type Command, Flag, limits, Op, ReadKind, type Result, Status } from '@
 import { describe, expect, test } from 'vitest';
 import { Kind } from './keys.ts';
 import { recordExpiresAt } from './record-table.ts';
-import { LateStore } from './testing/memory-store.ts';
 import { bytes, command, PREFIX, Rig, sessionOf } from './testing/rig.ts';
 
 function textOf(result: Result): string {
@@ -283,16 +282,6 @@ describe('range deletes', () => {
       count: 0,
       next: EMPTY_BYTES,
     });
-  });
-
-  test('from one key again and again do not walk over what those before them removed', () => {
-    const store = new LateStore();
-    const rig = Rig.serving([0], { store });
-    for (let at = 100; at < 400; at++) rig.put(`k${at}`, 'x');
-    for (let left = 30; left > 0; left--) {
-      expect(rig.run(range('', '', { flags: Flag.ttl, ttl: 10 }))).toMatchObject({ count: 10 });
-    }
-    expect(store.walkedOver).toBeLessThanOrEqual(300);
   });
 
   test('and reads find what was put among the keys that others removed', () => {

@@ -134,7 +134,7 @@ export class Executor {
   #deleteRange(shard: Shard, command: Command, now: number): void {
     const countMax = rangeDeleteKeys(command);
     const head = shard.recordHead;
-    const from = shard.bareRecords.skip(keyUnder(head, command.key));
+    const from = keyUnder(head, command.key);
     const to = command.value.length === 0 ? headEnd(head) : keyUnder(head, command.value);
     const names: Uint8Array[] = [];
     let live = 0;
@@ -156,7 +156,6 @@ export class Executor {
         this.#records.find(shard, name, now);
         this.#records.remove();
       }
-      shard.bareRecords.note(from, next.length === 0 ? to : keyUnder(head, next));
     }
     this.work += bytes;
     const extra = new Uint8Array(6 + next.length);

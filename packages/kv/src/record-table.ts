@@ -205,7 +205,6 @@ export class RecordTable {
     const oldExpiresAt = this.#stored === undefined ? 0 : this.#storedExpiresAt;
     const valueBytes = stored.length - HASH_BYTES - valueAt(stored);
     if (this.#stored === undefined) {
-      shard.bareRecords.fill(this.#fullKey);
       shard.recordCount++;
       shard.recordBytes += key.length + valueBytes;
     } else {

@@ -62,7 +62,7 @@ function answerGet(records: RecordTable, shard: Shard, read: Read, now: number, 
  */
 function answerScan(store: StateStore, shard: Shard, read: Read, now: number, out: Writer): void {
   const head = shard.recordHead;
-  const from = shard.bareRecords.skip(keyUnder(head, read.key));
+  const from = keyUnder(head, read.key);
   const to = read.hasEnd ? keyUnder(head, read.to) : headEnd(head);
   // 0 means that the caller has no limit of its own.
   const countMax = read.limit === 0 ? limits.scanPageRecords : Math.min(read.limit, limits.scanPageRecords);

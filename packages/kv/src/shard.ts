@@ -1,5 +1,4 @@
 import { assert, compareBytes } from '@flotilla/base';
-import { BareRange } from './bare-range.ts';
 import { DigestSum } from './digest.ts';
 import { GroupKind, type KeySpace, Kind } from './keys.ts';
 
@@ -60,7 +59,6 @@ export class Shard {
   openExport: OpenExport | undefined = undefined;
   staging: Staging | undefined = undefined;
 
-  readonly bareRecords: BareRange = new BareRange();
   /**
    * Not later than the first time at which something is due, so that nobody looks for it before. A memory of this
    * replica, not replicated.

@@ -67,11 +67,8 @@ export interface CheckpointLimits extends TransactionLimits {
   readonly savedBytesMin: number;
   /** … gathers for another pace if so much was put in the last one. */
   readonly busyBytesMin: number;
-  /** But not with so many deletions: scans walk over them until their checkpoint. */
+  /** But not with so many deletions: the first scan to meet them walks over all of them. */
   readonly deletionsMax: number;
-  /** What a checkpoint costs, in steps of scans over deletions. Once those have cost as much, it does not wait for its pace. */
-  readonly passesPerCheckpoint: number;
-  readonly passesPerKey: number;
   /** Of all keys and values that were put, also where one replaced another: a crash applies them again. */
   readonly writtenBytesMax: number;
   /** So much of filled ranges is written ahead of its checkpoint, in a sync that is too short to hold up the log. */
@@ -93,8 +90,6 @@ export const checkpointLimits: CheckpointLimits = {
   savedBytesMin: mebibyte,
   busyBytesMin: 4 * mebibyte,
   deletionsMax: 4_096,
-  passesPerCheckpoint: 65_536,
-  passesPerKey: 16,
   bytesMax: 28 * mebibyte,
   putsMax: 114_688,
   writtenBytesMax: 64 * mebibyte,
@@ -110,6 +105,15 @@ export const recordCacheLimits: {
   bytesMax: 32 * mebibyte,
   keysMax: 131_072,
   valueBytesMax: 8_192,
+};
+
+/**
+ * A scan asks at each `strideKeys`th deletion in a row whether it may leap: that costs about as much as so many steps. With
+ * `rangesMax` bare ranges all are forgotten.
+ */
+export const bareRangeLimits: { readonly strideKeys: number; readonly rangesMax: number } = {
+  strideKeys: 8,
+  rangesMax: 4_096,
 };
 
 /** With less free space than this, the log gets no written room ahead: the space is worth more than the speed. */

@@ -332,26 +332,6 @@ test.each<[string, (store: LmdbStateStore) => void]>([
   await store.close();
 });
 
-test('deletions that scans walk over again and again do not wait for the pace', async () => {
-  const store = openVirtual(new VirtualTime());
-  await new Promise((resolve) => store.commit(resolve));
-  const count = 1_024;
-  for (let at = 0; at < count; at++) store.delete(Uint8Array.of(7, at >> 8, at & 255));
-  const scanAndCommit = (): void => {
-    store.scan(Uint8Array.of(7), Uint8Array.of(8), () => true);
-    store.commit(() => {});
-  };
-  const { passesPerCheckpoint, passesPerKey } = checkpointLimits;
-  for (let scans = 1; scans < passesPerCheckpoint / count + passesPerKey; scans++) scanAndCommit();
-  expect(store.isGathering).toBe(true);
-  scanAndCommit();
-  expect(store.isGathering).toBe(false);
-  await until(() => store.isGathering);
-  scanAndCommit();
-  expect(store.isGathering).toBe(true);
-  await store.close();
-});
-
 test('many small released ranges go in one transaction', async () => {
   const timers = new VirtualTime();
   const store = openVirtual(timers);

@@ -150,7 +150,6 @@ const rows: readonly Row[] = [
         this.#records.find(shard, name, now);
         this.#records.remove();
       }
-      shard.bareRecords.note(from, next.length === 0 ? to : keyUnder(head, next));
 `,
       '',
     ),

@@ -1,6 +1,6 @@
-import { hexEncode, Prng } from '@flotilla/base';
-import { expect, test } from 'vitest';
-import { keyBytesMax } from '../limits.ts';
+import { compareBytes, hexEncode, Prng } from '@flotilla/base';
+import { beforeEach, describe, expect, test } from 'vitest';
+import { bareRangeLimits, keyBytesMax } from '../limits.ts';
 import { TableCursor } from './table-cursor.ts';
 import { type Stored, TableStack } from './table-stack.ts';
 
@@ -20,7 +20,11 @@ function walked(cursor: TableCursor): [string, string][] {
   return seen;
 }
 
-/** `stored`: what lies behind the tables in that range, in that direction. */
+function isIn(key: Uint8Array, from: Uint8Array, to: Uint8Array | undefined): boolean {
+  return compareBytes(from, key) <= 0 && (to === undefined || compareBytes(key, to) < 0);
+}
+
+/** `stored`: what lies behind the tables, in that direction. */
 function scanned(
   stack: TableStack,
   from: Uint8Array,
@@ -29,8 +33,8 @@ function scanned(
   stored: readonly (readonly [Uint8Array, Uint8Array])[] = [],
 ): [string, string][] {
   const seen: [string, string][] = [];
-  const walk: Stored['walk'] = (_from, _to, _reverse, visit) =>
-    stored.every(([key, value]) => visit(key, () => value));
+  const walk: Stored['walk'] = (low, high, _reverse, visit) =>
+    stored.every(([key, value]) => !isIn(key, low, high) || visit(key, () => value));
   stack.scan({ walk }, from, to, (key, value) => seen.push([hexEncode(key), shown(value)]) > 0, { reverse });
   return seen;
 }
@@ -73,6 +77,16 @@ class Twin {
     this.#stack.write(key, value);
     for (const writes of [this.#open, this.#all]) writes.set(hexEncode(key), shown(value));
     value?.fill(1);
+  }
+
+  /** Long rows of deletions are what scans leap over. */
+  deleteRange(): void {
+    const [from, to] = [hexEncode(this.#key()), hexEncode(this.#key())];
+    for (const key of this.#all.keys()) {
+      if (key < from || key >= to) continue;
+      this.#stack.write(Buffer.from(key, 'hex'), undefined);
+      for (const writes of [this.#open, this.#all]) writes.set(key, DELETED);
+    }
   }
 
   commit(): void {
@@ -120,17 +134,103 @@ class Twin {
   }
 }
 
+function takeSteps(random: Prng, weights: Partial<Record<keyof Twin, number>>, count: number): void {
+  const twin = new Twin(random);
+  const steps = Object.entries(weights).flatMap(([step, weight]) => Array(weight).fill(step));
+  for (let left = count; left > 0; left--) twin[steps[random.below(steps.length)] as keyof Twin]();
+}
+
 test.each([1, 2, 3, 4])(
   'reads see the newest writes, and checkpoints whole transactions only (seed %i)',
   (seed) => {
-    const random = new Prng(seed);
-    const twin = new Twin(random);
-    const weights = { write: 40 * seed, get: 40, scan: 2, commit: 6, seal: 1, retire: 2 } as const;
-    const steps = Object.entries(weights).flatMap(([step, weight]) => Array(weight).fill(step));
-    for (let left = 10_000; left > 0; left--)
-      twin[steps[random.below(steps.length)] as keyof typeof weights]();
+    const weights = { write: 40 * seed, get: 40, scan: 2, commit: 6, seal: 1, retire: 2 };
+    takeSteps(new Prng(seed), weights, 10_000);
   },
 );
+
+test.each([1, 2, 3, 4])('scans find what is put among deletions that they leap over (seed %i)', (seed) => {
+  const weights = { write: 40, deleteRange: 4, scan: 4 * seed, commit: 6, seal: 1, retire: 1 };
+  takeSteps(new Prng(seed), weights, 3_000);
+});
+
+describe.each([false, true])('scans over deleted keys (backwards: %s)', (reverse) => {
+  const COUNT = 2_000;
+  const LEAP_STEPS = 4 * bareRangeLimits.strideKeys;
+  let stack: TableStack;
+  let steps = 0;
+
+  /** A disk with every number below `COUNT`, which counts the keys that it shows. */
+  const walk: Stored['walk'] = (from, to, backwards, visit) => {
+    const keys = Array.from({ length: COUNT }, (_, at) => numbered(at)).filter((key) => isIn(key, from, to));
+    for (const key of backwards ? keys.reverse() : keys) {
+      steps++;
+      if (!visit(key, () => key)) return;
+    }
+  };
+
+  function first(from = 0, to = COUNT): Uint8Array | undefined {
+    let found: Uint8Array | undefined;
+    const visit = (key: Uint8Array): boolean => {
+      found = key.slice();
+      return false;
+    };
+    steps = 0;
+    stack.scan({ walk }, numbered(from), numbered(to), visit, { reverse });
+    return found;
+  }
+
+  function deleteAll(): void {
+    for (let at = 0; at < COUNT; at++) stack.write(numbered(at), undefined);
+  }
+
+  beforeEach(() => {
+    stack = new TableStack();
+  });
+
+  test('whoever takes from the head of a queue does not walk over what was taken before', () => {
+    for (let taken = 0; taken < 500; taken++) {
+      const head = numbered(reverse ? COUNT - 1 - taken : taken);
+      expect(first()).toEqual(head);
+      expect(steps).toBeLessThan(LEAP_STEPS);
+      stack.write(head, undefined);
+    }
+  });
+
+  test('several ranges in turn are walked once each', () => {
+    deleteAll();
+    const starts = [0, 1_500, 500, 1_000];
+    for (const from of starts) first(from, from + 400);
+    for (const from of starts) {
+      expect(first(from, from + 400)).toBeUndefined();
+      expect(steps).toBeLessThan(LEAP_STEPS);
+    }
+  });
+
+  test('a key that comes and goes among them does not make them long again', () => {
+    deleteAll();
+    first();
+    for (let at = 0; at < COUNT; at += 37) {
+      stack.write(numbered(at), numbered(at));
+      expect(first()).toEqual(numbered(at));
+      stack.write(numbered(at), undefined);
+      expect(first()).toBeUndefined();
+      expect(steps).toBeLessThan(LEAP_STEPS);
+    }
+  });
+
+  test('a range that is cut into more parts than are remembered is forgotten', () => {
+    deleteAll();
+    first();
+    // Between the stored keys, and from the bottom up: each cuts the last part in two.
+    for (let at = 0; at < bareRangeLimits.rangesMax; at++) {
+      const key = Uint8Array.of(...numbered(COUNT - 100), at >> 8, at & 255, 1);
+      stack.write(key, key);
+      stack.write(key, undefined);
+    }
+    expect(first()).toBeUndefined();
+    expect(steps).toBeGreaterThan(COUNT - 200);
+  });
+});
 
 test('tables that grow, shrink and are used again find all their keys, in order', () => {
   const stack = new TableStack();

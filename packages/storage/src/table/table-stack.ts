@@ -1,10 +1,14 @@
-import { assert } from '@flotilla/base';
+import { assert, compareBytes, must } from '@flotilla/base';
 import type { StateView } from '@flotilla/ports';
+import type { KeyRange } from '../key-ranges.ts';
+import { BareRanges } from './bare-ranges.ts';
 import { NO_ITEM } from './key-index.ts';
 import { MemoryTable } from './memory-table.ts';
 import { PackedKey } from './packed-key.ts';
 import { RecordCache } from './record-cache.ts';
 import { TableCursor } from './table-cursor.ts';
+
+type Visit = Parameters<StateView['scan']>[2];
 
 /** What lies behind the tables. */
 export interface Stored extends Pick<StateView, 'get'> {
@@ -28,7 +32,7 @@ export class TableStack {
   readonly #cache = new RecordCache();
   #spare: MemoryTable | undefined;
   readonly #key = new PackedKey();
-  #deletionsPassed = 0;
+  readonly #bare = new BareRanges();
 
   get active(): Omit<MemoryTable, 'write' | 'seal' | 'clear'> {
     return this.#active;
@@ -36,11 +40,6 @@ export class TableStack {
 
   get sealedCount(): number {
     return this.#pending.length - 1;
-  }
-
-  /** How often scans have walked over a deletion that only the next checkpoint will take out of their way. */
-  get deletionsPassed(): number {
-    return this.sealedCount === 0 ? this.#deletionsPassed : 0;
   }
 
   /** Memory of what is not durable. */
@@ -68,23 +67,17 @@ export class TableStack {
   /** Visits what is stored with what is not durable on top. */
   scan(stored: Pick<Stored, 'walk'>, ...[from, to, visit, options]: Parameters<StateView['scan']>): void {
     const reverse = options?.reverse === true;
-    const pending = new TableCursor(this.#pending, from, to, reverse);
-    let wantsMore = true;
-    const visitPending = (): void => {
-      const { key, value } = pending;
-      if (key !== undefined && value !== undefined) wantsMore = visit(key, value);
-      else this.#deletionsPassed++;
-      pending.advance();
-    };
-    stored.walk(from, to, reverse, (key, read) => {
-      for (let order = -1; wantsMore && order < 0; ) {
-        order = pending.compareTo(key);
-        if (order <= 0) visitPending();
-        else wantsMore = visit(key, read());
-      }
-      return wantsMore;
-    });
-    while (wantsMore && pending.key !== undefined) visitPending();
+    let [low, high] = [from, to];
+    try {
+      do {
+        const bare = this.#walk(stored, low, high, reverse, visit);
+        if (bare === undefined) return;
+        if (reverse) high = bare.from;
+        else low = bare.to;
+      } while (high === undefined || compareBytes(low, high) < 0);
+    } finally {
+      this.#bare.halt();
+    }
   }
 
   /** Undefined deletes the key. */
@@ -92,6 +85,7 @@ export class TableStack {
     const packed = this.#key.set(key);
     this.#active.write(packed, value);
     this.#cache.written(packed, value);
+    if (value !== undefined) this.#bare.fill(key);
   }
 
   /** Returns a table with all that was committed since the last one. */
@@ -109,12 +103,47 @@ export class TableStack {
     assert(this.sealedCount > 0, 'only a sealed table becomes durable');
     this.#spare = this.#pending.pop();
     this.#spare?.clear();
-    this.#deletionsPassed = 0;
+    this.#bare.clear();
   }
 
   /** For whoever changes the disk past the tables. */
   dropCache(): void {
     this.#cache.clear();
+  }
+
+  /** Goes on until the range ends or the visitor has enough; or until it stands in a bare range, which it returns. */
+  #walk(
+    stored: Pick<Stored, 'walk'>,
+    from: Uint8Array,
+    to: Uint8Array | undefined,
+    reverse: boolean,
+    visit: Visit,
+  ): KeyRange | undefined {
+    const pending = new TableCursor(this.#pending, from, to, reverse);
+    let bare: KeyRange | undefined;
+    let goesOn = true;
+    const visitRecord = (key: Uint8Array, value: Uint8Array): void => {
+      this.#bare.halt();
+      goesOn = visit(key, value);
+    };
+    const visitPending = (): void => {
+      const key = must(pending.key, 'a key of the tables');
+      const { value } = pending;
+      if (value !== undefined) visitRecord(key, value);
+      else bare = this.#bare.pass(key);
+      goesOn &&= bare === undefined;
+      pending.advance();
+    };
+    stored.walk(from, to, reverse, (key, read) => {
+      for (let order = -1; goesOn && order < 0; ) {
+        order = pending.compareTo(key);
+        if (order <= 0) visitPending();
+        else visitRecord(key, read());
+      }
+      return goesOn;
+    });
+    while (goesOn && pending.key !== undefined) visitPending();
+    return bare;
   }
 
   #find(key: Uint8Array, packed: PackedKey, stored: Pick<Stored, 'get'>): Uint8Array | undefined {

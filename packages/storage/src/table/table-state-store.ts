@@ -183,11 +183,7 @@ export class TableStateStore implements StateStore {
     this.#openBytes += key.length + (value?.length ?? 0);
   }
 
-  /** Whoever takes from the head of a queue scans over all that was taken since the last checkpoint, each time. */
   #raised(urgency: CommitUrgency): CommitUrgency {
-    const { deletionsPassed, active } = this.#memory;
-    const { passesPerCheckpoint, passesPerKey } = checkpointLimits;
-    if (deletionsPassed >= passesPerCheckpoint + passesPerKey * active.keyCount) return 'soon';
     const isInTheWay = this.#releases.length > 0 || this.#deletions >= checkpointLimits.deletionsMax;
     return urgency === 'relaxed' && isInTheWay ? 'timely' : urgency;
   }
