@@ -2,7 +2,7 @@
 export interface DiskSpace {
   /** For data: room inside the file of the states counts, too. */
   freeBytes(): number;
-  /** For any file. */
+  /** For any file, beyond what is kept for the log. */
   vacantBytes(): number;
   totalBytes(): number;
 }

@@ -45,12 +45,15 @@ export class SampledDiskSpace implements DiskSpace {
   }
 
   #take({ bavail, blocks, bsize }: StatsFs): void {
-    this.#vacantBytes = bavail * bsize;
-    this.#totalBytes = blocks * bsize;
+    const availableBytes = bavail * bsize;
+    const beyondLogBytes = availableBytes - idleLimits.logKeptBytes;
+    const idleBytes = Math.max(0, this.#idleBytes() - idleLimits.neededBytes);
+    const roomBytes = Math.max(0, beyondLogBytes + idleBytes);
     // The log has a file of its own, which needs room as well.
-    const isScarce = this.#vacantBytes < idleLimits.vacantBytesMin;
-    const idleBytes = isScarce ? 0 : Math.max(0, this.#idleBytes() - idleLimits.neededBytes);
-    this.#freeBytes = this.#vacantBytes + idleBytes;
+    const isScarce = availableBytes < idleLimits.availableBytesMin;
+    this.#freeBytes = isScarce ? Math.min(availableBytes, roomBytes) : roomBytes;
+    this.#vacantBytes = Math.max(0, beyondLogBytes);
+    this.#totalBytes = blocks * bsize;
   }
 }
 

@@ -119,14 +119,20 @@ export const bareRangeLimits: { readonly strideKeys: number; readonly rangesMax:
 /** With less free space than this, the log gets no written room ahead: the space is worth more than the speed. */
 export const roomFreeBytesMin: number = 1024 * mebibyte;
 
-/**
- * What lies idle inside the file of the states counts as free beyond what transactions need anyway, since they write
- * each page anew. With less than so much free for any file it does not count: a store has to be short of room before it
- * is deaf to data.
- */
-export const idleLimits: { readonly neededBytes: number; readonly vacantBytesMin: number } = {
+export const idleLimits: {
+  /** What lies idle inside the file of the states counts as free beyond what transactions need: they write each page anew. */
+  readonly neededBytes: number;
+  /** With less left in the file system, no more than that is free: a store has to be short of room before it is deaf to data. */
+  readonly availableBytesMin: number;
+  /**
+   * Of the file system, and never counted as free. A state that grows until its store is deaf has to stop well above
+   * `availableBytesMin`, or emptying it would not help (decision 6).
+   */
+  readonly logKeptBytes: number;
+} = {
   neededBytes: 512 * mebibyte,
-  vacantBytesMin: 160 * mebibyte,
+  availableBytesMin: 160 * mebibyte,
+  logKeptBytes: 128 * mebibyte,
 };
 
 /** How long the event loop may be held up by one slice of a state transaction. */
