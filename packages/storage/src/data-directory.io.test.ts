@@ -145,6 +145,25 @@ test.each(['log', 'state'])('an identity whose %s environment is blank is refuse
 });
 
 test.each([
+  ['log', 1],
+  ['state', 1],
+  ['log', 0],
+])(
+  'a %s whose meta page %i was zeroed is refused: it may have named the last commit (S10)',
+  async (name, page) => {
+    await established();
+    const environment = new LmdbEnvironment(join(path, name));
+    const pageBytes = environment.pageBytes();
+    await environment.close();
+    const file = join(path, name, 'data.mdb');
+    writeFileSync(file, readFileSync(file).fill(0, page * pageBytes, (page + 1) * pageBytes));
+    const refused = await problem(open());
+    expect(refused.problem).toBe('unreadable');
+    expect(refused.message).toMatch(/does not begin like a database.*move .* away/);
+  },
+);
+
+test.each([
   ['half a page of hard states', 2, (page: Buffer) => page.fill(0, 2048)],
   ['half a page of entries', 3, (page: Buffer) => page.fill(0, 2048)],
   // Group 150 becomes 32,918, in the midst of the others.

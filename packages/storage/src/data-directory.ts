@@ -21,6 +21,7 @@ import { roomFreeBytesMin, statePaceMsOf } from './limits.ts';
 import { LmdbEnvironment, type LmdbTable } from './lmdb-environment.ts';
 import { LmdbLogStore } from './lmdb-log-store.ts';
 import { LmdbStateStore } from './lmdb-state-store.ts';
+import { checkMetaPages } from './meta-pages.ts';
 import { syncFolder } from './sync-folder.ts';
 
 export interface DirectoryExpectations {
@@ -227,10 +228,12 @@ function openEnvironment(
 ): CheckedEnvironment {
   const where = join(path, name);
   const established = file?.state === 'established';
-  if (established && !existsSync(join(where, 'data.mdb'))) throw noSentinel(where, file.identity);
+  const data = join(where, 'data.mdb');
+  if (established && !existsSync(data)) throw noSentinel(where, file.identity);
   let environment: LmdbEnvironment;
   let meta: LmdbTable;
   try {
+    if (established) checkMetaPages(data);
     environment = new LmdbEnvironment(where);
     opened.push(environment);
     meta = environment.table('meta');

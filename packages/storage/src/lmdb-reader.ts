@@ -1,35 +1,11 @@
-import {
-  closeSync,
-  mkdtempSync,
-  openSync,
-  readSync,
-  realpathSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-} from 'node:fs';
+import { mkdtempSync, realpathSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CorruptionError, EMPTY_BYTES, equalBytes, FlotillaError, plainBytes } from '@flotilla/base';
 import * as lmdb from 'lmdb';
 import { fleeting, type LmdbTable, mapBytes, tableOptions } from './lmdb-environment.ts';
 import { storedRange } from './lmdb-range.ts';
-
-/** A database begins with two pages that name their format here. */
-const META_PAGE_BYTES = 4096;
-const MAGIC_AT = 24;
-const MAGIC = 0xbeefc0de;
-
-function isDatabase(path: string): boolean {
-  const head = new DataView(new ArrayBuffer(2 * META_PAGE_BYTES));
-  const file = openSync(path, 'r');
-  try {
-    const isWhole = readSync(file, head, 0, head.byteLength, 0) === head.byteLength;
-    return isWhole && [0, META_PAGE_BYTES].every((page) => head.getUint32(page + MAGIC_AT, true) === MAGIC);
-  } finally {
-    closeSync(file);
-  }
-}
+import { checkMetaPages } from './meta-pages.ts';
 
 /**
  * One LMDB environment that is read and left as it is, to the last byte. LMDB wants to write a lock file even for
@@ -44,8 +20,7 @@ export class LmdbReader {
   constructor(path: string) {
     this.path = path;
     this.#file = realpathSync(join(path, 'data.mdb'));
-    // LMDB would see it too, but its library does not survive a file that cannot be opened.
-    if (!isDatabase(this.#file)) throw this.#unreadable(new Error('data.mdb does not begin like a database'));
+    this.guard(() => checkMetaPages(this.#file));
     const folder = mkdtempSync(join(tmpdir(), 'flotilla-read-'));
     try {
       symlinkSync(this.#file, join(folder, 'data.mdb'));
