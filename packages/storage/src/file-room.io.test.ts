@@ -41,7 +41,7 @@ test('room is made up to 8 MiB behind the used pages, the second half in small s
   await put(0, 500);
   const room = new FileRoom(
     environment.path,
-    'written',
+    () => 'written',
     () => environment.usedBytes(),
     () => true,
   );
@@ -72,7 +72,7 @@ test('a step is the likelier the more room is lacking, and certain with less tha
   let ahead = 0;
   const room = new FileRoom(
     environment.path,
-    'written',
+    () => 'written',
     () => size() - ahead,
     () => true,
   );
@@ -90,7 +90,7 @@ test('a hole makes the file longer and takes no space', async () => {
   const { environment, size } = open();
   const room = new FileRoom(
     environment.path,
-    'hole',
+    () => 'hole',
     () => environment.usedBytes(),
     () => true,
   );
@@ -100,11 +100,11 @@ test('a hole makes the file longer and takes no space', async () => {
   expect(statSync(join(environment.path, 'data.mdb')).blocks * 512).toBeLessThan(mebibyte);
 });
 
-test('no room is made while the disk has better use for its space, nor after the end', async () => {
+test('no room is made before the store is ready, nor after the end', async () => {
   const { environment } = open();
   const room = new FileRoom(
     environment.path,
-    'written',
+    () => 'written',
     () => environment.usedBytes(),
     () => false,
   );

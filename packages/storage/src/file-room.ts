@@ -15,8 +15,9 @@ const LOOK_MS = 50;
 const zeros = new Uint8Array(URGENT_STEP_BYTES);
 
 /**
- * Written room makes syncs quick, and has each new page written twice. Where nobody waits for them a hole will do. It is
- * needed because LMDB counts pages as used that it has freed without writing them: a file that ends before them looks cut.
+ * Written room makes syncs quick, and has each new page written twice. Where nobody waits for them, or space is short, a hole
+ * will do. It is needed because LMDB counts pages as used that it has freed without writing them: a file that ends before
+ * them looks cut.
  */
 export type RoomKind = 'written' | 'hole';
 
@@ -29,19 +30,19 @@ export type RoomKind = 'written' | 'hole';
  */
 export class FileRoom {
   readonly #fd: number;
-  readonly #kind: RoomKind;
+  readonly #kind: () => RoomKind;
   readonly #usedBytes: () => number;
-  readonly #mayGrow: () => boolean;
+  readonly #isReady: () => boolean;
   #need: 'none' | 'soon' | 'now' = 'none';
   #lookedAt = Number.NEGATIVE_INFINITY;
   #disabled = false;
   #closed = false;
 
-  constructor(path: string, kind: RoomKind, usedBytes: () => number, mayGrow: () => boolean) {
+  constructor(path: string, kind: () => RoomKind, usedBytes: () => number, isReady: () => boolean) {
     this.#fd = openSync(join(path, 'data.mdb'), 'r+');
     this.#kind = kind;
     this.#usedBytes = usedBytes;
-    this.#mayGrow = mayGrow;
+    this.#isReady = isReady;
   }
 
   /** `soon`: at the next quiet moment. `now`: before the next transaction. */
@@ -57,11 +58,11 @@ export class FileRoom {
 
   #look(): 'none' | 'soon' | 'now' {
     const ahead = fstatSync(this.#fd).size - this.#usedBytes();
-    if (ahead >= ROOM_BYTES || !this.#mayGrow()) return 'none';
+    if (ahead >= ROOM_BYTES || !this.#isReady()) return 'none';
     if (ahead < URGENT_BYTES) return 'now';
     // Replicas use up their room at the same moment: if all made more right then, no majority would be quick.
     const lack = (ROOM_BYTES - ahead) / (ROOM_BYTES - URGENT_BYTES);
-    return this.#kind === 'hole' || Math.random() < lack ? 'soon' : 'none';
+    return this.#kind() === 'hole' || Math.random() < lack ? 'soon' : 'none';
   }
 
   /** Adds one step and brings it to the disk, so that no commit has to. Room is a comfort: if it cannot be had, LMDB grows its file as ever. */
@@ -74,7 +75,7 @@ export class FileRoom {
       if (failure !== null) this.#disabled = true;
       done();
     };
-    if (this.#kind === 'hole') {
+    if (this.#kind() === 'hole') {
       ftruncate(this.#fd, from + ROOM_BYTES, end);
       return;
     }

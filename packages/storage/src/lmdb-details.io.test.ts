@@ -1,12 +1,16 @@
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { VirtualTime, Xxh64 } from '@flotilla/base';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { checkpointLimits, storageTuning } from './limits.ts';
 import { LmdbEnvironment } from './lmdb-environment.ts';
 import { openLog, pause, type TemporaryDirectory, temporaryDirectory } from './lmdb-harness.ts';
+import { LmdbLogStore } from './lmdb-log-store.ts';
 import { isTooCostly } from './lmdb-state-snapshot.ts';
 import { LmdbStateStore } from './lmdb-state-store.ts';
+import { openStoppedLogs } from './stopped-directory.ts';
 
+const MIB = 2 ** 20;
 const group = { gid: 3, incarnation: 9 };
 const confState = { voters: [1], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 const start = { index: 0, term: 0, confState };
@@ -60,6 +64,24 @@ test('runs that compaction and replacement leave behind are removed, also by the
   await until(() => again.leftOverRuns === 0);
   await again.close();
   expect(await runCount()).toBe(0);
+});
+
+test('a log without written room does not look cut when it has freed its last pages unwritten', async () => {
+  const environment = new LmdbEnvironment(join(directory.path, 'log'));
+  const options = { timers: new VirtualTime(), hasher: new Xxh64(), mayGrow: () => false };
+  const store = new LmdbLogStore(environment, options);
+  for (const writes of [
+    [{ group, replica }],
+    ...[1, 2, 3, 4].map((index) => [{ group, entries: [entry(index, 10)] }]),
+    [[entry(5, 200_000), entry(6, 200_000)], [entry(5, 10)]].map((entries) => ({ group, entries })),
+  ]) {
+    await new Promise((resolve) => store.commit(writes, resolve));
+  }
+  await store.close();
+  const stopped = await openStoppedLogs(directory.path);
+  await stopped.close();
+  expect(stopped.damage).toEqual([]);
+  expect(statSync(join(environment.path, 'data.mdb')).blocks * 512).toBeLessThan(MIB);
 });
 
 test('entries leave the memory after a while, however few they are', async () => {
@@ -160,8 +182,6 @@ test('a snapshot ends by itself when nobody reads it for a minute', async () => 
   expect(first !== undefined && second !== undefined).toBe(true);
   await store.close();
 });
-
-const MIB = 2 ** 20;
 
 test.each([
   ['what the disk can spare', storageTuning.snapshotVacantBytesMin + 96 * MIB, 96 * MIB],

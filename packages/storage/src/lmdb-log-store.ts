@@ -57,7 +57,7 @@ export interface LmdbLogOptions {
   readonly hasher: Hasher;
   /** Commits are refused as a fault of the caller while this says false. */
   readonly ready?: () => boolean;
-  /** False while the disk has better use for its space than room ahead of the file. */
+  /** False while the disk has better use for its space than written room ahead of the file. */
   readonly mayGrow?: () => boolean;
   readonly cacheBytesMax?: number;
 }
@@ -120,10 +120,9 @@ export class LmdbLogStore implements LogStore {
       {
         timers: options.timers,
         limits: logLimits,
-        room: 'written',
+        room: () => (options.mayGrow?.() === false ? 'hole' : 'written'),
         sliced: false,
         ready: options.ready,
-        mayGrow: options.mayGrow,
       },
     );
     this.#collectLater();

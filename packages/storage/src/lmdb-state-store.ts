@@ -91,9 +91,7 @@ class LmdbStateFile implements StateFile {
         limits: checkpointLimits,
         sliced: true,
         ready: options.ready,
-        room: 'hole',
-        // A hole takes no space.
-        mayGrow: undefined,
+        room: () => 'hole',
       },
     );
   }

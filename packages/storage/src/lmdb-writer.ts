@@ -71,10 +71,8 @@ export class LmdbWriter<Work extends WriterWork> {
       readonly limits: TransactionLimits;
       /** The client's `write` is a generator. */
       readonly sliced: boolean;
-      readonly room: RoomKind;
+      readonly room: () => RoomKind;
       readonly ready: (() => boolean) | undefined;
-      /** False while the disk has better use for its space than room ahead. */
-      readonly mayGrow: (() => boolean) | undefined;
     },
   ) {
     this.#environment = environment;
@@ -84,12 +82,11 @@ export class LmdbWriter<Work extends WriterWork> {
     this.#limits = options.limits;
     this.#sliced = options.sliced;
     this.#ready = options.ready;
-    const { ready, mayGrow } = options;
     this.#room = new FileRoom(
       environment.path,
       options.room,
       () => environment.usedBytes(),
-      () => ready?.() !== false && mayGrow?.() !== false,
+      () => this.#ready?.() !== false,
     );
     this.#counter = commitCounter(commitTable) ?? 0;
   }
