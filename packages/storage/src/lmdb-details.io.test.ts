@@ -84,6 +84,17 @@ test('a log without written room does not look cut when it has freed its last pa
   expect(statSync(join(environment.path, 'data.mdb')).blocks * 512).toBeLessThan(MIB);
 });
 
+test('a log that closes while a commit leaves runs behind keeps no timer', async () => {
+  const timers = new VirtualTime();
+  const environment = new LmdbEnvironment(join(directory.path, 'log'));
+  const store = new LmdbLogStore(environment, { timers, hasher: new Xxh64() });
+  await new Promise((resolve) => store.commit([{ group, replica, entries: [entry(1, 10)] }], resolve));
+  store.commit([{ group, compactTo: 1 }], () => undefined);
+  await store.close();
+  expect(store.leftOverRuns).toBe(1);
+  expect(timers.waiting).toBe(0);
+});
+
 test('entries leave the memory after a while, however few they are', async () => {
   const store = openLog(directory.path);
   await new Promise((resolve) => store.commit([{ group, replica, entries: [entry(1, 10)] }], resolve));

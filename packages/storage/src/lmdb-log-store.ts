@@ -332,7 +332,7 @@ export class LmdbLogStore implements LogStore {
 
   /** With little traffic, left-overs get transactions of their own, with pauses. */
   #collectLater(): void {
-    if (this.#garbage.count === 0 || this.#garbageTimer !== undefined) return;
+    if (this.#garbage.count === 0 || this.#garbageTimer !== undefined || this.#writer.closing) return;
     const busyAtBytes = this.#writtenBytes + storageTuning.garbageQuietBytesMax;
     this.#garbageTimer = this.#timers.set(storageTuning.garbageDelayMs, () => {
       this.#garbageTimer = undefined;
