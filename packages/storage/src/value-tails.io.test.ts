@@ -3,11 +3,10 @@ import { CorruptionError, EMPTY_BYTES, must, VirtualTime, Xxh64 } from '@flotill
 import type { StateView } from '@flotilla/ports';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { storageTuning } from './limits.ts';
-import { LmdbEnvironment } from './lmdb-environment.ts';
+import { LmdbEnvironment, type LmdbTable } from './lmdb-environment.ts';
 import { type TemporaryDirectory, temporaryDirectory } from './lmdb-harness.ts';
 import { LmdbStateStore } from './lmdb-state-store.ts';
 import { openStoppedState } from './stopped-directory.ts';
-import { ValueTails } from './value-tails.ts';
 
 /** The header of a page, and the checksum. */
 const OVERHEAD_BYTES = 28;
@@ -54,6 +53,13 @@ async function write(values: readonly (Uint8Array | undefined)[]): Promise<void>
     else store.put(keyOf(at), value);
   }
   expect(await new Promise((resolve) => store.commit(resolve, 'soon'))).toBeUndefined();
+}
+
+async function release(from: Uint8Array, to: Uint8Array): Promise<void> {
+  const transactions = vi.spyOn(environment, 'transaction');
+  store.release(from, to);
+  timers.advance(storageTuning.releaseDelayMs);
+  await vi.waitFor(() => expect(transactions).toHaveResolved(), { interval: 1, timeout: 20_000 });
 }
 
 const text = (value: Uint8Array | undefined): string => Buffer.from(must(value, 'a value')).toString('hex');
@@ -114,26 +120,25 @@ test('a tail goes with its value, also in a store that has written none since it
   expectToHold(store, values);
 });
 
-test('once the last tail has gone, writes do not look for tails any more', async () => {
-  const table = environment.fleetingTable('tails');
-  const tails = new ValueTails(table, page);
-  const removals = vi.spyOn(table, 'remove');
-  for (const length of [page, 10, 10]) {
-    await environment.transaction(function* () {
-      tails.begin();
-      tails.cut(keyOf(0), bytesOf(length));
-      yield 0;
-    });
-  }
+test.each([
+  ['writes', () => write([bytesOf(20)])],
+  ['releases', () => release(keyOf(0), keyOf(1))],
+])('once the last tail has gone, %s do not look for tails any more', async (_what, change) => {
+  const tables = vi.spyOn(LmdbEnvironment.prototype, 'fleetingTable');
+  await reopen();
+  const tails = tables.mock.results[tables.mock.calls.findIndex(([name]) => name === 'tails')];
+  const removals = vi.spyOn(must(tails, 'the table of tails').value as LmdbTable, 'remove');
+  tables.mockRestore();
+  await write([bytesOf(page)]);
+  await write([bytesOf(10)]);
+  expect(removals).toHaveBeenCalledOnce();
+  await change();
   expect(removals).toHaveBeenCalledOnce();
 });
 
 test('the tails of a released range are removed with it', async () => {
   await write([bytesOf(page), bytesOf(page), bytesOf(page)]);
-  const transactions = vi.spyOn(environment, 'transaction');
-  store.release(keyOf(0), keyOf(2));
-  timers.advance(storageTuning.releaseDelayMs);
-  await vi.waitFor(() => expect(transactions).toHaveResolved(), { interval: 1, timeout: 20_000 });
+  await release(keyOf(0), keyOf(2));
   await reopen();
   expect(tailCount()).toBe(1);
 });
