@@ -52,6 +52,8 @@ export function storedShards(state: StateView, prefix: Uint8Array): StoredShard[
     if (isKnown(shard)) shards.push(shard);
     return true;
   });
+  // What is known of the group as a whole is not told, but only what is read is held against its checksum.
+  state.scan(keys.copyHead(GROUP_SHARD, 0), head, () => true);
   const copies = copiesIn(state, keys);
   return shards.map((shard) => {
     const copy = copies.get(copyName(shard.number, shard.generation)) ?? new Copy();

@@ -95,7 +95,8 @@ export function replicaLines(replica: ReplicaReport): string[] {
   if (places.length > 0) lines.push(`  members: ${places.join(', ')}`);
   if (configNumber !== undefined) lines.push(`  newest config: ${configNumber}`);
   if (shards.length > 0) lines.push(...shardTable(shards).map((line) => `  ${line}`));
-  lines.push(...(damage.length === 0 ? ['  every checksum and every sum fits'] : damageLines(damage)));
+  const checked = appliedIndex === undefined ? 'every checksum' : 'every checksum and every sum';
+  lines.push(...(damage.length === 0 ? [`  ${checked} fits`] : damageLines(damage)));
   return [...lines, ''];
 }
 

@@ -1,4 +1,4 @@
-import { CONTROLLER_GID, CorruptionError, FlotillaError, InvariantError } from '@flotilla/base';
+import { CONTROLLER_GID, CorruptionError, FlotillaError, InvariantError, prefixEnd } from '@flotilla/base';
 import { storedConfig } from '@flotilla/controller';
 import { type StoredReplica, storedReplicas } from '@flotilla/host';
 import { ShardState, type StoredShard, storedShards } from '@flotilla/kv';
@@ -69,17 +69,20 @@ export function* replicaReports(stopped: StoppedState, gid?: number): Generator<
 }
 
 function contentOf(
-  { group, machine }: StoredReplica,
+  { group, meta, machine }: StoredReplica,
   state: StateView,
   damage: string[],
 ): Pick<ReplicaReport, 'configNumber' | 'shards'> {
   try {
     if (group.gid === CONTROLLER_GID) {
+      // Only what is read is held against its checksum.
+      state.scan(machine, prefixEnd(machine), () => true);
       return { configNumber: storedConfig(state, machine)?.number, shards: [] };
     }
     const shards = storedShards(state, machine);
     const torn = shards.filter(({ isWhole }) => !isWhole).map(({ shard }) => shard);
-    if (torn.length > 0) {
+    // Remains go in the order of their keys: the replica's record first, what the shards count last.
+    if (torn.length > 0 && meta !== undefined) {
       damage.push(
         `records or sessions were lost; what is stored is not what these shards count: ${torn.join(', ')}`,
       );

@@ -1,0 +1,49 @@
+import { compareBytes, hexEncode, must, prefixEnd } from '@flotilla/base';
+import { groupPrefix } from '@flotilla/host';
+import type { StateView } from '@flotilla/ports';
+import { expect, test } from 'vitest';
+import { type ReplicaReport, replicaReports } from '../../packages/server/src/inspect/index.ts';
+import { Bench } from './bench.ts';
+
+// Reports of the state of a store that has served, with a choice of its rows hidden.
+
+function served(gid: number): { readonly state: StateView; readonly keys: readonly Uint8Array[] } {
+  const bench = new Bench().serving();
+  const store = bench.leader(1);
+  const client = bench.client(store);
+  const put = client.put(['a', 'b', 'c'], bench.shardCount);
+  bench.until(() => client.batches.has(put));
+  bench.run(10_000);
+  const prefix = groupPrefix(must(store.node.host.replica(gid), 'a replica').group);
+  const keys: Uint8Array[] = [];
+  store.state.scan(prefix, prefixEnd(prefix), (key) => keys.push(key.slice()) > 0);
+  return { state: store.state, keys };
+}
+
+/** `isThere` is asked about each row that is read. */
+function reportsOf(state: StateView, gid: number, isThere: (key: Uint8Array) => boolean): ReplicaReport[] {
+  const view: StateView = {
+    get: (key) => (isThere(key) ? state.get(key) : undefined),
+    scan: (from, to, visit) => state.scan(from, to, (key, value) => !isThere(key) || visit(key, value)),
+  };
+  return [
+    ...replicaReports({ identity: undefined, damage: [], close: async () => {}, view: () => view }, gid),
+  ];
+}
+
+test('the remains of a replica are no damage, however much of them is removed yet', () => {
+  const { state, keys } = served(1);
+  for (const first of keys) {
+    expect(reportsOf(state, 1, (key) => compareBytes(key, first) >= 0)).toMatchObject([{ damage: [] }]);
+  }
+});
+
+test.each([0, 1])('every row of group %i is read, so that no checksum is vouched for unseen', (gid) => {
+  const { state, keys } = served(gid);
+  const unread = new Set(keys.map((key) => hexEncode(key)));
+  reportsOf(state, gid, (key) => {
+    unread.delete(hexEncode(key));
+    return true;
+  });
+  expect([...unread]).toEqual([]);
+});
