@@ -48,7 +48,7 @@ export function partsOf(group: GroupName, { kind, data }: Entry): readonly PartR
 /** The entries from an index on; damage that hides entries is told in their place. */
 export function* entryReports(log: StoredLog, from: number): Generator<EntryReport> {
   for (const { first, entries, damage } of log.runs()) {
-    if (entries.length === 0) yield { index: first, term: 0, bytes: 0, parts: [], damage };
+    if (entries.length === 0 && first >= from) yield { index: first, term: 0, bytes: 0, parts: [], damage };
     for (const entry of entries) {
       const { index, term, data } = entry;
       if (index >= from) yield { index, term, bytes: data.length, parts: partsOf(log.group, entry), damage };
