@@ -1,3 +1,4 @@
+import { must } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
 import { Bench } from './bench.ts';
 
@@ -23,6 +24,21 @@ describe('a host tells', () => {
       expect(electionMs.count).toBe((counted[at] as number) + 1);
       expect(electionMs.sum).toBeLessThan(500);
     }
+  });
+
+  test('of no change of leader when a follower finds the one again that it had lost', () => {
+    const bench = new Bench().withLeader();
+    bench.run(500);
+    const follower = must(bench.followers()[0], 'a follower');
+    const { raft } = follower.replica();
+    const { term, leaderId } = raft;
+    const before = follower.host.figures().leaderChanges;
+    bench.wires.isolate(follower.id);
+    bench.until(() => raft.leaderId === 0);
+    bench.wires.heal();
+    bench.until(() => raft.leaderId === leaderId);
+    bench.run(200);
+    expect([raft.term, follower.host.figures().leaderChanges]).toEqual([term, before]);
   });
 
   test('how long one write at a time took to be committed, by the disks and wires of a majority', () => {

@@ -10,6 +10,8 @@ export class Sighting {
   leaderId: RaftId = 0;
   /** When one of these three changed last, by the monotonic clock. */
   changedAt = 0;
+  /** The last term in which it knew a leader. A term has only one, however often that is lost and found. */
+  ledTerm = 0;
   /** Since when it knows no leader, by the monotonic clock; undefined before the first look. */
   leaderlessAt: number | undefined;
   /** The write that is being timed, and since when; 0 for none. */
@@ -54,7 +56,8 @@ export class Witness {
     seen.leaderlessAt ??= now;
     if (leaderId === 0 && seen.leaderId !== 0) seen.leaderlessAt = now;
     if (leaderId !== 0) {
-      this.leaderChanges++;
+      if (term !== seen.ledTerm) this.leaderChanges++;
+      seen.ledTerm = term;
       if (seen.leaderId === 0) this.electionMs.observe(now - seen.leaderlessAt);
     }
     if (isCampaigning(role) && !isCampaigning(seen.role)) this.electionsStarted++;
