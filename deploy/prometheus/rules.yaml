@@ -68,8 +68,8 @@ groups:
           runbook: docs/runbooks/disk-slow.md
 
       - alert: FlotillaWritesRefused
-        # Who asked a follower is sent to the leader: that is no refusal to worry about.
-        expr: sum by (instance, reason) (rate(flotilla_writes_refused_total{reason!="not-leader"}[5m])) > 1
+        # Who asked a follower, or a store without a sound replica, goes elsewhere: that is no refusal to worry about.
+        expr: sum by (instance, reason) (rate(flotilla_writes_refused_total{reason!~"not-leader|no-group"}[5m])) > 1
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -1,3 +1,4 @@
+import { must } from '@flotilla/base';
 import { expect, test } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
 
@@ -42,4 +43,18 @@ test('figures follow clients: commands, reads by what they rest on, refusals by 
   expect(leader.node.figures().service).toMatchObject({ writes: 1, reads: 1, readMs: { count: 1 } });
   expect(follower.node.figures().service.refused).toMatchObject({ 'not-leader': 1, 'disk-full': 0 });
   expect(leader.node.figures()).toMatchObject({ connections: 1, inFlight: 0, leaders: expect.any(Number) });
+});
+
+test('a replica that could not be opened counts among the replicas, and writes to it among those refused', () => {
+  const bench = new Bench().serving();
+  const sick = bench.stores.find((store) => store !== bench.leader(1)) as BenchStore;
+  sick.log.corrupt(must(sick.node.host.replica(1), 'a replica').group);
+  sick.crash();
+  sick.start();
+  bench.run(1_000);
+  const client = bench.client(sick);
+  const requests = [client.put(['key'], bench.shardCount), client.get('key', bench.shardCount)];
+  bench.until(() => requests.every((request) => client.batches.has(request)));
+  expect(sick.node.figures()).toMatchObject({ replicas: 2, quarantined: 1 });
+  expect(sick.node.figures().service.refused).toMatchObject({ 'no-group': 1 });
 });

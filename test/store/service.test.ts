@@ -206,6 +206,7 @@ describe('batches', () => {
       (request) => client.batches.get(request)?.status === BatchStatus.overloaded,
     );
     expect(refused).toEqual(requests.slice(limits.inFlightRequests));
+    expect(leader.node.figures().service.refused['in-flight']).toBe(refused.length);
     leader.log.resume();
     bench.until(() => requests.every((request) => client.batches.has(request)));
     // They were counted down again: there is room for as many as before.

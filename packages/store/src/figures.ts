@@ -58,8 +58,9 @@ export interface FigureParts {
 export function makeFigures(parts: FigureParts): StoreFigures {
   const { host, health, loads, watch, moves, service, configNumber, clockAheadMs } = parts;
   const lagOf = new Map<StoreId, number>();
-  let [replicas, leaders, leaderless, quiesced, stuck, applyLag] = [0, 0, 0, 0, 0, 0];
+  let [leaders, leaderless, quiesced, stuck, applyLag] = [0, 0, 0, 0, 0];
   let quarantined = [...host.unopened()].length;
+  let replicas = quarantined;
   for (const replica of host.replicas()) {
     replicas++;
     if (replica.broken !== undefined) {

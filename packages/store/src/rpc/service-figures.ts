@@ -1,7 +1,11 @@
 import { Histogram } from '@flotilla/base';
 import { type Refusal, type Shortage, shortages } from '@flotilla/host';
 
-export type WriteRefusal = 'not-leader' | Shortage;
+const turnedAway = ['in-flight', 'expired', 'no-group'] as const;
+/** Why a batch did not get as far as a replica. */
+export type TurnedAway = (typeof turnedAway)[number];
+
+export type WriteRefusal = 'not-leader' | TurnedAway | Shortage;
 
 /** One batch of reads in so many is timed: the clock is not read for each. */
 const TIMED_ONE_IN = 16;
@@ -15,7 +19,7 @@ export class ServiceFigures {
   /** Answered from whatever state is here. */
   staleBatches = 0;
   /** Batches of writes that were not proposed, by reason. */
-  readonly refused: Record<WriteRefusal, number> = zeros(['not-leader', ...shortages]);
+  readonly refused: Record<WriteRefusal, number> = zeros(['not-leader', ...turnedAway, ...shortages]);
   /** From the arrival of a batch of reads to its answer. */
   readonly readMs: Histogram = new Histogram();
   #readBatches = 0;

@@ -24,7 +24,7 @@ import { Backlog } from './backlog.ts';
 import { ClientConnection, type ConnectionOwner } from './client-connection.ts';
 import { RangeDeletes } from './range-deletes.ts';
 import { RESULT_BYTES_SOFT, ReadWork } from './read-work.ts';
-import { ServiceFigures } from './service-figures.ts';
+import { ServiceFigures, type TurnedAway } from './service-figures.ts';
 import { type BatchOwner, WriteBatch } from './write-batch.ts';
 
 export interface ServiceOptions
@@ -161,7 +161,10 @@ export class RpcService implements BatchOwner {
     // Also if it is refused: a client that seeks a leader with large batches must not be cut off for them.
     if (this.#options.host.replica(gid) !== undefined) connection.vouch();
     const replica = this.#admit(connection, request, gid, timeLeftMs);
-    if (replica === undefined) return;
+    if (typeof replica === 'string') {
+      this.figures.refused[replica]++;
+      return;
+    }
     if (!replica.isLeader) {
       this.figures.refused['not-leader']++;
       this.writeNotLeader(connection.replies, request, replica);
@@ -193,7 +196,7 @@ export class RpcService implements BatchOwner {
     const head = readReadHead(from);
     connection.inFlight++;
     const replica = this.#admit(connection, head.request, head.gid, head.timeLeftMs);
-    if (replica === undefined) return;
+    if (typeof replica === 'string') return;
     if (head.count > limits.batchCommands) {
       const why = `a batch of ${head.count} reads (limit ${limits.batchCommands})`;
       writeMalformed(connection.replies, head.request, why);
@@ -238,26 +241,30 @@ export class RpcService implements BatchOwner {
     return this.#options.rare?.take(point) === true;
   }
 
-  /** The replica that the batch is for; undefined if it was answered. */
+  /** The replica that the batch is for, or why it was answered without one. */
   #admit(
     connection: ClientConnection,
     request: number,
     gid: number,
     timeLeftMs: number,
-  ): Replica | undefined {
+  ): Replica | TurnedAway {
     const { replies } = connection;
     const replica = gid === 0 ? undefined : this.#options.host.replica(gid);
+    let why: TurnedAway;
     if (connection.inFlight > limits.inFlightRequests) {
       const what = `this connection has ${limits.inFlightRequests} requests in flight`;
       writeBatchWait(replies, request, BatchStatus.overloaded, 50, what);
+      why = 'in-flight';
     } else if (timeLeftMs === 0) {
       writeBare(replies, request, BatchStatus.expired);
+      why = 'expired';
     } else if (replica === undefined || replica.broken !== undefined) {
       writeBare(replies, request, BatchStatus.noGroup);
+      why = 'no-group';
     } else {
       return replica;
     }
     connection.replied();
-    return undefined;
+    return why;
   }
 }
