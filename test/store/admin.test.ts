@@ -60,7 +60,7 @@ test('a controller leader that is cut off while it changes something says that t
 });
 
 test('a controller leader that is cut off tells old configs, but not which is the newest, nor that one is missing', () => {
-  const bench = new Bench().bootstrap();
+  const bench = new Bench().serving();
   const leader = controllerLeader(bench);
   const client = bench.client(leader);
   const ask = (number: number | undefined) => client.admin('config', number === undefined ? {} : { number });
@@ -71,10 +71,17 @@ test('a controller leader that is cut off tells old configs, but not which is th
     route: (from, to) =>
       from.startsWith('client') || to.startsWith('client') ? 0.3 : Number.POSITIVE_INFINITY,
   };
-  const slots = [ask(undefined), ask(newest + 1), ask(newest)];
+  const list = (limit: number) => client.admin('configs', { from: 0, limit });
+  const slots = [ask(undefined), ask(newest + 1), ask(newest), list(newest), list(newest - 1)];
   bench.until(() => slots.every((slot) => slot.value !== undefined), 4_000);
   const again = { ok: false, code: 'no-leader', retry: 'backoff' };
-  expect(slots.map((slot) => slot.value)).toMatchObject([again, again, { ok: true }]);
+  expect(slots.map((slot) => slot.value)).toMatchObject([
+    again,
+    again,
+    { ok: true },
+    again,
+    { ok: true, result: { more: true } },
+  ]);
 });
 
 test('a controller that was idle for long tells its newest config, and that a later one is missing, at first asking', () => {

@@ -1,14 +1,28 @@
 import { Writer } from '@flotilla/base';
 import type { ControllerGroup } from '@flotilla/controller';
 import type { ReadBatch, Replica } from '@flotilla/host';
-import { type AdminParams, type AdminReply, type ConfigSummary, writeConfig } from '@flotilla/wire';
+import {
+  type AdminParams,
+  type AdminReply,
+  type AdminRequest,
+  type ConfigSummary,
+  writeConfig,
+} from '@flotilla/wire';
 import { type Answer, failure, success } from './replies.ts';
 
 /** So long a leader waits to be confirmed: less than a store that passed the question on waits for it. */
 const CONFIRM_MS = 2_000;
 
+export type ConfigsRequest = Extract<AdminRequest, { method: 'config' | 'configs' }>;
+
 export function leaderInDoubt(): AdminReply {
   return failure('no-leader', 'the controller group changes its leader: try again', 'backoff');
+}
+
+/** True if the answer would say or imply that no config follows `newest`. */
+export function asksForEnd({ method, params }: ConfigsRequest, newest: number): boolean {
+  if (method === 'configs') return Math.max(1, params.from) + params.limit > newest;
+  return params.number === undefined || params.number > newest;
 }
 
 /**
@@ -17,14 +31,14 @@ export function leaderInDoubt(): AdminReply {
  */
 export function configRead(
   replica: Replica,
-  params: AdminParams['config'],
+  request: ConfigsRequest,
   askedAtMs: number,
   reply: Answer,
 ): ReadBatch {
   let answer = leaderInDoubt();
   return {
     evaluate: () => {
-      answer = configReply(replica.machine as ControllerGroup, params);
+      answer = storedReply(replica.machine as ControllerGroup, request);
     },
     deliver: () => reply(answer),
     refused: () => reply(leaderInDoubt()),
@@ -37,8 +51,13 @@ export function configRead(
   };
 }
 
+/** By what this replica has applied. */
+export function storedReply(machine: ControllerGroup, { method, params }: ConfigsRequest): AdminReply {
+  return method === 'config' ? configReply(machine, params) : configsReply(machine, params);
+}
+
 /** One config, whole. */
-export function configReply(machine: ControllerGroup, { number }: AdminParams['config']): AdminReply {
+function configReply(machine: ControllerGroup, { number }: AdminParams['config']): AdminReply {
   const config = number === undefined ? machine.config : machine.configAt(number);
   if (config === undefined) {
     const newest = machine.config.number;
@@ -50,7 +69,7 @@ export function configReply(machine: ControllerGroup, { number }: AdminParams['c
 }
 
 /** What made each of some configs. */
-export function configsReply(machine: ControllerGroup, { from, limit }: AdminParams['configs']): AdminReply {
+function configsReply(machine: ControllerGroup, { from, limit }: AdminParams['configs']): AdminReply {
   const configs: ConfigSummary[] = [];
   let at = Math.max(1, from);
   for (; at <= machine.config.number && configs.length < limit; at++) {

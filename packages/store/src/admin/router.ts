@@ -17,7 +17,7 @@ import {
 import type { Forwarding } from '../forwarding.ts';
 import type { Health } from '../health.ts';
 import { Changes, type InternalCommand } from './changes.ts';
-import { configRead, configReply, configsReply, leaderInDoubt } from './configs.ts';
+import { asksForEnd, type ConfigsRequest, configRead, leaderInDoubt, storedReply } from './configs.ts';
 import type { LoadMeter } from './load-meter.ts';
 import type { MoveWatch } from './move-watch.ts';
 import { listMoves, type MovesSeen, makeMovesPage } from './moves-page.ts';
@@ -187,30 +187,21 @@ export class AdminRouter {
     }
   }
 
-  #configs(
-    request: Extract<AdminRequest, { method: 'config' | 'configs' }>,
-    author: string,
-    hops: number,
-    reply: Answer,
-  ): void {
+  #configs(request: ConfigsRequest, author: string, hops: number, reply: Answer): void {
     const replica = this.#options.host.replica(0);
     if (replica === undefined || !replica.isServing) {
       this.#relay.passOn(0, { ...request, author } as unknown as ColdValue, hops, reply);
       return;
     }
     const machine = replica.machine as ControllerGroup;
-    if (
-      request.method === 'config' &&
-      (request.params.number ?? Number.POSITIVE_INFINITY) > machine.config.number
-    ) {
-      this.#options.host.read(replica, configRead(replica, request.params, this.#options.now(), reply));
+    if (asksForEnd(request, machine.config.number)) {
+      this.#options.host.read(replica, configRead(replica, request, this.#options.now(), reply));
       return;
     }
     let answer = leaderInDoubt();
     // What is stored may prove damaged: then this replica stops, and nothing else.
     this.#options.host.attempt(replica, () => {
-      const { method, params } = request;
-      answer = method === 'config' ? configReply(machine, params) : configsReply(machine, params);
+      answer = storedReply(machine, request);
     });
     reply(answer);
   }
