@@ -19,7 +19,9 @@ function seen(
     { gid: 2, replicas: places },
   ];
   const config = { controller: { gid: 0, replicas: places.slice(1) }, groups } as unknown as ClusterConfig;
-  const status = { groups: [{ gid: 1, commitIndex: 3_200, incoming }] } as unknown as ClusterStatus;
+  const status = {
+    groups: [{ gid: 1, leader: 's2', commitIndex: 3_200, incoming }],
+  } as unknown as ClusterStatus;
   return replicasUnderWay(config, status, watched).map(progressText);
 }
 
@@ -44,6 +46,20 @@ test('of a store that drains all is told that it still holds, the controller inc
     'group 1  s2  waits for its turn',
     'group 2  s2  waits for its turn',
   ]);
+});
+
+test('a group without a majority is told with the stores that it misses, and an election is not', () => {
+  const groups = [{ gid: 1, replicas: places }];
+  const config = { controller: { gid: 0, replicas: [] }, groups } as unknown as ClusterConfig;
+  const told = (...roles: readonly string[]): readonly string[] => {
+    const replicas = places.map((place, at) => ({ ...place, role: roles[at] }));
+    const status = { groups: [{ gid: 1, leader: '', replicas }] } as unknown as ClusterStatus;
+    return replicasUnderWay(config, status, { store: 's1' }).map(progressText);
+  };
+  expect(told('candidate', 'unknown', 'unknown')).toEqual([
+    'group 1  s1  waits for a majority: it misses its replicas on s2, s3; flotilla doctor tells what to do',
+  ]);
+  expect(told('candidate', 'follower', 'unknown')).toEqual(['group 1  s1  waits for its turn']);
 });
 
 const copying: ReplicaProgress = { gid: 1, from: 's1', to: 's4', phase: 'copying', lag: 9 };

@@ -11,7 +11,9 @@ export type ReplicaPhase =
   | 'copying'
   /** It has the log and gets its vote; the old replica goes. */
   | 'joining'
-  | 'cancelling';
+  | 'cancelling'
+  /** The group has no majority, and decides nothing until it has one again. */
+  | 'blocked';
 
 export interface ReplicaProgress {
   readonly gid: number;
@@ -21,6 +23,8 @@ export interface ReplicaProgress {
   readonly phase: ReplicaPhase;
   /** Entries that the new replica lacks; undefined while nobody can say. */
   readonly lag: number | undefined;
+  /** Of a group that is blocked: the stores on which no sound replica of it answers. */
+  readonly missing?: readonly string[];
 }
 
 /** What is watched: one group, or all that a store holds. */
@@ -31,6 +35,17 @@ export function replicasUnderWay(
   status: ClusterStatus,
   watched: Watched,
 ): readonly ReplicaProgress[] {
+  return steps(config, status, watched).map((step) => {
+    const group = status.groups.find(({ gid }) => gid === step.gid);
+    if (group?.leader !== '') return step;
+    const missing = group.replicas.filter(({ role }) => role === 'unknown').map(({ storeId }) => storeId);
+    // With a majority it is an election, and over before anybody could act.
+    if (2 * missing.length < group.replicas.length) return step;
+    return { ...step, phase: 'blocked', lag: undefined, missing };
+  });
+}
+
+function steps(config: ClusterConfig, status: ClusterStatus, watched: Watched): readonly ReplicaProgress[] {
   return [config.controller, ...config.groups].flatMap(({ gid, replicas, change }): ReplicaProgress[] => {
     const from = replicas.find((place) => place.raftId === change?.remove)?.storeId;
     const isWatched = 'gid' in watched ? gid === watched.gid : from === watched.store;
@@ -55,12 +70,17 @@ const phaseWords: Readonly<Record<ReplicaPhase, string>> = {
   copying: 'copying',
   joining: 'joining',
   cancelling: 'taken back',
+  blocked: 'waits for a majority',
 };
 
 /** `group 1  s3 -> s4  copying, 3,120 entries to go`. */
-export function progressText({ gid, from, to, phase, lag }: ReplicaProgress): string {
+export function progressText({ gid, from, to, phase, lag, missing }: ReplicaProgress): string {
   const name = gid === 0 ? 'controller' : `group ${gid}`;
   const way = to === '' ? from : `${from} -> ${to}`;
   const left = phase === 'copying' && lag !== undefined ? `, ${countText(lag)} entries to go` : '';
-  return `${name}  ${way}  ${phaseWords[phase]}${left}`;
+  const why =
+    missing === undefined
+      ? ''
+      : `: it misses its replicas on ${missing.join(', ')}; flotilla doctor tells what to do`;
+  return `${name}  ${way}  ${phaseWords[phase]}${left}${why}`;
 }
