@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { UsageError } from '@flotilla/base';
 
@@ -198,6 +199,17 @@ export function nearest(word: string, candidates: readonly string[]): string | u
 
 /** The path of a file of secrets. Errors about a file quote its path, so the secret itself must not pass for one. */
 export function parseSecretPath(text: string): string {
-  if (!text.includes('\n') && !text.includes('-----BEGIN')) return text;
-  throw new UsageError('this looks like what a file holds: write it to a file, and give the path of that');
+  const advice = 'write it to a file, and give the path of that';
+  if (text.includes('\n') || text.includes('-----BEGIN')) {
+    throw new UsageError(`this looks like what a file holds: ${advice}`);
+  }
+  if (!mayBeToken(text) || existsSync(text)) return text;
+  throw new UsageError(
+    `there is no such file, and its name may be a token, so it is not repeated: if it is one, ${advice}`,
+  );
+}
+
+/** Paths as long as a token have a folder or an ending. Base 64 has slashes too, but mostly ends as no path does. */
+function mayBeToken(text: string): boolean {
+  return text.length >= TOKEN_CHARACTERS_MIN && (!/[./\\]/.test(text) || text.endsWith('='));
 }
