@@ -34,15 +34,18 @@ export interface ConnectOptions extends Omit<ClientOptions, 'endpoints'> {
 }
 
 const SCHEME = 'flotilla://';
+const ADVICE = `give a list of host:port, or ${SCHEME}host:port,host:port`;
 
 /** The endpoints in a list or an address; throws `InvalidArgumentError` that names the one that is wrong. */
 export function parseEndpoints(given: string | readonly string[]): string[] {
   const list =
     typeof given === 'string' ? given.slice(given.startsWith(SCHEME) ? SCHEME.length : 0).split(',') : given;
-  const endpoints = list.map((each) => each.trim().replace(/\/$/, '')).filter((each) => each !== '');
-  if (endpoints.length === 0) {
-    throw new InvalidArgumentError(`no endpoints: give a list of host:port, or ${SCHEME}host:port,host:port`);
+  // Programs without types hand over variables of the environment that are not set.
+  if (!Array.isArray(list) || list.some((each) => typeof each !== 'string')) {
+    throw new InvalidArgumentError(`endpoints must be text: ${ADVICE}`);
   }
+  const endpoints = list.map((each) => each.trim().replace(/\/$/, '')).filter((each) => each !== '');
+  if (endpoints.length === 0) throw new InvalidArgumentError(`no endpoints: ${ADVICE}`);
   for (const endpoint of endpoints) {
     try {
       parseAddress(endpoint);
@@ -56,7 +59,7 @@ export function parseEndpoints(given: string | readonly string[]): string[] {
 
 /** Connects to a cluster. Rejects if no endpoint can be used, with the reason of each. */
 export async function connect(target: string | ConnectOptions): Promise<Db> {
-  const options = typeof target === 'string' ? { endpoints: target } : target;
+  const options = typeof target === 'object' ? target : { endpoints: target };
   const { tls, token } = options;
   const network = new WsNetwork({
     ...(tls === undefined ? {} : { identity: identities(tls) }),

@@ -1,6 +1,6 @@
 import { BatchStatus, Status } from '@flotilla/wire';
 import { afterEach, expect, expectTypeOf, test } from 'vitest';
-import { parseEndpoints } from './connect.ts';
+import { connect, parseEndpoints } from './connect.ts';
 import type { Db } from './db.ts';
 import {
   AbortedError,
@@ -230,6 +230,13 @@ test('endpoints come as a list or as an address', () => {
   expect(parseEndpoints(['a:1', '[::1]:2'])).toEqual(['a:1', '[::1]:2']);
   expect(() => parseEndpoints('')).toThrow('no endpoints');
   expect(() => parseEndpoints('flotilla://a')).toThrow('"a" is not an endpoint');
+});
+
+test('endpoints from a variable that is not set are refused like any wrong argument', async () => {
+  const unset = undefined as unknown as string;
+  for (const target of [unset, { endpoints: unset }, { endpoints: ['a:1', unset] }]) {
+    await expect(connect(target)).rejects.toBeInstanceOf(InvalidArgumentError);
+  }
 });
 
 test('a switch over the code narrows the error', () => {
