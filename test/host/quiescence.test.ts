@@ -34,6 +34,15 @@ describe('a group with nothing to do', () => {
     expect(quiesced(bench)).toEqual([false, false, false]);
   });
 
+  test('is passed over by ticks until it wakes', () => {
+    const bench = idle();
+    const awake = (): number[] => bench.stores.map((store) => [...store.host.awakeReplicas()].length);
+    expect(awake()).toEqual([0, 0, 0]);
+    bench.write('b');
+    bench.settle();
+    expect(awake()).toEqual([1, 1, 1]);
+  });
+
   test('has no lease: its next read is confirmed by a quorum, and the one after that is not', () => {
     const bench = idle();
     const leader = bench.leader();

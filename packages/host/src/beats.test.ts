@@ -21,7 +21,7 @@ function follower() {
     group,
     raftId: 1,
     echo: { to: 0, term: 0, round: 0 },
-    quiet: new Quiet(),
+    quiet: new Quiet(() => {}),
     beatAge: new BeatAge(),
     isFromLeader: ({ from, term }: Message) => from === 2 && term === 5,
     noteLeaderCommit: (index: number) => commits.push(index),

@@ -111,6 +111,11 @@ export class Host {
     return this.#parts.shelf.all();
   }
 
+  /** Those that have not quiesced. */
+  awakeReplicas(): Iterable<Replica> {
+    return this.#parts.shelf.awake();
+  }
+
   replica(gid: number): Replica | undefined {
     return this.#parts.shelf.get(gid);
   }
@@ -503,8 +508,8 @@ export class Host {
   #tick(): void {
     const now = this.#ports.clock.monoMs();
     this.#parts.stalls.observe();
-    for (const replica of this.#parts.shelf.all()) {
-      if (replica.broken !== undefined || replica.quiet.isQuiesced) continue;
+    for (const replica of this.#parts.shelf.awake()) {
+      if (replica.broken !== undefined) continue;
       if (replica.isLeader) replica.trail.tick();
       if (replica.isLeader) this.#parts.quiescence.tick(replica, now);
       // A promise also binds its giver: no campaign of its own meanwhile.

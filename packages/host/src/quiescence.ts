@@ -9,14 +9,30 @@ const DOUBT_MS = 2_500;
 
 /** Whether a replica takes part in ticks and heartbeats, and how far its group is from doing without them. */
 export class Quiet {
-  /** No ticks, no heartbeats, until something happens in the group or to the link to its leader's store. */
-  isQuiesced = false;
   /** Ticks of a leader since something happened. */
   idleTicks = 0;
   /** The last index of the log at which this leader offers its group to quiesce; 0 for none. */
   offeredAt = 0;
   /** Members that quiesced there; means nothing without an offer. */
   readonly confirmed: Set<RaftId> = new Set();
+  #isQuiesced = false;
+  readonly #changed: () => void;
+
+  /** `changed`: the replica has quiesced, or has woken. */
+  constructor(changed: () => void) {
+    this.#changed = changed;
+  }
+
+  /** No ticks, no heartbeats, until something happens in the group or to the link to its leader's store. */
+  get isQuiesced(): boolean {
+    return this.#isQuiesced;
+  }
+
+  set isQuiesced(isQuiesced: boolean) {
+    if (isQuiesced === this.#isQuiesced) return;
+    this.#isQuiesced = isQuiesced;
+    this.#changed();
+  }
 
   /** Something happens in the group. */
   end(): void {

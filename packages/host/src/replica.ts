@@ -64,6 +64,7 @@ export interface ReplicaParts {
   /** Bytes proposed and not applied, all groups of the store together. */
   readonly budget: { bytes: number };
   readonly gateOf: (replica: Replica) => AppendGate;
+  readonly quietChanged: () => void;
   readonly rare: RareBranches;
 }
 
@@ -80,7 +81,7 @@ export class Replica {
   readonly trail: CommitTrail;
   readonly reads: ReadQueue;
   readonly seen: Sighting = new Sighting();
-  readonly quiet: Quiet = new Quiet();
+  readonly quiet: Quiet;
   /** Storage work of kind apply, in order. */
   readonly applyQueue: Message[] = [];
   /** Proposals that no core has taken yet. */
@@ -140,6 +141,7 @@ export class Replica {
 
   constructor(parts: ReplicaParts) {
     this.#parts = parts;
+    this.quiet = new Quiet(parts.quietChanged);
     this.group = parts.record.group;
     this.raftId = parts.record.raftId;
     this.generation = parts.record.generation;

@@ -53,6 +53,8 @@ export class ReplicaShelf {
   readonly #pacer: AppendPacer;
   readonly #failed: (what: string, cause: Error) => void;
   readonly #replicas = new Map<number, Replica>();
+  /** Undefined when it has to be found anew. */
+  #awake: readonly Replica[] | undefined;
   readonly #creating = new Map<number, GroupName>();
   readonly #burials: Burials;
   /** Groups whose replica could not be opened, and why. */
@@ -82,6 +84,12 @@ export class ReplicaShelf {
 
   all(): Iterable<Replica> {
     return this.#replicas.values();
+  }
+
+  /** Those that have not quiesced, in the order of `all`. To touch a thousand at each tick would be most of an idle store's work. */
+  awake(): readonly Replica[] {
+    this.#awake ??= [...this.all()].filter(({ quiet }) => !quiet.isQuiesced);
+    return this.#awake;
   }
 
   get(gid: number): Replica | undefined {
@@ -159,9 +167,13 @@ export class ReplicaShelf {
       generationsUsed,
       budget: this.budget,
       gateOf: (leader) => this.#pacer.gateOf(leader),
+      quietChanged: () => {
+        this.#awake = undefined;
+      },
       rare,
     });
     this.#replicas.set(group.gid, replica);
+    this.#awake = undefined;
     return replica;
   }
 
@@ -287,6 +299,7 @@ export class ReplicaShelf {
     const unopened = this.#unopened.get(gid);
     if (replica !== undefined) {
       this.#replicas.delete(gid);
+      this.#awake = undefined;
       replica.broken ??= 'this replica was removed';
       this.#burials.begin(group, replica.raftId, replica.generationsUsed);
     } else if (unopened !== undefined && sameGroup(unopened.group, group)) {

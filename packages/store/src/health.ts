@@ -14,7 +14,6 @@ const DISK_MS = 10_000;
 interface Seen {
   readonly commitIndex: number;
   readonly appliedIndex: number;
-  readonly isBusy: boolean;
   readonly sinceMs: number;
 }
 
@@ -26,6 +25,7 @@ interface Seen {
 export class Health {
   readonly #host: Host;
   readonly #now: () => number;
+  /** Of those that had work at the last look. */
   #seen = new Map<Replica, Seen>();
   #lastAt: number;
 
@@ -41,16 +41,12 @@ export class Health {
     this.#lastAt = now;
     const seen = new Map<Replica, Seen>();
     for (const replica of this.#host.replicas()) {
+      if (!hasWork(replica)) continue;
       const commitIndex = replica.raft.commitIndex;
       const appliedIndex = replica.applied.index;
       const former = this.#seen.get(replica);
-      const isBusy = hasWork(replica);
-      const isStill =
-        former?.isBusy === true &&
-        isBusy &&
-        former.commitIndex === commitIndex &&
-        former.appliedIndex === appliedIndex;
-      seen.set(replica, { commitIndex, appliedIndex, isBusy, sinceMs: isStill ? former.sinceMs : now });
+      const isStill = former?.commitIndex === commitIndex && former.appliedIndex === appliedIndex;
+      seen.set(replica, { commitIndex, appliedIndex, sinceMs: isStill ? former.sinceMs : now });
     }
     this.#seen = seen;
   }
@@ -58,7 +54,7 @@ export class Health {
   /** How long work has been waiting in the group without any of it getting done, ms; 0 if it is not stuck. */
   stuckMs(replica: Replica): number {
     const seen = this.#seen.get(replica);
-    if (seen?.isBusy !== true || !hasWork(replica)) return 0;
+    if (seen === undefined || !hasWork(replica)) return 0;
     if (seen.commitIndex !== replica.raft.commitIndex || seen.appliedIndex !== replica.applied.index)
       return 0;
     const stillMs = this.#now() - seen.sinceMs;

@@ -8,16 +8,21 @@ function replicaAt(time: number, isQuiesced: boolean): Replica {
   return { machine, quiet: { isQuiesced } } as Replica;
 }
 
+function hostOf(...replicas: Replica[]): Parameters<NewestTime['of']>[0] {
+  return { replicas: () => replicas, awakeReplicas: () => replicas.filter(({ quiet }) => !quiet.isQuiesced) };
+}
+
 test('the time of a group counts at once, and goes on counting when the group has quiesced', () => {
   const newest = new NewestTime();
-  expect(newest.of([replicaAt(5, false)])).toBe(5);
-  expect(newest.of([replicaAt(9, false)])).toBe(9);
-  for (let look = 0; look < 50; look++) expect(newest.of([replicaAt(9, true), replicaAt(7, false)])).toBe(9);
+  expect(newest.of(hostOf(replicaAt(5, false)))).toBe(5);
+  expect(newest.of(hostOf(replicaAt(9, false)))).toBe(9);
+  for (let look = 0; look < 50; look++)
+    expect(newest.of(hostOf(replicaAt(9, true), replicaAt(7, false)))).toBe(9);
 });
 
 test('a group that went on and quiesced between two looks counts twenty looks later', () => {
   const newest = new NewestTime();
-  newest.of([replicaAt(5, false)]);
-  const seen = Array.from({ length: 20 }, () => newest.of([replicaAt(9, true)]));
+  newest.of(hostOf(replicaAt(5, false)));
+  const seen = Array.from({ length: 20 }, () => newest.of(hostOf(replicaAt(9, true))));
   expect(seen.indexOf(9)).toBe(19);
 });

@@ -1,4 +1,4 @@
-import type { Replica } from '@flotilla/host';
+import type { Host } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
 
 /** A group may apply an entry and quiesce between two looks, so one look in so many asks all. */
@@ -9,11 +9,10 @@ export class NewestTime {
   #looks = 0;
   #newest = 0;
 
-  of(replicas: Iterable<Pick<Replica, 'machine' | 'quiet'>>): number {
+  of(host: Pick<Host, 'replicas' | 'awakeReplicas'>): number {
     const isRound = this.#looks++ % LOOKS_PER_ROUND === 0;
     if (isRound) this.#newest = 0;
-    for (const { machine, quiet } of replicas) {
-      if (quiet.isQuiesced && !isRound) continue;
+    for (const { machine } of isRound ? host.replicas() : host.awakeReplicas()) {
       if (machine instanceof DataGroup) this.#newest = Math.max(this.#newest, machine.newestTime);
     }
     return this.#newest;

@@ -478,7 +478,7 @@ export class StoreNode {
 
   #observeTime(): void {
     this.#stamps.observe([...this.host.connectedPeers()].map((peer) => peer.storeId));
-    this.#stamps.hear(this.#newestTime.of(this.host.replicas()));
+    this.#stamps.hear(this.#newestTime.of(this.host));
   }
 
   /** The first entry of a cluster, by whoever leads the controller group first. */

@@ -1,4 +1,4 @@
-import type { StoreId } from '@flotilla/base';
+import { must, type StoreId } from '@flotilla/base';
 import type { Host, Replica } from '@flotilla/host';
 import type { LogSink } from '@flotilla/ports';
 import type { ClusterConfig, GroupRecord, MemberChange } from '@flotilla/wire';
@@ -23,17 +23,24 @@ export class MemberDriver {
   readonly #options: MemberDriverOptions;
   /** By gid, until when a report need not be repeated. */
   readonly #told = new Map<number, number>();
+  #config: ClusterConfig | undefined;
+  /** The groups of that config whose members change: few of a thousand. */
+  #changing: readonly GroupRecord[] = [];
 
   constructor(options: MemberDriverOptions) {
     this.#options = options;
   }
 
   tick(): void {
-    const { config, host } = this.#options;
-    const { controller, groups } = config();
-    for (const record of [controller, ...groups]) {
-      const { change, incarnation, gid } = record;
-      if (change === undefined) continue;
+    const { host } = this.#options;
+    const config = this.#options.config();
+    if (config !== this.#config) {
+      this.#config = config;
+      this.#changing = [config.controller, ...config.groups].filter(({ change }) => change !== undefined);
+    }
+    for (const record of this.#changing) {
+      const { incarnation, gid } = record;
+      const change = must(record.change, 'the change of a group that changes');
       const replica = host.replica(gid);
       if (replica?.isServing === true && replica.group.incarnation === incarnation) {
         this.#advance(replica, record, change);
