@@ -126,6 +126,8 @@ export interface Observed {
   readonly latenciesMs: readonly number[];
   /** The longest time without an acknowledgement. */
   readonly gapMs: number;
+  /** When it began, in ms since 1970. */
+  readonly gapAtMs: number;
   readonly errors: number;
   /** Writes that were due and not sent, since too many were open. */
   readonly skipped: number;
@@ -143,6 +145,7 @@ export class OpenLoop {
   #latenciesMs: number[] = [];
   #lastAckMs = performance.now();
   #gapMs = 0;
+  #gapAtMs = 0;
   #errors = 0;
   #skipped = 0;
 
@@ -155,16 +158,16 @@ export class OpenLoop {
 
   /** Begins to observe anew; returns what was observed since the last time. */
   take(): Observed {
-    const now = performance.now();
+    this.#endGap(performance.now());
     const observed = {
       latenciesMs: this.#latenciesMs,
-      gapMs: Math.max(this.#gapMs, now - this.#lastAckMs),
+      gapMs: this.#gapMs,
+      gapAtMs: this.#gapAtMs,
       errors: this.#errors,
       skipped: this.#skipped,
     };
     this.#latenciesMs = [];
     this.#gapMs = 0;
-    this.#lastAckMs = now;
     this.#errors = 0;
     this.#skipped = 0;
     return observed;
@@ -173,6 +176,14 @@ export class OpenLoop {
   async stop(): Promise<void> {
     this.#stopping = true;
     while (this.#open > 0) await pause(TICK_MS);
+  }
+
+  #endGap(now: number): void {
+    if (now - this.#lastAckMs > this.#gapMs) {
+      this.#gapMs = now - this.#lastAckMs;
+      this.#gapAtMs = performance.timeOrigin + this.#lastAckMs;
+    }
+    this.#lastAckMs = now;
   }
 
   async #run(): Promise<void> {
@@ -191,8 +202,7 @@ export class OpenLoop {
     try {
       await this.#write(at);
       const now = performance.now();
-      this.#gapMs = Math.max(this.#gapMs, now - this.#lastAckMs);
-      this.#lastAckMs = now;
+      this.#endGap(now);
       this.#latenciesMs.push(now - (this.#beginMs + at / this.#perMs));
     } catch {
       this.#errors += 1;

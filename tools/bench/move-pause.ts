@@ -6,6 +6,7 @@
 // writers see it; a pause is what the store reports, from freezing the source to activation in the target. The first moves
 // of a cluster compile the code of moves; they are told, and not counted. After a move the stores write its last pages and
 // remove the old copy: that time is told by itself, and is no part of the quiet one.
+import { must } from '../../packages/base/src/index.ts';
 import type { Db } from '../../packages/client/src/index.ts';
 import { checkpointLimits, storageTuning } from '../../packages/storage/src/limits.ts';
 import { shardOfKey, tagOf } from '../../test/process/harness/shards.ts';
@@ -104,6 +105,18 @@ class Phase {
     this.others.push(others.take());
     return result;
   }
+
+  /** With its time, for a look into logs, and what other shards saw: a gap that all have is no pause of a move. */
+  longestGap(): string {
+    const gaps = this.moving.map(({ gapMs }) => gapMs);
+    const at = gaps.indexOf(Math.max(...gaps));
+    return `${gapText(this.moving[at])}, other shards ${gapText(this.others[at])}`;
+  }
+}
+
+function gapText(observed: Observed | undefined): string {
+  const { gapMs, gapAtMs } = must(observed, 'a stretch of time that was watched');
+  return `${Math.round(gapMs)} ms from ${new Date(gapAtMs).toISOString()}`;
 }
 
 async function measure(db: Db, load: Load, size: string, count: number) {
@@ -125,6 +138,8 @@ async function measure(db: Db, load: Load, size: string, count: number) {
     records,
     moves: count,
     gapMs: spreadOf(during.moving.map(({ gapMs }) => gapMs)),
+    longestGap: during.longestGap(),
+    pausesMs: moves.map(({ pauseMs }) => pauseMs),
     quietGapMs: spreadOf(quiet.moving.map(({ gapMs }) => gapMs)).p99,
     pauseMs: spreadOf(moves.map(({ pauseMs }) => pauseMs)),
     tookMs: spreadOf(moves.map(({ tookMs }) => tookMs)),
@@ -157,6 +172,7 @@ await withCluster(async (db) => {
         `p99 of other shards ${othersP99.quietMs} -> ${othersP99.movingMs} ms (x ${othersP99.ratio}), ` +
         `then ${othersP99.afterMs} ms (x ${times(othersP99.afterMs, othersP99.quietMs)}); ${found.lost} writes failed`,
     );
+    say(`  pauses: ${found.pausesMs.join(' ')} ms; longest gap ${found.longestGap}`);
   }
   await Promise.all([load.moving.stop(), load.others.stop()]);
   const ratioOf = (of: 'gapMs' | 'pauseMs', part: 'median' | 'p99'): number => {
