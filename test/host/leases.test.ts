@@ -385,6 +385,22 @@ describe('no stale read', () => {
     expect(age(leader)).toBeGreaterThan(500);
   });
 
+  test('the state of a leader is as old as the first committed entry that it has not applied', () => {
+    const bench = new Bench().withLeader();
+    const leader = bench.leader();
+    const age = (): number => leader.replica().stalenessMs(bench.time.monoMs());
+    bench.run(500);
+    leader.diskMs = 900;
+    const line = leader.propose('a');
+    bench.until(() => leader.replica().raft.commitIndex > leader.replica().applied.index);
+    expect(age()).toBeLessThan(170);
+    bench.run(600);
+    expect(bench.followers().map((store) => store.lines())).toEqual([['a'], ['a']]);
+    expect(age()).toBeGreaterThan(600);
+    bench.until(() => line.fate === 'applied');
+    expect(age()).toBeLessThan(120);
+  });
+
   test.each([
     ['on its way', (bench: Bench, to: BenchStore) => bench.wires.hold(bench.leader().id, to.id)],
     ['while its receiver was paused', (_bench: Bench, to: BenchStore) => to.pause()],

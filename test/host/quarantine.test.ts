@@ -86,6 +86,22 @@ describe('corruption ends one replica and nothing else', () => {
     staysQuarantined(bench, sick);
   });
 
+  test('when a proposal meets it, in the entries that a follower lacks: the proposal is answered and counts no more', () => {
+    const bench = twoGroups();
+    const sick = bench.leader(1);
+    const behind = bench.followers(1)[0] as BenchStore;
+    bench.wires.silence(sick.id, behind.id);
+    bench.write('missed', 1);
+    bench.run(100);
+    const { raft } = sick.replica(1);
+    sick.log.corrupt(GROUP, raft.lastIndex);
+    raft.reportUnreachable(behind.replica(1).raftId);
+    const open = sick.propose('open', 1);
+    bench.run(0);
+    expect(sick.replica(1).broken).toMatch(/checksum/);
+    expect([open.fate, sick.host.figures().uncommittedBytes]).toEqual(['lost', 0]);
+  });
+
   test('when a confirmed read of the state meets it on a follower: every read gets its answer', () => {
     const bench = twoGroups();
     const sick = bench.followers(1)[0] as BenchStore;

@@ -510,8 +510,11 @@ export class Host {
     this.#parts.stalls.observe();
     for (const replica of this.#parts.shelf.awake()) {
       if (replica.broken !== undefined) continue;
-      if (replica.isLeader) replica.trail.tick();
-      if (replica.isLeader) this.#parts.quiescence.tick(replica, now);
+      if (replica.isLeader) {
+        replica.trail.tick();
+        replica.noteOwnCommit(now);
+        this.#parts.quiescence.tick(replica, now);
+      }
       // A promise also binds its giver: no campaign of its own meanwhile.
       if (replica.isLeader || replica.isAlone || !replica.promise.holds(now)) {
         for (let left = this.#parts.ticks(); left > 0; left--)

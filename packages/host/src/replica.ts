@@ -242,9 +242,15 @@ export class Replica {
 
   /** How old this replica's state may be at most, ms, by the own clock alone; for stale reads. */
   stalenessMs(now: number): number {
+    this.noteOwnCommit(now);
     this.#settleFreshness();
-    if (!this.isServing) return now - this.#freshAt;
-    return Math.max(0, now - this.lease.heardStamp(this.raftId, now, this.voterSets()));
+    return Math.max(0, now - this.#freshAt);
+  }
+
+  /** A leader is no fresher than what it has applied: followers may commit, and show, what its own disk still lacks. */
+  noteOwnCommit(now: number): void {
+    if (!this.isServing) return;
+    this.noteLeaderCommit(this.raft.commitIndex, this.lease.heardStamp(this.raftId, now, this.voterSets()));
   }
 
   /**
@@ -271,8 +277,7 @@ export class Replica {
     let bytes = 0;
     for (const { data } of batch) bytes += data.length;
     this.waitingBytes -= bytes;
-    for (const proposal of batch) proposal.prepare();
-    const outcome = this.raft.propose(batch.map((proposal) => proposal.data));
+    const outcome = this.#propose(batch, bytes);
     if (!outcome.accepted) {
       this.#parts.budget.bytes -= bytes;
       const { reason } = outcome;
@@ -288,6 +293,18 @@ export class Replica {
     batch.forEach((proposal, at) => {
       this.#pending.push({ index: first + at, term: outcome.term, proposal });
     });
+  }
+
+  #propose(batch: readonly Proposal[], bytes: number): ReturnType<RaftNode['propose']> {
+    try {
+      for (const proposal of batch) proposal.prepare();
+      return this.raft.propose(batch.map((proposal) => proposal.data));
+    } catch (cause) {
+      // The core met damage as it read for a follower. The batch neither waits nor is pending: nobody else would end it.
+      this.#parts.budget.bytes -= bytes;
+      for (const proposal of batch) proposal.lost();
+      throw cause;
+    }
   }
 
   refuseWaiting(): void {
