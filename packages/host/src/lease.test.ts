@@ -134,11 +134,11 @@ describe('rounds', () => {
   test('know their stamp until many later ones were opened', () => {
     const rounds = new Rounds();
     const first = rounds.open(10);
-    for (let at = 1; at < 512; at++) rounds.open(10 + at);
+    for (let at = 1; at < 8_192; at++) rounds.open(10 + at);
     expect(rounds.stampOf(first)).toBe(10);
     rounds.open(1_000);
     expect(rounds.stampOf(first)).toBeUndefined();
-    expect(rounds.stampOf(first + 512)).toBe(1_000);
+    expect(rounds.stampOf(first + 8_192)).toBe(1_000);
   });
 
   test('that were never opened have no stamp, whatever an answer says', () => {

@@ -86,7 +86,8 @@ export class LeaderLease {
   }
 }
 
-const ROUNDS_KEPT = 512;
+/** More than a store can open in the time of a lease: an answer to a forgotten round gives none, and its reads open more. */
+const ROUNDS_KEPT = 8_192;
 
 /** Rounds of one store: each beat frame has a number, whose stamp is read before the frame is built. */
 export class Rounds {
