@@ -17,5 +17,6 @@ test('a page of entries that begins behind a damaged run does not go back to it'
   };
   const indexesFrom = (from: number) => [...entryReports(log, from)].map(({ index }) => index);
   expect(indexesFrom(2)).toEqual([2, 5, 6]);
+  expect(indexesFrom(4)).toEqual([4, 5, 6]);
   expect(indexesFrom(5)).toEqual([5, 6]);
 });

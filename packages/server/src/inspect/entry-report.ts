@@ -47,11 +47,16 @@ export function partsOf(group: GroupName, { kind, data }: Entry): readonly PartR
 
 /** The entries from an index on; damage that hides entries is told in their place. */
 export function* entryReports(log: StoredLog, from: number): Generator<EntryReport> {
+  // Only the next run tells where a damaged one ends.
+  let hidden: EntryReport | undefined;
   for (const { first, entries, damage } of log.runs()) {
-    if (entries.length === 0 && first >= from) yield { index: first, term: 0, bytes: 0, parts: [], damage };
+    if (hidden !== undefined && first > from) yield hidden;
+    hidden =
+      entries.length > 0 ? undefined : { index: Math.max(first, from), term: 0, bytes: 0, parts: [], damage };
     for (const entry of entries) {
       const { index, term, data } = entry;
       if (index >= from) yield { index, term, bytes: data.length, parts: partsOf(log.group, entry), damage };
     }
   }
+  if (hidden !== undefined) yield hidden;
 }
