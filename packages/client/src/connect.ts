@@ -59,7 +59,8 @@ export function parseEndpoints(given: string | readonly string[]): string[] {
 
 /** Connects to a cluster. Rejects if no endpoint can be used, with the reason of each. */
 export async function connect(target: string | ConnectOptions): Promise<Db> {
-  const options = typeof target === 'object' ? target : { endpoints: target };
+  const isOptions = typeof target === 'object' && target !== null && !Array.isArray(target);
+  const options: ConnectOptions = isOptions ? target : { endpoints: target as string };
   const { tls, token } = options;
   const network = new WsNetwork({
     ...(tls === undefined ? {} : { identity: identities(tls) }),

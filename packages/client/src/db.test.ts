@@ -234,7 +234,12 @@ test('endpoints come as a list or as an address', () => {
 
 test('endpoints from a variable that is not set are refused like any wrong argument', async () => {
   const unset = undefined as unknown as string;
-  for (const target of [unset, { endpoints: unset }, { endpoints: ['a:1', unset] }]) {
+  for (const target of [
+    unset,
+    null as unknown as string,
+    { endpoints: unset },
+    { endpoints: ['a:1', unset] },
+  ]) {
     await expect(connect(target)).rejects.toBeInstanceOf(InvalidArgumentError);
   }
 });
