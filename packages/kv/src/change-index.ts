@@ -152,7 +152,7 @@ export class ChangeIndex {
       open.talliedTo = open.r0;
       open.tallied = open.bytes;
     }
-    // So it is with every page. Even a scan that finds nothing walks over all that was deleted since the last checkpoint.
+    // So it is with every page. Even a scan that finds nothing costs a search of the store.
     if (after === open.talliedTo) return open.tallied;
     let count = 0;
     let walked = 0;

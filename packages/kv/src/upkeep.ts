@@ -110,9 +110,8 @@ export function removeDue(
 }
 
 /**
- * Looks up the first item to fall due; nothing does before `since`. A store walks over what was removed lately as over
- * what is there, so to begin at the first key each time would take longer each time. Session rows must have been
- * written back.
+ * Looks up the first item to fall due; nothing does before `since`. To begin there spares the store a walk over what was
+ * removed just now. Session rows must have been written back.
  */
 export function findNextDue(store: StateStore, shard: Shard, since: number): void {
   let due = Number.POSITIVE_INFINITY;

@@ -125,7 +125,7 @@ export const idleLimits: {
   /** With less left in the file system, no more than that is free: a store has to be short of room before it is deaf to data. */
   readonly availableBytesMin: number;
   /**
-   * Of the file system, and never counted as free. A state that grows until its store is deaf has to stop well above
+   * Of the file system, and not counted as free. A state that grows until its store is deaf has to stop well above
    * `availableBytesMin`, or emptying it would not help (decision 6).
    */
   readonly logKeptBytes: number;

@@ -282,7 +282,7 @@ export const metricAreas: readonly MetricArea[] = [
   area('Disk', [
     [
       'disk_free_bytes',
-      'Free space under the data directory, with what its files can use again.',
+      'Free space under the data directory, with what its files can use again, less 128 MiB that are kept for the log.',
       ({ disk }) => disk.freeBytes(),
     ],
     ['disk_size_bytes', 'Size of the file system under the data directory.', ({ disk }) => disk.totalBytes()],

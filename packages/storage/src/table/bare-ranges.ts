@@ -6,7 +6,7 @@ import { sortedSet } from '../sorted-tree.ts';
 /**
  * Ranges in which scans have met nothing but deletions. A table keeps a deletion until its checkpoint, and whoever takes
  * from the head of a queue, or deletes a range twice, would walk over all of them each time. This saves time and changes
- * no result (decision 61).
+ * no result (decision 60).
  */
 export class BareRanges {
   /** No two of them overlap. */
