@@ -139,6 +139,7 @@ function hello(change: Partial<Hello> = {}): Uint8Array {
     run: 0,
     address: '',
     lane: 0,
+    meantFor: '',
     addressBook: [],
     ...change,
   });

@@ -390,6 +390,7 @@ export class RawClient implements SocketHandler {
         run: 0,
         address: '',
         lane: 0,
+        meantFor: '',
         addressBook: [],
         ...change,
       }),

@@ -30,6 +30,8 @@ export interface Hello {
   readonly address: string;
   /** Lane number; 0 for clients. */
   readonly lane: number;
+  /** The store that was dialled. Empty towards a seed, of clients, and in a welcome. */
+  readonly meantFor: StoreId;
   readonly addressBook: readonly AddressEntry[];
 }
 
@@ -102,6 +104,7 @@ export function writeHello(out: Writer, hello: Hello): void {
   out.u32(hello.run);
   writeText(out, hello.address);
   out.u8(hello.lane);
+  writeText(out, hello.meantFor);
   writeAddressBook(out, hello.addressBook);
 }
 
@@ -123,6 +126,7 @@ export function readHello(body: Uint8Array): Hello {
     run: from.u32(),
     address: readText(from, limits.addressBytes),
     lane: from.u8(),
+    meantFor: readText(from),
     addressBook: readAddressBook(from),
   };
 }

@@ -158,6 +158,7 @@ describe('a handshake', () => {
     run: 2 ** 32 - 1,
     address: '127.0.0.1:7401',
     lane: 2,
+    meantFor: 's2',
     addressBook: [{ storeId: 's2', incarnation: 'i', address: '', version: top }],
   };
 

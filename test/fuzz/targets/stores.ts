@@ -59,6 +59,7 @@ const hello = {
   run: 0,
   address: '',
   lane: 0,
+  meantFor: '',
   addressBook: [],
 } as const;
 
@@ -148,6 +149,7 @@ const openings: Target = {
         incarnation: 'i',
         run: 1,
         address: 's9:1',
+        meantFor: 's1',
         addressBook: [{ storeId: 's9', incarnation: 'i', address: 's9:1', version: 1 }],
       }),
     ),

@@ -72,6 +72,7 @@ const hello = frame(FrameKind.hello, (out) =>
     run: 0,
     address: '',
     lane: 0,
+    meantFor: '',
     addressBook: [],
   }),
 );

@@ -117,6 +117,7 @@ export class Channel implements SocketHandler {
       run: 0,
       address: '',
       lane: 0,
+      meantFor: '',
       addressBook: [],
     });
     this.#socket.send(sealFrame(out, FrameKind.hello, this.#ports.hasher, true));

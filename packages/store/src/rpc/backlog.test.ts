@@ -105,6 +105,7 @@ describe('connections of clients', () => {
         formatMax: 0,
       },
       ...{ clusterId, storeId: '', incarnation: '', run: 0, address: '', lane: 0, addressBook: [] },
+      meantFor: '',
     });
     connection.onMessage(sealFrame(out, FrameKind.hello, hasher));
     return connection;

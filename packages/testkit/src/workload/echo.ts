@@ -127,6 +127,7 @@ export class Echo {
       run: 0,
       address: '',
       lane: 0,
+      meantFor: '',
       addressBook: [],
     });
     return sealFrame(out, FrameKind.hello, this.#parts.world.hasher);

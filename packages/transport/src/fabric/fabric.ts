@@ -33,7 +33,7 @@ import { laneStatus, PeerMap, type Slot } from './peer.ts';
 import { ClockEstimate, readPing, readPong, writePong } from './ping.ts';
 import { Pulse } from './pulse.ts';
 import { QuietLog } from './quiet-log.ts';
-import { judgeStore, type Ruling, ruleOnDuplicate, ruleOnRun } from './rules.ts';
+import { asksForLink, judgeStore, type Ruling, ruleOnDuplicate, ruleOnRun } from './rules.ts';
 import { Traffic } from './traffic.ts';
 import { type FabricTuning, fabricTuning } from './tuning.ts';
 import { TwinWatch, twinReason } from './twin-watch.ts';
@@ -354,7 +354,7 @@ export class Fabric implements PeerLinks {
 
   #opened(link: Link): void {
     link.startGreeting();
-    this.#greeter.sayHello(link);
+    this.#greeter.sayHello(link, this.#slotOf.get(link)?.peer.storeId ?? '');
   }
 
   #received(link: Link, kind: number, body: Uint8Array): void {
@@ -400,7 +400,7 @@ export class Fabric implements PeerLinks {
       return;
     }
     link.lane = hello.lane;
-    if (hello.lane === DISCOVERY) {
+    if (!asksForLink(this.#storeId, hello)) {
       // Its dialler closes it once it has the address book, or its time runs out.
       this.#greeter.sayWelcome(link);
       return;
@@ -420,7 +420,7 @@ export class Fabric implements PeerLinks {
   /** Whether the links that there are make way for the one that a hello asks for. */
   #compare(hello: Hello): Verdict | undefined {
     const peer = this.#peers.get(hello.storeId);
-    if (peer === undefined || hello.lane === DISCOVERY) return undefined;
+    if (peer === undefined || !asksForLink(this.#storeId, hello)) return undefined;
     const slot = peer.slots[hello.lane as Lane];
     return this.#apply(ruleOnRun(peer, hello) ?? ruleOnDuplicate(this.#storeId, slot));
   }

@@ -23,12 +23,12 @@ export class Greeter {
     this.#traffic = traffic;
   }
 
-  sayHello(link: Link): void {
-    this.#introduce(link, FrameKind.hello);
+  sayHello(link: Link, meantFor: StoreId): void {
+    this.#introduce(link, FrameKind.hello, meantFor);
   }
 
   sayWelcome(link: Link): void {
-    this.#introduce(link, FrameKind.welcome);
+    this.#introduce(link, FrameKind.welcome, '');
   }
 
   /** Turns away the one that said hello. It learns the code and no more: it may be anybody. */
@@ -56,9 +56,9 @@ export class Greeter {
     link.close(`refused: ${code}`);
   }
 
-  #introduce(link: Link, kind: number): void {
+  #introduce(link: Link, kind: number, meantFor: StoreId): void {
     link.bookRevision = this.#book.revision;
-    const hello = makeHello(this.#self(), link.lane, this.#book.entries());
+    const hello = makeHello(this.#self(), link.lane, meantFor, this.#book.entries());
     link.sendNow(kind, (out) => writeHello(out, hello));
   }
 

@@ -42,7 +42,7 @@ export interface Verdict {
   readonly message: string;
 }
 
-export function makeHello(self: Self, lane: number, book: readonly AddressEntry[]): Hello {
+export function makeHello(self: Self, lane: number, meantFor: StoreId, book: readonly AddressEntry[]): Hello {
   const own = book.find((entry) => entry.storeId === self.storeId);
   return {
     role: Role.peer,
@@ -56,6 +56,7 @@ export function makeHello(self: Self, lane: number, book: readonly AddressEntry[
     run: self.run,
     address: own?.address ?? '',
     lane,
+    meantFor,
     addressBook: book,
   };
 }

@@ -86,6 +86,7 @@ const goodHello: Hello = {
   run: 9,
   address: 's9:7401',
   lane: Lane.consensus,
+  meantFor: 's1',
   addressBook: [{ storeId: 's9', incarnation: 's9-life-1', address: 's9:7401', version: 1 }],
 };
 
@@ -192,7 +193,7 @@ describe('the handshake of an accepted socket', () => {
   test('a blank store that joins a cluster ends its links to others', () => {
     const lab = new FabricLab();
     const blank = lab.store('s2', { clusterId: '' });
-    const stranger = new Stranger(lab, blank.address).hello({ clusterId: 'c7' });
+    const stranger = new Stranger(lab, blank.address).hello({ clusterId: 'c7', meantFor: 's2' });
     lab.until(() => blank.fabric.isUp('s9'));
     expect(blank.fabric.clusterOf('s9')).toBe('c7');
     blank.fabric.setClusterId('c1');
@@ -478,6 +479,24 @@ describe('the handshake of a dialled socket', () => {
     lab.until(() => s1.fabric.isUp('s3'));
     expect(s3.host.heard).toEqual(['up s1']);
     expect(s1.events('peer-refused')[0]).toMatchObject({ code: 'wrong-store' });
+  });
+
+  test.each([
+    ['s1', 's4'],
+    ['s4', 's1'],
+  ])('%s keeps its links to %s, which has taken over the address of a dead store', (diallerId, heirId) => {
+    const lab = new FabricLab();
+    const dialler = lab.store(diallerId);
+    const heir = lab.store(heirId, { address: 's2:7401' });
+    dialler.fabric.learn(heirId, 's2:7401', 1);
+    dialler.fabric.want([heirId]);
+    lab.time.advance(3000);
+    dialler.fabric.learn('s2', 's2:7401', 1);
+    dialler.fabric.want([heirId, 's2']);
+    lab.time.advance(30_000);
+    expect([dialler.host.heard, heir.host.heard]).toEqual([[`up ${heirId}`], [`up ${diallerId}`]]);
+    expect([dialler.host.bulkDowns, heir.host.bulkDowns]).toEqual([[], []]);
+    expect(dialler.events('peer-refused')[0]).toMatchObject({ code: 'wrong-store' });
   });
 
   test('a store of another cluster or of another release is left', () => {

@@ -1,6 +1,6 @@
 import type { StoreId } from '@flotilla/base';
 import type { Hello } from '@flotilla/wire';
-import { isSameRun, type Verdict } from './greeting.ts';
+import { DISCOVERY, isSameRun, type Verdict } from './greeting.ts';
 import type { Link } from './link.ts';
 import type { Peer, Slot } from './peer.ts';
 
@@ -48,6 +48,15 @@ export function ruleOnDuplicate(selfId: StoreId, slot: Slot): Ruling | undefined
   }
   if (dial?.phase !== 'greeting') return undefined;
   return { verdict: { code: 'duplicate', message: 'the dial of this store is under way' }, probe: [] };
+}
+
+/**
+ * A hello that is meant for another store gets the address book, as that to a seed does, and touches no link:
+ * 1. s2 dies and stays in the config; s4 starts at its address, and s1 links to s4.
+ * 2. s1 dials s2 and reaches s4. If that replaced their link, s1 would then leave the new one, at every try.
+ */
+export function asksForLink(selfId: StoreId, hello: Hello): boolean {
+  return hello.lane !== DISCOVERY && hello.meantFor === selfId;
 }
 
 /** Whether the store that answered is the one that was dialled. */

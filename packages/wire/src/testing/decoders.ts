@@ -212,6 +212,7 @@ export const decoders: readonly Decoder[] = [
         run: 1,
         address: 'a',
         lane: 1,
+        meantFor: 't',
         addressBook: [{ storeId: 's', incarnation: 'i', address: 'a', version: 1 }],
       }),
     ),
