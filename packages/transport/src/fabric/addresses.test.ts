@@ -1,5 +1,5 @@
 import { VirtualTime } from '@flotilla/base';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { FabricLab, type LabStore } from '../../contract/fabric-lab.ts';
 import { AddressBook } from './address-book.ts';
 
@@ -186,6 +186,60 @@ describe('finding each other', () => {
     wantAll(after);
     expect(lab.until(() => allUp(after), 30_000)).toBeLessThan(10_000);
     for (const store of after) expect(store.fabric.addressOf('s3')).toBe('moved3:7401');
+  });
+
+  test('islands that know only old addresses of each other meet again through the seeds', () => {
+    const lab = new FabricLab();
+    const storeIds = ['s1', 's2', 's3', 's4', 's5'];
+    const before = lab.cluster(...storeIds);
+    lab.time.advance(3000);
+    for (const store of before) store.kill();
+    const isWest = (node: string): boolean => node === 's1' || node === 's2';
+    lab.hub.policy = { route: (from, to) => (isWest(from) === isWest(to) ? 1 : undefined) };
+    const seeds = ['moved1:7401', 'moved3:7401'];
+    const after = before.map(({ book }, at) =>
+      lab.store(`s${at + 1}`, { address: `moved${at + 1}:7401`, addressBook: book, seeds }),
+    );
+    for (const { fabric } of after) fabric.want(storeIds);
+    lab.time.advance(10_000);
+    expect(after.map(({ host }) => host.up.size)).toEqual([1, 1, 2, 2, 2]);
+    lab.hub.policy = { route: () => 1 };
+    expect(lab.until(() => allUp(after))).toBeLessThan(20_000);
+  });
+
+  test('a store that stays dead costs a seed one question in 30 to 60 seconds, no log, and none once it is back', () => {
+    const lab = new FabricLab();
+    const s1 = lab.store('s1', { seeds: ['seed:1'], addressBook: [line('s2', 1), line('s3', 1)] });
+    lab.store('s2');
+    const seed = lab.store('s4', { address: 'seed:1' });
+    const asked = vi.spyOn(seed.fabric, 'acceptPeer');
+    const askedWithin = (ms: number): number => {
+      asked.mockClear();
+      lab.time.advance(ms);
+      return asked.mock.calls.length;
+    };
+    s1.fabric.want(['s2', 's3']);
+    lab.time.advance(60_000);
+    const questions = askedWithin(600_000);
+    expect(questions).toBeGreaterThanOrEqual(9);
+    expect(questions).toBeLessThanOrEqual(20);
+    expect(seed.log).toEqual([]);
+    expect(s1.log.filter(({ level }) => level === 'warn')).toEqual([]);
+    lab.store('s3');
+    lab.until(() => s1.fabric.isUp('s3'));
+    expect(askedWithin(600_000)).toBe(0);
+  });
+
+  test('a store that misses another does not end because a seed leads to a copy of itself', () => {
+    const lab = new FabricLab();
+    const onTwin = vi.fn();
+    const s1 = lab.store('s1', { seeds: ['copy:1'], addressBook: [line('s2', 1), line('s3', 1)], onTwin });
+    lab.store('s2');
+    lab.store('s1', { address: 'copy:1' }, 'copy');
+    s1.fabric.want(['s2', 's3']);
+    lab.time.advance(300_000);
+    expect(s1.events('peer-refused-us').at(-1)).toMatchObject({ code: 'second-run' });
+    expect(onTwin).not.toHaveBeenCalled();
   });
 
   test('a store that moves is found through the pings of the others (N12)', () => {

@@ -21,6 +21,8 @@ interface Seed {
 export class Discovery {
   readonly #timers: Timers;
   readonly #seeds: readonly Seed[];
+  readonly #rest: Backoff;
+  #restsUntilMs: number | undefined;
   readonly #isNeeded: () => boolean;
   readonly #dial: (address: string) => Link;
 
@@ -28,10 +30,13 @@ export class Discovery {
     readonly seeds: readonly string[];
     readonly timers: Timers;
     readonly makeBackoff: () => Backoff;
+    /** Pauses between the questions of {@link beat}. */
+    readonly rest: Backoff;
     readonly isNeeded: () => boolean;
     readonly dial: (address: string) => Link;
   }) {
     this.#timers = options.timers;
+    this.#rest = options.rest;
     this.#isNeeded = options.isNeeded;
     this.#dial = options.dial;
     this.#seeds = [...new Set(options.seeds)].map((address) => ({
@@ -54,6 +59,29 @@ export class Discovery {
         else seed.backoff.reset();
       });
     }
+  }
+
+  /**
+   * A store that is missed may live at a new address, on an island of stores that know only our old one. More often it
+   * is dead, so the seeds are asked seldom: also too seldom for their refusals to make this store end as a twin.
+   */
+  beat(nowMs: number, missesAny: boolean): void {
+    if (!missesAny || this.#seeds.length === 0) {
+      this.#rest.reset();
+      this.#restsUntilMs = undefined;
+      return;
+    }
+    if (this.#restsUntilMs !== undefined) {
+      if (nowMs < this.#restsUntilMs) return;
+      for (const seed of this.#seeds) {
+        if (seed.link !== undefined || seed.timer !== undefined) continue;
+        // These questions must not slow down the first ones of a real need.
+        seed.backoff.reset();
+        seed.link = this.#dial(seed.address);
+      }
+    }
+    this.#rest.failed();
+    this.#restsUntilMs = nowMs + this.#rest.delayMs();
   }
 
   /** Notes the answer, if the link is one of ours. */

@@ -107,7 +107,7 @@ export class Fabric implements PeerLinks {
     this.#book = new AddressBook(options.identity, options.address, options.addressBook ?? [], options.clock);
     this.#notice = new BookNotice(this.#book, options.timers, options.onAddressBook);
     this.#greeter = new Greeter(() => this.#self(), this.#book, this.#log, this.traffic);
-    const { backoffMinMs, backoffMaxMs } = this.#tuning;
+    const { backoffMinMs, backoffMaxMs, seedsRestMinMs, seedsRestMaxMs } = this.#tuning;
     const makeBackoff = (): Backoff => new Backoff(backoffMinMs, backoffMaxMs, options.random);
     this.#peers = new PeerMap(makeBackoff, () => options.clock.monoMs());
     this.#pulse = new Pulse({ ...this.#owner, book: this.#book, clusterId: () => this.#clusterId });
@@ -115,6 +115,7 @@ export class Fabric implements PeerLinks {
       seeds: options.seeds ?? [],
       timers: options.timers,
       makeBackoff,
+      rest: new Backoff(seedsRestMinMs, seedsRestMaxMs, options.random),
       isNeeded: () => this.#needsDiscovery(),
       dial: (address) => this.#dialSeed(address),
     });
@@ -142,6 +143,8 @@ export class Fabric implements PeerLinks {
       () => {
         if (this.#book.keep((storeId) => this.#minds(storeId))) this.#notice.changed();
         this.#discovery.advance();
+        const missesAny = [...this.#wanted].some((storeId) => !this.isUp(storeId));
+        this.#discovery.beat(this.#clock.monoMs(), missesAny);
       },
     );
     this.#discovery.advance();

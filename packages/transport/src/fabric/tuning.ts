@@ -15,6 +15,9 @@ export interface FabricTuning {
   readonly probeMs: number;
   /** How long after its start a blank store waits for silent seeds before it may found a cluster. */
   readonly seedsWaitMs: number;
+  /** Pauses between questions to the seeds while some stores are reached and others are not, perhaps for weeks. */
+  readonly seedsRestMinMs: number;
+  readonly seedsRestMaxMs: number;
   readonly backoffMinMs: number;
   readonly backoffMaxMs: number;
   /** A link that lived this long was a working one: it is dialled again at once when it drops. */
@@ -40,6 +43,8 @@ export const defaultFabricTuning: FabricTuning = {
   silentMs: 15_000,
   probeMs: 1000,
   seedsWaitMs: 3_000,
+  seedsRestMinMs: 15_000,
+  seedsRestMaxMs: 60_000,
   backoffMinMs: 50,
   backoffMaxMs: 2000,
   stableMs: 1000,
