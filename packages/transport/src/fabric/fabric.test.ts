@@ -229,6 +229,22 @@ describe('outages', () => {
     expect(s1.host.heard).toContain('up s3');
   });
 
+  test('what a process heard right after it stood still is not dated in the future', () => {
+    const lab = new FabricLab();
+    let asleep = 0;
+    const clock = { monoMs: () => lab.time.monoMs() + asleep, wallMs: () => lab.time.wallMs() + asleep };
+    const s1 = lab.store('s1', { clock });
+    lab.store('s2');
+    lab.time.advance(100);
+    // The link comes up after the stall and before the late beat.
+    asleep = 20_000;
+    s1.fabric.learn('s2', 's2:7401', 1);
+    s1.fabric.want(['s2']);
+    lab.until(() => s1.fabric.isUp('s2'));
+    lab.time.advance(1000 - lab.time.monoMs());
+    expect(s1.fabric.peers()).toMatchObject([{ silentMs: 0, unansweredMs: 0 }]);
+  });
+
   test('stopping a fabric closes its links and tells its host nothing any more', () => {
     const lab = new FabricLab();
     const [s1, s2] = pairOf(lab);

@@ -64,12 +64,13 @@ export class Pulse {
 
   #look(link: Link, lateMs: number): void {
     const { pingMs, silentMs } = this.#tuning;
-    // This process stood still itself; what the others said meanwhile still waits to be read.
+    const nowMs = this.#clock.monoMs();
+    // This process stood still itself; what the others said meanwhile still waits to be read, or has just been.
     if (lateMs > pingMs) {
-      link.heardAtMs += lateMs;
-      link.answeredAtMs += lateMs;
+      link.heardAtMs = Math.min(nowMs, link.heardAtMs + lateMs);
+      link.answeredAtMs = Math.min(nowMs, link.answeredAtMs + lateMs);
     }
-    const isSilent = this.#clock.monoMs() - link.heardAtMs >= silentMs;
+    const isSilent = nowMs - link.heardAtMs >= silentMs;
     if (isSilent || this.#rare.take('link-closed')) link.abort(`silent for ${silentMs} ms`);
     else if (this.#rare.take('link-probed')) this.probe(link);
     else this.ping(link);
