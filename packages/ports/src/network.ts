@@ -48,6 +48,8 @@ export interface Socket {
   vouch(standing: Standing): void;
   /** Bytes handed over and not yet taken by the operating system. */
   readonly bufferedBytes: number;
+  /** Only where messages arrive in pieces: grows with each piece, before its message is whole. */
+  readonly receivedBytes?: number;
   /** `host:port` of the other end, for messages to people. */
   readonly remoteAddress: string;
   /** The store that the other end has proved to be; undefined where the network proves nothing. */

@@ -102,6 +102,10 @@ export class WsSocket implements Socket {
     return this.#ws.bufferedAmount;
   }
 
+  get receivedBytes(): number {
+    return this.#stream?.bytesRead ?? 0;
+  }
+
   send(bytes: Uint8Array): void {
     if (this.#closing !== undefined || this.#ws.readyState > this.#ws.OPEN) return;
     assert(this.#opened, 'a socket may send only after onOpen');

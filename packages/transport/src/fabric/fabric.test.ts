@@ -1,4 +1,4 @@
-import { Lane } from '@flotilla/ports';
+import { Lane, type Network } from '@flotilla/ports';
 import { FrameKind, limits } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { FabricLab, type LabStore, text } from '../../contract/fabric-lab.ts';
@@ -174,6 +174,48 @@ describe('outages', () => {
     expect(took).toBeGreaterThan(14_000);
     expect(took).toBeLessThan(17_000);
     expect(s1.events('peer-down')[0]?.reason).toMatch(/silent/);
+  });
+
+  /** s1 has dialled s2, from which a frame that takes a minute is on its way, with all pings behind it. */
+  function trickling(lab: FabricLab, flowMs: number): readonly [LabStore, LabStore] {
+    const inner = lab.hub.network('dialler');
+    const receivedBytes = { get: () => Math.min(lab.time.monoMs(), flowMs) };
+    const network: Network = {
+      dial: (...args) => Object.defineProperties(inner.dial(...args), { receivedBytes }),
+      listen: (...args) => inner.listen(...args),
+    };
+    const s1 = lab.store('s1', { network });
+    const s2 = lab.store('s2');
+    s1.fabric.learn('s2', 's2:7401', 1);
+    s1.fabric.want(['s2']);
+    lab.until(() => meshed([s1]));
+    lab.hub.policy = { route: (_from, _to, bytes) => (bytes > 10_000 ? 60_000 : 1) };
+    s2.fabric.send('s1', Lane.consensus, FrameKind.raft, text('ab'.repeat(10_000)), 'normal');
+    return [s1, s2];
+  }
+
+  test('a frame that takes a minute arrives, and neither end gives up the link, as long as bytes come', () => {
+    const lab = new FabricLab();
+    const [s1, s2] = trickling(lab, 60_000);
+    lab.time.advance(61_000);
+    expect([downs(s1), downs(s2)]).toEqual([[], []]);
+    expect(s1.host.frames).toHaveLength(1);
+  });
+
+  test('a frame that stops halfway is silence from then on', () => {
+    const lab = new FabricLab();
+    const [s1] = trickling(lab, 20_000);
+    expect(lab.until(() => downs(s1).length > 0)).toBeCloseTo(35_000, -3);
+  });
+
+  test('a link in the middle of a slow frame passes the probe that a copy of its store causes', () => {
+    const lab = new FabricLab();
+    const [s1, s2] = trickling(lab, 60_000);
+    lab.time.advance(2500);
+    lab.store('s2', { address: 'copy:1', addressBook: s2.book }, 'copy').fabric.want(['s1']);
+    lab.time.advance(5000);
+    expect(s1.events('peer-refused')[0]).toMatchObject({ code: 'second-run' });
+    expect(downs(s1)).toEqual([]);
   });
 
   test('a store back from a power cut need not wait for its half-open links to be noticed', () => {

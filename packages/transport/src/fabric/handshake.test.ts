@@ -467,6 +467,25 @@ describe('the seeds of a blank store', () => {
   });
 });
 
+test('a stranger that trickles bytes gets no more time for its hello', () => {
+  const { lab, store } = labWithStore();
+  let isCut = false;
+  store.fabric.acceptPeer({
+    send: () => {},
+    close: () => {},
+    terminate: () => {
+      isCut = true;
+    },
+    vouch: () => {},
+    bufferedBytes: 0,
+    remoteAddress: 'stranger',
+    get receivedBytes() {
+      return lab.time.monoMs();
+    },
+  });
+  expect(lab.until(() => isCut)).toBe(3000);
+});
+
 describe('the handshake of a dialled socket', () => {
   test('a different store at the address is left, and the right one found through its book', () => {
     const lab = new FabricLab();

@@ -53,7 +53,7 @@ export class Link implements SocketHandler {
   phase: 'connecting' | 'greeting' | 'up' | 'closed' = 'connecting';
   /** What the other side said of itself, once the link is up. */
   hello: Hello | undefined;
-  /** Monotonic time of the last frame, and of becoming up. */
+  /** Monotonic time of the last frame or piece of one, and of becoming up. */
   heardAtMs: number;
   /** Monotonic time of the last answer to one of our pings, or of becoming up. */
   answeredAtMs = 0;
@@ -72,6 +72,8 @@ export class Link implements SocketHandler {
   /** When the last frame before the deadline was set had arrived. */
   #silentSince = 0;
   #drain: TimerId | undefined;
+  /** What the socket had received at `heardAtMs`. */
+  #heardBytes = 0;
 
   constructor(owner: LinkOwner, lane: number, dialled: boolean) {
     this.#owner = owner;
@@ -120,13 +122,28 @@ export class Link implements SocketHandler {
     this.answeredAtMs = this.upAtMs;
   }
 
-  /** Closes the link unless a frame arrives within the time. A check that still waits is not prolonged. */
+  /** On a slow network one frame may take longer than silence may last, and all pings wait behind it. */
+  noticePieces(): void {
+    if ((this.#socket?.receivedBytes ?? 0) > this.#heardBytes) this.#heard();
+  }
+
+  #heard(): void {
+    this.heardAtMs = this.#owner.clock.monoMs();
+    this.#heardBytes = this.#socket?.receivedBytes ?? 0;
+  }
+
+  /**
+   * Closes the link unless its handshake ends within the time or, if it is up, anything arrives. A check that still
+   * waits is not prolonged.
+   */
   expectWithin(ms: number, reason: string): void {
+    this.noticePieces();
     if (this.#deadline !== undefined && this.#silentSince === this.heardAtMs) return;
     this.#clearDeadline();
     this.#silentSince = this.heardAtMs;
     this.#deadline = this.#owner.timers.set(ms, () => {
       this.#deadline = undefined;
+      this.noticePieces();
       if (this.phase === 'greeting' || this.heardAtMs === this.#silentSince) this.abort(reason);
     });
   }
@@ -138,7 +155,7 @@ export class Link implements SocketHandler {
   onMessage(bytes: Uint8Array): void {
     if (this.phase === 'closed') return;
     const { traffic } = this.#owner;
-    this.heardAtMs = this.#owner.clock.monoMs();
+    this.#heard();
     traffic.framesReceived++;
     traffic.bytesReceived += bytes.length;
     try {

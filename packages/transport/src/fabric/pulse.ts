@@ -64,6 +64,7 @@ export class Pulse {
 
   #look(link: Link, lateMs: number): void {
     const { pingMs, silentMs } = this.#tuning;
+    link.noticePieces();
     const nowMs = this.#clock.monoMs();
     // This process stood still itself; what the others said meanwhile still waits to be read, or has just been.
     if (lateMs > pingMs) {
