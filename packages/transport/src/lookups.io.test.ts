@@ -54,6 +54,13 @@ test('an answer that comes after its dials gave up serves the next dial, and onl
   expect(asked).toHaveLength(2);
 });
 
+test('a name of which every address refuses tells the reason for each', async () => {
+  const { asked, dial } = slowResolver();
+  const { ended } = dial();
+  asked[0]?.(null, [...loopback, { address: '::1', family: 6 }]);
+  expect(await ended).toMatch(/ECONNREFUSED 127\.0\.0\.1:1; .* ::1:1/);
+});
+
 test('a late failure is not kept, nor is a late answer beyond ten seconds', async () => {
   const { asked, giveUp } = slowResolver();
   await giveUp();

@@ -176,8 +176,10 @@ export class WsSocket implements Socket {
   }
 }
 
-/** Where one end speaks TLS and the other does not, the errors of Node do not say so. */
 function failureText(error: Error & { readonly code?: string }): string {
+  // Of a name with several addresses; it has no message of its own.
+  if (error instanceof AggregateError) return error.errors.map(failureText).join('; ');
+  // Where one end speaks TLS and the other does not, the errors of Node do not say so.
   if (error.code === 'ERR_SSL_WRONG_VERSION_NUMBER') return 'there is no TLS at the other end';
   if (error.message !== 'socket hang up') return error.message;
   return 'the other end hung up without an answer, as one with TLS does when it is spoken to without';
