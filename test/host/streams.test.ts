@@ -47,6 +47,17 @@ test('an offer that the links do not take ends its stream at once', () => {
   expect(bench.until(() => caughtUp(bench, away))).toBeLessThan(1_000);
 });
 
+test('offers that the links do not take are made less and less often', () => {
+  const { bench, away } = streaming();
+  const refused = bench.wires.refuse((frame) => frame.kind === FrameKind.snapshotOffer, 1_000);
+  away.start();
+  bench.run(10_000);
+  expect(refused.count).toBeGreaterThan(3);
+  expect(refused.count).toBeLessThan(10);
+  bench.wires.refuse(() => false, 0);
+  expect(bench.until(() => caughtUp(bench, away))).toBeLessThan(10_000);
+});
+
 test('acknowledgements that get lost end the stream after a silence, at both ends, and it begins anew', () => {
   const { bench, away } = streaming();
   bench.wires.tap = (frame) => frame.kind !== FrameKind.snapshotAck;

@@ -170,6 +170,8 @@ export class SnapshotSender {
       data: new Uint8Array(0),
     });
     if (!offered) {
+      // The bulk lane may be down for long while the other one works.
+      this.#rest(replica, message.to);
       this.#fail(stream);
       return;
     }

@@ -1,7 +1,9 @@
-import { Lane, type Network } from '@flotilla/ports';
-import { FrameKind, limits } from '@flotilla/wire';
-import { describe, expect, test } from 'vitest';
+import { Xxh64 } from '@flotilla/base';
+import { Lane, type Network, type Socket, type SocketHandler } from '@flotilla/ports';
+import { FrameKind, limits, openFrame, readHello } from '@flotilla/wire';
+import { describe, expect, test, vi } from 'vitest';
 import { FabricLab, type LabStore, text } from '../../contract/fabric-lab.ts';
+import { Fabric } from './fabric.ts';
 
 /** Every store has both lanes to every store that it wants. */
 function meshed(stores: readonly LabStore[]): boolean {
@@ -14,6 +16,19 @@ function pairOf(lab: FabricLab): readonly [LabStore, LabStore] {
   const stores = lab.cluster('s1', 's2') as readonly [LabStore, LabStore];
   lab.until(() => meshed(stores));
   return stores;
+}
+
+/** Cuts a socket whose hello asks for the bulk lane. */
+function withoutBulk(handler: SocketHandler, socket: Socket): SocketHandler {
+  return {
+    onOpen: () => handler.onOpen(),
+    onClose: (reason) => handler.onClose(reason),
+    onMessage: (bytes) => {
+      const { kind, body } = openFrame(bytes, new Xxh64(), limits.peerFrameBytes);
+      if (kind === FrameKind.hello && readHello(body).lane === Lane.bulk) socket.terminate();
+      else handler.onMessage(bytes);
+    },
+  };
 }
 
 const downs = (store: LabStore): readonly string[] =>
@@ -141,6 +156,35 @@ describe('outages', () => {
     expect(dials).toBeGreaterThan(2 * 8);
     expect(dials).toBeLessThan(2 * 70);
     expect(s1.events('peer-unreachable').length).toBeGreaterThan(0);
+  });
+
+  test('a bulk lane that cannot be dialled beside a working link is told once for each outage', () => {
+    const lab = new FabricLab();
+    const s1 = lab.store('s1');
+    const told = (): number =>
+      s1.log.filter(({ level, event, fields }) => {
+        return level === 'info' && event === 'peer-unreachable' && fields.lane === 'bulk';
+      }).length;
+    s1.fabric.learn('s2', 's2:7401', 1);
+    s1.fabric.want(['s2']);
+    for (const outage of [1, 2]) {
+      // While the whole store is away, the line about the other lane says it all.
+      lab.time.advance(10_000);
+      expect(told()).toBe(outage - 1);
+      const s2 = lab.store('s2');
+      const door = vi.spyOn(s2.fabric, 'acceptPeer');
+      door.mockImplementation((socket) => {
+        const handler = Fabric.prototype.acceptPeer.call(s2.fabric, socket);
+        return handler && withoutBulk(handler, socket);
+      });
+      lab.time.advance(30_000);
+      expect(s1.fabric.peers()).toMatchObject([{ consensusUp: true, bulkUp: false }]);
+      expect(told()).toBe(outage);
+      door.mockRestore();
+      lab.until(() => meshed([s1]));
+      lab.time.advance(2000);
+      s2.kill();
+    }
   });
 
   test('a hundred stores that lose the same peer do not dial it in step (N11)', () => {

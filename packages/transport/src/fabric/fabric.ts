@@ -477,7 +477,10 @@ export class Fabric implements PeerLinks {
     const direction = link.dialled ? 'dialled' : 'accepted';
     this.#log.log('info', 'peer-up', { storeId, lane, direction, address, incarnation });
     this.#pulse.ping(link);
-    if (slot.lane !== Lane.consensus) return;
+    if (slot.lane === Lane.bulk) {
+      peer.bulkTold = false;
+      return;
+    }
     peer.announced = true;
     const identity: PeerIdentity = {
       storeId,
@@ -505,11 +508,14 @@ export class Fabric implements PeerLinks {
     if (slot.link !== undefined || this.#state === 'stopped') return;
     slot.backoff.failed();
     if (link.quiet) return;
-    const { storeId } = slot.peer;
-    if (slot.lane === Lane.consensus) slot.peer.trouble = reason;
-    // Once for each outage: while a store is down, every attempt fails alike.
-    const level = slot.backoff.failures === 1 && slot.lane === Lane.consensus ? 'info' : 'debug';
-    this.#log.log(level, 'peer-unreachable', {
+    const { peer } = slot;
+    const { storeId } = peer;
+    // Once for each outage: every attempt fails alike. Of the bulk lane only if the other one does not say it all.
+    const isNews =
+      slot.lane === Lane.bulk ? !peer.bulkTold && this.isUp(storeId) : slot.backoff.failures === 1;
+    if (slot.lane === Lane.bulk) peer.bulkTold ||= isNews;
+    else peer.trouble = reason;
+    this.#log.log(isNews ? 'info' : 'debug', 'peer-unreachable', {
       storeId,
       lane: laneName(link.lane),
       address: link.remoteAddress,

@@ -22,6 +22,8 @@ export class Peer {
   incarnation: string | undefined;
   /** The host was told that this peer is up. */
   announced = false;
+  /** The log has said that the bulk lane alone cannot be dialled, since it was up last. */
+  bulkTold = false;
   /** Why there is no consensus lane, as the last end of one or the last dial said. */
   trouble = '';
   /** When anything came over a consensus lane that is gone now; at first, when this store became known. */
