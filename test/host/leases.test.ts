@@ -385,6 +385,18 @@ describe('no stale read', () => {
     expect(age(leader)).toBeGreaterThan(500);
   });
 
+  test('after its machine stood still a replica knows no age of its state, until it hears of the others again', () => {
+    const bench = new Bench().withLeader();
+    bench.run(500);
+    for (const store of [bench.leader(), bench.followers()[0] as BenchStore]) {
+      // The monotonic clock stood still with the machine; only the wall clock shows it.
+      store.wallOffsetMs += 3_000;
+      expect(store.host.stalenessMs(store.replica())).toBe(Number.POSITIVE_INFINITY);
+      bench.run(300);
+      expect(store.host.stalenessMs(store.replica())).toBeLessThan(120);
+    }
+  });
+
   test('the state of a leader is as old as the first committed entry that it has not applied', () => {
     const bench = new Bench().withLeader();
     const leader = bench.leader();

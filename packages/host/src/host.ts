@@ -211,6 +211,14 @@ export class Host {
     this.#wake();
   }
 
+  /** How old the state of a replica may be at most, ms, also if this machine was suspended; for stale reads. */
+  stalenessMs(replica: Replica): number {
+    this.#parts.stalls.observe();
+    const now = this.#ports.clock.monoMs();
+    const ageMs = replica.stalenessMs(now);
+    return ageMs < now - this.#parts.stalls.steppedAt ? ageMs : Number.POSITIVE_INFINITY;
+  }
+
   /** Evaluates and delivers at once, on whatever state is applied here. */
   readNow(replica: Replica, batch: ReadBatch): void {
     this.attempt(replica, () => {

@@ -240,7 +240,7 @@ export class Replica {
     this.#freshAt = Math.max(this.#freshAt, this.#leaderCommit.at);
   }
 
-  /** How old this replica's state may be at most, ms, by the own clock alone; for stale reads. */
+  /** How old this replica's state may be at most, ms, by the own clock alone. */
   stalenessMs(now: number): number {
     this.noteOwnCommit(now);
     this.#settleFreshness();

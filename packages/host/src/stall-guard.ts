@@ -15,6 +15,8 @@ export class StallGuard {
   #difference: number;
   /** Only rounds stamped after this clock reading count. */
   barrier: number = Number.NEGATIVE_INFINITY;
+  /** When the last step was noticed. The monotonic clock may have stood still then: it tells no age of what came before. */
+  steppedAt: number = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock, tuning: HostTuning) {
     this.#clock = clock;
@@ -32,5 +34,6 @@ export class StallGuard {
     this.#seenAt = now;
     this.#difference = difference;
     if (stalled || stepped) this.barrier = now;
+    if (stepped) this.steppedAt = now;
   }
 }

@@ -208,7 +208,7 @@ export class RpcService implements BatchOwner {
     const bytesMax = this.#takes('read-page-cut') ? 0 : RESULT_BYTES_SOFT;
     const work = new ReadWork(this, replica, connection, { head, body, at: from.at, bytesMax }, now);
     if (head.level === ReadLevel.stale) {
-      this.#readStale(replica, work, connection, head.request, head.maxAgeMs, now);
+      this.#readStale(replica, work, connection, head.request, head.maxAgeMs);
     } else if (head.level === ReadLevel.linearizable && !replica.isLeader) {
       this.#options.host.rouse(replica);
       work.refused({ kind: 'not-leader' });
@@ -223,9 +223,8 @@ export class RpcService implements BatchOwner {
     connection: ClientConnection,
     request: number,
     maxAgeMs: number,
-    now: number,
   ): void {
-    const staleness = replica.stalenessMs(now);
+    const staleness = this.#options.host.stalenessMs(replica);
     if (staleness <= maxAgeMs) {
       this.figures.staleBatches++;
       this.#options.host.readNow(replica, work);
