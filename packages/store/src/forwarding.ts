@@ -82,6 +82,10 @@ export class Forwarding {
     this.#lastId = random.u32() * IDS_PER_LIFE;
   }
 
+  get pendingBytes(): number {
+    return this.#pendingBytes;
+  }
+
   ask(
     storeId: StoreId,
     cold: Uint8Array,

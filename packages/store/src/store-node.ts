@@ -368,6 +368,19 @@ export class StoreNode {
     );
   }
 
+  /** What work under way has taken of the budgets that all groups share. What is never given back is missed for good. */
+  budgetsTaken(): Readonly<Record<string, number>> {
+    const { uncommittedBytes, stateBytes, inboxBytes, snapshotsSending, snapshotsReceiving } =
+      this.host.figures();
+    return {
+      ...{ uncommittedBytes, stateBytes, inboxBytes, snapshotsSending, snapshotsReceiving },
+      requests: this.#service.inFlight,
+      rangeDeleteKeys: this.#service.rangeDeleteKeys,
+      forwardedBytes: this.#forwarding.pendingBytes,
+      ...this.#moves.budgetsTaken(),
+    };
+  }
+
   get #shardCount(): number {
     const { shards } = this.#holder.config;
     return shards.length > 0 ? shards.length : this.#options.shardCount;

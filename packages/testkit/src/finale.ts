@@ -289,6 +289,30 @@ export class Finale {
     );
   }
 
+  /**
+   * What was taken of the budgets of a store has been given back. Stores have errands of their own, so all need not
+   * be 0 at one moment; one that leaked never is.
+   */
+  checkBudgets(): void {
+    const { stores, world } = this.#cluster;
+    const givenBack = new Set<string>();
+    let taken: string[] = [];
+    const look = (): boolean => {
+      taken = [];
+      for (const { id, node } of stores) {
+        for (const [name, amount] of Object.entries(node?.budgetsTaken() ?? {})) {
+          const budget = `${name} of ${id}`;
+          if (amount === 0) givenBack.add(budget);
+          if (!givenBack.has(budget)) taken.push(`${budget} is ${amount}`);
+        }
+      }
+      return taken.length === 0;
+    };
+    if (world.waitFor(look, LIVENESS_MS, 20)) return;
+    const words = `${taken.join(', ')} after ${LIVENESS_MS / 1000} s of quiet`;
+    throw new CheckFailure('budgets', words, this.#cluster.describe());
+  }
+
   #begin(): void {
     this.#dueMs = this.#cluster.world.time.monoMs() + LIVENESS_MS;
   }

@@ -5,6 +5,7 @@ import type { Operation } from './checkers/history.ts';
 import { checkLinearizability } from './checkers/linearizability.ts';
 import type { MoveCounts } from './checkers/moves/move-tally.ts';
 import { checkScans } from './checkers/scans.ts';
+import { checkStaleReads } from './checkers/stale-reads.ts';
 import { CALLERS, CLIENTS, keysOfSingles } from './cluster-shape.ts';
 import { FaultHand } from './fault-hand.ts';
 import { Finale } from './finale.ts';
@@ -209,6 +210,7 @@ class Simulation {
     finale.checkLeftovers();
     this.#recoveryMs = world.time.monoMs() - healedMs;
     finale.expire();
+    finale.checkBudgets();
     // Until the state of the last entries is committed, and thereby compared.
     world.time.advance(200);
     this.#check();
@@ -373,6 +375,7 @@ class Simulation {
     for (const key of this.#keys.counters) checkCounter(key, byKey.get(key) ?? [], finals.get(key));
     checkScans(history, this.#recorder.scans);
     checkLinearizability(history, this.#recorder.scans, { uniqueValues: true });
+    checkStaleReads(history, this.#recorder.scans, this.#recorder.staleReads);
   }
 
   result(failure: CheckFailure | undefined): SimulationResult {

@@ -1,3 +1,4 @@
+import { budgets } from './budgets.ts';
 import { configs } from './configs.ts';
 import { durability } from './durability.ts';
 import { leases } from './leases.ts';
@@ -16,4 +17,5 @@ export const sabotages: readonly Sabotage[] = [
   ...moves,
   ...configs,
   ...members,
+  ...budgets,
 ];

@@ -7,6 +7,8 @@ const queue = changeOf('host/read-queue.ts');
 const reads = changeOf('host/reads.ts');
 const tuning = changeOf('host/tuning.ts');
 const stalls = changeOf('host/stall-guard.ts');
+const replica = changeOf('host/replica.ts');
+const service = changeOf('store/rpc/service.ts');
 const parts = changeOf('host/host-parts.ts');
 
 const rows: readonly Row[] = [
@@ -66,6 +68,27 @@ const rows: readonly Row[] = [
     ['linearizability', 'scans'],
     still,
     queue('    round.index = index;', '    round.index = 0;'),
+  ],
+  [
+    'stale-read-of-any-age',
+    'a replica that may be older than a stale read allows does not answer it',
+    ['stale reads'],
+    still,
+    service('if (staleness <= maxAgeMs) {', 'if (true) {'),
+  ],
+  [
+    'leader-as-fresh-as-its-quorum',
+    'a leader is as stale as what it has not applied',
+    ['stale reads'],
+    { ...still, thinkMs: 20, faults: ['disk', 'stall'] },
+    replica('this.noteLeaderCommit(this.raft.commitIndex, ', 'this.noteLeaderCommit(0, '),
+  ],
+  [
+    'age-kept-over-a-suspension',
+    'a clock that may have stood still tells no age of a state',
+    ['stale reads'],
+    { ...still, thinkMs: 20, faults: ['leader-suspend'] },
+    stalls('    if (stepped) this.steppedAt = now;\n', ''),
   ],
 ];
 

@@ -106,7 +106,7 @@ const rows: readonly Row[] = [
   [
     'doubt-forgotten',
     'a write that was lost once stays in doubt until its session row answers',
-    ['linearizability', 'exactly once'],
+    ['linearizability', 'exactly once', 'scans'],
     still,
     clientAnswers(
       'if (operation instanceof WriteOperation) operation.doubtful = true;',

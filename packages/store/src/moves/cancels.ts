@@ -39,6 +39,10 @@ export class Cancels {
     this.#tooLate = new MoveReports(world, 'tooLate');
   }
 
+  get asking(): number {
+    return this.#asking;
+  }
+
   tick(orders: readonly MoveOrder[]): void {
     const isController = this.#world.host.replica(0)?.isServing === true;
     const wanted = isController ? orders.filter((order) => order.isCancelling) : [];

@@ -45,6 +45,10 @@ export class Moves {
     this.#cancels = new Cancels(world, this.#calls, () => this.changed());
   }
 
+  budgetsTaken(): Readonly<Record<string, number>> {
+    return { moveSteps: this.#stepDesk.open, moveCancels: this.#cancels.asking };
+  }
+
   /** Open moves into groups that this store leads, and those that ended lately. */
   progress(): readonly MoveProgress[] {
     return this.#driver.progress();

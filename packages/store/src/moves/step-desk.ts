@@ -42,6 +42,10 @@ export class StepDesk {
     this.#options = options;
   }
 
+  get open(): number {
+    return this.#open;
+  }
+
   onFrame(from: StoreId, body: Uint8Array): void {
     const ask = decodeMoveStepAsk(body);
     this.take(ask.group, ask.step, (reply) => {

@@ -98,6 +98,10 @@ export class RpcService implements BatchOwner {
     return count;
   }
 
+  get rangeDeleteKeys(): number {
+    return this.#rangeDeletes.keys;
+  }
+
   closeAll(reason: string): void {
     for (const connection of [...this.#connections]) connection.close(reason);
   }

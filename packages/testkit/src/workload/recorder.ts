@@ -20,10 +20,13 @@ export interface OpenCall {
 export class Recorder {
   readonly operations: Operation[] = [];
   readonly scans: ScanObservation[] = [];
+  /** Apart from the operations: each begins as much before its call as its value may be old. */
+  readonly staleReads: Operation[] = [];
   readonly #open = new Set<OpenCall>();
   readonly #events: EventLog;
   readonly #nowMs: () => number;
-  #position = 0;
+  /** The time of each position, from 1 on. */
+  readonly #marksMs: number[] = [];
   unknown = 0;
   notApplied = 0;
 
@@ -34,7 +37,7 @@ export class Recorder {
 
   /** A place in the order of all events. */
   mark(): number {
-    return ++this.#position;
+    return this.#marksMs.push(this.#nowMs());
   }
 
   get nowMs(): number {
@@ -58,6 +61,19 @@ export class Recorder {
     this.#events.mix(EventKind.answer, outcome.kind.length, version);
     this.#events.tell(() => `client ${operationWords(operation)}`);
     return operation;
+  }
+
+  /** A read that was answered just now with what the key held at `sinceMs` or later. */
+  readStale(client: string, key: string, sinceMs: number, outcome: Outcome): void {
+    const before = this.#marksMs.findLastIndex((ms) => ms < sinceMs) + 1;
+    const read: Operation = {
+      ...{ client, key, call: { kind: 'get' }, outcome },
+      ...{ invokedAt: before + 0.5, invokedMs: sinceMs },
+      ...{ respondedAt: this.mark(), respondedMs: this.#nowMs() },
+    };
+    this.staleReads.push(read);
+    this.#events.mix(EventKind.answer, outcome.kind.length, before);
+    this.#events.tell(() => `client ${operationWords(read)}`);
   }
 
   scanned(scan: ScanObservation): void {

@@ -4,6 +4,8 @@ import type { Timers } from '@flotilla/ports';
 import { ReadLevel } from '@flotilla/wire';
 import { CheckFailure } from '../checkers/failure.ts';
 import type { Call, Condition, Outcome, ScanObservation } from '../checkers/history.ts';
+import { CLOCK_RATE_SPREAD } from '../sim-cluster.ts';
+import { DRIFT_MAX } from '../world/machine-faults.ts';
 import { failureOutcome, PassingWrite, SimRead, SimWrite } from './calls.ts';
 import { type KeySpace, OWN_PASSING_PREFIX, PASSING_PREFIX, SHARED_PASSING_PREFIX } from './keys.ts';
 import type { Recorder } from './recorder.ts';
@@ -35,6 +37,11 @@ const RANGE_KEYS_MAX = 10;
 
 /** Deadlines of an operation: short ones make unknown outcomes, long ones ride out an election. */
 const TIMEOUTS_MS = [150, 600, 2_500, 2_500, 10_000] as const;
+
+/** From what only a leader can promise to what a replica that was cut off still can. */
+const MAX_AGES_MS = [40, 60, 120, 250, 1_000, 3_000] as const;
+/** Stores measure ages by their own clocks, and none goes slower than this. */
+const CLOCK_RATE_MIN = (1 - CLOCK_RATE_SPREAD / 2) * (1 - DRIFT_MAX);
 
 /**
  * One caller in a closed loop: thinks, calls, waits for the answer. All values it writes are unique. Some begin
@@ -92,10 +99,10 @@ export class Worker {
     if (dice < 3) this.#scan(this.#prefix(), random.chance(0.3) ? 1 + random.below(12) : undefined);
     else if (dice < 7) this.#passingRecord();
     else if (dice < 22) this.#call(pickKey(random, keys.lists), { kind: 'append', value: this.#id() });
-    else if (dice < 30) this.#call(pickKey(random, keys.lists), { kind: 'get' });
+    else if (dice < 30) this.#read(pickKey(random, keys.lists));
     else if (dice < 42)
       this.#call(pickKey(random, keys.counters), { kind: 'increment', delta: 1 + random.below(9) });
-    else if (dice < 47) this.#call(pickKey(random, keys.counters), { kind: 'get' });
+    else if (dice < 47) this.#read(pickKey(random, keys.counters));
     else this.#register(pickKey(random, keys.registers));
   }
 
@@ -146,7 +153,7 @@ export class Worker {
   #register(key: string): void {
     const { random } = this.#parts;
     const dice = random.below(100);
-    if (dice < 40) this.#call(key, { kind: 'get' });
+    if (dice < 40) this.#read(key);
     else if (dice < 62) this.#call(key, { kind: 'put', value: this.#value() });
     else if (dice < 70) this.#call(key, { kind: 'append', value: this.#id() });
     else if (dice < 76) this.#call(key, { kind: 'delete' });
@@ -193,6 +200,25 @@ export class Worker {
     const { random } = this.#parts;
     const id = this.#id();
     return random.chance(0.03) ? id + 'x'.repeat(random.below(16_384)) : id;
+  }
+
+  #read(key: string): void {
+    if (this.#parts.random.chance(0.2)) this.#readStale(key);
+    else this.#call(key, { kind: 'get' });
+  }
+
+  #readStale(key: string): void {
+    const { core, random, recorder, nowMs } = this.#parts;
+    const maxAgeMs = pick(random, MAX_AGES_MS);
+    const sinceMs = recorder.nowMs - maxAgeMs / CLOCK_RATE_MIN;
+    const read = new SimRead(key, nowMs() + pick(random, TIMEOUTS_MS), (outcome) => {
+      const client = `${this.name} (stale by ${maxAgeMs} ms)`;
+      if (outcome.kind !== 'not-applied') recorder.readStale(client, key, sinceMs, outcome);
+      this.#done();
+    });
+    read.level = ReadLevel.stale;
+    read.maxAgeMs = maxAgeMs;
+    core.submit(read);
   }
 
   #call(key: string, call: Call): void {

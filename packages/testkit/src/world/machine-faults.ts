@@ -52,7 +52,7 @@ export const lossKinds: readonly string[] = ['blank-disk', 'old-state', 'bit-fli
 export const clockKinds: readonly string[] = ['clock-step', 'drift', 'leader-suspend'];
 
 /** Leases allow for rates that differ by 11 %; machines differ by 1 % already. */
-const DRIFT_MAX = 0.045;
+export const DRIFT_MAX = 0.045;
 /** From a modem to a cable that only snapshots notice. */
 const BYTES_PER_MS = [2, 20, 200, 2_000] as const;
 /** None, and less than production wants to see before it takes another write. */

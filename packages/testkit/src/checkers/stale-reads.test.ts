@@ -1,0 +1,33 @@
+import { expect, test } from 'vitest';
+import type { Operation } from './history.ts';
+import { checkStaleReads } from './stale-reads.ts';
+
+function put(value: string, version: number, at: number): Operation {
+  const span = { invokedAt: at, respondedAt: at + 1 };
+  return { client: 'w', key: 'k', call: { kind: 'put', value }, ...span, outcome: { kind: 'ok', version } };
+}
+
+function read(value: string, version: number, since: number): Operation {
+  const span = { invokedAt: since, respondedAt: 100 };
+  return {
+    client: 'r',
+    key: 'k',
+    call: { kind: 'get' },
+    ...span,
+    outcome: { kind: 'found', value, version },
+  };
+}
+
+const writes = [put('a', 1, 10), put('b', 2, 20)];
+const crowd = Array.from({ length: 100 }, () => read('a', 1, 15));
+
+test('a stale read may show what was replaced within its age, however many are open at once', () => {
+  expect(() => checkStaleReads(writes, [], crowd)).not.toThrow();
+});
+
+test.each([
+  ['was replaced before', read('a', 1, 22)],
+  ['nobody wrote', read('c', 3, 15)],
+])('one among many that shows what %s is found', (_title, bad) => {
+  expect(() => checkStaleReads(writes, [], [...crowd, bad])).toThrow(/no order of the operations/);
+});
