@@ -26,3 +26,20 @@ test('a store whose disk is full leaves what it leads to one that has room', () 
   bench.run(200);
   expect(bench.put('a', 'b').status).toBe(Status.ok);
 });
+
+test('it leaves it also to a store whose clock is off, and does not get it back', () => {
+  const bench = MoveBench.with({ count: 7, shardCount: 2 });
+  bench.join([1, 's1', 's2', 's3']);
+  bench.settled();
+  const full = bench.leader(1);
+  const others = ['s1', 's2', 's3'].map((id) => bench.store(id)).filter((store) => store !== full);
+  for (const store of others) store.wallOffsetMs = -5_000;
+  bench.run(3_000);
+  full.freeBytes = hostTuning.diskFullBytes - 1;
+  bench.until(() => bench.leader(1) !== full, 10_000);
+  const termNow = (): number | undefined => bench.leader(1).node.host.replica(1)?.raft.term;
+  const term = termNow();
+  bench.run(20_000);
+  expect(termNow()).toBe(term);
+  expect(bench.put('a', 'b').status).toBe(Status.ok);
+});

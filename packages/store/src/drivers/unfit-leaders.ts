@@ -41,11 +41,9 @@ export class UnfitLeaders {
   tick(): void {
     const { storeId, host, stamps, log, now } = this.#options;
     const { isTrusted, storesOff } = stamps;
-    // Else two stores with wrong clocks would hand a leadership to and fro.
-    host.avoid(
-      storesOff.size === 0 ? this.#draining : new Set([...this.#draining, ...storesOff]),
-      this.#leaving,
-    );
+    // Else two stores with wrong clocks would hand a leadership to and fro. But they take writes, and a full disk does not.
+    const mindsClocks = storesOff.size > 0 && !host.isShortOfRoom;
+    host.avoid(mindsClocks ? new Set([...this.#draining, ...storesOff]) : this.#draining, this.#leaving);
     if (!isTrusted && this.#wasTrusted) log.log('warn', 'clock-off', {});
     this.#wasTrusted = isTrusted;
     if (!this.#draining.has(storeId) && !host.isShortOfRoom) {
