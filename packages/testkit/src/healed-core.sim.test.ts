@@ -1,12 +1,12 @@
 import { must } from '@flotilla/base';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { HealedCore } from './healed-core.ts';
 import { SimCluster } from './sim-cluster.ts';
 
 const stores = ['s1', 's2', 's3', 's4', 's5'];
 
-function founded(): SimCluster {
-  const shape = { stores: stores.length, groups: 3, shards: 16, tuning: {}, pieceBytes: 4_096 };
+function founded(pieceBytes = 4_096): SimCluster {
+  const shape = { stores: stores.length, groups: 3, shards: 16, tuning: {}, pieceBytes };
   const cluster = new SimCluster(3, shape);
   cluster.found();
   return cluster;
@@ -41,6 +41,16 @@ test('a store that stays broken is mended when a config gives it a group that ne
   cluster.world.time.advance(100);
   expect(core.frozen.size).toBe(0);
   expect(cluster.store('s5').isRunning).toBe(true);
+});
+
+test('a store that stays slow is nearer where moves go in tiny pieces', () => {
+  const delayMs = (pieceBytes: number): number | undefined => {
+    const cluster = founded(pieceBytes);
+    const slow = vi.spyOn(cluster.world.links, 'slow');
+    new HealedCore(cluster).begin([{ store: 's5', harm: 'slow' }]);
+    return slow.mock.lastCall?.[3];
+  };
+  expect([64, 512, 4_096].map(delayMs)).toEqual([2, 16, 40]);
 });
 
 test('a replica that its disk has cost counts for no majority', () => {

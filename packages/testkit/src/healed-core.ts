@@ -13,6 +13,8 @@ export interface FrozenStore {
 
 /** There and back within a lease: over slower links no leader is ever sure to lead, and moves wait for that. */
 const SLOW_MS = 40;
+/** A move gets one piece for each round trip. With the tiny pieces of some runs a slower link could not carry all shards in time. */
+const SLOW_BYTES_PER_MS = 32;
 const WATCH_MS = 10;
 
 /**
@@ -104,9 +106,11 @@ export class HealedCore {
           others.flatMap((other) => [`${id}>${other}`, `${other}>${id}`]),
         );
         return;
-      case 'slow':
-        for (const other of others) world.links.slow(`${nameOf(id)} from ${other}`, id, other, SLOW_MS);
+      case 'slow': {
+        const ms = Math.min(SLOW_MS, this.#cluster.options.pieceBytes / SLOW_BYTES_PER_MS);
+        for (const other of others) world.links.slow(`${nameOf(id)} from ${other}`, id, other, ms);
         return;
+      }
       case 'as-it-is':
         return;
     }
