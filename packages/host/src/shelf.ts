@@ -86,7 +86,7 @@ export class ReplicaShelf {
     return this.#replicas.values();
   }
 
-  /** Those that have not quiesced, in the order of `all`. To touch a thousand at each tick would be most of an idle store's work. */
+  /** Those that have not quiesced, in the order of `all`. To touch a thousand at each tick took a quarter of an idle store's work. */
   awake(): readonly Replica[] {
     this.#awake ??= [...this.all()].filter(({ quiet }) => !quiet.isQuiesced);
     return this.#awake;
