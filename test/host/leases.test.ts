@@ -25,6 +25,24 @@ function readHow(bench: Bench, store: BenchStore): 'lease' | 'round' {
   return store.host.figures().leaseReads > before ? 'lease' : 'round';
 }
 
+function cut(bench: Bench, stores: readonly BenchStore[], others: readonly BenchStore[]): void {
+  for (const store of stores) {
+    for (const other of others) {
+      bench.wires.silence(store.id, other.id);
+      bench.wires.silence(other.id, store.id);
+    }
+  }
+}
+
+/** For half a second that store, which lacks what was written at that time, never claims to be younger. */
+function expectOlderThan(bench: Bench, store: BenchStore, writtenAt: number): void {
+  for (let ms = 0; ms < 500; ms++) {
+    bench.run(1);
+    expect(store.host.stalenessMs(store.replica())).toBeGreaterThanOrEqual(bench.time.monoMs() - writtenAt);
+  }
+  expect(store.lines()).toEqual([]);
+}
+
 describe('the lease', () => {
   test('serves reads without a frame; a follower asks the leader, and sees the same', () => {
     const bench = new Bench().withLeader();
@@ -375,10 +393,7 @@ describe('no stale read', () => {
     const age = (store: BenchStore): number => store.replica().stalenessMs(bench.time.monoMs());
     expect(age(leader)).toBeLessThan(120);
     expect(age(near)).toBeLessThan(120);
-    for (const far of bench.followers().slice(1)) {
-      bench.wires.silence(far.id, leader.id);
-      bench.wires.silence(leader.id, far.id);
-    }
+    cut(bench, [leader], bench.followers().slice(1));
     bench.run(800);
     expect(leader.replica().isLeader).toBe(true);
     expect(age(near)).toBeGreaterThan(500);
@@ -394,6 +409,50 @@ describe('no stale read', () => {
       expect(store.host.stalenessMs(store.replica())).toBe(Number.POSITIVE_INFINITY);
       bench.run(300);
       expect(store.host.stalenessMs(store.replica())).toBeLessThan(120);
+    }
+  });
+
+  test('a leader whose machine stood still while it was replaced makes no follower young', () => {
+    const bench = new Bench(5).withLeader();
+    bench.run(500);
+    const leader = bench.leader();
+    const [near, ...far] = bench.followers() as [BenchStore, ...BenchStore[]];
+    cut(bench, [leader, near], far);
+    leader.pause();
+    const pausedAt = bench.time.monoMs();
+    bench.until(() => far.includes(bench.leaderOf() as BenchStore));
+    bench.write('a');
+    const writtenAt = bench.time.monoMs();
+    bench.run(5_000);
+    leader.monoOffsetMs -= bench.time.monoMs() - pausedAt;
+    leader.resume();
+    expectOlderThan(bench, near, writtenAt);
+  });
+
+  test.each([0, 13, 26, 39])(
+    'nor does one that handed over %i ms into a heartbeat and heard no more',
+    (ms) => {
+      const bench = new Bench(5).withLeader();
+      bench.run(500 + ms);
+      const leader = bench.leader();
+      const [near, ...far] = bench.followers() as [BenchStore, BenchStore, ...BenchStore[]];
+      cut(bench, [near], far);
+      for (const store of far) bench.wires.silence(store.id, leader.id);
+      leader.host.transferLeader(leader.replica(), far[0].replica().raftId);
+      bench.until(() => far.includes(bench.leaderOf() as BenchStore));
+      cut(bench, [leader], far);
+      bench.write('a');
+      expectOlderThan(bench, near, bench.time.monoMs());
+    },
+  );
+
+  test('without a lease a follower knows its age to within five heartbeats', () => {
+    const bench = new Bench(3, { leaseEnabled: false }).withLeader();
+    bench.run(500);
+    const [follower] = bench.followers() as [BenchStore];
+    for (let ms = 0; ms < 500; ms++) {
+      bench.run(1);
+      expect(follower.host.stalenessMs(follower.replica())).toBeLessThan(270);
     }
   });
 

@@ -21,3 +21,25 @@ export class BeatAge {
     return this.#sentAfter;
   }
 }
+
+/**
+ * The leader's side, for one follower. That one takes the commit index of a beat for all that was committed as it gave the
+ * answer that the beat names. This is true only if nobody else led until that answer had arrived.
+ */
+export class BeatAnswers {
+  #newest = { round: 0, arrivedAt: Number.NEGATIVE_INFINITY };
+  #named = this.#newest;
+  #isProven = true;
+
+  arrived(round: number, now: number): void {
+    this.#newest = { round, arrivedAt: now };
+  }
+
+  /** The round that the next beat names, 0 for none, and whether that beat may tell the commit index. */
+  next(unrivalledUntil: number): { readonly round: number; readonly isProven: boolean } {
+    // One that is not proven yet stays: without a lease the newest is too new each time.
+    if (this.#isProven || this.#newest.arrivedAt < unrivalledUntil) this.#named = this.#newest;
+    this.#isProven = this.#named.arrivedAt < unrivalledUntil;
+    return { round: this.#named.round, isProven: this.#isProven };
+  }
+}

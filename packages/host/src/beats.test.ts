@@ -8,6 +8,7 @@ import { Departures } from './departures.ts';
 import { Rounds } from './lease.ts';
 import type { Outbox } from './outbox.ts';
 import { Quiescence, Quiet } from './quiescence.ts';
+import type { LeaseReader } from './reads.ts';
 import type { Replica } from './replica.ts';
 import type { SnapshotSender } from './snapshot-sender.ts';
 import { hostTuning } from './tuning.ts';
@@ -37,7 +38,7 @@ function follower() {
   });
   const acks: BeatAck[] = [];
   const outbox = { addAck: (_store: string, ack: BeatAck) => acks.push(ack) } as unknown as Outbox;
-  const departures = new Departures(outbox, {} as SnapshotSender, 0, () => 0);
+  const departures = new Departures(outbox, {} as SnapshotSender, {} as LeaseReader, 0, () => 0);
   return {
     commits,
     hear: (from: number, term: number, round: number): void => {

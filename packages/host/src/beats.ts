@@ -84,7 +84,7 @@ export class BeatHandler {
       const stamp = this.#rounds.stampOf(ack.round);
       if (stamp !== undefined && replica.isLeader && ack.term === replica.raft.term) {
         replica.lease.answered(ack.from, ack.term, stamp);
-        replica.answeredRounds.set(ack.from, ack.round);
+        replica.answersOf(ack.from).arrived(ack.round, this.#now());
       }
       this.#quiescence.answered(replica, ack);
       this.#step(replica, {

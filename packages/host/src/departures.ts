@@ -1,6 +1,8 @@
 import { type Message, MessageKind, type RaftId } from '@flotilla/base';
 import { neverRare, type RareBranches } from '@flotilla/ports';
+import type { Beat } from '@flotilla/wire';
 import type { Outbox } from './outbox.ts';
+import type { LeaseReader } from './reads.ts';
 import type { Replica } from './replica.ts';
 import type { SnapshotSender } from './snapshot-sender.ts';
 
@@ -10,6 +12,7 @@ const NO_ECHO = { to: 0, term: 0, round: 0 };
 export class Departures {
   readonly #outbox: Outbox;
   readonly #sender: SnapshotSender;
+  readonly #reader: LeaseReader;
   readonly #noticeMs: number;
   readonly #now: () => number;
   readonly #rare: RareBranches;
@@ -17,12 +20,14 @@ export class Departures {
   constructor(
     outbox: Outbox,
     sender: SnapshotSender,
+    reader: LeaseReader,
     noticeMs: number,
     now: () => number,
     rare: RareBranches = neverRare,
   ) {
     this.#outbox = outbox;
     this.#sender = sender;
+    this.#reader = reader;
     this.#noticeMs = noticeMs;
     this.#now = now;
     this.#rare = rare;
@@ -33,17 +38,7 @@ export class Departures {
     if (store === undefined) return;
     switch (message.kind) {
       case MessageKind.heartbeat:
-        this.#outbox.addBeat(store, {
-          group: replica.group,
-          from: message.from,
-          to: message.to,
-          term: message.term,
-          commit: message.commit,
-          leaderCommit: this.#rare.take('commit-not-told') ? 0 : replica.provenCommit(this.#now()),
-          answered: replica.answeredRounds.get(message.to) ?? 0,
-          quiesceAt: replica.quiet.offeredAt,
-          context: message.context,
-        });
+        this.#outbox.addBeat(store, this.#beatOf(replica, message));
         return;
       case MessageKind.heartbeatResp: {
         const echo = this.#rare.take('promise-not-echoed') ? NO_ECHO : replica.echo;
@@ -73,6 +68,25 @@ export class Departures {
       default:
     }
     this.#outbox.add(store, replica.group, message);
+  }
+
+  #beatOf(replica: Replica, { from, to, term, commit, context }: Message): Beat {
+    const { group, raft, quiet } = replica;
+    const { round, isProven } = replica.answersOf(to).next(this.#reader.unrivalledUntil(replica));
+    // Before the first commit of its term the commit index of a leader may lie below what clients were told.
+    const isTold = isProven && raft.firstCommitOfTermDone && !this.#rare.take('commit-not-told');
+    const leaderCommit = isTold ? raft.commitIndex : 0;
+    return {
+      group,
+      from,
+      to,
+      term,
+      commit,
+      leaderCommit,
+      answered: round,
+      quiesceAt: quiet.offeredAt,
+      context,
+    };
   }
 
   /**

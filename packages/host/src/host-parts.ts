@@ -162,7 +162,7 @@ export class HostParts {
       reported: hooks.touch,
       guard: hooks.guard,
     });
-    this.departures = new Departures(this.outbox, this.sender, tuning.noticeMs, now, rare);
+    this.departures = new Departures(this.outbox, this.sender, reader, tuning.noticeMs, now, rare);
     this.handAway = new HandAway({
       tuning,
       links: ports.links,

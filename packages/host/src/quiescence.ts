@@ -55,11 +55,13 @@ export class Quiescence {
   readonly #links: PeerLinks;
   readonly #rare: RareBranches;
   readonly #idleTicksMin: number;
+  readonly #promiseMs: number;
 
-  constructor(links: PeerLinks, { quiesceMs, heartbeatMs }: HostTuning, rare: RareBranches = neverRare) {
+  constructor(links: PeerLinks, tuning: HostTuning, rare: RareBranches = neverRare) {
     this.#links = links;
     this.#rare = rare;
-    this.#idleTicksMin = Math.ceil(quiesceMs / heartbeatMs);
+    this.#idleTicksMin = Math.ceil(tuning.quiesceMs / tuning.heartbeatMs);
+    this.#promiseMs = tuning.promiseMs;
   }
 
   /** Stores that may be gone without a word: whoever follows a leader there must not rely on its silence. */
@@ -112,8 +114,8 @@ export class Quiescence {
     const { lastIndex } = raft;
     return (
       replica.isServing &&
-      // Followers hear it in the same heartbeat: they know how fresh they are when they quiesce.
-      replica.provenCommit(now) === lastIndex &&
+      // A leader that nobody answers is about to step down, and its followers have to notice.
+      now - replica.heardStamp(now) < this.#promiseMs &&
       applied.index === lastIndex &&
       raft.transferee === 0 &&
       replica.waiting.length === 0 &&

@@ -57,8 +57,14 @@ export class LeaseReader {
    */
   isSureToLead(replica: Replica): boolean {
     const now = this.#now();
-    const stamp = replica.lease.heardStamp(replica.raftId, now, replica.voterSets());
-    return replica.isServing && this.#isFresh(stamp, now, this.#observe());
+    return replica.isServing && this.#isFresh(replica.heardStamp(now), now, this.#observe());
+  }
+
+  /** Until when nobody else can have led: beyond now under a lease, else until the round that a quorum answered last. */
+  unrivalledUntil(replica: Replica): number {
+    const barrier = this.#observe();
+    const now = this.#now();
+    return this.#holds(replica, now, barrier) ? Number.POSITIVE_INFINITY : replica.heardStamp(now);
   }
 
   /** True if anything was asked of a core, which then has something ready. */

@@ -15,7 +15,7 @@ import {
 import type { LogStore, Random, RareBranches, ReplicaRecord, StateStore } from '@flotilla/ports';
 import { type AppendGate, decodeConfChange, RaftNode, type RaftStorage } from '@flotilla/raft';
 import type { ReplicaPlace } from '@flotilla/wire';
-import { BeatAge } from './beat-age.ts';
+import { BeatAge, BeatAnswers } from './beat-age.ts';
 import { CommitTrail } from './commit-trail.ts';
 import { MetaEncoder, machinePrefix, metaKey, type ReplicaMeta } from './layout.ts';
 import { LeaderLease, VotePromise } from './lease.ts';
@@ -105,8 +105,6 @@ export class Replica {
   /** The last beat that this replica promised for: its round is echoed to that leader of that term only. */
   echo = { to: 0, term: 0, round: 0 };
   readonly beatAge: BeatAge = new BeatAge();
-  /** The newest round that each follower of this leader has answered. */
-  readonly answeredRounds: Map<RaftId, number> = new Map();
   /** The leader wants this replica to lead; it has to apply something first. `lastIndex`: of its log as the order came. */
   takeover: { readonly order: Message; readonly lastIndex: number } | undefined;
   /** The last attempt to hand the leadership of a term to each follower: how long no other follows, and until when. */
@@ -131,6 +129,7 @@ export class Replica {
   /** A commit index that is worth writing with the next commit, not a commit of its own. */
   lazyHardState: { term: number; vote: RaftId; commit: number } | undefined;
 
+  readonly #answers = new Map<RaftId, BeatAnswers>();
   /** What was committed at some moment, until it is applied; then the state is known complete up to that moment. */
   #leaderCommit = { index: 0, at: Number.NEGATIVE_INFINITY };
   #freshAt: number = Number.NEGATIVE_INFINITY;
@@ -250,17 +249,19 @@ export class Replica {
   /** A leader is no fresher than what it has applied: followers may commit, and show, what its own disk still lacks. */
   noteOwnCommit(now: number): void {
     if (!this.isServing) return;
-    this.noteLeaderCommit(this.raft.commitIndex, this.lease.heardStamp(this.raftId, now, this.voterSets()));
+    this.noteLeaderCommit(this.raft.commitIndex, this.heardStamp(now));
   }
 
-  /**
-   * The commit index as a bound for others, or 0 when it bounds nothing: before the first commit of the term it
-   * may lie below what clients were told, and a leader that no quorum answers may have been replaced long ago.
-   */
-  provenCommit(now: number): number {
-    if (!this.raft.firstCommitOfTermDone) return 0;
-    const stamp = this.lease.heardStamp(this.raftId, now, this.voterSets());
-    return now - stamp < this.#parts.tuning.promiseMs ? this.raft.commitIndex : 0;
+  /** Of the newest round that a quorum has answered to this leader: at that moment nobody else led. */
+  heardStamp(now: number): number {
+    return this.lease.heardStamp(this.raftId, now, this.voterSets());
+  }
+
+  /** What this leader has heard of a follower. */
+  answersOf(follower: RaftId): BeatAnswers {
+    const answers = this.#answers.get(follower) ?? new BeatAnswers();
+    this.#answers.set(follower, answers);
+    return answers;
   }
 
   /** Takes a proposal into the next batch; its bytes count from here on until its fate is known. */

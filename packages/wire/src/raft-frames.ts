@@ -164,9 +164,9 @@ export interface Beat {
   readonly term: number;
   /** What the follower may commit: never above what it has. */
   readonly commit: number;
-  /** The leader's own commit index, for bounds on staleness. */
+  /** All that was committed as the follower gave that answer lies at or below this index; 0 if the leader cannot tell. */
   readonly leaderCommit: number;
-  /** The newest round that this follower has answered, 0 for none: so it knows how old the beat may be. */
+  /** A recent round that this follower has answered, 0 for none: so it knows how old the beat may be. */
   readonly answered: number;
   /** A follower whose log ends here, all of it applied, may do without heartbeats from now on; 0: it may not. */
   readonly quiesceAt: number;
