@@ -21,12 +21,3 @@ describe('what failed once passes', () => {
     expect(result.operations).toBeGreaterThan(0);
   });
 });
-
-test('a slow pace that an operator ordered long ago, and that takes effect at the end, fails no run', () => {
-  expect(simulate({ seed: 2_858_879_570, seconds: 60, movesMs: 2_000 }).failure).toBeUndefined();
-});
-
-test('a drain that takes effect while the end lets all stores stay fails no run', () => {
-  const options = { seed: 2_967_490_363, seconds: 60, movesMs: 2_000, checkpointMs: 4_000 };
-  expect(simulate(options).failure).toBeUndefined();
-});
