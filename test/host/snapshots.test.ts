@@ -239,6 +239,23 @@ describe('a snapshot', () => {
     expect(installed).toBeGreaterThan(0);
   });
 
+  test('leaves the old state alone until the log points at the new one, however long that takes', () => {
+    const { bench, away } = laggard();
+    away.start();
+    bench.until(() => count(away, 'snapshot-receive') > 0);
+    // The disk of the state goes on: whatever is deleted there meanwhile is gone for good.
+    away.log.stall();
+    bench.run(1_000);
+    expect(away.log.pendingCommits).toBeGreaterThan(0);
+    away.powerCut();
+    away.log.resume();
+    away.start();
+    expect(away.replica().broken).toBeUndefined();
+    expect(away.lines()).toEqual(['first']);
+    bench.until(() => caughtUp(bench, away));
+    expect(same(away, bench.leader())).toBe(true);
+  });
+
   test('staged while the left-overs of an earlier one are still being removed stays whole', () => {
     const { bench, away } = laggard(8, 150_000);
     // Left-overs of a stage that was cut off: so many keys that their removal takes a while.
