@@ -42,7 +42,7 @@ function writeAndWish({ bench, leader }: Three, ms: number, wish: () => void): n
 
 describe('a follower that has the log and is far behind in applying it', () => {
   test.each<[string, (leader: BenchStore) => void]>([
-    ['is unfit to lead', (leader) => leader.host.handAway(leader.replica(), false)],
+    ['is unfit to lead', (leader) => leader.host.handAway(leader.replica(), 'none')],
     ['is about to stop', (leader) => leader.host.drain()],
   ])('is tried once by a store that %s, and then the other one', (_, wish) => {
     const group = withLaggard();

@@ -1,3 +1,4 @@
+import { must } from '@flotilla/base';
 import { hostTuning } from '@flotilla/host';
 import { Status } from '@flotilla/wire';
 import { expect, test, vi } from 'vitest';
@@ -42,4 +43,17 @@ test('it leaves it also to a store whose clock is off, and does not get it back'
   bench.run(20_000);
   expect(termNow()).toBe(term);
   expect(bench.put('a', 'b').status).toBe(Status.ok);
+});
+
+test.each([0, 1])('but only if no other is there: the clock of follower %i is off', (which) => {
+  const bench = MoveBench.with({ count: 3, shardCount: 2 });
+  bench.join([1, 's1', 's2', 's3']);
+  bench.settled();
+  const full = bench.leader(1);
+  const others = bench.stores.filter((store) => store !== full);
+  must(others[which], 'a follower').wallOffsetMs = -60_000;
+  bench.run(3_200);
+  full.freeBytes = hostTuning.diskFullBytes - 1;
+  bench.until(() => bench.leader(1) !== full, 10_000);
+  expect(bench.leader(1).id).toBe(others[1 - which]?.id);
 });

@@ -11,12 +11,20 @@ const REST_MAX = 256;
 /** From one attempt of a slow store to the next. Not at once: the others may be as slow, and hand all back. */
 const SLOW_RETRY = 10;
 
+/**
+ * Who may be handed a leadership if no better store is there: nobody, also a store that is avoided but whose disks are
+ * sound, or any.
+ */
+export type LastResort = 'none' | 'sound-disks' | 'any';
+
 /** A follower that could lead. */
 interface Candidate {
   readonly id: RaftId;
   readonly store: StoreId;
   readonly recentActive: boolean;
+  /** It shall lead nothing, for its disks or another reason. */
   readonly isAvoided: boolean;
+  readonly hasDiskTrouble: boolean;
   readonly match: number;
   /** Until when it is left alone, since it did not take over when it was asked; 0 if it is not. */
   readonly restsUntil: number;
@@ -89,7 +97,7 @@ export class HandAway {
     let count = 0;
     for (const replica of replicas) {
       if (!replica.isLeader) continue;
-      const target = this.#bestFollower(replica, true);
+      const target = this.#bestFollower(replica, 'any');
       if (target === undefined) continue;
       count++;
       this.#hand(replica, target.id);
@@ -97,12 +105,9 @@ export class HandAway {
     return count;
   }
 
-  /**
-   * One leadership, and in no hurry: writers wait until its target has the whole log, so that has to keep up.
-   * `toAnyStore`: also to one that shall lead nothing, if there is no other.
-   */
-  one(replica: Replica, toAnyStore: boolean): void {
-    const target = this.#bestFollower(replica, toAnyStore, this.#leaving.get(replica.group.gid));
+  /** One leadership, and in no hurry: writers wait until its target has the whole log, so that has to keep up. */
+  one(replica: Replica, lastResort: LastResort): void {
+    const target = this.#bestFollower(replica, lastResort, this.#leaving.get(replica.group.gid));
     if (target !== undefined && isReady(replica, target)) this.#hand(replica, target.id);
   }
 
@@ -141,10 +146,10 @@ export class HandAway {
   }
 
   /** The best voter of those that are connected and stay. */
-  #bestFollower(replica: Replica, toAnyStore: boolean, leaving: RaftId = 0): Candidate | undefined {
+  #bestFollower(replica: Replica, lastResort: LastResort, leaving: RaftId = 0): Candidate | undefined {
     let best: Candidate | undefined;
     for (const candidate of this.#followers(replica)) {
-      if (candidate.id === leaving || (candidate.isAvoided && !toAnyStore)) continue;
+      if (candidate.id === leaving || !mayLead(candidate, lastResort)) continue;
       if (best === undefined || isBetter(candidate, best)) best = candidate;
     }
     return best;
@@ -157,12 +162,17 @@ export class HandAway {
       const isVoter = replica.confState.voters.includes(id);
       if (id === replica.raftId || !isVoter || store === undefined) continue;
       if (!this.#links.isUp(store) || this.#draining.has(store)) continue;
-      const isAvoided = this.#avoided.has(store) || this.#troubles.some((trouble) => trouble.holdsAt(store));
+      const hasDiskTrouble = this.#troubles.some((trouble) => trouble.holdsAt(store));
+      const isAvoided = hasDiskTrouble || this.#avoided.has(store);
       const rest = replica.handOverRests.get(id);
       const restsUntil = rest?.term === replica.raft.term && rest.until > this.#now() ? rest.until : 0;
-      yield { id, store, recentActive, isAvoided, match, restsUntil };
+      yield { id, store, recentActive, isAvoided, hasDiskTrouble, match, restsUntil };
     }
   }
+}
+
+function mayLead({ isAvoided, hasDiskTrouble }: Candidate, lastResort: LastResort): boolean {
+  return !isAvoided || lastResort === 'any' || (lastResort === 'sound-disks' && !hasDiskTrouble);
 }
 
 /** For a hand-over that can wait. One that cannot takes the best there is. */

@@ -238,7 +238,7 @@ export class HostParts {
     for (const replica of shelf.all()) {
       // Votes go by the log, so one may be elected that serves nobody before it has worked off a long backlog.
       if (replica.isLeader && (isStateSlow || (!replica.isServing && applier.isBehind(replica))))
-        handAway.one(replica, false);
+        handAway.one(replica, 'none');
     }
     return undefined;
   }

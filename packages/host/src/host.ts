@@ -16,6 +16,7 @@ import { plainMessage } from './beats.ts';
 import type { AppendWork } from './committer.ts';
 import { isReplicaFault } from './faults.ts';
 import type { HostFigures } from './figures.ts';
+import type { LastResort } from './hand-away.ts';
 import { HostParts } from './host-parts.ts';
 import type { HostOptions, HostPorts } from './host-ports.ts';
 import type { Proposal, ReadBatch } from './machine.ts';
@@ -247,12 +248,9 @@ export class Host {
     this.#act(replica, () => replica.raft.proposeConfChange(change));
   }
 
-  /**
-   * Hands this leadership to the best of the other voters, if that can go quickly.
-   * Only with `toAnyStore` one on a store to {@link avoid} will do if there is no other.
-   */
-  handAway(replica: Replica, toAnyStore: boolean): void {
-    this.#parts.handAway.one(replica, toAnyStore);
+  /** Hands this leadership to the best of the other voters, if that can go quickly. */
+  handAway(replica: Replica, lastResort: LastResort): void {
+    this.#parts.handAway.one(replica, lastResort);
   }
 
   /** Hands this leadership to that store; false if it could not take it at once. */

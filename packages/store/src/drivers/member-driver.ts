@@ -69,7 +69,7 @@ export class MemberDriver {
       case 'wait':
         return;
       case 'hand-away':
-        host.handAway(replica, true);
+        host.handAway(replica, 'any');
         return;
       case 'propose': {
         const what = step.change.changes

@@ -41,17 +41,21 @@ export class UnfitLeaders {
   tick(): void {
     const { storeId, host, stamps, log, now } = this.#options;
     const { isTrusted, storesOff } = stamps;
-    // Else two stores with wrong clocks would hand a leadership to and fro. But they take writes, and a full disk does not.
-    const mindsClocks = storesOff.size > 0 && !host.isShortOfRoom;
-    host.avoid(mindsClocks ? new Set([...this.#draining, ...storesOff]) : this.#draining, this.#leaving);
+    // Else two stores with wrong clocks would hand a leadership to and fro.
+    host.avoid(
+      storesOff.size > 0 ? new Set([...this.#draining, ...storesOff]) : this.#draining,
+      this.#leaving,
+    );
     if (!isTrusted && this.#wasTrusted) log.log('warn', 'clock-off', {});
     this.#wasTrusted = isTrusted;
     if (!this.#draining.has(storeId) && !host.isShortOfRoom) {
       if (isTrusted || now() < this.#clockRestUntilMs) return;
       this.#clockRestUntilMs = now() + CLOCK_REST_MS;
     }
+    // A store that drains or whose clock is off takes writes, and one with a full disk does not.
+    const lastResort = host.isShortOfRoom ? 'sound-disks' : 'none';
     for (const replica of host.replicas()) {
-      if (replica.isLeader) host.handAway(replica, false);
+      if (replica.isLeader) host.handAway(replica, lastResort);
     }
   }
 }
