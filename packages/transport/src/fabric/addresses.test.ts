@@ -242,6 +242,30 @@ describe('finding each other', () => {
     expect(onTwin).not.toHaveBeenCalled();
   });
 
+  test.each([
+    ['a seed', 'old:7401'],
+    ['a dead store', 's2:7401'],
+  ])('a blank store at the address of %s of some cluster learns nothing from its questions', (_, address) => {
+    const lab = new FabricLab();
+    const s1 = lab.store('s1', { seeds: ['old:7401'], addressBook: [line('s2', 1), line('s3', 1)] });
+    lab.store('s3');
+    s1.fabric.want(['s2', 's3'], true);
+    lab.time.advance(10_000);
+    const blank = lab.store('n1', { clusterId: '', address });
+    lab.time.advance(120_000);
+    expect(blank.fabric.addressOf('s1')).toBeUndefined();
+  });
+
+  test('a blank store without seeds is found by the cluster that misses it and has it as a seed', () => {
+    const lab = new FabricLab();
+    const addressBook = [line('s2', 1, 's2:7401', 's2-life-0'), line('s3', 1)];
+    const s1 = lab.store('s1', { seeds: ['new:7401'], addressBook });
+    lab.store('s3');
+    s1.fabric.want(['s2', 's3'], true);
+    const blank = lab.store('s2', { clusterId: '', address: 'new:7401' });
+    lab.until(() => blank.fabric.isUp('s1'), 120_000);
+  });
+
   test('a store that moves is found through the pings of the others (N12)', () => {
     const lab = new FabricLab();
     const [s1, s2, s3] = lab.cluster('s1', 's2', 's3') as [LabStore, LabStore, LabStore];

@@ -33,7 +33,7 @@ import { laneStatus, PeerMap, type Slot } from './peer.ts';
 import { ClockEstimate, readPing, readPong, writePong } from './ping.ts';
 import { Pulse } from './pulse.ts';
 import { QuietLog } from './quiet-log.ts';
-import { asksForLink, judgeStore, type Ruling, ruleOnDuplicate, ruleOnRun } from './rules.ts';
+import { asksForLink, isStray, judgeStore, type Ruling, ruleOnDuplicate, ruleOnRun } from './rules.ts';
 import { Traffic } from './traffic.ts';
 import { type FabricTuning, fabricTuning } from './tuning.ts';
 import { TwinWatch, twinReason } from './twin-watch.ts';
@@ -397,7 +397,8 @@ export class Fabric implements PeerLinks {
 
   /** A hello on an accepted socket. */
   #accept(link: Link, hello: Hello): void {
-    const verdict = this.#judge(link, hello, undefined) ?? this.#compare(hello) ?? this.#meet(hello);
+    let verdict = this.#judge(link, hello, undefined) ?? this.#compare(hello);
+    if (!isStray(this.#self(), hello)) verdict ??= this.#meet(hello);
     if (verdict !== undefined) {
       this.#greeter.refuse(link, hello, verdict);
       return;

@@ -59,6 +59,19 @@ export function asksForLink(selfId: StoreId, hello: Hello): boolean {
   return hello.lane !== DISCOVERY && hello.meantFor === selfId;
 }
 
+/**
+ * A blank store joins the first cluster that it meets, so it must not meet one by chance:
+ * 1. A seed of cluster A, or the address of a dead store of A, is given to a new machine.
+ * 2. A blank store starts there that is to found cluster B. A asks at that address, and shows its address book.
+ *
+ * It is no chance if that book has a former life of the store, whose version the new address has to beat.
+ */
+export function isStray(self: Pick<Hello, 'storeId' | 'incarnation' | 'clusterId'>, hello: Hello): boolean {
+  if (self.clusterId !== '' || hello.clusterId === '' || asksForLink(self.storeId, hello)) return false;
+  const line = hello.addressBook.find(({ storeId }) => storeId === self.storeId);
+  return line === undefined || line.incarnation === self.incarnation;
+}
+
 /** Whether the store that answered is the one that was dialled. */
 export function judgeStore(slot: Slot, link: Link, welcome: Hello): Verdict | undefined {
   const { storeId } = slot.peer;
