@@ -66,6 +66,10 @@ describe('keys', () => {
     expect(Math.abs(first.key - second.key)).toBeGreaterThan(1);
   });
 
+  test.each([1, 2, 3, 10, 64, 100])('all get their turn when %i of them follow the law of Zipf', (count) => {
+    expect(drawn('zipfian', count)).not.toContain(0);
+  });
+
   test('stay popular while more are added', () => {
     const choose = keyChoice('zipfian');
     const roll = dice(5);

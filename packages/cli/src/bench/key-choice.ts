@@ -30,11 +30,20 @@ function zipfianRanks(): KeyChoice {
   };
 }
 
-/** Popular keys stand all over the key space, not side by side in one shard. */
-function scattered(rank: number, count: number): number {
-  let mix = Math.imul(rank ^ (rank >>> 16), 0x45d9f3b);
-  mix = Math.imul(mix ^ (mix >>> 16), 0x45d9f3b);
-  return ((mix ^ (mix >>> 16)) >>> 0) % count;
+const GOLDEN_SECTION = 0.618;
+
+function commonDivisor(left: number, right: number): number {
+  return right === 0 ? left : commonDivisor(right, left % right);
+}
+
+/**
+ * Popular keys stand all over the key space, not side by side. A stride that shares no divisor with the count gives
+ * each rank a key of its own; a hash would give some keys several ranks, and a third of them none.
+ */
+function scattering(count: number): (rank: number) => number {
+  let stride = Math.ceil(count * GOLDEN_SECTION);
+  while (commonDivisor(stride, count) !== 1) stride++;
+  return (rank) => (rank < count ? (rank * stride) % count : rank);
 }
 
 export function keyChoice(distribution: Distribution): KeyChoice {
@@ -42,10 +51,9 @@ export function keyChoice(distribution: Distribution): KeyChoice {
   const ranks = zipfianRanks();
   if (distribution === 'latest') return (count, roll) => count - 1 - ranks(count, roll);
   // Scattered over a count that grows, a rank would get another key with each insert. Added keys take the last ranks.
-  let firstCount: number | undefined;
+  let scatter: ((rank: number) => number) | undefined;
   return (count, roll) => {
-    firstCount ??= count;
-    const rank = ranks(count, roll);
-    return rank < firstCount ? scattered(rank, firstCount) : rank;
+    scatter ??= scattering(count);
+    return scatter(ranks(count, roll));
   };
 }
