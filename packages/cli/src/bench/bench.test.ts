@@ -215,6 +215,21 @@ describe('an open loop', () => {
     expect(loaded.latencies.percentileMs(99)).toBeCloseTo(4_950, -1);
   });
 
+  test.each([0, 0.4, 0.6, 2])('tells whole seconds after a warm-up of %f s', async (warmupSeconds) => {
+    const told: number[] = [];
+    const loaded = runLoad(
+      { ...plan, rate: 100, seconds: 2.2, warmupSeconds },
+      operationsOf('put'),
+      [new Target()],
+      {
+        onSecond: ({ operations }) => told.push(operations),
+      },
+    );
+    await vi.runAllTimersAsync();
+    await loaded;
+    expect(told).toEqual([100, 100]);
+  });
+
   test('leaves nothing unsent while callers are free', async () => {
     const loaded = await loadOf({ rate: 3_000 }, () => Promise.resolve());
     expect([loaded.operations, loaded.unsent]).toEqual([3_000, 0]);

@@ -27,7 +27,6 @@ export interface Second {
 export interface LoadHooks {
   readonly onSecond?: (second: Second) => void;
   readonly onError?: (error: unknown) => void;
-  readonly stopped?: () => boolean;
 }
 
 export interface LoadResult {
@@ -41,7 +40,6 @@ export interface LoadResult {
 }
 
 const TICK_MS = 1;
-const SECOND_MS_MIN = 500;
 /** A target that refuses at once must not be asked in a tight loop. */
 const ERROR_PAUSE_MS = 10;
 /** Unsent operations may be tens of millions: neighbours share one latency. */
@@ -68,6 +66,7 @@ class Load {
   #errors = 0;
   #inFlight = 0;
   #wake: (() => void) | undefined;
+  #ticker: NodeJS.Timeout | undefined;
   #ended = false;
   #counting = false;
   #begin = performance.now();
@@ -83,18 +82,12 @@ class Load {
     const { callers, rate, seconds, warmupSeconds } = this.#plan;
     const end = setTimeout(() => this.#end(), (warmupSeconds + seconds) * 1000);
     const warm = setTimeout(() => this.#beginToCount(), warmupSeconds * 1000);
-    let second = 0;
-    const ticker = setInterval(() => {
-      // The first look may come right after the warm-up.
-      if (this.#counting && performance.now() - this.#begin > SECOND_MS_MIN) this.#tell(++second);
-      if (this.#hooks.stopped?.() === true) this.#end();
-    }, 1000);
     if (warmupSeconds === 0) this.#beginToCount();
     let unsent = 0;
     if (rate === undefined) await Promise.all(Array.from({ length: callers }, (_, at) => this.#call(at)));
     else unsent = await this.#keepRate(rate);
     for (const timer of [end, warm]) clearTimeout(timer);
-    clearInterval(ticker);
+    clearInterval(this.#ticker);
     return {
       seconds: (performance.now() - this.#begin) / 1000,
       operations: this.#count,
@@ -118,6 +111,8 @@ class Load {
     this.#countOfSecond = 0;
     this.#latencies.reset();
     this.#ofSecond.reset();
+    let second = 0;
+    this.#ticker = setInterval(() => this.#tell(++second), 1000);
   }
 
   #tell(number: number): void {
