@@ -51,8 +51,8 @@ export function addGlobals(program: Command): void {
     );
 }
 
-/** What {@link failAs} puts before a mistake, so that a person sees where it stands. */
-function at<T>(place: string, read: () => T): T {
+/** Puts the place before a mistake, so that a person sees where it stands. */
+export function at<T>(place: string, read: () => T): T {
   try {
     return read();
   } catch (error) {

@@ -1,5 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import { parseDuration } from '@flotilla/server/texts';
+import { durationText, parseDuration } from '@flotilla/server/texts';
 import type { Command } from 'commander';
 import { type Distribution, distributions } from '../bench/key-choice.ts';
 import type { LoadPlan, Second } from '../bench/load.ts';
@@ -8,6 +8,7 @@ import type { BenchFile, BenchResult } from '../bench/result.ts';
 import { reads, type Workload, type WorkloadName, workloads } from '../bench/workloads.ts';
 import type { Database } from '../database.ts';
 import { CommandFailure, ExitCode, failureOf, QuietExit } from '../failure.ts';
+import { at } from '../globals.ts';
 import type { Output } from '../output.ts';
 import type { CommandSpec, Context, Options } from '../program.ts';
 import { countText, plural, tableLines } from '../text/table.ts';
@@ -15,6 +16,8 @@ import { countText, plural, tableLines } from '../text/table.ts';
 const CALLERS_MAX = 65_536;
 const RATE_MAX = 10_000_000;
 const CONNECTIONS_MAX = 256;
+/** Warm-up and duration together must fit into a timer: one of more than 596 hours fires at once. */
+const TIME_MS_MAX = 240 * 3_600_000;
 
 function whole(options: Options, name: string, least: number, most: number): number {
   const text = String(options[name]);
@@ -22,6 +25,14 @@ function whole(options: Options, name: string, least: number, most: number): num
   if (/^\d+$/.test(text) && number >= least && number <= most) return number;
   const flag = name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
   throw new CommandFailure(`--${flag}: "${text}" is not a whole number from ${least} to ${most}`);
+}
+
+function secondsOf(options: Options, name: string, leastMs: number): number {
+  const text = String(options[name]);
+  const ms = at(`--${name}`, () => parseDuration(text));
+  if (ms >= leastMs && ms <= TIME_MS_MAX) return ms / 1000;
+  const range = `${durationText(leastMs)} to ${durationText(TIME_MS_MAX)}`;
+  throw new CommandFailure(`--${name}: "${text}" is out of range: use ${range}`);
 }
 
 function listed(names: readonly string[]): string {
@@ -56,13 +67,11 @@ function operationsOf(options: Options): OperationsPlan {
 }
 
 function loadOf(options: Options): LoadPlan {
-  const seconds = parseDuration(String(options.duration)) / 1000;
-  if (seconds < 0.1) throw new CommandFailure('--duration: use at least 100ms');
   return {
     callers: whole(options, 'callers', 1, CALLERS_MAX),
     rate: options.rate === undefined ? undefined : whole(options, 'rate', 1, RATE_MAX),
-    seconds,
-    warmupSeconds: parseDuration(String(options.warmup)) / 1000,
+    seconds: secondsOf(options, 'duration', 100),
+    warmupSeconds: secondsOf(options, 'warmup', 0),
   };
 }
 
@@ -161,7 +170,7 @@ export const benchCommand: CommandSpec = {
       import('../bench/dice.ts'),
     ]);
     const databases = [];
-    for (let at = 0; at < connections; at++) databases.push(await context.database());
+    for (let made = 0; made < connections; made++) databases.push(await context.database());
     const targets = databases.map((database) => targetOf(database, context));
     const operations = new Operations(operationsPlan);
     if (reads(operationsPlan.workload)) {

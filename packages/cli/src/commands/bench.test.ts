@@ -1,0 +1,19 @@
+import { UnavailableError } from '@flotilla/client';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { Database } from '../database.ts';
+import { runHere } from '../testing/run-here.ts';
+
+beforeEach(() => void vi.spyOn(Database, 'open').mockRejectedValue(new UnavailableError('no cluster')));
+afterEach(() => void vi.restoreAllMocks());
+
+test.each([
+  ['--duration', '600h', '--duration: "600h" is out of range: use 100ms to 240h'],
+  ['--duration', '99ms', '--duration: "99ms" is out of range: use 100ms to 240h'],
+  ['--warmup', '600h', '--warmup: "600h" is out of range: use 0ms to 240h'],
+  ['--warmup', '5', '--warmup: "5" is not a duration'],
+])('bench refuses %s %s, and names the flag', async (flag, text, message) => {
+  expect(await runHere(['bench', flag, text])).toMatchObject({
+    code: 1,
+    err: expect.stringContaining(message),
+  });
+});
