@@ -192,11 +192,13 @@ export const benchCommand: CommandSpec = {
       );
     }
     const result = resultOf(String(options.workload), load.callers, loaded);
+    // First, so that a file that cannot be written does not cost the whole measurement.
+    await (output.json ? output.value(result) : output.line(resultText(result)));
+    await output.flush();
     if (options.out !== undefined) {
       const file: BenchFile = { result, latencies: loaded.latencies.encode() };
       writeFileSync(String(options.out), `${JSON.stringify(file, undefined, 2)}\n`);
     }
-    await (output.json ? output.value(result) : output.line(resultText(result)));
     if (result.operations === 0 && result.errors > 0) throw new QuietExit(ExitCode.unavailable);
   },
 };
