@@ -242,6 +242,11 @@ describe('an open loop', () => {
   });
 });
 
+test('a file that lacks a number which is compared is no result', () => {
+  const file = { result: { opsPerSecond: 1 }, latencies: new Latencies().encode() };
+  expect(() => parseBenchFile(JSON.stringify(file))).toThrow('it has no result');
+});
+
 test('no percentile is above the greatest latency', () => {
   const latencies = new Latencies();
   latencies.add(123.456);

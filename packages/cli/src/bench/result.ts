@@ -41,7 +41,8 @@ export function resultOf(workload: string, callers: number, load: LoadResult): B
 /** Throws if the text is not a file of `bench --out`. */
 export function parseBenchFile(text: string): BenchFile {
   const file = JSON.parse(text) as Partial<BenchFile> | null;
-  if (typeof file?.result?.opsPerSecond !== 'number' || typeof file.latencies !== 'string') {
+  const compared = [file?.result?.opsPerSecond, file?.result?.errors];
+  if (compared.some((each) => typeof each !== 'number') || typeof file?.latencies !== 'string') {
     throw new Error('it has no result and latencies');
   }
   Latencies.decode(file.latencies);
