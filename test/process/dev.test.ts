@@ -146,6 +146,13 @@ describe('flotilla dev', () => {
     expect(readFileSync(join(directory, 'logs', 's1.log'), 'utf8')).toContain('"store-stopped"');
   });
 
+  test('gives its stores no addresses that the environment has for another cluster', async () => {
+    const env = { FLOTILLA_ADVERTISE: '127.0.0.1:1', FLOTILLA_JOIN: 'no:address' };
+    const cluster = await Cluster.start({ stores: 1, args: ['--groups', '0'], env });
+    expect(await cluster.json(['config'])).toMatchObject([{ stores: [{ address: cluster.endpoints[0] }] }]);
+    await cluster.stop();
+  });
+
   test('is ready without groups if none is wanted', async () => {
     const cluster = await Cluster.start({ stores: 1, args: ['--groups', '0'] });
     expect(await cluster.json(['config'])).toMatchObject([{ groups: [] }]);

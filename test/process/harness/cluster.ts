@@ -17,6 +17,7 @@ export interface ClusterOptions {
   readonly stores?: number;
   /** More arguments for `dev`. */
   readonly args?: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
 }
 
 export class Cluster {
@@ -43,7 +44,7 @@ export class Cluster {
     const directory = options.directory ?? join(temporaryDirectory(), 'dev');
     const stores = options.stores ?? 3;
     const port = options.port ?? (await freePorts(stores));
-    const dev = new Running(devArgs(directory, port, stores, options.args));
+    const dev = new Running(devArgs(directory, port, stores, options.args), { env: options.env ?? {} });
     const ready = await dev.event('ready');
     return new Cluster(dev, directory, port, ready);
   }

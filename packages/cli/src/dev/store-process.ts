@@ -25,7 +25,10 @@ interface LastLine {
 }
 
 /** What a person has set up for another cluster is not for these stores, which are reached over loopback only. */
-const nobodysSecrets = {
+const ofOtherClusters = {
+  FLOTILLA_ADVERTISE: undefined,
+  FLOTILLA_BOOTSTRAP: undefined,
+  FLOTILLA_JOIN: undefined,
   FLOTILLA_TLS_CA: undefined,
   FLOTILLA_TLS_CERT: undefined,
   FLOTILLA_TLS_KEY: undefined,
@@ -54,7 +57,7 @@ export class StoreProcess {
     const { file, args } = ownInvocation([...plan.args, '--json', '--exit-with-parent']);
     this.#child = spawn(file, args, {
       stdio: ['pipe', 'pipe', log],
-      env: { ...process.env, ...nobodysSecrets },
+      env: { ...process.env, ...ofOtherClusters },
     });
     closeSync(log);
     this.#child.stdin?.on('error', () => {});
