@@ -14,6 +14,8 @@ const PAUSE_MS = 50;
 const SILENCE_MS = 5_000;
 /** Shards answer first; that stores see each other follows within a few heartbeats, or is not waited for. */
 const HEALTH_MS = 3_000;
+/** A store without a group is not needed for a write, but the next command may name it. One that died never comes. */
+const REGISTER_MS = 10_000;
 
 export interface ReadinessWatch {
   /** False once it makes no sense to go on. */
@@ -70,6 +72,11 @@ export async function makeReady(
   try {
     await waiter.until(() => joinFirst(database, plan));
     const isServed = await waiter.until(() => probeShards(database));
+    const registeredByMs = performance.now() + REGISTER_MS;
+    const ids = plan.stores.map(({ id }) => id);
+    await waiter.until(async () => {
+      if (performance.now() < registeredByMs) checkRegistered((await database.config()).stores, ids);
+    });
     // Without groups it never gets healthy.
     const deadline = performance.now() + (isServed === true ? HEALTH_MS : 0);
     return await waiter.until(async () => {
@@ -90,12 +97,14 @@ async function joinFirst(database: Database, plan: DevPlan): Promise<void> {
   const { groups, shards, stores } = await database.config();
   const isNew = groups.length === 0 && shards.every(({ epoch }) => epoch === 0);
   if (!isNew || Object.keys(plan.groups).length === 0) return;
-  const known = new Set(stores.map(({ storeId }) => storeId));
-  const absent = Object.values(plan.groups)
-    .flat()
-    .filter((id) => !known.has(id));
-  if (absent.length > 0) throw new NotYet(`${[...new Set(absent)].join(', ')} did not register yet`);
+  checkRegistered(stores, Object.values(plan.groups).flat());
   await database.join(plan.groups);
+}
+
+function checkRegistered(stores: readonly { readonly storeId: string }[], ids: readonly string[]): void {
+  const known = new Set(stores.map(({ storeId }) => storeId));
+  const absent = [...new Set(ids)].filter((id) => !known.has(id));
+  if (absent.length > 0) throw new NotYet(`${absent.join(', ')} did not register yet`);
 }
 
 /** False if there is no group: none was wanted, or all have left. Then there is nothing to write to. */

@@ -1,0 +1,36 @@
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import type { Database } from '../database.ts';
+import { planDev } from './plan.ts';
+import { makeReady } from './readiness.ts';
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+/** How long a cluster takes to be ready whose only group is served by s1, while s2 registers after that time. */
+async function readyMs(registersMs: number): Promise<number> {
+  const begin = performance.now();
+  const stores = (): string[] => (performance.now() - begin < registersMs ? ['s1'] : ['s1', 's2']);
+  const database = {
+    config: async () => ({
+      groups: [{ gid: 1 }],
+      shards: [{ owner: 1, epoch: 1 }],
+      stores: stores().map((storeId) => ({ storeId })),
+    }),
+    deletePrefix: async () => {},
+    status: async () => ({ headline: 'Healthy', health: 'healthy' }),
+    close: async () => {},
+  } as unknown as Database;
+  const plan = planDev({ directory: 'dev', stores: 2, port: 7401, groups: 1, shards: 1 });
+  const ready = makeReady(async () => database, plan, { wanted: () => true, onSlow: () => {} });
+  await vi.runAllTimersAsync();
+  await ready;
+  return performance.now() - begin;
+}
+
+test('a cluster is not ready before it knows a store that holds no group yet', async () => {
+  expect(await readyMs(2_000)).toBe(2_000);
+});
+
+test('a store that never registers does not keep a cluster that serves from being ready', async () => {
+  expect(await readyMs(Number.POSITIVE_INFINITY)).toBe(10_000);
+});
