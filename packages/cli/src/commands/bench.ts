@@ -147,7 +147,7 @@ export const benchCommand: CommandSpec = {
         'different keys, of 16 bytes each: bench-0000000000 and on; they stay in the cluster',
         '100000',
       )
-      .option('--value-size <bytes>', 'bytes of each value', '128')
+      .option('--value-size <bytes>', 'bytes of each value; an append adds 8 at most', '128')
       .option('--connections <n>', 'clients that share the callers', '1')
       .option('--out <file>', 'also write the result with all latencies to a file')
       .option('--compare <before,after>', 'measure nothing: compare two files written by --out');
