@@ -21,6 +21,9 @@ const suites = {
   // Power cuts on real data files.
   'crash-images': [bootstrap('test/crash-images/main.ts', '--images', '5000', '--seed', seed)],
   simulator: [bootstrap(sim, '--seed', seed, '--seeds', '300', '--seconds', '30')],
+  // With two voters each is needed, and of five a leader and a follower are still a minority.
+  'two-voters': [bootstrap(sim, '--seed', seed, '--seeds', '100', '--seconds', '30', '--replicas', '2')],
+  'five-voters': [bootstrap(sim, '--seed', seed, '--seeds', '100', '--seconds', '30', '--replicas', '5')],
   'model-move': [bootstrap(model, 'move', '--minutes', '20')],
   'model-raft': [bootstrap(model, 'raft', '--minutes', '10')],
   'mutants-raft': [bootstrap('test/mutants/main.ts', 'raft')],

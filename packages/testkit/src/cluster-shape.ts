@@ -8,6 +8,8 @@ import { type KeySpace, keySpace } from './workload/keys.ts';
 export interface Shape {
   readonly stores: number;
   readonly groups: number;
+  /** Voters of the controller and of each first group, if not {@link REPLICAS}. */
+  readonly replicas?: number | undefined;
   readonly shards: number;
   readonly logKeepBytes: number;
   readonly pieceBytes: number;
@@ -28,13 +30,20 @@ export interface Shape {
   readonly counters: number;
 }
 
+/** Voters of a group unless asked for otherwise, and the fewest with which it outlives the loss of a disk. */
+export const REPLICAS = 3;
+
 /** How many clients there are unless asked for otherwise, and callers in each. */
 export const CLIENTS = 5;
 export const CALLERS = 3;
 
+export const STORES_MAX = 9;
+
 /** The slowest pace that a store may have. */
 export const CHECKPOINT_MS_MAX = 5_000;
 
+/** Where shards move, replicas do as well, and need stores to go to. */
+const SPARE_STORES = 3;
 /** Small logs, so that stores that were down need snapshots. */
 const LOGS_BYTES = [1_024, 4_096, 32_768, 16_777_216] as const;
 const SHARD_COUNTS = [16, 24, 32] as const;
@@ -56,9 +65,9 @@ const OPERATOR_PAUSES_MS = [400, 2_000, 6_000] as const;
 /** Half of all clusters copy so slowly that much happens meanwhile. */
 const COPIES_BYTES = [0, 20_000, 4_000, 1_000] as const;
 
-/** By default three stores, or, where shards move, twice as many and pages of all sizes. */
+/** By default a store for each voter, or, where shards move, three more and pages of all sizes. */
 export function shapeOf(options: SimulationOptions): Shape {
-  const { seed, seconds, movesMs, stores, groups, thinkMs, burst } = options;
+  const { seed, seconds, movesMs, stores, groups, replicas, thinkMs, burst } = options;
   const { clients = CLIENTS, workersPerClient = CALLERS } = options;
   const random = new Prng(seed).fork('shape');
   const pick = <T>(values: readonly T[]): T => values[random.below(values.length)] as T;
@@ -69,8 +78,9 @@ export function shapeOf(options: SimulationOptions): Shape {
   const crowd = Math.max(1, calls / (CLIENTS * CALLERS));
   const keys = (count: number): number => Math.ceil(crowd * count);
   return {
-    stores: stores ?? (isMoving ? 6 : 3),
+    stores: stores ?? Math.min(STORES_MAX, (replicas ?? REPLICAS) + (isMoving ? SPARE_STORES : 0)),
     groups: groups ?? (isMoving ? 3 + random.below(2) : 2),
+    replicas,
     shards: isMoving ? pick(SHARD_COUNTS) : 16,
     logKeepBytes: LOGS_BYTES[seed % LOGS_BYTES.length] as number,
     pieceBytes: pick(PIECES_BYTES),

@@ -1,9 +1,12 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Xxh64 } from '@flotilla/base';
+import { must, Xxh64 } from '@flotilla/base';
 import { rarePoints } from '@flotilla/ports';
 import { describe, expect, test } from 'vitest';
+import { shapeOf } from './cluster-shape.ts';
 import { replayCommand, report } from './report.ts';
+import { drawSchedule } from './schedule.ts';
+import { SimCluster } from './sim-cluster.ts';
 import { simOptions } from './sim-options.ts';
 import { seedOptions } from './sim-seeds.ts';
 import { type SimulationOptions, type SimulationResult, simulate } from './simulation.ts';
@@ -167,6 +170,21 @@ test('five stores with three groups live through faults too', () => {
   for (let seed = 1; seed <= 3; seed++) run({ seed, seconds: 15, stores: 5, groups: 3 });
 });
 
+test.each([2, 5])('groups of %i voters, and their controller, live through faults and moves', (replicas) => {
+  const options = { seed: FIRST + replicas, ...MOVING, seconds: 8, replicas };
+  const cluster = new SimCluster(options.seed, { ...shapeOf(options), tuning: {} });
+  cluster.found();
+  const { controller, groups } = must(cluster.newestConfig(), 'a config');
+  for (const group of [controller, ...groups]) expect(group.replicas).toHaveLength(replicas);
+  run(options);
+});
+
+test('groups of two voters lose no disk, which would be the end of them', () => {
+  const options = { seed: 1, seconds: 60, stores: 5, faults: ['blank-disk'] } as const;
+  expect(drawSchedule(options).faults).not.toEqual([]);
+  expect(drawSchedule({ ...options, replicas: 2 }).faults).toEqual([]);
+});
+
 test('a single store has nobody to fail over to and keeps its promises all the same', () => {
   for (let seed = 1; seed <= 2; seed++) {
     run({ seed, seconds: 10, stores: 1, groups: 2, faults: ['crash', 'power-cut', 'disk', 'stall'] });
@@ -180,6 +198,7 @@ test('a replay command names everything that the run depends on', () => {
     seconds: 10,
     movesMs: 900,
     stores: 5,
+    replicas: 4,
     groups: 3,
     clients: 10,
     workersPerClient: 2,
@@ -188,7 +207,7 @@ test('a replay command names everything that the run depends on', () => {
   } as const;
   const command = replayCommand(options);
   expect(command).toBe(
-    'npm run sim -- --seed 7 --seconds 10 --moves 900 --stores 5 --groups 3 --clients 10 --callers 2 --think 40 --faults crash,reset',
+    'npm run sim -- --seed 7 --seconds 10 --moves 900 --stores 5 --replicas 4 --groups 3 --clients 10 --callers 2 --think 40 --faults crash,reset',
   );
   const parsed = simOptions(command.split(' ').slice(4));
   expect(parsed === undefined ? undefined : seedOptions(0, parsed)).toEqual(options);

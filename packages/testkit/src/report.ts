@@ -36,6 +36,7 @@ export function replayCommand(options: SimulationOptions): string {
     seconds,
     movesMs = 0,
     stores,
+    replicas,
     groups,
     clients,
     workersPerClient,
@@ -49,6 +50,7 @@ export function replayCommand(options: SimulationOptions): string {
     if (value !== undefined) words.push(`--${name} ${value}`);
   };
   add('stores', stores);
+  add('replicas', replicas);
   add('groups', groups);
   add('clients', clients);
   add('callers', workersPerClient);

@@ -1,5 +1,5 @@
 import { Prng } from '@flotilla/base';
-import { CLIENTS, type Shape, shapeOf } from './cluster-shape.ts';
+import { CLIENTS, REPLICAS, type Shape, shapeOf } from './cluster-shape.ts';
 import { type FrozenHarm, type FrozenStore, frozenHarms } from './healed-core.ts';
 import type { SimulationOptions } from './simulation.ts';
 import {
@@ -9,6 +9,7 @@ import {
   moveFaultKinds,
   type ScheduledFault,
 } from './world/faults.ts';
+import { lossKinds } from './world/machine-faults.ts';
 import { drawOpenPoints, type OpenPoints } from './world/rare-dice.ts';
 
 /**
@@ -64,11 +65,13 @@ export function drawSchedule(options: SimulationOptions): Schedule {
   const isStormy = random.fork('founding').chance(FOUNDING_STORM_CHANCE);
   const early = (options.faults ?? FOUNDING_FAULTS).filter((kind) => FOUNDING_FAULTS.includes(kind));
   const fitting = faultKinds.filter((kind) => movesMs !== undefined || !moveFaultKinds.includes(kind));
+  const isBearable = (kind: FaultKind): boolean =>
+    (shape.replicas ?? REPLICAS) >= REPLICAS || !lossKinds.includes(kind);
   const callers = Array.from({ length: clients }, (_, at) => `c${at + 1}`);
   return {
     shape,
     founding: isStormy ? draw('founding faults', FOUNDING_STORM_MS, early, []) : [],
-    faults: draw('faults', seconds * 1_000, options.faults ?? fitting, callers),
+    faults: draw('faults', seconds * 1_000, (options.faults ?? fitting).filter(isBearable), callers),
     rare: drawOpenPoints(random.fork('rare points')),
     frozen: random.fork('frozen?').chance(FROZEN_CHANCE) ? drawFrozen(random.fork('frozen'), stores) : [],
   };

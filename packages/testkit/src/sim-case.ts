@@ -1,6 +1,7 @@
 import { rarePoints } from '@flotilla/ports';
 import { moveTuning } from '@flotilla/store';
-import { CHECKPOINT_MS_MAX, type Shape } from './cluster-shape.ts';
+import { limits } from '@flotilla/wire';
+import { CHECKPOINT_MS_MAX, type Shape, STORES_MAX } from './cluster-shape.ts';
 import { type FrozenStore, frozenHarms } from './healed-core.ts';
 import { fieldsOf, InputError, listOf, numberOf, oneOf, partOf, textOf, wholeOf } from './input.ts';
 import type { Schedule } from './schedule.ts';
@@ -25,7 +26,6 @@ export interface Found {
 }
 
 const SECONDS_MAX = 3_600;
-const STORES_MAX = 9;
 const CHANCE_MAX = 0.5;
 
 type ShapeRow = { readonly [F in keyof Shape]-?: (value: unknown, place: string) => Shape[F] };
@@ -39,6 +39,8 @@ const pause = (value: unknown, place: string): number => numberOf(value, place, 
 const shapeRow: ShapeRow = {
   stores: whole(1, STORES_MAX),
   groups: whole(1, 64),
+  replicas: (value, place) =>
+    value === undefined ? undefined : wholeOf(value, place, 1, limits.replicasPerGroup),
   shards: whole(1, 4_096),
   logKeepBytes: whole(0),
   pieceBytes: whole(1),

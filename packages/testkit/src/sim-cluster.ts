@@ -3,6 +3,7 @@ import type { HostTuning } from '@flotilla/host';
 import type { MoveTuning, StoreNode } from '@flotilla/store';
 import type { AdminMethod, AdminParams, ClusterConfig, ReplicaPlace } from '@flotilla/wire';
 import { CheckFailure } from './checkers/failure.ts';
+import { REPLICAS } from './cluster-shape.ts';
 import { EntryWatch } from './entry-watch.ts';
 import { SimClient, type SimClientParts } from './world/sim-client.ts';
 import { type DiskQuality, type DiskSabotage, SimStore } from './world/sim-store.ts';
@@ -11,6 +12,8 @@ import { SimWorld } from './world/sim-world.ts';
 export interface ClusterOptions {
   readonly stores: number;
   readonly groups: number;
+  /** Voters of the controller and of each first group, as long as there are so many stores. Default: 3. */
+  readonly replicas?: number | undefined;
   readonly shards: number;
   readonly tuning: Partial<HostTuning>;
   readonly pieceBytes: number;
@@ -23,8 +26,6 @@ export interface ClusterOptions {
 export const WALL_SPREAD_MS = 500;
 export const CLOCK_RATE_SPREAD = 0.01;
 
-/** Replicas of one data group, as long as there are so many stores. */
-const REPLICAS = 3;
 const CONFIG_WATCH_MS = 25;
 const ANSWER_MS = 5_000;
 /** For each step of a founding. A client's question that gets lost costs five seconds, and several may. */
@@ -47,7 +48,7 @@ export class SimCluster {
     this.world = new SimWorld(seed);
     this.entries = new EntryWatch(this.world, () => this.stores);
     const ids = Array.from({ length: options.stores }, (_, at) => `s${at + 1}`);
-    const founders = ids.slice(0, Math.min(ids.length, REPLICAS));
+    const founders = ids.slice(0, this.replicas);
     const random = this.world.random.fork('machines');
     const syncMs = [0.02, 0.3, 2][random.below(3)] as number;
     const jitterMs = 0.05 + random.unit() * 2;
@@ -73,6 +74,11 @@ export class SimCluster {
         wallOffsetMs: (random.unit() - 0.5) * WALL_SPREAD_MS,
       });
     });
+  }
+
+  /** Of the controller and of each first group. */
+  get replicas(): number {
+    return Math.min(this.options.replicas ?? REPLICAS, this.options.stores);
   }
 
   store(id: string): SimStore {
@@ -211,8 +217,7 @@ export class SimCluster {
 
   /** Groups go round over the stores, so that each store leads and follows some. */
   #placesOf(at: number): string[] {
-    const count = Math.min(REPLICAS, this.stores.length);
-    return Array.from({ length: count }, (_, replica) => {
+    return Array.from({ length: this.replicas }, (_, replica) => {
       return (this.stores[(at + replica) % this.stores.length] as SimStore).id;
     });
   }

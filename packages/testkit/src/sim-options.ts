@@ -1,6 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
-import { CALLERS, CHECKPOINT_MS_MAX, CLIENTS } from './cluster-shape.ts';
+import { limits } from '@flotilla/wire';
+import { CALLERS, CHECKPOINT_MS_MAX, CLIENTS, REPLICAS, STORES_MAX } from './cluster-shape.ts';
 import { simCommand } from './report.ts';
 import type { SimulationOptions } from './simulation.ts';
 import { type FaultKind, faultKinds } from './world/faults.ts';
@@ -13,7 +14,8 @@ const usage = `usage: ${simCommand} [options]
   --seeds N     how many seeds, one after the other (default 1)
   --seconds S   simulated seconds of load and faults for each (default 30)
   --moves MS    mean pause between two moves of shards (default 2000; 0: nothing moves)
-  --stores N    stores of the cluster (default 6, or 3 where nothing moves)
+  --stores N    stores of the cluster (default: 3 more than --replicas, or as many where nothing moves)
+  --replicas N  voters of the controller and of the first groups, and at most of later ones (default ${REPLICAS})
   --groups N    data groups at the start (default 3 or 4, or 2 where nothing moves)
   --clients N   clients (default ${CLIENTS})
   --callers N   callers of each client, one operation in flight each (default ${CALLERS})
@@ -72,6 +74,7 @@ function parse(args: readonly string[]): ReturnType<typeof parseArgs>['values'] 
         seconds: text,
         moves: text,
         stores: text,
+        replicas: text,
         groups: text,
         clients: text,
         callers: text,
@@ -117,7 +120,8 @@ export function simOptions(args: readonly string[]): SimOptions | undefined {
     return complain(`--${name} ${text} is not a whole number from ${least} to ${most}`);
   };
   const movesMs = count('moves', 0, 3_600_000) ?? DEFAULT_MOVES_MS;
-  const stores = count('stores', 1, 9);
+  const stores = count('stores', 1, STORES_MAX);
+  const replicas = count('replicas', 1, limits.replicasPerGroup);
   const groups = count('groups', 1, 64);
   const clients = count('clients', 1, 64);
   const workersPerClient = count('callers', 1, 64);
@@ -145,6 +149,7 @@ export function simOptions(args: readonly string[]): SimOptions | undefined {
       seconds: count('seconds', 1, 3_600) ?? 30,
       ...(movesMs === 0 ? {} : { movesMs }),
       ...(stores === undefined ? {} : { stores }),
+      ...(replicas === undefined ? {} : { replicas }),
       ...(groups === undefined ? {} : { groups }),
       ...(clients === undefined ? {} : { clients }),
       ...(workersPerClient === undefined ? {} : { workersPerClient }),

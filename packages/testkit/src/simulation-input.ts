@@ -1,4 +1,5 @@
-import { CHECKPOINT_MS_MAX } from './cluster-shape.ts';
+import { limits } from '@flotilla/wire';
+import { CHECKPOINT_MS_MAX, STORES_MAX } from './cluster-shape.ts';
 import { InputError, listOf, numberOf, show, wholeOf } from './input.ts';
 import type { SimulationOptions } from './simulation.ts';
 import { faultKinds } from './world/faults.ts';
@@ -9,7 +10,8 @@ export function checkSimulationOptions(options: SimulationOptions): void {
     options;
   wholeOf(seed, 'seed', 0, 0xffff_ffff);
   wholeOf(seconds, 'seconds', 1, 3_600);
-  if (stores !== undefined) wholeOf(stores, 'stores', 1, 9);
+  if (stores !== undefined) wholeOf(stores, 'stores', 1, STORES_MAX);
+  if (options.replicas !== undefined) wholeOf(options.replicas, 'replicas', 1, limits.replicasPerGroup);
   if (groups !== undefined) wholeOf(groups, 'groups', 1, 64);
   if (clients !== undefined) wholeOf(clients, 'clients', 0, 1_000);
   if (workersPerClient !== undefined) wholeOf(workersPerClient, 'workersPerClient', 1, 1_000);

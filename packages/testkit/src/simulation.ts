@@ -6,7 +6,7 @@ import { checkLinearizability } from './checkers/linearizability.ts';
 import type { MoveCounts } from './checkers/moves/move-tally.ts';
 import { checkScans } from './checkers/scans.ts';
 import { checkStaleReads } from './checkers/stale-reads.ts';
-import { CALLERS, CLIENTS, keysOfSingles } from './cluster-shape.ts';
+import { CALLERS, CLIENTS, keysOfSingles, REPLICAS } from './cluster-shape.ts';
 import { FaultHand } from './fault-hand.ts';
 import { Finale } from './finale.ts';
 import { HealedCore } from './healed-core.ts';
@@ -31,8 +31,10 @@ export interface SimulationOptions {
   readonly seed: number;
   /** Simulated seconds of load and faults. What comes before and after takes some seconds more. */
   readonly seconds: number;
-  /** Default: 3, or 6 where shards move. */
+  /** Default: as many as `replicas`, and 3 more where shards move. */
   readonly stores?: number;
+  /** Voters of the controller and of the first groups, and at most of later ones. Below 3 no disk is lost. Default: 3. */
+  readonly replicas?: number;
   /** Groups that serve data at the start. Default: 2, or 3 to 4 where shards move. */
   readonly groups?: number;
   /** Client processes. Default: 5. */
@@ -314,7 +316,8 @@ class Simulation {
       stores: stores.map((store) => store.id),
       config: () => this.#cluster.newestConfig(),
       meanPauseMs,
-      replicasMin: this.#schedule.faults.some(({ kind }) => lossKinds.includes(kind)) ? 3 : 1,
+      replicasMin: this.#schedule.faults.some(({ kind }) => lossKinds.includes(kind)) ? REPLICAS : 1,
+      replicasMax: this.#schedule.shape.replicas ?? REPLICAS,
       decide,
     });
     this.#operators.push(operator);

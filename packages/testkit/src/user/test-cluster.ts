@@ -2,6 +2,7 @@ import { must, type Prng, UsageError, utf8Encode } from '@flotilla/base';
 import { Db } from '@flotilla/client';
 import { limits, shardOf } from '@flotilla/wire';
 import { asFailure, CheckFailure } from '../checkers/failure.ts';
+import { STORES_MAX } from '../cluster-shape.ts';
 import { SimCluster } from '../sim-cluster.ts';
 import { EventKind } from '../world/event-log.ts';
 import { ProcessGate } from '../world/process-gate.ts';
@@ -39,7 +40,6 @@ export interface RunOptions {
 
 const WITHIN_MS = 60_000;
 const CLIENT_TIMEOUT_MS = 10_000;
-const STORES_MAX = 9;
 const GROUPS_MAX = 64;
 const STORY_EVENTS = 30;
 /** A call that nobody lets go on waits so long, in real time, before somebody is told. */

@@ -26,7 +26,8 @@ export interface Situation {
   /** The newest there is; an operator who looks at an older one does nothing that this one would not do, too. */
   readonly config: ClusterConfig;
   /** Of new groups: where a disk may be lost, none may hang on one store. */
-  readonly replicasMin: 1 | 3;
+  readonly replicasMin: number;
+  readonly replicasMax: number;
 }
 
 export interface OperatorParts {
@@ -37,7 +38,8 @@ export interface OperatorParts {
   readonly stores: readonly string[];
   readonly config: () => ClusterConfig | undefined;
   readonly meanPauseMs: number;
-  readonly replicasMin: 1 | 3;
+  readonly replicasMin: number;
+  readonly replicasMax: number;
   readonly decide: Decision;
 }
 
@@ -70,9 +72,9 @@ export class Operator {
   }
 
   #next(decide: Decision): void {
-    const { client, random, stores, replicasMin } = this.#parts;
+    const { client, random, stores, replicasMin, replicasMax } = this.#parts;
     const config = this.#parts.config();
-    const wish = config && decide({ random, stores, config, replicasMin });
+    const wish = config && decide({ random, stores, config, replicasMin, replicasMax });
     if (wish === undefined) {
       this.start();
       return;
