@@ -25,11 +25,14 @@ export interface Second {
 }
 
 export interface LoadHooks {
+  /** Ends the load before its time. Operations in flight are waited for, as at any end. */
+  readonly signal?: AbortSignal;
   readonly onSecond?: (second: Second) => void;
   readonly onError?: (error: unknown) => void;
 }
 
 export interface LoadResult {
+  /** 0 if it was ended in its warm-up: then the other numbers are no measurement. */
   readonly seconds: number;
   readonly operations: number;
   readonly errors: number;
@@ -83,13 +86,20 @@ class Load {
     const end = setTimeout(() => this.#end(), (warmupSeconds + seconds) * 1000);
     const warm = setTimeout(() => this.#beginToCount(), warmupSeconds * 1000);
     if (warmupSeconds === 0) this.#beginToCount();
+    const abort = (): void => {
+      // The last answers of a warm-up must not begin a measurement.
+      clearTimeout(warm);
+      this.#end();
+    };
+    this.#hooks.signal?.addEventListener('abort', abort);
     let unsent = 0;
     if (rate === undefined) await Promise.all(Array.from({ length: callers }, (_, at) => this.#call(at)));
     else unsent = await this.#keepRate(rate);
     for (const timer of [end, warm]) clearTimeout(timer);
     clearInterval(this.#ticker);
+    this.#hooks.signal?.removeEventListener('abort', abort);
     return {
-      seconds: (performance.now() - this.#begin) / 1000,
+      seconds: this.#counting ? (performance.now() - this.#begin) / 1000 : 0,
       operations: this.#count,
       errors: this.#errors,
       unsent,

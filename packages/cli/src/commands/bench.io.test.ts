@@ -1,21 +1,54 @@
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { Database } from '../database.ts';
 import { runHere } from '../testing/run-here.ts';
 
-test('bench prints what it measured although the file for it cannot be written', async () => {
-  const put = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+let directory: string;
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), 'flotilla-bench-'));
+});
+afterEach(() => {
+  vi.restoreAllMocks();
+  rmSync(directory, { recursive: true });
+});
+
+/** A cluster that answers every put soon, unless `onPut`, which is told its number, throws. */
+function serve(onPut: (number: number) => void = () => {}): void {
+  let puts = 0;
+  const put = async (): Promise<void> => {
+    await new Promise((resolve) => setImmediate(resolve));
+    onPut(++puts);
+  };
   vi.spyOn(Database, 'open').mockResolvedValue({ put, close: async () => {} } as unknown as Database);
-  onTestFinished(() => void vi.restoreAllMocks());
-  const { code, out, err } = await runHere([
-    'bench',
-    '--duration',
-    '100ms',
-    '--warmup',
-    '0s',
-    '--out',
-    tmpdir(),
-  ]);
+}
+
+test('bench prints what it measured although the file for it cannot be written', async () => {
+  serve();
+  const { code, out, err } = await runHere(['bench', '--duration=100ms', '--warmup=0s', '--out', directory]);
   expect(out).toMatch(/^put, 128 callers, .* 0 errors/);
-  expect([code, err]).toEqual([1, expect.stringContaining(`error: cannot use ${tmpdir()}`)]);
+  expect([code, err]).toEqual([1, expect.stringContaining(`error: cannot use ${directory}`)]);
+});
+
+test.each([
+  ['SIGINT', []],
+  ['SIGTERM', ['--rate=1000']],
+] as const)('bench stops at %s, and reports what it has measured so far', async (signal, more) => {
+  serve((number) => number === 3 && process.emit(signal));
+  const file = join(directory, 'result.json');
+  const words = ['--duration=1h', '--warmup=0s', '--callers=1', '--json', '--out', file, ...more];
+  const { code, out, err } = await runHere(['bench', ...words]);
+  expect([code, JSON.parse(out)]).toMatchObject([1, { errors: 0 }]);
+  expect(JSON.parse(out).operations).toBeGreaterThanOrEqual(3);
+  expect(JSON.parse(readFileSync(file, 'utf8')).result).toEqual(JSON.parse(out));
+  expect(err).toMatch(/"FLOTILLA_ABORTED".*stopped by a signal: the result is of the time until then/);
+});
+
+test('bench that is stopped in its warm-up does not pass that off as a result', async () => {
+  serve((number) => number === 3 && process.emit('SIGINT'));
+  const file = join(directory, 'result.json');
+  const { code, out, err } = await runHere(['bench', '--warmup=1h', '--out', file]);
+  expect([code, out, existsSync(file)]).toEqual([1, '', false]);
+  expect(err).toContain('stopped by a signal in its warm-up: nothing was measured');
 });

@@ -9,6 +9,7 @@ import { reads, type Workload, type WorkloadName, workloads } from '../bench/wor
 import type { Database } from '../database.ts';
 import { CommandFailure, ExitCode, failureOf, QuietExit } from '../failure.ts';
 import { at } from '../globals.ts';
+import { untilSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
 import type { CommandSpec, Context, Options } from '../program.ts';
 import { countText, plural, tableLines } from '../text/table.ts';
@@ -126,6 +127,10 @@ function resultText(result: BenchResult): string {
   );
 }
 
+function stopped(how: string): CommandFailure {
+  return new CommandFailure(`the bench was stopped ${how}`, ExitCode.refused, 'FLOTILLA_ABORTED');
+}
+
 export const benchCommand: CommandSpec = {
   usage: 'bench',
   summary: 'measure operations a second and their latency, as fast as callers get answers or at a fixed rate',
@@ -179,13 +184,18 @@ export const benchCommand: CommandSpec = {
     }
     if (load.warmupSeconds > 0) output.note(`warming up for ${load.warmupSeconds} s`);
     let told = false;
-    const loaded = await runLoad(load, operations, targets, {
-      onSecond: (second) => output.note(secondText(second)),
-      onError: (error) => {
-        if (!told) output.note(`first error: ${failureOf(error).report.message}`);
-        told = true;
-      },
+    const { loaded, wasStopped } = await untilSignal(async (signal) => {
+      const loaded = await runLoad(load, operations, targets, {
+        signal,
+        onSecond: (second) => output.note(secondText(second)),
+        onError: (error) => {
+          if (!told) output.note(`first error: ${failureOf(error).report.message}`);
+          told = true;
+        },
+      });
+      return { loaded, wasStopped: signal.aborted };
     });
+    if (loaded.seconds === 0) throw stopped('by a signal in its warm-up: nothing was measured');
     if (loaded.unsent > 0) {
       output.note(
         `${plural(loaded.unsent, 'operation')} came due but found no free caller: the latencies include the wait until the end`,
@@ -200,5 +210,6 @@ export const benchCommand: CommandSpec = {
       writeFileSync(String(options.out), `${JSON.stringify(file, undefined, 2)}\n`);
     }
     if (result.operations === 0 && result.errors > 0) throw new QuietExit(ExitCode.unavailable);
+    if (wasStopped) throw stopped('by a signal: the result is of the time until then');
   },
 };
