@@ -21,6 +21,7 @@ export interface LoadPlan {
 export interface Second {
   readonly number: number;
   readonly operations: number;
+  readonly errors: number;
   readonly latencies: Latencies;
 }
 
@@ -67,6 +68,7 @@ class Load {
   #count = 0;
   #countOfSecond = 0;
   #errors = 0;
+  #errorsOfSecond = 0;
   #inFlight = 0;
   #wake: (() => void) | undefined;
   #ticker: NodeJS.Timeout | undefined;
@@ -119,6 +121,7 @@ class Load {
     this.#begin = performance.now();
     this.#count = 0;
     this.#countOfSecond = 0;
+    this.#errorsOfSecond = 0;
     this.#latencies.reset();
     this.#ofSecond.reset();
     let second = 0;
@@ -126,8 +129,14 @@ class Load {
   }
 
   #tell(number: number): void {
-    this.#hooks.onSecond?.({ number, operations: this.#countOfSecond, latencies: this.#ofSecond });
+    this.#hooks.onSecond?.({
+      number,
+      operations: this.#countOfSecond,
+      errors: this.#errorsOfSecond,
+      latencies: this.#ofSecond,
+    });
     this.#countOfSecond = 0;
+    this.#errorsOfSecond = 0;
     this.#ofSecond.reset();
   }
 
@@ -210,6 +219,7 @@ class Load {
 
   #failed(error: unknown): Promise<void> {
     this.#errors += 1;
+    this.#errorsOfSecond += 1;
     this.#hooks.onError?.(error);
     return new Promise((resolve) => setTimeout(resolve, ERROR_PAUSE_MS));
   }

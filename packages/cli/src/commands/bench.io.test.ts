@@ -1,6 +1,7 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { UnavailableError } from '@flotilla/client';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { Database } from '../database.ts';
 import { runHere } from '../testing/run-here.ts';
@@ -10,6 +11,7 @@ beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), 'flotilla-bench-'));
 });
 afterEach(() => {
+  vi.useRealTimers();
   vi.restoreAllMocks();
   rmSync(directory, { recursive: true });
 });
@@ -51,4 +53,15 @@ test('bench that is stopped in its warm-up does not pass that off as a result', 
   const { code, out, err } = await runHere(['bench', '--warmup=1h', '--out', file]);
   expect([code, out, existsSync(file)]).toEqual([1, '', false]);
   expect(err).toContain('stopped by a signal in its warm-up: nothing was measured');
+});
+
+test('the line of a second tells the errors of that second, if it had any', async () => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  serve((number) => {
+    if (number <= 2) throw new UnavailableError('no leader');
+    if (number <= 4) vi.advanceTimersByTime(1_000);
+    else process.emit('SIGINT');
+  });
+  const { err } = await runHere(['bench', '--duration=1h', '--warmup=0s', '--callers=1']);
+  expect(err).toMatch(/^1 s: 0 operations, 2 errors, p50 .*\n2 s: 1 operations, p50 /m);
 });

@@ -108,9 +108,10 @@ async function compare(output: Output, [before, after]: readonly [string, string
   for (const line of tableLines(columns, compareRows(...files))) await output.line(line);
 }
 
-function secondText({ number, operations, latencies }: Second): string {
+function secondText({ number, operations, errors, latencies }: Second): string {
   const [half, most] = [latencies.percentileMs(50).toFixed(1), latencies.percentileMs(99).toFixed(1)];
-  return `${number} s: ${countText(operations)} operations, p50 ${half} ms, p99 ${most} ms`;
+  const failed = errors > 0 ? `, ${plural(errors, 'error')}` : '';
+  return `${number} s: ${countText(operations)} operations${failed}, p50 ${half} ms, p99 ${most} ms`;
 }
 
 function resultText(result: BenchResult): string {
