@@ -1,8 +1,9 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { UnavailableError } from '@flotilla/client';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { Latencies } from '../bench/latencies.ts';
 import { Database } from '../database.ts';
 import { runHere } from '../testing/run-here.ts';
 
@@ -65,3 +66,26 @@ test('the line of a second tells the errors of that second, if it had any', asyn
   const { err } = await runHere(['bench', '--duration=1h', '--warmup=0s', '--callers=1']);
   expect(err).toMatch(/^1 s: 0 operations, 2 errors, p50 .*\n2 s: 1 operations, p50 /m);
 });
+
+test.each([
+  ['put', 8, ''],
+  ['get', 8, 'warning: these runs differ in their workload: put before, get after\n'],
+  ['put', 64, 'warning: these runs differ in their callers: 8 before, 64 after\n'],
+])(
+  'a comparison of put by 8 callers with %s by %i says what is not alike',
+  async (workload, callers, warning) => {
+    const files = [
+      { workload: 'put', callers: 8 },
+      { workload, callers },
+    ].map((run, at) => {
+      const file = join(directory, `${at}.json`);
+      const result = { ...run, opsPerSecond: 1, errors: 0 };
+      writeFileSync(file, JSON.stringify({ result, latencies: new Latencies().encode() }));
+      return file;
+    });
+    for (const form of [[], ['--json']]) {
+      const ran = await runHere(['bench', '--compare', files.join(','), ...form]);
+      expect(ran).toMatchObject({ code: 0, err: warning });
+    }
+  },
+);

@@ -100,6 +100,11 @@ async function readBenchFile(path: string): Promise<BenchFile> {
 async function compare(output: Output, [before, after]: readonly [string, string]): Promise<void> {
   const { compareRows } = await import('../bench/result.ts');
   const files = [await readBenchFile(before), await readBenchFile(after)] as const;
+  for (const field of ['workload', 'callers'] as const) {
+    const [then, now] = files.map(({ result }) => result[field]);
+    if (then !== now)
+      output.note(`warning: these runs differ in their ${field}: ${then} before, ${now} after`);
+  }
   if (output.json) return output.value({ before: files[0].result, after: files[1].result });
   const columns = [
     { title: '' },
