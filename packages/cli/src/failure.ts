@@ -99,6 +99,7 @@ function exitCodeOf(error: Coded): ExitCode {
 const systemAdvice: Readonly<Record<string, string>> = {
   ENOENT: 'there is no such file',
   EACCES: 'this user may not read it',
+  EEXIST: 'a file of that name is in the way',
   EISDIR: 'it is a directory',
   EIO: 'its disk or device failed',
   EFBIG: 'the file may not grow any more',

@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import { onAskedToEnd } from '@flotilla/server/signals';
 import { ownInvocation, shellLine } from '../child-command.ts';
 import type { Database } from '../database.ts';
-import { CommandFailure, ExitCode } from '../failure.ts';
+import { CommandFailure, ExitCode, failureOf } from '../failure.ts';
 import type { Output } from '../output.ts';
 import type { DevPlan, StorePlan } from './plan.ts';
 import { makeReady } from './readiness.ts';
@@ -49,7 +49,7 @@ export class Supervisor {
     this.#options = options;
   }
 
-  /** Resolves when the cluster was stopped; rejects if it never got up. */
+  /** Resolves when the cluster was stopped; rejects if it never got up, or a store could not be revived. */
   async run(): Promise<void> {
     const gone = new Promise<void>((resolve) => {
       this.#allGone = resolve;
@@ -150,7 +150,16 @@ export class Supervisor {
   #revive(seat: Seat): void {
     if (this.#stopping) return;
     seat.startedMs = performance.now();
-    seat.process = this.#start(seat.plan);
+    try {
+      seat.process = this.#start(seat.plan);
+    } catch (error) {
+      // As at the first start, the person has to do something before the next try.
+      const { exitCode, report } = failureOf(error);
+      const message = `store ${seat.plan.id} could not be started again: ${report.message}. All stores were stopped: mend that, and start flotilla dev again`;
+      this.#failure ??= new CommandFailure(message, exitCode, report.code);
+      this.#stop();
+      return;
+    }
     const { pid } = seat.process;
     void this.#tell('store-started', { id: seat.plan.id, pid }, `store ${seat.plan.id} was started again`);
   }

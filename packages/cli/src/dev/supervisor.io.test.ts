@@ -1,0 +1,54 @@
+import { type ChildProcess, spawn } from 'node:child_process';
+import { EventEmitter, once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { Output } from '../output.ts';
+import { planDev } from './plan.ts';
+import { Supervisor } from './supervisor.ts';
+
+vi.mock('node:child_process');
+
+/** Like a store, it ends when its standard input does. */
+class FakeChild extends EventEmitter {
+  readonly stdin = new PassThrough().on('finish', () => this.emit('exit', 0));
+  readonly stdout = new PassThrough();
+}
+
+test('a store whose log cannot be opened at its revival ends the cluster in good order, and says why', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'flotilla-supervisor-'));
+  vi.useFakeTimers({ toFake: ['setTimeout'] });
+  onTestFinished(() => {
+    vi.useRealTimers();
+    rmSync(directory, { recursive: true });
+  });
+  const [s1, s2] = [new FakeChild(), new FakeChild()];
+  for (const child of [s1, s2]) vi.mocked(spawn).mockReturnValueOnce(child as unknown as ChildProcess);
+  const logDirectory = join(directory, 'logs');
+  const running = new Supervisor({
+    plan: planDev({ directory, stores: 2, port: 7401, groups: 1, shards: 1 }),
+    logDirectory,
+    restart: true,
+    temporaryDirectory: undefined,
+    output: new Output({ json: false, stdout: new PassThrough(), stderr: new PassThrough() }),
+    greeting: [],
+    open: () => new Promise(() => {}),
+  }).run();
+  const heard = once(s2.stdout, 'data');
+  s2.stdout.write('{"event":"listening"}\n');
+  await heard;
+
+  rmSync(logDirectory, { recursive: true });
+  writeFileSync(logDirectory, '');
+  s2.emit('exit', undefined, 'SIGKILL');
+  vi.runOnlyPendingTimers();
+
+  const why = `cannot use ${logDirectory}: a file of that name is in the way (EEXIST)`;
+  await expect(running).rejects.toMatchObject({
+    exitCode: 1,
+    message: expect.stringContaining(`store s2 could not be started again: ${why}`),
+  });
+  expect(s1.stdin.writableEnded).toBe(true);
+});
