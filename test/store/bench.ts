@@ -358,7 +358,7 @@ export class RawClient implements SocketHandler {
   }
 
   get isWelcome(): boolean {
-    return this.session.length > 0;
+    return this.frames.some(({ kind }) => kind === FrameKind.welcome);
   }
 
   close(): void {

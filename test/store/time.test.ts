@@ -49,3 +49,25 @@ test('a store whose clock is far off hands over what it leads, and opens no sess
   bench.dismissClient();
   expect(bench.put('a', 'b').status).toBe(Status.ok);
 });
+
+test('a store that starts with such a clock opens none before it knows', () => {
+  const bench = oneGroup();
+  const wrong = bench.store('s2');
+  wrong.crash();
+  wrong.wallOffsetMs = HOUR_MS;
+  wrong.start();
+  for (let ms = 0; ms < 1_500; ms += 20) {
+    expect(bench.client(bench.store('s2')).session.length).toBe(0);
+    bench.run(20);
+  }
+});
+
+test('one that starts and meets nobody goes by its own clock after a second', () => {
+  const bench = oneGroup();
+  for (const store of bench.stores) store.crash();
+  bench.store('s2').start();
+  bench.run(900);
+  expect(bench.client(bench.store('s2')).session.length).toBe(0);
+  bench.run(100);
+  expect(bench.client(bench.store('s2')).session.length).toBeGreaterThan(0);
+});

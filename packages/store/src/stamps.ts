@@ -6,6 +6,8 @@ import { type Clock, neverRare, type PeerLinks, type RareBranches } from '@floti
 const AHEAD_MAX_MS = 2_000;
 /** Log time that is ahead of all clocks runs so fast, until they have caught up. */
 const AHEAD_RATE = 0.9;
+/** A store that has heard no other clock so long after its start goes by its own. */
+const COMPARE_MS_MAX = 1_000;
 
 /**
  * Log time: the leader's wall clock, held down to the median of all stores' clocks plus two seconds, and
@@ -21,6 +23,7 @@ export class Stamps {
   readonly #rare: RareBranches;
   readonly #last = new WeakMap<Replica, number>();
   #aheadMs = 0;
+  #compareUntilMs: number;
   /** What the median of all clocks shows when the monotonic one of this store shows 0. */
   #medianMs = Number.POSITIVE_INFINITY;
   #storesOff: ReadonlySet<StoreId> = new Set();
@@ -31,6 +34,7 @@ export class Stamps {
     this.#clock = clock;
     this.#links = links;
     this.#rare = rare;
+    this.#compareUntilMs = clock.monoMs() + COMPARE_MS_MAX;
   }
 
   /** Takes the offsets of the connected stores; called now and then, not per entry. */
@@ -40,6 +44,7 @@ export class Stamps {
       const offset = this.#links.clockOffsetMs(storeId);
       if (offset !== undefined) offsets.set(storeId, offset);
     }
+    if (offsets.size > 0) this.#compareUntilMs = Number.NEGATIVE_INFINITY;
     const sorted = [0, ...offsets.values()].sort((left, right) => left - right);
     const median = sorted[(sorted.length - 1) >> 1] as number;
     this.#aheadMs = -median;
@@ -60,6 +65,11 @@ export class Stamps {
 
   get isTrusted(): boolean {
     return Math.abs(this.#aheadMs) <= AHEAD_MAX_MS;
+  }
+
+  /** The store has just started, and is trusted only because it has not heard another clock yet. */
+  get isUncompared(): boolean {
+    return this.#clock.monoMs() < this.#compareUntilMs;
   }
 
   /** The newest log time of a group here. */

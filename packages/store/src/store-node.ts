@@ -130,9 +130,7 @@ export class StoreNode {
       storeId: options.storeId,
       clusterId: () => this.#clusterId,
       wallMs: () => ports.clock.wallMs(),
-      // A session of a store whose clock is off would begin its life too late, or end it too early.
-      newSession: () =>
-        this.#stamps.isTrusted ? makeSession(this.#stamps.nowMs(), this.#sessionRandom) : EMPTY_BYTES,
+      newSession: () => this.#newSession(),
       config: () => ({ number: this.#holder.config.number, encoded: this.#holder.encoded }),
       shardCount: () => this.#shardCount,
       onAdmin: (connection, body) => {
@@ -487,6 +485,16 @@ export class StoreNode {
     if (this.#isAstray()) this.#wantPeers();
     this.#proposeFounding();
     for (const driver of this.#drivers) driver.tick();
+  }
+
+  /**
+   * None from a clock that is off, or may prove to be in a moment: it would begin its life too late, or end it too early.
+   * And clients come back to a store as soon as it listens.
+   */
+  #newSession(): Uint8Array {
+    const stamps = this.#stamps;
+    const isInDoubt = !stamps.isTrusted || (stamps.isUncompared && this.config.stores.length > 1);
+    return isInDoubt ? EMPTY_BYTES : makeSession(stamps.nowMs(), this.#sessionRandom);
   }
 
   #observeTime(): void {
