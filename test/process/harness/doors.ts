@@ -17,7 +17,7 @@ export class Doors {
 
   /** Opens a door to the store that listens on `port` of this machine; others dial its address. */
   async open(store: string, port: number): Promise<string> {
-    const server = createServer((outside) => this.#join(outside, store, port));
+    const server = createServer({ noDelay: true }, (outside) => this.#join(outside, store, port));
     this.#servers.push(server);
     await new Promise<void>((resolve) => server.listen(0, HOST, resolve));
     const { port: own } = server.address() as { readonly port: number };
@@ -29,10 +29,18 @@ export class Doors {
     this.#held.add(`${from}>${to}`);
   }
 
+  /** The connections between the two end for `to`. `from` does not learn of it before the release. */
+  reset(from: string, to: string): void {
+    for (const way of this.#ways) if (way.name() === `${from}>${to}`) way.reset();
+  }
+
   /** Everything goes on, and what was held back arrives. */
   release(): void {
     this.#held.clear();
-    for (const way of this.#ways) way.flush();
+    for (const way of this.#ways) {
+      if (way.isReset) way.from.destroy();
+      else way.flush();
+    }
   }
 
   close(): void {
@@ -41,11 +49,11 @@ export class Doors {
   }
 
   #join(outside: Socket, store: string, port: number): void {
-    const inside = connect(port, HOST);
+    const inside = connect({ port, host: HOST, noDelay: true });
     let dialler: string | undefined;
     let begin: Buffer | undefined = Buffer.alloc(0);
-    const inward = new Way(inside, () => this.#held.has(`${dialler}>${store}`));
-    const outward = new Way(outside, () => this.#held.has(`${store}>${dialler}`));
+    const inward = new Way(outside, inside, () => `${dialler}>${store}`, this.#held);
+    const outward = new Way(inside, outside, () => `${store}>${dialler}`, this.#held);
     outside.on('data', (chunk) => {
       if (begin !== undefined) {
         begin = Buffer.concat([begin, chunk]);
@@ -62,24 +70,39 @@ export class Doors {
         way.to.destroy();
       }
     };
-    for (const socket of [inside, outside]) socket.on('error', end).on('close', end);
+    for (const way of [inward, outward]) {
+      way.to.on('error', end).on('close', () => {
+        if (!way.isReset) end();
+      });
+    }
   }
 }
 
 /** One direction of one connection. */
 class Way {
+  readonly from: Socket;
   readonly to: Socket;
-  readonly #isHeld: () => boolean;
+  /** Like `s1>s2`, once the dialler has said who it is. */
+  readonly name: () => string;
+  isReset = false;
+  readonly #held: ReadonlySet<string>;
   #waiting: Buffer[] = [];
 
-  constructor(to: Socket, isHeld: () => boolean) {
+  constructor(from: Socket, to: Socket, name: () => string, held: ReadonlySet<string>) {
+    this.from = from;
     this.to = to;
-    this.#isHeld = isHeld;
+    this.name = name;
+    this.#held = held;
+  }
+
+  reset(): void {
+    this.isReset = true;
+    this.to.destroy();
   }
 
   write(chunk: Buffer): void {
     this.#waiting.push(chunk);
-    if (!this.#isHeld()) this.flush();
+    if (!this.isReset && !this.#held.has(this.name())) this.flush();
   }
 
   flush(): void {
@@ -89,6 +112,7 @@ class Way {
 
 /** Who says hello in the first WebSocket message behind the upgrade; undefined while that has not come whole. */
 function diallerOf(bytes: Buffer): string | undefined {
+  if (bytes.includes('GET /client')) return 'a client';
   const head = bytes.indexOf('\r\n\r\n');
   const frame = bytes.subarray(head + 4);
   if (head < 0 || frame.length < 14) return undefined;

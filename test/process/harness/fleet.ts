@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { Cluster, type ClusterOptions } from './cluster.ts';
+import type { Doors } from './doors.ts';
 import { call } from './in-process.ts';
 import { freePorts, temporaryDirectory } from './places.ts';
 import { ends } from './processes.ts';
@@ -14,6 +15,8 @@ export interface FoundOptions {
   /** The first three found the cluster; the others join. */
   readonly stores: number;
   readonly shards: number;
+  /** Stores reach each other through these. */
+  readonly doors?: Doors;
 }
 
 interface Seat {
@@ -26,6 +29,12 @@ interface Seat {
   isDown: boolean;
 }
 
+/** One process of a store that was started one by one. */
+export interface Life {
+  readonly id: string;
+  readonly running: Running;
+}
+
 const HOST = '127.0.0.1';
 const FOUNDERS = 3;
 
@@ -33,13 +42,14 @@ export class Fleet {
   /** The cluster that it was built around, if there is one. */
   readonly #cluster: Cluster | undefined;
   readonly #seats = new Map<string, Seat>();
+  readonly #lives: Life[] = [];
 
   private constructor(cluster: Cluster | undefined) {
     this.#cluster = cluster;
   }
 
   /** Stores s1, s2, … without any data group, started one by one. */
-  static async found({ stores, shards }: FoundOptions): Promise<Fleet> {
+  static async found({ stores, shards, doors }: FoundOptions): Promise<Fleet> {
     const fleet = new Fleet(undefined);
     const ids = idsFrom(1, stores);
     const founders = ids.slice(0, FOUNDERS);
@@ -47,9 +57,11 @@ export class Fleet {
     const port = await freePorts(stores);
     const endpoints = ids.map((_, at) => `${HOST}:${port + at}`);
     const directory = temporaryDirectory();
+    const dialled = doors ? await Promise.all(ids.map((id, at) => doors.open(id, port + at))) : endpoints;
     ids.forEach((id, at) => {
-      const others = endpoints.slice(0, FOUNDERS).filter((endpoint) => endpoint !== endpoints[at]);
-      const more = founders.includes(id) ? bootstrap : [];
+      const others = dialled.slice(0, FOUNDERS).filter((address) => address !== dialled[at]);
+      const advertise = doors ? ['--advertise', dialled[at] as string] : [];
+      const more = [...advertise, ...(founders.includes(id) ? bootstrap : [])];
       fleet.#seat(id, endpoints[at] as string, join(directory, id), others, more);
     });
     await fleet.revive(...ids);
@@ -88,6 +100,11 @@ export class Fleet {
     return [...this.#seats].flatMap(([id, { isDown }]) => (isDown ? [id] : []));
   }
 
+  /** All processes so far that were started one by one, oldest first. */
+  get lives(): readonly Life[] {
+    return this.#lives;
+  }
+
   address(id: string): string {
     return this.#of(id).address;
   }
@@ -99,10 +116,12 @@ export class Fleet {
 
   /** A line that a store, started one by one, writes or has written since its last start. */
   line(id: string, pattern: RegExp): Promise<string> {
-    const { running } = this.#of(id);
-    if (running === undefined)
-      throw new Error(`store ${id} was started by dev, which keeps its log in a file`);
-    return running.line(pattern);
+    return this.#running(id).line(pattern);
+  }
+
+  /** Freezes a store that was started one by one, or lets it go on. */
+  signal(id: string, signal: 'SIGSTOP' | 'SIGCONT'): void {
+    this.#running(id).signal(signal);
   }
 
   /** Ends stores without warning; resolves when they are gone. */
@@ -144,6 +163,12 @@ export class Fleet {
     return seat;
   }
 
+  #running(id: string): Running {
+    const { running } = this.#of(id);
+    if (running === undefined) throw new Error(`store ${id} was started by dev, which keeps it and its log`);
+    return running;
+  }
+
   async #end(id: string, signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
     const seat = this.#of(id);
     if (seat.isDown) throw new Error(`store ${id} is down already`);
@@ -164,6 +189,7 @@ export class Fleet {
     const seat = this.#of(id);
     if (!seat.isDown || seat.command === undefined) throw new Error(`store ${id} is up already`);
     seat.running = runShell(seat.command);
+    this.#lives.push({ id, running: seat.running });
     seat.isDown = false;
     await seat.running.line(new RegExp(`^store ${id} is ready`));
   }
