@@ -16,6 +16,11 @@ const suites = {
   attacks: [vitest('test/process/attacks'), { FLOTILLA_ATTACK_MEGABYTES: '1000', FLOTILLA_SEED: seed }],
   // Replicas change their stores twenty times, and a store is killed each time.
   members: [vitest('test/process/members'), { FLOTILLA_ROUNDS: '20', FLOTILLA_SEED: seed }],
+  // Stores are frozen, cut off and killed under callers while shards move.
+  chaos: [
+    vitest('test/process/chaos'),
+    { FLOTILLA_ROUNDS: process.env.FLOTILLA_ROUNDS ?? '60', FLOTILLA_SEED: seed },
+  ],
   // Pods are restarted, added and removed under writers that hardly rest.
   pods: [vitest('test/process/kubernetes'), { FLOTILLA_REST_MS: '15' }],
   // Power cuts on real data files.

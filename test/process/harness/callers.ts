@@ -1,0 +1,166 @@
+import type { Prng } from '@flotilla/base';
+import { ConflictError, connect, type Db, FlotillaError, type ReadName } from '@flotilla/client';
+import { type Call, type Outcome, operationLine } from '@flotilla/testkit';
+import { tagOf } from './shards.ts';
+import { pause, until } from './waits.ts';
+
+/**
+ * Clients that make all kinds of calls on three keys of each shard, and record them. They differ in habits, because a
+ * stale read is only seen if one client stays with a deposed leader while another one has found its successor.
+ */
+
+interface Habit {
+  readonly name: string;
+  readonly callers: number;
+  /** Which part of the calls are writes. */
+  readonly writes: number;
+  readonly read: ReadName;
+  readonly timeoutMs: number;
+  /** Connects anew after so many calls, and so forgets who leads. */
+  readonly visitCalls?: number;
+}
+
+const habits: readonly Habit[] = [
+  // Its writes are repeated through the faults.
+  { name: 'patient', callers: 4, writes: 0.7, read: 'linearizable', timeoutMs: 30_000 },
+  // Gives up on writes that may still happen.
+  { name: 'hasty', callers: 2, writes: 0.5, read: 'follower', timeoutMs: 700 },
+  // No write of its own ever tells it that a leader is gone.
+  { name: 'reader', callers: 2, writes: 0, read: 'linearizable', timeoutMs: 100 },
+  { name: 'follower', callers: 2, writes: 0, read: 'follower', timeoutMs: 100 },
+  { name: 'visitor', callers: 3, writes: 0.7, read: 'linearizable', timeoutMs: 250, visitCalls: 4 },
+];
+
+const kinds = ['put', 'append', 'increment'] as const;
+const REST_MS_MAX = 20;
+/** What a sick cluster may answer. Any other error fails the test. */
+const excuses: readonly string[] = ['FLOTILLA_DEADLINE', 'FLOTILLA_UNAVAILABLE'];
+
+export class Callers {
+  /** The history so far, one operation a line. */
+  readonly lines: string[] = [];
+  /** Errors that no fault explains. */
+  readonly surprises: string[] = [];
+  readonly #endpoints: readonly string[];
+  readonly #tags: readonly string[];
+  /** Every key that was used, with the version that was last heard of. */
+  readonly #versions = new Map<string, number>();
+  /** By client and shard: when the last call that got its answer began, ms. */
+  readonly #servedAtMs = new Map<string, number>();
+  readonly #clients: Promise<void>[];
+  #generation = 0;
+  #values = 0;
+  #isStopping = false;
+
+  constructor(endpoints: readonly string[], shardCount: number, random: Prng) {
+    this.#endpoints = endpoints;
+    this.#tags = Array.from({ length: shardCount }, (_, shard) => tagOf(shard, shardCount));
+    this.#clients = habits.map((habit) => this.#client(habit, random.fork(habit.name)));
+  }
+
+  /** Goes on to fresh keys: values stay short, and writes of unknown outcome few enough for the search. */
+  nextKeys(): void {
+    this.#generation++;
+  }
+
+  /** Resolves once every client got an answer from every shard, to a call that began after this one. */
+  async served(): Promise<void> {
+    const sinceMs = performance.now();
+    for (const pair of habits.flatMap(({ name }) => this.#tags.map((tag) => `${name} at ${tag}`))) {
+      await until(`an answer for ${pair}`, () => (this.#servedAtMs.get(pair) ?? 0) > sinceMs || undefined);
+    }
+  }
+
+  /** Waits for the calls that are on their way. */
+  async stop(): Promise<void> {
+    this.#isStopping = true;
+    await Promise.all(this.#clients);
+  }
+
+  /** The last reads, by which appends and increments are counted. */
+  async readAll(db: Db): Promise<void> {
+    for (const key of [...this.#versions.keys()]) {
+      await this.#record('last', key, { kind: 'get' }, () =>
+        perform(db, key, { kind: 'get' }, 'linearizable'),
+      );
+    }
+  }
+
+  async #client(habit: Habit, random: Prng): Promise<void> {
+    const { callers, timeoutMs, visitCalls = Number.POSITIVE_INFINITY } = habit;
+    while (!this.#isStopping) {
+      try {
+        const first = random.below(this.#endpoints.length);
+        const endpoints = [...this.#endpoints.slice(first), ...this.#endpoints.slice(0, first)];
+        await using db = await connect({ endpoints, timeoutMs });
+        const caller = async (): Promise<void> => {
+          for (let calls = 0; calls < visitCalls && !this.#isStopping; calls++)
+            await this.#call(db, habit, random);
+        };
+        await Promise.all(Array.from({ length: callers }, caller));
+      } catch (error) {
+        this.#failed(error);
+        await pause(REST_MS_MAX);
+      }
+    }
+  }
+
+  async #call(db: Db, { name, writes, read }: Habit, random: Prng): Promise<void> {
+    await pause(random.below(REST_MS_MAX));
+    const tag = this.#tags[random.below(this.#tags.length)] as string;
+    const kind = kinds[random.below(kinds.length)] as (typeof kinds)[number];
+    const key = `${tag}${kind}/${this.#generation}`;
+    const version = this.#versions.get(key) ?? 0;
+    this.#versions.set(key, version);
+    const call: Call = random.chance(writes) ? this.#write(kind, version, random) : { kind: 'get' };
+    const invokedMs = performance.now();
+    await this.#record(name, key, call, async () => {
+      try {
+        const outcome = await perform(db, key, call, read);
+        this.#servedAtMs.set(`${name} at ${tag}`, invokedMs);
+        return outcome;
+      } catch (error) {
+        return this.#failed(error);
+      }
+    });
+  }
+
+  #write(kind: (typeof kinds)[number], version: number, random: Prng): Call {
+    if (kind === 'increment') return { kind, delta: 1 + random.below(9) };
+    const value = `v${this.#values++};`;
+    if (kind === 'put' && random.chance(0.5)) return { kind, value, condition: { kind: 'version', version } };
+    return { kind, value };
+  }
+
+  async #record(client: string, key: string, call: Call, work: () => Promise<Outcome>): Promise<void> {
+    const invokedAt = performance.now();
+    const outcome = await work();
+    this.lines.push(operationLine({ client, key, call, invokedAt, respondedAt: performance.now(), outcome }));
+    if ('version' in outcome) this.#versions.set(key, outcome.version ?? 0);
+  }
+
+  #failed(error: unknown): Outcome {
+    const isOurs = error instanceof FlotillaError;
+    if (!isOurs || !excuses.includes(error.code)) this.surprises.push(String(error));
+    return { kind: isOurs ? error.outcome : 'unknown' };
+  }
+}
+
+async function perform(db: Db, key: string, call: Call, read: ReadName): Promise<Outcome> {
+  if (call.kind === 'get') {
+    const record = await db.get(key, { read });
+    return record ? { kind: 'found', value: record.text(), version: record.version } : { kind: 'absent' };
+  }
+  if (call.kind === 'increment') {
+    const { version, text } = await db.increment(key, call.delta);
+    return { kind: 'ok', version, value: text };
+  }
+  const options = call.condition?.kind === 'version' ? { ifVersion: call.condition.version } : {};
+  try {
+    const write = call.kind === 'delete' ? db.delete(key, options) : db[call.kind](key, call.value, options);
+    return { kind: 'ok', version: (await write).version };
+  } catch (error) {
+    if (error instanceof ConflictError) return { kind: 'conflict', version: error.actual };
+    throw error;
+  }
+}
