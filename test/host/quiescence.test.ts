@@ -1,3 +1,4 @@
+import { must } from '@flotilla/base';
 import { FrameKind, readBeatAcks } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
@@ -158,6 +159,16 @@ describe('a group with nothing to do', () => {
     follower?.host.rouse(follower.replica());
     bench.run(100);
     expect(stale()).toBeLessThan(100);
+  });
+
+  test('stays awake until that one knows its age, which takes longer without a lease', () => {
+    const bench = new Bench(3, { leaseEnabled: false }).withLeader();
+    bench.run(20_000);
+    const follower = must(bench.followers()[0], 'a follower');
+    expect(follower.replica().quiet.isQuiesced).toBe(true);
+    follower.host.rouse(follower.replica());
+    bench.run(400);
+    expect(follower.host.stalenessMs(follower.replica())).toBeLessThan(270);
   });
 });
 

@@ -94,6 +94,8 @@ export class Quiescence {
   /** A leader got the answer of a follower. One that does not stand still needs heartbeats. */
   answered(replica: Replica, { from, quiescedAt }: BeatAck): void {
     const { quiet } = replica;
+    // It was woken. Offered the same at once, it might quiesce again before it has learnt its age.
+    if (quiescedAt === 0 && quiet.confirmed.has(from)) quiet.end();
     if (quiescedAt === 0 || quiescedAt !== quiet.offeredAt) {
       quiet.isQuiesced = false;
       quiet.confirmed.delete(from);
