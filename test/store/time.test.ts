@@ -68,6 +68,6 @@ test('one that starts and meets nobody goes by its own clock after a second', ()
   bench.store('s2').start();
   bench.run(900);
   expect(bench.client(bench.store('s2')).session.length).toBe(0);
-  bench.run(100);
+  bench.run(200);
   expect(bench.client(bench.store('s2')).session.length).toBeGreaterThan(0);
 });

@@ -37,6 +37,17 @@ test('one wild clock among three moves nobody else, and a store without news of 
   expect(bench({ s2: undefined }).stamps.nowMs()).toBe(1_000_000);
 });
 
+test('the second in which a store waits for another clock begins once it looks, however long its start took', () => {
+  const time = new VirtualTime();
+  const stamps = new Stamps(time, {} as PeerLinks);
+  time.advance(5_000);
+  stamps.observe([]);
+  time.advance(999);
+  expect(stamps.isUncompared).toBe(true);
+  time.advance(1);
+  expect(stamps.isUncompared).toBe(false);
+});
+
 test('a clock that is put forward between two looks at the others stamps nothing of that', () => {
   const { time, stamps } = bench({ s2: 0, s3: 0 });
   time.jumpWall(3_600_000);

@@ -23,7 +23,8 @@ export class Stamps {
   readonly #rare: RareBranches;
   readonly #last = new WeakMap<Replica, number>();
   #aheadMs = 0;
-  #compareUntilMs: number;
+  /** Counted from the first look at the others: opening the replicas may take seconds before that. */
+  #compareUntilMs: number | undefined;
   /** What the median of all clocks shows when the monotonic one of this store shows 0. */
   #medianMs = Number.POSITIVE_INFINITY;
   #storesOff: ReadonlySet<StoreId> = new Set();
@@ -34,7 +35,6 @@ export class Stamps {
     this.#clock = clock;
     this.#links = links;
     this.#rare = rare;
-    this.#compareUntilMs = clock.monoMs() + COMPARE_MS_MAX;
   }
 
   /** Takes the offsets of the connected stores; called now and then, not per entry. */
@@ -44,6 +44,7 @@ export class Stamps {
       const offset = this.#links.clockOffsetMs(storeId);
       if (offset !== undefined) offsets.set(storeId, offset);
     }
+    this.#compareUntilMs ??= this.#clock.monoMs() + COMPARE_MS_MAX;
     if (offsets.size > 0) this.#compareUntilMs = Number.NEGATIVE_INFINITY;
     const sorted = [0, ...offsets.values()].sort((left, right) => left - right);
     const median = sorted[(sorted.length - 1) >> 1] as number;
@@ -69,7 +70,7 @@ export class Stamps {
 
   /** The store has just started, and is trusted only because it has not heard another clock yet. */
   get isUncompared(): boolean {
-    return this.#clock.monoMs() < this.#compareUntilMs;
+    return this.#compareUntilMs === undefined || this.#clock.monoMs() < this.#compareUntilMs;
   }
 
   /** The newest log time of a group here. */
