@@ -37,7 +37,7 @@ const rows: readonly Row[] = [
   [
     'lease-kept-over-a-pause',
     'no lease outlives a pause of its holder, also if the clock stood still with it',
-    ['linearizability'],
+    ['linearizability', 'scans'],
     { ...still, thinkMs: 20, faults: ['leader-suspend'] },
     stalls('    if (stalled || stepped) this.barrier = now;\n', ''),
   ],
