@@ -164,7 +164,7 @@ export interface Beat {
   readonly term: number;
   /** What the follower may commit: never above what it has. */
   readonly commit: number;
-  /** All that was committed as the follower gave that answer lies at or below this index; 0 if the leader cannot tell. */
+  /** Covers all that was committed as the follower answered round `answered`; 0 if the leader cannot tell. */
   readonly leaderCommit: number;
   /** A recent round that this follower has answered, 0 for none: so it knows how old the beat may be. */
   readonly answered: number;
