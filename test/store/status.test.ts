@@ -107,6 +107,16 @@ test('a link that works in one direction only is named with that direction', () 
   }
 });
 
+test('a link over which all comes late is called slow, and not cut in each direction', () => {
+  const isFar = (...ends: readonly string[]): boolean => ends.every((end) => /^s[13]\b/.test(end));
+  bench.hub.policy = { route: (from, to) => (isFar(from, to) ? 5_000 : 0.3) };
+  bench.run(8_000);
+  const { problems } = status(bench.store('s2'));
+  const ofNetwork = problems.filter(({ what }) => what.includes('network'));
+  expect(ofNetwork.map(({ what }) => what)).toEqual(['the network between stores s1 and s3 is very slow']);
+  expect(ofNetwork[0]?.evidence).toMatch(/^each hears the other, and neither has had an answer for \d s$/);
+});
+
 test('a full disk and a nearly full one are told apart, at the very bounds', () => {
   const store = bench.store('s3');
   const found = (freeBytes: number): string[] => {

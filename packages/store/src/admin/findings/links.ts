@@ -21,7 +21,9 @@ export function findInLinks(scene: Scene): void {
       const back = reports.get(link.storeId)?.vitals.links.find((each) => each.storeId === storeId);
       if (back === undefined) continue;
       const there: End = { from: storeId, to: link.storeId, link };
-      if (isDeaf(link)) oneWay(there, scene);
+      if (isDeaf(link) && isDeaf(back)) {
+        if (storeId < link.storeId) slow(there, back, scene);
+      } else if (isDeaf(link)) oneWay(there, scene);
       else if (storeId < link.storeId) cut(there, { from: link.storeId, to: storeId, link: back }, scene);
     }
   }
@@ -30,6 +32,18 @@ export function findInLinks(scene: Scene): void {
 /** It talks to us and does not hear us. */
 function isDeaf({ isUp, silentMs, unansweredMs }: LinkReport): boolean {
   return isUp && silentMs < SILENT_MS && unansweredMs >= SILENT_MS;
+}
+
+/** Each hears the other, so nothing is cut. */
+function slow({ from, to, link }: End, back: LinkReport, { say }: Scene): void {
+  const seconds = Math.round(Math.min(link.unansweredMs, back.unansweredMs) / 1_000);
+  say({
+    severity: 'warning',
+    what: `the network between stores ${from} and ${to} is very slow`,
+    evidence: `each hears the other, and neither has had an answer for ${seconds} s`,
+    next: 'look at the load and the losses of the network between their machines',
+    command: '',
+  });
 }
 
 function oneWay({ from, to, link }: End, { say }: Scene): void {
