@@ -10,13 +10,21 @@ export class KeyOrder {
   readonly #keys: KeyIndex;
   readonly #tree: SortedSet<number>;
   #unordered: number[] = [];
+  #last = NO_ITEM;
+  /** From this item on, each key is above the one before it, as in a shard that is copied. */
+  #risingFrom = NO_ITEM;
 
   constructor(keys: KeyIndex) {
     this.#keys = keys;
-    this.#tree = sortedSet((left: number, right: number) => keys.compare(left, right));
+    this.#tree = sortedSet((left: number, right: number) =>
+      left >= this.#risingFrom && right >= this.#risingFrom ? left - right : keys.compare(left, right),
+    );
   }
 
+  /** Items come as the index numbers them: each is above all before it. */
   add(item: number): void {
+    if (this.#last === NO_ITEM || this.#keys.compare(this.#last, item) > 0) this.#risingFrom = item;
+    this.#last = item;
     if (this.#unordered.push(item) === BATCH) this.#complete();
   }
 
@@ -30,6 +38,7 @@ export class KeyOrder {
 
   clear(): void {
     this.#tree.clear();
+    this.#last = NO_ITEM;
     this.#unordered = [];
   }
 

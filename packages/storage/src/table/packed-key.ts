@@ -71,8 +71,16 @@ export function comparePacked(left: Int32Array, leftAt: number, right: Int32Arra
 
 /** Fills `key`, which has the length of the packed one. */
 export function unpack(words: Int32Array, wordsAt: number, key: Uint8Array): Uint8Array {
-  for (let at = 0; at < key.length; at++) {
-    key[at] = (words[wordsAt + 1 + (at >> 2)] as number) >>> (24 - 8 * (at & 3));
+  const { length } = key;
+  let from = wordsAt + 1;
+  let at = 0;
+  for (; at + 4 <= length; at += 4) {
+    const word = words[from++] as number;
+    key[at] = word >> 24;
+    key[at + 1] = word >> 16;
+    key[at + 2] = word >> 8;
+    key[at + 3] = word;
   }
+  for (let shift = 24; at < length; shift -= 8) key[at++] = (words[from] as number) >> shift;
   return key;
 }

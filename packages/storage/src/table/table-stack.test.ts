@@ -248,6 +248,20 @@ test('tables that grow, shrink and are used again find all their keys, in order'
   }
 });
 
+test('rising keys find their places among those before them, wherever they fall back', () => {
+  const stack = new TableStack();
+  const written: string[] = [];
+  for (const first of [2, 0, 9_001, 1]) {
+    for (let number = first; number < first + 9_000; number += 3) {
+      stack.write(numbered(number), numbered(0));
+      written.push(hexEncode(numbered(number)));
+    }
+    const from = numbered(4_000);
+    const keys = scanned(stack, from, undefined, false).map(([key]) => key);
+    expect(keys).toEqual(written.filter((key) => key >= hexEncode(from)).sort());
+  }
+});
+
 test.each([100, 100_000])(
   'a value of %i bytes that is written again and again takes no more memory',
   (bytes) => {
