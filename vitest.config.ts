@@ -7,7 +7,7 @@ import { SlowFirst } from './tools/slow-first.ts';
 //   x.io.test.ts    real LMDB, sockets or child processes
 //   x.sim.test.ts   a seeded simulation of a whole cluster
 //   test/process/   real store processes, after all others: most of them wait more than they work, so three files run at a
-//                   time; those that measure real time come last, one by one
+//                   time; those that measure real time come last, one by one; `x.long.test.ts` is for `npm run test:long`
 
 const conditions = ['flotilla-source'];
 const never = ['**/node_modules/**', '**/dist/**'];
@@ -24,6 +24,7 @@ const pure = { ...native, isolate: false };
 // Only ever reached by a test that hangs: on a slow machine, beside two others, some take two minutes.
 const processes = { ...native, testTimeout: 360_000, hookTimeout: 240_000 };
 const timed = 'test/process/{attacks,kill,start,trouble}.test.ts';
+const long = 'test/process/*.long.test.ts';
 
 export default defineConfig({
   resolve: { conditions },
@@ -77,7 +78,7 @@ export default defineConfig({
           name: 'process',
           globalSetup: 'test/process/harness/warm-up.ts',
           include: ['test/process/**/*.test.ts'],
-          exclude: [...never, timed],
+          exclude: [...never, timed, long],
         },
       },
       {
@@ -90,6 +91,7 @@ export default defineConfig({
           exclude: never,
         },
       },
+      { extends: true, test: { ...alone, ...processes, name: 'long', include: [long], exclude: never } },
     ],
   },
 });

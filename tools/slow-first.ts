@@ -5,7 +5,6 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
  * clone it begins with the largest, and at the end one worker would be busy with one of these while the others wait.
  */
 const slow = [
-  'process/scenarios',
   'process/dev',
   'process/kubernetes',
   'process/examples',

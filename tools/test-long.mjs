@@ -1,5 +1,5 @@
-// What takes too long for `npm test`: searches that find more the longer they run. Each begins at another seed every time
-// and says it. `npm run test:long` runs all, `npm run test:long -- fuzz attacks` those that are named. The last line is
+// What takes too long for `npm test`: mostly searches that find more the longer they run, and begin at another seed every
+// time. `npm run test:long` runs all, `npm run test:long -- fuzz attacks` those that are named. The last line is
 // `N passed, N failed`, one for each.
 import { finish, step } from './steps.mjs';
 
@@ -14,6 +14,8 @@ const suites = {
   fuzz: [vitest('test/fuzz'), { FLOTILLA_FUZZ_SECONDS: '60', FLOTILLA_SEED: seed }],
   // A gigabyte of what no client would send.
   attacks: [vitest('test/process/attacks'), { FLOTILLA_ATTACK_MEGABYTES: '1000', FLOTILLA_SEED: seed }],
+  // The situations of a sharded store on twelve processes. `npm test` has them in the simulator.
+  scenarios: [vitest('test/process/scenarios')],
   // Replicas change their stores twenty times, and a store is killed each time.
   members: [vitest('test/process/members'), { FLOTILLA_ROUNDS: '20', FLOTILLA_SEED: seed }],
   // Stores are frozen, cut off and killed under callers while shards move.

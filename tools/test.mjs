@@ -1,4 +1,4 @@
-// The fast suites: type checks, format and lint, then all tests. `--check` stops before the tests; other arguments go to
+// The fast suites: type checks, format and lint, then tests. `--check` stops before the tests; other arguments go to
 // vitest (`npm test -- packages/raft`). The last line is always `N passed, N failed`, one for each test and each check.
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -36,7 +36,7 @@ await step('format and lint', [biome, 'check', '--error-on-warnings', '.']);
 if (!checkOnly) {
   mkdirSync(join(report, '..'), { recursive: true });
   const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`];
-  await step('tests', [vitest, 'run', ...reporters, ...filters], { count: countTests });
+  await step('tests', [vitest, 'run', '--project=!long', ...reporters, ...filters], { count: countTests });
   rmSync(report, { force: true });
 }
 

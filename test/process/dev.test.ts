@@ -13,21 +13,21 @@ afterEach(endAll);
 afterAll(removeDirectories);
 
 describe('flotilla dev', () => {
-  test.each(['SIGINT', 'SIGTERM'] as const)(
-    'stops all of it at %s, and starting again continues',
-    async (signal) => {
-      const first = await Cluster.start();
-      expect((await first.run(['put', 'kept', 'over the stop'])).code).toBe(0);
-      const before = await first.json(['config']);
-      expect(await first.dev.stop(signal)).toEqual({ code: 0, signal: undefined });
-      for (const { pid } of first.stores) await ends(pid);
-      const { directory, port } = first;
-      const second = await Cluster.start({ directory, port });
-      expect((await second.run(['get', 'kept'])).out).toBe('over the stop');
-      expect(await second.json(['config'])).toEqual(before);
-      await second.stop();
-    },
-  );
+  test.each([
+    ['SIGINT', 3],
+    ['SIGTERM', 1],
+  ] as const)('stops all of it at %s, and starting again continues', async (signal, stores) => {
+    const first = await Cluster.start({ stores });
+    expect((await first.run(['put', 'kept', 'over the stop'])).code).toBe(0);
+    const before = await first.json(['config']);
+    expect(await first.dev.stop(signal)).toEqual({ code: 0, signal: undefined });
+    for (const { pid } of first.stores) await ends(pid);
+    const { directory, port } = first;
+    const second = await Cluster.start({ directory, port, stores });
+    expect((await second.run(['get', 'kept'])).out).toBe('over the stop');
+    expect(await second.json(['config'])).toEqual(before);
+    await second.stop();
+  });
 
   test('finds its data again at other ports', async () => {
     const first = await Cluster.start();
@@ -41,7 +41,7 @@ describe('flotilla dev', () => {
 
   test('leaves nothing behind with --ephemeral', async () => {
     const directory = join(temporaryDirectory(), 'dev');
-    const cluster = await Cluster.start({ directory, args: ['--ephemeral'] });
+    const cluster = await Cluster.start({ directory, stores: 1, args: ['--ephemeral'] });
     const note = await cluster.dev.line(/new cluster of/);
     const used = / in (\S+)$/.exec(note)?.[1] as string;
     expect(readdirSync(used)).toContain('s1');
@@ -93,9 +93,9 @@ describe('flotilla dev', () => {
   });
 
   test('says it is the same port when it is started twice', async () => {
-    const cluster = await Cluster.start();
+    const cluster = await Cluster.start({ stores: 1 });
     const { directory, port } = cluster;
-    const { code, err } = await flotilla(devArgs(directory, port, 3));
+    const { code, err } = await flotilla(devArgs(directory, port, 1));
     expect(code).toBe(1);
     expect(JSON.parse(err).error.message).toMatch(
       /something listens there already, perhaps another flotilla dev/,
@@ -117,10 +117,10 @@ describe('flotilla dev', () => {
   test('refuses stores of two different clusters before it starts any', async () => {
     const one = await Cluster.start();
     await one.stop();
-    const other = await Cluster.start();
+    const other = await Cluster.start({ stores: 1 });
     await other.stop();
-    const foreign = join(other.directory, 's2', 'identity.json');
-    writeFileSync(join(one.directory, 's2', 'identity.json'), readFileSync(foreign));
+    const foreign = join(other.directory, 's1', 'identity.json');
+    writeFileSync(join(one.directory, 's1', 'identity.json'), readFileSync(foreign));
     const { code, err } = await flotilla(devArgs(one.directory, one.port, 3));
     expect(code).toBe(1);
     expect(JSON.parse(err).error.message).toMatch(

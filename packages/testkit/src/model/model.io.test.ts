@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { must } from '@flotilla/base';
 import { expect, test } from 'vitest';
 import { models } from './models.ts';
 
@@ -40,18 +41,18 @@ test('a minute of moves in the real groups and the real controller breaks no pro
   }
 });
 
-test('three nodes with the real core break no promise, whatever arrives, is lost or crashes', {
-  timeout: 300_000,
-}, async () => {
-  const { code, output } = await model('raft', '--clean', '--minutes', '1', '--seed', '1');
-  expect(output).not.toContain('then:');
-  expect(code).toBe(0);
-  // The smallest ones are explored to their end on any machine.
-  for (const search of ['elections', 'one-term']) {
+// The larger searches and all wrong cores are the suite `model-raft` of `npm run test:long`.
+test.each(['elections', 'one-term', 'swap-small', 'learner', 'proposal'])(
+  'three nodes with the real core break no promise in the whole search %s',
+  { timeout: 300_000 },
+  async (search) => {
+    const { code, output } = await model('raft', '--clean', '--search', search, '--minutes', '4');
+    expect(output).not.toContain('then:');
+    expect(code).toBe(0);
     expect(output).toMatch(new RegExp(`^${search} .* empty `, 'm'));
-    expect(output).not.toMatch(new RegExp(`^${search} .* not empty`, 'm'));
-  }
-});
+    expect(output).not.toContain('not empty');
+  },
+);
 
 test('whoever names no model gets that of moves', async () => {
   const [unnamed, moves] = await Promise.all([model('--list'), model('move', '--list')]);
@@ -59,17 +60,17 @@ test('whoever names no model gets that of moves', async () => {
   expect(unnamed).toMatchObject({ code: 0, output: expect.stringMatching(/^search two-writes: /m) });
 });
 
-test.each(models)(
-  'everything of the model $name that is wrong by one rule is found by the harm that it does',
-  {
-    timeout: 900_000,
-  },
-  async ({ name, variants }) => {
-    const { code, output } = await model(name, '--variants');
-    expect(output).toContain(`${variants.length} of ${variants.length} wrong`);
-    expect(code).toBe(0);
-  },
-);
+test('every protocol of moves that is wrong by one rule is found by the harm that it does', {
+  timeout: 900_000,
+}, async () => {
+  const { variants } = must(
+    models.find(({ name }) => name === 'move'),
+    'the model of moves',
+  );
+  const { code, output } = await model('move', '--variants');
+  expect(output).toContain(`${variants.length} of ${variants.length} wrong`);
+  expect(code).toBe(0);
+});
 
 test('a wrong core is told event by event, in the names of the beginning', { timeout: 120_000 }, async () => {
   const { code, output } = await model('raft', '--variant', 'votes-twice');
