@@ -7,7 +7,7 @@ import { SlowFirst } from './tools/slow-first.ts';
 //   x.io.test.ts    real LMDB, sockets or child processes
 //   x.sim.test.ts   a seeded simulation of a whole cluster
 //   test/process/   real store processes, after all others: most of them wait more than they work, so three files run at a
-//                   time; those that measure real time come last, one by one; `x.long.test.ts` is for `npm run test:long`
+//                   time; those that measure real time come last, one by one; the scenarios are for `npm run test:long`
 
 const conditions = ['flotilla-source'];
 const never = ['**/node_modules/**', '**/dist/**'];
@@ -24,13 +24,12 @@ const pure = { ...native, isolate: false };
 // Only ever reached by a test that hangs: on a slow machine, beside two others, some take two minutes.
 const processes = { ...native, testTimeout: 360_000, hookTimeout: 240_000 };
 const timed = 'test/process/{attacks,kill,start,trouble}.test.ts';
-const long = 'test/process/*.long.test.ts';
+const long = 'test/process/scenarios.long.test.ts';
 
 export default defineConfig({
   resolve: { conditions },
   ssr: { resolve: { conditions } },
   test: {
-    passWithNoTests: true,
     sequence: { sequencer: SlowFirst },
     // CommonJS packages are imported exactly as Node does it, so that what passes here also starts there.
     deps: { interopDefault: false },

@@ -14,8 +14,8 @@ afterAll(removeDirectories);
 
 describe('flotilla dev', () => {
   test.each([
-    ['SIGINT', 3],
-    ['SIGTERM', 1],
+    ['SIGINT', 1],
+    ['SIGTERM', 3],
   ] as const)('stops all of it at %s, and starting again continues', async (signal, stores) => {
     const first = await Cluster.start({ stores });
     expect((await first.run(['put', 'kept', 'over the stop'])).code).toBe(0);

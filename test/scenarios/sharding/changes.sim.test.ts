@@ -1,4 +1,5 @@
 import { must } from '@flotilla/base';
+import { type ClusterConfig, readConfig } from '@flotilla/wire';
 import { expect } from 'vitest';
 import { Administrator, type Wish } from './administrator.ts';
 import type { Lab } from './lab.ts';
@@ -257,3 +258,28 @@ for (const clients of [0, 5]) {
     },
   );
 }
+
+/** As a client is told that has never asked before. */
+function savedConfigs(lab: Lab, newest: number): readonly ClusterConfig[] {
+  const { core } = lab.cluster.addClient(`historian${lab.cluster.clients.length}`);
+  return Array.from({ length: newest }, (_, at) => {
+    let told: Uint8Array | undefined;
+    core.admin('config', { number: at + 1 }, core.deadlineMs(10_000), ({ result }) => {
+      told = result?.config;
+    });
+    lab.until(`config ${at + 1} is told`, () => told !== undefined);
+    return readConfig(must(told, 'a config'));
+  });
+}
+
+scenario('every saved config reads alike, whichever store of the controller is down', SIX, (lab) => {
+  const { number } = lab.config;
+  const whole = savedConfigs(lab, number);
+  expect(whole.map((config) => config.number - 1)).toEqual([...whole.keys()]);
+  expect(whole.at(-1)).toEqual(lab.config);
+  for (const { store } of lab.replicasOf(0)) {
+    store.crash();
+    expect(savedConfigs(lab, number)).toEqual(whole);
+    store.start();
+  }
+});

@@ -11,7 +11,7 @@ export class KeyOrder {
   readonly #tree: SortedSet<number>;
   #unordered: number[] = [];
   #last = NO_ITEM;
-  /** From this item on, each key is above the one before it, as in a shard that is copied. */
+  /** From this item on, each key is above the one before it, as in a shard that is copied. A probe is below all items. */
   #risingFrom = NO_ITEM;
 
   constructor(keys: KeyIndex) {
@@ -39,6 +39,7 @@ export class KeyOrder {
   clear(): void {
     this.#tree.clear();
     this.#last = NO_ITEM;
+    this.#risingFrom = NO_ITEM;
     this.#unordered = [];
   }
 
