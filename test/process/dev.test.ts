@@ -13,21 +13,21 @@ afterEach(endAll);
 afterAll(removeDirectories);
 
 describe('flotilla dev', () => {
-  test.each([
-    ['SIGINT', 1],
-    ['SIGTERM', 3],
-  ] as const)('stops all of it at %s, and starting again continues', async (signal, stores) => {
-    const first = await Cluster.start({ stores });
-    expect((await first.run(['put', 'kept', 'over the stop'])).code).toBe(0);
-    const before = await first.json(['config']);
-    expect(await first.dev.stop(signal)).toEqual({ code: 0, signal: undefined });
-    for (const { pid } of first.stores) await ends(pid);
-    const { directory, port } = first;
-    const second = await Cluster.start({ directory, port, stores });
-    expect((await second.run(['get', 'kept'])).out).toBe('over the stop');
-    expect(await second.json(['config'])).toEqual(before);
-    await second.stop();
-  });
+  test.each(['SIGINT', 'SIGTERM'] as const)(
+    'stops all of it at %s, and starting again continues',
+    async (signal) => {
+      const first = await Cluster.start();
+      expect((await first.run(['put', 'kept', 'over the stop'])).code).toBe(0);
+      const before = await first.json(['config']);
+      expect(await first.dev.stop(signal)).toEqual({ code: 0, signal: undefined });
+      for (const { pid } of first.stores) await ends(pid);
+      const { directory, port } = first;
+      const second = await Cluster.start({ directory, port });
+      expect((await second.run(['get', 'kept'])).out).toBe('over the stop');
+      expect(await second.json(['config'])).toEqual(before);
+      await second.stop();
+    },
+  );
 
   test('finds its data again at other ports', async () => {
     const first = await Cluster.start();
