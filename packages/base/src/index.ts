@@ -7,6 +7,7 @@ export {
   equalBytes,
   hexDecode,
   hexEncode,
+  keyAfter,
   plainBytes,
   prefixEnd,
   startsWithBytes,

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, Scratch } from '@flotilla/base';
+import { EMPTY_BYTES, keyAfter, Scratch } from '@flotilla/base';
 import type { LmdbTable, LmdbTransaction } from './lmdb-environment.ts';
 import { readShared, soundRange } from './lmdb-range.ts';
 
@@ -74,9 +74,7 @@ export class ValueTails {
   #tail(key: Uint8Array, transaction: LmdbTransaction | undefined): Uint8Array | undefined {
     if (transaction === undefined) return readShared(this.#table, key);
     // Only ranges keep to the transaction that they are told while another one writes.
-    const end = new Uint8Array(key.length + 1);
-    end.set(key);
-    return this.#first(key, end, transaction);
+    return this.#first(key, keyAfter(key), transaction);
   }
 
   #first(

@@ -1,4 +1,4 @@
-import { compareBytes, must } from '@flotilla/base';
+import { compareBytes, keyAfter, must } from '@flotilla/base';
 import { limits, type PageRecord, ReadKind, Status } from '@flotilla/wire';
 import type { ClientCore } from './client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from './failure.ts';
@@ -232,9 +232,7 @@ export class ScanCursor {
       stream.to = key.slice();
       return;
     }
-    const from = new Uint8Array(key.length + 1);
-    from.set(key);
-    stream.from = from;
+    stream.from = keyAfter(key);
   }
 
   #fail(reason: ClientFailure): void {

@@ -1,4 +1,4 @@
-import { compareBytes } from '@flotilla/base';
+import { compareBytes, keyAfter } from '@flotilla/base';
 import type { KeyRange } from '../key-ranges.ts';
 import { bareRangeLimits } from '../limits.ts';
 import { sortedSet } from '../sorted-tree.ts';
@@ -35,8 +35,7 @@ export class BareRanges {
   fill(key: Uint8Array): void {
     const range = this.#ranges.size === 0 ? undefined : this.#around(key);
     if (range === undefined) return;
-    const successor = new Uint8Array(key.length + 1);
-    successor.set(key);
+    const successor = keyAfter(key);
     this.#ranges.delete(range);
     this.#add({ from: range.from, to: successor.slice(0, -1) });
     this.#add({ from: successor, to: range.to });
