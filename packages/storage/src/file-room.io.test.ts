@@ -1,9 +1,14 @@
-import { mkdtempSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, rmSync, statSync, write } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
 import { FileRoom } from './file-room.ts';
 import { LmdbEnvironment } from './lmdb-environment.ts';
+
+vi.mock(import('node:fs'), async (original) => {
+  const real = await original();
+  return { ...real, write: vi.fn(real.write) as unknown as typeof write };
+});
 
 const mebibyte = 1024 * 1024;
 const cleanups: (() => void | Promise<void>)[] = [];
@@ -11,6 +16,7 @@ const cleanups: (() => void | Promise<void>)[] = [];
 afterEach(async () => {
   vi.useRealTimers();
   vi.restoreAllMocks();
+  vi.mocked(write).mockReset();
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
@@ -65,6 +71,34 @@ test('room is made up to 8 MiB behind the used pages, the second half in small s
   for (let at = 0; at < 1_000; at++) {
     expect(table.get(Uint8Array.of(at >> 8, at & 255))?.every((byte) => byte === 7)).toBe(true);
   }
+});
+
+test('a step is written in small pieces, and after one has failed it still waits for all others and is the last', () => {
+  const { environment, size } = open();
+  const room = new FileRoom(
+    environment.path,
+    () => 'written',
+    () => environment.usedBytes(),
+    () => true,
+  );
+  cleanups.push(() => room.close());
+  const pieces: { bytes: number; at: number; end: (failure: Error | null) => void }[] = [];
+  vi.mocked(write).mockImplementation((...given: unknown[]) => {
+    const [bytes, at, end] = given.slice(3) as [number, number, (failure: Error | null) => void];
+    pieces.push({ bytes, at, end });
+  });
+  const done = vi.fn();
+  expect(room.need()).toBe('now');
+  room.grow(done);
+  expect(pieces.map(({ bytes, at }) => [at - size(), bytes])).toEqual(
+    Array.from({ length: 32 }, (_, piece) => [piece * 32_768, 32_768]),
+  );
+  for (const [piece, { end }] of pieces.entries()) {
+    expect(done).not.toHaveBeenCalled();
+    end(piece === 0 ? new Error('ENOSPC') : null);
+  }
+  expect(done).toHaveBeenCalledOnce();
+  expect(room.need()).toBe('none');
 });
 
 test('a step is the likelier the more room is lacking, and certain with less than half of it', () => {

@@ -12,7 +12,11 @@ const URGENT_STEP_BYTES = mebibyte;
 /** Looking costs two calls into the system; no file uses up its room in this time. */
 const LOOK_MS = 50;
 
-const zeros = new Uint8Array(URGENT_STEP_BYTES);
+/**
+ * Linux caches a file in pieces (folios) as large as the write that made them, and goes through all blocks of a piece whenever
+ * one of them is written or synced. In room that was written by the mebibyte, a small commit takes nearly twice the processor time.
+ */
+const zeros = new Uint8Array(32 * 1024);
 
 /**
  * Written room makes syncs quick, and has each new page written twice. Where nobody waits for them, or space is short, a hole
@@ -79,10 +83,22 @@ export class FileRoom {
       ftruncate(this.#fd, from + ROOM_BYTES, end);
       return;
     }
-    write(this.#fd, zeros, 0, isUrgent ? URGENT_STEP_BYTES : STEP_BYTES, from, (failure) => {
+    this.#writeZeros(from, isUrgent ? URGENT_STEP_BYTES : STEP_BYTES, (failure) => {
       if (failure === null) fdatasync(this.#fd, end);
       else end(failure);
     });
+  }
+
+  /** `done` waits for all writes, also after one has failed: a late one could meet the pages of the next transaction. */
+  #writeZeros(from: number, bytes: number, done: (failure: Error | null) => void): void {
+    let open = bytes / zeros.length;
+    let first: Error | null = null;
+    for (let at = from; at < from + bytes; at += zeros.length) {
+      write(this.#fd, zeros, 0, zeros.length, at, (failure) => {
+        first ??= failure;
+        if (--open === 0) done(first);
+      });
+    }
   }
 
   close(): void {
