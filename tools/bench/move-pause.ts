@@ -120,8 +120,10 @@ function gapText(observed: Observed | undefined): string {
 }
 
 async function measure(db: Db, load: Load, size: string, count: number) {
+  const filledFrom = performance.now();
   const records = await fill(db, size, bytesOf(size), bytesOf(options['value-bytes']));
-  await pause(aftermathMs(0));
+  // A virtual disk stalls now and then for a while after gigabytes: beside a quiet time with such stalls any move would look good.
+  await pause(aftermathMs(0) + performance.now() - filledFrom);
   const quietMs = Math.max(QUIET_MS_MIN, (Number(options['quiet-seconds']) * 1_000) / count);
   const [quiet, during, after] = [new Phase(), new Phase(), new Phase()];
   const moves: Moved[] = [];
