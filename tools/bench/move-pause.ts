@@ -85,11 +85,12 @@ function p99(observed: readonly Observed[]): number {
   return spreadOf(observed.flatMap(({ latenciesMs }) => latenciesMs)).p99;
 }
 
-/** Until the slowest store has made a checkpoint, and has then removed so many records. */
-function aftermathMs(records: number): number {
-  const { releaseKeysMax, releaseDelayMs } = storageTuning;
-  const removalMs = 1.5 * Math.ceil(records / releaseKeysMax) * releaseDelayMs;
-  return 1.25 * checkpointLimits.paceMs + removalMs;
+/** Until the slowest store has made a checkpoint. */
+const CHECKPOINT_MS = 1.25 * checkpointLimits.paceMs;
+
+/** How long stores take to remove so many records, if each of their transactions takes `keys`. */
+function removalMs(records: number, keys: number): number {
+  return 1.5 * Math.ceil(records / keys) * storageTuning.releaseDelayMs;
 }
 
 /** What the writers saw in all stretches of time of one kind. */
@@ -123,15 +124,19 @@ async function measure(db: Db, load: Load, size: string, count: number) {
   const filledFrom = performance.now();
   const records = await fill(db, size, bytesOf(size), bytesOf(options['value-bytes']));
   // A virtual disk stalls now and then for a while after gigabytes: beside a quiet time with such stalls any move would look good.
-  await pause(aftermathMs(0) + performance.now() - filledFrom);
+  await pause(CHECKPOINT_MS + performance.now() - filledFrom);
   const quietMs = Math.max(QUIET_MS_MIN, (Number(options['quiet-seconds']) * 1_000) / count);
   const [quiet, during, after] = [new Phase(), new Phase(), new Phase()];
+  const shortestRemovalMs = removalMs(records + HOT_KEYS, storageTuning.releaseKeysMax);
+  const longestRemovalMs = removalMs(records + HOT_KEYS, storageTuning.releaseKeysMin);
   const moves: Moved[] = [];
   for (let at = 0; at < count; at++) {
     // Between the moves, not once before them: what a disk or a machine does varies from minute to minute.
     await quiet.watch(load, () => pause(quietMs));
     moves.push(await during.watch(load, () => moveShard(db)));
-    await after.watch(load, () => pause(aftermathMs(records + HOT_KEYS)));
+    await after.watch(load, () => pause(CHECKPOINT_MS + shortestRemovalMs));
+    // The removal may go on or be over: this time belongs to neither phase.
+    await pause(longestRemovalMs - shortestRemovalMs);
   }
   await empty(db, size);
   const othersP99 = { quietMs: p99(quiet.others), movingMs: p99(during.others), afterMs: p99(after.others) };

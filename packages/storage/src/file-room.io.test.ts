@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, statSync, write } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
-import { FileRoom } from './file-room.ts';
+import { FileRoom, type RoomKind } from './file-room.ts';
 import { LmdbEnvironment } from './lmdb-environment.ts';
 
 vi.mock(import('node:fs'), async (original) => {
@@ -32,6 +32,21 @@ function open(): { environment: LmdbEnvironment; size: () => number } {
   return { environment, size: () => statSync(join(path, 'data.mdb')).size };
 }
 
+function roomOf(
+  environment: LmdbEnvironment,
+  kind: RoomKind = 'written',
+  usedBytes = (): number => environment.usedBytes(),
+): FileRoom {
+  const room = new FileRoom(
+    environment.path,
+    () => kind,
+    usedBytes,
+    () => true,
+  );
+  cleanups.push(() => room.close());
+  return room;
+}
+
 async function grow(room: FileRoom): Promise<void> {
   while (room.need() !== 'none') await new Promise<void>((done) => room.grow(done));
 }
@@ -45,13 +60,7 @@ test('room is made up to 8 MiB behind the used pages, the second half in small s
       for (let at = from; at < to; at++) table.put(Uint8Array.of(at >> 8, at & 255), value);
     });
   await put(0, 500);
-  const room = new FileRoom(
-    environment.path,
-    () => 'written',
-    () => environment.usedBytes(),
-    () => true,
-  );
-  cleanups.push(() => room.close());
+  const room = roomOf(environment);
   expect(room.need()).toBe('now');
   await grow(room);
   for (let look = 0; look < 15; look++) {
@@ -75,13 +84,7 @@ test('room is made up to 8 MiB behind the used pages, the second half in small s
 
 test('a step is written in small pieces, and after one has failed it still waits for all others and is the last', () => {
   const { environment, size } = open();
-  const room = new FileRoom(
-    environment.path,
-    () => 'written',
-    () => environment.usedBytes(),
-    () => true,
-  );
-  cleanups.push(() => room.close());
+  const room = roomOf(environment);
   const pieces: { bytes: number; at: number; end: (failure: Error | null) => void }[] = [];
   vi.mocked(write).mockImplementation((...given: unknown[]) => {
     const [bytes, at, end] = given.slice(3) as [number, number, (failure: Error | null) => void];
@@ -104,13 +107,7 @@ test('a step is written in small pieces, and after one has failed it still waits
 test('a step is the likelier the more room is lacking, and certain with less than half of it', () => {
   const { environment, size } = open();
   let ahead = 0;
-  const room = new FileRoom(
-    environment.path,
-    () => 'written',
-    () => size() - ahead,
-    () => true,
-  );
-  cleanups.push(() => room.close());
+  const room = roomOf(environment, 'written', () => size() - ahead);
   vi.mocked(Math.random).mockReturnValue(0.5);
   const needs = [7, 5, 3].map((mebibytes) => {
     ahead = mebibytes * mebibyte;
@@ -122,13 +119,7 @@ test('a step is the likelier the more room is lacking, and certain with less tha
 
 test('a hole makes the file longer and takes no space', async () => {
   const { environment, size } = open();
-  const room = new FileRoom(
-    environment.path,
-    () => 'hole',
-    () => environment.usedBytes(),
-    () => true,
-  );
-  cleanups.push(() => room.close());
+  const room = roomOf(environment, 'hole');
   await grow(room);
   expect(size() - environment.usedBytes()).toBeGreaterThanOrEqual(8 * mebibyte);
   expect(statSync(join(environment.path, 'data.mdb')).blocks * 512).toBeLessThan(mebibyte);

@@ -21,6 +21,9 @@ export interface StorageTuning {
   /** One transaction of background removal, and the pause between two: a sync of it delays the syncs of the log. */
   readonly releaseKeysMax: number;
   readonly releaseDelayMs: number;
+  /** A large or a cold record costs several times a small one: after so many slices, so many keys are enough. */
+  readonly releaseSlicesMax: number;
+  readonly releaseKeysMin: number;
   readonly snapshotsMax: number;
   /** A snapshot ends when it was not read for so long … */
   readonly snapshotIdleMsMax: number;
@@ -41,6 +44,8 @@ export const storageTuning: StorageTuning = {
   entryCacheMs: 100,
   releaseKeysMax: 4_096,
   releaseDelayMs: 250,
+  releaseSlicesMax: 10,
+  releaseKeysMin: 1_024,
   snapshotsMax: 2,
   snapshotIdleMsMax: 60 * 1000,
   snapshotVacantBytesMin: 512 * mebibyte,

@@ -1,8 +1,8 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { VirtualTime, Xxh64 } from '@flotilla/base';
-import { afterEach, beforeEach, expect, test } from 'vitest';
-import { checkpointLimits, storageTuning } from './limits.ts';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { checkpointLimits, stateSliceMs, storageTuning } from './limits.ts';
 import { LmdbEnvironment } from './lmdb-environment.ts';
 import { openLog, pause, type TemporaryDirectory, temporaryDirectory } from './lmdb-harness.ts';
 import { LmdbLogStore } from './lmdb-log-store.ts';
@@ -20,7 +20,10 @@ let directory: TemporaryDirectory;
 beforeEach(() => {
   directory = temporaryDirectory();
 });
-afterEach(() => directory.remove());
+afterEach(() => {
+  vi.restoreAllMocks();
+  directory.remove();
+});
 
 const entry = (index: number, bytes: number) => ({
   index,
@@ -308,6 +311,13 @@ test('a table that is full goes to the disk without the transaction that is open
   await store.close();
 });
 
+/** How many keys begin with a 7: the range that these tests release. */
+function releasedLeft(store: LmdbStateStore): number {
+  let count = 0;
+  store.scan(new Uint8Array([7]), new Uint8Array([8]), () => ++count > 0);
+  return count;
+}
+
 test('a released range goes in one wait for the pace, however many slices it takes', async () => {
   const timers = new VirtualTime();
   const store = openVirtual(timers);
@@ -318,15 +328,11 @@ test('a released range goes in one wait for the pace, however many slices it tak
   // Somebody writes all the time, so that a commit always waits.
   store.put(new Uint8Array([9]), new Uint8Array(8));
   store.commit(() => {});
-  const left = (): number => {
-    let count = 0;
-    store.scan(new Uint8Array([7]), new Uint8Array([8]), () => ++count > 0);
-    return count;
-  };
+  const left = (): number => releasedLeft(store);
   const pastMs = timers.monoMs();
   for (let before = left(); before > 0; before = left()) {
     timers.advance(storageTuning.releaseDelayMs);
-    await until(() => left() <= Math.max(0, before - storageTuning.releaseKeysMax / 2));
+    await until(() => left() <= Math.max(0, before - storageTuning.releaseKeysMin));
   }
   expect(timers.monoMs() - pastMs).toBeLessThan(checkpointLimits.paceMs);
   await store.close();
@@ -363,6 +369,33 @@ test.each<[string, (store: LmdbStateStore) => void]>([
   await store.close();
 });
 
+test.each([
+  ['cheap', 0, storageTuning.releaseKeysMax],
+  ['dear', stateSliceMs, storageTuning.releaseKeysMin],
+])(
+  'where keys are %s to remove, at %i ms between looks at the clock, one transaction takes %i',
+  async (_, lookMs, count) => {
+    const timers = new VirtualTime();
+    const store = openVirtual(timers);
+    const stored = 2 * storageTuning.releaseKeysMax;
+    for (let at = 0; at < stored; at++) store.put(new Uint8Array([7, at >> 8, at & 255]), new Uint8Array(8));
+    await new Promise((resolve) => store.commit(resolve));
+    let nowMs = 0;
+    vi.spyOn(performance, 'now').mockImplementation(() => {
+      nowMs += lookMs;
+      return nowMs;
+    });
+    store.release(new Uint8Array([7]), new Uint8Array([8]));
+    timers.advance(storageTuning.releaseDelayMs);
+    await until(() => releasedLeft(store) < stored);
+    // This waits for the transaction that has begun.
+    await store.close();
+    const again = openVirtual(timers);
+    expect(stored - releasedLeft(again)).toBe(count);
+    await again.close();
+  },
+);
+
 test('many small released ranges go in one transaction', async () => {
   const timers = new VirtualTime();
   const store = openVirtual(timers);
@@ -371,15 +404,7 @@ test('many small released ranges go in one transaction', async () => {
   for (let at = 0; at < 200; at++) store.release(new Uint8Array([7, at]), new Uint8Array([7, at + 1]));
   // Longer than the pause before the first transaction, and shorter than that before a second one.
   timers.advance(1.5 * storageTuning.releaseDelayMs);
-  const isEmpty = (): boolean => {
-    let found = false;
-    store.scan(new Uint8Array([7]), new Uint8Array([8]), () => {
-      found = true;
-      return false;
-    });
-    return !found;
-  };
-  await until(isEmpty);
+  await until(() => releasedLeft(store) === 0);
   await store.close();
 });
 

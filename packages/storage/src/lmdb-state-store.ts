@@ -228,24 +228,25 @@ class LmdbStateFile implements StateFile {
     this.#tails.begin();
     const slice = new Slice(stateSliceMs);
     const restsUntil = performance.now() + stateRestsMsMax;
-    for (let left = storageTuning.releaseKeysMax; left > 0; ) {
+    const { releaseKeysMin, releaseKeysMax, releaseSlicesMax } = storageTuning;
+    let slices = 0;
+    for (let steps = 0; steps < (slices < releaseSlicesMax ? releaseKeysMax : releaseKeysMin); ) {
       const release = this.#releases[0];
       if (release === undefined) return;
       const keys = storedKeys(this.#table, release.from, release.to, runReleases);
-      let isOver = false;
       for (const key of keys) {
         this.#remove(key);
-        isOver = slice.isOver() || isOver;
+        if (!slice.isOver()) continue;
+        slices++;
+        yield this.#restMs(restsUntil);
+        slice.begin();
       }
       const last = keys.at(-1);
       // The next run begins here instead of walking over what this one removes.
       if (last !== undefined) release.from = last;
       if (keys.length < runReleases) this.#releases.shift();
       // An empty range costs something, too.
-      left -= keys.length + 1;
-      if (!isOver) continue;
-      yield this.#restMs(restsUntil);
-      slice.begin();
+      steps += keys.length + 1;
     }
   }
 }
