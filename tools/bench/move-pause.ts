@@ -126,7 +126,7 @@ async function measure(db: Db, load: Load, size: string, count: number) {
   // A virtual disk stalls now and then for a while after gigabytes: beside a quiet time with such stalls any move would look good.
   await pause(CHECKPOINT_MS + performance.now() - filledFrom);
   const quietMs = Math.max(QUIET_MS_MIN, (Number(options['quiet-seconds']) * 1_000) / count);
-  const [quiet, during, after] = [new Phase(), new Phase(), new Phase()];
+  const [quiet, during, after, later] = [new Phase(), new Phase(), new Phase(), new Phase()];
   const shortestRemovalMs = removalMs(records + HOT_KEYS, storageTuning.releaseKeysMax);
   const longestRemovalMs = removalMs(records + HOT_KEYS, storageTuning.releaseKeysMin);
   const moves: Moved[] = [];
@@ -135,11 +135,16 @@ async function measure(db: Db, load: Load, size: string, count: number) {
     await quiet.watch(load, () => pause(quietMs));
     moves.push(await during.watch(load, () => moveShard(db)));
     await after.watch(load, () => pause(CHECKPOINT_MS + shortestRemovalMs));
-    // The removal may go on or be over: this time belongs to neither phase.
-    await pause(longestRemovalMs - shortestRemovalMs);
+    // Apart, because the removal may be over by now, and that would flatter it.
+    await later.watch(load, () => pause(longestRemovalMs - shortestRemovalMs));
   }
   await empty(db, size);
-  const othersP99 = { quietMs: p99(quiet.others), movingMs: p99(during.others), afterMs: p99(after.others) };
+  const othersP99 = {
+    quietMs: p99(quiet.others),
+    movingMs: p99(during.others),
+    afterMs: p99(after.others),
+    laterMs: p99(later.others),
+  };
   return {
     size,
     records,
@@ -151,7 +156,7 @@ async function measure(db: Db, load: Load, size: string, count: number) {
     pauseMs: spreadOf(moves.map(({ pauseMs }) => pauseMs)),
     tookMs: spreadOf(moves.map(({ tookMs }) => tookMs)),
     othersP99: { ...othersP99, ratio: times(othersP99.movingMs, othersP99.quietMs) },
-    lost: lost([quiet, during, after].flatMap(({ moving, others }) => [...moving, ...others])),
+    lost: lost([quiet, during, after, later].flatMap(({ moving, others }) => [...moving, ...others])),
   };
 }
 
@@ -177,7 +182,8 @@ await withCluster(async (db) => {
       `${size}, ${count} moves of ${tookMs.median} ms: gap median ${gapMs.median} p99 ${gapMs.p99} max ${gapMs.max} ms ` +
         `(without a move ${quietGapMs}); pause median ${pauseMs.median} p99 ${pauseMs.p99} max ${pauseMs.max} ms; ` +
         `p99 of other shards ${othersP99.quietMs} -> ${othersP99.movingMs} ms (x ${othersP99.ratio}), ` +
-        `then ${othersP99.afterMs} ms (x ${times(othersP99.afterMs, othersP99.quietMs)}); ${found.lost} writes failed`,
+        `then ${othersP99.afterMs} ms (x ${times(othersP99.afterMs, othersP99.quietMs)}), ` +
+        `later ${othersP99.laterMs} ms (x ${times(othersP99.laterMs, othersP99.quietMs)}); ${found.lost} writes failed`,
     );
     say(`  pauses: ${found.pausesMs.join(' ')} ms; longest gap ${found.longestGap}`);
   }

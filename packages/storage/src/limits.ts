@@ -21,9 +21,11 @@ export interface StorageTuning {
   /** One transaction of background removal, and the pause between two: a sync of it delays the syncs of the log. */
   readonly releaseKeysMax: number;
   readonly releaseDelayMs: number;
-  /** A large or a cold record costs several times a small one: after so many slices, so many keys are enough. */
-  readonly releaseSlicesMax: number;
+  /** Large and cold records are dear to remove: beyond so many keys a transaction ends once it has used so many slices, … */
   readonly releaseKeysMin: number;
+  readonly releaseSlices: number;
+  /** … unless the disk has less left than this. Snapshots that are abandoned can come faster than they would go then. */
+  readonly releaseVacantBytesMin: number;
   readonly snapshotsMax: number;
   /** A snapshot ends when it was not read for so long … */
   readonly snapshotIdleMsMax: number;
@@ -44,8 +46,9 @@ export const storageTuning: StorageTuning = {
   entryCacheMs: 100,
   releaseKeysMax: 4_096,
   releaseDelayMs: 250,
-  releaseSlicesMax: 10,
   releaseKeysMin: 1_024,
+  releaseSlices: 10,
+  releaseVacantBytesMin: 4_096 * mebibyte,
   snapshotsMax: 2,
   snapshotIdleMsMax: 60 * 1000,
   snapshotVacantBytesMin: 512 * mebibyte,

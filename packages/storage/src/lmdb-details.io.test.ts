@@ -177,9 +177,13 @@ test('commits of many groups that wait for a transaction share the next one', as
   await store.close();
 });
 
-function openVirtual(timers: VirtualTime): LmdbStateStore {
+function openVirtual(timers: VirtualTime, vacantBytes = Number.POSITIVE_INFINITY): LmdbStateStore {
   const environment = new LmdbEnvironment(join(directory.path, 'state'));
-  return new LmdbStateStore(environment, environment.table('meta'), { timers, hasher: new Xxh64() });
+  return new LmdbStateStore(environment, environment.table('meta'), {
+    timers,
+    hasher: new Xxh64(),
+    vacantBytes: () => vacantBytes,
+  });
 }
 
 test('a snapshot ends by itself when nobody reads it for a minute', async () => {
@@ -369,32 +373,34 @@ test.each<[string, (store: LmdbStateStore) => void]>([
   await store.close();
 });
 
+const { releaseVacantBytesMin } = storageTuning;
+
+// The clock is looked at after every 32 keys.
 test.each([
-  ['cheap', 0, storageTuning.releaseKeysMax],
-  ['dear', stateSliceMs, storageTuning.releaseKeysMin],
-])(
-  'where keys are %s to remove, at %i ms between looks at the clock, one transaction takes %i',
-  async (_, lookMs, count) => {
-    const timers = new VirtualTime();
-    const store = openVirtual(timers);
-    const stored = 2 * storageTuning.releaseKeysMax;
-    for (let at = 0; at < stored; at++) store.put(new Uint8Array([7, at >> 8, at & 255]), new Uint8Array(8));
-    await new Promise((resolve) => store.commit(resolve));
-    let nowMs = 0;
-    vi.spyOn(performance, 'now').mockImplementation(() => {
-      nowMs += lookMs;
-      return nowMs;
-    });
-    store.release(new Uint8Array([7]), new Uint8Array([8]));
-    timers.advance(storageTuning.releaseDelayMs);
-    await until(() => releasedLeft(store) < stored);
-    // This waits for the transaction that has begun.
-    await store.close();
-    const again = openVirtual(timers);
-    expect(stored - releasedLeft(again)).toBe(count);
-    await again.close();
-  },
-);
+  ['cheap', 4_096, 0, releaseVacantBytesMin],
+  ['removed at 256 a slice', 2_560, stateSliceMs / 8, releaseVacantBytesMin],
+  ['dear', 1_024, stateSliceMs, releaseVacantBytesMin],
+  ['dear and the disk is short of room', 4_096, stateSliceMs, releaseVacantBytesMin - 1],
+])('where released keys are %s, one transaction takes %i', async (_, count, lookMs, vacantBytes) => {
+  const timers = new VirtualTime();
+  const store = openVirtual(timers, vacantBytes);
+  const stored = 2 * storageTuning.releaseKeysMax;
+  for (let at = 0; at < stored; at++) store.put(new Uint8Array([7, at >> 8, at & 255]), new Uint8Array(8));
+  await new Promise((resolve) => store.commit(resolve));
+  let nowMs = 0;
+  vi.spyOn(performance, 'now').mockImplementation(() => {
+    nowMs += lookMs;
+    return nowMs;
+  });
+  store.release(new Uint8Array([7]), new Uint8Array([8]));
+  timers.advance(storageTuning.releaseDelayMs);
+  await until(() => releasedLeft(store) < stored);
+  // This waits for the transaction that has begun.
+  await store.close();
+  const again = openVirtual(timers);
+  expect(stored - releasedLeft(again)).toBe(count);
+  await again.close();
+});
 
 test('many small released ranges go in one transaction', async () => {
   const timers = new VirtualTime();

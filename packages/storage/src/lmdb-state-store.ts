@@ -228,9 +228,10 @@ class LmdbStateFile implements StateFile {
     this.#tails.begin();
     const slice = new Slice(stateSliceMs);
     const restsUntil = performance.now() + stateRestsMsMax;
-    const { releaseKeysMin, releaseKeysMax, releaseSlicesMax } = storageTuning;
+    const { releaseKeysMin, releaseKeysMax, releaseSlices, releaseVacantBytesMin } = storageTuning;
+    const dearKeys = this.#vacantBytes() < releaseVacantBytesMin ? releaseKeysMax : releaseKeysMin;
     let slices = 0;
-    for (let steps = 0; steps < (slices < releaseSlicesMax ? releaseKeysMax : releaseKeysMin); ) {
+    for (let steps = 0; steps < (slices < releaseSlices ? releaseKeysMax : dearKeys); ) {
       const release = this.#releases[0];
       if (release === undefined) return;
       const keys = storedKeys(this.#table, release.from, release.to, runReleases);
