@@ -35,13 +35,45 @@ describe('a group with nothing to do', () => {
     expect(quiesced(bench)).toEqual([false, false, false]);
   });
 
-  test('is passed over by ticks until it wakes', () => {
+  test('is shown by a watch once, and then only while it is awake', () => {
     const bench = idle();
-    const awake = (): number[] => bench.stores.map((store) => [...store.host.awakeReplicas()].length);
-    expect(awake()).toEqual([0, 0, 0]);
+    const watches = bench.stores.map(({ host }) => host.watch());
+    const shown = (): number[] => watches.map((watch) => watch().length);
+    expect(shown()).toEqual([1, 1, 1]);
+    expect(shown()).toEqual([0, 0, 0]);
     bench.write('b');
     bench.settle();
-    expect(awake()).toEqual([1, 1, 1]);
+    expect(shown()).toEqual([1, 1, 1]);
+    expect(shown()).toEqual([1, 1, 1]);
+  });
+
+  test('is shown by each watch if it woke and quiesced again between two looks', () => {
+    const bench = idle();
+    const { host } = bench.leader();
+    const watches = [host.watch(), host.watch()];
+    const shown = (): number[] => watches.map((watch) => watch().length);
+    shown();
+    bench.write('b');
+    bench.settle();
+    bench.run(QUIESCE_MS + 200);
+    expect(quiesced(bench)).toEqual([true, true, true]);
+    expect(shown()).toEqual([1, 1]);
+    expect(shown()).toEqual([0, 0]);
+  });
+
+  test('is shown once only if it quiesced and woke again', () => {
+    const bench = idle();
+    const watch = bench.leader().host.watch();
+    bench.write('b');
+    bench.settle();
+    expect(watch()).toHaveLength(1);
+  });
+
+  test('is not shown after its end', () => {
+    const leader = idle().leader();
+    const watch = leader.host.watch();
+    leader.host.destroy(leader.replica().group, () => {});
+    expect(watch()).toEqual([]);
   });
 
   test('has no lease: its next read is confirmed by a quorum, and the one after that is not', () => {

@@ -30,6 +30,20 @@ test('clocks that were ahead together and were put right keep nobody from writin
   expect(bench.get('a')).toBeUndefined();
 });
 
+test('clocks that are put right after the groups have quiesced keep nobody from writing either', () => {
+  const bench = oneGroup();
+  for (const store of bench.stores) store.wallOffsetMs = 2 * HOUR_MS;
+  bench.run(3_000);
+  bench.put('a', 'while they were ahead');
+  bench.run(10_000);
+  for (const store of bench.stores) store.wallOffsetMs = 0;
+  bench.run(3_000);
+  bench.dismissClient();
+  const before = bench.time.monoMs();
+  expect(bench.put('a', 'afterwards').status).toBe(Status.ok);
+  expect(bench.time.monoMs() - before).toBeLessThan(1_000);
+});
+
 test('two stores whose clocks are off do not hand a leadership to and fro', () => {
   const bench = MoveBench.with({ count: 6, shardCount: 2 });
   bench.join([1, 's1', 's2', 's3']);

@@ -1,3 +1,4 @@
+import { DataGroup } from '@flotilla/kv';
 import { Flag, Op, Status } from '@flotilla/wire';
 import { expect, test, vi } from 'vitest';
 import { MoveBench } from './moves-bench.ts';
@@ -5,10 +6,63 @@ import { MoveBench } from './moves-bench.ts';
 // Whole clusters, on machines that do other things as well.
 vi.setConfig({ testTimeout: 60_000 });
 
-test('what expires faster than one entry a second can remove does not pile up', () => {
+function oneShard(): MoveBench {
   const bench = MoveBench.with({ count: 3, shardCount: 1 });
   bench.join([1, 's1', 's2', 's3']);
   bench.settled();
+  return bench;
+}
+
+function isQuiesced(bench: MoveBench): boolean {
+  return bench.stores.every(({ node }) => node.host.replica(1)?.quiet.isQuiesced);
+}
+
+/** How often any store asks a group what is due, for its shards or for its time, during a minute. */
+function looksAtGroups(bench: MoveBench): number {
+  using dueAt = vi.spyOn(DataGroup.prototype, 'dueAt');
+  using shards = vi.spyOn(DataGroup.prototype, 'shards');
+  using time = vi.spyOn(DataGroup.prototype, 'newestTime', 'get');
+  bench.run(60_000);
+  return [dueAt, shards, time].reduce((sum, { mock }) => sum + mock.calls.length, 0);
+}
+
+test('a group that has quiesced is left alone until a record of it expires, and loses that within a second', () => {
+  const bench = oneShard();
+  bench.put('a', 'short', 80_000);
+  bench.run(10_000);
+  expect(looksAtGroups(bench)).toBe(0);
+  bench.run(9_500);
+  expect([isQuiesced(bench), bench.shardOf(1, 0)?.recordCount]).toEqual([true, 1]);
+  bench.run(1_700);
+  expect(bench.shardOf(1, 0)?.recordCount).toBe(0);
+});
+
+test('the time of a record that was renewed passes without waking its group, and the new one counts', () => {
+  const bench = oneShard();
+  bench.put('a', 'short', 10_000);
+  bench.put('a', 'longer', 80_000);
+  bench.run(12_000);
+  expect(isQuiesced(bench)).toBe(true);
+  expect(looksAtGroups(bench)).toBe(0);
+  bench.run(9_200);
+  expect(bench.shardOf(1, 0)?.recordCount).toBe(0);
+});
+
+test('a new leader removes what expires, though its group has quiesced since it took over', () => {
+  const bench = oneShard();
+  bench.put('a', 'short', 40_000);
+  const former = bench.leader(1);
+  former.crash();
+  bench.run(5_000);
+  former.start();
+  bench.run(30_000);
+  expect([isQuiesced(bench), bench.leader(1) === former]).toEqual([true, false]);
+  bench.run(6_200);
+  expect(bench.shardOf(1, 0)?.recordCount).toBe(0);
+});
+
+test('what expires faster than one entry a second can remove does not pile up', () => {
+  const bench = oneShard();
   let open = 0;
   for (const key of bench.keys(0, 4_500)) {
     open++;

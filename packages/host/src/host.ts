@@ -21,7 +21,7 @@ import { HostParts } from './host-parts.ts';
 import type { HostOptions, HostPorts } from './host-ports.ts';
 import type { Proposal, ReadBatch } from './machine.ts';
 import type { Replica } from './replica.ts';
-import type { UnopenedReplica } from './shelf.ts';
+import type { ReplicaWatch, UnopenedReplica } from './shelf.ts';
 import { releaseGeneration } from './snapshot-receiver.ts';
 import { checkTuning, type HostTuning, hostTuning } from './tuning.ts';
 
@@ -112,9 +112,9 @@ export class Host {
     return this.#parts.shelf.all();
   }
 
-  /** Those that have not quiesced. */
-  awakeReplicas(): Iterable<Replica> {
-    return this.#parts.shelf.awake();
+  /** For a driver that looks at replicas again and again, and passes over idle ones. */
+  watch(): ReplicaWatch {
+    return this.#parts.shelf.watch();
   }
 
   replica(gid: number): Replica | undefined {

@@ -7,6 +7,7 @@ export { shortages } from './machine.ts';
 export type { ChangeNote, MembershipState } from './membership.ts';
 export { encodeChangeNote, settlingChange } from './membership.ts';
 export { Replica } from './replica.ts';
+export type { ReplicaWatch } from './shelf.ts';
 export type { StoredReplica } from './stored-replicas.ts';
 export { storedReplicas } from './stored-replicas.ts';
 export type { HostTuning } from './tuning.ts';

@@ -42,6 +42,12 @@ export interface UnopenedReplica {
   readonly why: string;
 }
 
+/**
+ * Each call gives the replicas that have been awake at some time since the call before. Roles, logs and states of all
+ * others are as they were then, so whoever looks at them periodically need not go through a thousand idle groups.
+ */
+export type ReplicaWatch = () => readonly Replica[];
+
 /** The replicas of one store: opening, creating, installing, quarantine, end. At most one incarnation of a gid. */
 export class ReplicaShelf {
   /** Snapshots that became the state of a replica. */
@@ -55,6 +61,8 @@ export class ReplicaShelf {
   readonly #replicas = new Map<number, Replica>();
   /** Undefined when it has to be found anew. */
   #awake: readonly Replica[] | undefined;
+  /** For each watch: those that have quiesced since it was last asked. */
+  readonly #unseen: Set<Replica>[] = [];
   readonly #creating = new Map<number, GroupName>();
   readonly #burials: Burials;
   /** Groups whose replica could not be opened, and why. */
@@ -90,6 +98,26 @@ export class ReplicaShelf {
   awake(): readonly Replica[] {
     this.#awake ??= [...this.all()].filter(({ quiet }) => !quiet.isQuiesced);
     return this.#awake;
+  }
+
+  /** Lasts as long as the store. Its first answer has all replicas. */
+  watch(): ReplicaWatch {
+    const unseen = new Set([...this.all()].filter(({ quiet }) => quiet.isQuiesced));
+    this.#unseen.push(unseen);
+    return () => {
+      if (unseen.size === 0) return this.awake();
+      const replicas = [...this.awake(), ...unseen];
+      unseen.clear();
+      return replicas;
+    };
+  }
+
+  #quietChanged(replica: Replica): void {
+    this.#awake = undefined;
+    for (const unseen of this.#unseen) {
+      if (replica.quiet.isQuiesced) unseen.add(replica);
+      else unseen.delete(replica);
+    }
   }
 
   get(gid: number): Replica | undefined {
@@ -155,7 +183,7 @@ export class ReplicaShelf {
     const broken = stateStore.get(brokenKey(group, generation));
     if (broken !== undefined) throw new CorruptionError(utf8Decode(broken));
     const generationsUsed = this.#releaseStale(group, generation);
-    const replica = new Replica({
+    const replica: Replica = new Replica({
       record,
       meta,
       logStore,
@@ -167,9 +195,7 @@ export class ReplicaShelf {
       generationsUsed,
       budget: this.budget,
       gateOf: (leader) => this.#pacer.gateOf(leader),
-      quietChanged: () => {
-        this.#awake = undefined;
-      },
+      quietChanged: () => this.#quietChanged(replica),
       rare,
     });
     this.#replicas.set(group.gid, replica);
@@ -300,6 +326,7 @@ export class ReplicaShelf {
     if (replica !== undefined) {
       this.#replicas.delete(gid);
       this.#awake = undefined;
+      for (const unseen of this.#unseen) unseen.delete(replica);
       replica.broken ??= 'this replica was removed';
       this.#burials.begin(group, replica.raftId, replica.generationsUsed);
     } else if (unopened !== undefined && sameGroup(unopened.group, group)) {

@@ -27,7 +27,7 @@ beforeEach(() => {
     ...{ applied: { index: 10, term: 1 }, quiet: { isQuiesced: false }, stalenessMs: () => 20 },
   } as unknown as typeof replica;
   pending = { logPendingMs: 0, statePendingMs: 0 };
-  const host = { replicas: () => [replica], figures: () => pending } as unknown as Host;
+  const host = { watch: () => () => [replica], figures: () => pending } as unknown as Host;
   health = new Health(host, () => now);
 });
 

@@ -1,5 +1,5 @@
 import type { StoreId } from '@flotilla/base';
-import type { Host, Replica } from '@flotilla/host';
+import type { Host, Replica, ReplicaWatch } from '@flotilla/host';
 
 const PERIOD_MS = 500;
 /** Work that waits for so long without any of it getting done is stuck. */
@@ -24,6 +24,7 @@ interface Seen {
  */
 export class Health {
   readonly #host: Host;
+  readonly #watch: ReplicaWatch;
   readonly #now: () => number;
   /** Of those that had work at the last look. */
   #seen = new Map<Replica, Seen>();
@@ -31,6 +32,7 @@ export class Health {
 
   constructor(host: Host, now: () => number) {
     this.#host = host;
+    this.#watch = host.watch();
     this.#now = now;
     this.#lastAt = now();
   }
@@ -40,7 +42,7 @@ export class Health {
     if (now - this.#lastAt < PERIOD_MS) return;
     this.#lastAt = now;
     const seen = new Map<Replica, Seen>();
-    for (const replica of this.#host.replicas()) {
+    for (const replica of this.#watch()) {
       if (!hasWork(replica)) continue;
       const commitIndex = replica.raft.commitIndex;
       const appliedIndex = replica.applied.index;

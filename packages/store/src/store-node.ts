@@ -1,6 +1,6 @@
 import { EMPTY_BYTES, type GroupName, groupNameText, type StoreId, UsageError, Writer } from '@flotilla/base';
 import { ControllerGroup } from '@flotilla/controller';
-import { type GroupMachine, Host, hostTuning, type Replica } from '@flotilla/host';
+import { type GroupMachine, Host, hostTuning, type Replica, type ReplicaWatch } from '@flotilla/host';
 import { DataGroup, NewerFormatError } from '@flotilla/kv';
 import type { Socket, SocketHandler, TimerId } from '@flotilla/ports';
 import {
@@ -38,7 +38,6 @@ import { Forwarding } from './forwarding.ts';
 import { Health } from './health.ts';
 import { moveTuning } from './moves/move-tuning.ts';
 import { Moves } from './moves/moves.ts';
-import { NewestTime } from './newest-time.ts';
 import type { StoreOptions, StorePorts } from './ports.ts';
 import { RpcService } from './rpc/service.ts';
 import { Stamps } from './stamps.ts';
@@ -71,7 +70,7 @@ export class StoreNode {
   readonly #unfitLeaders: UnfitLeaders;
   readonly #drivers: readonly { tick(): void }[];
   readonly #stamps: Stamps;
-  readonly #newestTime = new NewestTime();
+  readonly #timeWatch: ReplicaWatch;
   readonly #sessionRandom: { u32(): number };
   #clusterId: string;
   #timer: TimerId | undefined;
@@ -81,6 +80,8 @@ export class StoreNode {
   /** Who waits for the drain to end. */
   readonly #drained: (() => void)[] = [];
   #foundProposed = false;
+  /** The newest log time that a group here has had. */
+  #newestTime = 0;
 
   constructor(ports: StorePorts, options: StoreOptions) {
     checkOptions(options);
@@ -108,6 +109,7 @@ export class StoreNode {
       isReplicaFault: (cause) => cause instanceof NewerFormatError,
     });
     const { host } = this;
+    this.#timeWatch = host.watch();
     const stampFor = (replica: Replica): number => this.#service.stampFor(replica);
     const command = (wish: InternalCommand, done: (reply: AdminReply) => void): void =>
       this.#router.internal(wish, done);
@@ -499,7 +501,10 @@ export class StoreNode {
 
   #observeTime(): void {
     this.#stamps.observe([...this.host.connectedPeers()].map((peer) => peer.storeId));
-    this.#stamps.hear(this.#newestTime.of(this.host));
+    for (const { machine } of this.#timeWatch()) {
+      if (machine instanceof DataGroup) this.#newestTime = Math.max(this.#newestTime, machine.newestTime);
+    }
+    this.#stamps.hear(this.#newestTime);
   }
 
   /** The first entry of a cluster, by whoever leads the controller group first. */

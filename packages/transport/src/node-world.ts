@@ -83,9 +83,9 @@ export class NodeRandom implements Random {
     return Math.floor((this.u32() / 0x1_0000_0000) * limit);
   }
 
-  /** Streams that nobody can predict do not shift each other either. */
+  /** Streams that nobody can predict do not shift each other either, so all share one pool. */
   fork(_name: string): Random {
-    return new NodeRandom();
+    return this;
   }
 }
 

@@ -67,6 +67,9 @@ export class LoadMeter {
     for (const replica of this.#host.replicas()) {
       const { machine } = replica;
       if (!replica.isServing || !(machine instanceof DataGroup)) continue;
+      // Most of a thousand groups have no shard, and a sample of each would be most of an idle store's garbage.
+      const [served] = machine.loads();
+      if (served === undefined) continue;
       const former = this.#samples.get(replica);
       // Another machine counts from the start.
       const base = former?.machine === machine ? former : undefined;

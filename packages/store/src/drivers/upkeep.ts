@@ -1,4 +1,4 @@
-import type { Host, Replica } from '@flotilla/host';
+import type { Host, Replica, ReplicaWatch } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
 import { neverRare, type RareBranches } from '@flotilla/ports';
 import { stampEntry } from '@flotilla/wire';
@@ -21,13 +21,17 @@ export interface UpkeepOptions {
  */
 export class UpkeepDriver {
   readonly #options: UpkeepOptions;
+  readonly #watch: ReplicaWatch;
+  /** By gid: the log time at which something falls due in a group that is led here. It may sleep until then. */
+  readonly #dueAt = new Map<number, number>();
   readonly #open = new Set<number>();
   /** Groups in which something was still due after the last entry. */
-  #behind = new Set<number>();
+  #behind: number[] = [];
   #lastAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: UpkeepOptions) {
     this.#options = options;
+    this.#watch = options.host.watch();
   }
 
   tick(): void {
@@ -35,23 +39,47 @@ export class UpkeepDriver {
     const { rare = neverRare } = this.#options;
     const isRound = now - this.#lastAt >= PERIOD_MS || rare.take('upkeep-early');
     if (isRound) this.#lastAt = now;
-    else if (this.#behind.size === 0) return;
+    else if (this.#behind.length === 0) return;
     const behind = this.#behind;
-    this.#behind = new Set();
-    for (const replica of this.#options.host.replicas()) {
-      const { machine, group } = replica;
-      if (!replica.isServing || replica.broken !== undefined || !(machine instanceof DataGroup)) continue;
-      if (this.#open.has(group.gid) || !(isRound || behind.has(group.gid))) continue;
-      const entry = this.#entryOf(replica, machine);
-      if (entry === undefined) continue;
-      this.#open.add(group.gid);
-      const prepare = (data: Uint8Array): void => stampEntry(data, this.#options.stampFor(replica));
-      const settled = (): void => {
-        this.#open.delete(group.gid);
-        if (this.#isDue(machine)) this.#behind.add(group.gid);
-      };
-      this.#options.host.propose(replica, new QuietProposal(entry, prepare, settled));
+    this.#behind = [];
+    for (const gid of isRound ? this.#dueGroups() : behind) this.#keep(gid);
+  }
+
+  #dueGroups(): readonly number[] {
+    for (const replica of this.#watch()) this.#note(replica);
+    const stamp = this.#options.nowStamp();
+    const due: number[] = [];
+    for (const [gid, dueAt] of this.#dueAt) if (dueAt <= stamp) due.push(gid);
+    return due;
+  }
+
+  #note(replica: Replica): void {
+    const machine = ledMachine(replica);
+    const dueAt = machine?.dueAt();
+    if (machine === undefined || dueAt === undefined) this.#dueAt.delete(replica.group.gid);
+    else this.#dueAt.set(replica.group.gid, dueAt <= machine.lastStamp ? 0 : dueAt);
+  }
+
+  #keep(gid: number): void {
+    const { host, stampFor } = this.#options;
+    const replica = host.replica(gid);
+    const machine = replica && ledMachine(replica);
+    if (replica === undefined || machine === undefined) {
+      this.#dueAt.delete(gid);
+      return;
     }
+    if (this.#open.has(gid)) return;
+    const entry = this.#entryOf(replica, machine);
+    // What seemed due may have been deleted or renewed: then the machine has found its next time, without waking.
+    this.#note(replica);
+    if (entry === undefined) return;
+    this.#open.add(gid);
+    const prepare = (data: Uint8Array): void => stampEntry(data, stampFor(replica));
+    const settled = (): void => {
+      this.#open.delete(gid);
+      if (this.#isDue(machine)) this.#behind.push(gid);
+    };
+    host.propose(replica, new QuietProposal(entry, prepare, settled));
   }
 
   /** Looks at what is stored, which may prove damaged: then this replica stops, and nothing else. */
@@ -71,4 +99,9 @@ export class UpkeepDriver {
   #stampOf(machine: DataGroup): number {
     return Math.max(this.#options.nowStamp(), machine.lastStamp);
   }
+}
+
+/** Undefined unless the replica serves as the leader of a data group. */
+function ledMachine({ isServing, broken, machine }: Replica): DataGroup | undefined {
+  return isServing && broken === undefined && machine instanceof DataGroup ? machine : undefined;
 }

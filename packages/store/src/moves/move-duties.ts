@@ -1,5 +1,5 @@
 import { groupNameText } from '@flotilla/base';
-import type { Replica } from '@flotilla/host';
+import type { Replica, ReplicaWatch } from '@flotilla/host';
 import { DataGroup, ShardState, type ShardStatus } from '@flotilla/kv';
 import { type ClusterConfig, MoveAnswer, type MoveEntry, MoveStep, StepFate } from '@flotilla/wire';
 import { moveKey } from './move-order.ts';
@@ -47,11 +47,15 @@ export class MoveDuties {
   /** Proposed and not settled: group, move and shard. */
   readonly #open = new Set<string>();
   readonly #tooLate: MoveReports;
+  readonly #watch: ReplicaWatch;
   #seen: ClusterConfig | undefined;
+  /** The last look found nothing: under the same config only a group that was awake can have something now. */
+  #wasClear = false;
   #lookAfterMs = 0;
 
   constructor(world: MoveWorld) {
     this.#world = world;
+    this.#watch = world.host.watch();
     this.#tooLate = new MoveReports(world, 'tooLate');
   }
 
@@ -59,10 +63,11 @@ export class MoveDuties {
     const { host, config, now, tuning } = this.#world;
     const newest = config();
     if (newest === this.#seen && now() < this.#lookAfterMs) return;
+    const replicas = newest === this.#seen && this.#wasClear ? this.#watch() : host.replicas();
     this.#seen = newest;
     let found = 0;
     const tooLate: ShardStatus[] = [];
-    for (const replica of host.replicas()) {
+    for (const replica of replicas) {
       const { machine } = replica;
       if (!replica.isServing || replica.broken !== undefined || !(machine instanceof DataGroup)) continue;
       for (const shard of machine.shards()) {
@@ -74,6 +79,7 @@ export class MoveDuties {
       }
     }
     this.#tooLate.tell(tooLate);
+    this.#wasClear = found === 0 && tooLate.length === 0;
     // What was proposed now is looked at by the next tick.
     this.#lookAfterMs = found > 0 ? 0 : now() + IDLE_MS;
   }
