@@ -1,5 +1,6 @@
+import { createRequire } from 'node:module';
 import { type ErrorDetails, UsageError } from '@flotilla/base';
-import { isMap, isScalar, LineCounter, parseDocument, visit } from 'yaml';
+import type * as Yaml from 'yaml';
 import {
   canHoldLease,
   checkTogether,
@@ -43,6 +44,9 @@ function mistakesError(mistakes: readonly string[], details: ErrorDetails = {}):
 
 /** Values of the file by key, each with its place. Throws for a file that is no map of settings. */
 function readFile(path: string, text: string): ReadonlyMap<string, Found> {
+  // Seventy modules, which a store without such a file starts without.
+  const yaml: typeof Yaml = createRequire(import.meta.url)('yaml');
+  const { isMap, isScalar, LineCounter, parseDocument, visit } = yaml;
   const lines = new LineCounter();
   const document = parseDocument(text, { lineCounter: lines, prettyErrors: false });
   const place = (offset: number): string => `${path}:${lines.linePos(offset).line}`;
