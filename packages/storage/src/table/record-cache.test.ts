@@ -23,21 +23,21 @@ test('a key that was read follows its writes, and one that was only written take
 test('a value that is too large is not taken, and ends the one before it', () => {
   const cache = new RecordCache();
   cache.offer(key(1), new Uint8Array(valueBytesMax + 1));
-  expect(cache.get(key(1))).toBeUndefined();
+  expect(cache.get(key(1))).toBe('miss');
   cache.offer(key(1), new Uint8Array(valueBytesMax));
   expect(cache.get(key(1))).toHaveLength(valueBytesMax);
   cache.written(key(1), new Uint8Array(valueBytesMax + 1));
-  expect(cache.get(key(1))).toBeUndefined();
+  expect(cache.get(key(1))).toBe('miss');
 });
 
 test('a full cache keeps what it has until four misses for each key, and then takes what is read now', () => {
   const cache = new RecordCache();
   const value = Uint8Array.of(1);
   for (let at = 1; at < 5 * keysMax; at++) cache.offer(key(at), value);
-  expect([cache.get(key(keysMax)), cache.get(key(keysMax + 1))]).toEqual([value, undefined]);
+  expect([cache.get(key(keysMax)), cache.get(key(keysMax + 1))]).toEqual([value, 'miss']);
   cache.offer(key(0), value);
   cache.offer(key(0), value);
-  expect([cache.get(key(1)), cache.get(key(0))]).toEqual([undefined, value]);
+  expect([cache.get(key(1)), cache.get(key(0))]).toEqual(['miss', value]);
 });
 
 test('values that grow do not take the cache beyond its bytes, and none of them stays as it was', () => {
@@ -46,7 +46,27 @@ test('values that grow do not take the cache beyond its bytes, and none of them 
   for (const at of numbers) cache.offer(key(at), Uint8Array.of(1));
   for (const at of numbers) cache.written(key(at), new Uint8Array(valueBytesMax));
   expect(cache.bytes).toBeLessThan(bytesMax + 3 * valueBytesMax);
-  expect(new Set(numbers.map((at) => cache.get(key(at))?.length))).toEqual(
-    new Set([valueBytesMax, undefined]),
+  const found = numbers.map((at) => cache.get(key(at)));
+  expect(new Set(found.map((value) => (value instanceof Uint8Array ? value.length : value)))).toEqual(
+    new Set([valueBytesMax, 'miss']),
   );
+});
+
+test('a key without a value is known as such, until it gets one that the cache cannot take', () => {
+  const cache = new RecordCache();
+  expect(cache.get(key(1))).toBe('miss');
+  cache.offer(key(1), undefined);
+  expect(cache.get(key(1))).toBeUndefined();
+  cache.written(key(1), new Uint8Array(valueBytesMax + 1));
+  expect(cache.get(key(1))).toBe('miss');
+  cache.written(key(1), undefined);
+  expect(cache.get(key(1))).toBeUndefined();
+});
+
+test('an absent key that is written while the cache is full is not taken for absent', () => {
+  const cache = new RecordCache();
+  cache.offer(key(0), undefined);
+  for (let at = 1; cache.bytes < bytesMax; at++) cache.offer(key(at), new Uint8Array(valueBytesMax));
+  cache.written(key(0), Uint8Array.of(1));
+  expect(cache.get(key(0))).toBe('miss');
 });

@@ -5,8 +5,10 @@ import { ValueCells } from './value-cells.ts';
 
 const Field = { cell: 0, length: 1 } as const;
 const FIELD_COUNT = 2;
-/** In place of a length: the cache says nothing about this key until it is written. */
-const UNKNOWN = -1;
+/** In place of a length: the key has no value, … */
+const ABSENT = -1;
+/** … or the cache says nothing about it until it is written. */
+const UNKNOWN = -2;
 /** A full cache begins anew after so many misses for each of its keys. */
 const MISSES_PER_KEY = 4;
 
@@ -25,15 +27,16 @@ export class RecordCache {
     return this.#keys.bytes + this.#values.bytes;
   }
 
-  /** Valid until the cache changes. Undefined says nothing about the key. */
-  get(key: PackedKey): Uint8Array | undefined {
+  /** The value, valid until the cache changes, or undefined if the key has none. A miss says nothing about the key. */
+  get(key: PackedKey): Uint8Array | undefined | 'miss' {
     const keys = this.#keys;
     const item = keys.find(key);
     const length = item === NO_ITEM ? UNKNOWN : keys.field(item, Field.length);
-    return length === UNKNOWN ? undefined : this.#values.view(keys.field(item, Field.cell), length);
+    if (length === UNKNOWN) return 'miss';
+    return length === ABSENT ? undefined : this.#values.view(keys.field(item, Field.cell), length);
   }
 
-  /** `get` has just missed this key, and this is its newest value. One that has none is mostly about to get one. */
+  /** `get` has just missed this key, and this is its newest value, or undefined for none. */
   offer(key: PackedKey, value: Uint8Array | undefined): void {
     const keys = this.#keys;
     if (keys.size >= recordCacheLimits.keysMax || this.bytes >= recordCacheLimits.bytesMax) {
@@ -50,10 +53,11 @@ export class RecordCache {
     const item = keys.find(key);
     if (item === NO_ITEM) return;
     const length = keys.field(item, Field.length);
-    if (length !== UNKNOWN) this.#values.free(keys.field(item, Field.cell), length);
+    if (length >= 0) this.#values.free(keys.field(item, Field.cell), length);
     // One of the same length takes the cell that was just freed.
-    const hasRoom = value?.length === length || this.bytes < recordCacheLimits.bytesMax;
-    this.#fill(item, hasRoom ? value : undefined);
+    const hasRoom = value === undefined || value.length === length || this.bytes < recordCacheLimits.bytesMax;
+    if (hasRoom) this.#fill(item, value);
+    else keys.setField(item, Field.length, UNKNOWN);
   }
 
   clear(): void {
@@ -65,6 +69,7 @@ export class RecordCache {
   #fill(item: number, value: Uint8Array | undefined): void {
     const isKept = value !== undefined && value.length <= recordCacheLimits.valueBytesMax;
     if (isKept) this.#keys.setField(item, Field.cell, this.#values.add(value));
-    this.#keys.setField(item, Field.length, isKept ? value.length : UNKNOWN);
+    const otherwise = value === undefined ? ABSENT : UNKNOWN;
+    this.#keys.setField(item, Field.length, isKept ? value.length : otherwise);
   }
 }

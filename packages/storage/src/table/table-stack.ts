@@ -53,7 +53,7 @@ export class TableStack {
   get(key: Uint8Array, stored: Pick<Stored, 'get'>): Uint8Array | undefined {
     const packed = this.#key.set(key);
     const cached = this.#cache.get(packed);
-    if (cached !== undefined) return cached;
+    if (cached !== 'miss') return cached;
     const value = this.#find(key, packed, stored);
     this.#cache.offer(packed, value);
     return value;
