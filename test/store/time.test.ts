@@ -1,4 +1,4 @@
-import { Status } from '@flotilla/wire';
+import { Status, sessionOpenedAt } from '@flotilla/wire';
 import { expect, test, vi } from 'vitest';
 import { MoveBench } from './moves-bench.ts';
 
@@ -30,18 +30,20 @@ test('clocks that were ahead together and were put right keep nobody from writin
   expect(bench.get('a')).toBeUndefined();
 });
 
-test('clocks that are put right after the groups have quiesced keep nobody from writing either', () => {
-  const bench = oneGroup();
-  for (const store of bench.stores) store.wallOffsetMs = 2 * HOUR_MS;
+test('the time of a group that has quiesced still counts when a clock is put right', () => {
+  // Among several stores the correction itself would wake the group.
+  const bench = MoveBench.with({ count: 1, shardCount: 2 });
+  bench.join([1, 's1']);
+  bench.settled();
+  const store = bench.store('s1');
+  store.wallOffsetMs = 2 * HOUR_MS;
   bench.run(3_000);
-  bench.put('a', 'while they were ahead');
+  bench.put('a', 'while it was ahead');
   bench.run(10_000);
-  for (const store of bench.stores) store.wallOffsetMs = 0;
+  store.wallOffsetMs = 0;
   bench.run(3_000);
-  bench.dismissClient();
-  const before = bench.time.monoMs();
-  expect(bench.put('a', 'afterwards').status).toBe(Status.ok);
-  expect(bench.time.monoMs() - before).toBeLessThan(1_000);
+  expect(store.node.host.replica(1)?.quiet.isQuiesced).toBe(true);
+  expect(sessionOpenedAt(bench.client(store).session)).toBeGreaterThan(bench.time.wallMs() + HOUR_MS);
 });
 
 test('two stores whose clocks are off do not hand a leadership to and fro', () => {

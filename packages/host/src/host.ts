@@ -299,6 +299,7 @@ export class Host {
 
   /** The core decides at once whether it takes a staged snapshot; one that came too late is dropped. */
   #offerStaged(replica: Replica, message: Message): void {
+    replica.quiet.end();
     this.#parts.arrivals.step(replica, message);
     this.#collect();
     if (replica.installing || replica.staged === undefined) return;

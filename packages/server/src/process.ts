@@ -13,7 +13,7 @@ export const EXIT_BROKEN = 70;
 
 const READY_POLL_MS = 100;
 /** Once it was ready only the log waits for a look, which goes through all groups. */
-const READY_WATCH_MS = 5_000;
+const READY_WATCH_MS = 1_000;
 
 export interface ProcessHooks {
   /** Facts for whoever started the process: as an event, and in words. */

@@ -283,6 +283,12 @@ test('what was read is not asked of the disk again, until the cache is dropped',
   expect(stack.get(numbered(1), nothingStored)).toBeUndefined();
 });
 
+test('a key that the disk does not have is not asked of it again', () => {
+  const stack = new TableStack();
+  stack.get(numbered(1), nothingStored);
+  expect(stack.get(numbered(1), { get: () => expect.unreachable('the disk was asked') })).toBeUndefined();
+});
+
 test('a bound that is longer than any key stands behind the key with which it begins', () => {
   const stack = new TableStack();
   stack.write(new Uint8Array(keyBytesMax), numbered(1));

@@ -9,6 +9,7 @@ const PERIOD_MS = 1_000;
 export interface UpkeepOptions {
   readonly host: Host;
   readonly now: () => number;
+  /** Not behind the log time of any group here. */
   readonly nowStamp: () => number;
   readonly stampFor: (replica: Replica) => number;
   readonly rare?: RareBranches | undefined;
@@ -54,10 +55,9 @@ export class UpkeepDriver {
   }
 
   #note(replica: Replica): void {
-    const machine = ledMachine(replica);
-    const dueAt = machine?.dueAt();
-    if (machine === undefined || dueAt === undefined) this.#dueAt.delete(replica.group.gid);
-    else this.#dueAt.set(replica.group.gid, dueAt <= machine.lastStamp ? 0 : dueAt);
+    const dueAt = ledMachine(replica)?.dueAt();
+    if (dueAt === undefined) this.#dueAt.delete(replica.group.gid);
+    else this.#dueAt.set(replica.group.gid, dueAt);
   }
 
   #keep(gid: number): void {

@@ -1,8 +1,9 @@
-import { ShardState, type ShardStatus } from '@flotilla/kv';
+import { DataGroup, ShardState, type ShardStatus } from '@flotilla/kv';
 import { type ClusterConfig, type MoveEntry, type MoveIntent, MovePhase, MoveStep } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
-import { dutyOf as dutyUnder, isHeldBackTooLate } from './move-duties.ts';
+import { dutyOf as dutyUnder, isHeldBackTooLate, MoveDuties } from './move-duties.ts';
 import { moveTuning } from './move-tuning.ts';
+import type { MoveWorld } from './move-world.ts';
 
 const empty: ShardStatus = {
   ...{ shard: 0, state: ShardState.absent, fence: 0, hintGid: 0, hintEpoch: 0, moveId: 17, epoch: 3 },
@@ -62,4 +63,60 @@ test('a pause comes too late for a move that has frozen its source', () => {
 test('a shard that is served owes nothing', () => {
   expect(dutyOf({ ...empty, state: ShardState.serving }, config(50))).toBeUndefined();
   expect(dutyOf({ ...empty, state: ShardState.absent, fence: 17 }, config(50))).toBeUndefined();
+});
+
+/** A store that leads one group with one shard, and notes what the duties of moves have it do. */
+class Scene {
+  shard: ShardStatus = { ...empty, state: ShardState.frozen };
+  config = config(18, 17);
+  isAwake = false;
+  readonly #done: string[] = [];
+  readonly #duties: MoveDuties;
+  #now = 0;
+
+  constructor() {
+    const machine: unknown = Object.create(DataGroup.prototype, { shards: { value: () => [this.shard] } });
+    const replicas = [{ machine, isServing: true, group: { gid: 1, incarnation: 1 } }];
+    const host = {
+      replicas: () => replicas,
+      watch: () => () => (this.isAwake ? replicas : []),
+      propose: () => this.#done.push('proposed'),
+    };
+    const command: MoveWorld['command'] = ({ kind }, done) => {
+      this.#done.push(kind);
+      done({ ok: false } as never);
+    };
+    const world = { host, command, tuning: moveTuning, config: () => this.config, now: () => this.#now };
+    this.#duties = new MoveDuties(world as unknown as MoveWorld);
+  }
+
+  nextSecond(): readonly string[] {
+    this.#now += 1_000;
+    this.#duties.tick();
+    return this.#done.splice(0);
+  }
+}
+
+describe('a group that has quiesced', () => {
+  test('is looked at under each new config', () => {
+    const scene = new Scene();
+    expect([scene.nextSecond(), scene.nextSecond()]).toEqual([[], []]);
+    scene.config = config(19);
+    expect(scene.nextSecond()).toEqual(['proposed']);
+  });
+
+  test('is looked at under the same config once it has been awake', () => {
+    const scene = new Scene();
+    scene.nextSecond();
+    scene.shard = { ...scene.shard, moveId: 5 };
+    expect(scene.nextSecond()).toEqual([]);
+    scene.isAwake = true;
+    expect(scene.nextSecond()).toEqual(['proposed']);
+  });
+
+  test('goes on telling the controller that a pause came too late', () => {
+    const scene = new Scene();
+    scene.config = config(18, 17, true);
+    expect([scene.nextSecond(), scene.nextSecond()]).toEqual([['tooLate'], ['tooLate']]);
+  });
 });
