@@ -24,6 +24,8 @@ const KEYS = 100_000;
 const VALUE_BYTES = 128;
 const CALLERS = 128;
 const WARMUP_SECONDS = 1;
+/** A new store spends a third of its time on compiling itself, which would bend the first points of each curve. */
+const COMPILING_SECONDS = { put: 20, get: 3 } as const;
 
 const options = readOptions('Measures how cost grows, and writes data files and plots to docs/performance.', {
   only: { fallback: 'callers,values,groups,data,load', help: 'the curves to measure' },
@@ -43,6 +45,10 @@ async function withDb<T>(groups: number, run: (db: Db) => Promise<T>): Promise<T
   const cluster = await Cluster.start({ args: ['--groups', String(groups)] });
   const db = await connect({ endpoints: [...cluster.endpoints], timeoutMs: 60_000 });
   try {
+    for (const kind of ['put', 'get'] as const) {
+      const plan = { callers: CALLERS, rate: undefined, seconds: COMPILING_SECONDS[kind], warmupSeconds: 0 };
+      await runLoad(plan, operationsOf({ kind, keys: 1_000 }), [targetOf(db)]);
+    }
     return await run(db);
   } finally {
     await db.close();
@@ -141,7 +147,7 @@ const curves: Record<string, () => Promise<Plot>> = {
     const percentiles = { p50: 50, p99: 99 } as const;
     const points: Record<keyof typeof percentiles, [number, number][]> = { p50: [], p99: [] };
     await withDb(2, async (db) => {
-      await measure(db, {});
+      await filled(db, {});
       for (const rate of [500, 1_000, 2_000, 4_000, 8_000, 16_000, 24_000, 32_000, 48_000, 64_000, 96_000]) {
         // So many may wait that a queue shows as latency, not as a lower rate.
         const result = await measure(db, { rate, callers: 20_000 });
