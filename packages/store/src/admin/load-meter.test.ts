@@ -5,6 +5,7 @@ import { LoadMeter } from './load-meter.ts';
 
 /** A replica whose counters a test turns. */
 class FakeReplica {
+  readonly group = { gid: 1 };
   isServing = true;
   applyMs = 0;
   epoch = 1;
@@ -32,6 +33,7 @@ function meterOf(...replicas: FakeReplica[]) {
         meter.tick();
       }
     },
+    busiest: () => meter.busiest(1),
     rate: (replica: FakeReplica, shard: number) => meter.rate(replica as never, shard),
   };
 }
@@ -120,4 +122,14 @@ test('a shard that has come, or come back, is not taken for a light one: its fir
     expect(meter.rate(replica, 1)?.work).toBe(operations);
     replica.epoch += 2;
   }
+});
+
+test('a group that has given its last shard away is not busy any more', () => {
+  const replica = new FakeReplica();
+  const meter = meterOf(replica);
+  meter.run(10, () => count(replica, 0, 100));
+  expect(meter.busiest()).toEqual([{ gid: 1, operations: 100 }]);
+  replica.counts.clear();
+  meter.run(5);
+  expect(meter.busiest()).toEqual([]);
 });
