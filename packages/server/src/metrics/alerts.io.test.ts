@@ -19,9 +19,9 @@ const rulesPath = 'deploy/prometheus/rules.yaml';
 const { groups } = parse(text(rulesPath)) as { groups: { rules: Alert[] }[] };
 const alerts = groups.flatMap(({ rules }) => rules);
 
-/** Name to kind and label, as `docs/metrics.md` tells them. */
+/** Name to kind and label, as `docs/reference/metrics.md` tells them. */
 const documented = new Map(
-  [...text('docs/metrics.md').matchAll(/^\| `(\w+)` +\| (\w+)(?: by `(\w+)`)? +\|/gm)].map(
+  [...text('docs/reference/metrics.md').matchAll(/^\| `(\w+)` +\| (\w+)(?: by `(\w+)`)? +\|/gm)].map(
     ([, name = '', kind = '', label]) => [name, { kind, label }] as const,
   ),
 );
@@ -34,7 +34,7 @@ function problemsOf(expression: string): string[] {
   for (const [, name = '', label] of named) {
     const family = documented.get(name.replace(/_(bucket|sum|count)$/, ''));
     const found = documented.get(name) ?? (family?.kind === 'histogram' ? family : undefined);
-    if (found === undefined) problems.push(`${name} is not in docs/metrics.md`);
+    if (found === undefined) problems.push(`${name} is not in docs/reference/metrics.md`);
     else if (label !== undefined && !['instance', 'le', found.label].includes(label)) {
       problems.push(`${name} has no label ${label}`);
     }

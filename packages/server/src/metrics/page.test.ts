@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { metricsPage } from './page.ts';
 import { storeMetrics } from './store-metrics.ts';
 
-test('docs/metrics.md says what the code measures', async () => {
-  await expect(metricsPage()).toMatchFileSnapshot('../../../../docs/metrics.md');
+test('docs/reference/metrics.md says what the code measures', async () => {
+  await expect(metricsPage()).toMatchFileSnapshot('../../../../docs/reference/metrics.md');
 });
 
 test('names follow the rules of Prometheus: one prefix, base units, the unit last, and total only for counters', () => {

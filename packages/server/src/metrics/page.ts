@@ -21,11 +21,11 @@ The number of series does not grow with shards or groups: what concerns groups i
 named. It grows with the stores of the cluster (label \`peer\`). Counters begin at zero when the process starts. Durations are in
 seconds; histograms of them have bounds from 0.1 ms to 10 s.
 
-\`deploy/prometheus/rules.yaml\` has alerts that rest on these, each with a [runbook](runbooks/README.md), and \`deploy/grafana/flotilla.json\` a
+\`deploy/prometheus/rules.yaml\` has alerts that rest on these, each with a [runbook](../runbooks/README.md), and \`deploy/grafana/flotilla.json\` a
 dashboard.
 `;
 
-/** The page for people: `docs/metrics.md`. */
+/** The page for people: `docs/reference/metrics.md`. */
 export function metricsPage(): string {
   const sections = metricAreas.map(({ title, metrics }) => {
     const rows = metrics.map(({ name, kind, label, help }) => [
