@@ -1,6 +1,7 @@
 import type { StoreId } from '@flotilla/base';
 import type { HostOptions, HostPorts, HostTuning } from '@flotilla/host';
 import type { ColdCodec } from '@flotilla/ports';
+import type { ConditionSource } from './admin/conditions.ts';
 import type { MoveTuning } from './moves/move-tuning.ts';
 
 /** The world as a store sees it. */
@@ -33,6 +34,8 @@ export interface StoreOptions {
   readonly onClusterId: (clusterId: string, done: () => void) => void;
   /** The process must end now, with this exit code. */
   readonly onFatal: (reason: string, exitCode: number) => void;
+  /** Problems detected outside the store node, such as by the server process, for `status` and `doctor`. */
+  readonly conditionSources?: readonly ConditionSource[];
   /** For observers such as the simulator: an entry was applied here. */
   readonly onApplied?: HostOptions['onApplied'];
 }

@@ -17,6 +17,7 @@ import {
   writeAdmin,
 } from '@flotilla/wire';
 import type { InternalCommand } from './admin/changes.ts';
+import { type ConditionSource, collectConditions } from './admin/conditions.ts';
 import { LoadMeter } from './admin/load-meter.ts';
 import { MoveWatch } from './admin/move-watch.ts';
 import { Pace } from './admin/pace.ts';
@@ -69,6 +70,7 @@ export class StoreNode {
   readonly #keeper: ReplicaKeeper;
   readonly #unfitLeaders: UnfitLeaders;
   readonly #drivers: readonly { tick(): void }[];
+  readonly #conditionSources: ConditionSource[] = [];
   readonly #stamps: Stamps;
   readonly #timeWatch: ReplicaWatch;
   readonly #sessionRandom: { u32(): number };
@@ -231,6 +233,7 @@ export class StoreNode {
         balance: (done) => this.#router.balance(done),
       }),
     ];
+    this.#conditionSources.push(...(options.conditionSources ?? []));
     this.#holder.onChange((change) => {
       this.#reconcile(change.config);
       this.#service.pushConfig(change);
@@ -479,7 +482,9 @@ export class StoreNode {
       readMs: this.#readPace.p99Ms,
     };
     const { isStateSlow } = this.host.figures();
-    return makeVitals({ version, aheadMs, isStateSlow, ...latencies, disk, tuning, peers: links.peers() });
+    const peers = links.peers();
+    const conditions = collectConditions(this.#conditionSources);
+    return makeVitals({ version, aheadMs, isStateSlow, ...latencies, disk, tuning, peers, conditions });
   }
 
   #tick(): void {

@@ -40,7 +40,7 @@ function leader(gid: number, serving: readonly ShardReport[]): ReplicaReport {
 function reportsOf(...replicas: readonly ReplicaReport[]): ReadonlyMap<string, StoreReport> {
   const disk = { diskFreeBytes: 1e12, diskTotalBytes: 1e12, diskRoom: 'enough', isStateSlow: false } as const;
   const times = { syncMs: 0, writeMs: 0, readMs: 0 };
-  const vitals = { version: '', aheadMs: 0, ...disk, ...times, links: [] };
+  const vitals = { version: '', aheadMs: 0, ...disk, ...times, links: [], conditions: [] };
   return new Map([['s1', { storeId: 's1', vitals, replicas, stuck: [] }]]);
 }
 

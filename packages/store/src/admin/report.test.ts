@@ -16,6 +16,7 @@ const report: StoreReport = {
       writeMs: 12,
       readMs: 0.25,
     },
+    conditions: [],
     links: [
       { storeId: 's2', isUp: true, rttMs: 0.5, silentMs: 12, unansweredMs: 900, trouble: '' },
       { storeId: 's3', isUp: false, rttMs: 0, silentMs: 7_000, unansweredMs: 0, trouble: 'refused' },

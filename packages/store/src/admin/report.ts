@@ -4,8 +4,10 @@ import { DataGroup, ShardState } from '@flotilla/kv';
 import type { ReplicaRole } from '@flotilla/wire';
 import { limits } from '@flotilla/wire';
 import type { Health } from '../health.ts';
+import { decodeConditions, encodeConditions } from './conditions.ts';
 import type { LoadMeter, ShardRate } from './load-meter.ts';
 import type { StuckMove } from './move-watch.ts';
+import type { ReplyFields } from './survey.ts';
 import { readVitals, type Vitals, writeVitals } from './vitals.ts';
 
 /** A shard that its group's leader serves, and what it costs. */
@@ -115,6 +117,14 @@ export function makeReport(parts: ReportParts): StoreReport {
   return { storeId, vitals, replicas, stuck };
 }
 
+/**
+ * The reply to a report request. A store of protocol format 1 rejects trailing bytes in `report` but ignores unknown
+ * fields, so additions go into fields of their own.
+ */
+export function reportReply(report: StoreReport): Record<'report' | 'conditions', Uint8Array> {
+  return { report: encodeReport(report), conditions: encodeConditions(report.vitals.conditions) };
+}
+
 /** Reports are hot-coded: a thousand groups would break the element limit of cold values. */
 export function encodeReport(report: StoreReport): Uint8Array {
   const out = new Writer(1024);
@@ -162,10 +172,10 @@ export function encodeReport(report: StoreReport): Uint8Array {
   return out.take();
 }
 
-export function decodeReport(bytes: Uint8Array): StoreReport {
+export function decodeReport(bytes: Uint8Array, { conditions }: ReplyFields = {}): StoreReport {
   const from = new Reader(bytes);
   const storeId = utf8Decode(from.bytes16(64));
-  const vitals = readVitals(from);
+  const vitals = readVitals(from, conditions instanceof Uint8Array ? decodeConditions(conditions) : []);
   const count = from.count(limits.groupsMax + 1, 58);
   const replicas: ReplicaReport[] = [];
   for (let at = 0; at < count; at++) {

@@ -25,7 +25,7 @@ import { decodeMovesReport, encodeMovesReport, type MovesReport } from './moves-
 import { makeOverview } from './overview.ts';
 import { Relay } from './relay.ts';
 import { type Answer, encodeReply, failure, objectOf, success } from './replies.ts';
-import { decodeReport, encodeReport, makeReport, type StoreReport } from './report.ts';
+import { decodeReport, makeReport, reportReply, type StoreReport } from './report.ts';
 import { makeStatus, wholeStatus } from './status.ts';
 import { Survey } from './survey.ts';
 import { transfer } from './transfer.ts';
@@ -108,7 +108,7 @@ export class AdminRouter {
           else answer(cold);
         });
       } else if (value.internal === 'report') {
-        reply(success({ report: encodeReport(this.#ownReport()) }));
+        reply(success(reportReply(this.#ownReport())));
       } else if (value.internal === 'moves') {
         reply(success({ report: encodeMovesReport(this.#ownMoves(value.all === true)) }));
       } else if (value.internal === 'command') {

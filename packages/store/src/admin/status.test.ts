@@ -47,7 +47,7 @@ function leader(gid: number, serving: readonly number[]): ReplicaReport {
 function reportOf(storeId: string, replicas: readonly ReplicaReport[]): StoreReport {
   const disk = { diskFreeBytes: 1e12, diskTotalBytes: 1e12, diskRoom: 'enough', isStateSlow: false } as const;
   const times = { syncMs: 0, writeMs: 0, readMs: 0 };
-  const vitals = { version: '1.0.0', aheadMs: 0, ...disk, ...times, links: [] };
+  const vitals = { version: '1.0.0', aheadMs: 0, ...disk, ...times, links: [], conditions: [] };
   return { storeId, vitals, replicas, stuck: [] };
 }
 

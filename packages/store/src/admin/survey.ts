@@ -12,6 +12,9 @@ const HELPERS_MAX = 2;
 
 type Question = { readonly [name: string]: ColdValue };
 
+/** All fields of a store's reply, including `report`. */
+export type ReplyFields = { readonly [name: string]: ColdValue };
+
 export interface SurveyOptions {
   readonly storeId: StoreId;
   readonly links: PeerLinks;
@@ -41,7 +44,7 @@ export class Survey {
   ask<T>(
     question: Question,
     own: T,
-    decode: (report: Uint8Array) => T,
+    decode: (report: Uint8Array, fields: ReplyFields) => T,
     done: (reports: ReadonlyMap<StoreId, T>) => void,
   ): void {
     const { storeId, links, config } = this.#options;
@@ -100,11 +103,11 @@ export class Survey {
     }
   }
 
-  #read<T>(cold: Uint8Array, decode: (report: Uint8Array) => T): T | undefined {
+  #read<T>(cold: Uint8Array, decode: (report: Uint8Array, fields: ReplyFields) => T): T | undefined {
     try {
       const { result } = objectOf(this.#options.codec.decode(cold));
-      const { report } = objectOf(result);
-      return report instanceof Uint8Array ? decode(report) : undefined;
+      const fields = objectOf(result);
+      return fields.report instanceof Uint8Array ? decode(fields.report, fields) : undefined;
     } catch (cause) {
       if (!(cause instanceof DecodeError)) throw cause;
       return undefined;

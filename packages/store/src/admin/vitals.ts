@@ -1,6 +1,6 @@
 import { type Reader, type StoreId, utf8Decode, utf8Encode, type Writer } from '@flotilla/base';
 import type { DiskSpace, PeerStatus } from '@flotilla/ports';
-import { limits } from '@flotilla/wire';
+import { limits, type StatusProblem } from '@flotilla/wire';
 
 /** What the space under a data directory still allows: all; no new replicas; no writes that take room. */
 const diskRooms = ['enough', 'low', 'none'] as const;
@@ -36,6 +36,8 @@ export interface Vitals {
   /** From the arrival of reads here to their answer, likewise. */
   readonly readMs: number;
   readonly links: readonly LinkReport[];
+  /** Problems that the store has detected by itself. Encoded separately: see `reportReply`. */
+  readonly conditions: readonly StatusProblem[];
 }
 
 export interface VitalsParts {
@@ -48,6 +50,7 @@ export interface VitalsParts {
   readonly disk: DiskSpace;
   readonly tuning: { readonly diskLowBytes: number; readonly diskFullBytes: number };
   readonly peers: readonly PeerStatus[];
+  readonly conditions: readonly StatusProblem[];
 }
 
 const TROUBLE_MAX = 200;
@@ -90,7 +93,7 @@ export function writeVitals(out: Writer, vitals: Vitals): void {
   }
 }
 
-export function readVitals(from: Reader): Vitals {
+export function readVitals(from: Reader, conditions: readonly StatusProblem[]): Vitals {
   const version = from.text(64);
   const aheadMs = from.f64();
   const disk = { diskFreeBytes: from.u53(), diskTotalBytes: from.u53() };
@@ -108,5 +111,5 @@ export function readVitals(from: Reader): Vitals {
       trouble: from.text(4 * TROUBLE_MAX),
     });
   }
-  return { version, aheadMs, ...disk, diskRoom, isStateSlow, ...latencies, links };
+  return { version, aheadMs, ...disk, diskRoom, isStateSlow, ...latencies, links, conditions };
 }

@@ -12,6 +12,7 @@ export function findInStores(scene: Scene): void {
     if (!scene.reports.has(storeId)) silent(storeId, scene);
   }
   for (const [storeId, { vitals }] of scene.reports) {
+    for (const condition of vitals.conditions) scene.say(condition);
     room(storeId, vitals, scene);
     clock(storeId, vitals, scene);
   }
