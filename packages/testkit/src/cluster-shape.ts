@@ -64,11 +64,17 @@ const BURSTS = [1, 1, 4, 16] as const;
 const OPERATOR_PAUSES_MS = [400, 2_000, 6_000] as const;
 /** Half of all clusters copy so slowly that much happens meanwhile. */
 const COPIES_BYTES = [0, 20_000, 4_000, 1_000] as const;
+/**
+ * Most clusters use memtables, at the production checkpoint interval or at shorter ones that expose more checkpoints
+ * to faults. The rest write directly to the simulated disk, which also detects callers that retain a borrowed value.
+ */
+const CHECKPOINTS_MS = [4_000, 4_000, 700, 50, 'off', 'off'] as const;
 
 /** By default a store for each voter, or, where shards move, three more and pages of all sizes. */
 export function shapeOf(options: SimulationOptions): Shape {
   const { seed, seconds, movesMs, stores, groups, replicas, thinkMs, burst } = options;
   const { clients = CLIENTS, workersPerClient = CALLERS } = options;
+  const { checkpointMs = drawCheckpointMs(seed) } = options;
   const random = new Prng(seed).fork('shape');
   const pick = <T>(values: readonly T[]): T => values[random.below(values.length)] as T;
   const isMoving = movesMs !== undefined;
@@ -85,7 +91,7 @@ export function shapeOf(options: SimulationOptions): Shape {
     logKeepBytes: LOGS_BYTES[seed % LOGS_BYTES.length] as number,
     pieceBytes: pick(PIECES_BYTES),
     moveTuning: pick(MOVE_TUNINGS),
-    checkpointMs: options.checkpointMs,
+    checkpointMs: checkpointMs === 'off' ? undefined : checkpointMs,
     thinkMs: thinkMs ?? pick(LOADS_THINK_MS),
     bursts,
     operatorPauseMs: pick(OPERATOR_PAUSES_MS),
@@ -104,6 +110,10 @@ export function keysOfSingles({ registers, lists, counters, bursts }: Shape): Ke
 
 function meanOf(numbers: readonly number[]): number {
   return numbers.reduce((sum, each) => sum + each, 0) / numbers.length;
+}
+
+function drawCheckpointMs(seed: number): number | 'off' {
+  return CHECKPOINTS_MS[new Prng(seed).fork('checkpoints').below(CHECKPOINTS_MS.length)] as number | 'off';
 }
 
 function drawBursts(random: Prng, clients: number): readonly number[] {

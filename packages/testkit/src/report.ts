@@ -46,7 +46,7 @@ export function replayCommand(options: SimulationOptions): string {
     faults,
   } = options;
   const words = [`--seed ${seed}`, `--seconds ${seconds}`, `--moves ${movesMs}`];
-  const add = (name: string, value: number | undefined): void => {
+  const add = (name: string, value: number | string | undefined): void => {
     if (value !== undefined) words.push(`--${name} ${value}`);
   };
   add('stores', stores);

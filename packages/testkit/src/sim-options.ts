@@ -21,7 +21,7 @@ const usage = `usage: ${simCommand} [options]
   --callers N   callers of each client, one operation in flight each (default ${CALLERS})
   --think MS    mean pause of a caller between an answer and its next call (default: from the seed)
   --burst N     calls that a caller begins in one turn (default: from the seed, client by client)
-  --tables MS   states gather in memory tables, with a checkpoint so often (as stores do: 4000; default: none)
+  --tables MS   memtable checkpoint interval (production: 4000), or off for no memtables (default: from the seed)
   --faults a,b  only these kinds: ${faultKinds.join(', ')}
   --workers N   threads that share the seeds (default: one for each 50 seeds, at most the cores, at most 8)
   --all         go on after a seed that failed
@@ -127,7 +127,7 @@ export function simOptions(args: readonly string[]): SimOptions | undefined {
   const workersPerClient = count('callers', 1, 64);
   const thinkMs = count('think', 0, 3_600_000);
   const burst = count('burst', 1, 1_000);
-  const checkpointMs = count('tables', 0, CHECKPOINT_MS_MAX);
+  const checkpointMs = values.tables === 'off' ? 'off' : count('tables', 0, CHECKPOINT_MS_MAX);
   const faults = values.faults === undefined ? undefined : faultsOf(values.faults as string);
   const seeds = count('seeds', 1, 1_000_000) ?? 1;
   if (values.json === true && (values.trace === true || values.shrink === true)) {

@@ -16,7 +16,9 @@ export function checkSimulationOptions(options: SimulationOptions): void {
   if (clients !== undefined) wholeOf(clients, 'clients', 0, 1_000);
   if (workersPerClient !== undefined) wholeOf(workersPerClient, 'workersPerClient', 1, 1_000);
   if (thinkMs !== undefined) numberOf(thinkMs, 'thinkMs', 0);
-  if (options.checkpointMs !== undefined) wholeOf(options.checkpointMs, 'checkpointMs', 0, CHECKPOINT_MS_MAX);
+  if (options.checkpointMs !== undefined && options.checkpointMs !== 'off') {
+    wholeOf(options.checkpointMs, 'checkpointMs', 0, CHECKPOINT_MS_MAX);
+  }
   if (burst !== undefined) wholeOf(burst, 'burst', 1, 1_000);
   if (movesMs !== undefined) numberOf(movesMs, 'movesMs', 1);
   if (faults === undefined) return;

@@ -47,8 +47,8 @@ export interface SimulationOptions {
   readonly burst?: number;
   /** Mean pause between two moves of shards, ms; left out: nobody asks for any. */
   readonly movesMs?: number;
-  /** States gather in memory tables, with so many ms between two checkpoints. Default: each commit goes to the disk. */
-  readonly checkpointMs?: number;
+  /** Memtable checkpoint interval, ms; with `off`, every commit goes directly to the disk. Default: by the seed. */
+  readonly checkpointMs?: number | 'off';
   /** Only these kinds of faults; by default a random choice among all. */
   readonly faults?: readonly FaultKind[];
   /** Instead of what the seed would draw; stores, groups, pauses of callers and kinds of faults do not count then. */

@@ -16,7 +16,8 @@ async function run({ name, first, seeds }: Task): Promise<Verdict> {
   if (stray !== undefined) return { kind: 'broken', why: `the simulator does not load ${stray.file}` };
   for (let tried = 1; tried <= seeds; tried++) {
     const seed = first + tried - 1;
-    const { failure } = runOnce({ ...sabotage.world, seed });
+    // Memtables delay state commits, and with them detection; sabotages that need them set `checkpointMs`.
+    const { failure } = runOnce({ checkpointMs: 'off', ...sabotage.world, seed });
     if (failure === undefined) continue;
     const says = failure.message.slice(0, LINE_LENGTH_MAX);
     return { kind: 'caught', seed, tried, checker: failure.checker, says };
