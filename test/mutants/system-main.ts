@@ -3,7 +3,7 @@ import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { ask } from './system/ask.ts';
 import { type Sabotage, sabotages } from './system/index.ts';
-import { type Row, tableOf, writeTable } from './system/table.ts';
+import { recordSeeds, searchOrder, seedRange } from './system/seeds.ts';
 import type { Verdict } from './system/verdict.ts';
 
 /** `npm run mutants -- system`: wrong systems, each of which the simulator has to notice. */
@@ -12,9 +12,9 @@ const usage = `usage: npm run mutants -- system [options]
 breaks one rule of the system at a time, and runs clusters in the simulator until a check notices
   --only TEXT    sabotages whose name has this in it (may be repeated)
   --seeds N      clusters for each, at most (default 200)
-  --seed N       the first of them (default 1)
+  --seed N       the first of them (default: the recorded seed, then from 1)
   --jobs N       processes at once (default: the cores, 2 at most)
-  --write        puts what came of it into the table in docs/testing.md
+  --write        records the catching seeds in test/mutants/system/seeds.json
   --list         name sabotages, rules and checks, and run nothing`;
 
 const JOBS_MAX = 2;
@@ -63,13 +63,12 @@ if (values.list) {
 }
 const first = count(values.seed, 'seed', 1);
 const seeds = count(values.seeds, 'seeds', SEEDS);
-if (values.write && first !== 1) fail('The table tells of the seeds from 1 on: --write goes without --seed.');
 
-const rows: Row[] = [];
+const found = new Map<string, number>();
 const totals = { caught: 0, survived: 0, broken: 0 };
 
 function report(sabotage: Sabotage, verdict: Verdict, took: number): void {
-  const { name, rule, checkers } = sabotage;
+  const { name, rule } = sabotage;
   const line = (word: string, more: string): void => {
     console.log(`${word.padEnd(8)} ${name}  ${(took / 1000).toFixed(1)} s  ${more}`);
   };
@@ -78,18 +77,13 @@ function report(sabotage: Sabotage, verdict: Verdict, took: number): void {
     line('BROKEN', verdict.why);
   } else if (verdict.kind === 'survived') {
     totals.survived++;
-    line('SURVIVED', `${verdict.tried} seeds: ${rule}`);
-  } else if (checkers.includes(verdict.checker)) {
+    const other = verdict.unexpected === undefined ? '' : `; an unlisted check failed: ${verdict.unexpected}`;
+    line('SURVIVED', `${verdict.tried} seeds: ${rule}${other}`);
+  } else {
     totals.caught++;
     const { checker, seed, tried, says } = verdict;
     line('caught', `by "${checker}", seed ${seed} (${tried} tried): ${says}`);
-    rows.push({ name, rule, checker, seed, tried });
-  } else {
-    totals.broken++;
-    line(
-      'BROKEN',
-      `noticed by "${verdict.checker}", which it does not name, seed ${verdict.seed}: ${verdict.says}`,
-    );
+    found.set(name, seed);
   }
 }
 
@@ -98,18 +92,18 @@ const waiting = [...wanted];
 async function work(): Promise<void> {
   for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
     const start = performance.now();
-    const verdict = await ask({ name: next.name, first, seeds }, START_MS_MAX + seeds * SEED_MS_MAX);
+    const order = values.seed === undefined ? searchOrder(next.name, seeds) : seedRange(first, seeds);
+    const verdict = await ask({ name: next.name, seeds: order }, START_MS_MAX + seeds * SEED_MS_MAX);
     report(next, verdict, performance.now() - start);
   }
 }
 const jobs = count(values.jobs, 'jobs', Math.min(JOBS_MAX, availableParallelism()));
 await Promise.all(Array.from({ length: jobs }, work));
 
-console.log(`\n${tableOf(rows)}`);
 const { caught, survived, broken } = totals;
 const seconds = ((performance.now() - begun) / 1000).toFixed(0);
 console.log(
   `\nsabotages: ${wanted.length} in ${seconds} s; ${caught} caught, ${survived} survived, ${broken} broken`,
 );
-if (values.write) writeTable(rows);
+if (values.write) recordSeeds(found);
 if (survived + broken > 0) process.exitCode = 1;

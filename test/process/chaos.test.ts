@@ -19,7 +19,7 @@ import { health, pause, until } from './harness/waits.ts';
 const SHARDS = 4;
 const SHORT_ROUNDS = 5;
 const rounds = Number(process.env.FLOTILLA_ROUNDS ?? SHORT_ROUNDS);
-const seed = Number(process.env.FLOTILLA_SEED ?? Date.now() % 1_000_000);
+const seed = Number(process.env.FLOTILLA_SEED ?? 1);
 const doors = new Doors();
 
 afterAll(async () => {

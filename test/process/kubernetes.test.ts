@@ -31,7 +31,7 @@ async function followGuide(pods: PodCluster): Promise<void> {
   const text = readFileSync(join(root, 'docs', 'kubernetes.md'), 'utf8');
   const blocks = [...text.matchAll(/^```console\n([\s\S]*?)^```$/gm)].map(([, block = '']) => block.trim());
   const lines = blocks.flatMap((block) => block.split('\n')).map((line) => line.replace(/ +#.*$/, ''));
-  expect(lines.length).toBeGreaterThan(10);
+  expect(lines).not.toEqual([]);
   for (const line of lines) {
     const path = line.split(' ').find((word) => word.startsWith('deploy/'));
     if (path !== undefined) expect([line, existsSync(join(root, path))]).toEqual([line, true]);

@@ -41,7 +41,7 @@ test.skipIf(absent)(
       .filter((line) => line !== '');
     await using db = await connect({ endpoints: [...cluster.endpoints] });
     for (let sample = 0; sample < 100; sample++) {
-      const line = lines[Math.floor(Math.random() * lines.length)] as string;
+      const line = lines[Math.floor((sample / 100) * lines.length)] as string;
       const { key } = JSON.parse(line) as { key: string };
       const begin = line.indexOf('"value":') + '"value":'.length;
       const record = await db.get(key);

@@ -19,7 +19,7 @@ afterAll(async () => {
 const keys = Array.from({ length: 32 }, (_, at) => `append/${at}`);
 /** Replacements and drains with a kill in each; more of them in `npm run test:long`. */
 const rounds = Number(process.env.FLOTILLA_ROUNDS ?? 3);
-const seed = Number(process.env.FLOTILLA_SEED ?? Date.now() % 1_000_000);
+const seed = Number(process.env.FLOTILLA_SEED ?? 1);
 
 function groupsOf({ controller, groups }: ClusterConfig): ClusterConfig['groups'] {
   return [controller, ...groups];

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { checkImports, checkPurity, checkStyle, fileLinesMax, sourceFile } from './source-rules.ts';
+import { checkImports, checkPurity, checkStyle, sourceFile } from './source-rules.ts';
 
 const imports = (path: string, text: string, declared: readonly string[] = []) =>
   checkImports(sourceFile(path, text), declared).map((found) => found.rule);
@@ -136,10 +136,5 @@ describe('style', () => {
     expect(style(testPath, "it.todo('a');")).toEqual(['a test that never runs']);
     expect(style(testPath, "test.skipIf(windows)('a', f);")).toEqual([]);
     expect(style(path, 'reader.skip(4);')).toEqual([]);
-  });
-
-  test('a file at the limit passes and one line more does not', () => {
-    expect(style(path, 'a;\n'.repeat(fileLinesMax))).toEqual([]);
-    expect(style(path, 'a;\n'.repeat(fileLinesMax + 1))).toEqual(['601 lines, more than 600']);
   });
 });

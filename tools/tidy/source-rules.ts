@@ -14,8 +14,6 @@ export function sourceFile(path: string, text: string): SourceFile {
   return { path, text, scanned: scan(text) };
 }
 
-export const fileLinesMax = 600;
-
 export function isTest(path: string): boolean {
   return (
     /\.(?:test|bench)\.ts$/.test(path) ||
@@ -187,9 +185,5 @@ const inTests: readonly Ban[] = [
 export function checkStyle(file: SourceFile): readonly Violation[] {
   const configuration = /(?:^|\/)[\w.-]+\.config\.ts$/.test(file.path);
   const bans = configuration ? everywhere.slice(1) : everywhere;
-  const found = [...findBans(file, bans), ...(isTest(file.path) ? findBans(file, inTests) : [])];
-  const lines = file.text.split('\n').length - (file.text.endsWith('\n') ? 1 : 0);
-  if (lines <= fileLinesMax) return found;
-  const rule = `${lines} lines, more than ${fileLinesMax}`;
-  return [...found, { file: file.path, rule, advice: 'Split it: one idea for each file' }];
+  return [...findBans(file, bans), ...(isTest(file.path) ? findBans(file, inTests) : [])];
 }

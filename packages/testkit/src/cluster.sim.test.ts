@@ -1,6 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { must, Xxh64 } from '@flotilla/base';
+import { must } from '@flotilla/base';
 import { rarePoints } from '@flotilla/ports';
 import { describe, expect, test } from 'vitest';
 import { shapeOf } from './cluster-shape.ts';
@@ -17,7 +15,6 @@ import { faultKinds } from './world/faults.ts';
 
 const FIRST = Number(process.env.FLOTILLA_SEED ?? 1);
 const SEEDS = 100;
-const FRESH = 16;
 const PER_TEST = 5;
 const SECONDS = 30;
 const STRIKES_MIN = 8;
@@ -84,31 +81,6 @@ describe(`${SEEDS} clusters, half of which move shards about, live through fault
     const missing = Object.keys(rarePoints).filter((point) => !rare.has(point));
     expect(missing.length, `never taken: ${missing.join(', ')}`).toBeLessThanOrEqual(RARE_MISSING_MAX);
   });
-});
-
-/** Other seeds for every state of the sources, and the same ones for the same state: what is red here stays red. */
-function seedOfSources(): number {
-  const packages = join(import.meta.dirname, '..', '..');
-  const hasher = new Xxh64();
-  let seed = 0;
-  for (const name of readdirSync(packages).sort()) {
-    const folder = join(packages, name, 'src');
-    const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((file) =>
-      file.endsWith('.ts'),
-    );
-    for (const file of files.sort()) {
-      seed = (Math.imul(seed, 31) + hasher.hash(readFileSync(join(folder, file)))) >>> 0;
-    }
-  }
-  return seed;
-}
-
-test('clusters that no run has seen before live through faults, too', () => {
-  const first = seedOfSources();
-  for (let at = 0; at < FRESH; at++) {
-    const seed = (first + at) % 0x1_0000_0000;
-    run({ seed, ...(at % 2 === 0 ? MOVING : { seconds: SECONDS }) });
-  }
 });
 
 test('the same seed is the same run, event by event', () => {

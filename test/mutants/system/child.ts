@@ -7,22 +7,24 @@ import type { Task, Verdict } from './verdict.ts';
 
 const LINE_LENGTH_MAX = 400;
 
-async function run({ name, first, seeds }: Task): Promise<Verdict> {
+async function run({ name, seeds }: Task): Promise<Verdict> {
   const sabotage = sabotages.find((each) => each.name === name);
   if (sabotage === undefined) return { kind: 'broken', why: `there is no sabotage ${name}` };
   const unloaded = loadWith(sabotage.patches);
   const { runOnce } = await import('../../../packages/testkit/src/simulation.ts');
   const [stray] = unloaded();
   if (stray !== undefined) return { kind: 'broken', why: `the simulator does not load ${stray.file}` };
-  for (let tried = 1; tried <= seeds; tried++) {
-    const seed = first + tried - 1;
-    // Memtables delay state commits, and with them detection; sabotages that need them set `checkpointMs`.
+  let unexpected: string | undefined;
+  for (const [at, seed] of seeds.entries()) {
     const { failure } = runOnce({ checkpointMs: 'off', ...sabotage.world, seed });
     if (failure === undefined) continue;
     const says = failure.message.slice(0, LINE_LENGTH_MAX);
-    return { kind: 'caught', seed, tried, checker: failure.checker, says };
+    const { checker } = failure;
+    if (sabotage.checkers.includes(checker)) return { kind: 'caught', seed, tried: at + 1, checker, says };
+    // Which check fails first depends on the seed, so the search continues until a listed one does.
+    unexpected ??= `"${checker}", seed ${seed}: ${says}`;
   }
-  return { kind: 'survived', tried: seeds };
+  return { kind: 'survived', tried: seeds.length, unexpected };
 }
 
 process.on('message', async (task: Task) => {

@@ -1,8 +1,7 @@
 /** What a process is asked to run: a sabotage, and the seeds in which it is looked for. */
 export interface Task {
   readonly name: string;
-  readonly first: number;
-  readonly seeds: number;
+  readonly seeds: readonly number[];
 }
 
 /** A check that failed in the world of a seed. */
@@ -18,6 +17,8 @@ export interface Caught {
 export interface Survived {
   readonly kind: 'survived';
   readonly tried: number;
+  /** The first failure of a check that the sabotage does not list. */
+  readonly unexpected: string | undefined;
 }
 
 /** The sources could not even be loaded: that is nobody's merit. */

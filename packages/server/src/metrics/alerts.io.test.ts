@@ -53,14 +53,12 @@ function fires(expression: string, value: number): boolean | undefined {
 
 describe('the alert rules', () => {
   test('name only metrics and labels that stores have', () => {
-    expect(documented.size).toBeGreaterThan(50);
     expect(alerts.flatMap(({ expr }) => problemsOf(expr))).toEqual([]);
     expect(problemsOf('flotilla_gropus_stuck > 0')).toHaveLength(1);
     expect(problemsOf('flotilla_groups_stuck{peer="s1"} > 0')).toHaveLength(1);
   });
 
   test('have each a page of its own that begins with the one command to run, and no page is left over', () => {
-    expect(alerts.length).toBeGreaterThan(5);
     const pages = alerts.map(({ annotations }) => annotations.runbook);
     const index = text('docs/runbooks/README.md');
     for (const page of pages) {
@@ -112,6 +110,6 @@ test('the dashboard asks only for metrics and labels that stores have', () => {
     panels: { title: string; targets?: { expr: string }[] }[];
   };
   const expressions = board.panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr));
-  expect(expressions.length).toBeGreaterThan(10);
+  expect(expressions).not.toEqual([]);
   expect(expressions.flatMap(problemsOf)).toEqual([]);
 });

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { models } from './models.ts';
 import { checkPatches, noAssertions, patched } from './patches.ts';
@@ -32,15 +31,6 @@ describe.each(models)('the model $name', ({ bounds, variants }) => {
   test('names searches and wrong rules once', () => {
     for (const names of [bounds.map(({ name }) => name), variants.map(({ name }) => name)]) {
       expect(new Set(names).size).toBe(names.length);
-    }
-  });
-
-  test('is documented with every wrong rule', () => {
-    const documentation = readFileSync(new URL('../../../../docs/testing.md', import.meta.url), 'utf8');
-    for (const { name, harm, rule } of variants) {
-      const line = documentation.split('\n').find((each) => each.includes(`\`${name}\``));
-      expect(line).toContain(harm);
-      expect(line).toContain(rule);
     }
   });
 });

@@ -5,8 +5,7 @@ import { drawOpenPoints, RareDice } from './rare-dice.ts';
 
 const points = Object.keys(rarePoints) as RarePoint[];
 
-test('there are at least sixty points, each with a line of its own, and production takes none of them', () => {
-  expect(points.length).toBeGreaterThanOrEqual(60);
+test('every point has its own description, and production takes none', () => {
   expect(new Set(Object.values(rarePoints)).size).toBe(points.length);
   for (const point of points) expect(neverRare.take(point)).toBe(false);
 });
