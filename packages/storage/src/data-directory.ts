@@ -294,7 +294,8 @@ export function checkSentinel(
     throw new DataDirectoryError(
       'other-incarnation',
       `${where} holds data of incarnation ${sentinel.identity.incarnation}, but the identity file of ${path} ` +
-        `says ${file.identity.incarnation}. Parts of two data directories were mixed: bring back the right ones`,
+        `says ${file.identity.incarnation}. Parts of two data directories were mixed. Check the mounts, or move ` +
+        'the whole directory away: the store then comes back blank and its replicas are rebuilt from the others',
       {
         directory: path,
         environment: name,
@@ -309,7 +310,7 @@ export function noSentinel(where: string, identity: StoreIdentity): DataDirector
   return new DataDirectoryError(
     'sentinel-missing',
     `the directory belongs to store "${identity.storeId}", but ${where} is empty: its file was lost, zeroed or ` +
-      'replaced. Starting like this could break promises that the store made. Restore the volume, or move the ' +
+      'replaced. Starting like this could break promises that the store made. Move the ' +
       'whole directory away: the store then comes back blank and its replicas are rebuilt from the others',
     { environment: where, storeId: identity.storeId, incarnation: identity.incarnation },
   );
@@ -318,8 +319,8 @@ export function noSentinel(where: string, identity: StoreIdentity): DataDirector
 function noIdentity(path: string, where: string): DataDirectoryError {
   return new DataDirectoryError(
     'identity-missing',
-    `${where} holds data, but ${path} has no file identity.json that says whose. Restore the file from a copy ` +
-      'of the volume, or move the whole directory away: the store then comes back blank and its replicas are ' +
+    `${where} holds data, but ${path} has no file identity.json that says whose. Move the ` +
+      'whole directory away: the store then comes back blank and its replicas are ' +
       'rebuilt from the others',
     { directory: path, environment: where },
   );

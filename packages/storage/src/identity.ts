@@ -88,7 +88,7 @@ export async function readIdentity(directory: string): Promise<IdentityFile | un
     throw new DataDirectoryError(
       'identity-damaged',
       `${path} says which store this directory belongs to, but ${file}. The disk or somebody changed it, so ` +
-        'the rest of the directory is not trusted either. Restore the file from a copy of the volume, or move ' +
+        'the rest of the directory is not trusted either. Move ' +
         'the directory away: the store then comes back blank and its replicas are rebuilt from the others',
       { path, why: file },
     );
