@@ -1,7 +1,7 @@
 import { simulate, testCluster } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
 
-// The examples of docs/simulating.md, which stand there word for word.
+// The examples of docs/guide/testing-applications.md, which stand there word for word.
 
 test('what was acknowledged survives a power cut of all stores', async () => {
   using cluster = testCluster({ seed: 1, stores: 3 });

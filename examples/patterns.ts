@@ -1,6 +1,6 @@
 import { ConflictError, type Db, FlotillaError, type KeyRecord } from '@flotilla/client';
 
-/** The snippets of docs/coding.md: small answers to questions that every program has. */
+/** The snippets of docs/guide/client.md: small answers to questions that every program has. */
 
 /** Takes money from an account, or says that there is not enough. */
 export async function withdraw(db: Db, account: string, cents: number): Promise<boolean> {

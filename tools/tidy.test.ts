@@ -122,7 +122,7 @@ test('links and source paths in documents resolve', () => {
 });
 
 test('every decision record has a number of its own, which its title repeats', () => {
-  const records = files.filter((path) => path.startsWith('docs/decisions/'));
+  const records = files.filter((path) => /^docs\/decisions\/\d/.test(path));
   const numbers = records.map((path) => Number(path.slice('docs/decisions/'.length).slice(0, 4)));
   expect(numbers.filter((number, at) => numbers.indexOf(number) !== at)).toEqual([]);
   expect(records.filter((path, at) => !read(path).startsWith(`# ${numbers[at]}. `))).toEqual([]);
@@ -130,7 +130,7 @@ test('every decision record has a number of its own, which its title repeats', (
 
 test('every snippet of the guides to programming is run as it stands there', () => {
   const tests = files.filter((path) => /^examples\/.*\.ts$/.test(path)).map(read);
-  for (const document of ['docs/coding.md', 'docs/simulating.md', 'packages/testkit/README.md']) {
+  for (const document of ['docs/guide/client.md', 'docs/guide/testing-applications.md']) {
     expectNone(checkSnippets(document, read(document), tests));
   }
 });

@@ -58,7 +58,7 @@ test('what is no history ends with 1 too, without a verdict, and with the number
 });
 
 test('the lines of the documentation are a history', async () => {
-  const text = readFileSync(join(root, 'docs', 'histories.md'), 'utf8');
+  const text = readFileSync(join(root, 'docs', 'guide', 'histories.md'), 'utf8');
   const lines = /```json\n(.+?)\n```/s.exec(text)?.[1]?.split('\n') ?? [];
   expect(await check(lines)).toMatchObject({ code: 0, out: '6 operations: linearizable', err: '' });
 });

@@ -63,7 +63,7 @@ test('the commands of the guides do what the guides say', async () => {
   const desk = makeDesk(cluster.endpoints);
   const ownPorts = (text: string): string =>
     text.replace(/\b740([1-9])\b/g, (_, digit) => `${port + Number(digit) - 1}`);
-  for (const step of stepsOf('start.md')) await follow(step, desk);
+  for (const step of stepsOf('guide/getting-started.md')) await follow(step, desk);
   // The second guide goes on with a cluster of two groups.
   await follow({ command: 'flotilla leave 3', expected: ['…'] }, desk);
   const isLeft = (lines: readonly string[]): boolean => !lines.some((line) => /^ +3 /.test(line));
@@ -72,6 +72,6 @@ test('the commands of the guides do what the guides say', async () => {
     async () => isLeft((await cluster.run(['config'])).out.split('\n')) || undefined,
     120_000,
   );
-  for (const step of stepsOf('operating.md'))
+  for (const step of ['operations/clusters.md', 'operations/monitoring.md'].flatMap(stepsOf))
     await follow({ ...step, command: ownPorts(step.command) }, desk);
 });

@@ -28,7 +28,7 @@ function job(name: string, store = ''): Job {
 
 /** What the guide tells people to type: each file that it names is there, and each command in a pod does its work. */
 async function followGuide(pods: PodCluster): Promise<void> {
-  const text = readFileSync(join(root, 'docs', 'kubernetes.md'), 'utf8');
+  const text = readFileSync(join(root, 'docs', 'operations', 'kubernetes.md'), 'utf8');
   const blocks = [...text.matchAll(/^```console\n([\s\S]*?)^```$/gm)].map(([, block = '']) => block.trim());
   const lines = blocks.flatMap((block) => block.split('\n')).map((line) => line.replace(/ +#.*$/, ''));
   expect(lines).not.toEqual([]);

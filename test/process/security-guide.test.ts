@@ -6,14 +6,14 @@ import { makeDesk, runProgram } from './harness/desk.ts';
 import { freePorts, removeDirectories } from './harness/places.ts';
 import { endAll, Running, root } from './harness/running.ts';
 
-// `docs/security.md` word by word: certificates from OpenSSL, three stores, commands and a client that prove who they are.
+// `docs/operations/security.md` word by word: certificates from OpenSSL, three stores, commands and a client that prove who they are.
 
 afterAll(async () => {
   await endAll();
   removeDirectories();
 });
 
-const guide = readFileSync(join(root, 'docs', 'security.md'), 'utf8');
+const guide = readFileSync(join(root, 'docs', 'operations', 'security.md'), 'utf8');
 const version = spawnSync('openssl', ['version'], { encoding: 'utf8' }).stdout ?? '';
 const isThere = /^OpenSSL [3-9]/.test(version) && spawnSync('bash', ['-c', 'true']).status === 0;
 

@@ -26,7 +26,7 @@ export interface CertificateOptions {
   readonly mayIssue?: boolean;
 }
 
-/** An authority as `docs/security.md` makes it with openssl. */
+/** An authority as `docs/operations/security.md` makes it with openssl. */
 export class Authority {
   readonly ca: string;
   readonly #name: string;

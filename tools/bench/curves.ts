@@ -4,7 +4,7 @@
 //   node tools/bootstrap.mjs tools/bench/curves.ts [--only callers,values,groups,data,load] [--seconds 4] [--data-max 1GB]
 //
 // Each curve gets a fresh cluster as `flotilla dev` starts it, three stores and the callers on one machine, and ends as a
-// data file and a plot in docs/performance.
+// data file and a plot in docs/reference/performance.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { dice } from '../../packages/cli/src/bench/dice.ts';
@@ -19,7 +19,7 @@ import { targetOf } from './db-target.ts';
 import { type Plot, plotSvg, type Series } from './plot.ts';
 import { bytesOf, readOptions, say } from './program.ts';
 
-const FOLDER = fileURLToPath(new URL('../../docs/performance/', import.meta.url));
+const FOLDER = fileURLToPath(new URL('../../docs/reference/performance/', import.meta.url));
 const KEYS = 100_000;
 const VALUE_BYTES = 128;
 const CALLERS = 128;
@@ -27,7 +27,7 @@ const WARMUP_SECONDS = 1;
 /** A new store spends a third of its time on compiling itself, which would bend the first points of each curve. */
 const COMPILING_SECONDS = { put: 20, get: 3 } as const;
 
-const options = readOptions('Measures how cost grows, and writes data files and plots to docs/performance.', {
+const options = readOptions('Measures how cost grows, and writes data files and plots to docs/reference/performance.', {
   only: { fallback: 'callers,values,groups,data,load', help: 'the curves to measure' },
   seconds: { fallback: '4', help: 'for each point' },
   'data-max': { fallback: '1GB', help: 'the largest size of the curve over data' },

@@ -16,7 +16,7 @@ import {
 /** Whoever has asked for a name goes on with that answer for so long: the usual lifetime of records in a cluster. */
 export const ANSWER_SECONDS = 30;
 
-/** A store under load, the pages of a checkpoint, and what waits for clients: see "Memory" in docs/limits.md. */
+/** A store under load, the pages of a checkpoint, and what waits for clients: see "Memory" in docs/reference/limits.md. */
 const STORE_MEBIBYTES = 330 + 448 + 384;
 
 /** All that is wrong, one line each. */

@@ -1,4 +1,4 @@
-# Stores that prove who they are, and clients with a certificate or a token, as docs/security.md describes them. Each pod
+# Stores that prove who they are, and clients with a certificate or a token, as docs/operations/security.md describes them. Each pod
 # finds its own certificate by its name. Before it is applied:
 #   kubectl create secret generic flotilla-tls $(printf -- '--from-file=%s ' ca.crt tokens flotilla-*)
 # The key of the authority (ca.key) stays out of it.

@@ -1,7 +1,7 @@
 import type { RaftId } from '@flotilla/base';
 
 /**
- * The two halves of the lease (DESIGN section 5). A follower promises to keep away from elections for a
+ * The two halves of the lease (see ARCHITECTURE.md). A follower promises to keep away from elections for a
  * while; the leader counts, on its own clock and from before it asked, how long a quorum has promised.
  */
 

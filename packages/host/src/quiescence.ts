@@ -43,7 +43,7 @@ export class Quiet {
 }
 
 /**
- * Idle groups cost nothing (DESIGN section 5). A leader whose group has had nothing to do for a while, and whose
+ * Idle groups cost nothing (decision 34). A leader whose group has had nothing to do for a while, and whose
  * members are all connected and have applied all there is, offers to quiesce with its heartbeats. A follower that stands
  * exactly there says so in its answer and stops to tick; when all have said so the leader stops, too.
  *

@@ -13,7 +13,7 @@ const stallGuard = changeOf('host/stall-guard.ts');
 const LEASE = 'thesis 6.4.1';
 const OWN = 'decision 15';
 
-/** What guards leases in the host: promises, rounds, clocks (docs/invariants.md, I21 and I22). */
+/** What guards leases in the host: promises, rounds, clocks (docs/internals/invariants.md, I21 and I22). */
 export const leases: readonly Mutant[] = mutantsOf('host', [
   [
     'lease-counted-from-receipt',

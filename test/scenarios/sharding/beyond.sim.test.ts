@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import type { Lab } from './lab.ts';
 import { play, scenario } from './scenario.ts';
 
-// What the usual situations leave out: rows SC-B6-… of docs/testing.md.
+// What the usual situations leave out.
 
 /** Writes of 500 bytes into one shard, so that its copy takes a while at this pace. */
 const SLOW_COPY = { auto: undefined, moveBytesPerSecond: 8_000, movesPerStore: undefined };

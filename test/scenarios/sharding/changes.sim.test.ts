@@ -6,8 +6,7 @@ import type { Lab } from './lab.ts';
 import { scenario } from './scenario.ts';
 import { stateBytes } from './sizes.ts';
 
-// Changes whose orders come from a controller that may die, be cut off, or be told many things at once: rows
-// SC-B3-… of docs/testing.md.
+// Changes whose orders come from a controller that may die, be cut off, or be told many things at once.
 
 const SIX = { places: { 1: ['s1', 's2', 's3'], 2: ['s4', 's5', 's6'] } } as const;
 /** Nine groups on six stores: each store is in four or five of them. */

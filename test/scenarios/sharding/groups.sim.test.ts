@@ -4,7 +4,7 @@ import type { Lab } from './lab.ts';
 import { scenario } from './scenario.ts';
 import { logBytes, stateBytes } from './sizes.ts';
 
-// Groups that come and go while keys are written: rows SC-B2-… of docs/testing.md.
+// Groups that come and go while keys are written.
 
 /** So small that a store which misses anything needs a snapshot. */
 const SHORT_LOG = { logKeepBytes: 1_024 };

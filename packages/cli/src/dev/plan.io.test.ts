@@ -15,7 +15,7 @@ test('a store that was stopped while it was blank is not taken for one of anothe
 });
 
 test('the first guide has a person kill one store of the default cluster, and none of another', () => {
-  const guide = readFileSync(new URL('../../../../docs/start.md', import.meta.url), 'utf8');
+  const guide = readFileSync(new URL('../../../../docs/guide/getting-started.md', import.meta.url), 'utf8');
   const pattern = new RegExp(/pgrep -f '(.*?)'/.exec(guide)?.[1] as string);
   const found = [7401, 7501]
     .flatMap((port) => planDev({ directory: `dev-${port}`, stores: 3, port, groups: 2, shards: 64 }).stores)

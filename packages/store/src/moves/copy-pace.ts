@@ -9,7 +9,7 @@ const PAGE_MS_MAX = 12.5;
 const PACED_PAGE_BYTES = limits.importPieceBytes / 4;
 /** Pieces of one move that are proposed and not applied: so much may stand before a client's write in a link or a log. */
 const PACED_PIECES = 4;
-/** With four, logs, links and disks would rest while each of them waits for another (decision 46). */
+/** With four, logs, links and disks would rest while each of them waits for another (decision 35). */
 export const UNPACED_PIECES = 8;
 
 /**

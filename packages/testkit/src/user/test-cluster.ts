@@ -60,7 +60,7 @@ class WakingGate extends ProcessGate {
   }
 }
 
-/** A cluster in this process on virtual time, founded and serving. See docs/simulating.md. */
+/** A cluster in this process on virtual time, founded and serving. See docs/guide/testing-applications.md. */
 export function testCluster(options: TestClusterOptions = {}): TestCluster {
   return new TestCluster(options);
 }
