@@ -61,6 +61,7 @@ class QuickHash implements Hasher {
 }
 
 export interface StoreHooks {
+  readonly journal?: typeof Journal;
   readonly logStore?: (store: LogStore) => LogStore;
   readonly stateStore?: (store: StateStore) => StateStore;
 }
@@ -129,7 +130,7 @@ export class BenchStore {
         log: { log: (_level, event, fields) => this.events.push(`${event} ${JSON.stringify(fields)}`) },
       },
       {
-        machines: (_group, prefix) => new Journal(state, prefix),
+        machines: (_group, prefix) => new (this.hooks.journal ?? Journal)(state, prefix),
         spares: (_group, data) => sparesRoom(data),
         tuning,
         onTurnEnd: () => this.turns++,

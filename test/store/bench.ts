@@ -69,6 +69,11 @@ export class BenchStore {
   wallOffsetMs = 0;
   freeBytes = PLENTY;
   version = '1.0.0';
+  /** The newest format that the binary supports; read at each start. */
+  formatMax: number = entryFormats.max;
+  storageFormat: number = entryFormats.min;
+  /** How long it takes to raise the storage format. */
+  raiseMs = 1;
   diskMs = 0.2;
   /** Called instead of finishing the write of the cluster id. */
   holdClusterId: (() => void) | undefined;
@@ -123,7 +128,7 @@ export class BenchStore {
       identity: { storeId: this.id, incarnation: this.incarnation },
       address: `${this.id}:7400`,
       clusterId: this.clusterId ?? '',
-      formats: [entryFormats.min, entryFormats.max],
+      formats: [this.storageFormat, this.formatMax],
       seeds: stores.filter((store) => store !== this).map((store) => `${store.id}:7400`),
       addressBook: this.#book,
       onAddressBook: (entries) => {
@@ -175,6 +180,17 @@ export class BenchStore {
           fabric.setClusterId(clusterId);
           done();
         },
+        formatMax: this.formatMax,
+        storageFormat: {
+          initial: this.storageFormat,
+          raise: (format, done) => {
+            timers.set(this.raiseMs, () => {
+              this.storageFormat = format;
+              fabric.requireFormat(format);
+              done();
+            });
+          },
+        },
         onFatal: (reason, code) => void this.fatal.push(`${code} ${reason}`),
         onApplied: (replica, entry) => this.#bench.onApplied?.(this, replica, entry),
       },
@@ -206,6 +222,7 @@ export class BenchStore {
     this.log = new MemoryLogStore(disk);
     this.state = new MemoryStateStore(disk);
     this.clusterId = undefined;
+    this.storageFormat = entryFormats.min;
     this.#book = [];
     this.incarnation = `${this.id}-inc${++this.#blanks}`;
   }

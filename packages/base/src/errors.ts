@@ -34,6 +34,15 @@ export class CorruptionError extends FlotillaError {
   override readonly retry = 'never';
 }
 
+/**
+ * An entry, snapshot or stored state in a format that this version does not support. It is thrown before anything
+ * changes. The replica stops until a newer binary runs: skipping the data would make it diverge.
+ */
+export class NewerFormatError extends FlotillaError {
+  override readonly code = 'FLOTILLA_NEWER_FORMAT';
+  override readonly retry = 'never';
+}
+
 /** Flags, files or arguments that cannot be used as they are. */
 export class UsageError extends FlotillaError {
   override readonly code = 'FLOTILLA_USAGE';

@@ -17,7 +17,7 @@ export {
 } from './bytes.ts';
 export { Reader, Writer } from './codec.ts';
 export type { ErrorDetails, Outcome, Retry } from './errors.ts';
-export { CorruptionError, DecodeError, FlotillaError, UsageError } from './errors.ts';
+export { CorruptionError, DecodeError, FlotillaError, NewerFormatError, UsageError } from './errors.ts';
 export { Fifo } from './fifo.ts';
 export { DURATION_BOUNDS_MS, Histogram } from './histogram.ts';
 export type { GroupName, StoreId } from './ids.ts';

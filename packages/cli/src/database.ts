@@ -12,6 +12,7 @@ import type {
   MoveName,
   MoveProgress,
   ReplicaTransitions,
+  UpgradeStatus,
 } from '@flotilla/client';
 import { parseTokens } from '@flotilla/server/texts';
 import { CommandFailure } from './failure.ts';
@@ -200,6 +201,14 @@ export class Database {
   /** What the replicas of that store became in Raft lately. */
   transitions(store: string): Promise<readonly ReplicaTransitions[]> {
     return this.#db.admin.transitions(store);
+  }
+
+  upgradeStatus(): Promise<UpgradeStatus> {
+    return this.#db.admin.upgradeStatus();
+  }
+
+  finalizeUpgrade(): Promise<ChangeResult> {
+    return this.#db.admin.finalizeUpgrade();
   }
 
   where(key: Uint8Array): Promise<KeyPlace> {

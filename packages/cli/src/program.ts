@@ -12,6 +12,7 @@ import { moveCommands } from './commands/moves.ts';
 import { simCommand } from './commands/sim.ts';
 import { storeCommand } from './commands/store.ts';
 import { transferCommands } from './commands/transfer.ts';
+import { upgradeCommand } from './commands/upgrade.ts';
 import { Database } from './database.ts';
 import {
   CommandFailure,
@@ -73,6 +74,7 @@ const specs: readonly CommandSpec[] = [
   ...clusterCommands,
   ...moveCommands,
   ...memberCommands,
+  upgradeCommand,
   inspectCommand,
   debugCommand,
   benchCommand,

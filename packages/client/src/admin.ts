@@ -14,6 +14,7 @@ import {
   readConfig,
   type StatusPage,
   shardOf,
+  type UpgradeStatus,
 } from '@flotilla/wire';
 import type { ClientCore } from './core/index.ts';
 import { errorOf, InvalidArgumentError, ProtocolError } from './errors.ts';
@@ -215,6 +216,20 @@ export class Admin {
         throw new ProtocolError('the list of replicas has no end: update the stores');
       after = page.next;
     }
+  }
+
+  /** The state of a rolling upgrade. Rejects with `UnsupportedError` if no reachable store supports the request. */
+  upgradeStatus(options: CallOptions = {}): Promise<UpgradeStatus> {
+    return this.#call('upgradeStatus', {}, options);
+  }
+
+  /**
+   * Switches the cluster to the newest format, which ends rollback. It is safe to repeat. It resolves when the
+   * controller has committed the format; the groups follow by themselves, as {@link upgradeStatus} shows. Rejects with
+   * a `RefusedError` of reason `upgrade-blocked` while a store is outdated or unreachable, or a move is open.
+   */
+  finalizeUpgrade(options: CallOptions = {}): Promise<ChangeResult> {
+    return this.#call('finalizeUpgrade', {}, options);
   }
 
   /** Shard, group, leader and replicas of a key, from the newest config and the status. */

@@ -116,6 +116,12 @@ export class ProtocolError extends ClientError {
   override readonly retry = 'never';
 }
 
+/** The stores run a version that does not support the request. */
+export class UnsupportedError extends ClientError {
+  override readonly code = 'FLOTILLA_UNSUPPORTED';
+  override readonly retry = 'never';
+}
+
 /** The endpoints belong to another cluster than was asked for. */
 export class ClusterMismatchError extends ClientError {
   override readonly code = 'FLOTILLA_CLUSTER_MISMATCH';
@@ -142,6 +148,7 @@ const classOf = {
   invalid: InvalidArgumentError,
   refused: RefusedError,
   protocol: ProtocolError,
+  unsupported: UnsupportedError,
   'cluster-mismatch': ClusterMismatchError,
   aborted: AbortedError,
   closed: ClosedError,

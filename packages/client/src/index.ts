@@ -19,6 +19,8 @@ export type {
   ReplicaTransitions,
   StatusProblem,
   StoreStatus,
+  StoreUpgradeStatus,
+  UpgradeStatus,
 } from '@flotilla/wire';
 export {
   Admin,
@@ -48,6 +50,7 @@ export {
   RefusedError,
   SessionExpiredError,
   UnavailableError,
+  UnsupportedError,
   ValueTooLargeError,
 } from './errors.ts';
 export type { CallOptions, IncrementResult, ReadName, ReadOptions, WriteResult } from './promised.ts';

@@ -14,6 +14,10 @@ export type RefusalCode =
   | 'unknown-store'
   /** The store is known by newer facts than these. */
   | 'stale-store'
+  /** A store has not raised its storage format to the one that the cluster requires. */
+  | 'format-not-raised'
+  /** The cluster format cannot be raised now. */
+  | 'upgrade-blocked'
   /** The group exists on other stores. */
   | 'group-exists'
   /** Too few, too many or doubled replicas. */

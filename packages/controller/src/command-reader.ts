@@ -13,7 +13,7 @@ import {
   REPORT_BYTES,
   type ReportedMove,
 } from './command.ts';
-import { controllerLimits } from './format.ts';
+import { CONTROLLER_ENTRY_FORMAT, controllerLimits } from './format.ts';
 import { decodeLoads } from './loads.ts';
 
 /**
@@ -23,6 +23,9 @@ import { decodeLoads } from './loads.ts';
 
 /** The wire counts UTF-16 units, of which each takes at most three bytes. */
 const REQUEST_ID_BYTES_MAX = 3 * REQUEST_ID_LENGTH_MAX;
+
+/** A store id, a slash and an incarnation. */
+const INCARNATION_NAME_BYTES_MAX = 65 + controllerLimits.incarnationBytes;
 
 type Fields = { readonly [key: string]: ColdValue };
 
@@ -129,9 +132,15 @@ function loadColumn(value: ColdValue, where: string): Uint8Array {
 }
 
 /** Throws `DecodeError` with the path of what does not fit. */
-export function parseControllerCommand(value: ColdValue): ControllerCommand {
+export function parseControllerCommand(
+  value: ColdValue,
+  format: number = CONTROLLER_ENTRY_FORMAT,
+): ControllerCommand {
   const from = fields(value, 'command');
-  switch (from.kind) {
+  // Fingerprints of parsed commands are stored, so a format 1 command must not gain a field.
+  const formatField = format > 1 ? { format } : {};
+  const kind = from.kind as ControllerCommand['kind'];
+  switch (kind) {
     case 'found':
       return {
         kind: 'found',
@@ -139,9 +148,19 @@ export function parseControllerCommand(value: ColdValue): ControllerCommand {
         shardCount: count(from.shardCount, 'shardCount', limits.shardCountMax, 1),
         replicas: list(from.replicas, 'replicas', limits.replicasPerGroup, replica),
         stores: list(from.stores, 'stores', limits.storesMax, store),
+        ...formatField,
       };
     case 'registerStore':
-      return { kind: 'registerStore', ...store(value, 'store') };
+      return { kind: 'registerStore', ...store(value, 'store'), ...formatField };
+    case 'setFormat':
+      if (format < 2) break;
+      return {
+        kind,
+        format,
+        incarnations: list(from.incarnations, 'incarnations', limits.storesMax, (name, where) =>
+          text(name, where, INCARNATION_NAME_BYTES_MAX),
+        ),
+      };
     case 'join':
       return { kind: 'join', groups: list(from.groups, 'groups', limits.groupsMax, joinGroup) };
     case 'leave':
@@ -158,7 +177,7 @@ export function parseControllerCommand(value: ColdValue): ControllerCommand {
     case 'pause':
     case 'resume':
       return {
-        kind: from.kind,
+        kind,
         moveId: count(from.moveId, 'moveId'),
         shard: optional(from.shard, (value) => count(value, 'shard', limits.shardCountMax - 1)),
       };
@@ -174,7 +193,7 @@ export function parseControllerCommand(value: ColdValue): ControllerCommand {
     case 'done':
     case 'cancelled':
     case 'tooLate':
-      return { kind: from.kind, moves: reportedMoves(from.moves, 'moves') };
+      return { kind, moves: reportedMoves(from.moves, 'moves') };
     case 'replace':
       return {
         kind: 'replace',
@@ -188,27 +207,32 @@ export function parseControllerCommand(value: ColdValue): ControllerCommand {
     case 'drain':
     case 'undrain':
     case 'forget':
-      return { kind: from.kind, store: storeId(from.store, 'store') };
+      return { kind, store: storeId(from.store, 'store') };
     case 'membersChanged':
     case 'membersUnchanged':
     case 'membersFailed':
       return {
-        kind: from.kind,
+        kind,
         gid: count(from.gid, 'gid', GID_MAX),
         incarnation: count(from.incarnation, 'incarnation'),
         id: count(from.id, 'id'),
       };
     default:
-      throw wrong('command.kind', 'known in this entry format');
+      kind satisfies never;
   }
+  throw wrong('command.kind', 'known in this entry format');
 }
 
 /** Throws `DecodeError` (or whatever the codec throws) for a body that is not a request. */
-export function decodeControllerRequest(codec: ColdCodec, body: Uint8Array): ControllerRequest {
+export function decodeControllerRequest(
+  codec: ColdCodec,
+  body: Uint8Array,
+  format: number = CONTROLLER_ENTRY_FORMAT,
+): ControllerRequest {
   const from = fields(codec.decode(body), 'request');
   return {
     requestId: text(from.request, 'request', REQUEST_ID_BYTES_MAX),
     author: text(from.author, 'author', controllerLimits.authorBytes),
-    command: parseControllerCommand(from.command),
+    command: parseControllerCommand(from.command, format),
   };
 }

@@ -16,11 +16,23 @@ export interface FoundCommand {
   readonly replicas: readonly ReplicaPlace[];
   /** At least the stores of these members. */
   readonly stores: readonly StoreFacts[];
+  /** The format that the cluster starts with; 1 if absent. */
+  readonly format?: number;
 }
 
 /** What a store says about itself at each start. */
 export interface RegisterStoreCommand extends StoreFacts {
   readonly kind: 'registerStore';
+  /** The cluster format to which the store has raised its storage format; 1 if absent. */
+  readonly format?: number;
+}
+
+/** Raises the cluster format. Since format 2. */
+export interface SetFormatCommand {
+  readonly kind: 'setFormat';
+  readonly format: number;
+  /** The data directories that have durably raised their storage format; see `incarnationName`. */
+  readonly incarnations: readonly string[];
 }
 
 export interface JoinCommand {
@@ -128,6 +140,7 @@ export interface MembersCommand {
 export type ControllerCommand =
   | FoundCommand
   | RegisterStoreCommand
+  | SetFormatCommand
   | JoinCommand
   | LeaveCommand
   | MoveCommand
@@ -148,6 +161,11 @@ export interface ControllerRequest {
   readonly command: ControllerCommand;
 }
 
+/** A command's `format` is encoded as the format of its entry, so a binary that lacks the format cannot apply it. */
+export function entryFormatOf(command: ControllerCommand): number {
+  return ('format' in command ? command.format : undefined) ?? CONTROLLER_ENTRY_FORMAT;
+}
+
 /** An entry with an empty stamp; the leader fills it in (`stampControllerEntry`) and proposes the bytes. */
 export function encodeControllerEntry(
   codec: ColdCodec,
@@ -156,7 +174,7 @@ export function encodeControllerEntry(
   author: string,
 ): Uint8Array {
   const out = new Writer(256);
-  out.u8(CONTROLLER_ENTRY_FORMAT);
+  out.u8(entryFormatOf(command));
   out.u53(0);
   out.raw(codec.encode({ request: requestId, author, command: commandToCold(command) }));
   return out.finish();
@@ -174,14 +192,21 @@ function packMoves(moves: readonly ReportedMove[]): Uint8Array {
   return out.finish();
 }
 
+function withoutFormat<T extends { readonly format?: number }>({ format: _, ...rest }: T): Omit<T, 'format'> {
+  return rest;
+}
+
 export function commandToCold(command: ControllerCommand): ColdValue {
   switch (command.kind) {
     case 'found':
       return {
-        ...command,
+        ...withoutFormat(command),
         replicas: command.replicas.map((replica) => ({ ...replica })),
         stores: command.stores.map((store) => ({ ...store })),
       };
+    case 'registerStore':
+    case 'setFormat':
+      return withoutFormat(command);
     case 'join':
       return { ...command, groups: command.groups.map((group) => ({ ...group })) };
     case 'done':

@@ -1,4 +1,5 @@
-import { DecodeError, InvariantError, utf8Encode, Writer } from '@flotilla/base';
+import { InvariantError, NewerFormatError, utf8Encode, Writer } from '@flotilla/base';
+import { entryFormats } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { encodeControllerEntry } from './command.ts';
 import { EMPTY_CONFIG } from './controller-group.ts';
@@ -180,8 +181,8 @@ test('a text that would not come back from the store as it went in is refused', 
 test('an entry of an unknown format stops the replica instead of being skipped', () => {
   const bench = new ControllerBench();
   const entry = encodeControllerEntry(jsonCodec, { kind: 'done', moves: [] }, '', 'a');
-  entry[0] = CONTROLLER_ENTRY_FORMAT + 1;
-  expect(() => bench.apply(entry)).toThrow(DecodeError);
+  entry[0] = entryFormats.max + 1;
+  expect(() => bench.apply(entry)).toThrow(NewerFormatError);
 });
 
 test('an entry is applied once: the same index again is our own mistake', () => {

@@ -3,6 +3,7 @@ import {
   CONTROLLER_GID,
   DecodeError,
   InvariantError,
+  NewerFormatError,
   Reader,
   utf8Encode,
   Writer,
@@ -13,22 +14,18 @@ import {
   type ClusterConfig,
   type ConfigSummary,
   defaultPolicy,
+  entryFormats,
   foundedGroup,
+  isSupportedFormat,
   type StoreFacts,
 } from '@flotilla/wire';
 import { type ControllerAnswer, encodeControllerAnswer, refusal, success } from './answer.ts';
 import { AnswerTable } from './answer-table.ts';
-import { type ControllerCommand, type ControllerRequest, commandToCold } from './command.ts';
+import { type ControllerCommand, type ControllerRequest, commandToCold, entryFormatOf } from './command.ts';
 import { decodeControllerRequest, parseControllerCommand } from './command-reader.ts';
 import { decide } from './decide.ts';
 import { type Changed, type ControllerView, changedConfig, type Decision } from './decision.ts';
-import {
-  CONTROLLER_ENTRY_FORMAT,
-  type ControllerEntryHead,
-  Row,
-  readControllerEntryHead,
-  rowKey,
-} from './format.ts';
+import { type ControllerEntryHead, Row, readControllerEntryHead, rowKey } from './format.ts';
 import { ConfigHistory } from './history.ts';
 import { movesBetween } from './intents.ts';
 import type { PlannedMove } from './planner.ts';
@@ -60,9 +57,11 @@ export const EMPTY_CONFIG: ClusterConfig = {
   controller: foundedGroup(CONTROLLER_GID, 0, []),
   stores: [],
   policy: defaultPolicy,
+  format: 1,
 };
 
-const META_FORMAT = 2;
+/** The first byte of the meta row is the cluster format plus this, so that an older binary reads no other row. */
+const META_FORMAT_OFFSET = 1;
 
 /**
  * State machine of the controller group. `apply` is total: it reads the entry and the state, nothing else, so
@@ -134,7 +133,7 @@ export class ControllerGroup {
   preview(command: ControllerCommand): Preview {
     let parsed: ControllerCommand;
     try {
-      parsed = parseControllerCommand(commandToCold(command));
+      parsed = parseControllerCommand(commandToCold(command), entryFormatOf(command));
     } catch (error) {
       return { answer: unreadable(error), moves: [], after: this.#config };
     }
@@ -151,12 +150,21 @@ export class ControllerGroup {
     this.#clusterId = '';
     this.#lastStamp = 0;
     this.#lastIndex = 0;
-    this.#answers.load();
     const bytes = this.#store.get(this.#metaKey());
-    if (bytes === undefined) return;
-    const from = new Reader(bytes);
-    const format = from.u8();
-    if (format !== META_FORMAT) {
+    if (bytes !== undefined) this.#readMeta(new Reader(bytes));
+    this.#answers.load();
+    if (bytes !== undefined) this.#config = this.#history.load() ?? EMPTY_CONFIG;
+  }
+
+  #readMeta(from: Reader): void {
+    const format = from.u8() - META_FORMAT_OFFSET;
+    if (format > entryFormats.max) {
+      throw new NewerFormatError(
+        `the controller state has format ${format} and needs a newer version of Flotilla`,
+        { format },
+      );
+    }
+    if (format < entryFormats.min) {
       throw new DecodeError(`controller state of format ${format} belongs to another version of Flotilla`, {
         format,
       });
@@ -165,12 +173,11 @@ export class ControllerGroup {
     this.#lastIndex = from.u53();
     this.#clusterId = from.text(1024);
     from.expectEnd();
-    this.#config = this.#history.load() ?? EMPTY_CONFIG;
   }
 
   /**
    * Applies one committed entry and writes the answer, cold-encoded, if anybody waits for it. Throws
-   * `DecodeError` for an unknown entry format only: this replica must stop, since others may understand it.
+   * `NewerFormatError` for an unknown entry format only: this replica must stop, since others may understand it.
    */
   apply(index: number, entry: Uint8Array, out: Writer | undefined): void {
     assert(index > this.#lastIndex, () => `entry ${index} after entry ${this.#lastIndex}`);
@@ -216,14 +223,17 @@ export class ControllerGroup {
     } catch (error) {
       return unreadable(error);
     }
-    if (head.format !== CONTROLLER_ENTRY_FORMAT) {
-      throw new DecodeError(`a controller entry of format ${head.format} needs a newer version of Flotilla`, {
-        format: head.format,
-      });
+    if (!isSupportedFormat(head.format)) {
+      throw new NewerFormatError(
+        `a controller entry of format ${head.format} needs a newer version of Flotilla`,
+        {
+          format: head.format,
+        },
+      );
     }
     if (head.stamp > this.#lastStamp) this.#lastStamp = head.stamp;
     try {
-      return decodeControllerRequest(this.#codec, head.body);
+      return decodeControllerRequest(this.#codec, head.body, head.format);
     } catch (error) {
       return unreadable(error);
     }
@@ -255,7 +265,7 @@ export class ControllerGroup {
 
   #writeMeta(): void {
     const out = new Writer(96);
-    out.u8(META_FORMAT);
+    out.u8(this.#config.format + META_FORMAT_OFFSET);
     out.u53(this.#lastStamp);
     out.u53(this.#lastIndex);
     out.text(this.#clusterId);

@@ -1,4 +1,5 @@
 import type { ControllerCommand } from './command.ts';
+import { setFormat } from './commands/set-format.ts';
 import { type ControllerView, type Decision, refused } from './decision.ts';
 import { drain, undrain } from './drain.ts';
 import { forget } from './forget.ts';
@@ -21,6 +22,8 @@ export function decide(view: ControllerView, command: ControllerCommand): Decisi
   switch (command.kind) {
     case 'registerStore':
       return registerStore(view, command);
+    case 'setFormat':
+      return setFormat(view.config, command);
     case 'join':
       return join(view.config, command.groups);
     case 'leave':

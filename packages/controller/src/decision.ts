@@ -49,6 +49,7 @@ export interface Changed {
   readonly controller?: GroupRecord;
   readonly stores?: readonly StoreRecord[];
   readonly policy?: ClusterPolicy;
+  readonly format?: number;
   /** Set by the founding. */
   readonly clusterId?: string;
   /** A store as it was known under an incarnation that is replaced now. */
@@ -71,6 +72,7 @@ export function changedConfig(
     controller: change.controller ?? config.controller,
     stores: change.stores ?? config.stores,
     policy: change.policy ?? config.policy,
+    format: change.format ?? config.format,
   };
   const { groups, controller } = orderReplacements(next);
   return { ...next, groups, controller };

@@ -2,7 +2,8 @@ import { assert, isCount, putU53, putU53Big, Reader, u64BigAt } from '@flotilla/
 
 /**
  * Format of controller entries and of the stored state. Replicas decide by these values at apply, so a change
- * of any of them needs a new entry format, which a leader uses once all members have announced it.
+ * of any of them needs a new entry format, which is used only after `upgrade finalize`. An entry carries the oldest
+ * format that can express its command.
  *
  *   entry: format u8 · stamp u53 · cold value { request, author, command }
  *

@@ -31,6 +31,7 @@ export function found(view: ControllerView, command: FoundCommand): Decision {
     shards: new Array<ShardRecord>(command.shardCount).fill(blank),
     controller: foundedGroup(CONTROLLER_GID, 0, command.replicas),
     stores,
+    format: command.format ?? 1,
   };
 }
 

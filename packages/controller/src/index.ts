@@ -19,9 +19,11 @@ export type {
   ReplaceCommand,
   ReportCommand,
   ReportedMove,
+  SetFormatCommand,
 } from './command.ts';
 export { encodeControllerEntry } from './command.ts';
 export { decodeControllerRequest } from './command-reader.ts';
+export { incarnationName, openMovesBlocker } from './commands/set-format.ts';
 export type { ControllerGroupOptions, Preview } from './controller-group.ts';
 export { ControllerGroup, EMPTY_CONFIG } from './controller-group.ts';
 export type { ControllerEntryHead } from './format.ts';

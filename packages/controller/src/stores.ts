@@ -17,7 +17,14 @@ import { type ControllerView, type Decision, refused, unchanged } from './decisi
  */
 export function registerStore(view: ControllerView, command: RegisterStoreCommand): Decision {
   const { config } = view;
-  const { kind: _, ...store } = command;
+  const { kind: _, format = 1, ...store } = command;
+  if (format < config.format) {
+    return refused(
+      'format-not-raised',
+      `the cluster uses format ${config.format} and store ${store.storeId} format ${format}: upgrade its binary`,
+      'backoff',
+    );
+  }
   const known = config.stores.find((each) => each.storeId === store.storeId);
   if (known === undefined) {
     if (config.stores.length >= limits.storesMax) {

@@ -1,5 +1,17 @@
-import { CorruptionError, DecodeError } from '@flotilla/base';
+import { CorruptionError, DecodeError, NewerFormatError } from '@flotilla/base';
 import { RaftStateError } from '@flotilla/raft';
+
+const WAITING_FOR_UPGRADE = 'waiting for a newer binary: ';
+
+/** The reason that a replica gives after it stopped at a newer format. */
+export function waitingReason(cause: NewerFormatError): string {
+  return WAITING_FOR_UPGRADE + cause.message;
+}
+
+/** Whether a replica that stopped for this reason is intact. It takes the text, because stores exchange only that. */
+export function isWaitingForUpgrade(reason: string): boolean {
+  return reason.startsWith(WAITING_FOR_UPGRADE);
+}
 
 /**
  * True for errors that say that a replica's own data cannot be trusted, or not be understood by this version:
@@ -12,6 +24,7 @@ export function isReplicaFault(
   return (
     cause instanceof CorruptionError ||
     cause instanceof DecodeError ||
+    cause instanceof NewerFormatError ||
     cause instanceof RaftStateError ||
     alsoFault?.(cause) === true
   );

@@ -179,6 +179,7 @@ export class HostParts {
       },
       disk: ports.disk,
       complete: hooks.offerStaged,
+      guard: hooks.guard,
       failed: (cause) => hooks.fatal('a commit of the state failed', cause),
     });
     this.mail = new Mail({

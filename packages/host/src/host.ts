@@ -4,6 +4,7 @@ import {
   type GroupName,
   type Message,
   MessageKind,
+  NewerFormatError,
   type RaftId,
   type StoreId,
 } from '@flotilla/base';
@@ -560,8 +561,11 @@ export class Host {
       work();
     } catch (cause) {
       if (!isReplicaFault(cause, this.#options.isReplicaFault)) throw cause;
+      // Flushes what was applied before the newer format, so that the stored state stays consistent.
+      if (cause instanceof NewerFormatError) this.#parts.applier.drop(replica);
       if (replica.broken !== undefined) return;
-      this.#parts.shelf.quarantine(replica, cause as Error);
+      if (cause instanceof NewerFormatError) this.#parts.shelf.suspend(replica, cause);
+      else this.#parts.shelf.quarantine(replica, cause as Error);
       if (replica.wasLeader) this.#sayLast(replica);
       this.#silence(replica);
     }

@@ -1,3 +1,4 @@
+export { isWaitingForUpgrade } from './faults.ts';
 export type { HostFigures } from './figures.ts';
 export { Host } from './host.ts';
 export type { HostOptions, HostPorts } from './host-ports.ts';

@@ -2,6 +2,7 @@ import {
   CorruptionError,
   EMPTY_BYTES,
   type GroupName,
+  NewerFormatError,
   putU32Big,
   putU53,
   putU53Big,
@@ -102,9 +103,12 @@ export class MetaEncoder {
 export function decodeMeta(bytes: Uint8Array): ReplicaMeta {
   const from = new Reader(bytes);
   const format = from.u8();
-  if (format !== META_FORMAT) {
-    throw new CorruptionError(`the record of a replica has format ${format}: a newer version wrote it`);
+  if (format > META_FORMAT) {
+    throw new NewerFormatError(`the record of a replica has format ${format}: a newer version wrote it`, {
+      format,
+    });
   }
+  if (format < META_FORMAT) throw new CorruptionError(`the record of a replica has invalid format ${format}`);
   return {
     appliedIndex: from.u53(),
     appliedTerm: from.u53(),

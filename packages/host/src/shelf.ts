@@ -2,6 +2,7 @@ import {
   CorruptionError,
   type GroupName,
   groupNameText,
+  NewerFormatError,
   prefixEnd,
   type RaftId,
   sameGroup,
@@ -12,7 +13,7 @@ import { neverRare, type ReplicaRecord, type StateStore } from '@flotilla/ports'
 import type { ReplicaPlace } from '@flotilla/wire';
 import type { AppendPacer } from './append-pacer.ts';
 import { Burials } from './burials.ts';
-import { isReplicaFault } from './faults.ts';
+import { isReplicaFault, waitingReason } from './faults.ts';
 import type { HostOptions, HostPorts } from './host-ports.ts';
 import {
   brokenKey,
@@ -167,7 +168,8 @@ export class ReplicaShelf {
   #cannotOpen(group: GroupName, raftId: RaftId, cause: Error): void {
     const why = wordsOf(cause);
     this.#unopened.set(group.gid, { group, raftId, why });
-    this.#ports.log.log('error', 'replica-quarantined', { group: groupNameText(group), why });
+    const event = cause instanceof NewerFormatError ? 'replica-needs-upgrade' : 'replica-quarantined';
+    this.#ports.log.log('error', event, { group: groupNameText(group), why });
   }
 
   #open(record: ReplicaRecord, holdBackUntil: number): Replica {
@@ -352,6 +354,12 @@ export class ReplicaShelf {
     releaseGeneration(this.#ports.stateStore, replica, former);
   }
 
+  /** Stops a replica that met a newer format. Nothing is marked on disk, so a newer binary continues from here. */
+  suspend(replica: Replica, cause: NewerFormatError): void {
+    replica.broken = wordsOf(cause);
+    this.#ports.log.log('error', 'replica-needs-upgrade', { group: replica.name, why: replica.broken });
+  }
+
   /**
    * Half of an entry may be applied: the mark goes with it into the same transaction, so that no restart takes
    * this state for sound.
@@ -380,5 +388,8 @@ function highestGeneration(stateStore: StateStore, group: GroupName, lowest: num
 
 /** A reason that travels in reports. */
 function wordsOf(cause: Error): string {
-  return cause.message.slice(0, REASON_LENGTH_MAX);
+  return (cause instanceof NewerFormatError ? waitingReason(cause) : cause.message).slice(
+    0,
+    REASON_LENGTH_MAX,
+  );
 }

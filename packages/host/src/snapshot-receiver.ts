@@ -64,6 +64,7 @@ export class SnapshotReceiver {
   readonly #find: (offer: SnapshotOffer, storeId: StoreId) => Replica | undefined;
   readonly #disk: DiskSpace;
   readonly #complete: (replica: Replica, message: Message) => void;
+  readonly #guard: (replica: Replica, work: () => void) => void;
   readonly #failed: (cause: Error) => void;
   readonly #now: () => number;
   readonly #rare: RareBranches;
@@ -81,6 +82,8 @@ export class SnapshotReceiver {
     readonly disk: DiskSpace;
     /** All of it is durable and `replica.staged` is set: the core may see the message. */
     readonly complete: (replica: Replica, message: Message) => void;
+    /** Runs the work; a staged state that cannot be read stops its replica and nothing else. */
+    readonly guard: (replica: Replica, work: () => void) => void;
     readonly failed: (cause: Error) => void;
     readonly now: () => number;
     readonly rare?: RareBranches | undefined;
@@ -93,6 +96,7 @@ export class SnapshotReceiver {
     this.#find = options.find;
     this.#disk = options.disk;
     this.#complete = options.complete;
+    this.#guard = options.guard;
     this.#failed = options.failed;
     this.#now = options.now;
     this.#rare = options.rare ?? neverRare;
@@ -189,7 +193,7 @@ export class SnapshotReceiver {
       }
       if (this.#streams.get(key) !== stream) return;
       stream.pendingBytes -= bytes;
-      if (last) this.#finish(key, stream, number);
+      if (last) this.#guard(stream.replica, () => this.#finish(key, stream, number));
       else this.#askForMore(stream);
     }, 'soon');
     this.#askForMore(stream);

@@ -1,4 +1,4 @@
-import { Reader, type Writer } from '@flotilla/base';
+import { Reader, unreachable, type Writer } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import {
   blankCommand,
@@ -32,7 +32,11 @@ const TOO_MANY_SESSIONS_RETRY_MS = 1000;
 
 /** Answers for a shard that is not served here at the epoch that the client believes in. */
 export function writeNotHere(out: Writer, gid: number, shard: Shard | undefined): void {
-  switch (shard?.state) {
+  if (shard === undefined) {
+    writeElsewhere(out, Status.wrongGroup, 0, 0);
+    return;
+  }
+  switch (shard.state) {
     case ShardState.importing:
       // No redirect back: the source will refuse, or has already.
       writeWait(out, Status.notReady, NOT_READY_RETRY_MS);
@@ -43,8 +47,11 @@ export function writeNotHere(out: Writer, gid: number, shard: Shard | undefined)
     case ShardState.serving:
       writeElsewhere(out, Status.wrongGroup, gid, shard.epoch);
       return;
+    case ShardState.absent:
+      writeElsewhere(out, Status.wrongGroup, shard.hintGid, shard.hintEpoch);
+      return;
     default:
-      writeElsewhere(out, Status.wrongGroup, shard?.hintGid ?? 0, shard?.hintEpoch ?? 0);
+      unreachable(shard.state);
   }
 }
 
@@ -89,11 +96,11 @@ export class BatchApplier {
     this.#executor.work = 0;
     for (let at = 0; at < head.count; at++) {
       readCommand(from, this.#command);
-      this.#apply(stamp, isRefused(entry, head, at), out);
+      this.#apply(head.format, stamp, isRefused(entry, head, at), out);
     }
   }
 
-  #apply(stamp: number, refused: boolean, out: Writer | undefined): void {
+  #apply(format: number, stamp: number, refused: boolean, out: Writer | undefined): void {
     const command = this.#command;
     const { shardCount } = this.#shards;
     if (command.shard >= shardCount) {
@@ -105,7 +112,7 @@ export class BatchApplier {
       if (out !== undefined) writeNotHere(out, this.#gid, shard);
       return;
     }
-    const fault = commandFault(command);
+    const fault = commandFault(command, format);
     if (fault !== undefined || refused) {
       if (out !== undefined) this.#writeRefusal(fault, out);
       return;

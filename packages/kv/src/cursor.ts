@@ -5,8 +5,12 @@ import { ItemKind } from '@flotilla/wire';
  * Where a copy stands: kind u8 · name of the first item that is still to come. Records go first, in key order,
  * then session rows, so the byte order of cursors is the order of the copy. Empty at the start; a copy that is
  * whole stands behind all kinds, where no page begins.
+ *
+ * The end is stored, so it depends on the group's format. From format 2 on it leaves room for more item kinds.
  */
-export const CURSOR_END: Uint8Array = Uint8Array.of(ItemKind.row + 1);
+export function cursorEnd(format: number): Uint8Array {
+  return Uint8Array.of(format > 1 ? 0xff : ItemKind.row + 1);
+}
 
 export function cursorAt(kind: ItemKind, name: Uint8Array): Uint8Array {
   const cursor = new Uint8Array(1 + name.length);

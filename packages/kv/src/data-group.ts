@@ -1,10 +1,12 @@
-import { assert, DecodeError, Reader, Writer } from '@flotilla/base';
+import { assert, DecodeError, NewerFormatError, Reader, unreachable, Writer } from '@flotilla/base';
 import type { Hasher, StateStore } from '@flotilla/ports';
 import {
   beginEntry,
   ENTRY_FORMAT,
   EntryBody,
   type EntryHead,
+  entryBodyOf,
+  isSupportedFormat,
   limits,
   MoveAnswer,
   type MoveEntry,
@@ -27,7 +29,6 @@ import { BatchApplier, noSuchShard, writeNotHere } from './batch.ts';
 import { isWalkable } from './batch-walk.ts';
 import { ChangeIndex } from './change-index.ts';
 import { CopyReader } from './copy-reader.ts';
-import { NewerFormatError } from './errors.ts';
 import { Executor } from './executor.ts';
 import { getU53, setU53 } from './fields.ts';
 import { GROUP_SHARD, GroupKind, headEnd, KeySpace } from './keys.ts';
@@ -67,7 +68,7 @@ export interface DataGroupOptions {
   readonly pieceBytes?: number;
 }
 
-const GROUP_FORMAT = 1;
+/** The group record: format u8 · last stamp u53. */
 const GROUP_BYTES = 9;
 const ROW_CACHE_BYTES = 8 * 1024 * 1024;
 
@@ -100,6 +101,13 @@ export function timeEntry(shares: readonly TimeShare[], stamp: number): Uint8Arr
   return entry;
 }
 
+/** An entry that switches a group to `format`. */
+export function upgradeEntry(format: number): Uint8Array {
+  const out = new Writer(16);
+  beginEntry(out, EntryBody.upgrade, 0, format);
+  return out.finish();
+}
+
 export class DataGroup {
   readonly #gid: number;
   readonly #store: StateStore;
@@ -115,6 +123,8 @@ export class DataGroup {
   readonly #writer: Writer = new Writer(256);
   #lastStamp = 0;
   #storedStamp = 0;
+  #format: number = ENTRY_FORMAT;
+  #storedFormat: number = ENTRY_FORMAT;
   /** Shard with which the next time entry begins, so that none waits for ever behind busy ones. */
   #upkeepAt = 0;
 
@@ -139,7 +149,7 @@ export class DataGroup {
     this.#batches = new BatchApplier(options.gid, this.#shards, this.#sessions, executor, hasher);
     const pieceBytes = options.pieceBytes ?? limits.importPieceBytes;
     const source = new MoveSource(this.#changes, new CopyReader(store, hasher, this.#changes, pieceBytes));
-    const target = new MoveTarget(store, hasher, this.#records);
+    const target = new MoveTarget(store, hasher, this.#records, () => this.#format);
     this.#moves = new MoveApplier(this.#shards, this.#sessions, this.#purge, source, target);
   }
 
@@ -149,15 +159,19 @@ export class DataGroup {
     this.#sessions.clear();
     this.#lastStamp = 0;
     this.#storedStamp = 0;
+    this.#format = ENTRY_FORMAT;
+    this.#storedFormat = ENTRY_FORMAT;
     const group = this.#store.get(this.#groupKey);
     if (group !== undefined) {
       const format = group[0];
-      if (format !== GROUP_FORMAT) {
+      if (!isSupportedFormat(format)) {
         throw new NewerFormatError(
           `the state of group ${this.#gid} has format ${format} and needs a newer version of Flotilla`,
           { format },
         );
       }
+      this.#format = format;
+      this.#storedFormat = format;
       this.#lastStamp = getU53(group, 1);
       this.#storedStamp = this.#lastStamp;
     }
@@ -175,6 +189,11 @@ export class DataGroup {
       if (shard.state === ShardState.serving) findNextDue(this.#store, shard, 0);
     }
     this.#purge.sweep(this.#shards);
+  }
+
+  /** The format whose rules apply follows. Only an upgrade entry raises it, so all replicas switch at one index. */
+  get format(): number {
+    return this.#format;
   }
 
   /** Highest log time applied. */
@@ -197,7 +216,7 @@ export class DataGroup {
     // Raft's own entries are empty.
     if (entry.length === 0) return;
     const format = entry[0];
-    if (format !== ENTRY_FORMAT) {
+    if (!isSupportedFormat(format)) {
       throw new NewerFormatError(
         `entry ${index} of group ${this.#gid} has format ${format} and needs a newer version of Flotilla`,
         { index, format },
@@ -205,7 +224,12 @@ export class DataGroup {
     }
     const head = decoded(() => readEntryHead(entry));
     if (head === undefined) return;
-    switch (head.kind) {
+    const kind = entryBodyOf(head);
+    if (kind === undefined || (format > this.#format && kind !== EntryBody.upgrade)) {
+      refuseAll(head.count, out);
+      return;
+    }
+    switch (kind) {
       case EntryBody.clientBatch:
         this.#applyBatch(entry, head, out);
         break;
@@ -215,9 +239,11 @@ export class DataGroup {
       case EntryBody.move:
         this.#applyMove(index, entry, head, out);
         break;
+      case EntryBody.upgrade:
+        this.#format = Math.max(this.#format, format);
+        break;
       default:
-        // No version proposes it under this format, else replicas of different versions would differ.
-        refuseAll(head.count, out);
+        unreachable(kind);
     }
     if (this.#sessions.isFull) this.#sessions.flush();
   }
@@ -298,11 +324,12 @@ export class DataGroup {
       this.#store.put(shard.key, writer.finish());
       shard.dirty = false;
     }
-    if (this.#storedStamp === this.#lastStamp) return;
+    if (this.#storedStamp === this.#lastStamp && this.#storedFormat === this.#format) return;
     const group = new Uint8Array(GROUP_BYTES);
-    group[0] = GROUP_FORMAT;
+    group[0] = this.#format;
     setU53(group, 1, this.#lastStamp);
     this.#store.put(this.#groupKey, group);
+    this.#storedFormat = this.#format;
     this.#storedStamp = this.#lastStamp;
   }
 

@@ -1,4 +1,4 @@
-import { compareBytes, EMPTY_BYTES, equalBytes } from '@flotilla/base';
+import { compareBytes, EMPTY_BYTES, equalBytes, unreachable } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
 import { type Command, Flag, limits, Op, Status } from '@flotilla/wire';
 import { addDecimals } from './decimal.ts';
@@ -61,6 +61,8 @@ export class Executor {
       case Op.increment:
         this.#increment(shard, command, now);
         return;
+      default:
+        unreachable(command.op);
     }
   }
 

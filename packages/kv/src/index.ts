@@ -1,6 +1,6 @@
+export { NewerFormatError } from '@flotilla/base';
 export type { DataGroupOptions } from './data-group.ts';
-export { DataGroup, moveEntry, timeEntry } from './data-group.ts';
-export { NewerFormatError } from './errors.ts';
+export { DataGroup, moveEntry, timeEntry, upgradeEntry } from './data-group.ts';
 export { GROUP_SHARD } from './keys.ts';
 export type { Gates, Placement } from './prepare.ts';
 export { prepareBatch } from './prepare.ts';

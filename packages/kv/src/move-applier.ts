@@ -99,7 +99,13 @@ function answerNowhere(
       return MoveAnswer.refused;
     case MoveStep.forget:
       return MoveAnswer.done;
-    default:
+    case MoveStep.cancel:
+    case MoveStep.activateEmpty:
+    case MoveStep.beginImport:
+    case MoveStep.importChunk:
+    case MoveStep.importDelta:
+    case MoveStep.activate:
+    case MoveStep.abort:
       return MoveAnswer.stale;
   }
 }

@@ -14,7 +14,7 @@ import {
   openPage,
   type Page,
 } from '@flotilla/wire';
-import { CURSOR_END, compareToCursor } from './cursor.ts';
+import { compareToCursor, cursorEnd } from './cursor.ts';
 import { headEnd, keyUnder } from './keys.ts';
 import type { RecordTable } from './record-table.ts';
 import { forgetStoredRow, storedRowRevision } from './session-row.ts';
@@ -34,11 +34,13 @@ export class MoveTarget {
   readonly #store: StateStore;
   readonly #hasher: Hasher;
   readonly #records: RecordTable;
+  readonly #format: () => number;
 
-  constructor(store: StateStore, hasher: Hasher, records: RecordTable) {
+  constructor(store: StateStore, hasher: Hasher, records: RecordTable, format: () => number) {
     this.#store = store;
     this.#hasher = hasher;
     this.#records = records;
+    this.#format = format;
   }
 
   activateEmpty(shard: Shard, step: ActivateEmpty, index: number): MoveOutcome {
@@ -75,7 +77,7 @@ export class MoveTarget {
       if (item.kind === ItemKind.record) this.#records.add(shard, item);
       else this.#addRow(shard, item);
     }
-    const next = page.isLast ? CURSOR_END : page.next.slice();
+    const next = page.isLast ? cursorEnd(this.#format()) : page.next.slice();
     shard.moveCursor(next, page.isLast);
     if (items[0]?.kind !== ItemKind.record) return;
     this.#store.filled?.(recordKeyAt(shard, page.cursor), recordKeyAt(shard, next), page.items.length);

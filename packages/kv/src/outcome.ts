@@ -1,5 +1,5 @@
 import type { Writer } from '@flotilla/base';
-import { assert, EMPTY_BYTES } from '@flotilla/base';
+import { assert, EMPTY_BYTES, unreachable } from '@flotilla/base';
 import { Status, writeConflict, writeOk, writeStatus } from '@flotilla/wire';
 
 /**
@@ -38,8 +38,13 @@ export function writeOutcome(out: Writer, outcome: Readonly<Outcome>): void {
       out.u53(outcome.version);
       out.raw(outcome.extra);
       return;
-    default:
+    case Status.notANumber:
+    case Status.overflow:
+    case Status.tooLarge:
       writeStatus(out, outcome.status);
+      return;
+    default:
+      unreachable(outcome.status);
   }
 }
 

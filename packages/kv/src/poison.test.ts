@@ -1,4 +1,4 @@
-import { CorruptionError, Prng, Writer, Xxh64 } from '@flotilla/base';
+import { CorruptionError, NewerFormatError, Prng, Writer, Xxh64 } from '@flotilla/base';
 import {
   beginEntry,
   type EntryBody,
@@ -12,7 +12,6 @@ import {
 } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { DataGroup, moveEntry, timeEntry } from './data-group.ts';
-import { NewerFormatError } from './errors.ts';
 import { RottenStore } from './testing/memory-store.ts';
 import { batchOf, bytes, command, PREFIX, Rig, sessionOf } from './testing/rig.ts';
 
@@ -65,7 +64,7 @@ describe('an entry that nobody should have proposed', () => {
   test('in an unknown format stops the replica before anything changes', () => {
     const rig = Rig.serving();
     const before = rig.dump();
-    for (const format of [0, 2, 255]) {
+    for (const format of [0, 3, 255]) {
       const entry = stampedBatch(rig);
       entry[0] = format;
       expect(() => rig.apply(entry)).toThrow(NewerFormatError);

@@ -1,6 +1,5 @@
-import { assert, EMPTY_BYTES, Reader, type Writer } from '@flotilla/base';
+import { assert, EMPTY_BYTES, NewerFormatError, Reader, type Writer } from '@flotilla/base';
 import { CURSOR_BYTES_MAX } from '@flotilla/wire';
-import { NewerFormatError } from './errors.ts';
 import { KeySpace } from './keys.ts';
 import { Shard, ShardState } from './shard.ts';
 

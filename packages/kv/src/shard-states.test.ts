@@ -1,7 +1,6 @@
-import { Writer } from '@flotilla/base';
+import { NewerFormatError, Writer } from '@flotilla/base';
 import { MoveAnswer, MoveStep, Op, ReadKind, type Result, Status, sessionLimits } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
-import { NewerFormatError } from './errors.ts';
 import { GROUP_SHARD, GroupKind, KeySpace } from './keys.ts';
 import { Shard, ShardState } from './shard.ts';
 import { readShard, writeShard } from './shard-record.ts';
@@ -203,7 +202,7 @@ describe('stored formats', () => {
     const keys = new KeySpace(PREFIX);
     for (const key of [keys.head(GROUP_SHARD, 0, GroupKind.group), new Shard(0, keys).key]) {
       const store = new MemoryStore();
-      store.put(key, new Uint8Array([2, 0, 0, 0, 0, 0, 0, 0, 0]));
+      store.put(key, new Uint8Array([3, 0, 0, 0, 0, 0, 0, 0, 0]));
       expect(() => new Rig({ store })).toThrow(NewerFormatError);
       expect(() => new Rig({ store })).toThrow(/needs a newer version/);
     }

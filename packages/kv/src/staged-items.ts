@@ -70,6 +70,8 @@ function readItem(from: Reader, hasher: Hasher): StagedItem | undefined {
       return { kind, name, stored, hashHi, hashLo, revision };
     }
     default:
+      // Unknown bytes are refused; a known kind without a case does not compile.
+      kind satisfies never;
       return undefined;
   }
 }

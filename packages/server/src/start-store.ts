@@ -76,6 +76,7 @@ async function compose(
   const { id: storeId, zone } = config;
   const { incarnation } = directory;
   const clusterId = directory.identity?.clusterId;
+  const storageFormat = directory.identity?.formatVersion ?? entryFormats.min;
   const clock = new NodeClock();
 
   // The port first: its number may be chosen by the system, and the rest needs to know it. Until everything
@@ -110,7 +111,7 @@ async function compose(
     identity: { storeId, incarnation },
     address,
     clusterId: clusterId ?? '',
-    formats: [entryFormats.min, entryFormats.max],
+    formats: [storageFormat, entryFormats.max],
     seeds: config.join,
     addressBook: book.entries,
     onAddressBook: (entries) =>
@@ -159,6 +160,19 @@ async function compose(
           },
           (error: unknown) => onFatal(`the identity could not be stored: ${String(error)}`, 70),
         );
+      },
+      storageFormat: {
+        initial: storageFormat,
+        raise: (format, done) => {
+          identityStored = directory.raiseFormat(format).then(
+            () => {
+              log.log('info', 'storage-format-raised', { format });
+              fabric.requireFormat(format);
+              done();
+            },
+            (error: unknown) => fatal(`the storage format could not be raised: ${String(error)}`, 70),
+          );
+        },
       },
       onFatal: fatal,
     },

@@ -230,10 +230,22 @@ test('an identity file that is cut or changed is refused with a clear error', as
   expect(error.message).toContain(file);
 });
 
+test('a directory keeps format 1 until it is raised, and the format never decreases', async () => {
+  const incarnation = await established();
+  const directory = await open();
+  expect(directory.identity?.formatVersion).toBe(1);
+  await directory.raiseFormat(2);
+  await directory.raiseFormat(1);
+  await directory.close();
+  const reopened = await open();
+  expect(reopened.identity).toEqual({ ...identity, incarnation, formatVersion: 2 });
+  await reopened.close();
+});
+
 test('a newer storage format is refused and not touched', async () => {
   await established();
   await writeIdentity(path, {
-    identity: { ...identity, incarnation: 'aa01', formatVersion: 2 },
+    identity: { ...identity, incarnation: 'aa01', formatVersion: 3 },
     state: 'established',
   });
   const error = await problem(open());

@@ -10,6 +10,7 @@ import {
   decodeIdentity,
   encodeIdentity,
   type IdentityFile,
+  INITIAL_STORAGE_FORMAT,
   randomIncarnation,
   readIdentity,
   STORAGE_FORMAT_VERSION,
@@ -48,6 +49,8 @@ export interface DataDirectory {
   readonly disk: DiskSpace;
   /** Gives a blank directory its identity, once; it is durable when the promise resolves. */
   establish(clusterId: string): Promise<void>;
+  /** Durably raises the storage format of an established directory. Older binaries then refuse to open it. */
+  raiseFormat(format: number): Promise<void>;
   /** Makes durable what was committed, closes all files and gives up the lock. */
   close(): Promise<void>;
 }
@@ -92,7 +95,7 @@ async function markBlank(path: string, storeId: StoreId): Promise<IdentityFile> 
     clusterId: '',
     storeId,
     incarnation: randomIncarnation(),
-    formatVersion: STORAGE_FORMAT_VERSION,
+    formatVersion: INITIAL_STORAGE_FORMAT,
   };
   const file: IdentityFile = { identity, state: 'blank' };
   await writeIdentity(path, file);
@@ -150,7 +153,7 @@ class OpenDirectory implements DataDirectory {
     assert(this.identity === undefined && !this.#establishing, 'a data directory gets one identity, once');
     const { storeId } = this.#expectations;
     const { incarnation } = this;
-    const identity = { clusterId, storeId, incarnation, formatVersion: STORAGE_FORMAT_VERSION };
+    const identity = { clusterId, storeId, incarnation, formatVersion: INITIAL_STORAGE_FORMAT };
     compare(this.path, identity, this.#expectations);
     this.#establishing = true;
     await writeIdentity(this.path, { identity, state: 'establishing' });
@@ -168,6 +171,15 @@ class OpenDirectory implements DataDirectory {
       await syncFolder(environment.path);
     }
     await writeIdentity(this.path, established);
+    this.identity = identity;
+  }
+
+  async raiseFormat(format: number): Promise<void> {
+    assert(this.identity !== undefined, 'a blank data directory has no format to raise');
+    assert(format <= STORAGE_FORMAT_VERSION, () => `storage format ${format} is not supported`);
+    if (format <= this.identity.formatVersion) return;
+    const identity = { ...this.identity, formatVersion: format };
+    await writeIdentity(this.path, { identity, state: 'established' });
     this.identity = identity;
   }
 

@@ -5,8 +5,10 @@ import { isStoreId, type StoreId, Xxh64 } from '@flotilla/base';
 import { DataDirectoryError } from './errors.ts';
 import { syncFolder } from './sync-folder.ts';
 
-/** Raised when a store could not read what an older one wrote. */
-export const STORAGE_FORMAT_VERSION = 1;
+/** The newest storage format that this version opens. */
+export const STORAGE_FORMAT_VERSION = 2;
+/** A new directory may join a cluster that can still be rolled back, so it starts with the oldest format. */
+export const INITIAL_STORAGE_FORMAT = 1;
 
 export interface StoreIdentity {
   readonly clusterId: string;

@@ -5,7 +5,7 @@ import { ConfigHolder } from './config-holder.ts';
 
 function configOf(number: number): ClusterConfig {
   const controller = foundedGroup(0, 1, []);
-  const rest = { shards: [], groups: [], stores: [], policy: defaultPolicy };
+  const rest = { shards: [], groups: [], stores: [], policy: defaultPolicy, format: 1 };
   return { number, cause: 'test', author: 'test', atMs: 0, controller, ...rest };
 }
 

@@ -1,5 +1,6 @@
 import type { StoreId } from '@flotilla/base';
 import type { Host, HostFigures } from '@flotilla/host';
+import { isWaitingForUpgrade } from '@flotilla/host';
 import type { GroupRate, LoadMeter } from './admin/load-meter.ts';
 import type { MoveWatch } from './admin/move-watch.ts';
 import type { Health } from './health.ts';
@@ -59,12 +60,13 @@ export function makeFigures(parts: FigureParts): StoreFigures {
   const { host, health, loads, watch, moves, service, configNumber, clockAheadMs } = parts;
   const lagOf = new Map<StoreId, number>();
   let [leaders, leaderless, quiesced, stuck, applyLag] = [0, 0, 0, 0, 0];
-  let quarantined = [...host.unopened()].length;
-  let replicas = quarantined;
+  const unopened = [...host.unopened()];
+  let quarantined = unopened.filter(({ why }) => !isWaitingForUpgrade(why)).length;
+  let replicas = unopened.length;
   for (const replica of host.replicas()) {
     replicas++;
     if (replica.broken !== undefined) {
-      quarantined++;
+      if (!isWaitingForUpgrade(replica.broken)) quarantined++;
       continue;
     }
     const { raft, applied, isLeader } = replica;

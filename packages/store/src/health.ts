@@ -1,5 +1,6 @@
 import type { StoreId } from '@flotilla/base';
 import type { Host, Replica, ReplicaWatch } from '@flotilla/host';
+import { isWaitingForUpgrade } from '@flotilla/host';
 
 const PERIOD_MS = 500;
 /** Work that waits for so long without any of it getting done is stuck. */
@@ -72,7 +73,7 @@ export class Health {
   /** Why this replica is not in order; undefined if it is. */
   problemOf(replica: Replica): string | undefined {
     const { raft, applied, name } = replica;
-    if (replica.broken !== undefined) return `group ${name} is quarantined: ${replica.broken}`;
+    if (replica.broken !== undefined) return stoppedText(name, replica.broken);
     if (raft.leaderId === 0) return `group ${name} has no leader`;
     const stuck = this.stuckWords(replica);
     if (stuck !== '') return `group ${name} has been ${stuck}`;
@@ -98,6 +99,13 @@ export class Health {
       reasons.push(`the disk has not answered a commit of the log for ${seconds(logPendingMs)}`);
     return reasons;
   }
+}
+
+/** Describes a replica that has stopped for this reason. */
+export function stoppedText(group: string, reason: string): string {
+  return isWaitingForUpgrade(reason)
+    ? `group ${group} is ${reason}`
+    : `group ${group} is quarantined: ${reason}`;
 }
 
 function seconds(ms: number): string {

@@ -3,6 +3,7 @@ import type { HostOptions, HostPorts, HostTuning } from '@flotilla/host';
 import type { ColdCodec } from '@flotilla/ports';
 import type { ConditionSource } from './admin/conditions.ts';
 import type { MoveTuning } from './moves/move-tuning.ts';
+import type { StorageFormat } from './upgrade/store-format.ts';
 
 /** The world as a store sees it. */
 export interface StorePorts extends HostPorts {
@@ -32,6 +33,10 @@ export interface StoreOptions {
   readonly moveTuning?: Partial<MoveTuning>;
   /** A blank store founded or joined a cluster: make that durable, then call `done`. */
   readonly onClusterId: (clusterId: string, done: () => void) => void;
+  /** Without it, nothing keeps an older binary from opening the data after an upgrade. */
+  readonly storageFormat?: StorageFormat;
+  /** The newest format that the store agrees to. Simulations lower it to model an older binary. */
+  readonly formatMax?: number;
   /** The process must end now, with this exit code. */
   readonly onFatal: (reason: string, exitCode: number) => void;
   /** Problems detected outside the store node, such as by the server process, for `status` and `doctor`. */

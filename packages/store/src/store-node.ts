@@ -1,7 +1,7 @@
 import { EMPTY_BYTES, type GroupName, groupNameText, type StoreId, UsageError, Writer } from '@flotilla/base';
 import { ControllerGroup } from '@flotilla/controller';
 import { type GroupMachine, Host, hostTuning, type Replica, type ReplicaWatch } from '@flotilla/host';
-import { DataGroup, NewerFormatError } from '@flotilla/kv';
+import { DataGroup } from '@flotilla/kv';
 import type { Socket, SocketHandler, TimerId } from '@flotilla/ports';
 import {
   type AdminReply,
@@ -23,8 +23,8 @@ import { MoveWatch } from './admin/move-watch.ts';
 import { Pace } from './admin/pace.ts';
 import { AdminRouter } from './admin/router.ts';
 import { makeVitals, type Vitals } from './admin/vitals.ts';
+import { FirstConfig } from './bootstrap/first-config.ts';
 import { ConfigHolder } from './config-holder.ts';
-import { ControllerProposal } from './controller-proposal.ts';
 import { AutoRebalance } from './drivers/auto-rebalance.ts';
 import { Founder } from './drivers/founder.ts';
 import { LeaderSpread } from './drivers/leader-spread.ts';
@@ -36,12 +36,14 @@ import { UnfitLeaders } from './drivers/unfit-leaders.ts';
 import { UpkeepDriver } from './drivers/upkeep.ts';
 import { makeFigures, type StoreFigures } from './figures.ts';
 import { Forwarding } from './forwarding.ts';
-import { Health } from './health.ts';
+import { Health, stoppedText } from './health.ts';
 import { moveTuning } from './moves/move-tuning.ts';
 import { Moves } from './moves/moves.ts';
 import type { StoreOptions, StorePorts } from './ports.ts';
 import { RpcService } from './rpc/service.ts';
 import { Stamps } from './stamps.ts';
+import { StoreFormat } from './upgrade/store-format.ts';
+import { UpgradeDriver } from './upgrade/upgrade-driver.ts';
 
 const DRIVER_MS = 50;
 
@@ -81,7 +83,6 @@ export class StoreNode {
   #isDrained = false;
   /** Who waits for the drain to end. */
   readonly #drained: (() => void)[] = [];
-  #foundProposed = false;
   /** The newest log time that a group here has had. */
   #newestTime = 0;
 
@@ -108,7 +109,6 @@ export class StoreNode {
       onFrame: (storeId, _lane, kind, body) => this.#onFrame(storeId, kind, body),
       onPeer: (storeId, isUp) => this.#onPeer(storeId, isUp),
       ...(options.onApplied === undefined ? {} : { onApplied: options.onApplied }),
-      isReplicaFault: (cause) => cause instanceof NewerFormatError,
     });
     const { host } = this;
     this.#timeWatch = host.watch();
@@ -148,7 +148,8 @@ export class StoreNode {
         };
         // Each of these may ask all stores: a client that asks without end must not have that.
         if (connection.inFlight > limits.inFlightRequests) this.#router.overloaded(reply);
-        else if (this.#router.fromClient(cold, connection.remoteAddress, reply)) connection.vouch();
+        else if (this.#router.fromClient(cold, connection.remoteAddress, connection.protocol, reply))
+          connection.vouch();
       },
     });
     this.#forwarding = new Forwarding(
@@ -167,8 +168,11 @@ export class StoreNode {
     this.#syncPace = new Pace(() => host.figures().logSyncMs, now);
     this.#writePace = new Pace(() => host.figures().commitMs, now);
     this.#readPace = new Pace(() => this.#service.figures.readMs, now);
+    const format = new StoreFormat(options.storageFormat, options.formatMax);
     this.#router = new AdminRouter({
       storeId: options.storeId,
+      incarnation: options.incarnation,
+      format,
       host,
       links: ports.links,
       timers: ports.timers,
@@ -216,10 +220,27 @@ export class StoreNode {
       log: ports.log,
       now,
     });
+    const upgrades = new UpgradeDriver({ host, format, config });
+    this.#conditionSources.push(() => upgrades.conditions());
     this.#drivers = [
+      new FirstConfig({
+        ports,
+        store: options,
+        host,
+        formatMax: format.max,
+        clusterId: () => this.#clusterId,
+        stampFor,
+      }),
+      upgrades,
       this.#founder,
       this.#subscriber,
-      new Registrar({ self: { storeId, incarnation, address, addressVersion, zone }, config, now, command }),
+      new Registrar({
+        self: { storeId, incarnation, address, addressVersion, zone },
+        format,
+        config,
+        now,
+        command,
+      }),
       this.#moves,
       // Leaders go before members change: nobody takes over who has not applied the newest change.
       this.#unfitLeaders,
@@ -318,7 +339,7 @@ export class StoreNode {
     else if (!this.#isRegistered()) reasons.push('the controller does not know this store yet');
     if (this.#draining) reasons.push('this store is draining');
     for (const { group, why } of this.host.unopened()) {
-      reasons.push(`group ${groupNameText(group)} is quarantined: ${why}`);
+      reasons.push(stoppedText(groupNameText(group), why));
     }
     const { controller, groups, stores } = this.#holder.config;
     const isDraining = stores.some((store) => store.storeId === this.#options.storeId && store.draining);
@@ -490,7 +511,6 @@ export class StoreNode {
   #tick(): void {
     this.#observeTime();
     if (this.#isAstray()) this.#wantPeers();
-    this.#proposeFounding();
     for (const driver of this.#drivers) driver.tick();
   }
 
@@ -510,45 +530,6 @@ export class StoreNode {
       if (machine instanceof DataGroup) this.#newestTime = Math.max(this.#newestTime, machine.newestTime);
     }
     this.#stamps.hear(this.#newestTime);
-  }
-
-  /** The first entry of a cluster, by whoever leads the controller group first. */
-  #proposeFounding(): void {
-    const replica = this.host.replica(0);
-    if (replica === undefined || !replica.isServing || this.#foundProposed) return;
-    if (!(replica.machine instanceof ControllerGroup) || replica.machine.config.number > 0) return;
-    const stores = replica.members.map((member) => ({
-      storeId: member.storeId,
-      incarnation: member.storeIncarnation,
-      address: this.#addressOf(member.storeId),
-      addressVersion: member.storeId === this.#options.storeId ? this.#options.addressVersion : 0,
-      zone: member.storeId === this.#options.storeId ? this.#options.zone : '',
-    }));
-    this.#foundProposed = true;
-    this.host.propose(
-      replica,
-      new ControllerProposal({
-        codec: this.#ports.codec,
-        command: {
-          kind: 'found',
-          clusterId: this.#clusterId,
-          shardCount: this.#options.shardCount,
-          replicas: replica.members,
-          stores,
-        },
-        requestId: '',
-        author: `store ${this.#options.storeId}`,
-        stamp: () => this.#service.stampFor(replica),
-        done: () => {
-          this.#foundProposed = false;
-        },
-      }),
-    );
-  }
-
-  #addressOf(storeId: StoreId): string {
-    if (storeId === this.#options.storeId) return this.#options.address;
-    return this.#ports.links.addressOf(storeId) ?? '';
   }
 }
 

@@ -16,6 +16,8 @@ export interface Shape {
   readonly moveTuning: Partial<MoveTuning>;
   /** Between two checkpoints of the memory tables; without it each state commit goes to the disk. */
   readonly checkpointMs?: number | undefined;
+  /** If set, the cluster starts at format 1, and an operator tries to finalize from this time under load on. */
+  readonly finalizeAtMs?: number | undefined;
   /** Mean pause of a caller between an answer and the next call. */
   readonly thinkMs: number;
   /** Calls that each caller begins in one turn, client by client, and again from the first. */
@@ -92,6 +94,7 @@ export function shapeOf(options: SimulationOptions): Shape {
     pieceBytes: pick(PIECES_BYTES),
     moveTuning: pick(MOVE_TUNINGS),
     checkpointMs: checkpointMs === 'off' ? undefined : checkpointMs,
+    finalizeAtMs: drawFinalizeAtMs(options),
     thinkMs: thinkMs ?? pick(LOADS_THINK_MS),
     bursts,
     operatorPauseMs: pick(OPERATOR_PAUSES_MS),
@@ -106,6 +109,12 @@ export function shapeOf(options: SimulationOptions): Shape {
 export function keysOfSingles({ registers, lists, counters, bursts }: Shape): KeySpace {
   const few = (count: number): number => Math.ceil(count / meanOf(bursts));
   return keySpace(few(registers), few(lists), few(counters));
+}
+
+/** Every third seed upgrades. An upgrade restarts stores, so runs with a chosen set of faults have none. */
+function drawFinalizeAtMs({ seed, seconds, faults, sabotage }: SimulationOptions): number | undefined {
+  if (seed % 3 !== 2 || faults !== undefined || sabotage !== undefined) return undefined;
+  return Math.floor(new Prng(seed).fork('upgrade').unit() ** 2 * seconds * 500);
 }
 
 function meanOf(numbers: readonly number[]): number {

@@ -32,6 +32,7 @@ export class EntryWatch {
   applied(store: SimStore, replica: Replica, entry: Entry): void {
     const data = entry.kind === EntryKind.normal ? entry.data : NOTHING;
     const { machine, group } = replica;
+    this.#checkFormat(store, replica, data);
     if (entry.kind !== EntryKind.normal) this.onStep(store, 'members', replica.isLeader);
     if (machine instanceof DataGroup) {
       const isFirst = this.#world.moves.applied(group, entry.index, data, stateOf(machine));
@@ -45,6 +46,18 @@ export class EntryWatch {
     this.#furthest.set(name, entry.index);
     if (machine instanceof ControllerGroup) this.#world.configs.decided(machine.config);
     this.#checkLeases(store, replica, entry.index);
+  }
+
+  /** No store applies an entry that its binary lacks, and no data group is ahead of the cluster format. */
+  #checkFormat(store: SimStore, { machine, name }: Replica, data: Uint8Array): void {
+    const format = data[0] ?? 0;
+    const clusterFormat = machine instanceof DataGroup ? this.#world.configs.newest?.format : undefined;
+    const allowed = Math.min(store.formatMax, clusterFormat ?? store.formatMax);
+    if (format <= allowed) return;
+    throw new CheckFailure(
+      'formats',
+      `group ${name}: ${store.id} applied an entry of format ${format}, above ${allowed}`,
+    );
   }
 
   /** A lease lets its holder answer reads without asking anybody: it must know all that anybody has applied. */

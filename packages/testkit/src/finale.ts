@@ -1,11 +1,13 @@
 import { assert, utf8Encode } from '@flotilla/base';
 import { prefixRange, ScanCursor } from '@flotilla/client/core';
 import type { Replica } from '@flotilla/host';
+import { DataGroup } from '@flotilla/kv';
 import { describeConfState } from '@flotilla/raft';
 import {
   type AdminMethod,
   type AdminParams,
   type ClusterConfig,
+  entryFormats,
   ReadLevel,
   type ReplicaPlace,
   shardOf,
@@ -122,6 +124,26 @@ export class Finale {
       if (paused)
         this.#cluster.ask(this.#client, 'resume', { moveId, shard }, Math.min(RESUME_MS, this.#leftMs));
     }
+  }
+
+  /** Finalization succeeds, and every store and replica reaches the newest format. */
+  endUpgrade(): void {
+    this.#begin();
+    if (this.#config.format < entryFormats.max) this.#ask('finalizeUpgrade', {});
+    const behind = (): string[] =>
+      this.#cluster.stores.flatMap(({ id, node, storageFormat }) => {
+        if (storageFormat < entryFormats.max) return [id];
+        return [...(node?.host.replicas() ?? [])]
+          .filter(
+            ({ machine, broken }) =>
+              broken === undefined && machine instanceof DataGroup && machine.format < entryFormats.max,
+          )
+          .map(({ name }) => `group ${name} on ${id}`);
+      });
+    this.#within(
+      () => behind().length === 0,
+      () => `${behind().join(', ')} did not switch to format ${entryFormats.max}`,
+    );
   }
 
   /** Every group is back at its number of replicas, on stores that stay, and none is on its way. */

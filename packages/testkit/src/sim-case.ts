@@ -51,6 +51,7 @@ const shapeRow: ShapeRow = {
   },
   checkpointMs: (value, place) =>
     value === undefined ? undefined : wholeOf(value, place, 0, CHECKPOINT_MS_MAX),
+  finalizeAtMs: (value, place) => (value === undefined ? undefined : wholeOf(value, place, 0)),
   thinkMs: pause,
   bursts: (value, place) => {
     const bursts = listOf(value, place);

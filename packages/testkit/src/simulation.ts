@@ -1,4 +1,5 @@
 import { type Prng, sameGroup } from '@flotilla/base';
+import { entryFormats } from '@flotilla/wire';
 import { checkAppends, checkCounter } from './checkers/exactly-once.ts';
 import { asFailure, CheckFailure } from './checkers/failure.ts';
 import type { Operation } from './checkers/history.ts';
@@ -18,7 +19,7 @@ import { type KeySpace, keySpace } from './workload/keys.ts';
 import { type Decision, Operator } from './workload/operator.ts';
 import { Recorder } from './workload/recorder.ts';
 import { StepEcho } from './workload/step-echo.ts';
-import { cancelSome, caretaker, moveShard, replacer, shuffler } from './workload/wishes.ts';
+import { cancelSome, caretaker, finalizer, moveShard, replacer, shuffler } from './workload/wishes.ts';
 import { Worker, type WorkerSabotage } from './workload/worker.ts';
 import { EventKind, timeWords } from './world/event-log.ts';
 import { actionWords } from './world/fault-words.ts';
@@ -110,6 +111,8 @@ const MOVING_GROUPS_MAX = 7;
 const EXTRA_GROUPS = 2;
 /** Whoever takes first assignments back does so at once: they take no longer than an election. */
 const DOUBTS_MS = 40;
+/** Pause between the restarts of a rolling upgrade, and between attempts to finalize it. */
+const UPGRADE_STEP_MS = 200;
 
 /**
  * One seed, from the founding of a cluster over load and faults to the last check: see `failure` of the result.
@@ -183,6 +186,10 @@ class Simulation {
 
   run(): void {
     const { world } = this.#cluster;
+    const { finalizeAtMs } = this.#schedule.shape;
+    if (finalizeAtMs !== undefined) {
+      for (const store of this.#cluster.stores) store.formatMax = entryFormats.min;
+    }
     if (this.#schedule.founding.length > 0) this.#troubleFounding();
     this.#cluster.found();
     if (this.#options.movesMs !== undefined) {
@@ -191,6 +198,7 @@ class Simulation {
     }
     world.events.tell('the cluster is ready');
     this.#startLoad();
+    if (finalizeAtMs !== undefined) this.#startUpgrade(finalizeAtMs);
     this.#startOperators();
     world.time.advance(500);
     this.#plan(this.#schedule.faults);
@@ -207,6 +215,7 @@ class Simulation {
       finale.answer([]);
     }
     finale.endReplacements();
+    finale.endUpgrade();
     if (isMoving) finale.balance();
     finale.converge();
     finale.checkLeftovers();
@@ -291,6 +300,21 @@ class Simulation {
     if (isWrong || rare['stamp-of-before'] !== undefined) return undefined;
     const { time } = this.#cluster.world;
     return () => WALL_SPREAD_MS + CLOCK_RATE_SPREAD * time.monoMs();
+  }
+
+  /** Restarts the stores with the newest binary under load. Finalization then races with faults and moves. */
+  #startUpgrade(finalizeAtMs: number): void {
+    const { world, stores } = this.#cluster;
+    for (const store of stores) {
+      world.time.advance(UPGRADE_STEP_MS);
+      world.events.tell(`${store.id} is upgraded`);
+      store.formatMax = entryFormats.max;
+      if (store.crash()) store.start();
+    }
+    const fromMs = world.time.monoMs() + finalizeAtMs;
+    this.#startOperator('upgrader', UPGRADE_STEP_MS, (situation) =>
+      world.time.monoMs() < fromMs ? undefined : finalizer(situation),
+    );
   }
 
   #startOperators(): void {

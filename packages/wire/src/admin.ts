@@ -1,5 +1,4 @@
 import { GID_MAX, Reader, type Retry, type StoreId, type Writer } from '@flotilla/base';
-
 import type { ColdValue } from '@flotilla/ports';
 import {
   bytes,
@@ -18,6 +17,7 @@ import type { ClusterPolicy } from './config.ts';
 import { limits } from './limits.ts';
 import { readStatusPage, type StatusPage } from './status.ts';
 import { readTransitionsPage, type TransitionsPage, type TransitionsParams } from './transitions.ts';
+import { readUpgradeStatus, type UpgradeStatus } from './upgrade/upgrade-status.ts';
 
 /**
  * Admin requests of clients. Any store takes them and forwards to the leader of the controller group.
@@ -171,6 +171,9 @@ export interface AdminParams {
   readonly configs: { readonly from: number; readonly limit: number };
   readonly status: { readonly after: string };
   readonly transitions: TransitionsParams;
+  readonly upgradeStatus: Record<never, never>;
+  /** Idempotent, so it needs no request id. */
+  readonly finalizeUpgrade: Record<never, never>;
 }
 
 export interface AdminResults {
@@ -193,6 +196,8 @@ export interface AdminResults {
   readonly configs: { readonly configs: readonly ConfigSummary[]; readonly more: boolean };
   readonly status: StatusPage;
   readonly transitions: TransitionsPage;
+  readonly upgradeStatus: UpgradeStatus;
+  readonly finalizeUpgrade: ChangeResult;
 }
 
 export type AdminMethod = keyof AdminParams;
@@ -331,14 +336,24 @@ export function parseAdminRequest(value: ColdValue): AdminRequest {
     }
     case 'status':
       return { method: 'status', params: { after: text(params.after, 'params.after') } };
+    case 'upgradeStatus':
+    case 'finalizeUpgrade':
+      return { method: request.method, params: {} };
     case 'transitions':
       return {
         method: 'transitions',
         params: { store: storeId(params.store, 'params.store'), after: text(params.after, 'params.after') },
       };
     default:
-      throw wrong('method', 'known here: the client may be newer than this store');
+      throw wrong('method', UNKNOWN_METHOD);
   }
+}
+
+/** Released stores have no code of their own for an unknown method, so this text is part of the protocol. */
+const UNKNOWN_METHOD = 'known here: the client may be newer than this store';
+
+export function isUnknownMethod({ code, message }: AdminFailure): boolean {
+  return code === 'bad-request' && message.endsWith(UNKNOWN_METHOD);
 }
 
 /** Client side: the outer part of an answer. */
@@ -464,6 +479,8 @@ const results: { readonly [M in AdminMethod]: (value: ColdValue) => AdminResults
   },
   status: readStatusPage,
   transitions: readTransitionsPage,
+  upgradeStatus: readUpgradeStatus,
+  finalizeUpgrade: changeResult,
 };
 
 /** Client side: the result of a successful answer. */

@@ -1,4 +1,5 @@
 import { DecodeError, EMPTY_BYTES, type Reader, type Writer } from '@flotilla/base';
+import { ENTRY_FORMAT } from './entry.ts';
 import { limits } from './limits.ts';
 
 /**
@@ -19,6 +20,25 @@ export const Op = {
   deleteRange: 5,
 } as const;
 export type Op = (typeof Op)[keyof typeof Op];
+
+export interface OperationSpec {
+  /** The entry format that introduced it. Entries of an older format refuse it, as older binaries do. */
+  readonly since: number;
+  /** Whether `key` and `value` are the bounds of a key range. */
+  readonly isRange: boolean;
+  readonly valueBytesMax: number;
+  /** Whether it is refused while a disk is nearly full. */
+  readonly needsSpace: boolean;
+}
+
+/** The opcode table. A new member of {@link Op} does not compile without a row here and a case in the executor. */
+export const operations: { readonly [O in Op]: OperationSpec } = {
+  [Op.put]: { since: 1, isRange: false, valueBytesMax: limits.valueBytes, needsSpace: true },
+  [Op.delete]: { since: 1, isRange: false, valueBytesMax: limits.valueBytes, needsSpace: false },
+  [Op.append]: { since: 1, isRange: false, valueBytesMax: limits.valueBytes, needsSpace: true },
+  [Op.increment]: { since: 1, isRange: false, valueBytesMax: 20, needsSpace: true },
+  [Op.deleteRange]: { since: 1, isRange: true, valueBytesMax: limits.keyBytes + 1, needsSpace: false },
+};
 
 export const Flag = {
   ifAbsent: 1,
@@ -99,15 +119,15 @@ export function readCommand(from: Reader, command: Command): void {
   command.value = from.bytes32(limits.batchBytes);
 }
 
-/** Why a command that could be walked must not be executed; undefined if it may. */
-export function commandFault(command: Command): string | undefined {
-  if (command.op < Op.put || command.op > Op.deleteRange) return `unknown operation ${command.op}`;
+/** Why a command that could be walked must not be executed in an entry of that format; undefined if it may. */
+export function commandFault(command: Command, format: number = ENTRY_FORMAT): string | undefined {
+  const operation: OperationSpec | undefined = operations[command.op];
+  if (operation === undefined || operation.since > format) return `unknown operation ${command.op}`;
   if ((command.flags & ~ALL_FLAGS) !== 0) return `unknown flags ${command.flags}`;
-  const isRange = command.op === Op.deleteRange;
+  const { isRange, valueBytesMax: valueMax } = operation;
   if (!isRange && command.key.length === 0) return 'an empty key';
   if (command.key.length > limits.keyBytes)
     return `a key of ${command.key.length} bytes (limit ${limits.keyBytes})`;
-  const valueMax = isRange ? limits.keyBytes + 1 : command.op === Op.increment ? 20 : limits.valueBytes;
   if (command.value.length > valueMax) return `a value of ${command.value.length} bytes (limit ${valueMax})`;
   if (command.expected.length > limits.valueBytes) {
     return `an expected value of ${command.expected.length} bytes (limit ${limits.valueBytes})`;

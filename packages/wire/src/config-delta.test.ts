@@ -31,6 +31,7 @@ const empty: ClusterConfig = {
   controller: foundedGroup(0, 0, []),
   stores: [],
   policy: defaultPolicy,
+  format: 1,
 };
 
 const blank: ShardRecord = { owner: 0, epoch: 0, intent: undefined, pinned: false };

@@ -28,6 +28,7 @@ import {
   writeStore,
 } from './config.ts';
 import { limits } from './limits.ts';
+import { readConfigHeader, writeConfigHeader } from './upgrade/config-header.ts';
 
 /**
  * What turns one config into a later one. Stores push deltas to each other and to clients, so that a change
@@ -55,6 +56,8 @@ export interface ConfigDelta {
   readonly storesGone: readonly StoreId[];
   /** Undefined if it is as it was. */
   readonly policy: ClusterPolicy | undefined;
+  /** Cluster format of the resulting config. */
+  readonly format: number;
 }
 
 export interface ShardPatch extends ShardRecord {
@@ -170,6 +173,7 @@ export function diffConfig(from: ClusterConfig, to: ClusterConfig): ConfigDelta 
     stores: stores.put,
     storesGone: stores.gone,
     policy: samePolicy(from.policy, to.policy) ? undefined : to.policy,
+    format: to.format,
   };
 }
 
@@ -206,6 +210,7 @@ export function applyConfigDelta(config: ClusterConfig, delta: ConfigDelta): Clu
     controller: delta.controller ?? config.controller,
     stores: patchList(config.stores, delta.stores, delta.storesGone, storeIdOf),
     policy: delta.policy ?? config.policy,
+    format: delta.format,
   };
 }
 
@@ -225,8 +230,6 @@ function patchShards(before: readonly ShardRecord[], delta: ConfigDelta): readon
   }
   return shards;
 }
-
-const DELTA_FORMAT = 3;
 
 function writeShardPatch(out: Writer, patch: ShardPatch): void {
   out.u16(patch.shard);
@@ -258,7 +261,7 @@ function readList<T>(from: Reader, max: number, bytesMin: number, read: (from: R
 }
 
 export function writeConfigDelta(out: Writer, delta: ConfigDelta): void {
-  out.u8(DELTA_FORMAT);
+  writeConfigHeader(out, delta.format);
   out.u53(delta.from);
   out.u53(delta.number);
   out.text(delta.cause);
@@ -279,10 +282,7 @@ export function writeConfigDelta(out: Writer, delta: ConfigDelta): void {
 /** Throws `DecodeError` for anything malformed. */
 export function readConfigDelta(bytes: Uint8Array): ConfigDelta {
   const from = new Reader(bytes);
-  const format = from.u8();
-  if (format !== DELTA_FORMAT) {
-    throw new DecodeError(`config delta format ${format} is not known here`, { format });
-  }
+  const format = readConfigHeader(from, 'config delta');
   const base = from.u53();
   const number = from.u53();
   if (number <= base) throw new DecodeError(`a delta from config ${base} back to ${number}`);
@@ -305,6 +305,7 @@ export function readConfigDelta(bytes: Uint8Array): ConfigDelta {
     stores: readList(from, limits.storesMax, STORE_BYTES_MIN, readStore),
     storesGone: readList(from, limits.storesMax, 2, (from) => utf8Decode(from.bytes16(64))),
     policy: from.bool() ? readPolicy(from) : undefined,
+    format,
   };
   from.expectEnd();
   return delta;

@@ -8,6 +8,7 @@ import {
   type Writer,
 } from '@flotilla/base';
 import { limits } from './limits.ts';
+import { readConfigHeader, writeConfigHeader } from './upgrade/config-header.ts';
 
 /**
  * The versioned map of the cluster. Every change makes a new number; clients and stores keep the newest they
@@ -127,9 +128,10 @@ export interface ClusterConfig {
   /** Ascending store id. */
   readonly stores: readonly StoreRecord[];
   readonly policy: ClusterPolicy;
+  /** The newest format that stores may write. Only bootstrap and `upgrade finalize` set it; it never decreases. */
+  readonly format: number;
 }
 
-const CONFIG_FORMAT = 3;
 /** The shortest record of a group, and of a store. */
 export const GROUP_BYTES_MIN = 24;
 export const STORE_BYTES_MIN = 17;
@@ -263,7 +265,7 @@ export function readStore(from: Reader): StoreRecord {
 }
 
 export function writeConfig(out: Writer, config: ClusterConfig): void {
-  out.u8(CONFIG_FORMAT);
+  writeConfigHeader(out, config.format);
   out.u53(config.number);
   out.text(config.cause);
   out.text(config.author);
@@ -292,9 +294,7 @@ export function writeConfig(out: Writer, config: ClusterConfig): void {
 
 export function readConfig(bytes: Uint8Array): ClusterConfig {
   const from = new Reader(bytes);
-  const format = from.u8();
-  if (format !== CONFIG_FORMAT)
-    throw new DecodeError(`config format ${format} is not known here`, { format });
+  const format = readConfigHeader(from, 'config');
   const number = from.u53();
   const cause = from.text(1024);
   const author = from.text(1024);
@@ -330,5 +330,5 @@ export function readConfig(bytes: Uint8Array): ClusterConfig {
   }
   const policy = readPolicy(from);
   from.expectEnd();
-  return { number, cause, author, atMs, shards, groups, controller, stores, policy };
+  return { number, cause, author, atMs, shards, groups, controller, stores, policy, format };
 }

@@ -1,6 +1,7 @@
 import { DecodeError, Reader } from '@flotilla/base';
-import { blankCommand, checkCommandCount, Op, readCommand } from './commands.ts';
-import { ENTRY_FORMAT, EntryBody, readBatchHead, readEntryHead } from './entry.ts';
+import { blankCommand, checkCommandCount, Op, operations, readCommand } from './commands.ts';
+import { EntryBody, entryBodyOf, readBatchHead, readEntryHead } from './entry.ts';
+import { isSupportedFormat } from './limits.ts';
 import { MoveStep, readMoveEntry } from './move-entries.ts';
 import { readTimeBody } from './time-entries.ts';
 
@@ -19,7 +20,7 @@ export type EntryPartName = keyof typeof Op | keyof typeof MoveStep | 'expire';
  * last changes must not be, since nobody serves their shard by then.
  */
 const takesRoom: ReadonlySet<EntryPartName> = new Set<EntryPartName>([
-  ...(Object.keys(Op) as (keyof typeof Op)[]).filter((name) => name !== 'delete' && name !== 'deleteRange'),
+  ...(Object.keys(Op) as (keyof typeof Op)[]).filter((name) => operations[Op[name]].needsSpace),
   'importChunk',
 ]);
 
@@ -29,13 +30,14 @@ function nameOf<Name extends string>(codes: Readonly<Record<Name, number>>, code
   return found;
 }
 
-/** None for an entry that a leader begins its term with. Throws `DecodeError` for what no group would execute whole. */
+/** None for an entry that concerns no shard. Throws `DecodeError` for what no group would execute whole. */
 export function entryParts(entry: Uint8Array): readonly EntryPart[] {
   if (entry.length === 0) return [];
-  const { format, kind, count, bodyAt } = readEntryHead(entry);
-  if (format !== ENTRY_FORMAT) throw new DecodeError(`entry format ${format} is not known`, { format });
+  const head = readEntryHead(entry);
+  const { format, kind, count, bodyAt } = head;
+  if (!isSupportedFormat(format)) throw new DecodeError(`entry format ${format} is not known`, { format });
   const from = new Reader(entry, bodyAt);
-  switch (kind) {
+  switch (entryBodyOf(head)) {
     case EntryBody.clientBatch: {
       readBatchHead(from);
       checkCommandCount(count, from);
@@ -51,7 +53,9 @@ export function entryParts(entry: Uint8Array): readonly EntryPart[] {
       const { step, shard } = readMoveEntry(from);
       return [{ name: nameOf(MoveStep, step), shard, key: undefined }];
     }
-    default:
+    case EntryBody.upgrade:
+      return [];
+    case undefined:
       throw new DecodeError(`entry body ${kind} is not known`, { kind });
   }
 }

@@ -11,6 +11,7 @@ import { limits } from './limits.ts';
  * Body of a client batch: session 16 bytes · floor u53 · commands (see `commands.ts`).
  */
 
+/** The format of entries that use no newer feature. Every group accepts it. */
 export const ENTRY_FORMAT = 1;
 export const ENTRY_HEAD_BYTES = 12;
 export const SESSION_BYTES = 16;
@@ -22,8 +23,24 @@ export const EntryBody = {
   time: 2,
   /** One step of a move, or the first activation of a shard. */
   move: 3,
+  /** Switches the group to the format of this entry. It has no body. Since format 2. */
+  upgrade: 4,
 } as const;
 export type EntryBody = (typeof EntryBody)[keyof typeof EntryBody];
+
+/** The format that introduced each kind. In an entry of an older format the kind is unknown, permanently. */
+const kindFormats: { readonly [K in EntryBody]: number } = {
+  [EntryBody.clientBatch]: 1,
+  [EntryBody.time]: 1,
+  [EntryBody.move]: 1,
+  [EntryBody.upgrade]: 2,
+};
+
+/** Undefined if the entry's format has no such kind. */
+export function entryBodyOf({ kind, format }: EntryHead): EntryBody | undefined {
+  const since: number | undefined = kindFormats[kind as EntryBody];
+  return since !== undefined && since <= format ? (kind as EntryBody) : undefined;
+}
 
 export interface EntryHead {
   readonly format: number;
@@ -42,9 +59,14 @@ export function refusedBytes(count: number): number {
 }
 
 /** Writes a head with empty stamp and no refusals; returns where the entry begins. */
-export function beginEntry(out: Writer, kind: EntryBody, count: number): number {
+export function beginEntry(
+  out: Writer,
+  kind: EntryBody,
+  count: number,
+  format: number = ENTRY_FORMAT,
+): number {
   const at = out.length;
-  out.u8(ENTRY_FORMAT);
+  out.u8(format);
   out.u8(kind);
   out.u16(count);
   out.u53(0);

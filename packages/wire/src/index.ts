@@ -19,3 +19,5 @@ export * from './snapshot-frames.ts';
 export * from './status.ts';
 export * from './time-entries.ts';
 export * from './transitions.ts';
+export { configForProtocol } from './upgrade/config-header.ts';
+export * from './upgrade/upgrade-status.ts';

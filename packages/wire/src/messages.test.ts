@@ -111,6 +111,7 @@ function configOf(shardCount: number): ClusterConfig {
       };
     }),
     policy: { auto: true, moveBytesPerSecond: top, movesPerStore: limits.movesPerStoreMax },
+    format: 1,
   };
 }
 

@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { Database } from '../database.ts';
+import { CommandFailure } from '../failure.ts';
 import { planDev } from './plan.ts';
 import { makeReady } from './readiness.ts';
 
@@ -7,7 +8,10 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 /** How long a cluster takes to be ready whose only group is served by s1, while s2 registers after that time. */
-async function readyMs(registersMs: number): Promise<number> {
+async function readyMs(
+  registersMs: number,
+  finalizeUpgrade = async (): Promise<void> => {},
+): Promise<number> {
   const begin = performance.now();
   const stores = (): string[] => (performance.now() - begin < registersMs ? ['s1'] : ['s1', 's2']);
   const database = {
@@ -17,6 +21,7 @@ async function readyMs(registersMs: number): Promise<number> {
       stores: stores().map((storeId) => ({ storeId })),
     }),
     deletePrefix: async () => {},
+    finalizeUpgrade,
     status: async () => ({ headline: 'Healthy', health: 'healthy' }),
     close: async () => {},
   } as unknown as Database;
@@ -29,6 +34,16 @@ async function readyMs(registersMs: number): Promise<number> {
 
 test('a cluster is not ready before it knows a store that holds no group yet', async () => {
   expect(await readyMs(2_000)).toBe(2_000);
+});
+
+test('a blocked upgrade is retried until it is finalized', async () => {
+  const finalize = vi.fn(async () => {}).mockRejectedValueOnce(new CommandFailure('moves are open'));
+  await readyMs(0, finalize);
+  expect(finalize).toHaveBeenCalledTimes(2);
+});
+
+test('an upgrade that stays blocked does not keep the cluster from being ready', async () => {
+  expect(await readyMs(0, () => Promise.reject(new CommandFailure('moves are open')))).toBe(10_000);
 });
 
 test('a store that never registers does not keep a cluster that serves from being ready', async () => {

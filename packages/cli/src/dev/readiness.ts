@@ -16,6 +16,8 @@ const SILENCE_MS = 5_000;
 const HEALTH_MS = 3_000;
 /** A store without a group is not needed for a write, but the next command may name it. One that died never comes. */
 const REGISTER_MS = 10_000;
+/** A stopped store or an open move blocks finalization. The cluster serves without it. */
+const FINALIZE_MS = 10_000;
 
 export interface ReadinessWatch {
   /** False once it makes no sense to go on. */
@@ -27,6 +29,8 @@ export interface ReadinessWatch {
 export interface Readiness {
   readonly headline: string;
   readonly health: string;
+  /** Why data written by an older version is still in its old format; undefined if it is not. */
+  readonly notFinalized: string | undefined;
 }
 
 class Waiter {
@@ -77,12 +81,14 @@ export async function makeReady(
     await waiter.until(async () => {
       if (performance.now() < registeredByMs) checkRegistered((await database.config()).stores, ids);
     });
+    const finalizedByMs = performance.now() + FINALIZE_MS;
+    const notFinalized = await waiter.until(() => finalize(database, finalizedByMs));
     // Without groups it never gets healthy.
     const deadline = performance.now() + (isServed === true ? HEALTH_MS : 0);
     return await waiter.until(async () => {
       const { headline, health } = await database.status();
       if (health !== 'healthy' && performance.now() < deadline) throw new NotYet(headline);
-      return { headline, health };
+      return { headline, health, notFinalized };
     });
   } finally {
     await database.close();
@@ -99,6 +105,17 @@ async function joinFirst(database: Database, plan: DevPlan): Promise<void> {
   if (!isNew || Object.keys(plan.groups).length === 0) return;
   checkRegistered(stores, Object.values(plan.groups).flat());
   await database.join(plan.groups);
+}
+
+/** All stores run this binary. Throws a failure before the deadline, and returns its message afterwards. */
+async function finalize(database: Database, deadlineMs: number): Promise<string | undefined> {
+  try {
+    await database.finalizeUpgrade();
+    return undefined;
+  } catch (error) {
+    if (performance.now() < deadlineMs) throw error;
+    return failureOf(error).report.message;
+  }
 }
 
 function checkRegistered(stores: readonly { readonly storeId: string }[], ids: readonly string[]): void {

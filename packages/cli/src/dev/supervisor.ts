@@ -93,6 +93,9 @@ export class Supervisor {
       { endpoints: plan.endpoints, console, stores },
       `ready  endpoints ${plan.endpoints.join(',')}  console ${console}  (${seconds} s)`,
     );
+    if (readiness.notFinalized !== undefined) {
+      output.note(`warning: ${readiness.notFinalized}. Then run flotilla upgrade finalize`);
+    }
     if (readiness.health !== 'healthy') output.note(`warning: ${readiness.headline}`);
   }
 

@@ -34,6 +34,35 @@ test('a change whose answer was lost is repeated under the same request id, at a
   expect(new Set(seen.map((request) => JSON.stringify(request.params))).size).toBe(1);
 });
 
+/** As version 0.1.0 answers. */
+const unknownMethod = {
+  ok: false,
+  code: 'bad-request',
+  message: 'the request cannot be read: method is not known here: the client may be newer than this store',
+  retry: 'never',
+};
+
+test('a method that two stores do not know is answered by the third', () => {
+  const harness = new Harness().connect();
+  answerAdmin(harness.cluster, (_, attempt) => (attempt < 3 ? unknownMethod : joined));
+  const box = join(harness);
+  harness.time.advance(1000);
+  expect(box.end?.result).toEqual(joined.result);
+});
+
+test('a method that no store knows is unsupported, and each store is asked once', () => {
+  const harness = new Harness().connect();
+  const seen = answerAdmin(harness.cluster, () => unknownMethod);
+  const box = join(harness);
+  harness.time.advance(1000);
+  expect(seen.length).toBe(3);
+  expect(box.end?.failure).toMatchObject({
+    code: 'unsupported',
+    outcome: 'not-applied',
+    message: expect.stringContaining('s1, s2, s3'),
+  });
+});
+
 test('a refusal for good ends it with the reason of the store, one for now is repeated', () => {
   const harness = new Harness().connect();
   const refused = { ok: false, code: 'unknown-store', message: 'store s9 is not known', retry: 'never' };

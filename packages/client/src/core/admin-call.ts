@@ -5,6 +5,7 @@ import {
   type AdminResults,
   beginFrame,
   FrameKind,
+  isUnknownMethod,
   parseAdminReply,
   parseAdminResult,
   writeAdmin,
@@ -38,6 +39,11 @@ export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
   #attempts = 0;
   #trouble = 'no store takes connections';
   #timer: number | undefined;
+  #link: Link | undefined;
+  /** Stores that do not know the method. During a rolling upgrade, another store may. */
+  readonly #outdated = new Set<Link>();
+  /** Stores that were dialled in search of a newer one. */
+  readonly #dialled = new Set<Link>();
 
   constructor(
     ports: ClientPorts,
@@ -63,6 +69,10 @@ export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
       this.#expire();
       return;
     }
+    if (this.#outdated.size > 0) {
+      this.#tryOtherStores(now);
+      return;
+    }
     const link = this.#links.any(now);
     if (link === undefined) {
       this.#trouble = `no store takes connections (${this.#links.describe()})`;
@@ -85,6 +95,10 @@ export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
       if (reply.ok) {
         this.result = parseAdminResult(this.method, reply.result);
         this.#finish();
+      } else if (isUnknownMethod(reply) && this.#link !== undefined) {
+        this.#outdated.add(this.#link);
+        this.#trouble = this.#unsupportedText();
+        this.#again(0);
       } else if (reply.retry === 'never') {
         this.failure = { ...failure('refused', reply.message, this.#outcome(), { reason: reply.code }) };
         this.#finish();
@@ -116,7 +130,32 @@ export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
     this.#finish();
   }
 
+  #tryOtherStores(nowMs: number): void {
+    const others = this.#links.all().filter((link) => !this.#outdated.has(link));
+    const open = others.find((link) => link.isOpen);
+    if (open !== undefined) {
+      this.#send(open);
+      return;
+    }
+    for (const link of others) {
+      if (!this.#dialled.has(link)) link.readiness(nowMs);
+      this.#dialled.add(link);
+    }
+    if (others.some((link) => link.isDialling)) {
+      this.#again(tuning.skip);
+      return;
+    }
+    this.failure = failure('unsupported', this.#unsupportedText(), this.#outcome());
+    this.#finish();
+  }
+
+  #unsupportedText(): string {
+    const stores = [...this.#outdated].map((link) => link.storeId).sort();
+    return `the version of Flotilla on ${stores.join(', ')} does not support ${this.method}: upgrade the stores first`;
+  }
+
   #send(link: Link): void {
+    this.#link = link;
     const out = new Writer(64 + this.#cold.length);
     const request = link.nextRequest();
     beginFrame(out);

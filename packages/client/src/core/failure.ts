@@ -10,6 +10,7 @@ export type FailureCode =
   | 'invalid'
   | 'refused'
   | 'protocol'
+  | 'unsupported'
   | 'cluster-mismatch'
   | 'aborted'
   | 'closed';
@@ -33,6 +34,7 @@ const retryOf: { readonly [code in FailureCode]: Retry } = {
   invalid: 'never',
   refused: 'never',
   protocol: 'never',
+  unsupported: 'never',
   'cluster-mismatch': 'never',
   aborted: 'never',
   closed: 'never',

@@ -115,6 +115,7 @@ export class FakeCluster {
         draining: false,
       })),
       policy: defaultPolicy,
+      format: 1,
     };
   }
 

@@ -3,7 +3,7 @@ import { decodeControllerRequest, readControllerEntryHead } from '@flotilla/cont
 import { decodeConfChange } from '@flotilla/raft';
 import type { StoredLog } from '@flotilla/storage';
 import { MsgpackColdCodec } from '@flotilla/transport';
-import { entryParts } from '@flotilla/wire';
+import { EntryBody, entryBodyOf, entryParts, readEntryHead } from '@flotilla/wire';
 
 /** What an entry does, by name. A batch of a client has one part for each command. */
 export interface PartReport {
@@ -37,8 +37,11 @@ export function partsOf(group: GroupName, { kind, data }: Entry): readonly PartR
         : changes.map((change) => part(`${change.kind}Replica`));
     }
     if (data.length === 0) return [part('beginTerm')];
-    if (group.gid !== CONTROLLER_GID) return entryParts(data);
-    return [part(decodeControllerRequest(codec, readControllerEntryHead(data).body).command.kind)];
+    if (group.gid !== CONTROLLER_GID) {
+      return entryBodyOf(readEntryHead(data)) === EntryBody.upgrade ? [part('upgrade')] : entryParts(data);
+    }
+    const { body, format } = readControllerEntryHead(data);
+    return [part(decodeControllerRequest(codec, body, format).command.kind)];
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
     return [part('unreadable')];

@@ -33,6 +33,7 @@ export type InternalCommand = Extract<
     kind:
       | 'registerStore'
       | 'found'
+      | 'setFormat'
       | 'done'
       | 'cancelled'
       | 'tooLate'

@@ -6,6 +6,8 @@ import {
   type AdminReply,
   type AdminRequest,
   type ConfigSummary,
+  configForProtocol,
+  parseAdminResult,
   writeConfig,
 } from '@flotilla/wire';
 import { type Answer, failure, success } from './replies.ts';
@@ -66,6 +68,15 @@ function configReply(machine: ControllerGroup, { number }: AdminParams['config']
   const out = new Writer(4096);
   writeConfig(out, config);
   return success({ config: out.take() });
+}
+
+/** Converts the reply to a `config` request, which another store may have encoded, for the client's protocol. */
+export function configAnswer(reply: Answer, protocol: number): Answer {
+  return (answer) => {
+    if (!answer.ok) return reply(answer);
+    const { config } = parseAdminResult('config', answer.result);
+    reply(success({ config: configForProtocol(config, protocol) }));
+  };
 }
 
 /** What made each of some configs. */

@@ -10,14 +10,24 @@ import {
   type ClusterOverview,
   CONFIG_SUMMARIES_MAX,
   type ConfigSummary,
+  isSupportedFormat,
   type MoveProgress,
   parseAdminRequest,
   parseAdminResult,
 } from '@flotilla/wire';
 import type { Forwarding } from '../forwarding.ts';
 import type { Health } from '../health.ts';
+import type { StoreFormat } from '../upgrade/store-format.ts';
+import { UpgradeAdmin } from '../upgrade/upgrade-admin.ts';
 import { Changes, type InternalCommand } from './changes.ts';
-import { asksForEnd, type ConfigsRequest, configRead, leaderInDoubt, storedReply } from './configs.ts';
+import {
+  asksForEnd,
+  type ConfigsRequest,
+  configAnswer,
+  configRead,
+  leaderInDoubt,
+  storedReply,
+} from './configs.ts';
 import type { LoadMeter } from './load-meter.ts';
 import type { MoveWatch } from './move-watch.ts';
 import { listMoves, type MovesSeen, makeMovesPage } from './moves-page.ts';
@@ -37,6 +47,8 @@ const PAGING_MS = 1_000;
 
 export interface AdminRouterOptions {
   readonly storeId: StoreId;
+  readonly incarnation: string;
+  readonly format: StoreFormat;
   readonly host: Host;
   readonly links: PeerLinks;
   readonly timers: Timers;
@@ -63,6 +75,7 @@ export class AdminRouter {
   readonly #relay: Relay;
   readonly #survey: Survey;
   readonly #changes: Changes;
+  readonly #upgrades: UpgradeAdmin;
   #lastMoves: (MovesSeen & { readonly atMs: number }) | undefined;
 
   constructor(options: AdminRouterOptions) {
@@ -74,15 +87,21 @@ export class AdminRouter {
       relay: this.#relay,
       reports: (done) => this.#reports(done),
     });
+    this.#upgrades = new UpgradeAdmin({ ...options, survey: this.#survey, changes: this.#changes });
   }
 
   /** A client's request. False if it makes no sense; that is answered, too. */
-  fromClient(cold: Uint8Array, author: string, answer: (cold: Uint8Array) => void): boolean {
+  fromClient(
+    cold: Uint8Array,
+    author: string,
+    protocol: number,
+    answer: (cold: Uint8Array) => void,
+  ): boolean {
     const reply = this.#replyTo(answer);
     let request: AdminRequest | undefined;
     try {
       request = parseAdminRequest(this.#options.codec.decode(cold));
-      this.#handle(request, author, 0, reply);
+      this.#handle(request, author, 0, request.method === 'config' ? configAnswer(reply, protocol) : reply);
     } catch (cause) {
       reply(refusalFor(cause));
     }
@@ -100,7 +119,8 @@ export class AdminRouter {
     const reply = this.#replyTo(answer);
     try {
       const value = objectOf(codec.decode(cold));
-      const isSurvey = value.internal === 'report' || value.internal === 'moves';
+      const isSurvey =
+        value.internal === 'report' || value.internal === 'moves' || value.internal === 'formats';
       if (isSurvey && typeof value.about === 'string' && value.about !== this.#options.storeId) {
         const { about } = value;
         this.#survey.passOn(value, about, hops, (cold) => {
@@ -111,6 +131,8 @@ export class AdminRouter {
         reply(success(reportReply(this.#ownReport())));
       } else if (value.internal === 'moves') {
         reply(success({ report: encodeMovesReport(this.#ownMoves(value.all === true)) }));
+      } else if (value.internal === 'formats') {
+        reply(this.#upgrades.report(value.raiseTo));
       } else if (value.internal === 'command') {
         this.#changes.internal(commandOf(codec, value.entry), `store ${from}`, hops, reply);
       } else {
@@ -178,6 +200,12 @@ export class AdminRouter {
         return;
       case 'status':
         this.#status(request.params.after, reply);
+        return;
+      case 'upgradeStatus':
+        this.#upgrades.status(reply);
+        return;
+      case 'finalizeUpgrade':
+        this.#upgrades.finalize(author, reply);
         return;
       case 'transitions':
         this.#transitions(request, author, hops, reply);
@@ -300,10 +328,14 @@ function refusalFor(cause: unknown): AdminReply {
 /** What a store may ask of the controller's leader, in the same bytes as in the log and read as strictly. */
 function commandOf(codec: ColdCodec, entry: ColdValue): InternalCommand {
   if (!(entry instanceof Uint8Array)) throw new DecodeError('a command between stores is an entry');
-  const { command } = decodeControllerRequest(codec, readControllerEntryHead(entry).body);
+  const { body, format } = readControllerEntryHead(entry);
+  if (!isSupportedFormat(format))
+    throw new DecodeError(`entry format ${format} is not supported`, { format });
+  const { command } = decodeControllerRequest(codec, body, format);
   switch (command.kind) {
     case 'registerStore':
     case 'found':
+    case 'setFormat':
     case 'done':
     case 'cancelled':
     case 'tooLate':

@@ -33,6 +33,7 @@ function configOf(stores: number, moving: readonly number[] = []): ClusterConfig
       draining: false,
     })),
     policy: defaultPolicy,
+    format: 1,
   };
 }
 

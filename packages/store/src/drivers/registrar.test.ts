@@ -10,6 +10,7 @@ function registrations(known: Partial<StoreFacts> | undefined): number {
   const commands: InternalCommand[] = [];
   const stores = known === undefined ? [] : [{ ...self, addressVersion: 3, ...known }];
   const registrar = new Registrar({
+    format: { stored: 1 },
     self,
     config: () => ({ stores }) as unknown as ClusterConfig,
     now: () => 0,

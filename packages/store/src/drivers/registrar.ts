@@ -1,5 +1,6 @@
 import type { ClusterConfig, StoreFacts } from '@flotilla/wire';
 import type { InternalCommand } from '../admin/changes.ts';
+import type { StoreFormat } from '../upgrade/store-format.ts';
 
 const REPEAT_MS = 500;
 
@@ -8,6 +9,7 @@ export class Registrar {
   readonly #self: StoreFacts;
   readonly #config: () => ClusterConfig;
   readonly #now: () => number;
+  readonly #format: Pick<StoreFormat, 'stored'>;
   readonly #command: (command: InternalCommand, done: () => void) => void;
   #open = false;
   #askedAt: number = Number.NEGATIVE_INFINITY;
@@ -16,20 +18,25 @@ export class Registrar {
     readonly self: StoreFacts;
     readonly config: () => ClusterConfig;
     readonly now: () => number;
+    readonly format: Pick<StoreFormat, 'stored'>;
     readonly command: (command: InternalCommand, done: () => void) => void;
   }) {
     this.#self = options.self;
     this.#config = options.config;
     this.#now = options.now;
+    this.#format = options.format;
     this.#command = options.command;
   }
 
   tick(): void {
     const now = this.#now();
     if (this.#open || now - this.#askedAt < REPEAT_MS || this.#isKnown()) return;
+    const { format } = this.#config();
+    // The registration promises that no older binary can open this data directory.
+    if (this.#format.stored < format) return;
     this.#open = true;
     this.#askedAt = now;
-    this.#command({ kind: 'registerStore', ...this.#self }, () => {
+    this.#command({ kind: 'registerStore', ...this.#self, format }, () => {
       this.#open = false;
     });
   }

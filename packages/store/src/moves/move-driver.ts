@@ -87,7 +87,7 @@ export class MoveDriver {
     const scenes = new Map<number, GroupScene | undefined>();
     for (const order of orders) {
       const { target } = order;
-      if (!scenes.has(target)) scenes.set(target, sceneOf(this.#world.host, groupOf(config, target)));
+      if (!scenes.has(target)) scenes.set(target, this.#targetScene(config, target));
       const each = this.#track(order, scenes.get(target));
       if (each === undefined) continue;
       if (isServed(each)) served.push(order);
@@ -107,6 +107,12 @@ export class MoveDriver {
       return progressOf(order, stateOf(order, stageOf(each)), log, bytesOf(each), nowMs);
     });
     return [...open, ...this.#ended.all()];
+  }
+
+  /** A group takes no shard before it has switched to the cluster format, so it can store whatever the source holds. */
+  #targetScene(config: ClusterConfig, gid: number): GroupScene | undefined {
+    const scene = sceneOf(this.#world.host, groupOf(config, gid));
+    return scene !== undefined && scene.machine.format >= config.format ? scene : undefined;
   }
 
   /** What the newest config does not want any more has ended, one way or the other. */

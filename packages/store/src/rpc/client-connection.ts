@@ -11,6 +11,7 @@ import {
 } from '@flotilla/ports';
 import {
   beginFrame,
+  configForProtocol,
   FRAME_HEADER_BYTES,
   FrameKind,
   limits,
@@ -78,6 +79,8 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
   idleLooks = 0;
   /** Batches taken and not answered. */
   inFlight = 0;
+  /** Negotiated in the handshake. Everything sent to this client must be valid in it. */
+  protocol: number = protocol.min;
 
   constructor(owner: ConnectionOwner, socket: Socket) {
     this.#owner = owner;
@@ -194,9 +197,9 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
     if (this.#state !== 'open' || this.#rare.take('client-config-skipped')) return;
     const isNext = change.delta !== undefined && this.#toldConfig === change.from;
     if (isNext && !this.#rare.take('client-config-whole')) {
-      this.sendFrame(FrameKind.configDelta, change.delta);
+      this.sendFrame(FrameKind.configDelta, configForProtocol(change.delta, this.protocol));
     } else {
-      this.sendFrame(FrameKind.config, change.encoded);
+      this.sendFrame(FrameKind.config, configForProtocol(change.encoded, this.protocol));
     }
     this.#toldConfig = change.config.number;
   }
@@ -249,6 +252,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
     const owner = this.#owner;
     owner.timers.clear(this.#helloTimer);
     this.#state = 'open';
+    this.protocol = version;
     const config = owner.config();
     this.#toldConfig = config.number;
     const out = new Writer(4096);
@@ -259,7 +263,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
       storeId: owner.storeId,
       session: this.#rare.take('session-withheld') ? EMPTY_BYTES : owner.newSession(),
       wallMs: owner.wallMs(),
-      config: config.encoded,
+      config: configForProtocol(config.encoded, version),
     });
     this.#socket.send(sealFrame(out, FrameKind.welcome, owner.hasher, true));
   }

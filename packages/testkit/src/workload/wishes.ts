@@ -1,5 +1,6 @@
 import type { Prng } from '@flotilla/base';
 import type { ClusterConfig } from '@flotilla/wire';
+import { entryFormats } from '@flotilla/wire';
 import type { Decision } from './operator.ts';
 
 /** What operators ask for. Nothing here need succeed, and much of it is refused. */
@@ -162,6 +163,12 @@ const undrainSome: Decision = ({ random, config }) => {
   const store = pick(random, draining).storeId;
   return { method: 'undrain', params: { store }, words: `undrain of ${store}` };
 };
+
+/** Tries to finalize the upgrade until the controller has set the format. */
+export const finalizer: Decision = ({ config }) =>
+  config.format < entryFormats.max
+    ? { method: 'finalizeUpgrade', params: {}, words: 'upgrade finalize' }
+    : undefined;
 
 /** Brings replicas from store to store, one by one or all at once. */
 export const replacer: Decision = oneOf(

@@ -79,6 +79,9 @@ export class SimStore {
   freeBytes: number = PLENTY;
   /** Somebody starts the process again when it ends itself. */
   isSupervised = false;
+  /** The newest format that the installed binary supports; read at each start. */
+  formatMax: number = entryFormats.max;
+  storageFormat: number = entryFormats.min;
   crashes = 0;
   powerCuts = 0;
   readonly #world: SimWorld;
@@ -170,7 +173,7 @@ export class SimStore {
       identity: { storeId: this.id, incarnation: this.#incarnation },
       address: this.address,
       clusterId: this.#clusterId ?? '',
-      formats: [entryFormats.min, entryFormats.max],
+      formats: [this.storageFormat, this.formatMax],
       seeds: this.#options.seeds.filter((seed) => seed !== this.address),
       addressBook: this.#addressBook,
       onAddressBook: (entries) => {
@@ -243,6 +246,17 @@ export class SimStore {
           this.#clusterId = clusterId;
           fabric.setClusterId(clusterId);
           done();
+        },
+        formatMax: this.formatMax,
+        storageFormat: {
+          initial: this.storageFormat,
+          raise: (format, done) => {
+            timers.set(this.#syncMs(), () => {
+              this.storageFormat = format;
+              fabric.requireFormat(format);
+              done();
+            });
+          },
         },
         onFatal: (reason, code) => this.#exit(gate, reason, code),
         onApplied: (replica, entry) => this.#applied(watch, replica, entry),
@@ -391,6 +405,7 @@ export class SimStore {
     this.#log = new MemoryLogStore(this.#disk);
     this.#state = new MemoryStateStore(this.#disk);
     this.#clusterId = undefined;
+    this.storageFormat = entryFormats.min;
     this.#copy = undefined;
     this.#applyStall();
   }

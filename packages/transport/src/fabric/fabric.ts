@@ -77,6 +77,7 @@ export class Fabric implements PeerLinks {
   /** No other store belongs to the cluster than those that are wanted. */
   #wantsAll = false;
   #clusterId: string;
+  #formats: readonly [number, number];
   readonly #bornAtMs: number;
   #handler: PeerHandler | undefined;
   #state: 'new' | 'running' | 'stopped' = 'new';
@@ -104,6 +105,7 @@ export class Fabric implements PeerLinks {
     this.#twins = new TwinWatch(options.clock, this.#tuning);
     this.#log = new QuietLog(options.log, options.clock);
     this.#clusterId = options.clusterId;
+    this.#formats = options.formats;
     this.#book = new AddressBook(options.identity, options.address, options.addressBook ?? [], options.clock);
     this.#notice = new BookNotice(this.#book, options.timers, options.onAddressBook);
     this.#greeter = new Greeter(() => this.#self(), this.#book, this.#log, this.traffic);
@@ -197,6 +199,12 @@ export class Fabric implements PeerLinks {
     for (const link of this.#peers.links()) this.#pulse.ping(link);
   }
 
+  /** Closes the links to stores that do not support the format, and refuses such stores from now on. */
+  requireFormat(format: number): void {
+    this.#formats = [format, this.#formats[1]];
+    for (const link of this.#peers.links()) this.#checkCluster(link, link.clusterId);
+  }
+
   /** The cluster that a connected store said it belongs to; empty if to none, undefined if not connected. */
   clusterOf(storeId: StoreId): string | undefined {
     return this.#peers.get(storeId)?.slots[Lane.consensus].link?.clusterId;
@@ -273,9 +281,12 @@ export class Fabric implements PeerLinks {
   // Dialling
 
   #self(): Self {
-    const { identity, formats } = this.#options;
+    const { identity } = this.#options;
     return {
-      ...{ ...identity, formats, run: this.#run, clusterId: this.#clusterId },
+      ...identity,
+      formats: this.#formats,
+      run: this.#run,
+      clusterId: this.#clusterId,
       protocol: this.#options.protocol ?? protocol,
     };
   }

@@ -22,6 +22,7 @@ export interface Self {
 export type RefusalCode =
   | 'wrong-role'
   | 'wrong-protocol'
+  | 'wrong-format'
   | 'bad-store-id'
   | 'self-connection'
   | 'store-id-twice'
@@ -71,6 +72,13 @@ export function judge(self: Self, theirs: Hello, lane: number | undefined): Verd
       `it speaks protocols ${theirs.protocolMin}-${theirs.protocolMax}, this store ${self.protocol.min}-` +
       `${self.protocol.max}: upgrade one release at a time`;
     return { code: 'wrong-protocol', message };
+  }
+  const [formatMin, formatMax] = self.formats;
+  if (theirs.formatMax < formatMin || theirs.formatMin > formatMax) {
+    const message =
+      `it accepts formats ${theirs.formatMin}-${theirs.formatMax}, this store ${formatMin}-${formatMax}: ` +
+      `upgrade the binary of ${theirs.formatMax < formatMin ? 'that' : 'this'} store`;
+    return { code: 'wrong-format', message };
   }
   if (!isStoreId(theirs.storeId) || theirs.incarnation === '') {
     return { code: 'bad-store-id', message: 'it has no usable store id or incarnation' };

@@ -132,7 +132,8 @@ describe('the handshake of an accepted socket', () => {
 
   const refusals: readonly (readonly [string, Partial<Hello>, string])[] = [
     ['a client', { role: Role.client }, 'wrong-role'],
-    ['a later protocol', { protocolMin: 2, protocolMax: 3 }, 'wrong-protocol'],
+    ['a later protocol', { protocolMin: 3, protocolMax: 4 }, 'wrong-protocol'],
+    ['a later format', { formatMin: 2, formatMax: 2 }, 'wrong-format'],
     ['another cluster', { clusterId: 'c2' }, 'wrong-cluster'],
     ['no store id', { storeId: '' }, 'bad-store-id'],
     ['a store id with strange letters', { storeId: 's/9' }, 'bad-store-id'],
@@ -521,7 +522,7 @@ describe('the handshake of a dialled socket', () => {
   test('a store of another cluster or of another release is left', () => {
     for (const [changes, code] of [
       [{ clusterId: 'c2' }, 'wrong-cluster'],
-      [{ protocol: { min: 2, max: 2 } }, 'wrong-protocol'],
+      [{ protocol: { min: 3, max: 3 } }, 'wrong-protocol'],
     ] as const) {
       const lab = new FabricLab();
       const s1 = lab.store('s1');

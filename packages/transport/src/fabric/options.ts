@@ -18,7 +18,7 @@ export interface FabricOptions {
   readonly address: string;
   /** Empty for a blank store. */
   readonly clusterId: string;
-  /** Entry formats that this store can apply, lowest and highest. */
+  /** This store's storage format and the newest format that it supports. The ranges of two peers must overlap. */
   readonly formats: readonly [number, number];
   /** Addresses of stores whose ids are unknown (`--join`). */
   readonly seeds?: readonly string[];

@@ -109,6 +109,7 @@ const config: ClusterConfig = {
     { storeId: 's1', incarnation: 'i', address: 'a:1', addressVersion: 1, zone: 'z', draining: false },
   ],
   policy: defaultPolicy,
+  format: 2,
 };
 
 /** With a checksum that fits whatever stands before it: damage that a checksum lets through must not do harm. */

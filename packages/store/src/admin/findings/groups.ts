@@ -1,3 +1,4 @@
+import { isWaitingForUpgrade } from '@flotilla/host';
 import type { GroupStatus } from '@flotilla/wire';
 import { groupsWords, groupWords, listed, type Scene, startCommand } from './scene.ts';
 
@@ -30,6 +31,16 @@ export function findInGroups(scene: Scene): void {
   for (const [storeId, { replicas }] of reports) {
     for (const { gid, broken } of replicas) {
       if (broken === '') continue;
+      if (isWaitingForUpgrade(broken)) {
+        say({
+          severity: 'warning',
+          what: `the replica of ${groupWords(gid)} on ${storeId} is waiting for a newer binary`,
+          evidence: broken,
+          next: `restart ${storeId} with a newer version of Flotilla: its data is intact`,
+          command: 'flotilla upgrade status',
+        });
+        continue;
+      }
       const goesOn = groups.some((group) => group.gid === gid && group.leader !== '');
       say({
         severity: 'warning',

@@ -28,6 +28,7 @@ function configOf(number: number, shard: Partial<ShardRecord>, groups = [A, B]):
     controller: group({ gid: 0, incarnation: 1 }),
     stores: [],
     policy: defaultPolicy,
+    format: 1,
   };
 }
 

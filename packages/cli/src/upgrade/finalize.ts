@@ -1,0 +1,41 @@
+import type { UpgradeStatus } from '@flotilla/client';
+import type { Database } from '../database.ts';
+import { CommandFailure, ExitCode } from '../failure.ts';
+import { upgradeHeadline } from './text.ts';
+
+const POLL_MS = 200;
+/** The wait ends when no group has switched for this long. */
+const STALL_MS = 30_000;
+
+/** Finalizes the upgrade and waits until every group has switched. It is safe to interrupt and to repeat. */
+export async function finalizeUpgrade(
+  database: Pick<Database, 'finalizeUpgrade' | 'upgradeStatus'>,
+  onProgress: (text: string) => void,
+): Promise<UpgradeStatus> {
+  onProgress('Checking the stores and raising their storage format');
+  await database.finalizeUpgrade();
+  let fewestPending = Number.POSITIVE_INFINITY;
+  let deadlineMs = performance.now() + STALL_MS;
+  for (;;) {
+    const status = await database.upgradeStatus();
+    if (status.state === 'finalized') return status;
+    // Any other state comes from a store that has not received the new config yet.
+    if (status.state === 'finalizing' && status.pendingGroups.length < fewestPending) {
+      fewestPending = status.pendingGroups.length;
+      deadlineMs = performance.now() + STALL_MS;
+      onProgress(upgradeHeadline(status));
+    }
+    if (performance.now() >= deadlineMs) throw stalled(status);
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+  }
+}
+
+function stalled(status: UpgradeStatus): CommandFailure {
+  const message =
+    `no group has switched for ${STALL_MS / 1000} s. ${upgradeHeadline(status)}. ` +
+    'A group switches by itself once it has a leader: see flotilla status';
+  return new CommandFailure(message, ExitCode.unavailable, 'FLOTILLA_DEADLINE', {
+    retry: 'backoff',
+    outcome: 'unknown',
+  });
+}

@@ -1,0 +1,44 @@
+import type { ClusterConfig, StoreFacts } from '@flotilla/wire';
+import type { SetFormatCommand } from '../command.ts';
+import { type Decision, refused, unchanged } from '../decision.ts';
+import { listed } from '../words.ts';
+
+/** Identifies one data directory in a {@link SetFormatCommand}. Store ids contain no slash. */
+export function incarnationName({
+  storeId,
+  incarnation,
+}: Pick<StoreFacts, 'storeId' | 'incarnation'>): string {
+  return `${storeId}/${incarnation}`;
+}
+
+/** Why open moves prevent a change of format; undefined if there are none. */
+export function openMovesBlocker({ shards }: ClusterConfig): string | undefined {
+  const moves = shards.flatMap(({ intent }, shard) =>
+    intent === undefined ? [] : [`shard ${shard} in move ${intent.moveId}`],
+  );
+  if (moves.length === 0) return undefined;
+  return `moves are open (${listed(moves, 8)}): let them finish or cancel them; see flotilla moves`;
+}
+
+/** Both preconditions are checked at apply, because a store may register or a move may open after the proposal. */
+export function setFormat(config: ClusterConfig, { format, incarnations }: SetFormatCommand): Decision {
+  if (config.format >= format) return unchanged(`the cluster already uses format ${config.format}`);
+  const raised = new Set(incarnations);
+  const missing = config.stores.filter((store) => !raised.has(incarnationName(store)));
+  if (missing.length > 0) {
+    const stores = listed(missing.map(({ storeId }) => storeId));
+    return refused(
+      'format-not-raised',
+      `no confirmation of storage format ${format} from ${stores}: try again`,
+      'backoff',
+    );
+  }
+  const blocker = openMovesBlocker(config);
+  if (blocker !== undefined) return refused('upgrade-blocked', `cannot finalize the upgrade: ${blocker}`);
+  return {
+    kind: 'changed',
+    cause: `upgrade to format ${format}`,
+    message: `the cluster now uses format ${format}`,
+    format,
+  };
+}

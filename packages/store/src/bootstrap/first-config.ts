@@ -1,0 +1,87 @@
+import type { StoreId } from '@flotilla/base';
+import { ControllerGroup } from '@flotilla/controller';
+import type { Host, Replica } from '@flotilla/host';
+import { entryFormats, type ReplicaPlace, type StoreFacts } from '@flotilla/wire';
+import { ControllerProposal } from '../controller-proposal.ts';
+import type { StoreOptions, StorePorts } from '../ports.ts';
+
+/** How long the leader waits to learn the formats of a bootstrap store before it assumes the oldest. */
+const HANDSHAKE_WAIT_MS = 3_000;
+
+export interface FirstConfigOptions {
+  readonly ports: StorePorts;
+  readonly store: StoreOptions;
+  readonly host: Host;
+  readonly formatMax: number;
+  readonly clusterId: () => string;
+  readonly stampFor: (replica: Replica) => number;
+}
+
+/** Proposes the first config of a cluster on the controller's leader, in the newest format that all stores support. */
+export class FirstConfig {
+  readonly #options: FirstConfigOptions;
+  /** The newest format that each store has announced during the bootstrap. */
+  readonly #announced: Map<StoreId, number>;
+  #waitUntilMs: number | undefined;
+  #isProposed = false;
+
+  constructor(options: FirstConfigOptions) {
+    this.#options = options;
+    this.#announced = new Map([[options.store.storeId, options.formatMax]]);
+  }
+
+  tick(): void {
+    const { host } = this.#options;
+    const replica = host.replica(0);
+    if (!(replica?.machine instanceof ControllerGroup) || replica.machine.config.number > 0) return;
+    for (const { storeId, formats } of host.connectedPeers()) this.#announced.set(storeId, formats[1]);
+    if (!replica.isServing || this.#isProposed) return;
+    const format = this.#commonFormat(replica.members);
+    if (format !== undefined) this.#propose(replica, format);
+  }
+
+  #commonFormat(members: readonly ReplicaPlace[]): number | undefined {
+    if (members.every(({ storeId }) => this.#announced.has(storeId))) {
+      return Math.min(...this.#announced.values());
+    }
+    const nowMs = this.#options.ports.clock.monoMs();
+    this.#waitUntilMs ??= nowMs + HANDSHAKE_WAIT_MS;
+    return nowMs < this.#waitUntilMs ? undefined : entryFormats.min;
+  }
+
+  #propose(replica: Replica, format: number): void {
+    const { host, ports, store, clusterId, stampFor } = this.#options;
+    this.#isProposed = true;
+    const proposal = new ControllerProposal({
+      codec: ports.codec,
+      command: {
+        kind: 'found',
+        clusterId: clusterId(),
+        shardCount: store.shardCount,
+        replicas: replica.members,
+        stores: replica.members.map((member) => this.#factsOf(member)),
+        format,
+      },
+      requestId: '',
+      author: `store ${store.storeId}`,
+      stamp: () => stampFor(replica),
+      done: () => {
+        this.#isProposed = false;
+      },
+    });
+    host.propose(replica, proposal);
+  }
+
+  #factsOf({ storeId, storeIncarnation: incarnation }: ReplicaPlace): StoreFacts {
+    const { ports, store } = this.#options;
+    const { address, addressVersion, zone } = store;
+    if (storeId === store.storeId) return { storeId, incarnation, address, addressVersion, zone };
+    return {
+      storeId,
+      incarnation,
+      address: ports.links.addressOf(storeId) ?? '',
+      addressVersion: 0,
+      zone: '',
+    };
+  }
+}

@@ -1,0 +1,109 @@
+import type { StoreId } from '@flotilla/base';
+import { incarnationName } from '@flotilla/controller';
+import type { Host } from '@flotilla/host';
+import { DataGroup } from '@flotilla/kv';
+import type { ColdValue } from '@flotilla/ports';
+import { type AdminReply, type ClusterConfig, encodeUpgradeStatus, type UpgradeStatus } from '@flotilla/wire';
+import type { Changes } from '../admin/changes.ts';
+import { listed } from '../admin/findings/scene.ts';
+import { type Answer, failure, success } from '../admin/replies.ts';
+import type { Survey } from '../admin/survey.ts';
+import { decodeFormatReport, encodeFormatReport, type FormatReport } from './format-report.ts';
+import type { StoreFormat } from './store-format.ts';
+import { makeUpgradeStatus } from './upgrade-status.ts';
+
+export interface UpgradeAdminOptions {
+  readonly incarnation: string;
+  readonly host: Host;
+  readonly format: StoreFormat;
+  readonly config: () => ClusterConfig;
+  readonly survey: Survey;
+  readonly changes: Changes;
+}
+
+type Reports = ReadonlyMap<StoreId, FormatReport>;
+
+/**
+ * Serves `upgrade status` and `upgrade finalize` on the store that the client asked, since the controller's leader may
+ * run an older binary. It keeps no state: each attempt derives the next step from what the stores report.
+ */
+export class UpgradeAdmin {
+  readonly #options: UpgradeAdminOptions;
+
+  constructor(options: UpgradeAdminOptions) {
+    this.#options = options;
+  }
+
+  status(reply: Answer): void {
+    this.#inspect(reply, (status) => reply({ ok: true, result: encodeUpgradeStatus(status) }));
+  }
+
+  finalize(author: string, reply: Answer): void {
+    this.#inspect(reply, ({ format, targetFormat, blockers }) => {
+      if (format >= targetFormat) {
+        const message = `the cluster already uses format ${format}`;
+        reply(success({ configNumber: this.#options.config().number, changed: false, message }));
+      } else if (blockers.length > 0) {
+        reply(failure('upgrade-blocked', `cannot finalize the upgrade: ${blockers.join('; ')}`));
+      } else {
+        this.#survey(targetFormat, (reports) => this.#setFormat(targetFormat, reports, author, reply));
+      }
+    });
+  }
+
+  /** Answers the survey of another store. */
+  report(raiseTo: ColdValue): AdminReply {
+    return success({ report: encodeFormatReport(this.#ownReport(raiseTo)) });
+  }
+
+  #inspect(reply: Answer, done: (status: UpgradeStatus) => void): void {
+    const { host, format, config } = this.#options;
+    if (config().number === 0) {
+      reply(failure('not-founded', 'this store has no cluster config yet: try again', 'backoff'));
+      return;
+    }
+    this.#survey(undefined, (reports) => {
+      const peer = host.peer.bind(host);
+      done(makeUpgradeStatus({ config: config(), targetFormat: format.max, reports, peer }));
+    });
+  }
+
+  /** The entry stops older binaries even if it is refused, so it is proposed only after all stores have excluded them. */
+  #setFormat(format: number, reports: Reports, author: string, reply: Answer): void {
+    const { config, changes } = this.#options;
+    const incarnations: string[] = [];
+    const pending: StoreId[] = [];
+    for (const store of config().stores) {
+      const report = reports.get(store.storeId);
+      const isRaised = report?.incarnation === store.incarnation && report.storageFormat >= format;
+      if (isRaised) incarnations.push(incarnationName(store));
+      else pending.push(store.storeId);
+    }
+    if (pending.length > 0) {
+      // This code makes the client retry, and report an unknown outcome if it gives up: rollback may have ended.
+      const message = `waiting for ${listed(pending)} to raise the storage format: finalize again`;
+      reply(failure('unknown-outcome', message, 'backoff'));
+      return;
+    }
+    changes.internal({ kind: 'setFormat', format, incarnations }, author, 0, reply);
+  }
+
+  #survey(raiseTo: number | undefined, done: (reports: Reports) => void): void {
+    this.#options.survey.ask(
+      { internal: 'formats', raiseTo },
+      this.#ownReport(raiseTo),
+      decodeFormatReport,
+      done,
+    );
+  }
+
+  #ownReport(raiseTo: ColdValue): FormatReport {
+    const { incarnation, host, format, config } = this.#options;
+    // A store without a config may have no identity on disk yet.
+    if (Number.isInteger(raiseTo) && config().number > 0) format.raise(raiseTo as number);
+    const groups = [...host.replicas()].flatMap(({ group, machine }) =>
+      machine instanceof DataGroup ? [{ ...group, format: machine.format }] : [],
+    );
+    return { incarnation, formatMax: format.max, storageFormat: format.stored, groups };
+  }
+}

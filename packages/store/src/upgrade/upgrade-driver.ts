@@ -1,0 +1,68 @@
+import type { Host, Replica, ReplicaWatch } from '@flotilla/host';
+import { DataGroup, upgradeEntry } from '@flotilla/kv';
+import type { ClusterConfig, StatusProblem } from '@flotilla/wire';
+import { QuietProposal } from '../controller-proposal.ts';
+import type { StoreFormat } from './store-format.ts';
+
+export interface UpgradeDriverOptions {
+  readonly host: Host;
+  readonly format: StoreFormat;
+  readonly config: () => ClusterConfig;
+}
+
+/**
+ * Brings this store, and the groups that it leads, to the cluster format. It acts only on the config and the applied
+ * state, so any new leader continues the work, and new groups need no separate path.
+ */
+export class UpgradeDriver {
+  readonly #options: UpgradeDriverOptions;
+  readonly #watch: ReplicaWatch;
+  readonly #proposing = new WeakSet<Replica>();
+  /** The format that all replicas were checked against; 0 to check them again. */
+  #checkedFormat = 0;
+
+  constructor(options: UpgradeDriverOptions) {
+    this.#options = options;
+    this.#watch = options.host.watch();
+  }
+
+  tick(): void {
+    const { format } = this.#options.config();
+    this.#options.format.raise(format);
+    // The watch skips quiesced groups, and a new config does not wake them.
+    const replicas = format === this.#checkedFormat ? this.#watch() : this.#options.host.replicas();
+    this.#checkedFormat = format;
+    for (const replica of replicas) this.#upgrade(replica, format);
+  }
+
+  /** The controller's leader reminds the operator once every store supports a newer format. */
+  conditions(): readonly StatusProblem[] {
+    const { host, format, config } = this.#options;
+    const { number, format: current, stores } = config();
+    if (number === 0 || current >= format.max || host.replica(0)?.isLeader !== true) return [];
+    const upgradedPeers = stores.filter(({ storeId }) => (host.peer(storeId)?.formats[1] ?? 0) >= format.max);
+    if (upgradedPeers.length < stores.length - 1) return [];
+    return [
+      {
+        severity: 'advice',
+        what: 'the upgrade is not finalized',
+        evidence: `all stores support format ${format.max}, and the cluster uses format ${current}`,
+        next: 'finalize it when you no longer need to roll back',
+        command: 'flotilla upgrade finalize',
+      },
+    ];
+  }
+
+  #upgrade(replica: Replica, format: number): void {
+    const { machine } = replica;
+    if (!(machine instanceof DataGroup) || machine.format >= format) return;
+    if (!replica.isServing || this.#proposing.has(replica)) return;
+    this.#proposing.add(replica);
+    const settled = (): void => {
+      this.#proposing.delete(replica);
+      if (machine.format < format) this.#checkedFormat = 0;
+    };
+    // The entry does not advance log time, so it needs no stamp.
+    this.#options.host.propose(replica, new QuietProposal(upgradeEntry(format), () => {}, settled));
+  }
+}

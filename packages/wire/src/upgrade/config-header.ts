@@ -1,0 +1,37 @@
+import { DecodeError, Reader, Writer } from '@flotilla/base';
+
+/**
+ * The header of an encoded config or config delta.
+ *
+ *   cluster format 1:   layout 3
+ *   later formats:      layout 4 · cluster format u8
+ */
+const Layout = { withoutFormat: 3, withFormat: 4 } as const;
+
+export function writeConfigHeader(out: Writer, format: number): void {
+  if (format > 1) {
+    out.u8(Layout.withFormat);
+    out.u8(format);
+  } else {
+    out.u8(Layout.withoutFormat);
+  }
+}
+
+/** Returns the cluster format. `what` names the message in errors. */
+export function readConfigHeader(from: Reader, what: string): number {
+  const layout = from.u8();
+  if (layout === Layout.withoutFormat) return 1;
+  if (layout === Layout.withFormat) return from.u8();
+  throw new DecodeError(`${what} format ${layout} is not known here`, { format: layout });
+}
+
+/** Converts an encoded config or delta for a client. Protocol 1 clients reject every layout but the first. */
+export function configForProtocol(encoded: Uint8Array, protocol: number): Uint8Array {
+  if (protocol > 1 || encoded[0] !== Layout.withFormat) return encoded;
+  const from = new Reader(encoded);
+  readConfigHeader(from, 'config');
+  const out = new Writer(encoded.length);
+  writeConfigHeader(out, 1);
+  out.raw(from.raw(from.remaining));
+  return out.take();
+}
