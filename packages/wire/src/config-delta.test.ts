@@ -115,6 +115,7 @@ function randomNext(random: Prng, old: ClusterConfig): ClusterConfig {
     controller: random.chance(0.2) ? randomGroup(random, 0) : old.controller,
     stores,
     policy: random.chance(0.3) ? randomPolicy(random) : old.policy,
+    format: random.chance(0.2) ? 2 : old.format,
   };
 }
 
