@@ -1,5 +1,5 @@
 import { CorruptionError } from '@flotilla/base';
-import type { LmdbTable, LmdbTransaction } from './lmdb-environment.ts';
+import type { LmdbTable } from './lmdb-environment.ts';
 
 export type Visit = (key: Uint8Array, value: Uint8Array) => boolean;
 
@@ -54,7 +54,6 @@ export function storedRange(
   from: Uint8Array,
   to: Uint8Array | undefined,
   reverse: boolean,
-  transaction?: LmdbTransaction,
 ): Iterable<StoredPair> {
   const options = reverse
     ? {
@@ -64,23 +63,7 @@ export function storedRange(
         inclusiveEnd: true,
       }
     : { start: from.length === 0 ? LOWEST : from, ...(to === undefined ? {} : { end: to }) };
-  return table.getRange(transaction === undefined ? options : { ...options, transaction });
-}
-
-/** The same. Throws `CorruptionError` where LMDB cannot go on. */
-export function soundRange(...range: Parameters<typeof storedRange>): Iterable<StoredPair> {
-  return guardWalk(range[0], storedRange(...range));
-}
-
-/** The first stored keys of [from, to), without a look at what they hold. */
-export function storedKeys(
-  table: LmdbTable,
-  from: Uint8Array,
-  to: Uint8Array,
-  limit: number,
-): readonly Uint8Array[] {
-  const start = from.length === 0 ? LOWEST : from;
-  return guardRead(table, () => [...table.getKeys({ start, end: to, limit })]);
+  return table.getRange(options);
 }
 
 /** LMDB has no empty key; no key sorts before this one. */

@@ -1,12 +1,10 @@
-import { plainBytes } from '@flotilla/base';
-import type { Hasher, StateSnapshot, TimerId, Timers } from '@flotilla/ports';
-import { commitNote } from './commit-record.ts';
+import { keyAfter } from '@flotilla/base';
+import type { StateSnapshot, TimerId, Timers } from '@flotilla/ports';
 import { type KeyRange, outside } from './key-ranges.ts';
 import { storageTuning } from './limits.ts';
-import type { LmdbEnvironment, LmdbTable, LmdbTransaction } from './lmdb-environment.ts';
-import { soundRange, type Visit } from './lmdb-range.ts';
-import { decodeAhead, decodeState } from './state-format.ts';
-import type { ValueTails } from './value-tails.ts';
+import type { LmdbEnvironment, LmdbTransaction } from './lmdb-environment.ts';
+import type { Visit } from './lmdb-range.ts';
+import type { RecordReader } from './state/record-reader.ts';
 
 /** Where a snapshot and its disk stand before a checkpoint, in bytes. */
 export interface SnapshotCost {
@@ -39,14 +37,11 @@ export function isTooCostly({
  * likes it or not. One that is read may take as long as it needs: a large state takes hours over a slow link.
  */
 export class LmdbStateSnapshot implements StateSnapshot {
-  readonly #table: LmdbTable;
-  readonly #tails: ValueTails;
-  readonly #hasher: Hasher;
+  readonly #reader: RecordReader;
   readonly #timers: Timers;
   readonly #closed: () => void;
-  readonly #meta: LmdbTable;
   /** Written ahead of a checkpoint that this snapshot does not show. */
-  #ahead: readonly KeyRange[] | undefined;
+  readonly #ahead: readonly KeyRange[];
   #idleTimer: TimerId;
   /** Of the file, as this was opened. */
   readonly #usedBytes: number;
@@ -56,23 +51,20 @@ export class LmdbStateSnapshot implements StateSnapshot {
 
   constructor(
     environment: LmdbEnvironment,
-    table: LmdbTable,
-    hasher: Hasher,
+    reader: RecordReader,
     options: {
-      readonly tails: ValueTails;
-      readonly meta: LmdbTable;
+      readonly ahead: readonly KeyRange[];
       readonly timers: Timers;
       readonly closed: () => void;
     },
   ) {
-    this.#table = table;
-    this.#tails = options.tails;
-    this.#meta = options.meta;
-    this.#hasher = hasher;
+    this.#reader = reader;
+    this.#ahead = options.ahead;
     this.#timers = options.timers;
     this.#closed = options.closed;
     environment.refresh();
-    this.#transaction = table.useReadTransaction();
+    // Nothing is read through this transaction: it keeps LMDB from reusing the pages of the reader's version.
+    this.#transaction = environment.main.useReadTransaction();
     this.#idleTimer = this.#watchIdle();
     this.#usedBytes = environment.usedBytes();
     // Not their sum: what one snapshot made the file grow is idle for the next, and attempts must not add up.
@@ -87,10 +79,8 @@ export class LmdbStateSnapshot implements StateSnapshot {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    // Not by `get` of the table: while a write transaction is open LMDB answers that one from the write
-    // transaction, whatever it is given. Only ranges keep to the transaction that they are told.
     let found: Uint8Array | undefined;
-    this.scan(key, Uint8Array.of(...key, 0), (_key, value) => {
+    this.scan(key, keyAfter(key), (_key, value) => {
       found = value.slice();
       return false;
     });
@@ -103,16 +93,15 @@ export class LmdbStateSnapshot implements StateSnapshot {
     visit: Visit,
     options?: { readonly reverse?: boolean },
   ): void {
-    const transaction = this.#live();
-    this.#ahead ??= decodeAhead(this.#hasher, commitNote(this.#meta, transaction));
+    this.#keepAlive();
     const reverse = options?.reverse === true;
-    const pairs = outside(this.#ahead, from, to, reverse, (begin, end) =>
-      soundRange(this.#table, begin, end, reverse, transaction),
-    );
-    for (const pair of pairs) {
-      const key = plainBytes(pair.key);
-      const stored = this.#tails.join(key, pair.value, transaction);
-      if (!visit(key, decodeState(this.#hasher, key, stored))) return;
+    let wantsMore = true;
+    for (const { begin, end } of outside(this.#ahead, from, to, reverse, (begin, end) => [{ begin, end }])) {
+      this.#reader.walk(begin, end, reverse, (key, read) => {
+        wantsMore = visit(key, read());
+        return wantsMore;
+      });
+      if (!wantsMore) return;
     }
   }
 
@@ -133,12 +122,9 @@ export class LmdbStateSnapshot implements StateSnapshot {
     return this.#timers.set(storageTuning.snapshotIdleMsMax, () => this.#end('was not read for too long'));
   }
 
-  #live(): LmdbTransaction {
-    if (this.#transaction !== undefined) {
-      this.#timers.clear(this.#idleTimer);
-      this.#idleTimer = this.#watchIdle();
-      return this.#transaction;
-    }
-    throw new Error(`this snapshot of the state ${this.#why}; open a new one`);
+  #keepAlive(): void {
+    if (this.#transaction === undefined) throw new Error(`this snapshot of the state ${this.#why}; open a new one`);
+    this.#timers.clear(this.#idleTimer);
+    this.#idleTimer = this.#watchIdle();
   }
 }

@@ -1,20 +1,22 @@
-import { plainBytes, Scratch } from '@flotilla/base';
+import { CorruptionError, compareBytes } from '@flotilla/base';
 import type { Hasher, StateSnapshot, Timers } from '@flotilla/ports';
-import { commitNote } from './commit-record.ts';
+import type { CursorOptions } from './btree/cursor.ts';
+import type { PageFile } from './btree/page-file.ts';
 import { type KeyRange, KeyRanges } from './key-ranges.ts';
 import { checkpointLimits, stateRestMs, stateRestsMsMax, stateSliceMs, storageTuning } from './limits.ts';
 import type { LmdbEnvironment, LmdbTable } from './lmdb-environment.ts';
-import { readShared, soundRange, storedKeys } from './lmdb-range.ts';
 import { LmdbStateSnapshot } from './lmdb-state-snapshot.ts';
 import { LmdbWriter, type WriterWork } from './lmdb-writer.ts';
 import { Slice } from './slice.ts';
-import { decodeAhead, decodeState, encodeAhead, encodeState } from './state-format.ts';
+import { encodeAhead } from './state-format.ts';
 import { NO_ITEM } from './table/key-index.ts';
 import { type StateFile, TableStateStore, type TableWrite } from './table/table-state-store.ts';
-import { ValueTails } from './value-tails.ts';
+import { RecordReader } from './state/record-reader.ts';
+import { RecordWriter } from './state/record-writer.ts';
+import { readStateVersion, type StateVersion } from './state/state-version.ts';
 
-/** Keys that are looked up together before they are removed. */
-const runReleases = 128;
+/** With 4 KiB pages: at most 8 MiB for each branch level, and 1 MiB of leaves. */
+const readCache: CursorOptions = { branchSlots: 2_048, leafSlots: 256 };
 
 interface Release {
   from: Uint8Array;
@@ -55,36 +57,49 @@ export class LmdbStateStore extends TableStateStore {
  */
 class LmdbStateFile implements StateFile {
   readonly #environment: LmdbEnvironment;
-  readonly #table: LmdbTable;
-  readonly #tails: ValueTails;
-  readonly #meta: LmdbTable;
+  readonly #pages: PageFile;
+  readonly #reader: RecordReader;
+  readonly #records: RecordWriter;
   readonly #hasher: Hasher;
   readonly #timers: Timers;
   readonly #vacantBytes: () => number;
   readonly #writer: LmdbWriter<TableWrite & WriterWork>;
-  readonly #scratch = new Scratch();
   readonly #snapshots = new Set<LmdbStateSnapshot>();
   readonly #releases: Release[] = [];
   /** As of the transaction that is being written. */
   readonly #ahead = new KeyRanges();
   #releasing = false;
+  /** What reads see; undefined after a commit, until it is needed. */
+  #version: StateVersion | undefined;
 
   constructor(environment: LmdbEnvironment, meta: LmdbTable, options: LmdbStateOptions) {
     this.#environment = environment;
     this.#hasher = options.hasher;
     this.#timers = options.timers;
     this.#vacantBytes = options.vacantBytes ?? (() => Number.POSITIVE_INFINITY);
-    this.#table = environment.fleetingTable('records');
-    this.#tails = new ValueTails(environment.fleetingTable('tails'), environment.pageBytes());
-    this.#meta = meta;
-    for (const range of decodeAhead(this.#hasher, commitNote(meta))) this.#ahead.add(range);
+    const records = environment.table('records');
+    const tails = environment.table('tails');
+    this.#pages = environment.pages();
+    this.#version = readStateVersion(this.#pages, this.#hasher);
+    this.#reader = new RecordReader(this.#pages, this.#hasher, this.#version, readCache);
+    this.#records = new RecordWriter(this.#version, {
+      file: this.#pages,
+      hasher: this.#hasher,
+      records,
+      tails,
+      isReleased: (key) => this.#releases.some(({ from, to }) => compareBytes(from, key) <= 0 && compareBytes(key, to) < 0),
+    });
+    for (const range of this.#version.ahead) this.#ahead.add(range);
     this.#writer = new LmdbWriter(
       environment,
       meta,
       {
-        write: (works) => this.#write(works),
+        write: (works) => this.#transaction(this.#write(works)),
+        durable: () => {
+ this.#version = undefined;
+},
         note: () => encodeAhead(this.#hasher, this.#ahead.all),
-        writeBackground: () => this.#releaseSlice(),
+        writeBackground: () => this.#transaction(this.#releaseSlice()),
       },
       {
         timers: options.timers,
@@ -97,21 +112,19 @@ class LmdbStateFile implements StateFile {
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    const stored = readShared(this.#table, key);
-    return stored && this.#decode(key, stored);
+    this.#currentVersion();
+    return this.#reader.get(key);
   }
 
-  walk(...[from, to, reverse, visit]: Parameters<StateFile['walk']>): void {
-    for (const pair of soundRange(this.#table, from, to, reverse)) {
-      const key = plainBytes(pair.key);
-      if (!visit(key, () => this.#decode(key, pair.value))) return;
-    }
+  walk(...range: Parameters<StateFile['walk']>): void {
+    this.#currentVersion();
+    this.#reader.walk(...range);
   }
 
   orphans(): readonly Uint8Array[] {
-    return this.#ahead.all.flatMap(({ from, to }) =>
-      storedKeys(this.#table, from, to, Number.POSITIVE_INFINITY),
-    );
+    const keys: Uint8Array[] = [];
+    for (const { from, to } of this.#ahead.all) this.walk(from, to, false, (key) => keys.push(key) > 0);
+    return keys;
   }
 
   write(write: TableWrite): void {
@@ -131,9 +144,10 @@ class LmdbStateFile implements StateFile {
 
   snapshot(): StateSnapshot | undefined {
     if (this.#snapshots.size >= storageTuning.snapshotsMax) return undefined;
-    const snapshot = new LmdbStateSnapshot(this.#environment, this.#table, this.#hasher, {
-      tails: this.#tails,
-      meta: this.#meta,
+    const version = this.#currentVersion();
+    const reader = new RecordReader(this.#pages, this.#hasher, version);
+    const snapshot = new LmdbStateSnapshot(this.#environment, reader, {
+      ahead: version.ahead,
       timers: this.#timers,
       closed: () => this.#snapshots.delete(snapshot),
     });
@@ -152,13 +166,29 @@ class LmdbStateFile implements StateFile {
     await this.#environment.close();
   }
 
-  #decode(key: Uint8Array, stored: Uint8Array): Uint8Array {
-    return decodeState(this.#hasher, key, this.#tails.join(key, stored));
+  #currentVersion(): StateVersion {
+    if (this.#version === undefined) {
+      this.#version = readStateVersion(this.#pages, this.#hasher);
+      this.#reader.reset(this.#version);
+    }
+    return this.#version;
   }
 
-  #remove(key: Uint8Array): void {
-    this.#table.remove(key);
-    this.#tails.remove(key);
+  *#transaction(steps: Generator<number>): Generator<number> {
+    try {
+      // LMDB builds on what the file holds now, so the check must not rely on pages that were read earlier.
+      this.#version = undefined;
+      this.#records.begin(this.#currentVersion());
+      yield* steps;
+    } catch (cause) {
+      if (!(cause instanceof CorruptionError)) throw cause;
+      throw new CorruptionError(
+        `${cause.message}. Writing to it could lose data. Move the data directory away and restart the store; ` +
+          'its replicas are then rebuilt from the other stores',
+        cause.details,
+        { cause },
+      );
+    }
   }
 
   #warnSnapshots(tableBytes: number, keyCount: number): void {
@@ -173,7 +203,6 @@ class LmdbStateFile implements StateFile {
 
   /** Inside a transaction that is held open over turns. The tables stay in front of it until it is durable. */
   *#write(writes: readonly TableWrite[]): Generator<number> {
-    this.#tails.begin();
     const slice = new Slice(stateSliceMs);
     const restsUntil = performance.now() + stateRestsMsMax;
     for (const { table, ahead, isUrgent } of writes) {
@@ -190,18 +219,16 @@ class LmdbStateFile implements StateFile {
 
   /** Only what was empty can be taken back by removing all that is in it. */
   #claim(range: KeyRange): boolean {
-    return storedKeys(this.#table, range.from, range.to, 1).length === 0 && this.#ahead.add(range);
+    return this.#records.first(range.from, range.to) === undefined && this.#ahead.add(range);
   }
 
   /** True if more is to come. */
   #writeSlice(table: TableWrite['table'], next: () => number, slice: Slice): boolean {
-    // Inside a transaction LMDB has copied key and value when `put` returns.
-    const take = (bytes: number): Uint8Array => this.#scratch.take(bytes);
     for (let item = next(); item !== NO_ITEM; item = next()) {
       const key = table.key(item);
       const value = table.value(item);
-      if (value === undefined) this.#remove(key);
-      else this.#table.put(key, this.#tails.cut(key, encodeState(take, this.#hasher, key, value)));
+      if (value === undefined) this.#records.remove(key);
+      else this.#records.put(key, value);
       if (slice.isOver(value?.length)) return true;
     }
     return false;
@@ -223,31 +250,23 @@ class LmdbStateFile implements StateFile {
     });
   }
 
-  /** Inside a transaction of its own. No cursor stays open while the event loop has its turn. */
+  /** Inside a transaction of its own. */
   *#releaseSlice(): Generator<number> {
-    this.#tails.begin();
     const slice = new Slice(stateSliceMs);
     const restsUntil = performance.now() + stateRestsMsMax;
     const { releaseKeysMin, releaseKeysMax, releaseSlices, releaseVacantBytesMin } = storageTuning;
     const dearKeys = this.#vacantBytes() < releaseVacantBytesMin ? releaseKeysMax : releaseKeysMin;
     let slices = 0;
-    for (let steps = 0; steps < (slices < releaseSlices ? releaseKeysMax : dearKeys); ) {
+    for (let steps = 0; steps < (slices < releaseSlices ? releaseKeysMax : dearKeys); steps++) {
       const release = this.#releases[0];
       if (release === undefined) return;
-      const keys = storedKeys(this.#table, release.from, release.to, runReleases);
-      for (const key of keys) {
-        this.#remove(key);
-        if (!slice.isOver()) continue;
-        slices++;
-        yield this.#restMs(restsUntil);
-        slice.begin();
-      }
-      const last = keys.at(-1);
-      // The next run begins here instead of walking over what this one removes.
-      if (last !== undefined) release.from = last;
-      if (keys.length < runReleases) this.#releases.shift();
-      // An empty range costs something, too.
-      steps += keys.length + 1;
+      const { next, bytes } = this.#records.removeFirst(release.from, release.to);
+      if (next === undefined) this.#releases.shift();
+      else release.from = next;
+      if (!slice.isOver(bytes)) continue;
+      slices++;
+      yield this.#restMs(restsUntil);
+      slice.begin();
     }
   }
 }

@@ -20,7 +20,7 @@ export function encodeState(
   value: Uint8Array,
 ): Uint8Array {
   const bytes = take(SUM_BYTES + value.length);
-  const sum = checksum(hasher, key, value);
+  const sum = checksum(hasher, key, hasher.hash(value));
   bytes[0] = sum;
   bytes[1] = sum >>> 8;
   bytes[2] = sum >>> 16;
@@ -31,10 +31,14 @@ export function encodeState(
 
 /** The value inside, as a view. */
 export function decodeState(hasher: Hasher, key: Uint8Array, bytes: Uint8Array): Uint8Array {
-  const value = verified(hasher, key, bytes);
+  const value = verifiedState(hasher, key, bytes);
   if (value !== undefined) return value;
+  throw corruptRecord(key);
+}
+
+export function corruptRecord(key: Uint8Array): CorruptionError {
   const place = hexEncode(key.subarray(0, TOLD_KEY_BYTES));
-  throw new CorruptionError(
+  return new CorruptionError(
     `state: the checksum of a value whose key begins with ${place} does not fit; the disk returned other bytes ` +
       'than were written. The replica must not answer; it is to be replaced under a new raft id',
     { place },
@@ -55,7 +59,7 @@ export function encodeAhead(hasher: Hasher, ranges: readonly KeyRange[]): Uint8A
 /** The bounds are views. Throws `CorruptionError`. */
 export function decodeAhead(hasher: Hasher, note: Uint8Array): readonly KeyRange[] {
   if (note.length === 0) return [];
-  const bounds = verified(hasher, EMPTY_BYTES, note);
+  const bounds = verifiedState(hasher, EMPTY_BYTES, note);
   if (bounds === undefined) {
     throw new CorruptionError(
       'state: the record of the last commit is damaged, so it is not known which records belong to the last checkpoint',
@@ -70,17 +74,26 @@ export function decodeAhead(hasher: Hasher, note: Uint8Array): readonly KeyRange
 }
 
 /** The value inside, if its checksum fits. */
-function verified(hasher: Hasher, key: Uint8Array, bytes: Uint8Array): Uint8Array | undefined {
+export function verifiedState(hasher: Hasher, key: Uint8Array, bytes: Uint8Array): Uint8Array | undefined {
   if (bytes.length < SUM_BYTES) return undefined;
   const value = bytes.subarray(SUM_BYTES);
-  const b = bytes as { readonly [at: number]: number };
-  const stored = ((b[0] as number) | ((b[1] as number) << 8) | ((b[2] as number) << 16)) >>> 0;
-  const sum = (stored + (b[3] as number) * 0x100_0000) >>> 0;
-  return sum === checksum(hasher, key, value) ? value : undefined;
+  return storedSum(bytes) === checksum(hasher, key, hasher.hash(value)) ? value : undefined;
+}
+
+/** Tests candidate keys against the checksum of one stored value, which is hashed only once. */
+export function keyMatcher(hasher: Hasher, bytes: Uint8Array): (key: Uint8Array) => boolean {
+  if (bytes.length < SUM_BYTES) return () => false;
+  const sum = storedSum(bytes);
+  const valueHash = hasher.hash(bytes.subarray(SUM_BYTES));
+  return (key) => checksum(hasher, key, valueHash) === sum;
+}
+
+function storedSum(bytes: Uint8Array): number {
+  const low = (bytes[0] as number) | ((bytes[1] as number) << 8) | ((bytes[2] as number) << 16);
+  return low | ((bytes[3] as number) << 24);
 }
 
 /** Two hashes, since key and value do not lie side by side; the factor keeps them from trading places. */
-function checksum(hasher: Hasher, key: Uint8Array, value: Uint8Array): number {
-  const ofKey = Math.imul(hasher.hash(key), 0x9e3779b1);
-  return (ofKey + hasher.hash(value)) >>> 0;
+function checksum(hasher: Hasher, key: Uint8Array, valueHash: number): number {
+  return (Math.imul(hasher.hash(key), 0x9e3779b1) + valueHash) | 0;
 }

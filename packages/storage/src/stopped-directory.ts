@@ -2,18 +2,18 @@ import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { CorruptionError, Xxh64 } from '@flotilla/base';
 import type { StateView } from '@flotilla/ports';
-import { commitNote } from './commit-record.ts';
+import { COMMIT_KEY, noteOf } from './commit-record.ts';
 import { checkSentinel, noSentinel } from './data-directory.ts';
 import { DataLock } from './data-lock.ts';
 import { DataDirectoryError } from './errors.ts';
 import { type IdentityFile, readIdentity, type StoreIdentity, unlessBlank } from './identity.ts';
 import { type KeyRange, outside } from './key-ranges.ts';
 import type { LmdbTable } from './lmdb-environment.ts';
-import type { Visit } from './lmdb-range.ts';
+import { readShared, type Visit } from './lmdb-range.ts';
 import { LmdbReader } from './lmdb-reader.ts';
 import { decodeAhead, decodeState } from './state-format.ts';
 import { type StoredLog, storedLogs } from './stored-logs.ts';
-import { ValueTails } from './value-tails.ts';
+import { TailJoiner } from './value-tails.ts';
 
 /**
  * A look into the data directory of a store that does not run, in which nothing is changed. Unlike
@@ -151,7 +151,7 @@ const nothing: StateView = { get: () => undefined, scan: () => {} };
 class SoundView implements StateView {
   readonly #reader: LmdbReader;
   readonly #records: LmdbTable;
-  readonly #tails: ValueTails | undefined;
+  readonly #tails: TailJoiner | undefined;
   readonly #hasher = new Xxh64();
   readonly #damaged: (why: CorruptionError) => void;
   /** Written ahead of a checkpoint that never came. */
@@ -162,10 +162,10 @@ class SoundView implements StateView {
     this.#records = records;
     this.#damaged = damaged;
     const tails = this.#attempt(() => reader.table('tails', true));
-    this.#tails = tails && new ValueTails(tails, reader.pageBytes());
+    this.#tails = tails && new TailJoiner(reader.pageBytes(), (key) => readShared(tails, key));
     const meta = this.#attempt(() => reader.table('meta'));
     const ahead =
-      meta && this.#attempt(() => reader.guard(() => decodeAhead(this.#hasher, commitNote(meta))));
+      meta && this.#attempt(() => reader.guard(() => decodeAhead(this.#hasher, noteOf(meta.get(COMMIT_KEY)))));
     this.#ahead = ahead ?? [];
   }
 

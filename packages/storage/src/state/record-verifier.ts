@@ -1,0 +1,80 @@
+import { CorruptionError } from '@flotilla/base';
+import type { Hasher } from '@flotilla/ports';
+import { correctOneBit } from '../btree/bit-search.ts';
+import { type CursorOptions, TreeCursor } from '../btree/cursor.ts';
+import type { PageFile } from '../btree/page-file.ts';
+import { attempt } from '../log-recovery.ts';
+import { keyMatcher, verifiedState } from '../state-format.ts';
+import { TailJoiner } from '../value-tails.ts';
+import type { StateVersion } from './state-version.ts';
+
+const LARGE_RECORDS_MAX = 16_384;
+
+/** A cursor over the records of one version, and the checksums of the records in its current leaf. */
+export class RecordVerifier {
+  readonly cursor: TreeCursor;
+  readonly #tails: TreeCursor;
+  readonly #joiner: TailJoiner;
+  readonly #hasher: Hasher;
+  /** Key hashes of verified records by overflow page, so that misses next to a large value do not read it again. */
+  readonly #largeRecords = new Map<number, number>();
+
+  constructor(file: PageFile, hasher: Hasher, version: StateVersion, options: CursorOptions) {
+    this.cursor = new TreeCursor(file, version.records, options);
+    this.#tails = new TreeCursor(file, version.tails, { branchSlots: options.branchSlots ?? 1 });
+    this.#joiner = new TailJoiner(file.pageBytes, (key) => this.#tails.get(key));
+    this.#hasher = hasher;
+  }
+
+  reset(version: StateVersion): void {
+    this.cursor.reset(version.records);
+    this.#tails.reset(version.tails);
+    this.#largeRecords.clear();
+  }
+
+  /** The value, valid until the next call; undefined if the record is corrupt. `key`: the stored key. */
+  value(index: number, key: Uint8Array = this.cursor.leaf.key(index)): Uint8Array | undefined {
+    try {
+      return verifiedState(this.#hasher, key, this.#joiner.join(key, this.cursor.value(index)));
+    } catch (error) {
+      if (error instanceof CorruptionError) return undefined;
+      throw error;
+    }
+  }
+
+  /** True if the checksum proves that the record was written under its stored key. */
+  isKeyVerified(index: number): boolean {
+    const { leaf } = this.cursor;
+    if (leaf.verified[index] === 1) return true;
+    const overflow = leaf.overflow(index);
+    const isVerified = overflow === undefined ? this.value(index) !== undefined : this.#verifyLarge(index, overflow.number);
+    if (isVerified) leaf.verified[index] = 1;
+    return isVerified;
+  }
+
+  /** For a corrupt record: the key that it was written under, if one bit of the key or of its length has changed. */
+  originalKey(index: number): Uint8Array | undefined {
+    const { leaf } = this.cursor;
+    const stored = attempt(() => this.cursor.value(index));
+    if (stored instanceof CorruptionError) return undefined;
+    const key = leaf.key(index).slice();
+    if (leaf.overflow(index) === undefined) {
+      // Nodes are padded to an even size, so the layout check can miss the lowest bit of the length.
+      const resized = leaf.key(index, key.length ^ 1);
+      if (verifiedState(this.#hasher, resized, leaf.inlineValue(index, resized.length)) !== undefined) return resized.slice();
+    }
+    const matches = this.#joiner.isHead(stored)
+      ? (candidate: Uint8Array): boolean => this.value(index, candidate) !== undefined
+      : keyMatcher(this.#hasher, stored);
+    return correctOneBit(key, () => matches(key)) === undefined ? undefined : key;
+  }
+
+  #verifyLarge(index: number, page: number): boolean {
+    const keyHash = this.#hasher.hash(this.cursor.leaf.key(index));
+    if (this.#largeRecords.get(page) === keyHash) return true;
+    if (this.value(index) === undefined) return false;
+    if (this.#largeRecords.size === LARGE_RECORDS_MAX) this.#largeRecords.clear();
+    this.#largeRecords.set(page, keyHash);
+    return true;
+  }
+}
