@@ -2,6 +2,7 @@ import { chmodSync, existsSync, mkdirSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { assert, CorruptionError, type StoreId, Xxh64 } from '@flotilla/base';
 import type { DiskSpace, Hasher, Timers } from '@flotilla/ports';
+import { checkDataFile } from './btree/check-file.ts';
 import { commitCounter } from './commit-record.ts';
 import { DataLock } from './data-lock.ts';
 import { refuseNetworkFileSystem, SampledDiskSpace } from './disk-space.ts';
@@ -22,7 +23,6 @@ import { roomFreeBytesMin, statePaceMsOf } from './limits.ts';
 import { LmdbEnvironment, type LmdbTable } from './lmdb-environment.ts';
 import { LmdbLogStore } from './lmdb-log-store.ts';
 import { LmdbStateStore } from './lmdb-state-store.ts';
-import { checkMetaPages } from './meta-pages.ts';
 import { syncFolder } from './sync-folder.ts';
 
 export interface DirectoryExpectations {
@@ -234,7 +234,7 @@ function compare(path: string, found: StoreIdentity, expected: DirectoryExpectat
 /** Opens one environment and makes sure that its sentinel and the identity file agree. */
 function openEnvironment(
   path: string,
-  name: string,
+  name: 'log' | 'state',
   file: IdentityFile | undefined,
   opened: LmdbEnvironment[],
 ): CheckedEnvironment {
@@ -245,7 +245,7 @@ function openEnvironment(
   let environment: LmdbEnvironment;
   let meta: LmdbTable;
   try {
-    if (established) checkMetaPages(data);
+    if (established) checkDataFile(data, name);
     environment = new LmdbEnvironment(where);
     opened.push(environment);
     meta = environment.table('meta');

@@ -1,5 +1,8 @@
+import { join } from 'node:path';
 import { assert } from '@flotilla/base';
 import * as lmdb from 'lmdb';
+import { META_PAGES } from './btree/page.ts';
+import { PageFile } from './btree/page-file.ts';
 import { describeFlags } from './lmdb-flags.ts';
 
 export type LmdbTable = lmdb.Database<Uint8Array, Uint8Array>;
@@ -7,8 +10,6 @@ export type LmdbTransaction = lmdb.Transaction;
 
 /** Address space, not disk. Generous, because growing the map stalls readers while it is mapped anew. */
 export const mapBytes: number = 64 * 1024 * 1024 * 1024;
-
-const META_PAGES = 2;
 
 interface PageCounts {
   readonly treeBranchPageCount: number;
@@ -24,6 +25,7 @@ export class LmdbEnvironment {
   readonly path: string;
   readonly #root: lmdb.RootDatabase<Uint8Array, Uint8Array>;
   readonly #tables: LmdbTable[] = [];
+  #pages: PageFile | undefined;
 
   constructor(path: string) {
     this.path = path;
@@ -48,16 +50,9 @@ export class LmdbEnvironment {
 
   /** A named table. There is a fixed handful of them, never one per group. */
   table(name: string): LmdbTable {
-    return this.#open(name, tableOptions);
-  }
-
-  /** The same, of which ranges hand out values that are good until the next read only. */
-  fleetingTable(name: string): LmdbTable {
-    return this.#open(name, { ...tableOptions, encoder: fleeting });
-  }
-
-  #open(name: string, options: object): LmdbTable {
-    const table = this.#root.openDB<Uint8Array, Uint8Array>(name, { ...options } as lmdb.DatabaseOptions);
+    const table = this.#root.openDB<Uint8Array, Uint8Array>(name, {
+      ...tableOptions,
+    } as lmdb.DatabaseOptions);
     this.#tables.push(table);
     return table;
   }
@@ -102,6 +97,12 @@ export class LmdbEnvironment {
     return true;
   }
 
+  /** Reads the data file without LMDB. Closed with the environment. */
+  pages(): PageFile {
+    this.#pages ??= new PageFile(join(this.path, 'data.mdb'), this.pageBytes());
+    return this.#pages;
+  }
+
   pageBytes(): number {
     return (this.#root.getStats() as { readonly pageSize: number }).pageSize;
   }
@@ -136,6 +137,7 @@ export class LmdbEnvironment {
   }
 
   close(): Promise<void> {
+    this.#pages?.close();
     return this.#root.close();
   }
 }

@@ -123,7 +123,8 @@ export class LmdbStateSnapshot implements StateSnapshot {
   }
 
   #keepAlive(): void {
-    if (this.#transaction === undefined) throw new Error(`this snapshot of the state ${this.#why}; open a new one`);
+    if (this.#transaction === undefined)
+      throw new Error(`this snapshot of the state ${this.#why}; open a new one`);
     this.#timers.clear(this.#idleTimer);
     this.#idleTimer = this.#watchIdle();
   }

@@ -8,12 +8,12 @@ import type { LmdbEnvironment, LmdbTable } from './lmdb-environment.ts';
 import { LmdbStateSnapshot } from './lmdb-state-snapshot.ts';
 import { LmdbWriter, type WriterWork } from './lmdb-writer.ts';
 import { Slice } from './slice.ts';
-import { encodeAhead } from './state-format.ts';
-import { NO_ITEM } from './table/key-index.ts';
-import { type StateFile, TableStateStore, type TableWrite } from './table/table-state-store.ts';
 import { RecordReader } from './state/record-reader.ts';
 import { RecordWriter } from './state/record-writer.ts';
 import { readStateVersion, type StateVersion } from './state/state-version.ts';
+import { encodeAhead } from './state-format.ts';
+import { NO_ITEM } from './table/key-index.ts';
+import { type StateFile, TableStateStore, type TableWrite } from './table/table-state-store.ts';
 
 /** With 4 KiB pages: at most 8 MiB for each branch level, and 1 MiB of leaves. */
 const readCache: CursorOptions = { branchSlots: 2_048, leafSlots: 256 };
@@ -87,7 +87,8 @@ class LmdbStateFile implements StateFile {
       hasher: this.#hasher,
       records,
       tails,
-      isReleased: (key) => this.#releases.some(({ from, to }) => compareBytes(from, key) <= 0 && compareBytes(key, to) < 0),
+      isReleased: (key) =>
+        this.#releases.some(({ from, to }) => compareBytes(from, key) <= 0 && compareBytes(key, to) < 0),
     });
     for (const range of this.#version.ahead) this.#ahead.add(range);
     this.#writer = new LmdbWriter(
@@ -96,8 +97,8 @@ class LmdbStateFile implements StateFile {
       {
         write: (works) => this.#transaction(this.#write(works)),
         durable: () => {
- this.#version = undefined;
-},
+          this.#version = undefined;
+        },
         note: () => encodeAhead(this.#hasher, this.#ahead.all),
         writeBackground: () => this.#transaction(this.#releaseSlice()),
       },
@@ -252,8 +253,8 @@ class LmdbStateFile implements StateFile {
 
   /** Inside a transaction of its own. */
   *#releaseSlice(): Generator<number> {
-    const slice = new Slice(stateSliceMs);
     const restsUntil = performance.now() + stateRestsMsMax;
+    const slice = new Slice(stateSliceMs);
     const { releaseKeysMin, releaseKeysMax, releaseSlices, releaseVacantBytesMin } = storageTuning;
     const dearKeys = this.#vacantBytes() < releaseVacantBytesMin ? releaseKeysMax : releaseKeysMin;
     let slices = 0;

@@ -165,7 +165,8 @@ class SoundView implements StateView {
     this.#tails = tails && new TailJoiner(reader.pageBytes(), (key) => readShared(tails, key));
     const meta = this.#attempt(() => reader.table('meta'));
     const ahead =
-      meta && this.#attempt(() => reader.guard(() => decodeAhead(this.#hasher, noteOf(meta.get(COMMIT_KEY)))));
+      meta &&
+      this.#attempt(() => reader.guard(() => decodeAhead(this.#hasher, noteOf(meta.get(COMMIT_KEY)))));
     this.#ahead = ahead ?? [];
   }
 

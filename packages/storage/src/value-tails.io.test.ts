@@ -124,7 +124,7 @@ test.each([
   ['writes', () => write([bytesOf(20)])],
   ['releases', () => release(keyOf(0), keyOf(1))],
 ])('once the last tail has gone, %s do not look for tails any more', async (_what, change) => {
-  const tables = vi.spyOn(LmdbEnvironment.prototype, 'fleetingTable');
+  const tables = vi.spyOn(LmdbEnvironment.prototype, 'table');
   await reopen();
   const tails = tables.mock.results[tables.mock.calls.findIndex(([name]) => name === 'tails')];
   const removals = vi.spyOn(must(tails, 'the table of tails').value as LmdbTable, 'remove');

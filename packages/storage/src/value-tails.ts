@@ -16,7 +16,9 @@ const TAILS_PER_PAGE = 4;
 export function headBytesOf(storedBytes: number, pageBytes: number): number {
   const tailBytes = (PAGE_HEADER_BYTES + storedBytes) % pageBytes;
   const headBytes = storedBytes - tailBytes;
-  return tailBytes <= pageBytes / TAILS_PER_PAGE && fillsPages(headBytes, pageBytes) ? headBytes : storedBytes;
+  return tailBytes <= pageBytes / TAILS_PER_PAGE && fillsPages(headBytes, pageBytes)
+    ? headBytes
+    : storedBytes;
 }
 
 function fillsPages(bytes: number, pageBytes: number): boolean {

@@ -3,11 +3,12 @@ import { join } from 'node:path';
 import { EMPTY_BYTES, must, VirtualTime, Xxh64 } from '@flotilla/base';
 import type { StateView } from '@flotilla/ports';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
-import { commitCounter, commitNote, putCommit } from './commit-record.ts';
+import { COMMIT_KEY, commitCounter, noteOf, putCommit } from './commit-record.ts';
 import { checkpointLimits, storageTuning } from './limits.ts';
 import { LmdbEnvironment } from './lmdb-environment.ts';
 import { type TemporaryDirectory, temporaryDirectory } from './lmdb-harness.ts';
 import { LmdbStateStore } from './lmdb-state-store.ts';
+import { RecordWriter } from './state/record-writer.ts';
 import { openStoppedState } from './stopped-directory.ts';
 
 const byte = (value: number): Uint8Array => Uint8Array.of(value);
@@ -123,10 +124,11 @@ test('a checkpoint that is asked for while a portion is on its way has that port
 
 test('the checkpoint does not write them again', async () => {
   const bench = await ahead();
-  const hash = vi.spyOn(bench.hasher, 'hash');
+  const put = vi.spyOn(RecordWriter.prototype, 'put');
+  onTestFinished(() => put.mockRestore());
   await bench.checkpoint();
-  // Key and value of the records 1 and 9.
-  expect(hash).toHaveBeenCalledTimes(4);
+  // Records 1 and 9.
+  expect(put).toHaveBeenCalledTimes(2);
 });
 
 test('a snapshot does not show them, also after their checkpoint has come', async () => {
@@ -197,7 +199,7 @@ test('of very many ranges sixteen go ahead, and the checkpoint has all', async (
 test('a damaged bound removes nothing: the store does not open', async () => {
   const environment = new LmdbEnvironment(join((await ahead()).image(), 'state'));
   const meta = environment.table('meta');
-  const note = commitNote(meta).fill(15, -1);
+  const note = noteOf(meta.get(COMMIT_KEY)).fill(15, -1);
   await environment.batch(() => putCommit(meta, commitCounter(meta) ?? 0, note));
   const options = { timers: new VirtualTime(), hasher: new Xxh64() };
   expect(() => new LmdbStateStore(environment, meta, options)).toThrow('last commit is damaged');

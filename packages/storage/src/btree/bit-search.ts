@@ -6,7 +6,10 @@ export function flipBit(bytes: Uint8Array, bit: number): void {
  * Tries every single-bit change of `bytes`. If exactly one satisfies `isValid`, applies it and returns the offset of the
  * changed byte. Otherwise `bytes` stays as it was.
  */
-export function correctOneBit(bytes: Uint8Array, isValid: (changedAt: number) => boolean): number | undefined {
+export function correctOneBit(
+  bytes: Uint8Array,
+  isValid: (changedAt: number) => boolean,
+): number | undefined {
   let found: number | undefined;
   for (let bit = 0; bit < 8 * bytes.length; bit++) {
     flipBit(bytes, bit);

@@ -32,6 +32,7 @@ export class Commit {
       const { leaf } = cursor;
       if (!leaf.isTable(index) || leaf.valueBytes(index) !== TREE_RECORD_BYTES) continue;
       const tree = decodeTree(viewOf(cursor.value(index)), 0, leaf.number, 'named', pages);
+      if (tree.depth > 0) pages.check(tree.root, 1);
       if (tree.depth > 0 && roots.has(tree.root)) throw corruptPage(tree.root, 'is the root of two tables');
       roots.add(tree.root);
       this.#tables.set(String.fromCharCode(...leaf.key(index)), tree);
@@ -65,14 +66,23 @@ function latestMeta(file: PageFile): Meta {
 
 function readMeta(file: PageFile, number: number): Meta {
   const view = readStart(file, number, META_BYTES);
-  const isValid = view.getUint16(PageField.kind, true) === PageKind.meta && view.getUint16(MetaField.version, true) === DATA_VERSION;
+  const isValid =
+    view.getUint16(PageField.kind, true) === PageKind.meta &&
+    view.getUint16(MetaField.version, true) === DATA_VERSION;
   if (!isValid) throw corruptPage(number, 'is not a meta page');
-  return { number, view, transaction: u64At(view, MetaField.transaction), lastPage: u64At(view, MetaField.lastPage) };
+  return {
+    number,
+    view,
+    transaction: u64At(view, MetaField.transaction),
+    lastPage: u64At(view, MetaField.lastPage),
+  };
 }
 
 function rootTransaction(file: PageFile, meta: Meta): number | undefined {
   const root = rootAt(meta.view, MetaField.main);
-  return root < file.pageCount() ? u64At(readStart(file, root, PAGE_HEADER_BYTES), PageField.transaction) : undefined;
+  return root < file.pageCount()
+    ? u64At(readStart(file, root, PAGE_HEADER_BYTES), PageField.transaction)
+    : undefined;
 }
 
 function readStart(file: PageFile, number: number, length: number): DataView {

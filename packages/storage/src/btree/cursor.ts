@@ -1,5 +1,13 @@
 import { EMPTY_BYTES, Scratch } from '@flotilla/base';
-import { type OverflowReference, PAGE_HEADER_BYTES, Page, PageField, PageKind, u64At, viewOf } from './page.ts';
+import {
+  type OverflowReference,
+  PAGE_HEADER_BYTES,
+  Page,
+  PageField,
+  PageKind,
+  u64At,
+  viewOf,
+} from './page.ts';
 import { corruptPage, type PageFile } from './page-file.ts';
 import type { Tree } from './tree.ts';
 
@@ -74,7 +82,8 @@ export class TreeCursor {
     this.#targetBytes = Math.min(key.length, this.#target.length);
     this.#target.set(key.length > this.#targetBytes ? key.subarray(0, this.#targetBytes) : key);
     if (this.#levels < depth || !this.#spansTarget(this.leaf)) {
-      for (let level = 0; level < depth - 1; level++) this.#indexes[level] = this.#firstAbove(this.#enter(level)) - 1;
+      for (let level = 0; level < depth - 1; level++)
+        this.#indexes[level] = this.#firstAbove(this.#enter(level)) - 1;
       this.#enter(depth - 1);
     }
     const above = this.#firstAbove(this.leaf);
@@ -120,7 +129,9 @@ export class TreeCursor {
   value(index: number): Uint8Array {
     const { leaf } = this;
     const reference = leaf.overflow(index);
-    return reference === undefined ? leaf.inlineValue(index) : this.#readOverflow(reference, leaf.valueBytes(index));
+    return reference === undefined
+      ? leaf.inlineValue(index)
+      : this.#readOverflow(reference, leaf.valueBytes(index));
   }
 
   /** Checks that the overflow pages of the record, if it has any, belong to it. */
@@ -216,7 +227,12 @@ export class TreeCursor {
     const number = level === 0 ? this.#tree.root : this.#page(level - 1).child(parentIndex);
     const slot = this.#slotOf(this.#tree.depth - 1 - level, number);
     this.#path[level] = slot.page;
-    if (slot.epoch !== this.#epoch || slot.parent !== parent || slot.parentIndex !== parentIndex || slot.page.number !== number) {
+    if (
+      slot.epoch !== this.#epoch ||
+      slot.parent !== parent ||
+      slot.parentIndex !== parentIndex ||
+      slot.page.number !== number
+    ) {
       slot.epoch = 0;
       this.#load(level, number);
       slot.epoch = this.#epoch;
@@ -228,7 +244,9 @@ export class TreeCursor {
   }
 
   #slotOf(height: number, number: number): Slot {
-    this.#slots[height] ??= Array.from({ length: (height === 0 ? this.#options.leafSlots : this.#options.branchSlots) ?? 1 });
+    this.#slots[height] ??= Array.from({
+      length: (height === 0 ? this.#options.leafSlots : this.#options.branchSlots) ?? 1,
+    });
     const slots = this.#slots[height];
     const at = (number >>> 0) % slots.length;
     slots[at] ??= { page: new Page(this.#file.pageBytes), epoch: 0, parent: 0, parentIndex: 0 };
@@ -255,7 +273,8 @@ export class TreeCursor {
     // Copy-on-write rewrites the parent of every page that it writes.
     const newest = level === 0 ? pages.transaction : this.#page(level - 1).transaction;
     if (page.transaction > newest) return 'is newer than the page that refers to it';
-    if (!page.hasValidLayout(role === 'main')) return 'has an invalid entry count, node pointer or node header';
+    if (!page.hasValidLayout(role === 'main'))
+      return 'has an invalid entry count, node pointer or node header';
     if (depth === 1 && page.count !== entries) return 'does not have the entry count of its table';
     if (this.#options.isStrict === true && !this.#isInOrder(level)) return 'has keys out of order';
     return undefined;

@@ -2,7 +2,14 @@
 export const PAGE_HEADER_BYTES = 24;
 export const META_PAGES = 2;
 export const PageKind = { branch: 1, leaf: 2, overflow: 4, meta: 8 } as const;
-export const PageField = { number: 0, transaction: 8, kind: 18, lower: 20, upper: 22, overflowPages: 20 } as const;
+export const PageField = {
+  number: 0,
+  transaction: 8,
+  kind: 18,
+  lower: 20,
+  upper: 22,
+  overflowPages: 20,
+} as const;
 
 const NODE_HEADER_BYTES = 8;
 const NODE_FLAGS_AT = 4;
@@ -108,7 +115,8 @@ export class Page {
     const ownLength = this.#u16(node + NODE_KEY_BYTES_AT);
     const shorter = Math.min(ownLength, length);
     let at = 0;
-    while (at + 4 <= shorter && view.getInt32(ownAt + at, true) === other.getInt32(otherAt + at, true)) at += 4;
+    while (at + 4 <= shorter && view.getInt32(ownAt + at, true) === other.getInt32(otherAt + at, true))
+      at += 4;
     for (; at < shorter; at++) {
       const difference = view.getUint8(ownAt + at) - other.getUint8(otherAt + at);
       if (difference !== 0) return difference;
@@ -173,7 +181,9 @@ export class Page {
     if (flags !== NodeFlags.overflow || dataAt + OVERFLOW_REFERENCE_BYTES > this.bytes.length) return -1;
     const { number, transaction, pages } = this.#referenceAt(dataAt);
     const isPlausible = number + pages < 2 ** 32 && transaction <= this.transaction;
-    return isPlausible && PAGE_HEADER_BYTES + valueBytes <= pages * this.bytes.length ? OVERFLOW_REFERENCE_BYTES : -1;
+    return isPlausible && PAGE_HEADER_BYTES + valueBytes <= pages * this.bytes.length
+      ? OVERFLOW_REFERENCE_BYTES
+      : -1;
   }
 
   #referenceAt(at: number): OverflowReference {

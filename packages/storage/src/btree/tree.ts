@@ -24,7 +24,13 @@ export function rootAt(view: DataView, at: number): number {
 }
 
 /** Decodes the `MDB_db` record at `at`, which was read from page `source`. Throws `CorruptionError`. */
-export function decodeTree(view: DataView, at: number, source: number, role: Tree['role'], pages: LivePages): Tree {
+export function decodeTree(
+  view: DataView,
+  at: number,
+  source: number,
+  role: Tree['role'],
+  pages: LivePages,
+): Tree {
   const flags = view.getUint16(at + TreeField.flags, true);
   const depth = view.getUint16(at + TreeField.depth, true);
   const entries = u64At(view, at + TreeField.entries);
@@ -57,7 +63,8 @@ export class LivePages {
 
   /** Throws `CorruptionError` unless all of these pages are in use. */
   check(first: number, count: number): void {
-    if (first < META_PAGES || first + count > this.#count) throw corruptPage(first, 'is referenced but does not exist');
+    if (first < META_PAGES || first + count > this.#count)
+      throw corruptPage(first, 'is referenced but does not exist');
     for (let page = first; page < first + count; page++) {
       const isFree = ((this.#free[page >>> 3] as number) & (1 << (page & 7))) !== 0;
       if (isFree) throw corruptPage(page, 'is referenced but on the free list');

@@ -54,7 +54,10 @@ export class RecordReader implements Stored {
       }
       const value = this.#records.value(index, key);
       // A newer write may hide a corrupt value, but not a corrupt key: the record belongs elsewhere.
-      if (value === undefined && (!cursor.isLeafInOrder() || this.#records.originalKey(index) !== undefined)) {
+      if (
+        value === undefined &&
+        (!cursor.isLeafInOrder() || this.#records.originalKey(index) !== undefined)
+      ) {
         throw corruptRecord(key);
       }
       if (!visit(key, () => required(key, value))) return;

@@ -47,7 +47,8 @@ export class RecordVerifier {
     const { leaf } = this.cursor;
     if (leaf.verified[index] === 1) return true;
     const overflow = leaf.overflow(index);
-    const isVerified = overflow === undefined ? this.value(index) !== undefined : this.#verifyLarge(index, overflow.number);
+    const isVerified =
+      overflow === undefined ? this.value(index) !== undefined : this.#verifyLarge(index, overflow.number);
     if (isVerified) leaf.verified[index] = 1;
     return isVerified;
   }
@@ -61,7 +62,8 @@ export class RecordVerifier {
     if (leaf.overflow(index) === undefined) {
       // Nodes are padded to an even size, so the layout check can miss the lowest bit of the length.
       const resized = leaf.key(index, key.length ^ 1);
-      if (verifiedState(this.#hasher, resized, leaf.inlineValue(index, resized.length)) !== undefined) return resized.slice();
+      if (verifiedState(this.#hasher, resized, leaf.inlineValue(index, resized.length)) !== undefined)
+        return resized.slice();
     }
     const matches = this.#joiner.isHead(stored)
       ? (candidate: Uint8Array): boolean => this.value(index, candidate) !== undefined

@@ -58,7 +58,8 @@ export class RecordWriter {
     this.#records = this.#verifier.cursor;
     this.#tails = new TreeCursor(options.file, version.tails, {
       ...strict,
-      repairLeaf: (page, isValid) => this.#repair(page, isValid, (index) => this.#isTailValid(page, index)) !== undefined,
+      repairLeaf: (page, isValid) =>
+        this.#repair(page, isValid, (index) => this.#isTailValid(page, index)) !== undefined,
     });
   }
 
@@ -109,7 +110,10 @@ export class RecordWriter {
    * Removes the first record of a released range. Returns the key to continue from (undefined at the end) and the size of
    * the record. Skips pages that cannot be changed safely: leaking them is better than stopping the store.
    */
-  removeFirst(from: Uint8Array, to: Uint8Array): { readonly next: Uint8Array | undefined; readonly bytes: number } {
+  removeFirst(
+    from: Uint8Array,
+    to: Uint8Array,
+  ): { readonly next: Uint8Array | undefined; readonly bytes: number } {
     try {
       const record = this.first(from, to);
       if (record === undefined) return { next: undefined, bytes: 0 };
@@ -190,7 +194,11 @@ export class RecordWriter {
   }
 
   /** Corrects the page, also in the file, if exactly one bit explains the corruption. Returns the offset of that bit's byte. */
-  #repair(page: Page, isPageValid: () => boolean, isNodeValid: (index: number) => boolean): number | undefined {
+  #repair(
+    page: Page,
+    isPageValid: () => boolean,
+    isNodeValid: (index: number) => boolean,
+  ): number | undefined {
     const at = correctOneBit(page.bytes, (changedAt) => {
       if (!isPageValid()) return false;
       const index = page.nodeContaining(changedAt);
@@ -206,6 +214,10 @@ export class RecordWriter {
     const key = page.key(index);
     const head = attempt(() => new TreeCursor(file, this.#version.records).get(key));
     const joiner = new TailJoiner(file.pageBytes, () => this.#tails.value(index));
-    return head instanceof Uint8Array && joiner.isHead(head) && verifiedState(hasher, key, joiner.join(key, head)) !== undefined;
+    return (
+      head instanceof Uint8Array &&
+      joiner.isHead(head) &&
+      verifiedState(hasher, key, joiner.join(key, head)) !== undefined
+    );
   }
 }
