@@ -1,8 +1,8 @@
-import { Reader } from '@flotilla/base';
+import { CorruptionError, Reader } from '@flotilla/base';
 import { type HostTuning, hostTuning } from '@flotilla/host';
 import { Lane } from '@flotilla/ports';
 import { FrameKind, readSnapshotAck, readSnapshotChunk, SnapshotVerdict } from '@flotilla/wire';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
 
 const SMALL_LOG = { logKeepBytes: 2_000, snapshotSilenceMs: 2_000 };
@@ -306,6 +306,19 @@ describe('a snapshot', () => {
     away.start();
     bench.until(() => caughtUp(bench, away));
     expect(away.events.some((event) => event.includes('the digest does not fit'))).toBe(true);
+    expect(same(away, bench.leader())).toBe(true);
+  });
+
+  test('whose staged copy is corrupt is refused and sent again', () => {
+    const { bench, away } = laggard();
+    away.start();
+    vi.spyOn(away.state, 'get').mockImplementationOnce(() => {
+      throw new CorruptionError('injected corruption');
+    });
+    bench.until(() => caughtUp(bench, away));
+    expect(away.events.find((event) => event.startsWith('snapshot-refused'))).toContain(
+      'injected corruption',
+    );
     expect(same(away, bench.leader())).toBe(true);
   });
 

@@ -1,4 +1,5 @@
 import {
+  CorruptionError,
   DecodeError,
   type Message,
   MessageKind,
@@ -246,8 +247,16 @@ export class SnapshotReceiver {
 
   #finish(key: string, stream: Stream, number: number): void {
     const { replica, meta, offer } = stream;
+    let stored: Uint8Array | undefined;
+    try {
+      stored = this.#stateStore.get(metaKey(replica.group, stream.generation));
+    } catch (cause) {
+      if (!(cause instanceof CorruptionError)) throw cause;
+      // Only the staged copy is affected, and the sender starts over.
+      this.#refuse(key, stream, number, cause.message);
+      return;
+    }
     // The log would begin where the offer says: the state must stand at exactly that entry.
-    const stored = this.#stateStore.get(metaKey(replica.group, stream.generation));
     const stands = stored === undefined ? undefined : decodeMeta(stored);
     if (stands?.appliedIndex !== meta.index || stands.appliedTerm !== meta.term) {
       this.#refuse(

@@ -1,10 +1,16 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CorruptionError, must } from '@flotilla/base';
+import { CorruptionError, must, Xxh64 } from '@flotilla/base';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { LmdbEnvironment } from './lmdb-environment.ts';
-import { openLog, openState, type TemporaryDirectory, temporaryDirectory } from './lmdb-harness.ts';
-import type { LmdbLogStore } from './lmdb-log-store.ts';
+import {
+  openLog,
+  openState,
+  realTimers,
+  type TemporaryDirectory,
+  temporaryDirectory,
+} from './lmdb-harness.ts';
+import { LmdbLogStore } from './lmdb-log-store.ts';
 import { GROUP_KEY_BYTES } from './log-format.ts';
 
 const group = { gid: 3, incarnation: 9 };
@@ -238,6 +244,18 @@ describe('damage found at open silences the group, and only that group', () => {
     expect(store.damaged()).toEqual([]);
     await store.close();
   });
+});
+
+test('an open log does not serve an older version of a run', async () => {
+  await fill();
+  const environment = new LmdbEnvironment(join(directory.path, 'log'));
+  const store = new LmdbLogStore(environment, { timers: realTimers, hasher: new Xxh64(), cacheBytesMax: 0 });
+  const runs = environment.table('runs');
+  const old = must([...runs.getRange()][2], 'the last run');
+  await commit(store, { group, entries: entriesOf(9, 9, 2) });
+  await environment.batch(() => void runs.put(old.key, old.value));
+  expect(() => store.entries(group, 9, 10, 100)).toThrow(CorruptionError);
+  await store.close();
 });
 
 describe('state', () => {

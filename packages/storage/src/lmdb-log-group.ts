@@ -76,6 +76,11 @@ export class LmdbLogGroup {
     return must(this.#runs[this.#runAt(index)], () => `${this.text}: no run holds ${index}`).first;
   }
 
+  /** Checksum of the run that holds `index`. */
+  sumOf(index: number): number | undefined {
+    return this.#runs[this.#runAt(index)]?.sum;
+  }
+
   get lastSum(): number | undefined {
     return this.#runs.at(-1)?.sum;
   }

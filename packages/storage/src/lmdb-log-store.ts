@@ -268,14 +268,16 @@ export class LmdbLogStore implements LogStore {
   #readRun(log: LmdbLogGroup, first: number): readonly Entry[] {
     const key = runKey(log.key, log.epoch, first);
     const bytes = guardRead(this.#runs, () => this.#runs.getBinary(key));
-    if (bytes === undefined) {
+    const run = bytes && decodeRun(this.#hasher, key, plainBytes(bytes));
+    // A corrupt page pointer can lead to an older run with the same key and a valid checksum.
+    if (run === undefined || run.sum !== log.sumOf(first)) {
       throw new CorruptionError(
         `log of group ${log.text}: the entries from ${first} on were stored but are not there any more. ` +
           'The replica must not vote or answer; it is to be replaced under a new raft id',
         { group: log.text, first },
       );
     }
-    return decodeRun(this.#hasher, key, plainBytes(bytes)).entries;
+    return run.entries;
   }
 
   /** Inside a transaction. */

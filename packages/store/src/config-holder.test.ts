@@ -1,3 +1,4 @@
+import { CorruptionError } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
 import { type ClusterConfig, defaultPolicy, foundedGroup } from '@flotilla/wire';
 import { expect, test } from 'vitest';
@@ -43,4 +44,12 @@ test('a config that cannot be stored ends the process', () => {
   expect(failures).toEqual([]);
   ended[0]?.(new Error('no space'));
   expect(failures).toEqual(['no space']);
+});
+
+test('a corrupt stored config stops the start with advice', () => {
+  const { store } = paperStore();
+  store.get = () => {
+    throw new CorruptionError('injected corruption');
+  };
+  expect(() => new ConfigHolder(store, () => {}).load()).toThrow('Move the data directory away');
 });

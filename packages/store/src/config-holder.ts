@@ -1,4 +1,4 @@
-import { Writer } from '@flotilla/base';
+import { CorruptionError, Writer } from '@flotilla/base';
 import { EMPTY_CONFIG } from '@flotilla/controller';
 import type { StateStore } from '@flotilla/ports';
 import {
@@ -50,10 +50,25 @@ export class ConfigHolder {
 
   /** Called once before anything is opened. */
   load(): void {
-    const stored = this.#stateStore.get(CONFIG_KEY);
+    const stored = this.#readStored();
     if (stored === undefined) return;
     this.#encoded = stored.slice();
     this.#config = readConfig(this.#encoded);
+  }
+
+  /** The store cannot continue without it: it would accept a config that is older than its replicas. */
+  #readStored(): Uint8Array | undefined {
+    try {
+      return this.#stateStore.get(CONFIG_KEY);
+    } catch (cause) {
+      if (!(cause instanceof CorruptionError)) throw cause;
+      throw new CorruptionError(
+        'the stored cluster config is corrupt. Move the data directory away and restart the store; its replicas ' +
+          'are then rebuilt from the other stores',
+        cause.details,
+        { cause },
+      );
+    }
   }
 
   get config(): ClusterConfig {

@@ -265,7 +265,15 @@ export class Changes {
     reply: Answer,
   ): void {
     const machine = machineOf(replica);
-    const planned = preview?.moves ?? (result.changed ? movesOf(machine, result.configNumber) : []);
+    let planned: readonly PlannedMove[];
+    try {
+      planned = preview?.moves ?? (result.changed ? movesOf(machine, result.configNumber) : []);
+    } catch (cause) {
+      // This runs inside apply, so the host quarantines the replica. The next leader answers the retry.
+      const what = 'the change was made, but the controller replica cannot read its plan';
+      reply(failure('unknown-outcome', `${what}; ask again with the same request id`, 'backoff'));
+      throw cause;
+    }
     const config = preview?.after ?? machine.config;
     const finish = (known: Reports): void => {
       reply(success({ ...result, plan: makeMovePlan(planned, { config, reports: known }) }));
