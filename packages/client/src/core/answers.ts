@@ -2,7 +2,7 @@ import { type BatchReply, BatchStatus, type Result, Status } from '@flotilla/wir
 import { fullJitterMs, seekDelayMs, throttleDelayMs } from './back-off.ts';
 import type { Batch, BatchOwner } from './batch.ts';
 import { failExpired } from './collect.ts';
-import type { Dispatcher } from './dispatcher.ts';
+import type { DispatchContext } from './dispatch-context.ts';
 import { type Trouble, troubles } from './failure.ts';
 import { type Operation, Phase, WriteOperation } from './operation.ts';
 import { tuning } from './options.ts';
@@ -18,9 +18,9 @@ const SESSION_PAUSES_MAX = 3;
  * comes from its session row, whatever later attempts were refused for.
  */
 export class Answers implements BatchOwner {
-  readonly #dispatcher: Dispatcher;
+  readonly #dispatcher: DispatchContext;
 
-  constructor(dispatcher: Dispatcher) {
+  constructor(dispatcher: DispatchContext) {
     this.#dispatcher = dispatcher;
   }
 

@@ -1,4 +1,4 @@
-import type { Dispatcher } from './dispatcher.ts';
+import type { DispatchContext } from './dispatch-context.ts';
 import { failure, troubles } from './failure.ts';
 import type { Lane } from './group.ts';
 import type { Link } from './link.ts';
@@ -15,7 +15,7 @@ const RECORD_BYTES_TYPICAL = 1024;
 const HEAD_BYTES = 96;
 
 /** The next operation of the lane that still belongs there; others are sent to their new lane. */
-function nextOf(dispatcher: Dispatcher, lane: Lane): Operation | undefined {
+function nextOf(dispatcher: DispatchContext, lane: Lane): Operation | undefined {
   for (;;) {
     const operation = lane.peek();
     if (operation === undefined) return undefined;
@@ -30,7 +30,7 @@ function nextOf(dispatcher: Dispatcher, lane: Lane): Operation | undefined {
  * takes one that is fresh. The first write that does not fit ends the batch: order within a lane is kept.
  */
 export function collectWrites(
-  dispatcher: Dispatcher,
+  dispatcher: DispatchContext,
   lane: Lane,
   link: Link,
   most: number,
@@ -75,12 +75,12 @@ export function collectWrites(
 }
 
 /** A write whose session may not be used any more: it gets another one, or ends if it is in doubt. */
-function endSession(dispatcher: Dispatcher, operation: WriteOperation): void {
+function endSession(dispatcher: DispatchContext, operation: WriteOperation): void {
   if (operation.doubtful) failExpired(dispatcher, operation);
   else dispatcher.forgetSession(operation);
 }
 
-export function failExpired(dispatcher: Dispatcher, operation: WriteOperation): void {
+export function failExpired(dispatcher: DispatchContext, operation: WriteOperation): void {
   operation.failure = failure(
     'session-expired',
     `the session of a write to shard ${operation.shard} ended while its fate was unknown; ` +
@@ -92,7 +92,7 @@ export function failExpired(dispatcher: Dispatcher, operation: WriteOperation): 
 }
 
 export function collectReads(
-  dispatcher: Dispatcher,
+  dispatcher: DispatchContext,
   lane: Lane,
   most: number,
 ): { list: ReadOperation[]; bytes: number } | undefined {

@@ -6,6 +6,7 @@ import { RetryBudget } from './back-off.ts';
 import { Batch, encodeReads, encodeWrites } from './batch.ts';
 import { collectReads, collectWrites } from './collect.ts';
 import { chooseDetours } from './detours.ts';
+import type { DispatchContext } from './dispatch-context.ts';
 import { type ClientFailure, type FailureCode, failure, type Trouble, troubles } from './failure.ts';
 import { Group, type Lane } from './group.ts';
 import type { Link } from './link.ts';
@@ -45,7 +46,7 @@ export interface DispatcherParts {
  * An operation is always in exactly one place: in a lane, in a batch on its way, waiting for a pause to end,
  * or parked until a config says where its shard lives. It leaves through `settle` only, once.
  */
-export class Dispatcher {
+export class Dispatcher implements DispatchContext {
   readonly ports: ClientPorts;
   readonly links: Links;
   readonly routes: Routes;
