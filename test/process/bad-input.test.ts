@@ -204,17 +204,17 @@ describe('a stranger on the socket', () => {
     expect(kinds).toEqual([FrameKind.welcome, FrameKind.pong]);
   });
 
-  test('that speaks no WebSocket is turned away', async () => {
-    for (const text of ['\0\x01\x02garbage\r\n\r\n', 'GET / HTTP/1.1\r\nhost: x\r\nupgrade: x\r\n\r\n']) {
-      await new Promise<void>((resolve) => {
-        const socket = connectTcp(Number(cluster.endpoints[0]?.split(':')[1]), '127.0.0.1', () =>
-          socket.end(text),
-        );
-        socket.on('error', () => {});
-        socket.on('close', () => resolve());
-        socket.resume();
-      });
-    }
+  test.each([
+    [400, '\0\x01\x02garbage\r\n\r\n'],
+    [426, 'GET /client HTTP/1.1\r\nhost: x\r\n\r\n'],
+    [400, 'GET /client HTTP/1.1\r\nhost: x\r\nconnection: upgrade\r\nupgrade: x\r\n\r\n'],
+    [404, 'GET / HTTP/1.1\r\nhost: x\r\nconnection: upgrade\r\nupgrade: x\r\n\r\n'],
+  ])('that does not speak WebSocket gets %i and is disconnected: %j', async (status, request) => {
+    const socket = connectTcp(cluster.port, '127.0.0.1');
+    // The test leaves its side open, so the reply ends only when the store closes the connection.
+    socket.write(request);
+    const reply = Buffer.concat(await socket.toArray()).toString();
+    expect(reply).toMatch(new RegExp(`^HTTP/1.1 ${status} `));
   });
 });
 
