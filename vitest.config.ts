@@ -1,13 +1,17 @@
 import { availableParallelism } from 'node:os';
-import { defineConfig } from 'vitest/config';
+import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { SlowFirst } from './tools/slow-first.ts';
 
 // The name of a test file says what it may do:
 //   x.test.ts       no I/O, virtual time only
 //   x.io.test.ts    real LMDB, sockets or child processes
 //   x.sim.test.ts   a seeded simulation of a whole cluster
-//   test/process/   real store processes, after all others: most of them wait more than they work, so three files run at a
-//                   time; those that measure real time come last, one by one; the scenarios are for `npm run test:long`
+//   test/process/   real store processes
+//
+// It also selects the suite:
+//   npm run test:integration   x.integration[.io|.sim].test.ts (slow, or needs an external program) and test/process/
+//   npm run test:long          x.long.test.ts
+//   npm test                   everything else, and test/process/smoke.test.ts
 
 const conditions = ['flotilla-source'];
 const never = ['**/node_modules/**', '**/dist/**'];
@@ -24,7 +28,35 @@ const pure = { ...native, isolate: false };
 // Only ever reached by a test that hangs: on a slow machine, beside two others, some take two minutes.
 const processes = { ...native, testTimeout: 360_000, hookTimeout: 240_000 };
 const timed = 'test/process/{attacks,kill,start,trouble}.test.ts';
-const long = 'test/process/scenarios.long.test.ts';
+const smoke = 'test/process/smoke.test.ts';
+const long = 'test/**/*.long.test.ts';
+
+function project(
+  name: string,
+  include: string,
+  exclude: readonly string[],
+  options: TestProjectInlineConfiguration['test'],
+): TestProjectInlineConfiguration {
+  return { extends: true, test: { ...options, name, include: [include], exclude: [...never, ...exclude] } };
+}
+
+/** The projects of one suite outside test/process. Timeouts are generous: only a hung test should reach them. */
+function projectsOf(
+  suite: string,
+  stem: string,
+  exclude: readonly string[],
+): TestProjectInlineConfiguration[] {
+  const files = `{examples,packages,test,tools}/**/${stem}`;
+  const others = [...exclude, long, 'test/process/**'];
+  const unit = { ...beside, ...pure, testTimeout: 60_000 };
+  const io = { ...beside, testTimeout: 30_000, hookTimeout: 30_000 };
+  const sim = { ...beside, ...pure, testTimeout: 120_000, hookTimeout: 30_000 };
+  return [
+    project(`${suite}:unit`, `${files}.test.ts`, [...others, '**/*.{io,sim}.test.ts'], unit),
+    project(`${suite}:io`, `${files}.io.test.ts`, others, io),
+    project(`${suite}:sim`, `${files}.sim.test.ts`, others, sim),
+  ];
+}
 
 export default defineConfig({
   resolve: { conditions },
@@ -33,64 +65,19 @@ export default defineConfig({
     sequence: { sequencer: SlowFirst },
     // CommonJS packages are imported exactly as Node does it, so that what passes here also starts there.
     deps: { interopDefault: false },
+    setupFiles: ['tools/seed-properties.ts'],
     projects: [
-      {
-        extends: true,
-        test: {
-          ...beside,
-          ...pure,
-          name: 'unit',
-          include: ['{packages,tools,test}/**/*.test.ts'],
-          exclude: [...never, '**/*.{io,sim}.test.ts', 'test/process/**'],
-          // Only ever reached by a test that hangs: some simulate for seconds, and machines differ by ten times.
-          testTimeout: 60_000,
-        },
-      },
-      {
-        extends: true,
-        test: {
-          ...beside,
-          name: 'io',
-          include: ['{packages,tools,test}/**/*.io.test.ts'],
-          exclude: [...never, 'test/process/**'],
-          testTimeout: 30_000,
-          hookTimeout: 30_000,
-        },
-      },
-      {
-        extends: true,
-        test: {
-          ...beside,
-          ...pure,
-          name: 'sim',
-          include: ['{packages,test,examples}/**/*.sim.test.ts'],
-          exclude: [...never, 'test/process/**'],
-          testTimeout: 120_000,
-          hookTimeout: 30_000,
-        },
-      },
-      {
-        extends: true,
-        test: {
-          ...inThrees,
-          ...processes,
-          name: 'process',
-          globalSetup: 'test/process/harness/warm-up.ts',
-          include: ['test/process/**/*.test.ts'],
-          exclude: [...never, timed, long],
-        },
-      },
-      {
-        extends: true,
-        test: {
-          ...alone,
-          ...processes,
-          name: 'timed',
-          include: [timed],
-          exclude: never,
-        },
-      },
-      { extends: true, test: { ...alone, ...processes, name: 'long', include: [long], exclude: never } },
+      ...projectsOf('quick', '*', ['**/*.integration.*']),
+      project('quick:smoke', smoke, [], { ...beside, ...processes }),
+      ...projectsOf('integration', '*.integration', []),
+      // Process tests mostly wait, so three files run at once. Those that measure real time run last, one at a time.
+      project('integration:process', 'test/process/**/*.test.ts', [smoke, timed, long], {
+        ...inThrees,
+        ...processes,
+        globalSetup: 'test/process/harness/warm-up.ts',
+      }),
+      project('integration:timed', timed, [], { ...alone, ...processes }),
+      project('long', long, [], { ...alone, ...processes }),
     ],
   },
 });

@@ -35,20 +35,25 @@ function wantedStamp() {
   return hash.digest('hex');
 }
 
+/** @param {string} stamp */
 function installed(stamp) {
   return existsSync(pinnedNode) && existsSync(stampFile) && readFileSync(stampFile, 'utf8') === stamp;
 }
 
+/** @param {number} pid */
 function alive(pid) {
   try {
     process.kill(pid, 0);
     return true;
   } catch (error) {
-    return error.code === 'EPERM';
+    return /** @type {NodeJS.ErrnoException} */ (error).code === 'EPERM';
   }
 }
 
-/** Two commands started together on a fresh clone must not install at the same time: the second one waits. */
+/**
+ * Two commands started together on a fresh clone must not install at the same time: the second one waits.
+ * @param {() => void} work
+ */
 function withInstallLock(work) {
   mkdirSync(dirname(lockFile), { recursive: true });
   for (;;) {
@@ -56,7 +61,7 @@ function withInstallLock(work) {
       writeFileSync(lockFile, String(process.pid), { flag: 'wx' });
       break;
     } catch (error) {
-      if (error.code !== 'EEXIST') throw error;
+      if (/** @type {NodeJS.ErrnoException} */ (error).code !== 'EEXIST') throw error;
     }
     let owner = 0;
     try {
@@ -75,6 +80,10 @@ function withInstallLock(work) {
   }
 }
 
+/**
+ * @param {string} message
+ * @returns {never}
+ */
 function fail(message) {
   process.stderr.write(`${message}\n`);
   process.exit(1);
@@ -107,15 +116,17 @@ function ensureInstalled() {
   });
 }
 
+/** @param {readonly string[]} args */
 function run(args) {
   // A program that switches the cache on by itself has loaded the TypeScript parser by then: half the time of a command.
   process.env.NODE_COMPILE_CACHE ??= join(root, 'node_modules', '.cache', 'flotilla', 'compiled');
-  const command = [pinnedNode, ['--conditions=flotilla-source', ...args]];
-  if (process.execve && !windows) process.execve(pinnedNode, [pinnedNode, ...command[1]], process.env);
+  const nodeArgs = ['--conditions=flotilla-source', ...args];
+  if (process.execve && !windows) process.execve(pinnedNode, [pinnedNode, ...nodeArgs], process.env);
 
-  const child = spawn(command[0], command[1], { stdio: 'inherit' });
+  const child = spawn(pinnedNode, nodeArgs, { stdio: 'inherit' });
   // A terminal sends Ctrl-C to the whole process group, so the child already has it.
   const interruptReachesChild = process.stdin.isTTY === true;
+  /** @param {NodeJS.Signals} signal */
   const forward = (signal) => {
     if (signal !== 'SIGINT' || !interruptReachesChild) child.kill(signal);
   };

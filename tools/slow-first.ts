@@ -10,8 +10,8 @@ const slow = [
   'process/examples',
   'process/inspect',
   'process/members',
-  'model/model.io',
-  'src/cluster.sim',
+  'src/cluster.integration.sim',
+  'model/model.integration.io',
 ];
 
 function rank({ moduleId }: TestSpecification): number {
@@ -22,10 +22,7 @@ function rank({ moduleId }: TestSpecification): number {
 export class SlowFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const sorted = await super.sort(files);
-    // Stable, and projects come one after the other.
-    const projects = [...new Set(sorted.map(({ project }) => project))];
-    return projects.flatMap((project) =>
-      sorted.filter((file) => file.project === project).sort((left, right) => rank(left) - rank(right)),
-    );
+    // vitest then splits the list by `groupOrder`, keeping this order within each group.
+    return sorted.sort((left, right) => rank(left) - rank(right));
   }
 }

@@ -1,20 +1,25 @@
-// What takes too long for `npm test`: mostly searches that find more the longer they run, and begin at another seed every
+// What takes too long for CI: mostly searches that find more the longer they run, and begin at another seed every
 // time. `npm run test:long` runs all, `npm run test:long -- fuzz attacks` those that are named. The last line is
-// `N passed, N failed`, one for each.
+// `N passed, N failed, N skipped`, one for each.
 import { finish, step } from './steps.mjs';
 
 const seed = process.env.FLOTILLA_SEED ?? String(Math.floor(Date.now() / 1000));
+/** @param {string[]} args */
 const bootstrap = (...args) => ['tools/bootstrap.mjs', ...args];
-const vitest = (path) => bootstrap('node_modules/vitest/vitest.mjs', 'run', path);
+/** @param {string[]} args */
+const vitest = (...args) => bootstrap('node_modules/vitest/vitest.mjs', 'run', ...args);
 const sim = 'packages/testkit/src/sim-main.ts';
 const model = 'packages/testkit/src/model/model-main.ts';
 
+/** @type {Record<string, [args: string[], environment?: Record<string, string>]>} */
 const suites = {
+  // The property tests and simulations that otherwise run with fixed seeds.
+  'fresh-seeds': [vitest('--project=*:unit', '--project=*:sim'), { FLOTILLA_SEED: seed }],
   // A minute for each kind of bytes that come from outside.
   fuzz: [vitest('test/fuzz'), { FLOTILLA_FUZZ_SECONDS: '60', FLOTILLA_SEED: seed }],
   // A gigabyte of what no client would send.
   attacks: [vitest('test/process/attacks'), { FLOTILLA_ATTACK_MEGABYTES: '1000', FLOTILLA_SEED: seed }],
-  // The situations of a sharded store on twelve processes. `npm test` has them in the simulator.
+  // The situations of a sharded store on twelve processes. The integration suite has them in the simulator.
   scenarios: [vitest('test/process/scenarios')],
   // Replicas change their stores twenty times, and a store is killed each time.
   members: [vitest('test/process/members'), { FLOTILLA_ROUNDS: '20', FLOTILLA_SEED: seed }],
@@ -46,9 +51,8 @@ if (unknown.length > 0) {
   process.exitCode = 1;
 } else {
   process.stdout.write(`FLOTILLA_SEED=${seed}\n`);
-  for (const name of named.length > 0 ? named : Object.keys(suites)) {
-    const [args, environment] = suites[name];
-    await step(name, args, { environment });
+  for (const [name, [args, environment]] of Object.entries(suites)) {
+    if (named.length === 0 || named.includes(name)) await step(name, args, { environment });
   }
   finish();
 }

@@ -1,42 +1,44 @@
-// The fast suites: type checks, format and lint, then tests. `--check` stops before the tests; other arguments go to
-// vitest (`npm test -- packages/raft`). The last line is always `N passed, N failed`, one for each test and each check.
-import { mkdirSync, readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+// `npm test`: static checks, then the quick tests. `--check` runs only the checks, `--integration` only the integration
+// tests. Other arguments go to vitest (`npm test -- packages/raft`). The last line is `N passed, N failed, N skipped`.
+//
+// FLOTILLA_ALLOWED_SKIPS, if set, lists the paths (space-separated) whose tests may skip; any other skip is a failure.
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { finish, step } from './steps.mjs';
+import { countTests } from './test-report.ts';
 
-const root = join(import.meta.dirname, '..');
-const modules = join(root, 'node_modules');
+const modules = join(import.meta.dirname, '..', 'node_modules');
 const report = join(modules, '.cache', 'flotilla', `vitest-${process.pid}.json`);
 const tsc = join(modules, 'typescript', 'bin', 'tsc');
 const biome = join(modules, '@biomejs', 'biome', 'bin', 'biome');
+const oxlint = join(modules, 'oxlint', 'bin', 'oxlint');
+const knip = join(modules, 'knip', 'bin', 'knip.js');
 const vitest = join(modules, 'vitest', 'vitest.mjs');
 
-/** Counts tests, plus test files that failed as a whole (an import error, a failed hook). */
-function countTests(exitCode) {
-  let result;
-  try {
-    result = JSON.parse(readFileSync(report, 'utf8'));
-  } catch {
-    return { passed: 0, failed: 1 }; // vitest ended before it could write its report.
-  }
-  const brokenFiles = result.testResults.filter(
-    (file) => file.status === 'failed' && !file.assertionResults.some((test) => test.status === 'failed'),
-  ).length;
-  const failed = result.numFailedTests + brokenFiles;
-  // An error outside of any test fails the run without failing a test.
-  return { passed: result.numPassedTests, failed: failed === 0 && exitCode !== 0 ? 1 : failed };
+/** @param {number} exitCode */
+function count(exitCode) {
+  if (!existsSync(report)) return { passed: 0, failed: 1, skipped: 0 };
+  const { testResults } = JSON.parse(readFileSync(report, 'utf8'));
+  const allowedSkips = process.env.FLOTILLA_ALLOWED_SKIPS?.split(' ').filter((path) => path !== '');
+  return countTests(testResults, exitCode, allowedSkips, console.log);
 }
 
 const checkOnly = process.argv.includes('--check');
-const filters = process.argv.slice(2).filter((argument) => argument !== '--check');
+const suite = process.argv.includes('--integration') ? 'integration' : 'quick';
+const filters = process.argv.slice(2).filter((word) => word !== '--check' && word !== '--integration');
 
-await step('types of packages', [tsc, '-b']);
-await step('types of tests', [tsc, '-p', 'tsconfig.test.json']);
-await step('format and lint', [biome, 'check', '--error-on-warnings', '.']);
+if (suite === 'quick') {
+  await step('types of packages', [tsc, '-b']);
+  await step('types of tests', [tsc, '-p', 'tsconfig.test.json']);
+  await step('format and lint', [biome, 'check', '--error-on-warnings', '.']);
+  await step('promises, switches and import cycles', [oxlint, '--type-aware']);
+  await step('unused dependencies', [knip, '--no-progress']);
+  await step('source patches', ['--conditions=flotilla-source', 'test/mutants/main.ts', 'check']);
+}
 if (!checkOnly) {
-  mkdirSync(join(report, '..'), { recursive: true });
+  mkdirSync(dirname(report), { recursive: true });
   const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`];
-  await step('tests', [vitest, 'run', '--project=!long', ...reporters, ...filters], { count: countTests });
+  await step(`${suite} tests`, [vitest, 'run', `--project=${suite}:*`, ...reporters, ...filters], { count });
   rmSync(report, { force: true });
 }
 

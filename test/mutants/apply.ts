@@ -1,19 +1,15 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { type Patch, patched } from '@flotilla/testkit/internal';
-import { parseAst } from 'vitest/node';
-import { root } from './suites.ts';
+import { parseSync } from 'oxc-parser';
+import { type Patch, patchedFiles } from '../../packages/testkit/src/model/patches.ts';
 
 /**
- * The texts of the changed files, by their absolute paths. Throws unless every patch fits and leaves a program: one
- * that does not load would fail every test, and no test would deserve the praise.
+ * The patched texts by absolute path. Throws on a syntax error: a mutant that does not load would fail every test
+ * without proving anything about them.
  */
 export function patchedTexts(patches: readonly Patch[]): Readonly<Record<string, string>> {
-  const texts: Record<string, string> = {};
-  for (const patch of patches) {
-    const path = join(root, patch.file);
-    texts[path] = patched(texts[path] ?? readFileSync(path, 'utf8'), patch);
+  const texts = patchedFiles(patches);
+  for (const [path, text] of texts) {
+    const [error] = parseSync(path, text).errors;
+    if (error !== undefined) throw new Error(`the patches leave a syntax error in ${path}: ${error.message}`);
   }
-  for (const text of Object.values(texts)) parseAst(text, { lang: 'ts' });
-  return texts;
+  return Object.fromEntries(texts);
 }

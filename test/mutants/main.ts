@@ -2,13 +2,15 @@ import process from 'node:process';
 
 /** `npm run mutants`: what is wrong on purpose has to be noticed, by the tests or by the simulator. */
 
-const usage = `usage: npm run mutants -- raft | system [options]
+const usage = `usage: npm run mutants -- check | raft | system [options]
+  check   lists the patches of mutants, sabotages and model variants that no longer apply
   raft    breaks the consensus core and the leases of the host: the tests must notice
   system  breaks the whole system: the simulator must notice
-Either takes many minutes, so without a name both are only listed`;
+raft and system take many minutes; without an argument their faults are only listed`;
 
 const [, , what] = process.argv;
-if (what === 'raft') await import('./raft-main.ts');
+if (what === 'check') await import('./check-main.ts');
+else if (what === 'raft') await import('./raft-main.ts');
 else if (what === 'system') await import('./system-main.ts');
 else if (what === undefined) {
   const [{ mutants }, { sabotages }] = await Promise.all([

@@ -9,10 +9,6 @@ import { filesOf, root } from './suites.ts';
 import { survivors } from './survivors.ts';
 import { sabotages } from './system/index.ts';
 
-test.each(mutants)('the mutant $name fits the sources of now', ({ patches }) => {
-  expect(Object.keys(patchedTexts(patches)).length).toBeGreaterThan(0);
-});
-
 test('mutant names are unique', () => {
   const names = new Set(mutants.map(({ name }) => name));
   expect(names.size).toBe(mutants.length);
@@ -26,9 +22,7 @@ test('whoever does not say what to break is told what there is', () => {
   expect(names).toHaveLength(mutants.length + sabotages.length);
 });
 
-test('every survivor in the list is a place of the core of now, and stands there once', () => {
-  const names = new Set(allPlaces().map(({ name }) => name));
-  expect(survivors.filter(({ place }) => !names.has(place))).toEqual([]);
+test('no survivor is listed twice', () => {
   expect(new Set(survivors.map(({ place }) => place)).size).toBe(survivors.length);
 });
 

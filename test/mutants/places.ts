@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { parseAst } from 'vitest/node';
+import { basename, join } from 'node:path';
+import { parseSync } from 'oxc-parser';
 import { changesOf, type SyntaxNode, skipped } from './operators.ts';
 import { root } from './suites.ts';
 
@@ -30,8 +30,8 @@ const NOT_THE_CORE: readonly string[] = [
 ];
 
 export function allPlaces(): readonly Place[] {
-  return readdirSync(join(root, FOLDER))
-    .filter((name) => /^[a-z-]+\.ts$/.test(name) && !NOT_THE_CORE.includes(name))
+  return readdirSync(join(root, FOLDER), { recursive: true, encoding: 'utf8' })
+    .filter((name) => /^(?!testing\/)[a-z/-]+\.ts$/.test(name) && !NOT_THE_CORE.includes(basename(name)))
     .sort()
     .flatMap((name) => placesOf(`${FOLDER}/${name}`, readFileSync(join(root, FOLDER, name), 'utf8')));
 }
@@ -46,14 +46,14 @@ export function placesOf(file: string, text: string): readonly Place[] {
   const visit = (node: SyntaxNode, around: readonly SyntaxNode[]): void => {
     if (skipped(node, text)) return;
     for (const { start, end, replacement, words } of changesOf(node, around, text)) {
-      const plain = `${file.slice(FOLDER.length + 1)} ${functionName(around)}: ${short(text.slice(start, end))} ${words}`;
+      const plain = `${basename(file)} ${functionName(around)}: ${short(text.slice(start, end))} ${words}`;
       const times = (seen.get(plain) ?? 0) + 1;
       seen.set(plain, times);
       found.push({ file, start, end, replacement, name: times === 1 ? plain : `${plain} (${times})` });
     }
     for (const child of childrenOf(node)) visit(child, [...around, node]);
   };
-  visit(parseAst(text, { lang: 'ts' }) as unknown as SyntaxNode, []);
+  visit(parseSync(file, text, { preserveParens: false }).program as unknown as SyntaxNode, []);
   return found;
 }
 

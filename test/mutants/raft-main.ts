@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { patchedTexts } from './apply.ts';
@@ -146,9 +146,21 @@ console.log("etcd's data files are left out: our own tests have to notice");
 const limit = await baseline(new Set([...named, ...mechanical].map(({ suite }) => suite)));
 const jobs = Math.max(1, count(values.jobs, 'jobs', Math.min(JOBS_MAX, availableParallelism())));
 const runners = Array.from({ length: jobs }, () => new Runner(limit, 'ignore'));
+/** The test file that last killed a mutant of a source file is likely to kill the next one, so it runs first. */
+const lastKiller = new Map<string, string | undefined>();
 async function ask(job: Job, runner: Runner): Promise<void> {
   const start = performance.now();
-  const verdict = await runner.run({ texts: job.texts, files: filesOf(job.suite) });
+  const [source = ''] = Object.keys(job.texts);
+  const files = filesOf(job.suite, [
+    lastKiller.get(source),
+    relative(root, source).replace(/\.ts$/, '.test.ts'),
+  ]);
+  const verdict = await runner.run({ texts: job.texts, files });
+  if (verdict.kind === 'killed')
+    lastKiller.set(
+      source,
+      files.find((file) => verdict.by.startsWith(file)),
+    );
   report(job, verdict, performance.now() - start);
 }
 if (named.length > 0) console.log(`\nnamed mutants: ${named.length}`);

@@ -26,14 +26,15 @@ const LAST: readonly string[] = [
   'random',
 ];
 
-/** Paths from the root. */
-export function filesOf(suite: Suite): readonly string[] {
+/** Paths from the root. The `likely` files come first, unless they are slow. */
+export function filesOf(suite: Suite, likely: readonly (string | undefined)[] = []): readonly string[] {
   const files = FOLDERS[suite].flatMap((folder) =>
-    readdirSync(join(root, folder))
+    readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
       .filter((name) => name.endsWith('.test.ts') && !/\.(io|sim)\.test\.ts$/.test(name))
       .sort()
       .map((name) => `${folder}/${name}`),
   );
-  const rank = (file: string): number => LAST.findIndex((name) => file.endsWith(`/${name}.test.ts`));
-  return files.toSorted((left, right) => rank(left) - rank(right));
+  const rank = (file: string): number => LAST.findIndex((name) => file.includes(`/${name}.`));
+  const delay = (file: string): number => (likely.includes(file) ? 0 : 1);
+  return files.toSorted((left, right) => rank(left) - rank(right) || delay(left) - delay(right));
 }

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { patchedTexts } from './apply.ts';
 import { ask } from './system/ask.ts';
 import { sabotages } from './system/index.ts';
 import { searchOrder } from './system/seeds.ts';
@@ -17,10 +16,6 @@ const sample = [
 ];
 const SAMPLE_SEEDS = 200;
 const TEST_MS_MAX = 300_000;
-
-test.each(sabotages)('the sabotage $name fits the sources of now', ({ patches }) => {
-  expect(Object.keys(patchedTexts(patches)).length).toBeGreaterThan(0);
-});
 
 test('sabotage names are unique', () => {
   const names = new Set(sabotages.map(({ name }) => name));

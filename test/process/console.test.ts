@@ -14,6 +14,14 @@ const executablePath = findChromium();
 if (executablePath === undefined) {
   process.stdout.write('skipped: the console needs Chromium on PATH or in FLOTILLA_CHROMIUM\n');
 }
+const LOOPBACK_ONLY = [
+  '--disable-background-networking',
+  '--disable-component-update',
+  '--disable-quic',
+  '--disable-sync',
+  '--no-proxy-server',
+  '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
+];
 const PATIENCE_MS = 60_000;
 
 describe.skipIf(executablePath === undefined)('the console', () => {
@@ -24,8 +32,9 @@ describe.skipIf(executablePath === undefined)('the console', () => {
 
   beforeAll(async () => {
     cluster = await Cluster.start();
+    const args = [...LOOPBACK_ONLY];
     // As root, Chromium has no sandbox to put itself in.
-    const args = process.getuid?.() === 0 ? ['--no-sandbox'] : [];
+    if (process.getuid?.() === 0) args.push('--no-sandbox');
     browser = await chromium.launch({ executablePath: executablePath as string, args });
     page = await browser.newPage({ viewport: { width: 1_280, height: 900 } });
     page.setDefaultTimeout(PATIENCE_MS);

@@ -30,14 +30,14 @@ export const layers: Readonly<Record<string, LayerRow>> = {
   controller: pure('base', 'ports', 'wire'),
   storage: worldly(['base', 'ports'], ['lmdb', 'sorted-btree']),
   transport: worldly(['base', 'ports', 'wire'], ['ws', 'msgpackr', 'xxhash-wasm']),
-  host: pure(...core),
+  host: pure('base', 'ports', 'raft', 'wire'),
   store: pure(...core, 'host'),
   // The core of the client has a row of its own below: only its promise facade may know a transport.
   client: worldly(['base', 'ports', 'wire', 'transport'], []),
-  server: worldly(stores, ['pino', 'p-queue', 'prom-client', 'zod', 'yaml']),
+  server: worldly(stores, ['pino', 'prom-client', 'zod', 'yaml']),
   console: worldly(['wire'], []),
   cli: worldly(['client', 'server', 'console', 'testkit'], ['commander', 'hdr-histogram-js', 'p-queue']),
-  testkit: worldly(stores, ['sorted-btree']),
+  testkit: worldly(stores, ['js-tokens']),
 };
 
 /** Folders inside a package with a stricter row than the package. */

@@ -1,17 +1,15 @@
 // Rules about one source file. Each rule is a function from a file to violations, so that each can be shown to fail.
 import { folders, type LayerRow, layers, nodeModules, nodePackages, testTools } from './layers.ts';
-import { type ImportOf, importsOf, lineAt, type Scanned, scan } from './scan.ts';
+import { type ImportOf, parseSyntax, type Syntax } from './syntax.ts';
 import type { Violation } from './violation.ts';
 
-export interface SourceFile {
+export interface SourceFile extends Syntax {
   /** From the root of the repository, with forward slashes. */
   readonly path: string;
-  readonly text: string;
-  readonly scanned: Scanned;
 }
 
 export function sourceFile(path: string, text: string): SourceFile {
-  return { path, text, scanned: scan(text) };
+  return { path, ...parseSyntax(path, text) };
 }
 
 export function isTest(path: string): boolean {
@@ -95,7 +93,7 @@ function layerImport(file: SourceFile, found: ImportOf, declared: readonly strin
 
 /** A package imports only what its row of the layer table names. `declared`: its development dependencies. */
 export function checkImports(file: SourceFile, declared: readonly string[] = []): readonly Violation[] {
-  return importsOf(file.scanned)
+  return file.imports
     .map((found) => {
       if (found.specifier.startsWith('.')) return relativeImport(file, found);
       if (found.specifier.startsWith('node:')) return nodeImport(file, found);
@@ -105,46 +103,43 @@ export function checkImports(file: SourceFile, declared: readonly string[] = [])
 }
 
 interface Ban {
+  /** Matched against each usage in the file. */
   readonly pattern: RegExp;
   readonly rule: string;
   readonly advice: string;
 }
 
-/** Reports every match in the code, outside of comments and strings. */
 function findBans(file: SourceFile, bans: readonly Ban[]): readonly Violation[] {
   return bans.flatMap(({ pattern, rule, advice }) =>
-    [...file.scanned.codeOnly.matchAll(new RegExp(pattern, 'g'))].map((match) => ({
-      file: file.path,
-      line: lineAt(file.scanned.codeOnly, match.index),
-      rule,
-      advice,
-    })),
+    file.usages
+      .filter(({ what }) => pattern.test(what))
+      .map(({ line }) => ({ file: file.path, line, rule, advice })),
   );
 }
 
 const impure: readonly Ban[] = [
   {
-    pattern: /(?<![\w$.])(?:Date\s*\.\s*now\b|new\s+Date\b|performance\s*\.\s*now\b)/,
+    pattern: /^(?:Date\.now|new Date|performance\.now)$/,
     rule: 'a pure package reads the clock of the machine',
     advice: 'Take `now` as an argument or use the Clock port, so that a simulation can replay it',
   },
   {
-    pattern: /(?<![\w$.])Math\s*\.\s*random\b/,
+    pattern: /^Math\.random$/,
     rule: 'a pure package draws an unseeded random number',
     advice: 'Take the seeded Random as an argument, so that a seed reproduces the run',
   },
   {
-    pattern: /(?<![\w$.])(?:setTimeout|setInterval|setImmediate|queueMicrotask|clearTimeout|clearInterval)\b/,
+    pattern: /^(?:setTimeout|setInterval|setImmediate|queueMicrotask|clearTimeout|clearInterval)$/,
     rule: 'a pure package uses a timer of the machine',
     advice: 'Count ticks, or use the Timers port',
   },
   {
-    pattern: /(?<![\w$.#])(?:async\b(?=\s*(?:function\b|\(|\*|[\w$#[]))|await\b)(?!\s*[:=])/,
+    pattern: /^<(?:async|await)>$/,
     rule: 'a pure package has asynchronous code',
     advice: 'Return the work as data, or take a callback that the host calls when it is done',
   },
   {
-    pattern: /(?<![\w$.])globalThis\b/,
+    pattern: /^globalThis$/,
     rule: 'a pure package reaches for the globals of the machine',
     advice: 'Take what it needs as an argument; for messages use the LogSink port',
   },
@@ -158,12 +153,12 @@ export function checkPurity(file: SourceFile): readonly Violation[] {
 
 const everywhere: readonly Ban[] = [
   {
-    pattern: /(?<![\w$.])export\s+(?:default\b|\{[^}]*\bas\s+default\b)/,
+    pattern: /^<export default>$/,
     rule: 'a default export',
     advice: 'Export by name, so that the same thing has one name everywhere',
   },
   {
-    pattern: /(?<![\w$.])(?:const\s+)?enum\s+[A-Za-z_$]/,
+    pattern: /^<enum>$/,
     rule: 'an enum',
     advice: 'Use a union of string literals, or a const object with `as const`',
   },
@@ -171,12 +166,12 @@ const everywhere: readonly Ban[] = [
 
 const inTests: readonly Ban[] = [
   {
-    pattern: /(?<![\w$.])(?:test|it|describe|bench|suite)(?:\s*\.\s*\w+)*?\s*\.\s*only\b/,
+    pattern: /^(?:test|it|describe|bench|suite)(?:\.\w+)*\.only$/,
     rule: 'a test that keeps all others from running',
     advice: 'Remove `.only`; to run one test use `npm test -- -t TITLE`',
   },
   {
-    pattern: /(?<![\w$.])(?:test|it|describe|bench|suite)(?:\s*\.\s*\w+)*?\s*\.\s*(?:skip|todo)\b(?!If)/,
+    pattern: /^(?:test|it|describe|bench|suite)(?:\.\w+)*\.(?:skip|todo)$/,
     rule: 'a test that never runs',
     advice: 'Repair the test or delete it; for a platform that lacks something use `.skipIf(condition)`',
   },

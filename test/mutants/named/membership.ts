@@ -124,7 +124,7 @@ export const membership: readonly Mutant[] = mutantsOf('raft', [
     'removed-leader-stays',
     'where it is asked for, a removed leader steps down',
     'thesis 4.2.2',
-    reconfigure('if (core.config.stepDownOnRemoval) become', 'if (false) become'),
+    reconfigure('if (core.config.stepDownOnRemoval) becomeFollower', 'if (false) becomeFollower'),
   ],
   [
     'removed-leader-proposes',

@@ -1,13 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { registerHooks } from 'node:module';
 import { join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { fileURLToPath } from 'node:url';
+import { findCode } from './find-code.ts';
 
 /** A change of one place in one source file, made as the module is loaded; the file itself stays as it is. */
 export interface Patch {
   /** From the root of the repository. */
   readonly file: string;
-  /** Stands in the file exactly once. */
+  /** Whole tokens that occur exactly once in the file. Whitespace, comments and trailing commas are ignored. */
   readonly find: string;
   readonly replace: string;
 }
@@ -28,23 +29,31 @@ export interface Rewriting {
 
 const root = fileURLToPath(new URL('../../../../', import.meta.url));
 
-/** The text with the patch; throws unless it fits exactly one place, so that no patch ever fades away unnoticed. */
-export function patched(text: string, patch: Patch): string {
-  const parts = text.split(patch.find);
-  if (parts.length === 2) return parts.join(patch.replace);
-  throw new Error(
-    `a patch of ${patch.file} fits ${parts.length - 1} places instead of one: the source has changed, so look at ` +
-      `what the patch is for and write it anew\n--- it looks for\n${patch.find}`,
-  );
+/** Applies a patch. Throws unless it matches exactly one place, so that a stale patch cannot go unnoticed. */
+export function patched(text: string, { file, find, replace }: Patch): string {
+  const spans = findCode(text, find);
+  const [span] = spans;
+  if (span === undefined || spans.length > 1) {
+    throw new Error(`a patch of ${file} matches ${spans.length} places instead of one; update it:\n${find}`);
+  }
+  return text.slice(0, span.start) + replace + text.slice(span.end);
 }
 
-/** All patches must fit, also those of modules that are never loaded. */
-export function checkPatches(patches: readonly Patch[]): void {
+/** The patched texts by absolute path. Throws an AggregateError with every patch that does not apply. */
+export function patchedFiles(patches: readonly Patch[]): ReadonlyMap<string, string> {
   const texts = new Map<string, string>();
+  const errors: unknown[] = [];
   for (const patch of patches) {
-    const text = texts.get(patch.file) ?? readFileSync(join(root, patch.file), 'utf8');
-    texts.set(patch.file, patched(text, patch));
+    const path = join(root, patch.file);
+    try {
+      texts.set(path, patched(texts.get(path) ?? readFileSync(path, 'utf8'), patch));
+    } catch (error) {
+      errors.push(error);
+    }
   }
+  if (errors.length > 0)
+    throw new AggregateError(errors, 'stale source patches: run `npm run mutants -- check`');
+  return texts;
 }
 
 /**
@@ -52,29 +61,20 @@ export function checkPatches(patches: readonly Patch[]): void {
  * the patches whose module was not loaded until now.
  */
 export function loadWith(patches: readonly Patch[], rewriting?: Rewriting): () => readonly Patch[] {
-  checkPatches(patches);
-  const byUrl = new Map<string, Patch[]>();
-  for (const patch of patches) {
-    const url = pathToFileURL(join(root, patch.file)).href;
-    byUrl.set(url, [...(byUrl.get(url) ?? []), patch]);
-  }
-  const folder = rewriting === undefined ? undefined : pathToFileURL(join(root, rewriting.folder)).href;
-  const made = new Set<Patch>();
+  const texts = patchedFiles(patches);
+  const seen = new Set<string>();
   registerHooks({
     load(url, context, nextLoad) {
       const loaded = nextLoad(url, context);
-      const wanted = byUrl.get(url) ?? [];
-      const isRewritten = folder !== undefined && url.startsWith(folder);
-      if (wanted.length === 0 && !isRewritten) return loaded;
-      const { source } = loaded;
-      let text = typeof source === 'string' ? source : new TextDecoder().decode(source as ArrayBuffer);
-      for (const patch of wanted) {
-        text = patched(text, patch);
-        made.add(patch);
+      if (!url.startsWith('file:')) return loaded;
+      const path = fileURLToPath(url);
+      seen.add(path);
+      let source = texts.get(path);
+      if (rewriting !== undefined && path.startsWith(join(root, rewriting.folder))) {
+        source = rewriting.rewritten(source ?? readFileSync(path, 'utf8'));
       }
-      if (isRewritten && rewriting !== undefined) text = rewriting.rewritten(text);
-      return { ...loaded, source: text };
+      return source === undefined ? loaded : { ...loaded, source };
     },
   });
-  return () => patches.filter((patch) => !made.has(patch));
+  return () => patches.filter(({ file }) => !seen.has(join(root, file)));
 }

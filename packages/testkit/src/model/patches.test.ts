@@ -1,0 +1,54 @@
+import { describe, expect, test } from 'vitest';
+import { models } from './models.ts';
+import { patched } from './patches.ts';
+
+const patch = { file: 'a.ts', find: 'x > 1', replace: 'true' };
+
+test('a patch changes the one place that it fits', () => {
+  expect(patched('if (x > 1) go();', patch)).toBe('if (true) go();');
+});
+
+test('a patch that fits no place, or two, is an error and not a test that passes', () => {
+  expect(() => patched('if (x >= 1) go();', patch)).toThrow(
+    'a patch of a.ts matches 0 places instead of one',
+  );
+  expect(() => patched('x > 1 && x > 1', patch)).toThrow('matches 2 places');
+});
+
+test('what is put in stands as it is, dollar signs and all', () => {
+  expect(patched('a x > 1 b', { ...patch, replace: '$& $1' })).toBe('a $& $1 b');
+});
+
+test.each([
+  ['line breaks', 'f(a,\n  b);', 'f(a, b)', 'X;'],
+  ['comments', 'f(a, /* one */ // two\n b);', 'f(a, // three\n b)', 'X;'],
+  ['a trailing comma in the source', 'f(\n  [a,],\n);', 'f([a])', 'X;'],
+  ['a trailing comma in the patch', 'f(a);', 'f(\n  a,\n)', 'X;'],
+  ['a comma after the last item', 'f({ a: 1 });', 'a: 1,', 'f({ X });'],
+  ['code in comments and strings', "g('//go()'); go(); // go()", 'go()', "g('//go()'); X; // go()"],
+])('a patch ignores %s', (_what, text, find, expected) => {
+  expect(patched(text, { ...patch, find, replace: 'X' })).toBe(expected);
+});
+
+test.each([
+  ['max > 10', 'x > 1'],
+  ["f('a  b')", "f('a b')"],
+  ['f(a, -b)', 'f(a - b)'],
+  ['f(); // why', '// why'],
+])('%s does not match %s', (text, find) => {
+  expect(() => patched(text, { ...patch, find })).toThrow('matches 0 places');
+});
+
+describe.each(models)('the model $name', ({ bounds, variants }) => {
+  test('assigns an exhaustive search to every variant', () => {
+    for (const variant of variants) {
+      expect(bounds.find(({ name }) => name === variant.bounds)?.walks, variant.name).toBe(false);
+    }
+  });
+
+  test('names searches and wrong rules once', () => {
+    for (const names of [bounds.map(({ name }) => name), variants.map(({ name }) => name)]) {
+      expect(new Set(names).size).toBe(names.length);
+    }
+  });
+});

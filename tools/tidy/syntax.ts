@@ -1,0 +1,78 @@
+// The facts about a source file that the rules need, collected in one pass over its syntax tree.
+import { type Node, parseSync, Visitor } from 'oxc-parser';
+
+export interface ImportOf {
+  readonly specifier: string;
+  readonly line: number;
+}
+
+export interface Usage {
+  /** A reference (`Date.now`, `new Date`) or a construct: `<async>`, `<await>`, `<enum>`, `<export default>`. */
+  readonly what: string;
+  readonly line: number;
+}
+
+export interface Syntax {
+  /** Includes re-exports, type imports and dynamic imports of a literal. */
+  readonly imports: readonly ImportOf[];
+  readonly usages: readonly Usage[];
+}
+
+/** `a.b.c` for such a chain; empty for any other expression. */
+function dottedName(node: Node): string {
+  if (node.type === 'Identifier') return node.name;
+  if (node.type !== 'MemberExpression' || node.computed) return '';
+  const object = dottedName(node.object);
+  return object === '' ? '' : `${object}.${node.property.name}`;
+}
+
+export function parseSyntax(path: string, text: string): Syntax {
+  const { program, errors } = parseSync(path, text, { sourceType: 'module' });
+  if (errors[0] !== undefined) throw new SyntaxError(`${path}: ${errors[0].message}`);
+  const lineStarts = [0, ...[...text.matchAll(/\n/g)].map(({ index }) => index + 1)];
+  const lineOf = (node: Node): number => lineStarts.findLastIndex((start) => start <= node.start) + 1;
+  const imports: ImportOf[] = [];
+  const usages: Usage[] = [];
+  const memberNames = new Set<Node>();
+
+  const use = (what: string, node: Node): void => {
+    usages.push({ what, line: lineOf(node) });
+  };
+  const onImport = ({ source }: { readonly source: Node | null }): void => {
+    if (source?.type === 'Literal') imports.push({ specifier: String(source.value), line: lineOf(source) });
+  };
+  const onFunction = (node: Node & { readonly async: boolean }): void => {
+    if (node.async) use('<async>', node);
+  };
+  new Visitor({
+    ImportDeclaration: onImport,
+    ImportExpression: onImport,
+    TSImportType: onImport,
+    ExportAllDeclaration: onImport,
+    ExportNamedDeclaration: onImport,
+    FunctionDeclaration: onFunction,
+    FunctionExpression: onFunction,
+    ArrowFunctionExpression: onFunction,
+    AwaitExpression: (node) => use('<await>', node),
+    ForOfStatement(node) {
+      if (node.await) use('<await>', node);
+    },
+    VariableDeclaration(node) {
+      if (node.kind === 'await using') use('<await>', node);
+    },
+    TSEnumDeclaration: (node) => use('<enum>', node),
+    ExportDefaultDeclaration: (node) => use('<export default>', node),
+    ExportSpecifier(node) {
+      if (dottedName(node.exported) === 'default') use('<export default>', node);
+    },
+    NewExpression: (node) => use(`new ${dottedName(node.callee)}`, node),
+    MemberExpression(node) {
+      if (!node.computed) memberNames.add(node.property);
+      use(dottedName(node), node);
+    },
+    Identifier(node) {
+      if (!memberNames.has(node)) use(node.name, node);
+    },
+  }).visit(program);
+  return { imports, usages };
+}
