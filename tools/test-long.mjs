@@ -32,6 +32,8 @@ const suites = {
   pods: [vitest('test/process/kubernetes'), { FLOTILLA_REST_MS: '15' }],
   // Power cuts on real data files.
   'crash-images': [bootstrap('test/crash-images/main.ts', '--images', '5000', '--seed', seed)],
+  // Single flipped bits in the files of a real store.
+  'bit-flips': [bootstrap('test/bit-flips/main.ts', '--flips', '1000', '--seed', seed)],
   simulator: [bootstrap(sim, '--seed', seed, '--seeds', '300', '--seconds', '30')],
   // With two voters each is needed, and of five a leader and a follower are still a minority.
   'two-voters': [bootstrap(sim, '--seed', seed, '--seeds', '100', '--seconds', '30', '--replicas', '2')],

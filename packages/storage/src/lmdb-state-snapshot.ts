@@ -63,12 +63,12 @@ export class LmdbStateSnapshot implements StateSnapshot {
     this.#timers = options.timers;
     this.#closed = options.closed;
     environment.refresh();
-    // Nothing is read through this transaction: it keeps LMDB from reusing the pages of the reader's version.
-    this.#transaction = environment.main.useReadTransaction();
-    this.#idleTimer = this.#watchIdle();
     this.#usedBytes = environment.usedBytes();
     // Not their sum: what one snapshot made the file grow is idle for the next, and attempts must not add up.
     this.#spareBytes = Math.max(environment.idleBytes(), storageTuning.snapshotSpareBytes);
+    // Nothing is read through this transaction: it keeps LMDB from reusing the pages of the reader's version.
+    this.#transaction = environment.main.useReadTransaction();
+    this.#idleTimer = this.#watchIdle();
   }
 
   /** `usedBytes`: of the file, now. */

@@ -147,13 +147,19 @@ class LmdbStateFile implements StateFile {
     if (this.#snapshots.size >= storageTuning.snapshotsMax) return undefined;
     const version = this.#currentVersion();
     const reader = new RecordReader(this.#pages, this.#hasher, version);
-    const snapshot = new LmdbStateSnapshot(this.#environment, reader, {
-      ahead: version.ahead,
-      timers: this.#timers,
-      closed: () => this.#snapshots.delete(snapshot),
-    });
-    this.#snapshots.add(snapshot);
-    return snapshot;
+    try {
+      const snapshot = new LmdbStateSnapshot(this.#environment, reader, {
+        ahead: version.ahead,
+        timers: this.#timers,
+        closed: () => this.#snapshots.delete(snapshot),
+      });
+      this.#snapshots.add(snapshot);
+      return snapshot;
+    } catch (error) {
+      // LMDB reports a corrupt table descriptor as an invalid transaction. This throws the real cause, if it is one.
+      readStateVersion(this.#pages, this.#hasher);
+      throw error;
+    }
   }
 
   release(from: Uint8Array, to: Uint8Array): void {
