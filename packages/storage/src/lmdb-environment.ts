@@ -5,7 +5,12 @@ import { META_PAGES } from './btree/page.ts';
 import { PageFile } from './btree/page-file.ts';
 import { describeFlags } from './lmdb-flags.ts';
 
-export type LmdbTable = lmdb.Database<Uint8Array, Uint8Array>;
+/** Writes run inside `batch` or `transaction`, whose promise reports the outcome of all of them. */
+export interface LmdbTable extends Omit<lmdb.Database<Uint8Array, Uint8Array>, 'put' | 'remove'> {
+  put(key: Uint8Array, value: Uint8Array): void;
+  remove(key: Uint8Array): void;
+}
+
 export type LmdbTransaction = lmdb.Transaction;
 
 /** Address space, not disk. Generous, because growing the map stalls readers while it is mapped anew. */

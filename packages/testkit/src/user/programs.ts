@@ -63,7 +63,7 @@ export class Programs {
       };
       limit = this.#time.set(withinMs, () => entry.fail(this.#stuck(withinMs)));
       this.#open.add(entry);
-      if (!this.#isDriving) this.#drive();
+      if (!this.#isDriving) void this.#drive();
       // Also what the program throws before its first promise is its own end and nobody else's.
       new Promise<T>((settle) => settle(program())).then(
         (value) => {
