@@ -67,7 +67,7 @@ function pick<T>(random: Prng, list: readonly T[]): T {
   return list[random.below(list.length)] as T;
 }
 
-/** The first rounds are the same in kind for every seed, so that `npm test` meets each family of faults. */
+/** The first rounds are the same in kind for every seed, so that a short run meets each family of faults. */
 function plan(random: Prng): Round[] {
   const any = (): Fault => pick(random, Object.keys(faults) as Fault[]);
   const first: Round[] = [

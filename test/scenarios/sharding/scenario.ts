@@ -45,7 +45,7 @@ export function play(
   } catch (error) {
     const story = lab?.cluster.world.events.story(STORY_EVENTS).map((event) => `  ${event}`) ?? [];
     const what = error instanceof CheckFailure ? error.report() : String(error);
-    const replay = `FLOTILLA_SEED=${SHIFT} npm test -- test/scenarios/sharding -t "${title}"`;
+    const replay = `FLOTILLA_SEED=${SHIFT} npm run test:integration -- test/scenarios/sharding -t "${title}"`;
     const text = [what, '', 'last events:', ...story, '', `seed ${seed}; replay: ${replay}`].join('\n');
     throw new Error(text, { cause: error });
   }
