@@ -207,8 +207,8 @@ describe('a stranger on the socket', () => {
   test.each([
     [400, '\0\x01\x02garbage\r\n\r\n'],
     [426, 'GET /client HTTP/1.1\r\nhost: x\r\n\r\n'],
-    [400, 'GET /client HTTP/1.1\r\nhost: x\r\nconnection: upgrade\r\nupgrade: x\r\n\r\n'],
-    [404, 'GET / HTTP/1.1\r\nhost: x\r\nconnection: upgrade\r\nupgrade: x\r\n\r\n'],
+    [426, 'GET /client HTTP/1.1\r\nhost: x\r\nconnection: upgrade\r\nupgrade: x\r\n\r\n'],
+    [400, 'GET /client HTTP/1.1\r\nhost: x\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n'],
   ])('that does not speak WebSocket gets %i and is disconnected: %j', async (status, request) => {
     const socket = connectTcp(cluster.port, '127.0.0.1');
     // The test leaves its side open, so the reply ends only when the store closes the connection.
