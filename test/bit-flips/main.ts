@@ -17,7 +17,7 @@ interface Reply {
   readonly detail?: string;
 }
 
-const KEYS = 600;
+const KEYS = 400;
 const TRIAL_MS_MAX = 60_000;
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);

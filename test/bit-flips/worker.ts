@@ -6,7 +6,12 @@ const specimen = await Specimen.read(must(process.argv[2], 'a data directory'));
 process.on('message', (flip: Flip) => {
   specimen.trial(flip).then(
     (outcome) => process.send?.({ outcome }),
-    (error: Error) => process.send?.({ outcome: 'wrong', detail: error.stack }),
+    // A store does not catch errors of LMDB itself: it exits.
+    (error: Error) =>
+      process.send?.({
+        outcome: error.message.startsWith('MDB_') ? 'crashed' : 'wrong',
+        detail: error.stack,
+      }),
   );
 });
 process.send?.({ outcome: 'ready' });

@@ -156,7 +156,9 @@ class LmdbStateFile implements StateFile {
       this.#snapshots.add(snapshot);
       return snapshot;
     } catch (error) {
-      // LMDB reports a corrupt table descriptor as an invalid transaction. This throws the real cause, if it is one.
+      // LMDB reports a corrupt table descriptor by invalidating the shared read transaction. Replace that
+      // transaction, and throw `CorruptionError` if the file is the cause.
+      this.#environment.refresh();
       readStateVersion(this.#pages, this.#hasher);
       throw error;
     }
