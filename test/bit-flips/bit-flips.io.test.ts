@@ -139,6 +139,15 @@ test('a root pointer that changes under an open store is reported as corruption'
   expect(await specimen.trial({ environment: 'state', bit, isOpen: true })).toBe('start refused');
 });
 
+test('an impossible page count in a meta page of an open store is reported as corruption', async () => {
+  for (const { at } of specimen.files.state.layout.find('file', 'commit id')) {
+    // The number of the last page precedes the ID.
+    expect(await specimen.trial({ environment: 'state', bit: 8 * at - 4, isOpen: true })).toBe(
+      'start refused',
+    );
+  }
+});
+
 describe('a released replica', () => {
   const storedKeys = (store: StateStore): Uint8Array[] => readRows(store).map(({ key }) => key);
 

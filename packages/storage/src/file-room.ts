@@ -9,6 +9,8 @@ const STEP_BYTES = mebibyte / 4;
 /** With less room than this, larger steps follow each other, and commits wait for them. */
 const URGENT_BYTES = 4 * mebibyte;
 const URGENT_STEP_BYTES = mebibyte;
+/** Far above any real file, and below the offsets that Node.js rejects. */
+const FILE_BYTES_MAX = 2 ** 50;
 /** Looking costs two calls into the system; no file uses up its room in this time. */
 const LOOK_MS = 50;
 
@@ -62,6 +64,8 @@ export class FileRoom {
 
   #look(): 'none' | 'soon' | 'now' {
     const ahead = fstatSync(this.#fd).size - this.#usedBytes();
+    // Only a corrupt meta page gives such a size; the next transaction fails on it.
+    if (ahead < -FILE_BYTES_MAX) return 'none';
     if (ahead >= ROOM_BYTES || !this.#isReady()) return 'none';
     if (ahead < URGENT_BYTES) return 'now';
     // Replicas use up their room at the same moment: if all made more right then, no majority would be quick.

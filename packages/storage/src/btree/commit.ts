@@ -1,6 +1,6 @@
 import { CorruptionError } from '@flotilla/base';
 import { TreeCursor } from './cursor.ts';
-import { META_PAGES, PAGE_HEADER_BYTES, PageField, PageKind, u64At, viewOf } from './page.ts';
+import { META_PAGES, PAGE_HEADER_BYTES, PAGES_MAX, PageField, PageKind, u64At, viewOf } from './page.ts';
 import { corruptPage, type PageFile } from './page-file.ts';
 import { decodeTree, LivePages, rootAt, TREE_RECORD_BYTES, type Tree } from './tree.ts';
 
@@ -59,7 +59,8 @@ function latestMeta(file: PageFile): Meta {
     latest.transaction % META_PAGES === latest.number &&
     rootTransaction(file, latest) === latest.transaction &&
     rootTransaction(file, previous) !== latest.transaction + 1 &&
-    latest.lastPage >= previous.lastPage;
+    latest.lastPage >= previous.lastPage &&
+    latest.lastPage < PAGES_MAX;
   if (isConsistent) return latest;
   throw new CorruptionError('the data file is corrupt: its meta pages do not identify the latest commit');
 }

@@ -1,6 +1,8 @@
 /** The page layout of LMDB data version 2 on a 64-bit little-endian machine. */
 export const PAGE_HEADER_BYTES = 24;
 export const META_PAGES = 2;
+/** 16 TiB with 4 KiB pages. A higher page number is taken for corruption. */
+export const PAGES_MAX: number = 2 ** 32;
 export const PageKind = { branch: 1, leaf: 2, overflow: 4, meta: 8 } as const;
 export const PageField = {
   number: 0,
@@ -180,7 +182,7 @@ export class Page {
     if (flags === NodeFlags.none || (flags === NodeFlags.table && holdsTables)) return valueBytes;
     if (flags !== NodeFlags.overflow || dataAt + OVERFLOW_REFERENCE_BYTES > this.bytes.length) return -1;
     const { number, transaction, pages } = this.#referenceAt(dataAt);
-    const isPlausible = number + pages < 2 ** 32 && transaction <= this.transaction;
+    const isPlausible = number + pages < PAGES_MAX && transaction <= this.transaction;
     return isPlausible && PAGE_HEADER_BYTES + valueBytes <= pages * this.bytes.length
       ? OVERFLOW_REFERENCE_BYTES
       : -1;
