@@ -2,7 +2,7 @@ import { type Entry, Prng, Reader, utf8Encode, VirtualTime, Writer, Xxh64 } from
 import type { Replica } from '@flotilla/host';
 import { type ColdValue, Lane, type PeerLinks, type SocketHandler, type Timers } from '@flotilla/ports';
 import { MemoryLogStore, MemoryStateStore } from '@flotilla/storage';
-import { StoreNode } from '@flotilla/store';
+import { type IntegrityTuning, StoreNode } from '@flotilla/store';
 import { Fabric, MemoryNetworkHub, PlainColdCodec, RunLengthCompressor } from '@flotilla/transport';
 import {
   type AddressEntry,
@@ -54,6 +54,7 @@ export interface BenchOptions {
   readonly pieceBytes?: number;
   /** Log kept behind the applied index. */
   readonly logKeepBytes?: number;
+  readonly integrityTuning?: Partial<IntegrityTuning>;
 }
 
 /** A store with its disk. Its small files are written through at once, unless a test holds them back. */
@@ -169,6 +170,7 @@ export class BenchStore {
         clusterId: this.clusterId,
         bootstrap: this.bootstrap,
         shardCount: this.#bench.shardCount,
+        integrityTuning: this.#bench.integrityTuning,
         ...(this.#bench.pieceBytes === undefined ? {} : { pieceBytes: this.#bench.pieceBytes }),
         ...(logKeepBytes === undefined ? {} : { tuning: { logKeepBytes } }),
         onClusterId: (clusterId, done) => {
@@ -240,13 +242,21 @@ export class Bench {
   readonly shardCount: number;
   readonly pieceBytes: number | undefined;
   readonly logKeepBytes: number | undefined;
+  readonly integrityTuning: Partial<IntegrityTuning>;
   /** Hears of every entry that a store applies. */
   onApplied: ((store: BenchStore, replica: Replica, entry: Entry) => void) | undefined;
 
-  constructor({ count = 3, shardCount = 16, pieceBytes, logKeepBytes }: BenchOptions = {}) {
+  constructor({
+    count = 3,
+    shardCount = 16,
+    pieceBytes,
+    logKeepBytes,
+    integrityTuning = {},
+  }: BenchOptions = {}) {
     this.shardCount = shardCount;
     this.pieceBytes = pieceBytes;
     this.logKeepBytes = logKeepBytes;
+    this.integrityTuning = integrityTuning;
     this.stores = Array.from({ length: count }, (_, at) => new BenchStore(this, `s${at + 1}`));
   }
 

@@ -13,6 +13,8 @@ import type {
   MoveProgress,
   ReplicaTransitions,
   UpgradeStatus,
+  VerifyOptions,
+  VerifyReport,
 } from '@flotilla/client';
 import { parseTokens } from '@flotilla/server/texts';
 import { CommandFailure } from './failure.ts';
@@ -209,6 +211,10 @@ export class Database {
 
   finalizeUpgrade(): Promise<ChangeResult> {
     return this.#db.admin.finalizeUpgrade();
+  }
+
+  verify(options: VerifyOptions): Promise<VerifyReport> {
+    return this.#db.admin.verify(options);
   }
 
   where(key: Uint8Array): Promise<KeyPlace> {

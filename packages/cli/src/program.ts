@@ -13,6 +13,7 @@ import { simCommand } from './commands/sim.ts';
 import { storeCommand } from './commands/store.ts';
 import { transferCommands } from './commands/transfer.ts';
 import { upgradeCommand } from './commands/upgrade.ts';
+import { verifyCommand } from './commands/verify.ts';
 import { Database } from './database.ts';
 import {
   CommandFailure,
@@ -71,6 +72,7 @@ const specs: readonly CommandSpec[] = [
   ...dataCommands,
   ...transferCommands,
   ...healthCommands,
+  verifyCommand,
   ...clusterCommands,
   ...moveCommands,
   ...memberCommands,

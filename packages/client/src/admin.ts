@@ -20,6 +20,7 @@ import type { ClientCore } from './core/index.ts';
 import { errorOf, InvalidArgumentError, ProtocolError } from './errors.ts';
 import { type CallOptions, checkSignal, timeoutOf, watchSignal } from './promised.ts';
 import { type Bytes, keyOf, textOf, wholeNumber } from './values.ts';
+import { type VerifyOptions, type VerifyReport, verifyGroups } from './verify.ts';
 
 /** Far more than a cluster has open and remembers. */
 const MOVES_MAX = 16 * limits.shardCountMax;
@@ -230,6 +231,26 @@ export class Admin {
    */
   finalizeUpgrade(options: CallOptions = {}): Promise<ChangeResult> {
     return this.#call('finalizeUpgrade', {}, options);
+  }
+
+  /**
+   * Checks every replica on disk and compares it with the others of its group. The timeout applies to each poll, not to
+   * the whole run. After an abort the stores finish the checks that were requested.
+   */
+  async verify(options: VerifyOptions = {}): Promise<VerifyReport> {
+    const { gid, onProgress } = options;
+    const groups = (await this.status(options)).groups.filter(
+      (group) => gid === undefined || group.gid === gid,
+    );
+    if (!groups.some(({ replicas }) => replicas.length > 0)) {
+      return refused(
+        gid === undefined
+          ? 'the cluster has no replicas yet'
+          : `there is no group ${gid}: see flotilla config`,
+      );
+    }
+    const run = this.#core.requestId();
+    return verifyGroups(groups, (store) => this.#call('verify', { store, run, gid }, options), onProgress);
   }
 
   /** Shard, group, leader and replicas of a key, from the newest config and the status. */

@@ -56,3 +56,4 @@ export {
 export type { CallOptions, IncrementResult, ReadName, ReadOptions, WriteResult } from './promised.ts';
 export { EVENT_CHANNEL, OPERATION_CHANNEL, type OperationMessage } from './telemetry.ts';
 export { type Bytes, KeyRecord, type RangeOptions } from './values.ts';
+export type { VerifyOptions, VerifyProgress, VerifyReport, VerifyReportProblem } from './verify.ts';

@@ -41,3 +41,4 @@ export type { PlanInput, PlannedMove, PlanShard } from './planner.ts';
 export { plan, planInput } from './planner.ts';
 export type { Replacement } from './replacements.ts';
 export { replacementsAhead } from './replacements.ts';
+export { controllerCheck } from './state-check.ts';

@@ -2,7 +2,7 @@ export { isWaitingForUpgrade } from './faults.ts';
 export type { HostFigures } from './figures.ts';
 export { Host } from './host.ts';
 export type { HostOptions, HostPorts } from './host-ports.ts';
-export { generationPrefix, groupPrefix } from './layout.ts';
+export { generationPrefix, groupPrefix, machinePrefix, metaKey } from './layout.ts';
 export type { GroupMachine, MachineFactory, Proposal, ReadBatch, Refusal, Shortage } from './machine.ts';
 export { shortages } from './machine.ts';
 export type { ChangeNote, MembershipState } from './membership.ts';

@@ -49,6 +49,11 @@ export interface Cut {
 
 type Visit = (revision: number, weight: number, key: Uint8Array) => boolean;
 
+/** What a stored entry adds to the size of its index. */
+export function changeWeight(value: Uint8Array): number {
+  return CHANGE_BYTES + getU32(value, 0);
+}
+
 export class ChangeIndex {
   readonly #store: StateStore;
   readonly #scratch = new Scratch();
@@ -96,7 +101,7 @@ export class ChangeIndex {
   #scan(open: OpenExport, after: number, visit: Visit): void {
     const { head } = open;
     this.#store.scan(beginningAt(open, after + 1), headEnd(head), (key, value) =>
-      visit(getOrdered(key, head.length), CHANGE_BYTES + getU32(value, 0), key),
+      visit(getOrdered(key, head.length), changeWeight(value), key),
     );
   }
 

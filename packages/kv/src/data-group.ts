@@ -406,6 +406,17 @@ export class DataGroup {
     }
   }
 
+  /** Writes the log time and all shard records, which include their digests. Equal on all replicas at equal indexes. */
+  writeSummary(out: Writer): void {
+    this.#sessions.flush();
+    out.u53(this.#lastStamp);
+    for (const shard of this.#shards.known) {
+      if (!isKnown(shard)) continue;
+      out.u16(shard.number);
+      writeShard(out, shard);
+    }
+  }
+
   /** Sums over a shard's records and session rows; undefined unless it has a copy here. */
   digest(number: number): ShardDigests | undefined {
     const shard = this.#shards.get(number);

@@ -8,5 +8,6 @@ export type { LogFields, LogLevel, LogSink } from './observe.ts';
 export type { PeerHandler, PeerIdentity, PeerLinks, PeerStatus, Urgency } from './peers.ts';
 export { Lane } from './peers.ts';
 export { neverRare, type RareBranches, type RarePoint, rarePoints } from './rare-branches.ts';
+export type { StateCheck } from './state-check.ts';
 export type { CommitUrgency, StateSnapshot, StateStore, StateView } from './state-store.ts';
 export type { Clock, Random, TimerId, Timers } from './world.ts';

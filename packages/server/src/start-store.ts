@@ -151,6 +151,7 @@ async function compose(
       bootstrap: config.bootstrap.includes(storeId) ? config.bootstrap : undefined,
       shardCount: config.shards,
       tuning: hostTuningOf(config),
+      integrityTuning: config.scrubInterval === undefined ? {} : { scrubIntervalMs: config.scrubInterval },
       onClusterId: (newClusterId, done) => {
         identityStored = directory.establish(newClusterId).then(
           () => {

@@ -4,6 +4,7 @@ import { isWaitingForUpgrade } from '@flotilla/host';
 import type { GroupRate, LoadMeter } from './admin/load-meter.ts';
 import type { MoveWatch } from './admin/move-watch.ts';
 import type { Health } from './health.ts';
+import type { IntegrityStats } from './integrity/stats.ts';
 import type { MoveFigures } from './moves/move-figures.ts';
 import type { Moves } from './moves/moves.ts';
 import type { RpcService } from './rpc/service.ts';
@@ -20,6 +21,7 @@ export interface StoreFigures {
   readonly host: HostFigures;
   readonly service: ServiceFigures;
   readonly moves: MoveFigures;
+  readonly integrity: Readonly<IntegrityStats>;
   /** Moves that stand still though nobody holds them back. */
   readonly stuckMoves: number;
   readonly writesThrottled: number;
@@ -51,6 +53,7 @@ export interface FigureParts {
   readonly watch: MoveWatch;
   readonly moves: Moves;
   readonly service: RpcService;
+  readonly integrity: IntegrityStats;
   readonly configNumber: number;
   readonly clockAheadMs: number;
 }
@@ -87,6 +90,7 @@ export function makeFigures(parts: FigureParts): StoreFigures {
     ...{ stuckMoves: watch.stuck().length, writesThrottled: moves.throttle.refused },
     ...{ configNumber, clockAheadMs, connections: service.connections, inFlight: service.inFlight },
     ...{ replicas, leaders, leaderless, quiesced, quarantined, stuck, applyLag, lagOf },
+    integrity: parts.integrity,
     busiest: loads.busiest(BUSIEST_MAX),
   };
 }

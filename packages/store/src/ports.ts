@@ -2,6 +2,7 @@ import type { StoreId } from '@flotilla/base';
 import type { HostOptions, HostPorts, HostTuning } from '@flotilla/host';
 import type { ColdCodec } from '@flotilla/ports';
 import type { ConditionSource } from './admin/conditions.ts';
+import type { IntegrityTuning } from './integrity/tuning.ts';
 import type { MoveTuning } from './moves/move-tuning.ts';
 import type { StorageFormat } from './upgrade/store-format.ts';
 
@@ -31,6 +32,7 @@ export interface StoreOptions {
   /** Items of one page of a shard that moves away, unless a single item is larger. */
   readonly pieceBytes?: number;
   readonly moveTuning?: Partial<MoveTuning>;
+  readonly integrityTuning?: Partial<IntegrityTuning>;
   /** A blank store founded or joined a cluster: make that durable, then call `done`. */
   readonly onClusterId: (clusterId: string, done: () => void) => void;
   /** Without it, nothing keeps an older binary from opening the data after an upgrade. */

@@ -37,6 +37,8 @@ import { UpkeepDriver } from './drivers/upkeep.ts';
 import { makeFigures, type StoreFigures } from './figures.ts';
 import { Forwarding } from './forwarding.ts';
 import { Health, stoppedText } from './health.ts';
+import { Integrity } from './integrity/integrity.ts';
+import { integrityTuning } from './integrity/tuning.ts';
 import { moveTuning } from './moves/move-tuning.ts';
 import { Moves } from './moves/moves.ts';
 import type { StoreOptions, StorePorts } from './ports.ts';
@@ -63,6 +65,7 @@ export class StoreNode {
   readonly #subscriber: ConfigSubscriber;
   readonly #moves: Moves;
   readonly #health: Health;
+  readonly #integrity: Integrity;
   readonly #loads: LoadMeter;
   readonly #watch: MoveWatch;
   /** Of the disk under the log. */
@@ -91,11 +94,12 @@ export class StoreNode {
     this.#ports = ports;
     this.#options = options;
     this.#clusterId = options.clusterId ?? '';
-    this.#holder = new ConfigHolder(ports.stateStore, (cause) => {
+    const commitFailed = (cause: Error): void => {
       if (this.#stopped) return;
       this.stop();
       options.onFatal(`a commit of the state failed: ${cause.message}`, 70);
-    });
+    };
+    this.#holder = new ConfigHolder(ports.stateStore, commitFailed);
     this.#stamps = new Stamps(ports.clock, ports.links, ports.rare);
     this.#sessionRandom = ports.random.fork('sessions');
     const now = (): number => ports.clock.monoMs();
@@ -108,7 +112,10 @@ export class StoreNode {
       onTurnEnd: () => this.#turnEnd(),
       onFrame: (storeId, _lane, kind, body) => this.#onFrame(storeId, kind, body),
       onPeer: (storeId, isUp) => this.#onPeer(storeId, isUp),
-      ...(options.onApplied === undefined ? {} : { onApplied: options.onApplied }),
+      onApplied: (replica, entry) => {
+        this.#integrity.applied(replica);
+        options.onApplied?.(replica, entry);
+      },
     });
     const { host } = this;
     this.#timeWatch = host.watch();
@@ -169,7 +176,20 @@ export class StoreNode {
     this.#writePace = new Pace(() => host.figures().commitMs, now);
     this.#readPace = new Pace(() => this.#service.figures.readMs, now);
     const format = new StoreFormat(options.storageFormat, options.formatMax);
+    this.#integrity = new Integrity({
+      storeId: options.storeId,
+      ports,
+      host,
+      forwarding: this.#forwarding,
+      tuning: { ...integrityTuning, ...options.integrityTuning },
+      config,
+      replace: (params, done) => this.#router.replace(params, done),
+      commitFailed,
+      isStopped: () => this.#stopped,
+    });
+    this.#conditionSources.push(() => this.#integrity.conditions());
     this.#router = new AdminRouter({
+      integrity: this.#integrity,
       storeId: options.storeId,
       incarnation: options.incarnation,
       format,
@@ -245,7 +265,17 @@ export class StoreNode {
       // Leaders go before members change: nobody takes over who has not applied the newest change.
       this.#unfitLeaders,
       new LeaderSpread({ storeId, host, config, now, rare: ports.rare }),
-      new MemberDriver({ ...{ storeId, incarnation, host, log: ports.log }, config, now, command }),
+      new MemberDriver({
+        storeId,
+        incarnation,
+        host,
+        log: ports.log,
+        config,
+        now,
+        command,
+        mayRestartRebuild: (gid) => this.#integrity.mayRestartRebuild(gid),
+      }),
+      this.#integrity,
       new UpkeepDriver({ host, now, nowStamp: () => this.#stamps.nowMs(), stampFor, rare: ports.rare }),
       ...[this.#loads, this.#watch, this.#health, this.#syncPace, this.#writePace, this.#readPace],
       new AutoRebalance({
@@ -328,6 +358,7 @@ export class StoreNode {
     if (this.#timer !== undefined) this.#ports.timers.clear(this.#timer);
     this.#service.closeAll('the store stops');
     this.#moves.stop();
+    this.#integrity.stop();
     this.host.stop();
   }
 
@@ -378,6 +409,7 @@ export class StoreNode {
   /** What was counted and measured so far, and how things stand. */
   figures(): StoreFigures {
     return makeFigures({
+      integrity: this.#integrity.stats,
       ...{ host: this.host, health: this.#health, loads: this.#loads, watch: this.#watch },
       ...{ moves: this.#moves, service: this.#service },
       ...{ configNumber: this.config.number, clockAheadMs: this.#stamps.aheadMs },

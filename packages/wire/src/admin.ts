@@ -18,6 +18,7 @@ import { limits } from './limits.ts';
 import { readStatusPage, type StatusPage } from './status.ts';
 import { readTransitionsPage, type TransitionsPage, type TransitionsParams } from './transitions.ts';
 import { readUpgradeStatus, type UpgradeStatus } from './upgrade/upgrade-status.ts';
+import { readVerifyParams, readVerifyStatus, type VerifyParams, type VerifyStatus } from './verify.ts';
 
 /**
  * Admin requests of clients. Any store takes them and forwards to the leader of the controller group.
@@ -171,6 +172,7 @@ export interface AdminParams {
   readonly configs: { readonly from: number; readonly limit: number };
   readonly status: { readonly after: string };
   readonly transitions: TransitionsParams;
+  readonly verify: VerifyParams;
   readonly upgradeStatus: Record<never, never>;
   /** Idempotent, so it needs no request id. */
   readonly finalizeUpgrade: Record<never, never>;
@@ -196,6 +198,7 @@ export interface AdminResults {
   readonly configs: { readonly configs: readonly ConfigSummary[]; readonly more: boolean };
   readonly status: StatusPage;
   readonly transitions: TransitionsPage;
+  readonly verify: VerifyStatus;
   readonly upgradeStatus: UpgradeStatus;
   readonly finalizeUpgrade: ChangeResult;
 }
@@ -339,6 +342,8 @@ export function parseAdminRequest(value: ColdValue): AdminRequest {
     case 'upgradeStatus':
     case 'finalizeUpgrade':
       return { method: request.method, params: {} };
+    case 'verify':
+      return { method: 'verify', params: readVerifyParams(params) };
     case 'transitions':
       return {
         method: 'transitions',
@@ -479,6 +484,7 @@ const results: { readonly [M in AdminMethod]: (value: ColdValue) => AdminResults
   },
   status: readStatusPage,
   transitions: readTransitionsPage,
+  verify: readVerifyStatus,
   upgradeStatus: readUpgradeStatus,
   finalizeUpgrade: changeResult,
 };

@@ -21,3 +21,4 @@ export * from './time-entries.ts';
 export * from './transitions.ts';
 export { configForProtocol } from './upgrade/config-header.ts';
 export * from './upgrade/upgrade-status.ts';
+export * from './verify.ts';

@@ -44,6 +44,8 @@ export interface StoreConfig {
   readonly electionTimeout: number;
   readonly lease: boolean;
   readonly drainTimeout: number;
+  /** 0 disables the background scrub. */
+  readonly scrubInterval?: number;
 }
 
 export interface Setting<T> {
@@ -131,7 +133,7 @@ const zone = parsed((text) => {
 
 const logLevel = z.enum(['debug', 'info', 'warn', 'error'], { error: 'use debug, info, warn or error' });
 
-export const settings: { readonly [K in keyof StoreConfig]: Setting<StoreConfig[K]> } = {
+export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfig[K]> } = {
   id: {
     schema: parsed(parseStoreId),
     fallback: undefined,
@@ -252,6 +254,12 @@ export const settings: { readonly [K in keyof StoreConfig]: Setting<StoreConfig[
     fallback: '8s',
     placeholder: 'TIME',
     help: 'how long SIGTERM may take to hand over leaders and finish requests',
+  },
+  scrubInterval: {
+    schema: duration,
+    fallback: '24h',
+    placeholder: 'TIME',
+    help: 'time between background integrity checks of all replicas; 0s disables them',
   },
 };
 

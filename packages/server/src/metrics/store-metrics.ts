@@ -335,6 +335,24 @@ export const metricAreas: readonly MetricArea[] = [
       ({ figures }) => figures.moves.pauseMs,
     ],
   ]),
+  area('Integrity', [
+    [
+      'scrub_bytes_total',
+      'Bytes that the scrub has read and checked.',
+      ({ figures }) => figures.integrity.scrubbedBytes,
+    ],
+    [
+      'replica_checks_total',
+      'Integrity checks of replicas on this store, by result.',
+      ({ figures }) => Object.entries(figures.integrity.checks),
+      'result',
+    ],
+    [
+      'replica_rebuilds_total',
+      'Automatic rebuilds started for replicas on this store.',
+      ({ figures }) => figures.integrity.rebuilds,
+    ],
+  ]),
 ];
 
 export const storeMetrics: readonly Metric<StoreReadings>[] = metricAreas.flatMap(({ metrics }) => metrics);

@@ -14,9 +14,11 @@ import {
   type MoveProgress,
   parseAdminRequest,
   parseAdminResult,
+  readDigestRequest,
 } from '@flotilla/wire';
 import type { Forwarding } from '../forwarding.ts';
 import type { Health } from '../health.ts';
+import type { Integrity } from '../integrity/integrity.ts';
 import type { StoreFormat } from '../upgrade/store-format.ts';
 import { UpgradeAdmin } from '../upgrade/upgrade-admin.ts';
 import { Changes, type InternalCommand } from './changes.ts';
@@ -64,6 +66,7 @@ export interface AdminRouterOptions {
   readonly loads: LoadMeter;
   readonly watch: MoveWatch;
   readonly health: Health;
+  readonly integrity: Integrity;
 }
 
 /**
@@ -133,6 +136,8 @@ export class AdminRouter {
         reply(success({ report: encodeMovesReport(this.#ownMoves(value.all === true)) }));
       } else if (value.internal === 'formats') {
         reply(this.#upgrades.report(value.raiseTo));
+      } else if (value.internal === 'digests') {
+        reply(this.#options.integrity.digests(readDigestRequest(value)));
       } else if (value.internal === 'command') {
         this.#changes.internal(commandOf(codec, value.entry), `store ${from}`, hops, reply);
       } else {
@@ -147,6 +152,11 @@ export class AdminRouter {
   /** A command of this store itself, such as its registration. Repeated by its driver until the config shows it. */
   internal(command: InternalCommand, done: (reply: AdminReply) => void): void {
     this.#changes.internal(command, `store ${this.#options.storeId}`, 0, done);
+  }
+
+  /** A replacement that this store requests by itself. It passes the same checks as an operator's. */
+  replace(params: AdminParams['replace'], done: Answer): void {
+    this.#changes.request({ method: 'replace', params }, `store ${this.#options.storeId}`, 0, done);
   }
 
   /** Balances by load, if this store leads the controller group and anything would move. */
@@ -206,6 +216,11 @@ export class AdminRouter {
         return;
       case 'finalizeUpgrade':
         this.#upgrades.finalize(author, reply);
+        return;
+      case 'verify':
+        if (request.params.store === this.#options.storeId)
+          this.#options.integrity.verify(request.params, reply);
+        else this.#relay.passTo(request.params.store, { ...request, author }, hops, reply);
         return;
       case 'transitions':
         this.#transitions(request, author, hops, reply);

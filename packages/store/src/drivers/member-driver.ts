@@ -16,6 +16,8 @@ export interface MemberDriverOptions {
   readonly config: () => ClusterConfig;
   readonly now: () => number;
   readonly command: (command: InternalCommand, done: () => void) => void;
+  /** Whether a failed rebuild on this store may be reported now, which makes the controller order another. */
+  readonly mayRestartRebuild: (gid: number) => boolean;
 }
 
 /** Carries out the changes of members that the config orders, in all groups that are led here. */
@@ -45,7 +47,8 @@ export class MemberDriver {
       if (replica?.isServing === true && replica.group.incarnation === incarnation) {
         this.#advance(replica, record, change);
       } else if (!change.cancelling && this.#hasStopped(change, gid)) {
-        this.#report(record, change, 'membersFailed');
+        const isRebuild = record.replicas.some(({ storeId }) => storeId === change.add.storeId);
+        if (!isRebuild || this.#options.mayRestartRebuild(gid)) this.#report(record, change, 'membersFailed');
       }
     }
   }

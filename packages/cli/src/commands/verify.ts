@@ -1,0 +1,58 @@
+import type { VerifyReport } from '@flotilla/client';
+import type { Command } from 'commander';
+import { ExitCode, QuietExit } from '../failure.ts';
+import type { CommandSpec } from '../program.ts';
+import { Progress } from '../text/progress.ts';
+import { bytesText, countText, plural } from '../text/table.ts';
+import { gidOf } from './arguments.ts';
+
+const outcomes = {
+  verified: { title: 'Verified', exitCode: ExitCode.done, advice: [] },
+  failed: {
+    title: 'Failed',
+    exitCode: ExitCode.degraded,
+    advice: ['A replica is rebuilt automatically if the others form a verified quorum. See: flotilla doctor'],
+  },
+  incomplete: {
+    title: 'Incomplete',
+    exitCode: ExitCode.unavailable,
+    advice: ['Some replicas could not be checked. Resolve the causes above and run verify again.'],
+  },
+} as const;
+
+function reportLines({ result, total, verified, bytes, problems }: VerifyReport): string[] {
+  const { title, advice } = outcomes[result];
+  return [
+    `${title}: ${countText(verified)} of ${plural(total, 'replica')} passed, ${bytesText(bytes)} read`,
+    ...problems.map(
+      ({ store, gid, kind, detail }) =>
+        `  ${store}${gid === undefined ? '' : `, group ${gid}`}: ${kind}: ${detail}`,
+    ),
+    ...advice,
+  ];
+}
+
+export const verifyCommand: CommandSpec = {
+  usage: 'verify',
+  summary: 'check every replica on disk and compare replicas; exits 2 on a finding, 3 if incomplete',
+  examples: ['verify', 'verify --group 1 --json'],
+  options: (command: Command) => {
+    command.option('--group <gid>', 'check only this group; 0 is the controller group');
+  },
+  async run(context, _args, options) {
+    const { output } = context;
+    const gid = options.group === undefined ? undefined : gidOf(String(options.group), 0);
+    const database = await context.database();
+    const progress = new Progress(output, 'KiB');
+    const report = await database
+      .verify({
+        gid,
+        onProgress: ({ done, total, bytes }) => progress.update(done, total, Math.round(bytes / 1024)),
+      })
+      .finally(() => progress.clear());
+    if (output.json) await output.value(report);
+    else for (const line of reportLines(report)) await output.line(line);
+    const { exitCode } = outcomes[report.result];
+    if (exitCode !== ExitCode.done) throw new QuietExit(exitCode);
+  },
+};

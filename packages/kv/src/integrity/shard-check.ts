@@ -1,0 +1,128 @@
+import { CorruptionError, prefixEnd, Scratch } from '@flotilla/base';
+import type { Hasher, StateCheck, StateView } from '@flotilla/ports';
+import { changeWeight } from '../change-index.ts';
+import { DigestSum } from '../digest.ts';
+import { getU32 } from '../fields.ts';
+import { expiryKey, GROUP_SHARD, GroupKind, headEnd, KeySpace, Kind } from '../keys.ts';
+import { isSoundRecord, recordExpiresAt } from '../record-table.ts';
+import { isSoundRow } from '../session-row.ts';
+import { Shard } from '../shard.ts';
+import { readShard } from '../shard-record.ts';
+
+const HASH_BYTES = 8;
+const itemScratch = new Scratch();
+
+/** The keys of a data group that belong to no copy of a shard: the group record and the shard records. */
+export function groupMetadataRange(prefix: Uint8Array): StateCheck['ranges'][number] {
+  return [new KeySpace(prefix).copyHead(GROUP_SHARD, 0), prefixEnd(prefix)];
+}
+
+/** Recomputes the digests, counts and indexes of one shard from its stored items, and compares them with its record. */
+export class ShardCheck implements StateCheck {
+  /** Omits copies that the shard has dropped: they are deleted in the background. */
+  readonly ranges: StateCheck['ranges'];
+  readonly #shard: Shard;
+  readonly #hasher: Hasher;
+  readonly #nameAt: number;
+  readonly #records = new DigestSum();
+  readonly #rows = new DigestSum();
+  readonly #expectedExpiries = new DigestSum();
+  readonly #storedExpiries = new DigestSum();
+  #recordCount = 0;
+  #rowCount = 0;
+  #changeBytes = 0;
+
+  /** The check of the first stored shard whose number is at least `from`. */
+  static next(view: StateView, prefix: Uint8Array, hasher: Hasher, from: number): ShardCheck | undefined {
+    const keys = new KeySpace(prefix);
+    const head = keys.head(GROUP_SHARD, 0, GroupKind.shard);
+    let check: ShardCheck | undefined;
+    view.scan(new Shard(from, keys).key, headEnd(head), (key, value) => {
+      const shard = new Shard((key[head.length] as number) * 256 + (key[head.length + 1] as number), keys);
+      readShard(value, shard);
+      check = new ShardCheck(shard, keys, hasher);
+      return false;
+    });
+    return check;
+  }
+
+  private constructor(shard: Shard, keys: KeySpace, hasher: Hasher) {
+    this.#shard = shard;
+    this.#hasher = hasher;
+    this.#nameAt = keys.nameAt;
+    this.ranges = shard.named.map((generation) => [
+      keys.copyHead(shard.number, generation),
+      keys.copyHead(shard.number, generation + 1),
+    ]);
+  }
+
+  get shard(): number {
+    return this.#shard.number;
+  }
+
+  visit(key: Uint8Array, value: Uint8Array): void {
+    const name = key.subarray(this.#nameAt);
+    switch (key[this.#nameAt - 1]) {
+      case Kind.record:
+        this.#visitRecord(name, value);
+        return;
+      case Kind.row:
+        this.#require(isSoundRow(value), 'a session row is malformed');
+        this.#require(this.#addItem(this.#rows, name, value), 'a session row does not match its hash');
+        this.#rowCount++;
+        return;
+      case Kind.expiry:
+        this.#add(this.#storedExpiries, key);
+        return;
+      case Kind.change:
+        this.#changeBytes += changeWeight(value);
+        return;
+      default:
+        this.#require(false, 'a key has an unknown kind');
+    }
+  }
+
+  finish(): void {
+    const { records, recordCount, rows, rowCount, openExport } = this.#shard;
+    this.#require(
+      this.#recordCount === recordCount,
+      `found ${this.#recordCount} records, expected ${recordCount}`,
+    );
+    this.#require(this.#rowCount === rowCount, `found ${this.#rowCount} session rows, expected ${rowCount}`);
+    this.#require(this.#records.equals(records), 'the records do not match their digest');
+    this.#require(this.#rows.equals(rows), 'the session rows do not match their digest');
+    this.#require(
+      this.#storedExpiries.equals(this.#expectedExpiries),
+      'the expiry index does not match the records',
+    );
+    this.#require(this.#changeBytes === (openExport?.bytes ?? 0), 'the change index has the wrong size');
+  }
+
+  #visitRecord(name: Uint8Array, value: Uint8Array): void {
+    this.#require(isSoundRecord(value), 'a record is malformed');
+    this.#require(this.#addItem(this.#records, name, value), 'a record does not match its hash');
+    this.#recordCount++;
+    const expiresAt = recordExpiresAt(value);
+    if (expiresAt !== 0)
+      this.#add(this.#expectedExpiries, expiryKey(this.#shard.expiryHead, expiresAt, name));
+  }
+
+  /** Returns whether the recomputed hash equals the one at the end of the stored item. */
+  #addItem(sum: DigestSum, name: Uint8Array, stored: Uint8Array): boolean {
+    const hashAt = stored.length - HASH_BYTES;
+    const item = itemScratch.take(name.length + hashAt);
+    item.set(name);
+    item.set(stored.subarray(0, hashAt), name.length);
+    this.#add(sum, item);
+    return this.#hasher.low === getU32(stored, hashAt) && this.#hasher.high === getU32(stored, hashAt + 4);
+  }
+
+  #add(sum: DigestSum, bytes: Uint8Array): void {
+    this.#hasher.hash(bytes);
+    sum.add(this.#hasher.high, this.#hasher.low);
+  }
+
+  #require(condition: boolean, problem: string): void {
+    if (!condition) throw new CorruptionError(`shard ${this.shard}: ${problem}`, { shard: this.shard });
+  }
+}

@@ -1,0 +1,67 @@
+import type { StoreId } from '@flotilla/base';
+import type { Host, Replica } from '@flotilla/host';
+import type { AdminParams, ClusterConfig, GroupRecord, ReplicaPlace, VerifyProblem } from '@flotilla/wire';
+import type { Answer } from '../admin/replies.ts';
+import type { Forwarding } from '../forwarding.ts';
+import type { StorePorts } from '../ports.ts';
+import type { IntegrityTuning } from './tuning.ts';
+
+/** The dependencies that the integrity modules share. */
+export interface IntegrityContext {
+  readonly storeId: StoreId;
+  readonly ports: StorePorts;
+  readonly host: Host;
+  readonly forwarding: Forwarding;
+  readonly tuning: IntegrityTuning;
+  readonly config: () => ClusterConfig;
+  readonly replace: (params: AdminParams['replace'], done: Answer) => void;
+  readonly commitFailed: (cause: Error) => void;
+  readonly isStopped: () => boolean;
+}
+
+export type Problem = Omit<VerifyProblem, 'gid'>;
+
+/** Called with undefined if the check passed. */
+export type CheckDone = (problem: Problem | undefined) => void;
+
+export function unchecked(detail: string): Problem {
+  return { kind: 'unchecked', detail };
+}
+
+/** Calls back after the delay, unless the store has stopped by then. */
+export function schedule(context: IntegrityContext, delayMs: number, callback: () => void): void {
+  context.ports.timers.set(delayMs, () => {
+    if (!context.isStopped()) callback();
+  });
+}
+
+export function groupRecord(context: IntegrityContext, gid: number): GroupRecord | undefined {
+  const { controller, groups } = context.config();
+  return gid === 0 ? controller : groups.find((group) => group.gid === gid);
+}
+
+/** The groups that have a member on this store, according to the config. */
+export function localGids({ config, storeId }: IntegrityContext): number[] {
+  const { controller, groups } = config();
+  return [controller, ...groups]
+    .filter(({ replicas }) => replicas.some((place) => place.storeId === storeId))
+    .map(({ gid }) => gid);
+}
+
+export function remoteMembers({ storeId }: IntegrityContext, record: GroupRecord): ReplicaPlace[] {
+  return record.replicas.filter((place) => place.storeId !== storeId);
+}
+
+export function quorumOf({ replicas }: GroupRecord): number {
+  return Math.floor(replicas.length / 2) + 1;
+}
+
+/** The quarantined replicas of a store, including those that could not be opened. */
+export function* quarantinedReplicas(
+  host: Host,
+): Generator<Pick<Replica, 'group' | 'raftId'> & { why: string }> {
+  for (const { group, raftId, broken } of host.replicas()) {
+    if (broken !== undefined) yield { group, raftId, why: broken };
+  }
+  yield* host.unopened();
+}

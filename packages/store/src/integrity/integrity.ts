@@ -1,0 +1,101 @@
+import type { Replica } from '@flotilla/host';
+import type { AdminReply, DigestRequest, StatusProblem, VerifyParams } from '@flotilla/wire';
+import { groupWords } from '../admin/findings/scene.ts';
+import { type Answer, failure, success } from '../admin/replies.ts';
+import { Checker } from './checker.ts';
+import { type IntegrityContext, localGids } from './context.ts';
+import { DigestSampler } from './digest-sampler.ts';
+import { Rebuilder } from './rebuilder.ts';
+import { IntegrityStats } from './stats.ts';
+import { VerifyRuns } from './verify-runs.ts';
+
+const PERIOD_MS = 1_000;
+/** The schedule is not persistent, so the first pass comes early: a store that restarts daily is still scrubbed. */
+const FIRST_PASS_MS_MAX = 3_600_000;
+
+/** Finds corrupt and divergent replicas on this store and rebuilds them (decision 63). */
+export class Integrity {
+  readonly stats: IntegrityStats = new IntegrityStats();
+  readonly #context: IntegrityContext;
+  readonly #sampler: DigestSampler;
+  readonly #checker: Checker;
+  readonly #runs: VerifyRuns;
+  readonly #rebuilder: Rebuilder;
+  #nextPassAtMs: number;
+  #nextTickAtMs = Number.NEGATIVE_INFINITY;
+
+  constructor(context: IntegrityContext) {
+    this.#context = context;
+    this.#sampler = new DigestSampler(context);
+    this.#checker = new Checker(context, this.#sampler, this.stats);
+    this.#runs = new VerifyRuns(context, this.#checker, this.stats);
+    this.#rebuilder = new Rebuilder(context, this.#checker, this.stats);
+    const { clock, random } = context.ports;
+    const halfMs = Math.floor(Math.min(context.tuning.scrubIntervalMs, FIRST_PASS_MS_MAX) / 2);
+    this.#nextPassAtMs = clock.monoMs() + halfMs + random.fork('scrub').below(halfMs + 1);
+  }
+
+  tick(): void {
+    const { ports, tuning } = this.#context;
+    const nowMs = ports.clock.monoMs();
+    if (nowMs < this.#nextTickAtMs) return;
+    this.#nextTickAtMs = nowMs + PERIOD_MS;
+    this.#rebuilder.tick();
+    if (tuning.scrubIntervalMs === 0 || nowMs < this.#nextPassAtMs) return;
+    this.#nextPassAtMs = nowMs + tuning.scrubIntervalMs;
+    for (const gid of localGids(this.#context)) this.#checker.checkInBackground(gid);
+  }
+
+  stop(): void {
+    this.#checker.stop();
+  }
+
+  applied(replica: Replica): void {
+    this.#sampler.applied(replica);
+  }
+
+  verify(params: VerifyParams, reply: Answer): void {
+    this.#runs.request(params, reply);
+  }
+
+  /** A replica that is known to be corrupt counts towards no majority. */
+  digests({ gid, incarnation, raftId }: DigestRequest): AdminReply {
+    const replica = this.#context.host.replica(gid);
+    if (
+      replica?.raftId !== raftId ||
+      replica.group.incarnation !== incarnation ||
+      replica.broken !== undefined
+    ) {
+      return failure('no-replica', 'the replica is not running');
+    }
+    if (this.#checker.findings().get(gid)?.kind === 'corrupt')
+      return failure('corrupt', 'the replica is corrupt');
+    return success({ samples: this.#sampler.request(replica) });
+  }
+
+  mayRestartRebuild(gid: number): boolean {
+    return this.#rebuilder.mayRestart(gid);
+  }
+
+  /** Quarantined replicas are not listed: status already reports them. */
+  conditions(): StatusProblem[] {
+    const problem = (gid: number, state: string, evidence: string): StatusProblem => ({
+      severity: 'warning',
+      what: `the replica of ${groupWords(gid)} on ${this.#context.storeId} ${state}`,
+      evidence,
+      next: 'check the disk and keep the data directory; a replica is rebuilt only when the others form a verified quorum',
+      command: `flotilla verify --group ${gid}`,
+    });
+    const findings = [...this.#checker.findings()].map(([gid, { kind, detail }]) =>
+      problem(
+        gid,
+        kind === 'corrupt' ? 'is corrupt' : 'differs from another, and no majority agrees',
+        detail,
+      ),
+    );
+    const deferred = [...this.#rebuilder.suspects]
+      .filter(([, { obstacle }]) => obstacle !== '')
+      .map(([gid, { obstacle }]) => problem(gid, 'is not being rebuilt', obstacle));
+    return [...findings, ...deferred];
+  }
+}

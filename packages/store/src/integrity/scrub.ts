@@ -1,0 +1,172 @@
+import { CorruptionError, DecodeError } from '@flotilla/base';
+import { controllerCheck } from '@flotilla/controller';
+import { machinePrefix, metaKey, type Replica } from '@flotilla/host';
+import { groupMetadataRange, ShardCheck } from '@flotilla/kv';
+import type { StateCheck, StateSnapshot, StateView } from '@flotilla/ports';
+import { type CheckDone, type IntegrityContext, type Problem, schedule, unchecked } from './context.ts';
+
+/** Fixed costs, in bytes, so that a slice of small items or empty shards is short as well. */
+const ITEM_COST = 256;
+const SNAPSHOT_COST = 16_384;
+const SNAPSHOT_RETRY_MS = 100;
+const SNAPSHOT_WAIT_MS_MAX = 30_000;
+
+export interface ScrubHooks {
+  /** A caller is waiting for a result. */
+  readonly isUrgent: () => boolean;
+  readonly onRead: (bytes: number) => void;
+  readonly done: CheckDone;
+}
+
+/** Yields the time to pause, in ms. */
+type Steps<T> = Generator<number, T, void>;
+
+/**
+ * Reads the state of one replica in paced slices. It reads snapshots, which bypass the cache and the memtables and
+ * verify every checksum. Each shard gets a new one, because an open snapshot prevents the reuse of freed pages.
+ */
+export class Scrub {
+  readonly #context: IntegrityContext;
+  readonly #replica: Replica;
+  readonly #generation: number;
+  readonly #hooks: ScrubHooks;
+  readonly #steps: Steps<void>;
+  #sliceCost = 0;
+
+  constructor(context: IntegrityContext, replica: Replica, hooks: ScrubHooks) {
+    this.#context = context;
+    this.#replica = replica;
+    this.#generation = replica.generation;
+    this.#hooks = hooks;
+    this.#steps = this.#checkReplica();
+    schedule(context, 0, () => this.#step());
+  }
+
+  /** Closes the open snapshot, if any. */
+  close(): void {
+    this.#steps.return();
+  }
+
+  #step(): void {
+    // The state of a removed replica or of a former generation may be partly deleted already.
+    if (this.#replica.broken !== undefined || this.#replica.generation !== this.#generation) {
+      this.close();
+      this.#hooks.done(unchecked('the replica stopped or installed a snapshot during the scrub'));
+      return;
+    }
+    let step: IteratorResult<number, void>;
+    try {
+      step = this.#steps.next();
+    } catch (cause) {
+      this.#hooks.done(problemOf(cause));
+      return;
+    }
+    if (step.done) this.#hooks.done(undefined);
+    else schedule(this.#context, step.value, () => this.#step());
+  }
+
+  *#checkReplica(): Steps<void> {
+    const { group } = this.#replica;
+    const prefix = machinePrefix(group, this.#generation);
+    yield* this.#check((view): StateCheck => {
+      if (view.get(metaKey(group, this.#generation)) === undefined) {
+        throw new CorruptionError('the replica metadata is missing');
+      }
+      return group.gid === 0 ? controllerCheck(view, prefix) : checksumsOnly(groupMetadataRange(prefix));
+    });
+    if (group.gid !== 0) yield* this.#checkShards(prefix);
+    yield this.#endSlice();
+  }
+
+  *#checkShards(prefix: Uint8Array): Steps<void> {
+    for (let from = 0; ; ) {
+      const check = yield* this.#check((view) =>
+        ShardCheck.next(view, prefix, this.#context.ports.hasher, from),
+      );
+      if (check === undefined) return;
+      from = check.shard + 1;
+    }
+  }
+
+  *#check<C extends StateCheck>(create: (view: StateView) => C | undefined): Steps<C | undefined> {
+    this.#sliceCost += SNAPSHOT_COST;
+    if (this.#isSliceFull) yield this.#endSlice();
+    const view = yield* this.#openSnapshot();
+    try {
+      const check = create(view);
+      if (check === undefined) return undefined;
+      for (const [from, to] of check.ranges) {
+        let next = this.#scanSlice(view, check, from, to);
+        while (next !== undefined) {
+          yield this.#endSlice();
+          next = this.#scanSlice(view, check, next, to);
+        }
+      }
+      check.finish();
+      return check;
+    } finally {
+      view.close();
+    }
+  }
+
+  /** The state store allows two snapshots. The scrub takes one, and in the background only while none is being sent. */
+  *#openSnapshot(): Steps<StateSnapshot> {
+    const { host, ports } = this.#context;
+    for (let waitedMs = 0; waitedMs < SNAPSHOT_WAIT_MS_MAX; ) {
+      const isUrgent = this.#hooks.isUrgent();
+      const view =
+        isUrgent || host.figures().snapshotsSending === 0 ? ports.stateStore.snapshot() : undefined;
+      if (view !== undefined) return view;
+      if (isUrgent) waitedMs += SNAPSHOT_RETRY_MS;
+      yield SNAPSHOT_RETRY_MS;
+    }
+    throw new Error('the store is busy sending snapshots');
+  }
+
+  /** Returns the key at which to continue, or undefined at the end of the range. */
+  #scanSlice(
+    view: StateView,
+    check: StateCheck,
+    from: Uint8Array,
+    to: Uint8Array | undefined,
+  ): Uint8Array | undefined {
+    let next: Uint8Array | undefined;
+    view.scan(from, to, (key, value) => {
+      if (this.#isSliceFull) {
+        next = key.slice();
+        return false;
+      }
+      check.visit(key, value);
+      this.#hooks.onRead(key.length + value.length);
+      this.#sliceCost += ITEM_COST + key.length + value.length;
+      return true;
+    });
+    return next;
+  }
+
+  get #isSliceFull(): boolean {
+    return this.#sliceCost >= this.#context.tuning.sliceBytes;
+  }
+
+  /** Returns the pause that keeps the rate. */
+  #endSlice(): number {
+    const { scrubBytesPerSecond, verifyBytesPerSecond } = this.#context.tuning;
+    const pauseMs =
+      (1_000 * this.#sliceCost) / (this.#hooks.isUrgent() ? verifyBytesPerSecond : scrubBytesPerSecond);
+    this.#sliceCost = 0;
+    return pauseMs;
+  }
+}
+
+function checksumsOnly(range: StateCheck['ranges'][number]): StateCheck {
+  return { ranges: [range], visit() {}, finish() {} };
+}
+
+function problemOf(cause: unknown): Problem {
+  if (cause instanceof CorruptionError || cause instanceof DecodeError)
+    return { kind: 'corrupt', detail: cause.message };
+  // A plain Error means that the snapshot is unavailable, for example because the disk needed its pages.
+  if (cause instanceof Error && Object.getPrototypeOf(cause) === Error.prototype)
+    return unchecked(cause.message);
+  throw cause;
+}
