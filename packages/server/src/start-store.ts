@@ -171,7 +171,10 @@ async function compose(
               fabric.requireFormat(format);
               done();
             },
-            (error: unknown) => fatal(`the storage format could not be raised: ${String(error)}`, 70),
+            (error: Error) => {
+              log.log('error', 'storage-format-not-raised', { format, error });
+              done(error);
+            },
           );
         },
       },

@@ -5,7 +5,7 @@ export interface StorageFormat {
   /** The format when the store starts. */
   readonly initial: number;
   /** Makes the format durable, disconnects peers that do not support it, then calls `done`. Calls never overlap. */
-  raise(format: number, done: () => void): void;
+  raise(format: number, done: (failure?: Error) => void): void;
 }
 
 /** For a store without a data directory. */
@@ -33,9 +33,9 @@ export class StoreFormat {
   raise(format: number): void {
     if (this.#isRaising || format <= this.#stored || format > this.max) return;
     this.#isRaising = true;
-    this.#storage.raise(format, () => {
+    this.#storage.raise(format, (failure) => {
       this.#isRaising = false;
-      this.#stored = format;
+      if (failure === undefined) this.#stored = format;
     });
   }
 }

@@ -81,7 +81,7 @@ export class UpgradeAdmin {
     }
     if (pending.length > 0) {
       // This code makes the client retry, and report an unknown outcome if it gives up: rollback may have ended.
-      const message = `waiting for ${listed(pending)} to raise the storage format: finalize again`;
+      const message = `waiting for ${listed(pending)} to raise the storage format: finalize again, and check the store logs if this persists`;
       reply(failure('unknown-outcome', message, 'backoff'));
       return;
     }
