@@ -9,7 +9,10 @@ import { expect, test } from 'vitest';
 
 const version = spawnSync('openssl', ['version'], { encoding: 'utf8' }).stdout ?? '';
 const isThere = /^OpenSSL [3-9]/.test(version) && spawnSync('bash', ['-c', 'true']).status === 0;
-const guide = readFileSync(join(import.meta.dirname, '..', '..', 'docs', 'operations', 'security.md'), 'utf8');
+const guide = readFileSync(
+  join(import.meta.dirname, '..', '..', 'docs', 'operations', 'security.md'),
+  'utf8',
+);
 
 test.skipIf(!isThere)('the certificates that the guide makes with openssl are taken', () => {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-guide-'));

@@ -2,13 +2,11 @@ import type { Command } from 'commander';
 
 const WIDTH = 110;
 
-const HEAD = `# Reference of the command line
+const HEAD = `# Command reference
 
-What \`flotilla help\` says of each command. This page is made from the code and checked by a test; after a change there,
-\`npm test -- packages/cli/src/text/reference -u\` writes it anew.
+This page is generated from \`flotilla help\`; update it with \`npm test -- packages/cli/src/text/reference -u\`.
 
-Flags of a store are also environment variables and keys of its YAML file; a flag wins over a variable, a variable over the file, the file
-over the default.
+Store settings come from flags, environment variables and a YAML file, in that order of precedence.
 `;
 
 function helpOf(command: Command, hasGlobals: boolean): string {

@@ -14,15 +14,15 @@ const processNames = [
 
 const intro = `# Metrics
 
-\`GET /metrics\` on the port of a store, in the text format of Prometheus. This page is made from the code and checked by a test; after a
-change there, \`npm test -- packages/server/src/metrics -u\` writes it anew.
+Each store serves \`GET /metrics\` in the Prometheus text format. This page is generated; update it with
+\`npm test -- packages/server/src/metrics -u\`.
 
-The number of series does not grow with shards or groups: what concerns groups is a sum, or the worst of them, and only the ten busiest are
-named. It grows with the stores of the cluster (label \`peer\`). Counters begin at zero when the process starts. Durations are in
-seconds; histograms of them have bounds from 0.1 ms to 10 s.
+The number of series grows with the number of stores (label \`peer\`), but not with shards or groups. Group metrics are
+sums or worst cases, except for the ten busiest groups. Counters reset when the process starts. Durations are in
+seconds, with histogram buckets from 0.1 ms to 10 s.
 
-\`deploy/prometheus/rules.yaml\` has alerts that rest on these, each with a [runbook](../runbooks/README.md), and \`deploy/grafana/flotilla.json\` a
-dashboard.
+\`deploy/prometheus/rules.yaml\` defines alerts, each with a [runbook](../runbooks/README.md).
+\`deploy/grafana/flotilla.json\` is a dashboard.
 `;
 
 /** The page for people: `docs/reference/metrics.md`. */
@@ -40,16 +40,11 @@ export function metricsPage(): string {
     const { kind = 'unknown', help = '' } = ofProcess.describe(name) ?? {};
     return [`\`${name}\``, kind, help];
   });
-  const process = `## The process\n\nBesides others that \`prom-client\` tells of every Node program:\n\n${table(rows)}`;
+  const process = `## Process\n\nA selection of the standard \`prom-client\` metrics:\n\n${table(rows)}`;
   return [intro, ...sections, process].join('\n');
 }
 
 function table(rows: readonly (readonly string[])[]): string {
-  const all = [['metric', 'kind', 'meaning'], ...rows];
-  const widths = [0, 1, 2].map((column) => Math.max(...all.map((row) => row[column]?.length ?? 0)));
-  const [head = '', ...lines] = all.map((row) => {
-    return `| ${row.map((cell, column) => cell.padEnd(widths[column] as number)).join(' | ')} |\n`;
-  });
-  const rule = `| ${widths.map((width) => '-'.repeat(width)).join(' | ')} |\n`;
-  return head + rule + lines.join('');
+  const all = [['Metric', 'Type', 'Description'], ['---', '---', '---'], ...rows];
+  return all.map((row) => `| ${row.join(' | ')} |\n`).join('');
 }
