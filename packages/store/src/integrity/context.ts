@@ -1,5 +1,5 @@
 import type { StoreId } from '@flotilla/base';
-import type { Host, Replica } from '@flotilla/host';
+import { type Host, isWaitingForUpgrade, type Replica } from '@flotilla/host';
 import type { AdminParams, ClusterConfig, GroupRecord, ReplicaPlace, VerifyProblem } from '@flotilla/wire';
 import type { Answer } from '../admin/replies.ts';
 import type { Forwarding } from '../forwarding.ts';
@@ -56,12 +56,12 @@ export function quorumOf({ replicas }: GroupRecord): number {
   return Math.floor(replicas.length / 2) + 1;
 }
 
-/** The quarantined replicas of a store, including those that could not be opened. */
+/** Includes replicas that could not be opened, but not those that wait for a newer binary. */
 export function* quarantinedReplicas(
   host: Host,
 ): Generator<Pick<Replica, 'group' | 'raftId'> & { why: string }> {
   for (const { group, raftId, broken } of host.replicas()) {
-    if (broken !== undefined) yield { group, raftId, why: broken };
+    if (broken !== undefined && !isWaitingForUpgrade(broken)) yield { group, raftId, why: broken };
   }
-  yield* host.unopened();
+  for (const replica of host.unopened()) if (!isWaitingForUpgrade(replica.why)) yield replica;
 }

@@ -63,13 +63,15 @@ export class DiskLosses {
   tolerant(sink: LogSink, log: MemoryLogStore): LogSink {
     return {
       log: (level, event, fields) => {
-        const isExpected = event === 'replica-quarantined' && this.#ends(log, String(fields.group));
+        const isLoss =
+          event === 'replica-quarantined' || (event === 'integrity-finding' && fields.kind === 'corrupt');
+        const isExpected = isLoss && this.#ends(log, String(fields.group));
         sink.log(isExpected ? 'warn' : level, event, fields);
       },
     };
   }
 
-  /** The replica of that group has stopped; true if its disk may have cost it. */
+  /** The replica of that group has stopped or is known to be corrupt; true if its disk may have cost it. */
   #ends(log: MemoryLogStore, name: string): boolean {
     const record = log.replicas().find(({ group }) => groupNameText(group) === name);
     if (record === undefined || !this.hasLost(record.group, record.raftId)) return false;

@@ -242,6 +242,13 @@ export class SimStore {
         tuning: this.#options.tuning,
         pieceBytes: this.#options.pieceBytes,
         moveTuning: this.#options.moveTuning,
+        // Frequent checks in small slices, so that they overlap with faults and a false finding fails the seed.
+        integrityTuning: {
+          scrubIntervalMs: 4_000,
+          sliceBytes: 2_048,
+          rebuildDelayMs: 2_000,
+          rebuildCooldownMs: 1_000,
+        },
         onClusterId: (clusterId, done) => {
           this.#clusterId = clusterId;
           fabric.setClusterId(clusterId);
