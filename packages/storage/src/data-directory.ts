@@ -5,6 +5,7 @@ import type { DiskSpace, Hasher, Timers } from '@flotilla/ports';
 import { checkDataFile } from './btree/check-file.ts';
 import { commitCounter } from './commit-record.ts';
 import { DataLock } from './data-lock.ts';
+import { DirectoryHealth } from './datadir/directory-health.ts';
 import { refuseNetworkFileSystem, SampledDiskSpace } from './disk-space.ts';
 import { DataDirectoryError } from './errors.ts';
 import {
@@ -20,6 +21,7 @@ import {
   writeIdentity,
 } from './identity.ts';
 import { roomFreeBytesMin, statePaceMsOf } from './limits.ts';
+import { checkFileLength } from './lmdb/truncation.ts';
 import { LmdbEnvironment, type LmdbTable } from './lmdb-environment.ts';
 import { LmdbLogStore } from './lmdb-log-store.ts';
 import { LmdbStateStore } from './lmdb-state-store.ts';
@@ -47,6 +49,7 @@ export interface DataDirectory {
   readonly logStore: LmdbLogStore;
   readonly stateStore: LmdbStateStore;
   readonly disk: DiskSpace;
+  readonly health: DirectoryHealth;
   /** Gives a blank directory its identity, once; it is durable when the promise resolves. */
   establish(clusterId: string): Promise<void>;
   /** Durably raises the storage format of an established directory. Older binaries then refuse to open it. */
@@ -113,6 +116,7 @@ class OpenDirectory implements DataDirectory {
   readonly logStore: LmdbLogStore;
   readonly stateStore: LmdbStateStore;
   readonly disk: SampledDiskSpace;
+  readonly health: DirectoryHealth;
   identity: StoreIdentity | undefined;
   readonly #lock: DataLock;
   readonly #environments: readonly CheckedEnvironment[];
@@ -145,6 +149,7 @@ class OpenDirectory implements DataDirectory {
       'state',
       () => new LmdbStateStore(state.environment, state.meta, { ...common, vacantBytes, paceMs }),
     );
+    this.health = new DirectoryHealth(path, this.incarnation, [log.environment, state.environment]);
     // After all tables are open: it counts what they hold.
     this.disk = new SampledDiskSpace(path, () => state.environment.idleBytes());
   }
@@ -245,12 +250,15 @@ function openEnvironment(
   let environment: LmdbEnvironment;
   let meta: LmdbTable;
   try {
-    if (established) checkDataFile(data, name);
+    if (established) {
+      checkFileLength(data);
+      checkDataFile(data, name);
+    }
     environment = new LmdbEnvironment(where);
     opened.push(environment);
     meta = environment.table('meta');
   } catch (cause) {
-    throw unreadable(path, name, cause);
+    throw cause instanceof DataDirectoryError ? cause : unreadable(path, name, cause);
   }
   checkSentinel(path, name, file, meta);
   // A log counts its commits outside of `meta`.

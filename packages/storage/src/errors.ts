@@ -12,6 +12,8 @@ export type DataDirectoryProblem =
   | 'other-cluster'
   | 'other-incarnation'
   | 'newer-format'
+  | 'address-space'
+  | 'changed-while-open'
   | 'unreadable';
 
 /** A data directory that must not be used as it is. Nothing in it was changed. */

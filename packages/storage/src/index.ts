@@ -1,5 +1,7 @@
 export type { DataDirectory, DirectoryExpectations, DirectoryOptions } from './data-directory.ts';
 export { openDataDirectory } from './data-directory.ts';
+export type { DirectoryHealth } from './datadir/directory-health.ts';
+export { openFilesLimit } from './datadir/process-limits.ts';
 export { SampledDiskSpace } from './disk-space.ts';
 export type { DataDirectoryProblem } from './errors.ts';
 export { DataDirectoryError } from './errors.ts';

@@ -1,8 +1,12 @@
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert } from '@flotilla/base';
 import * as lmdb from 'lmdb';
 import { META_PAGES } from './btree/page.ts';
 import { PageFile } from './btree/page-file.ts';
+import { FileGuard } from './lmdb/file-guard.ts';
+import { bytesAfterTransaction, initialMapBytes, mapFault } from './lmdb/map-size.ts';
+import { checkFileLength } from './lmdb/truncation.ts';
 import { describeFlags } from './lmdb-flags.ts';
 
 /** Writes run inside `batch` or `transaction`, whose promise reports the outcome of all of them. */
@@ -12,9 +16,6 @@ export interface LmdbTable extends Omit<lmdb.Database<Uint8Array, Uint8Array>, '
 }
 
 export type LmdbTransaction = lmdb.Transaction;
-
-/** Address space, not disk. Generous, because growing the map stalls readers while it is mapped anew. */
-export const mapBytes: number = 64 * 1024 * 1024 * 1024;
 
 interface PageCounts {
   readonly treeBranchPageCount: number;
@@ -28,16 +29,22 @@ interface PageCounts {
  */
 export class LmdbEnvironment {
   readonly path: string;
+  readonly file: FileGuard;
   readonly #root: lmdb.RootDatabase<Uint8Array, Uint8Array>;
   readonly #tables: LmdbTable[] = [];
+  /** A lower bound: LMDB grows the map by itself. */
+  #mapBytes: number;
   #pages: PageFile | undefined;
 
   constructor(path: string) {
     this.path = path;
+    const data = join(path, 'data.mdb');
+    const isNew = (statSync(data, { throwIfNoEntry: false })?.size ?? 0) === 0;
+    this.#mapBytes = initialMapBytes(path, isNew ? 0 : checkFileLength(data));
     this.#root = lmdb.open<Uint8Array, Uint8Array>({
       path,
       ...fixedOptions,
-      mapSize: mapBytes,
+      mapSize: this.#mapBytes,
       maxDbs: 8,
       maxReaders: 32,
     } as lmdb.RootDatabaseOptionsWithPath);
@@ -46,6 +53,16 @@ export class LmdbEnvironment {
       wrong.length === 0,
       () => `LMDB at ${path} runs with ${wrong.join(', ')}: commits could be lost (rule L1)`,
     );
+    this.file = new FileGuard(data);
+  }
+
+  /** Set if the next transaction may exceed this fraction of the map, and a larger map would not fit the address space. */
+  growthFault(fraction = 1): Error | undefined {
+    const neededBytes = bytesAfterTransaction(this.file.usedBytes);
+    if (neededBytes <= fraction * this.#mapBytes) return undefined;
+    this.#mapBytes = (this.#root.getStats() as { readonly mapSize: number }).mapSize;
+    if (neededBytes <= fraction * this.#mapBytes) return undefined;
+    return mapFault(this.path, 2 * Math.max(neededBytes, this.#mapBytes));
   }
 
   /** The table that names all others. Every transaction writes its one page, so a small record there costs nothing. */
@@ -123,6 +140,8 @@ export class LmdbEnvironment {
 
   /** Bytes of the file in which nothing is stored: most of what comes goes there before the file grows. */
   idleBytes(): number {
+    // Statistics are read through the map, which raises SIGBUS if the file was truncated.
+    if (this.file.check() !== undefined) return 0;
     const { root, free, pageSize } = this.#root.getStats() as {
       readonly root: PageCounts;
       readonly free: PageCounts;
@@ -143,6 +162,7 @@ export class LmdbEnvironment {
 
   close(): Promise<void> {
     this.#pages?.close();
+    this.file.close();
     return this.#root.close();
   }
 }

@@ -3,7 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { CorruptionError, EMPTY_BYTES, equalBytes, FlotillaError, plainBytes } from '@flotilla/base';
 import * as lmdb from 'lmdb';
-import { fleeting, type LmdbTable, mapBytes, tableOptions } from './lmdb-environment.ts';
+import { mapFault } from './lmdb/map-size.ts';
+import { checkFileLength } from './lmdb/truncation.ts';
+import { fleeting, type LmdbTable, tableOptions } from './lmdb-environment.ts';
 import { storedRange } from './lmdb-range.ts';
 import { checkMetaPages } from './meta-pages.ts';
 
@@ -21,6 +23,9 @@ export class LmdbReader {
     this.path = path;
     this.#file = realpathSync(join(path, 'data.mdb'));
     this.guard(() => checkMetaPages(this.#file));
+    const mapBytes = statSync(this.#file).size;
+    const fault = mapFault(path, mapBytes);
+    if (fault !== undefined) throw fault;
     const folder = mkdtempSync(join(tmpdir(), 'flotilla-read-'));
     try {
       symlinkSync(this.#file, join(folder, 'data.mdb'));
@@ -100,10 +105,12 @@ export class LmdbReader {
 
   /** What can be seen of the file as a whole; empty if nothing is wrong with it. */
   shortage(): string {
-    const wanted = this.usedBytes();
-    const { size } = statSync(this.#file);
-    if (size >= wanted) return '';
-    return `${this.#file} was cut: it has ${size} bytes, and its pages reach up to ${wanted}`;
+    try {
+      this.guard(() => checkFileLength(this.#file));
+      return '';
+    } catch (error) {
+      return (error as Error).message;
+    }
   }
 
   close(): Promise<void> {

@@ -151,6 +151,7 @@ export class LmdbWriter<Work extends WriterWork> {
       return;
     }
     const isDue = this.#queue.length > 0;
+    if ((isDue || this.#background) && this.#failIfUnwritable()) return;
     // Background work gets its turn between two transactions with commits, never twice in a row before one.
     if (this.#background && (!isDue || !this.#backgroundLast)) {
       this.#background = false;
@@ -162,6 +163,15 @@ export class LmdbWriter<Work extends WriterWork> {
     this.#backgroundLast = false;
     const works = this.#take();
     this.#run(works, () => this.#client.write(works));
+  }
+
+  /** LMDB would crash on a truncated file or a map that cannot grow, and would continue from an overwritten file. */
+  #failIfUnwritable(): boolean {
+    const fault = this.#environment.file.check() ?? this.#environment.growthFault();
+    if (fault === undefined) return false;
+    this.#running = true;
+    this.#timers.soon(() => this.#settled([], this.#counter, fault));
+    return true;
   }
 
   /** Makes room in the file between two transactions; true if that is under way now. */
@@ -233,7 +243,7 @@ export class LmdbWriter<Work extends WriterWork> {
   }
 
   #settled(works: readonly Work[], counter: number, problem: Error | undefined): void {
-    const failure = problem ?? this.#canary(counter);
+    const failure = this.#environment.file.checkBetweenCommits() ?? problem ?? this.#canary(counter);
     if (failure !== undefined) {
       this.#running = false;
       this.#fail(works, failure);

@@ -207,7 +207,7 @@ describe('a damaged directory shows what is left of it', () => {
   test('a file that was cut is named before anything of it is read', async () => {
     truncateSync(join(directory.path, 'state', 'data.mdb'), 20 * 4096);
     const { damage } = await look(openStoppedState, (stopped) => stopped);
-    expect(damage).toEqual([expect.stringMatching(/data\.mdb was cut: it has 81920 bytes/)]);
+    expect(damage).toEqual([expect.stringMatching(/data\.mdb is truncated: it has 81920 bytes/)]);
   });
 
   test('a page full of rubbish hides values without a word, and they are missed', async () => {

@@ -103,6 +103,7 @@ function openReader(
     else if (meta !== undefined) opened.guard(() => checkSentinel(path, name, file, meta));
     else if (file?.state === 'established') throw noSentinel(join(path, name), file.identity);
   } catch (error) {
+    if (error instanceof DataDirectoryError && error.problem === 'address-space') throw error;
     if (!(error instanceof CorruptionError || error instanceof DataDirectoryError)) throw error;
     damage.push(error.message);
   }

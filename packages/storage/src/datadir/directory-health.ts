@@ -1,0 +1,41 @@
+import { DataDirectoryError } from '../errors.ts';
+import { readIdentity } from '../identity.ts';
+import type { LmdbEnvironment } from '../lmdb-environment.ts';
+
+/** The fraction of a map at which a warning is due if the map cannot grow. */
+const MAP_WARNING_FRACTION = 0.75;
+
+/** Checks of an open data directory, for periodic use. */
+export class DirectoryHealth {
+  readonly #path: string;
+  readonly #incarnation: string;
+  readonly #environments: readonly LmdbEnvironment[];
+
+  constructor(path: string, incarnation: string, environments: readonly LmdbEnvironment[]) {
+    this.#path = path;
+    this.#incarnation = incarnation;
+    this.#environments = environments;
+  }
+
+  /** Another process changed a data file, and the store must stop. */
+  fileFault(): string | undefined {
+    return this.#environments.map(({ file }) => file.check()).find(Boolean)?.message;
+  }
+
+  /** A memory map is nearly full, and the address space limit does not allow a larger one. */
+  addressSpaceWarning(): string | undefined {
+    return this.#environments.map((each) => each.growthFault(MAP_WARNING_FRACTION)).find(Boolean)?.message;
+  }
+
+  /** The identity file would prevent a restart. The running store does not need it. */
+  async identityWarning(): Promise<string | undefined> {
+    const name = `identity.json in ${this.#path}`;
+    try {
+      const file = await readIdentity(this.#path);
+      if (file === undefined) return `${name} was deleted or moved`;
+      return file.identity.incarnation === this.#incarnation ? undefined : `${name} was replaced`;
+    } catch (cause) {
+      return `${name} ${cause instanceof DataDirectoryError ? 'is invalid' : `cannot be read: ${String(cause)}`}`;
+    }
+  }
+}

@@ -1,0 +1,126 @@
+import {
+  copyFileSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { type DataDirectory, openDataDirectory } from '../data-directory.ts';
+import { checkFileLength } from '../lmdb/truncation.ts';
+import { LmdbEnvironment } from '../lmdb-environment.ts';
+import { realTimers, type TemporaryDirectory, temporaryDirectory } from '../lmdb-harness.ts';
+import { openStoppedLogs, openStoppedState } from '../stopped-directory.ts';
+
+let temporary: TemporaryDirectory;
+let path: string;
+let gid = 0;
+beforeEach(() => {
+  temporary = temporaryDirectory();
+  path = join(temporary.path, 'data');
+});
+afterEach(() => temporary.remove());
+
+const open = (): Promise<DataDirectory> => openDataDirectory(path, { storeId: 's1' }, { timers: realTimers });
+
+async function established(): Promise<DataDirectory> {
+  const directory = await open();
+  await directory.establish('c-1');
+  return directory;
+}
+
+describe.each(['log', 'state'] as const)('the %s file', (name) => {
+  const file = (): string => join(path, name, 'data.mdb');
+
+  function commit({ logStore, stateStore }: DataDirectory): Promise<Error | undefined> {
+    const group = { gid: ++gid, incarnation: 1 };
+    const confState = { voters: [1], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+    const replica = {
+      group,
+      raftId: 1,
+      generation: 1,
+      start: { index: 0, term: 0, confState },
+      removed: false,
+    };
+    if (name === 'log') return new Promise((resolve) => logStore.commit([{ group, replica }], resolve));
+    stateStore.put(Uint8Array.of(1, gid), Uint8Array.of(2));
+    return new Promise((resolve) => stateStore.commit(resolve, 'soon'));
+  }
+
+  test.each([0, 100, 4096, 8192, 12_000])(
+    'truncated to %i bytes is reported at open and by inspect',
+    async (size) => {
+      await (await established()).close();
+      truncateSync(file(), size);
+      const message = `data.mdb is truncated: it has ${size} bytes`;
+      await expect(open()).rejects.toThrow(message);
+      const stopped = await (name === 'log' ? openStoppedLogs : openStoppedState)(path);
+      await stopped.close();
+      expect(stopped.damage).toEqual([expect.stringContaining(message)]);
+      expect(statSync(file()).size).toBe(size);
+    },
+  );
+
+  test.each<[string, (backup: string) => void]>([
+    ['was deleted', () => rmSync(path, { recursive: true })],
+    ['was moved', () => renameSync(path, `${path}.old`)],
+    ['was replaced', (backup) => renameSync(backup, file())],
+    ['was truncated', () => truncateSync(file(), 8192)],
+    ['was overwritten', (backup) => writeFileSync(file(), readFileSync(backup), { flag: 'r+' })],
+  ])('accepts no commit after it %s', async (change, inject) => {
+    const directory = await established();
+    onTestFinished(() => directory.close());
+    const backup = join(temporary.path, 'backup');
+    copyFileSync(file(), backup);
+    expect(await commit(directory)).toBeUndefined();
+    expect(directory.health.fileFault()).toBeUndefined();
+    inject(backup);
+    expect((await commit(directory))?.message).toContain(`${name}/data.mdb ${change}`);
+    expect(directory.health.fileFault()).toContain(change);
+  });
+});
+
+test('a missing or invalid identity file is a warning until it is restored', async () => {
+  const directory = await established();
+  const file = join(path, 'identity.json');
+  renameSync(file, `${file}.old`);
+  expect(await directory.health.identityWarning()).toMatch(/was deleted or moved/);
+  writeFileSync(file, '{}');
+  expect(await directory.health.identityWarning()).toMatch(/is invalid/);
+  renameSync(`${file}.old`, file);
+  expect(await directory.health.identityWarning()).toBeUndefined();
+  await directory.close();
+});
+
+test('a short file is accepted if only free pages are missing, and refused if a value is', async () => {
+  const key = (at: number): Uint8Array => Uint8Array.of(1, at >> 8, at & 255);
+  const large = Buffer.alloc(1_000_000, 0xab);
+  const writer = new LmdbEnvironment(path);
+  const table = writer.table('records');
+  const rewrite = async (): Promise<void> => {
+    for (let round = 0; round < 6; round++) {
+      await writer.batch(() => {
+        for (let at = 1; at <= 500; at++) table.put(key(at), new Uint8Array(100));
+      });
+    }
+  };
+  await rewrite();
+  await writer.batch(() => table.put(key(0), large));
+  await writer.batch(() => table.put(key(501), Buffer.alloc(2_000_000, 1)));
+  await writer.batch(() => table.remove(key(501)));
+  await rewrite();
+  await writer.close();
+
+  const file = join(path, 'data.mdb');
+  const valueEnd = readFileSync(file).indexOf(large) + large.length;
+  truncateSync(file, valueEnd + 1_000_000);
+  const reader = new LmdbEnvironment(path);
+  expect(reader.usedBytes()).toBeGreaterThan(statSync(file).size);
+  expect([...reader.table('records').getRange()]).toHaveLength(501);
+  await reader.close();
+  truncateSync(file, valueEnd - 1);
+  expect(() => checkFileLength(file)).toThrow(/is truncated/);
+});

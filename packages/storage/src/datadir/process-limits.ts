@@ -1,0 +1,29 @@
+import { readFileSync } from 'node:fs';
+
+/** Soft resource limits of this process. Each is infinite if it is not set, or if there is no Linux `/proc`. */
+
+export interface AddressSpace {
+  readonly limitBytes: number;
+  readonly freeBytes: number;
+}
+
+/** `ulimit -v` */
+export function addressSpace(): AddressSpace {
+  const limitBytes = procNumber('limits', /^Max address space +(\d+)/m) ?? Number.POSITIVE_INFINITY;
+  const usedKibibytes = procNumber('status', /^VmSize:\s+(\d+)/m) ?? 0;
+  return { limitBytes, freeBytes: limitBytes - 1024 * usedKibibytes };
+}
+
+/** `ulimit -n` */
+export function openFilesLimit(): number {
+  return procNumber('limits', /^Max open files +(\d+)/m) ?? Number.POSITIVE_INFINITY;
+}
+
+function procNumber(file: string, pattern: RegExp): number | undefined {
+  try {
+    const digits = pattern.exec(readFileSync(`/proc/self/${file}`, 'latin1'))?.[1];
+    return digits === undefined ? undefined : Number(digits);
+  } catch {
+    return undefined;
+  }
+}
