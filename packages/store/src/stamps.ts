@@ -5,7 +5,7 @@ import { type Clock, neverRare, type PeerLinks, type RareBranches } from '@floti
 /** How far ahead of the stores' median a stamp may be, ms. */
 const AHEAD_MAX_MS = 2_000;
 /** Log time that is ahead of all clocks runs so fast, until they have caught up. */
-const AHEAD_RATE = 0.9;
+export const AHEAD_RATE = 0.9;
 /** A store that has heard no other clock so long after its start goes by its own. */
 const COMPARE_MS_MAX = 1_000;
 
@@ -57,6 +57,11 @@ export class Stamps {
   /** How far this store's clock is ahead of the median (negative: behind), ms. */
   get aheadMs(): number {
     return this.#aheadMs;
+  }
+
+  /** How far log time is ahead of both this store's clock and the median, ms. */
+  get logLeadMs(): number {
+    return this.nowMs() - Math.max(this.#clock.wallMs(), this.#medianMs + this.#clock.monoMs());
   }
 
   /** Connected stores that are not to be trusted with the time. */

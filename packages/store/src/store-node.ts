@@ -28,6 +28,7 @@ import { ConfigHolder } from './config-holder.ts';
 import { AutoRebalance } from './drivers/auto-rebalance.ts';
 import { Founder } from './drivers/founder.ts';
 import { LeaderSpread } from './drivers/leader-spread.ts';
+import { LogTimeMonitor } from './drivers/log-time-monitor.ts';
 import { MemberDriver } from './drivers/member-driver.ts';
 import { Registrar } from './drivers/registrar.ts';
 import { ReplicaKeeper } from './drivers/replica-keeper.ts';
@@ -242,7 +243,10 @@ export class StoreNode {
     });
     const upgrades = new UpgradeDriver({ host, format, config });
     this.#conditionSources.push(() => upgrades.conditions());
+    const logTime = new LogTimeMonitor(this.#stamps, ports.log);
+    this.#conditionSources.push(() => logTime.conditions());
     this.#drivers = [
+      logTime,
       new FirstConfig({
         ports,
         store: options,
@@ -527,7 +531,7 @@ export class StoreNode {
   #vitals(): Vitals {
     const { links, disk } = this.#ports;
     const tuning = { ...hostTuning, ...this.#options.tuning };
-    const { version } = this.#options;
+    const { version, incarnation } = this.#options;
     const { aheadMs } = this.#stamps;
     const latencies = {
       syncMs: this.#syncPace.meanMs,
@@ -537,7 +541,17 @@ export class StoreNode {
     const { isStateSlow } = this.host.figures();
     const peers = links.peers();
     const conditions = collectConditions(this.#conditionSources);
-    return makeVitals({ version, aheadMs, isStateSlow, ...latencies, disk, tuning, peers, conditions });
+    return makeVitals({
+      incarnation,
+      version,
+      aheadMs,
+      isStateSlow,
+      ...latencies,
+      disk,
+      tuning,
+      peers,
+      conditions,
+    });
   }
 
   #tick(): void {

@@ -121,8 +121,12 @@ export function makeReport(parts: ReportParts): StoreReport {
  * The reply to a report request. A store of protocol format 1 rejects trailing bytes in `report` but ignores unknown
  * fields, so additions go into fields of their own.
  */
-export function reportReply(report: StoreReport): Record<'report' | 'conditions', Uint8Array> {
-  return { report: encodeReport(report), conditions: encodeConditions(report.vitals.conditions) };
+export function reportReply(report: StoreReport): ReplyFields {
+  return {
+    report: encodeReport(report),
+    conditions: encodeConditions(report.vitals.conditions),
+    incarnation: report.vitals.incarnation,
+  };
 }
 
 /** Reports are hot-coded: a thousand groups would break the element limit of cold values. */
@@ -172,10 +176,13 @@ export function encodeReport(report: StoreReport): Uint8Array {
   return out.take();
 }
 
-export function decodeReport(bytes: Uint8Array, { conditions }: ReplyFields = {}): StoreReport {
+export function decodeReport(bytes: Uint8Array, { conditions, incarnation }: ReplyFields = {}): StoreReport {
   const from = new Reader(bytes);
   const storeId = utf8Decode(from.bytes16(64));
-  const vitals = readVitals(from, conditions instanceof Uint8Array ? decodeConditions(conditions) : []);
+  const vitals = {
+    ...readVitals(from, conditions instanceof Uint8Array ? decodeConditions(conditions) : []),
+    ...(typeof incarnation === 'string' ? { incarnation } : {}),
+  };
   const count = from.count(limits.groupsMax + 1, 58);
   const replicas: ReplicaReport[] = [];
   for (let at = 0; at < count; at++) {

@@ -38,9 +38,12 @@ export interface Vitals {
   readonly links: readonly LinkReport[];
   /** Problems that the store has detected by itself. Encoded separately: see `reportReply`. */
   readonly conditions: readonly StatusProblem[];
+  /** Of its data directory. Also encoded separately; a store of protocol format 1 does not report it. */
+  readonly incarnation?: string;
 }
 
 export interface VitalsParts {
+  readonly incarnation: string;
   readonly version: string;
   readonly aheadMs: number;
   readonly isStateSlow: boolean;

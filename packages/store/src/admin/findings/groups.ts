@@ -1,12 +1,12 @@
 import { isWaitingForUpgrade } from '@flotilla/host';
-import type { GroupStatus } from '@flotilla/wire';
-import { groupsWords, groupWords, listed, type Scene, startCommand } from './scene.ts';
+import { leaderlessProblem, storesWithLostData, toleratedFailures } from './quorum.ts';
+import { groupsWords, groupWords, listed, type Scene } from './scene.ts';
 
 /** What is wrong with groups and with the shards that they should serve. */
 export function findInGroups(scene: Scene): void {
   const { groups, reports, say } = scene;
   for (const group of groups) {
-    if (group.leader === '') leaderless(group, scene);
+    if (group.leader === '') say(leaderlessProblem(group, scene));
     else if (group.shardsNotServing.length > 0) {
       say({
         severity: 'critical',
@@ -68,13 +68,13 @@ export function findInGroups(scene: Scene): void {
 }
 
 /** A store came back without its data. Until it has been filled again, its groups bear one loss less than it seems. */
-function unfilled({ config, say }: Scene): void {
-  for (const { storeId, incarnation } of config.stores) {
-    const gids = [config.controller, ...config.groups]
-      .filter(({ replicas }) =>
-        replicas.some((place) => place.storeId === storeId && place.storeIncarnation !== incarnation),
-      )
-      .map(({ gid }) => gid);
+function unfilled(scene: Scene): void {
+  const { config, say } = scene;
+  const recoverable = [config.controller, ...config.groups]
+    .map((record) => ({ record, lost: storesWithLostData(record, scene) }))
+    .filter(({ record, lost }) => lost.length <= toleratedFailures(record));
+  for (const { storeId } of config.stores) {
+    const gids = recoverable.filter(({ lost }) => lost.includes(storeId)).map(({ record }) => record.gid);
     if (gids.length === 0) continue;
     say({
       severity: 'warning',
@@ -84,34 +84,6 @@ function unfilled({ config, say }: Scene): void {
       command: 'flotilla status',
     });
   }
-}
-
-function leaderless(group: GroupStatus, { config, reports, say }: Scene): void {
-  const { gid, replicas, shards } = group;
-  const lost = replicas.filter(({ storeId }) => !reports.has(storeId)).map(({ storeId }) => storeId);
-  const missing = Math.floor(replicas.length / 2) + 1 - (replicas.length - lost.length);
-  const isEmpty = gid !== 0 && shards === 0;
-  if (missing <= 0) {
-    say({
-      // A group that was just founded has no leader yet, and nobody misses one.
-      severity: isEmpty ? 'advice' : 'critical',
-      what: `${groupWords(gid)} has no leader${isEmpty ? ' yet' : ''}`,
-      evidence: 'a majority of its stores answers, and none of them leads it',
-      next: 'an election takes up to two seconds: ask again',
-      command: 'flotilla status',
-    });
-    return;
-  }
-  say({
-    severity: isEmpty ? 'warning' : 'critical',
-    what: `${groupWords(gid)} has no leader`,
-    evidence: `${lost.length} of its ${replicas.length} replicas do not answer: ${listed(lost)}`,
-    next:
-      missing === lost.length
-        ? `start ${listed(lost)}`
-        : `start at least ${missing === 1 ? 'one' : missing} of ${listed(lost)}`,
-    command: startCommand(config, lost[0] ?? ''),
-  });
 }
 
 /** A shard that no group has had yet is unfinished set-up, not an outage. */

@@ -11,6 +11,7 @@ export interface Scene {
 }
 
 const NAMES_MAX = 8;
+const HOUR_MS = 3_600_000;
 
 /** `1, 2 and 3`; the first few of a long list. */
 export function listed(names: readonly (string | number)[]): string {
@@ -34,6 +35,8 @@ export function groupsWords(gids: readonly number[]): string {
 /** `3 s`, `2 min`: as exact as a person needs it. */
 export function timeWords(ms: number): string {
   if (ms < 1_000) return `${Math.round(ms)} ms`;
+  if (ms >= 48 * HOUR_MS) return `${Math.round(ms / (24 * HOUR_MS))} days`;
+  if (ms >= 3 * HOUR_MS) return `${Math.round(ms / HOUR_MS)} h`;
   return ms < 120_000 ? `${Math.round(ms / 1_000)} s` : `${Math.round(ms / 60_000)} min`;
 }
 

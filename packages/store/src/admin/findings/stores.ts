@@ -11,10 +11,21 @@ export function findInStores(scene: Scene): void {
   for (const { storeId } of scene.config.stores) {
     if (!scene.reports.has(storeId)) silent(storeId, scene);
   }
+  conditions(scene);
   for (const [storeId, { vitals }] of scene.reports) {
-    for (const condition of vitals.conditions) scene.say(condition);
     room(storeId, vitals, scene);
     clock(storeId, vitals, scene);
+  }
+}
+
+/** A condition of the whole cluster is shown once, however many stores report it. */
+function conditions({ reports, say }: Scene): void {
+  const shown = new Set<string>();
+  for (const { vitals } of reports.values()) {
+    for (const condition of vitals.conditions.filter(({ what }) => !shown.has(what))) {
+      shown.add(condition.what);
+      say(condition);
+    }
   }
 }
 

@@ -1,0 +1,20 @@
+import type { StatusProblem } from '@flotilla/wire';
+import { expect, test } from 'vitest';
+import { collectConditions, decodeConditions, encodeConditions } from './conditions.ts';
+
+test('the most severe conditions are kept, and the largest list can be decoded', () => {
+  const advice: StatusProblem = {
+    severity: 'advice',
+    what: 'a',
+    evidence: '€'.repeat(501),
+    next: 'b',
+    command: 'c',
+  };
+  const conditions = collectConditions([
+    () => Array(16).fill(advice),
+    () => [{ ...advice, severity: 'critical' }],
+  ]);
+  expect(conditions).toHaveLength(16);
+  expect(conditions[0]).toEqual({ ...advice, severity: 'critical', evidence: '€'.repeat(500) });
+  expect(decodeConditions(encodeConditions(conditions))).toEqual(conditions);
+});
