@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module';
+import { Xxh64 } from '@flotilla/base';
 import type { LogSink, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
-import { type DataDirectory, openDataDirectory } from '@flotilla/storage';
+import { type DataDirectory, openDataDirectory, openFilesLimit } from '@flotilla/storage';
 import { StoreNode } from '@flotilla/store';
 import {
   createWasmHasher,
@@ -22,6 +23,8 @@ import type { StoreConfig } from './config/settings.ts';
 import { electionsSince } from './console/elections.ts';
 import { ConsoleFeed } from './console/feed.ts';
 import { httpFaces } from './faces.ts';
+import { DescriptorBudget } from './health/descriptor-budget.ts';
+import { DirectoryMonitor } from './health/directory-monitor.ts';
 import { type HttpFaces, type StaticPages, serveHttp } from './http.ts';
 import { openListener } from './listen.ts';
 import { hostTuningOf } from './tuning.ts';
@@ -54,7 +57,8 @@ export interface RunningStore {
 export async function startStore(config: StoreConfig, hooks: StartHooks): Promise<RunningStore> {
   const { id: storeId } = config;
   const log = hooks.log ?? new PinoSink({ level: config.logLevel, storeId });
-  const hasher = await createWasmHasher();
+  // WebAssembly reserves gigabytes of address space, which `ulimit -v` may not allow.
+  const hasher = await createWasmHasher().catch(() => new Xxh64());
   const timers = new NodeTimers();
   const directory = await openDataDirectory(config.data, { storeId }, { timers, hasher });
   try {
@@ -81,15 +85,17 @@ async function compose(
 
   // The port first: its number may be chosen by the system, and the rest needs to know it. Until everything
   // behind it stands, sockets are refused and their owners come back.
-  const doors: Doors = { accept: () => undefined, http: undefined };
+  const doors: Doors = { accept: () => undefined, http: undefined, storeCount: () => 0 };
   const secrets = new Secrets({ config, timers, clock, log });
   const gate = new Gate({ identity: secrets.identity, tokens: secrets.tokens, clock, log });
+  const descriptors = new DescriptorBudget({ storeId, limit: openFilesLimit(), clock, log });
   const network = new WsNetwork({
     identity: secrets.identity,
     origins: config.origins,
-    refuseClient: (request) => gate.refusal(request),
+    refuseClient: (request, openClients) =>
+      gate.refusal(request) ?? descriptors.refusal(openClients, doors.storeCount()),
     onTurnedAway: (from, why) => log.log('warn', 'connection-refused', { from, why }),
-    tuning: { connectionsPerAddressMax: config.connectionsPerAddress },
+    tuning: { ...descriptors.tuning, connectionsPerAddressMax: config.connectionsPerAddress },
     onHttpRequest: (request, response) => {
       const { http } = doors;
       if (http === undefined) response.writeHead(503).end('starting\n');
@@ -104,7 +110,8 @@ async function compose(
   if (book.unsaved !== undefined) log.log('warn', 'address-book-not-saved', { error: book.unsaved });
   const fatal = (reason: string, exitCode: number): void => {
     // An exit waits for threads that may hang on the disk. Whoever is connected should not wait with it.
-    fabric.stop('at-once');
+    // A close frame has space for the first sentence only.
+    fabric.stop('at-once', reason.split('. ')[0]);
     onFatal(reason, exitCode);
   };
   const fabric: Fabric = new Fabric({
@@ -124,6 +131,16 @@ async function compose(
     hasher,
     compressor: new ZstdCompressor(),
     log,
+  });
+  const monitor: DirectoryMonitor = new DirectoryMonitor({
+    storeId,
+    health: directory.health,
+    timers,
+    log,
+    onFatal: (reason) => {
+      node.stop();
+      fatal(reason, 70);
+    },
   });
   let identityStored: Promise<void> = Promise.resolve();
   const node = new StoreNode(
@@ -179,6 +196,7 @@ async function compose(
         },
       },
       onFatal: fatal,
+      conditionSources: [() => monitor.conditions(), () => descriptors.conditions()],
     },
   );
   const feed = new ConsoleFeed({
@@ -187,6 +205,7 @@ async function compose(
     configs: (from, done) => node.history(from, done),
     electionsSince: (ms) => electionsSince(node.host.replicas(), ms),
   });
+  doors.storeCount = () => node.config.stores.length;
   doors.accept = (socket, path) => {
     if (path === '/peer') return fabric.acceptPeer(socket);
     return path === '/client' ? node.acceptClient(socket) : feed.accept(socket);
@@ -248,4 +267,5 @@ async function compose(
 interface Doors {
   accept: (socket: Socket, path: SocketPath) => SocketHandler | undefined;
   http: HttpFaces | undefined;
+  storeCount: () => number;
 }

@@ -23,8 +23,10 @@ export interface WsNetworkOptions {
   readonly identity?: (() => TlsIdentity) | undefined;
   /** Web pages that may open `/client`, as browsers name them: `https://shop.example`. Others are refused. */
   readonly origins?: readonly string[] | undefined;
-  /** Why whoever asks for `/client` may not have it; undefined lets it pass. */
-  readonly refuseClient?: ((request: IncomingMessage) => Refusal | undefined) | undefined;
+  /** Why whoever asks for `/client` may not have it; undefined lets it pass. `openClients` counts all sockets except those of peers. */
+  readonly refuseClient?:
+    | ((request: IncomingMessage, openClients: number) => Refusal | undefined)
+    | undefined;
   /** Told of everybody who was turned away before a handshake, with the reason. */
   readonly onTurnedAway?: ((remoteAddress: string, why: string) => void) | undefined;
   /** Shown to the stores that a client dials; asked for every dial. */

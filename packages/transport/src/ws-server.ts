@@ -76,6 +76,7 @@ class WsListener implements Listener {
   readonly #strangers: Allowance;
   readonly #guests: Allowance;
   readonly #credit: Credit;
+  #openClients = 0;
   #closed = false;
 
   constructor(request: ListenRequest) {
@@ -155,7 +156,9 @@ class WsListener implements Listener {
       return { status: 403, text: 'web pages may not come here unless the store lists them' };
     }
     if (!offersSubprotocol(incoming)) return { status: 400, text: `the subprotocol must be ${SUBPROTOCOL}` };
-    return path === '/peer' ? this.#refusePeer(incoming) : this.#request.refuseClient?.(incoming);
+    return path === '/peer'
+      ? this.#refusePeer(incoming)
+      : this.#request.refuseClient?.(incoming, this.#openClients);
   }
 
   /** Any site can point a name of its own at its visitor's loopback address (DNS rebinding). With TLS the browser notices. */
@@ -196,6 +199,10 @@ class WsListener implements Listener {
       socket.opened(stream);
       socket.limitGreeting(this.#request.tuning.greetingBytesMax);
       const isPeer = path === '/peer';
+      if (!isPeer) {
+        this.#openClients++;
+        ws.once('close', () => this.#openClients--);
+      }
       socket.limitIntake({
         turns: this.#turns,
         turnBytesMax: isPeer ? Number.POSITIVE_INFINITY : this.#request.tuning.turnBytesMax,

@@ -38,6 +38,9 @@ import { Traffic } from './traffic.ts';
 import { type FabricTuning, fabricTuning } from './tuning.ts';
 import { TwinWatch, twinReason } from './twin-watch.ts';
 
+/** Marks a close reason that explains an outage better than the failed dials that follow it. */
+const FATAL_PREFIX = 'it stopped: ';
+
 /**
  * All sockets of one store to other stores. Synchronous and without any knowledge of the machine, so that
  * the simulator runs this very code.
@@ -154,14 +157,18 @@ export class Fabric implements PeerLinks {
   }
 
   /** Closes every link; the handler hears nothing any more. */
-  /** `at-once` drops what was not sent: for a process that must end and may not get another turn of its loop. */
-  stop(how: 'in-order' | 'at-once' = 'in-order'): void {
+  /**
+   * `at-once` drops what was not sent: for a process that must end and may not get another turn of its loop.
+   * Connected peers report `fatalError` as the reason for the outage.
+   */
+  stop(how: 'in-order' | 'at-once' = 'in-order', fatalError?: string): void {
     this.#state = 'stopped';
     this.#pulse.stop();
     this.#notice.stop();
     this.#discovery.stop();
     for (const link of [...this.#strangers, ...this.#slotOf.keys()]) {
-      if (how === 'at-once') link.abort('the store must stop');
+      if (fatalError !== undefined && link.phase === 'up') link.abortWithNotice(FATAL_PREFIX + fatalError);
+      else if (how === 'at-once') link.abort('the store must stop');
       else link.close('the store is stopping');
     }
     for (const slot of this.#peers.slots()) this.#clearTimer(slot);
@@ -526,7 +533,7 @@ export class Fabric implements PeerLinks {
     const isNews =
       slot.lane === Lane.bulk ? !peer.bulkTold && this.isUp(storeId) : slot.backoff.failures === 1;
     if (slot.lane === Lane.bulk) peer.bulkTold ||= isNews;
-    else peer.trouble = reason;
+    else if (link.wasOpen || !peer.trouble.startsWith(FATAL_PREFIX)) peer.trouble = reason;
     this.#log.log(isNews ? 'info' : 'debug', 'peer-unreachable', {
       storeId,
       lane: laneName(link.lane),

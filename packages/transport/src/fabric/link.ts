@@ -60,6 +60,8 @@ export class Link implements SocketHandler {
   upAtMs = 0;
   /** The cluster that the other side belongs to, as it said last; empty if to none. */
   clusterId = '';
+  /** The other side accepted the connection. */
+  wasOpen = false;
   /** Its end is a matter of course and not worth a line in the log. */
   quiet = false;
   /** Revision of the address book that the other side has heard of. */
@@ -105,6 +107,7 @@ export class Link implements SocketHandler {
   /** From here on the other side has limited time to say who it is. */
   startGreeting(): void {
     this.phase = 'greeting';
+    this.wasOpen = true;
     this.expectWithin(this.#owner.tuning.handshakeMs, 'no handshake in time');
   }
 
@@ -189,6 +192,13 @@ export class Link implements SocketHandler {
     if (this.phase === 'closed') return;
     this.#socket?.terminate();
     this.#end(reason);
+  }
+
+  /** Like `abort`, but first tries to send the reason, without waiting for another turn of the event loop. */
+  abortWithNotice(reason: string): void {
+    this.#socket?.close(reason);
+    this.#socket?.flush?.();
+    this.abort(reason);
   }
 
   /** Queues one frame; false if there is no room for it. */
