@@ -22,25 +22,25 @@ import { type CallOptions, checkSignal, timeoutOf, watchSignal } from './promise
 import { type Bytes, keyOf, textOf, wholeNumber } from './values.ts';
 import { type VerifyOptions, type VerifyReport, verifyGroups } from './verify.ts';
 
-/** Far more than a cluster has open and remembers. */
+/** Bounds pagination; far above the number of open and recent moves of any cluster. */
 const MOVES_MAX = 16 * limits.shardCountMax;
 
 export type ClusterStatus = Omit<StatusPage, 'next'>;
 
 export interface PlanOptions extends CallOptions {
-  /** Only tell what would happen: see `plan` of the result. */
+  /** Dry run: changes nothing and returns the expected effect in the result's `plan`. */
   readonly plan?: boolean;
 }
 
 export interface MovesOptions extends CallOptions {
-  /** Those that ended lately, too. */
+  /** Also lists recently finished moves. */
   readonly all?: boolean;
 }
 
-/** All open moves that config ordered, or the one of them that moves `shard`. */
+/** Selects all open moves with this ID (the config that started them), or only the move of `shard`. */
 export type MoveName = number | { readonly moveId: number; readonly shard: number };
 
-/** Where a key lives now. */
+/** The current location of a key. */
 export interface KeyPlace {
   readonly key: string;
   readonly shard: number;
@@ -53,7 +53,7 @@ export interface KeyPlace {
   readonly configNumber: number;
 }
 
-/** Questions and orders to the controller of the cluster. */
+/** The cluster administration API. */
 export class Admin {
   readonly #core: ClientCore;
 
@@ -61,7 +61,7 @@ export class Admin {
     this.#core = core;
   }
 
-  /** Founds groups on stores: `join({ 3: ['s1', 's2', 's3'] })`. The same again is a success. */
+  /** Creates groups on the given stores: `join({ 3: ['s1', 's2', 's3'] })`. Idempotent. */
   join(
     groups: Readonly<Record<number, readonly string[]>>,
     options: PlanOptions = {},
@@ -69,14 +69,14 @@ export class Admin {
     const list = Object.entries(groups).map(([gid, stores]) => ({ gid: Number(gid), stores: [...stores] }));
     for (const { gid, stores } of list) {
       if (!Number.isSafeInteger(gid) || gid < 1)
-        return refused(`a group id must be a whole number from 1 on, not ${gid}`);
+        return refused(`a group id must be a positive integer, not ${gid}`);
       if (stores.length === 0) return refused(`group ${gid} needs at least one store`);
     }
     if (list.length === 0) return refused('join needs at least one group');
     return this.#call('join', { ...this.#plannedChange(options), groups: list }, options);
   }
 
-  /** Takes groups out; their shards move to the others. */
+  /** Removes groups; their shards move to the remaining groups. */
   leave(gids: number | readonly number[], options: PlanOptions = {}): Promise<ChangeResult> {
     const list = typeof gids === 'number' ? [gids] : [...gids];
     if (list.length === 0) return refused('leave needs at least one group');
@@ -88,12 +88,12 @@ export class Admin {
     return this.#call('move', { ...this.#plannedChange(options), shard, gid }, options);
   }
 
-  /** Evens out how many shards, and how much load, each group has. */
+  /** Balances shard count and load across groups. */
   rebalance(options: PlanOptions = {}): Promise<ChangeResult> {
     return this.#call('rebalance', this.#plannedChange(options), options);
   }
 
-  /** Holds moves back until `resume`: the shard is served where it is. One that is frozen already goes on. */
+  /** Pauses moves until `resume`; the source keeps serving. A move whose shard is frozen continues. */
   pause(move: MoveName, options: CallOptions = {}): Promise<ChangeResult> {
     return this.#call('pause', this.#named(move), options);
   }
@@ -102,12 +102,12 @@ export class Admin {
     return this.#call('resume', this.#named(move), options);
   }
 
-  /** Leaves shards where they are. One that is frozen already goes on to its target. */
+  /** Cancels moves, leaving the shards at their source. A move whose shard is frozen still completes. */
   cancel(move: MoveName, options: CallOptions = {}): Promise<ChangeResult> {
     return this.#call('cancel', this.#named(move), options);
   }
 
-  /** Changes how the cluster treats its moves; what is not given stays as it is. */
+  /** Updates the move policy. Omitted fields keep their values. */
   policy(change: Partial<ClusterPolicy>, options: CallOptions = {}): Promise<ChangeResult> {
     const { auto, moveBytesPerSecond, movesPerStore } = change;
     const requestId = this.#core.requestId();
@@ -115,8 +115,8 @@ export class Admin {
   }
 
   /**
-   * Gives a group a new replica on the store `to`, and takes the one on `from` away when that is as far as the others. The
-   * group serves all the time; this answers as soon as it is ordered. `gid` 0 is the controller group.
+   * Adds a replica on the store `to` and, once it has caught up, removes the one on `from`. The group stays
+   * available. Resolves when the replacement is scheduled. `gid` 0 is the controller group.
    */
   replace(
     gid: number,
@@ -127,42 +127,42 @@ export class Admin {
     return this.#call('replace', { ...this.#plannedChange(options), gid, from, to }, options);
   }
 
-  /** Leaves the group where it is, unless its new replica has a vote already. */
+  /** Cancels a replacement, unless the new replica is already a voter. */
   cancelReplace(gid: number, options: CallOptions = {}): Promise<MembersResult> {
     return this.#call('cancelReplace', { requestId: this.#core.requestId(), gid }, options);
   }
 
-  /** Gives all replicas of a store to others, a few at a time; it gets no new ones. */
+  /** Moves all replicas off a store, a few at a time, and places no new ones on it. */
   drain(store: string, options: PlanOptions = {}): Promise<MembersResult> {
     return this.#call('drain', { ...this.#plannedChange(options), store }, options);
   }
 
-  /** The store stays, and keeps the replicas that it still has. */
+  /** Stops draining a store. It keeps its remaining replicas. */
   undrain(store: string, options: CallOptions = {}): Promise<MembersResult> {
     return this.#call('undrain', { requestId: this.#core.requestId(), store }, options);
   }
 
-  /** Takes a store out of the config that holds nothing and was stopped for good. The same again is a success. */
+  /** Removes a permanently stopped store without replicas from the config. Idempotent. */
   forget(store: string, options: CallOptions = {}): Promise<ChangeResult> {
     return this.#call('forget', { requestId: this.#core.requestId(), store }, options);
   }
 
-  /** Moves under way, by config and shard. */
+  /** Lists open moves, sorted by move ID and shard. */
   async moves(options: MovesOptions = {}): Promise<readonly MoveProgress[]> {
-    // A move that ends between two pages may stand on both.
+    // A move that finishes between two pages may appear on both.
     const found = new Map<string, MoveProgress>();
     for (let after = ''; ; ) {
       const page = await this.#call('moves', { all: options.all === true, after }, options);
       for (const move of page.moves) found.set(`${move.moveId}/${move.shard}`, move);
       if (page.next === '') break;
       if (page.next === after || found.size > MOVES_MAX)
-        throw new ProtocolError('the list of moves has no end: update the stores');
+        throw new ProtocolError('move pagination did not terminate: upgrade the stores');
       after = page.next;
     }
     return [...found.values()].sort((left, right) => left.moveId - right.moveId || left.shard - right.shard);
   }
 
-  /** Asks the leader of a group to hand over to the replica on that store; tells who leads afterwards. */
+  /** Transfers a group's leadership to the replica on `store`. Returns the resulting leader. */
   transferLeader(
     gid: number,
     store: string,
@@ -171,18 +171,18 @@ export class Admin {
     return this.#call('transferLeader', { requestId: this.#core.requestId(), gid, store }, options);
   }
 
-  /** The config with that number, or the newest. */
+  /** Returns the config with the given number, or the latest. */
   config(number?: number, options: CallOptions = {}): Promise<ClusterConfig> {
     return this.#call('config', { number }, options).then(({ config }) => readConfig(config));
   }
 
-  /** What made each config, oldest first, from a number on. */
+  /** Lists the change that produced each config, oldest first, starting at `from`. */
   configs(from = 0, limit: number = CONFIG_SUMMARIES_MAX, options: CallOptions = {}): Promise<ConfigPage> {
     const most = Math.min(wholeNumber(limit, 'limit', 1), CONFIG_SUMMARIES_MAX);
     return this.#call('configs', { from, limit: most }, options);
   }
 
-  /** The whole cluster as it is now, problems first. */
+  /** Returns the current status of the cluster, including its problems. */
   async status(options: CallOptions = {}): Promise<ClusterStatus> {
     const first = await this.#call('status', { after: '' }, options);
     const whole = {
@@ -195,7 +195,7 @@ export class Admin {
     for (let after = first.next; after !== ''; ) {
       const page = await this.#call('status', { after }, options);
       if (page.next === after)
-        throw new ProtocolError('the status of the cluster has no end: update the stores');
+        throw new ProtocolError('status pagination did not advance: upgrade the stores');
       whole.problems.push(...page.problems);
       whole.stores.push(...page.stores);
       whole.groups.push(...page.groups);
@@ -206,7 +206,7 @@ export class Admin {
     return status;
   }
 
-  /** What the replicas of one store became in Raft lately, by group. Rejects if the store does not answer. */
+  /** Lists the recent Raft role transitions of a store's replicas. Rejects if the store does not respond. */
   async transitions(store: string, options: CallOptions = {}): Promise<readonly ReplicaTransitions[]> {
     const found: ReplicaTransitions[] = [];
     for (let after = ''; ; ) {
@@ -214,7 +214,7 @@ export class Admin {
       found.push(...page.replicas);
       if (page.next === '') return found;
       if (page.next === after || found.length > limits.groupsMax + 1)
-        throw new ProtocolError('the list of replicas has no end: update the stores');
+        throw new ProtocolError('replica pagination did not terminate: upgrade the stores');
       after = page.next;
     }
   }
@@ -253,7 +253,7 @@ export class Admin {
     return verifyGroups(groups, (store) => this.#call('verify', { store, run, gid }, options), onProgress);
   }
 
-  /** Shard, group, leader and replicas of a key, from the newest config and the status. */
+  /** Returns the shard, group, leader and replicas of a key, from the latest config and status. */
   async where(key: Bytes, options: CallOptions = {}): Promise<KeyPlace> {
     const bytes = keyOf(key);
     const [config, status] = await Promise.all([this.config(undefined, options), this.status(options)]);

@@ -15,11 +15,11 @@ import { Db } from './db.ts';
 import { errorOf, InvalidArgumentError } from './errors.ts';
 import { tellEvent } from './telemetry.ts';
 
-/** PEM texts, as they are read from files. */
+/** PEM-encoded certificates and key. */
 export interface TlsOptions {
-  /** Authorities that the certificates of the stores come from; no other is believed. */
+  /** The CAs that sign store certificates. No other CA is trusted. */
   readonly ca: string | Uint8Array;
-  /** The client's own certificate and its key; without them the cluster wants a token. */
+  /** The client certificate. Without it and its key, the cluster requires a token. */
   readonly cert?: string | Uint8Array;
   readonly key?: string | Uint8Array;
 }
@@ -27,22 +27,22 @@ export interface TlsOptions {
 export interface ConnectOptions extends Omit<ClientOptions, 'endpoints'> {
   /** Any stores of the cluster: a list of `host:port`, or `flotilla://host:port,host:port`. */
   readonly endpoints: string | readonly string[];
-  /** Encrypts every connection. A function is asked for each new one, so that certificates can be renewed. */
+  /** Enables TLS. A function is called for each new connection, which allows certificate rotation. */
   readonly tls?: TlsOptions | (() => TlsOptions);
-  /** What the cluster lets this client in for. A function is asked for each new connection. */
+  /** The authentication token. A function is called for each new connection. */
   readonly token?: string | (() => string);
 }
 
 const SCHEME = 'flotilla://';
 const ADVICE = `give a list of host:port, or ${SCHEME}host:port,host:port`;
 
-/** The endpoints in a list or an address; throws `InvalidArgumentError` that names the one that is wrong. */
+/** Parses an endpoint list or URL. Throws an `InvalidArgumentError` that names the invalid endpoint. */
 export function parseEndpoints(given: string | readonly string[]): string[] {
   const list =
     typeof given === 'string' ? given.slice(given.startsWith(SCHEME) ? SCHEME.length : 0).split(',') : given;
-  // Programs without types hand over variables of the environment that are not set.
+  // JavaScript callers may pass an unset environment variable.
   if (!Array.isArray(list) || list.some((each) => typeof each !== 'string')) {
-    throw new InvalidArgumentError(`endpoints must be text: ${ADVICE}`);
+    throw new InvalidArgumentError(`endpoints must be strings: ${ADVICE}`);
   }
   const endpoints = list.map((each) => each.trim().replace(/\/$/, '')).filter((each) => each !== '');
   if (endpoints.length === 0) throw new InvalidArgumentError(`no endpoints: ${ADVICE}`);
@@ -57,7 +57,7 @@ export function parseEndpoints(given: string | readonly string[]): string[] {
   return endpoints;
 }
 
-/** Connects to a cluster. Rejects if no endpoint can be used, with the reason of each. */
+/** Connects to a cluster. If no endpoint is usable, rejects with the reason for each. */
 export async function connect(target: string | ConnectOptions): Promise<Db> {
   const isOptions = typeof target === 'object' && target !== null && !Array.isArray(target);
   const options: ConnectOptions = isOptions ? target : { endpoints: target as string };
@@ -81,15 +81,15 @@ export async function connect(target: string | ConnectOptions): Promise<Db> {
 let hasher: Promise<Hasher> | undefined;
 
 /**
- * One for all clients of a process, since an instance of WebAssembly reserves gigabytes of addresses. A program that cannot
- * have one (`--jitless`, `ulimit -v`) gets the same checksums more slowly.
+ * All clients in a process share one hasher, because a WebAssembly instance reserves gigabytes of address
+ * space. Without WebAssembly (`--jitless`, `ulimit -v`), a slower implementation computes the same hashes.
  */
 function sharedHasher(): Promise<Hasher> {
   hasher ??= createWasmHasher().catch(() => new Xxh64());
   return hasher;
 }
 
-/** What to show and believe at each connection; made anew only when the texts have changed. */
+/** Returns a provider of the TLS identity, which is rebuilt only when the PEM contents change. */
 function identities(tls: TlsOptions | (() => TlsOptions)): () => TlsIdentity {
   let seen = '';
   let identity: TlsIdentity | undefined;
@@ -109,18 +109,18 @@ function identities(tls: TlsOptions | (() => TlsOptions)): () => TlsIdentity {
   return latest;
 }
 
-/** Forgives the end of the line that a token has in its file. */
+/** Returns a token provider. Trims whitespace, because token files usually end with a newline. */
 function tokens(token: string | (() => string)): () => string {
   const latest = (): string => (typeof token === 'function' ? token() : token).trim();
   if (/^[\x21-\x7e]+$/.test(latest())) return latest;
-  throw new InvalidArgumentError('token: it must be letters, digits and signs without spaces, and not empty');
+  throw new InvalidArgumentError('token: must be non-empty printable ASCII without spaces');
 }
 
 function pemText(pem: string | Uint8Array | undefined): string | undefined {
   return pem === undefined || typeof pem === 'string' ? pem : Buffer.from(pem).toString('latin1');
 }
 
-/** The same over any ports, for clusters inside one process. */
+/** Like {@link connect}, but over the given ports; for in-process clusters. */
 export function connectOver(ports: ClientPorts, options: ClientOptions): Promise<Db> {
   return new Promise((resolve, reject) => {
     const core = new ClientCore({ observe: tellEvent, ...ports }, options);

@@ -16,12 +16,12 @@ import type { Link, Pending } from './link.ts';
 import type { Links } from './links.ts';
 import { type ClientPorts, tuning } from './options.ts';
 
-/** Refusals of a store that has sent the request on, and does not know what became of it. */
+/** Error codes of a store that forwarded the request and does not know its outcome. */
 const doubts: readonly string[] = ['no-answer', 'unknown-outcome'];
 
 /**
- * One admin request, over any store, until it is answered or its time is up. Changes carry a request id that
- * stays the same over all attempts, so repeating one whose answer was lost is safe.
+ * An admin request, retried on any store until it gets a response or its deadline passes. A change keeps its
+ * request ID across attempts, so retrying after a lost response is safe.
  */
 export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
   readonly operations = 0;
@@ -37,7 +37,7 @@ export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
   #isSent = false;
   #mayBeDone = false;
   #attempts = 0;
-  #trouble = 'no store takes connections';
+  #trouble = 'no store is accepting connections';
   #timer: number | undefined;
   #link: Link | undefined;
   /** Stores that do not know the method. During a rolling upgrade, another store may. */
@@ -61,7 +61,7 @@ export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
     this.#cold = ports.coldCodec.encode({ method, params });
   }
 
-  /** Sends it if some store is connected; called again whenever that may have changed. */
+  /** Sends the request if a store is connected. Called again whenever a connection opens. */
   attempt(): void {
     if (this.#isDone || this.#isSent) return;
     const now = this.#ports.clock.monoMs();
@@ -75,7 +75,7 @@ export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
     }
     const link = this.#links.any(now);
     if (link === undefined) {
-      this.#trouble = `no store takes connections (${this.#links.describe()})`;
+      this.#trouble = `no store is accepting connections (${this.#links.describe()})`;
       this.#again(tuning.skip);
       return;
     }
@@ -83,8 +83,8 @@ export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
   }
 
   onReply(): void {
-    this.onLost('the store answered an admin request as if it were a batch');
-    throw new DecodeError('a batch reply to an admin request');
+    this.onLost('the store sent a batch reply to an admin request');
+    throw new DecodeError('unexpected batch reply to an admin request');
   }
 
   onAdminReply(cold: Uint8Array): void {
@@ -110,7 +110,7 @@ export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
       const advice = 'store and client may be of different versions';
-      const message = `the answer to ${this.method} cannot be read: ${error.message}; ${advice}`;
+      const message = `cannot decode the response to ${this.method}: ${error.message}; ${advice}`;
       this.failure = failure('protocol', message, 'unknown', {}, error);
       this.#finish();
     }
@@ -120,7 +120,7 @@ export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
     if (this.#isDone) return;
     this.#isSent = false;
     this.#mayBeDone = true;
-    this.#trouble = `the connection was lost before the answer came (${reason})`;
+    this.#trouble = `the connection was lost before the response arrived (${reason})`;
     this.#again(this.#attempts <= 1 ? 0 : fullJitterMs(this.#ports.random, this.#attempts));
   }
 
@@ -163,7 +163,7 @@ export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
     this.#isSent = true;
     this.#attempts++;
     link.request(out, FrameKind.admin, request, this);
-    // Watches the deadline; an answer clears it.
+    // The deadline timer; a response clears it.
     this.#setTimer(Math.max(1, this.#deadlineMs - this.#ports.clock.monoMs()), () => this.#expire());
   }
 
@@ -185,7 +185,7 @@ export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
   #expire(): void {
     if (this.#isDone) return;
     const outcome = this.#outcome();
-    const message = `${this.method} was not answered in time: ${this.#isSent ? 'a store is working on it' : this.#trouble}`;
+    const message = `${this.method} timed out: ${this.#isSent ? 'a store is still processing it' : this.#trouble}`;
     this.failure = failure(outcome === 'unknown' ? 'deadline' : 'unavailable', message, outcome);
     this.#finish();
   }

@@ -8,14 +8,14 @@ import { type Operation, Phase, WriteOperation } from './operation.ts';
 import { tuning } from './options.ts';
 import { isReachable } from './targets.ts';
 
-/** So often a write finds its session ahead of the time of its shard, before later ones take another. */
+/** Retries of a write whose session is ahead of log time before later writes switch sessions. */
 const SESSION_PAUSES_MAX = 3;
 
 /**
- * What each answer of a store means for the operations of a batch: an end, another place, or a pause.
+ * Handles the reply to a batch: settles, reroutes or delays each operation.
  *
- * A refusal speaks of its attempt only. Once an attempt was lost, an operation stays in doubt until an answer
- * comes from its session row, whatever later attempts were refused for.
+ * A rejection applies to one attempt only. After a lost attempt, the outcome of a write remains unknown until
+ * the shard responds from its session row, even if later attempts are rejected.
  */
 export class Answers implements BatchOwner {
   readonly #dispatcher: DispatchContext;
@@ -31,7 +31,7 @@ export class Answers implements BatchOwner {
     switch (result.status) {
       case Status.wrongGroup:
       case Status.moved:
-        // This attempt is refused for certain, so the phase must not say that it is still on its way.
+        // This attempt was definitely rejected, so it must no longer count as in flight.
         operation.phase = Phase.waiting;
         this.#redirect(batch, operation, result.gid, result.epoch);
         return;
@@ -64,7 +64,7 @@ export class Answers implements BatchOwner {
         dispatcher.fail(
           operation,
           'protocol',
-          `shard ${operation.shard} forgot a write that is still waited for: this is a defect, please report it`,
+          `shard ${operation.shard} discarded the result of a pending write: this is a bug, please report it`,
         );
         return;
       case Status.refused:
@@ -115,8 +115,8 @@ export class Answers implements BatchOwner {
         return;
       case BatchStatus.expired:
         batch.lane.congestion.congested(batch.lane.batchesInFlight);
-        dispatcher.pauseLane(batch.lane, this.#jitterOf(0), overload('requests wait too long there'));
-        this.#again(batch.list, overload('requests wait too long there'));
+        dispatcher.pauseLane(batch.lane, this.#jitterOf(0), overload('requests expire in its queue'));
+        this.#again(batch.list, overload('requests expire in its queue'));
         return;
       case BatchStatus.notNow:
         this.#notNow(batch, reply.retryAfterMs, reply.why);
@@ -129,7 +129,7 @@ export class Answers implements BatchOwner {
           dispatcher.fail(
             operation,
             'protocol',
-            `a store could not read the request: ${reply.why}; ${advice}`,
+            `a store could not decode the request: ${reply.why}; ${advice}`,
           );
         }
     }
@@ -174,7 +174,7 @@ export class Answers implements BatchOwner {
     for (const operation of operations) if (operation instanceof WriteOperation) operation.doubtful = true;
   }
 
-  /** A target that serves the shard proves the move to it; whatever else it says, the detour is over. */
+  /** Any result ends the fallback. If the target served the shard, the route is updated to it. */
   #endDetour(operation: Operation, result: Result): void {
     const { detour, shard } = operation;
     if (detour === undefined) return;
@@ -183,15 +183,14 @@ export class Answers implements BatchOwner {
   }
 
   /**
-   * The shard is arriving at the group, so that it is asked there again and nowhere else (but an operation that
-   * was on a detour goes home); the writes to a shard that moves stand still meanwhile, which is why the pauses
-   * are short at first.
+   * The shard is moving to this group, so the operation retries here (a fallback operation returns to the
+   * source). Writes to the shard are blocked meanwhile, so the first delays are short.
    */
   #notReady(batch: Batch, operation: Operation, retryAfterMs: number): void {
     const dispatcher = this.#dispatcher;
     if (retryAfterMs === 0) {
-      // A read for whose answer there was no room beside others, or a write behind others that were much work. Those are
-      // done by now, and it keeps its turn.
+      // The read did not fit in the reply, or the write exceeded the entry's work limit. The operations ahead
+      // of it have finished, so it retries immediately and keeps its position.
       operation.trouble = troubles.crowded;
       dispatcher.route(operation);
       return;
@@ -225,14 +224,15 @@ export class Answers implements BatchOwner {
   }
 
   /**
-   * The session was opened by a clock that was ahead of the shard's time. That may be a moment, or hours: after some
-   * attempts later writes take another session. This one keeps its number, since the refusal does not last:
+   * The session was issued by a clock ahead of the shard's log time, possibly by hours, so after a few
+   * attempts later writes switch sessions. This write must keep its sequence number, because the rejection is
+   * temporary. Otherwise:
    *
-   * 1. Number 7 is refused, and goes again as number 1 of a new session, which is executed.
-   * 2. The time of the shard reaches the old session, and a late copy of number 7 is executed, too.
+   * 1. Sequence number 7 is rejected, resent as number 1 of a new session, and executed.
+   * 2. Log time reaches the old session, and a delayed copy of number 7 executes as well.
    */
   #sessionFromAhead(operation: WriteOperation): void {
-    // Any write may be the one that gives the session up, and then no later one raises its floor above this.
+    // Any write may abandon the session, after which no later write raises the floor above this one.
     operation.doubtful = true;
     if (operation.session !== undefined && operation.sessionPauses++ >= SESSION_PAUSES_MAX)
       operation.session.isRefused = true;
@@ -251,9 +251,9 @@ export class Answers implements BatchOwner {
   }
 
   /**
-   * The store does not lead the group. A hint is followed at once, else the next replica is asked; after one
-   * round without success the lane pauses, since an election takes its time. Two stores that name each other
-   * make misses too, so they cannot keep a client running in circles.
+   * The store does not lead the group. Follows a leader hint immediately, or tries the next replica. After a
+   * full round of misses the lane backs off to allow for an election. Hints count as misses, so two stores
+   * that point to each other cannot cause a busy loop.
    */
   #notServing(batch: Batch, leader: string, address: string): void {
     const { lane, link } = batch;
@@ -270,7 +270,7 @@ export class Answers implements BatchOwner {
     }
     const group = lane.group;
     lane.trouble = troubles.leaderless;
-    // Somebody else has led us on meanwhile: this answer is old news.
+    // Stale reply: another reply has already named a different leader.
     if (group.leader !== undefined && group.leader !== link.storeId) return;
     group.forgetLeader();
     const soughtMs = group.search.miss(now);
@@ -296,11 +296,11 @@ export class Answers implements BatchOwner {
         if (operation.phase === Phase.done) continue;
         operation.phase = Phase.waiting;
         const where = `group ${batch.lane.group.gid} on store ${batch.link.storeId}`;
-        const advice = 'send less, or later';
+        const advice = 'reduce the load or retry later';
         dispatcher.fail(
           operation,
           'overloaded',
-          `${where} is overloaded: ${why}; the retry budget is spent: ${advice}`,
+          `${where} is overloaded: ${why}; the retry budget is exhausted: ${advice}`,
         );
       }
       return;
@@ -325,7 +325,7 @@ export class Answers implements BatchOwner {
   }
 }
 
-/** Only the group that serves a shard says such a thing about it. */
+/** Whether the status proves that the group serves the shard. */
 function isServed({ status }: Result): boolean {
   return (
     status !== Status.wrongGroup &&

@@ -8,8 +8,8 @@ export function fullJitterMs(random: Random, failures: number): number {
 }
 
 /**
- * Pause while a group has no leader: a third of the time it already lasts, jittered. An election takes about
- * 200 ms, and an exponential pause would by then be as long as the election itself.
+ * Backoff while a group has no leader: a third of the elapsed time, jittered. An election takes about 200 ms,
+ * by which time an exponential backoff would be as long as the election itself.
  */
 export function seekDelayMs(random: Random, elapsedMs: number): number {
   const bound = Math.min(tuning.seekMax, Math.max(tuning.backoffMin, elapsedMs / 3));
@@ -17,8 +17,8 @@ export function seekDelayMs(random: Random, elapsedMs: number): number {
 }
 
 /**
- * Pause of a write that was refused to slow its shard down. Never shorter than asked for; spread over as much
- * again, and over ever more for one that had no luck, so that the refused do not come back together.
+ * Backoff for a throttled write: `retryAfterMs` plus jitter. The jitter range starts at `retryAfterMs` and
+ * doubles with each attempt, so that throttled writes do not retry together.
  */
 export function throttleDelayMs(random: Random, retryAfterMs: number, pauses: number): number {
   const spread = Math.min(tuning.throttleMax, Math.max(1, retryAfterMs) * 2 ** Math.min(pauses, 16));
@@ -26,9 +26,9 @@ export function throttleDelayMs(random: Random, retryAfterMs: number, pauses: nu
 }
 
 /**
- * Budget for retries that add load to a store which asked for less. Each costs 5 of at most 500 tokens; each
- * frame that succeeded pays back half a token, so that retries settle at a tenth of the requests; time pays
- * back a little, so that a client which only ever sees refusals still asks now and then.
+ * Token bucket for retries against an overloaded store. A retry costs 5 of at most 500 tokens and a
+ * successful frame refunds half a token, which limits retries to a tenth of the requests. The bucket also
+ * refills slowly over time, so a client that sees only rejections still retries occasionally.
  */
 export class RetryBudget {
   static readonly max = 500;

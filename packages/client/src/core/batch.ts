@@ -20,16 +20,16 @@ import { tuning } from './options.ts';
 import type { Routes } from './routes.ts';
 import type { Session } from './session.ts';
 
-/** Operations that left together in one frame. */
+/** Receives the outcome of a batch, the operations sent in one frame. */
 
 export interface BatchOwner {
-  /** The answer to one operation, also if nobody waits for it any more. */
+  /** Called for each result, even if its operation has already settled. */
   onResult(batch: Batch, operation: Operation, result: Result): void;
   /** All results were handled. */
   onResults(batch: Batch): void;
-  /** The whole batch was refused; nothing of it was proposed (except for `unknown`). */
+  /** The whole batch was rejected. Nothing was proposed, unless the status is `unknown`. */
   onRefusal(batch: Batch, reply: Exclude<BatchReply, { status: typeof BatchStatus.results }>): void;
-  /** No answer will come for these. */
+  /** No reply will arrive for these operations. */
   onLost(batch: Batch, operations: readonly Operation[]): void;
 }
 
@@ -37,11 +37,11 @@ export class Batch implements Pending {
   readonly lane: Lane;
   readonly link: Link;
   readonly operations: number;
-  /** Worth a frame and a system call of its own. */
+  /** Large enough to justify its own frame and system call. */
   readonly isLargeRead: boolean;
-  /** Empty once all have their results. */
+  /** Cleared once every operation has its result. */
   list: readonly Operation[];
-  /** The replica that answered did not know of a move yet. */
+  /** The responding replica has not applied a move yet. */
   isBehind = false;
   readonly #owner: BatchOwner;
   #handled = 0;
@@ -79,12 +79,12 @@ export class Batch implements Pending {
         throw new DecodeError(`${this.#handled} results for a batch of ${this.list.length}`);
       }
     } catch (error) {
-      // The connection will end for this; what was not answered must not be forgotten on the way.
+      // The error closes the connection; the operations without a result must still be retried.
       this.#owner.onLost(this, this.list.slice(this.#handled));
       throw error;
     }
-    // V8 links each outgrown table of a map to the next. Once one of them is an old object, the maps of batches on their way
-    // keep every later batch until a full collection. Copying their operations made pauses of 20 to 50 ms.
+    // V8 links each outgrown hash table of a map to its successor. Once one is in old space, the in-flight
+    // maps retain every later batch until a full GC. Dropping the operations avoids scavenges of 20 to 50 ms.
     this.list = [];
     this.#owner.onResults(this);
   }
@@ -92,7 +92,7 @@ export class Batch implements Pending {
   onAdminReply(): void {
     this.#count(-1);
     this.#owner.onLost(this, this.list);
-    throw new DecodeError('an admin reply to a batch');
+    throw new DecodeError('unexpected admin reply to a batch');
   }
 
   onLost(): void {
@@ -102,13 +102,13 @@ export class Batch implements Pending {
 }
 
 function timeLeftMs(list: readonly Operation[], nowMs: number): number {
-  // The longest of all: an operation with less ends here by itself, and must not take the others along.
+  // Use the latest deadline: an operation with an earlier one expires locally and must not fail the others.
   let deadlineMs = 0;
   for (const operation of list) if (operation.deadlineMs > deadlineMs) deadlineMs = operation.deadlineMs;
   return Math.min(0xffff_ffff, Math.max(1, Math.floor(deadlineMs - nowMs)));
 }
 
-/** The commands, encoded once and for all, in place behind the room for the leader's header. */
+/** Encodes the commands in final log entry format, reserving space for the leader's header. */
 export function encodeWrites(
   list: readonly WriteOperation[],
   session: Session,

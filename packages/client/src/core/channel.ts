@@ -17,14 +17,14 @@ import {
 import { type ClientPorts, tuning } from './options.ts';
 
 /**
- * One socket to a store: dials, says hello, hands over the welcome and then every frame. A frame that does
- * not fit closes this socket and nothing else.
+ * Why a channel ended. A channel is one socket to a store: it dials, performs the handshake and delivers
+ * frames. An invalid frame closes only that socket.
  */
 
 export interface ChannelEnd {
-  /** `refused`: the store said why; `protocol`: its bytes do not fit; `unreachable`: it never answered. */
+  /** `refused`: rejected with a reason; `protocol`: invalid data; `unreachable`: no response. */
   readonly kind: 'refused' | 'protocol' | 'unreachable' | 'lost';
-  /** The store's own code of a refusal, such as `wrong-cluster`; else empty. */
+  /** The store's refusal code, such as `wrong-cluster`; otherwise empty. */
   readonly refusal: string;
   readonly reason: string;
 }
@@ -32,13 +32,13 @@ export interface ChannelEnd {
 export interface ChannelEvents {
   onWelcome(welcome: ClientWelcome, channel: Channel): void;
   onFrame(kind: number, body: Uint8Array): void;
-  /** Called once, also if the store was never reached; nothing follows. */
+  /** The last event. Called once, even if the store was never reached. */
   onEnd(end: ChannelEnd, channel: Channel): void;
 }
 
 export class Channel implements SocketHandler {
   readonly address: string;
-  /** Before the hello left: a session of this channel is no older. */
+  /** Taken before the hello is sent, so no session of this channel is older. */
   helloMs = 0;
   heardMs = 0;
   readonly #ports: ClientPorts;
@@ -47,7 +47,7 @@ export class Channel implements SocketHandler {
   readonly #socket: Socket;
   #state: 'dialling' | 'greeting' | 'open' | 'closed' = 'dialling';
   #handshake: TimerId;
-  /** What we know about the end before the socket itself reports it. */
+  /** Why the channel ended; may be set before the socket reports the close. */
   #end: ChannelEnd | undefined;
 
   constructor(ports: ClientPorts, address: string, clusterId: string, events: ChannelEvents) {
@@ -56,7 +56,7 @@ export class Channel implements SocketHandler {
     this.#clusterId = clusterId;
     this.#events = events;
     this.#handshake = ports.timers.set(tuning.handshake, () => {
-      this.#fail('unreachable', `no answer to the hello within ${tuning.handshake} ms`);
+      this.#fail('unreachable', `the handshake timed out after ${tuning.handshake} ms`);
     });
     this.#socket = ports.network.dial(address, '/client', this);
   }
@@ -65,7 +65,7 @@ export class Channel implements SocketHandler {
     return this.#state === 'open';
   }
 
-  /** Sent, and not taken by the network yet. */
+  /** Bytes queued in the socket. */
   get bufferedBytes(): number {
     return this.#socket.bufferedBytes;
   }
@@ -86,14 +86,14 @@ export class Channel implements SocketHandler {
     this.send(sealFrame(out, kind, this.#ports.hasher, true));
   }
 
-  /** Ends in order; {@link ChannelEvents.onEnd} is not called. */
+  /** Closes gracefully; {@link ChannelEvents.onEnd} is not called. */
   close(reason: string): void {
     if (this.#state === 'closed') return;
     this.#shut();
     this.#socket.close(reason);
   }
 
-  /** Ends at once because this store cannot be used. */
+  /** Terminates the connection because the store is unusable. */
   fail(kind: ChannelEnd['kind'], reason: string, refusal = ''): void {
     this.#fail(kind, reason, refusal);
   }
@@ -132,7 +132,7 @@ export class Channel implements SocketHandler {
       else this.#greeted(kind, body);
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;
-      this.#fail('protocol', `the store sent what this client cannot read: ${error.message}`);
+      this.#fail('protocol', `cannot decode a frame from the store: ${error.message}`);
     }
   }
 
@@ -155,17 +155,17 @@ export class Channel implements SocketHandler {
       return;
     }
     if (kind !== FrameKind.welcome)
-      throw new DecodeError(`frame kind ${kind} in place of a welcome`, { kind });
+      throw new DecodeError(`expected a welcome, got frame kind ${kind}`, { kind });
     const welcome = readClientWelcome(body);
     if (welcome.protocol < protocol.min || welcome.protocol > protocol.max) {
       const spoken = `${protocol.min} to ${protocol.max}`;
-      const reason = `the store speaks protocol ${welcome.protocol}, this client ${spoken}: update the older one`;
+      const reason = `the store uses protocol ${welcome.protocol}, this client ${spoken}: upgrade the older one`;
       this.#fail('refused', reason, 'wrong-protocol');
       return;
     }
     this.#ports.timers.clear(this.#handshake);
     this.#state = 'open';
-    // Stores read strangers slowly. Whoever knows the name of the cluster is none.
+    // Stores rate-limit a connection until it presents the cluster ID.
     if (this.#clusterId === '') this.sendBare(FrameKind.ping, utf8Encode(welcome.clusterId));
     this.#events.onWelcome(welcome, this);
   }

@@ -20,8 +20,8 @@ interface RouteWait {
 const CLOSED = 'the client was closed';
 
 /**
- * The routing client without promises: synchronous, on injected ports only, so that the simulator runs this
- * very code. It wires the parts together and watches over connections and config.
+ * The synchronous, callback-based core of the client. It uses only injected ports, so it also runs in the
+ * simulator. It wires the components together and maintains the connections and the config.
  */
 export class ClientCore implements LinkOwner {
   readonly ports: ClientPorts;
@@ -38,7 +38,7 @@ export class ClientCore implements LinkOwner {
   #configTimer: TimerId | undefined;
   #isAskingConfig = false;
   #configFailures = 0;
-  /** Nobody answered when the config was asked for last. */
+  /** The last config request failed. */
   #isConfigOut = false;
   #closed = false;
 
@@ -68,7 +68,7 @@ export class ClientCore implements LinkOwner {
     return this.#dispatcher.retries;
   }
 
-  /** Makes the first connection. Operations may be submitted before it is there. */
+  /** Opens the first connection. Operations may be submitted before it is established. */
   start(done: (failure: ClientFailure | undefined) => void): void {
     assert(this.#starter === undefined && !this.#closed, 'a client is started once');
     this.#starter = new Starter(this.ports, this.links, this.settings.connectTimeoutMs, done);
@@ -85,12 +85,12 @@ export class ClientCore implements LinkOwner {
     this.#dispatcher.submit(operation);
   }
 
-  /** Sends a batch if many reads wait for one group. Not to be called while the core calls back. */
+  /** Sends a batch if many reads are queued for one group. Must not be called from a core callback. */
   sendEarly(): void {
     this.#dispatcher.sendEarly();
   }
 
-  /** Calls back, perhaps at once, as soon as it is known how many shards there are. */
+  /** Calls `done`, possibly synchronously, once the shard count is known. */
   whenRouted(deadlineMs: number, done: (failure: ClientFailure | undefined) => void): void {
     if (this.#closed) {
       done(failure('closed', CLOSED));
@@ -127,14 +127,14 @@ export class ClientCore implements LinkOwner {
     return call;
   }
 
-  /** An id that no other change has: 80 random bits. */
+  /** Returns a unique request ID of 80 random bits. */
   requestId(): string {
     const bytes = new Uint8Array(10);
     for (let at = 0; at < bytes.length; at++) bytes[at] = this.ports.random.u32() & 0xff;
     return hexEncode(bytes);
   }
 
-  /** Closes all connections; everything that is open ends with the failure `closed`. */
+  /** Closes all connections and fails all pending operations with `closed`. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -154,7 +154,7 @@ export class ClientCore implements LinkOwner {
       return { refusal: 'wrong-cluster', reason: `${reason}: check the endpoints` };
     }
     if (!this.links.register(link, welcome.storeId)) {
-      return { refusal: 'twice', reason: `store ${welcome.storeId} is connected already` };
+      return { refusal: 'twice', reason: `store ${welcome.storeId} is already connected` };
     }
     this.#clusterId = welcome.clusterId;
     if (welcome.config.length > 0) this.onConfig(welcome.config);
@@ -176,7 +176,7 @@ export class ClientCore implements LinkOwner {
     if (this.routes.takeBytes(bytes)) this.#onRoutes();
   }
 
-  /** Several stores push the same change; one that fits no more is asked for as a whole. */
+  /** Several stores push the same delta. After a gap, the client fetches the full config. */
   onConfigDelta(bytes: Uint8Array): void {
     if (this.ports.rare?.take('config-missed') === true) return;
     const outcome = this.routes.takeDelta(bytes);
@@ -213,12 +213,12 @@ export class ClientCore implements LinkOwner {
     const now = this.ports.clock.monoMs();
     const isLate = now - this.#pulsedMs > 2 * tuning.pulse;
     this.#pulsedMs = now;
-    // After a pause of this process the silence may be ours: what came meanwhile is read first.
+    // After a stall of this process, read pending input before declaring a store silent.
     if (isLate) return;
     for (const link of this.links.all()) link.pulse(now);
   }
 
-  /** Asks for the newest config, soon, and at growing distances for as long as nothing new comes. */
+  /** Schedules a config fetch, backing off while fetches return nothing newer. */
   #needConfig(): void {
     if (this.#isAskingConfig || this.#configTimer !== undefined || this.#closed) return;
     const jitter = fullJitterMs(this.ports.random, this.#configFailures);
@@ -235,7 +235,7 @@ export class ClientCore implements LinkOwner {
   #askConfig(): void {
     this.#isAskingConfig = true;
     const before = this.routes.config?.number ?? -1;
-    // Those that are connected may be cut off from the controller themselves.
+    // The connected stores may be partitioned from the controller.
     if (this.#isConfigOut && this.links.isConnected) this.links.dialAnother(this.ports.clock.monoMs());
     this.admin('config', { number: undefined }, this.deadlineMs(tuning.backoffMax), (call) => {
       this.#isAskingConfig = false;

@@ -6,15 +6,15 @@ import type { Operation, ReadOperation, WriteOperation } from './operation.ts';
 import { tuning } from './options.ts';
 import type { Session } from './session.ts';
 
-/** Takes from a lane what goes into its next batch. */
+/** Selects the operations for a lane's next batch. */
 
-/** A page of few records is expected to be small; a store leaves out what does not fit, and is asked again. */
+/** Used to estimate page sizes. If the reply overflows, the client retries the omitted reads. */
 const RECORD_BYTES_TYPICAL = 1024;
 
 /** Frame, request and entry headers. */
 const HEAD_BYTES = 96;
 
-/** The next operation of the lane that still belongs there; others are sent to their new lane. */
+/** Returns the next operation that still belongs to the lane, rerouting those that do not. */
 function nextOf(dispatcher: DispatchContext, lane: Lane): Operation | undefined {
   for (;;) {
     const operation = lane.peek();
@@ -26,8 +26,8 @@ function nextOf(dispatcher: DispatchContext, lane: Lane): Operation | undefined 
 }
 
 /**
- * A batch has one session. A write that was sent before keeps its own; one that was not joins the batch's, or
- * takes one that is fresh. The first write that does not fit ends the batch: order within a lane is kept.
+ * A batch uses one session. A retried write keeps its session; a new write takes a fresh one. The first write
+ * that cannot join the batch ends it, which preserves the order within the lane.
  */
 export function collectWrites(
   dispatcher: DispatchContext,
@@ -74,7 +74,7 @@ export function collectWrites(
   return session === undefined ? undefined : { list, session, bytes: bytes + (list.length >> 3) };
 }
 
-/** A write whose session may not be used any more: it gets another one, or ends if it is in doubt. */
+/** Detaches a write from its unusable session, or fails it if its outcome is unknown. */
 function endSession(dispatcher: DispatchContext, operation: WriteOperation): void {
   if (operation.doubtful) failExpired(dispatcher, operation);
   else dispatcher.forgetSession(operation);
@@ -83,8 +83,7 @@ function endSession(dispatcher: DispatchContext, operation: WriteOperation): voi
 export function failExpired(dispatcher: DispatchContext, operation: WriteOperation): void {
   operation.failure = failure(
     'session-expired',
-    `the session of a write to shard ${operation.shard} ended while its fate was unknown; ` +
-      'a repeat could apply it twice: read the key, then decide',
+    `the session of a write to shard ${operation.shard} expired while its outcome was unknown; ` + 'a retry could apply it twice: read the key first',
     'unknown',
     { shard: operation.shard },
   );

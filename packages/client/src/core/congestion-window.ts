@@ -1,6 +1,6 @@
 /**
- * How many batches of a lane its store can take at once: additive increase, multiplicative decrease (Chiu and Jain, 1989).
- * A pause alone would end with all that has gathered meanwhile being sent at once, and being refused again.
+ * Limits a lane's in-flight batches by additive increase, multiplicative decrease (Chiu and Jain, 1989). With
+ * backoff alone, the accumulated backlog would be sent in one burst and rejected again.
  */
 export class CongestionWindow {
   #batches = Number.POSITIVE_INFINITY;
@@ -9,17 +9,17 @@ export class CongestionWindow {
     return inFlight + 1 <= this.#batches;
   }
 
-  /** Another store leads. The last one may have refused only because it was handing over. */
+  /** Called on a leader change: the old leader may have rejected batches only because of the transfer. */
   reset(): void {
     this.#batches = Number.POSITIVE_INFINITY;
   }
 
-  /** A window of answered batches makes room for one more. */
+  /** Grows the window by one batch per window of successful batches. */
   answered(): void {
     this.#batches += 1 / Math.floor(this.#batches);
   }
 
-  /** A batch was too much for its store, with so many others on their way. */
+  /** Shrinks the window after a batch was rejected with `inFlight` others outstanding. */
   congested(inFlight: number): void {
     this.#batches = Math.min(this.#batches, Math.max(1, (inFlight + 1) >> 1));
   }

@@ -6,7 +6,7 @@ import { unfit } from './get-many.ts';
 import { WriteOperation } from './operation.ts';
 import { isEmptyRange, type KeyRange, shardsOfRange } from './range.ts';
 
-/** Shards that are emptied at once: as many as one store takes. */
+/** Shards processed concurrently: the most that one store admits. */
 const SHARDS_AT_ONCE = Math.floor(limits.rangeDeleteKeysInFlight / (limits.rangeDeleteKeys + 1));
 
 class Step extends WriteOperation {
@@ -21,11 +21,11 @@ class Step extends WriteOperation {
 }
 
 /**
- * Deletes a range in every shard, a bounded number of keys per command, each command going on where the last
- * one stopped. Each is applied once; the whole is not atomic, and a failure leaves what was deleted deleted.
+ * Deletes a range in every shard. Each command deletes a bounded number of keys, resumes where the previous
+ * one stopped and is applied once. The operation is not atomic: a failure does not undo earlier deletions.
  */
 export class DeleteRange {
-  /** Records deleted so far, as far as answers came. */
+  /** Records confirmed deleted so far. */
   deleted = 0;
   failure: ClientFailure | undefined;
   readonly #core: ClientCore;
@@ -36,7 +36,7 @@ export class DeleteRange {
   #next = 0;
   readonly #open = new Set<Step>();
   #isDone = false;
-  /** A command that was given up may still be executed. */
+  /** An abandoned command may still execute. */
   #hasDoubt = false;
 
   constructor(
@@ -111,7 +111,7 @@ export class DeleteRange {
     this.#isDone = true;
     for (const step of [...this.#open]) this.#core.giveUp(step, 'aborted', 'another shard failed');
     const isPartial = this.deleted > 0 || this.#hasDoubt || reason.outcome === 'unknown';
-    const message = `${reason.message} (${this.deleted} records are known to be deleted; repeat it to delete the rest)`;
+    const message = `${reason.message} (at least ${this.deleted} records were deleted; retry to delete the rest)`;
     this.failure = {
       ...reason,
       message,

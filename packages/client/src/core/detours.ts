@@ -7,26 +7,25 @@ import { tuning } from './options.ts';
 import type { Routes } from './routes.ts';
 
 /**
- * What to do while the owner of a moving shard cannot be reached:
+ * Falls back to the target of a move while the source is unreachable. This covers the following case:
  *
- *   1. The source freezes the shard and is lost before it could tell anybody `moved`.
- *   2. The target activates the shard and serves it.
- *   3. The controller cannot be reached either, so no config shows the new owner.
+ * 1. The source freezes the shard and fails before it can reply `moved`.
+ * 2. The target activates the shard and serves it.
+ * 3. The controller is also unreachable, so no config shows the new owner.
  *
- * Only the target can tell then. So of the operations that wait for the source, one for each moving shard is
- * sent to the target under the epoch that the move leads to. An answer from a target that serves proves the
- * move; any other sends the operation home, to be tried at both in turn. The attempts grow rarer like those
- * at the source, and are one a shard however many operations wait.
+ * The client therefore sends one queued operation per moving shard to the target, with the post-move epoch.
+ * If the target serves it, the move is confirmed. Any other reply returns the operation to the source, and it
+ * alternates between the two. These attempts back off like those at the source.
  */
 
 export interface DetourChoice {
   /** How many operations were marked. */
   readonly marked: number;
-  /** When to ask again, ms; infinite if none of the group's shards moves. */
+  /** Delay until the next attempt, in ms; infinite if none of the group's shards is moving. */
   readonly againMs: number;
 }
 
-/** Marks operations that wait for this group, which has no leader that could be reached. */
+/** Marks operations for fallback from a group that has no reachable leader. */
 export function chooseDetours(group: Group, routes: Routes, random: Random, nowMs: number): DetourChoice {
   if (nowMs < group.detourAtMs) return { marked: 0, againMs: group.detourAtMs - nowMs };
   if (!hasMoves(group.gid, routes)) return { marked: 0, againMs: Number.POSITIVE_INFINITY };

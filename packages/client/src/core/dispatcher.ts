@@ -33,18 +33,17 @@ export interface DispatcherParts {
   readonly settings: Settings;
   readonly links: Links;
   readonly routes: Routes;
-  /** A newer config is wanted. */
+  /** Requests a config refresh. */
   readonly needConfig: () => void;
 }
 
 /**
- * Where operations wait, and when they leave. Everything that was submitted in one turn of the event loop is
- * looked at once, at its end: per group one batch of writes and one of reads, as long as few are on their
- * way; the more small batches are, the larger the next one must be, so that load makes batches grow. Only many reads
- * may leave before that, by `sendEarly`.
+ * Queues operations and decides when to send them. At the end of each turn it sends one write batch and one
+ * read batch per group. The more small batches are in flight, the larger the next must be, so batches grow
+ * with load. Only large read batches are sent sooner, by `sendEarly`.
  *
- * An operation is always in exactly one place: in a lane, in a batch on its way, waiting for a pause to end,
- * or parked until a config says where its shard lives. It leaves through `settle` only, once.
+ * An operation is always in exactly one place: a lane, an in-flight batch, the backoff queue, or parked until
+ * a config locates its shard. It leaves exactly once, through `settle`.
  */
 export class Dispatcher implements DispatchContext {
   readonly ports: ClientPorts;
@@ -53,14 +52,14 @@ export class Dispatcher implements DispatchContext {
   readonly settings: Settings;
   readonly needConfig: () => void;
   readonly budget: RetryBudget = new RetryBudget();
-  /** How often an operation had to be sent on its way again. */
+  /** Total number of operation retries. */
   retries = 0;
   readonly #groups = new Map<number, Group>();
   readonly #answers: Answers;
   readonly #rare: RareBranches;
-  /** Lanes in which something waits. */
+  /** Lanes with queued operations. */
   readonly #backlog = new Set<Lane>();
-  /** One whose reads have just become enough for a batch that does not wait. */
+  /** A lane that has just accumulated enough reads for an early batch. */
   #ripe: Lane | undefined;
   readonly #batches = new Set<Batch>();
   readonly #waiting = new OperationQueue();
@@ -95,7 +94,7 @@ export class Dispatcher implements DispatchContext {
     return this.#parked.length;
   }
 
-  /** Takes an operation whose deadline is set. It may be settled before this returns. */
+  /** Accepts an operation whose deadline is set. It may settle before this returns. */
   submit(operation: WriteOperation | ReadOperation): void {
     operation.measure();
     this.#count++;
@@ -115,18 +114,18 @@ export class Dispatcher implements DispatchContext {
   }
 
   /**
-   * Callers that wait for their answers would else move in step: the store rests while all of them ask, and the client while
-   * all are answered. Writes gain nothing by this, since each further batch costs three stores a round.
+   * Sends a read batch before the turn ends. Otherwise closed-loop callers run in lockstep, with the store
+   * and the client idle in turn. Writes do not benefit, because each extra batch costs a replication round.
    */
   sendEarly(): void {
     const lane = this.#ripe;
     this.#ripe = undefined;
     if (lane === undefined || (lane.needsLeader && !lane.group.confirmed)) return;
-    // Half of the window is left for the rest of the turn, which must not have to wait for an answer.
+    // Reserve half of the window, so that the rest of the turn need not wait for a reply.
     if (this.#hasRoom(lane, 2 * lane.batchesInFlight + 1)) this.#pump(lane, this.ports.clock.monoMs());
   }
 
-  /** Ends an operation on the caller's wish. What was sent may still be executed. */
+  /** Cancels an operation. A command that was already sent may still execute. */
   giveUp(operation: Operation, code: FailureCode, message: string, cause?: unknown): void {
     if (operation.phase === Phase.done || operation.phase === Phase.idle) return;
     this.fail(operation, code, message, cause);
@@ -146,7 +145,7 @@ export class Dispatcher implements DispatchContext {
     operation.settled();
   }
 
-  /** The write gets a new identity at its next attempt. Only for one that surely was never executed. */
+  /** Clears the write's session and sequence number. Safe only if it definitely never executed. */
   forgetSession(operation: WriteOperation): void {
     this.#release(operation);
     operation.session = undefined;
@@ -154,7 +153,7 @@ export class Dispatcher implements DispatchContext {
     operation.sessionPauses = 0;
   }
 
-  /** Puts the operation where it can wait for its group. */
+  /** Queues the operation for its group, or parks it if the group is unknown. */
   route(operation: Operation): void {
     const { routes } = this;
     if (routes.shardCount === 0) {
@@ -186,7 +185,7 @@ export class Dispatcher implements DispatchContext {
     this.wake();
   }
 
-  /** Sends it again after a pause of its own. */
+  /** Retries the operation after `delayMs`, without blocking its lane. */
   pause(operation: Operation, delayMs: number, trouble: Trouble): void {
     operation.trouble = trouble;
     operation.phase = Phase.waiting;
@@ -196,7 +195,7 @@ export class Dispatcher implements DispatchContext {
     this.#armWait(operation.retryAtMs);
   }
 
-  /** Nothing of the lane is sent before this time has passed. */
+  /** Suspends sending on the lane for `delayMs`. */
   pauseLane(lane: Lane, delayMs: number, trouble: Trouble): void {
     const now = this.ports.clock.monoMs();
     lane.trouble = trouble;
@@ -206,14 +205,14 @@ export class Dispatcher implements DispatchContext {
     this.lookAgain(lane, lane.pausedUntilMs - now);
   }
 
-  /** Something changed: there may be work to send at the end of this turn. */
+  /** Schedules a flush at the end of this turn. */
   wake(): void {
     if (this.#isFlushDue || this.#backlog.size === 0) return;
     this.#isFlushDue = true;
     this.ports.timers.soon(this.#flush);
   }
 
-  /** A newer config is known, or a shard was found elsewhere. */
+  /** Called after a newer config or a redirect changed the routes. */
   onRoutes(): void {
     const config = this.routes.config;
     if (config === undefined) return;
@@ -233,7 +232,7 @@ export class Dispatcher implements DispatchContext {
     }
     homeless.push(...this.#parked.takeAll());
     for (const operation of homeless) this.route(operation);
-    // What waits because nobody knew where its shard is need wait no longer.
+    // End the backoff of operations whose shard now has a new route.
     this.#waiting.each((operation) => {
       const isFound = this.routes.epochFor(operation) !== operation.epoch;
       if (operation.trouble === troubles.moved && isFound) operation.retryAtMs = 0;
@@ -242,7 +241,7 @@ export class Dispatcher implements DispatchContext {
     this.wake();
   }
 
-  /** Ends everything that is open. */
+  /** Fails all pending operations. */
   close(message: string): void {
     if (this.#closed !== undefined) return;
     this.#closed = failure('closed', message);
@@ -260,7 +259,7 @@ export class Dispatcher implements DispatchContext {
     this.#backlog.clear();
   }
 
-  /** A session that takes new numbers: the target's own, else any other. */
+  /** Returns a session for new writes, preferring that of the target store. */
   sessionFor(link: Link, nowMs: number): Session | undefined {
     const own = link.freshSession(nowMs);
     if (own !== undefined) return own;
@@ -269,12 +268,12 @@ export class Dispatcher implements DispatchContext {
       const lent = other.isOpen ? other.freshSession(nowMs) : other.session;
       if (lent?.isFresh(nowMs) === true) return lent;
     }
-    // A store whose clock is off issues none; any other will do.
+    // A store with a skewed clock issues no sessions, so dial another.
     others.find((other) => !other.isOpen && other.readiness(nowMs) === 'soon');
     return undefined;
   }
 
-  /** The floor of that session has to rise before it can take more. */
+  /** The session accepts no more writes until its floor advances. */
   onWindowFull(link: Link, nowMs: number): void {
     this.#windowBlocks = true;
     link.onWindowFull(nowMs);
@@ -319,13 +318,13 @@ export class Dispatcher implements DispatchContext {
       let hasSent = false;
       while (this.#pump(lane, now)) hasSent = true;
       if (lane.length > 0 && lane.sortedVersion !== this.routes.version) this.#sort(lane);
-      // Who has sent comes last the next time: one that is never empty would take all the room of its connection for ever.
+      // Move a lane that has sent to the back, so that a busy lane cannot starve others on its connection.
       if (hasSent || lane.length === 0) this.#backlog.delete(lane);
       if (lane.length > 0) this.#backlog.add(lane);
     }
   }
 
-  /** For one more batch beside so many. */
+  /** Whether the lane may send another batch with `batches` in flight. */
   #hasRoom(lane: Lane, batches: number): boolean {
     return batches < this.settings.batchesInFlightMax && lane.congestion.hasRoom(batches);
   }
@@ -341,7 +340,7 @@ export class Dispatcher implements DispatchContext {
     const onTheirWay = lane.batchesInFlight;
     if (!this.#hasRoom(lane, onTheirWay)) return false;
     if (onTheirWay > 0) {
-      // The first answer will say whether this store leads at all.
+      // Wait until the first reply confirms the leader.
       if (lane.needsLeader && !group.confirmed) return false;
       const small = onTheirWay - lane.largeReadsInFlight;
       if (lane.length < 2 ** (small - 1) || this.#rare.take('window-of-one')) return false;
@@ -357,7 +356,7 @@ export class Dispatcher implements DispatchContext {
     let { waitMs } = choice;
     if (choice.allDead) {
       lane.trouble = troubles.unreachable;
-      // Its stores may have other addresses by now, or other replicas.
+      // The group's replicas or their addresses may have changed.
       this.needConfig();
       waitMs = Math.min(waitMs, this.#detour(lane, now));
     }
@@ -366,8 +365,8 @@ export class Dispatcher implements DispatchContext {
   }
 
   /**
-   * Nobody leads the lane's group. Operations that were on a detour to it go home, some of those at home on a
-   * detour; says in how many ms the next may.
+   * Handles a leaderless group: returns fallback operations to their source, and sends some of the group's
+   * own operations to their move targets. Returns the delay until the next fallback, in ms.
    */
   #detour(lane: Lane, now: number): number {
     if (lane.hasGuests) {
@@ -380,7 +379,7 @@ export class Dispatcher implements DispatchContext {
     return againMs;
   }
 
-  /** Sends on what does not belong to the lane, or no more. */
+  /** Reroutes the operations that no longer belong to the lane. */
   #sort(lane: Lane): void {
     lane.sortedVersion = this.routes.version;
     for (const queue of [lane.again, lane.fresh]) {
@@ -422,12 +421,12 @@ export class Dispatcher implements DispatchContext {
     return true;
   }
 
-  /** Looks at the lane again by then, if nothing else happens before. */
+  /** Schedules a flush after `delayMs`, unless the lane already has a timer. */
   lookAgain(lane: Lane, delayMs: number): void {
     if (lane.timer !== undefined) return;
     lane.timer = this.ports.timers.set(delayMs, () => {
       lane.timer = undefined;
-      // A pause always replaces the timer, so it ends with this one, whatever rounding says.
+      // A pause always replaces the timer, so it ends now regardless of rounding.
       lane.pausedUntilMs = 0;
       this.wake();
     });
@@ -464,7 +463,7 @@ export class Dispatcher implements DispatchContext {
     this.#sweepTimer = this.ports.timers.set(this.#sweepAtMs - now, () => this.#sweep());
   }
 
-  /** One timer serves all deadlines: it fires at the earliest, and most operations are gone long before. */
+  /** One timer, set to the earliest deadline, serves all operations; most settle long before it fires. */
   #sweep(): void {
     this.#sweepTimer = undefined;
     this.#sweepAtMs = Number.POSITIVE_INFINITY;
@@ -475,7 +474,7 @@ export class Dispatcher implements DispatchContext {
       return deadlineMs <= now;
     };
     this.#endEach(isDue, (operation, lane) => this.#expire(operation, lane));
-    // An operation that was submitted by a callback just now has armed the timer for itself.
+    // An operation submitted from one of those callbacks may already have armed the timer.
     if (nextMs < this.#sweepAtMs) this.#armSweep(Math.max(nextMs, now + tuning.sweepMin));
   }
 
@@ -487,24 +486,24 @@ export class Dispatcher implements DispatchContext {
     const isAway =
       trouble?.kind === 'unreachable' || trouble?.kind === 'leaderless' || trouble?.kind === 'route';
     if (isAway && outcome === 'not-applied') {
-      const advice = 'see `flotilla status`, or allow more time';
+      const advice = 'see `flotilla status`, or increase the timeout';
       const stores = trouble.kind === 'unreachable' ? ` (${this.links.describe()})` : '';
       this.fail(
         operation,
         'unavailable',
-        `no answer in time from ${where}: ${trouble.text}${stores}; ${advice}`,
+        `timed out waiting for ${where}: ${trouble.text}${stores}; ${advice}`,
       );
       return;
     }
-    const why = trouble?.text ?? 'the store did not answer in time';
+    const why = trouble?.text ?? 'the store did not respond in time';
     const fate =
       outcome === 'unknown'
-        ? 'it may or may not have been applied: read before you repeat it'
+        ? 'it may or may not have been applied: read before you retry'
         : 'nothing was applied';
     this.fail(operation, 'deadline', `the deadline passed for ${where}: ${why}; ${fate}`);
   }
 
-  /** Ends what is open and chosen. All are chosen first, since whoever hears of an end may cause others. */
+  /** Ends the selected operations. Selects them all first, because a callback may end other operations. */
   #endEach(
     isChosen: (operation: Operation) => boolean,
     end: (operation: Operation, lane: Lane | undefined) => void,
