@@ -57,7 +57,7 @@ test.each(['value-0500', 'key-1500'])(
     await db.admin.transferLeader(1, 's3');
     const records = await Promise.all(NUMBERS.map((number) => db.get(`key-${number}`)));
     await db.close();
-    expect(records.map((record) => record?.text)).toEqual(NUMBERS.map((number) => `value-${number}`));
+    expect(records.map((record) => record?.text())).toEqual(NUMBERS.map((number) => `value-${number}`));
   },
 );
 
