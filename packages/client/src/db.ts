@@ -35,7 +35,7 @@ export interface WriteOptions extends CallOptions {
   readonly ifPresent?: boolean;
   /** Only if the key has this value. */
   readonly ifValue?: Bytes;
-  /** The record disappears after this time, ms. Without it the record stays. */
+  /** Time to live, ms. By default the record does not expire. */
   readonly ttl?: number;
 }
 
@@ -48,7 +48,7 @@ export interface DeletedRange {
   readonly deleted: number;
 }
 
-/** A connected client. Made by `connect`; close it, or declare it with `await using`. */
+/** A connected client, created by `connect`. Close it, or declare it with `await using`. */
 export class Db implements AsyncDisposable {
   readonly admin: Admin;
   readonly #core: ClientCore;
@@ -58,7 +58,7 @@ export class Db implements AsyncDisposable {
     this.admin = new Admin(core);
   }
 
-  /** Attempts since `connect` that were not the first of their operation: what callers did not have to do. */
+  /** The number of automatic retries since `connect`. */
   get retries(): number {
     return this.#core.retries;
   }
@@ -68,12 +68,12 @@ export class Db implements AsyncDisposable {
     return told('put', this.#write<WriteResult>(Op.put, key, value, options));
   }
 
-  /** Adds to the end of the value; an absent key begins empty. */
+  /** Appends to the value. An absent key is treated as empty. */
   append(key: Bytes, value: Bytes, options?: WriteOptions): Promise<WriteResult> {
     return told('append', this.#write<WriteResult>(Op.append, key, value, options));
   }
 
-  /** Removes a key; one that is absent is a success. */
+  /** Deletes a key. Succeeds if the key is absent. */
   delete(key: Bytes, options?: Omit<WriteOptions, 'ttl'>): Promise<WriteResult> {
     return told('delete', this.#write<WriteResult>(Op.delete, key, EMPTY_BYTES, options));
   }
@@ -83,7 +83,7 @@ export class Db implements AsyncDisposable {
     return told('increment', this.#write<IncrementResult>(Op.increment, key, by, options));
   }
 
-  /** The record of a key, or undefined if it is absent. */
+  /** Returns the record of a key, or undefined if it is absent. */
   get(key: Bytes, options?: ReadOptions): Promise<KeyRecord | undefined> {
     const call = new Promise<KeyRecord | undefined>((resolve, reject) => {
       const read = new PromisedGet(this.#core, keyOf(key), typeof key === 'string' ? key : undefined);
@@ -105,7 +105,7 @@ export class Db implements AsyncDisposable {
     return told('get', call);
   }
 
-  /** The records of many keys, in the order of the keys. Not a snapshot: each is read by itself. */
+  /** Returns the records in the order of `keys`. Not a snapshot: each key is read independently. */
   getMany(keys: readonly Bytes[], options: ReadOptions = {}): Promise<(KeyRecord | undefined)[]> {
     const call = new Promise<(KeyRecord | undefined)[]>((resolve, reject) => {
       checkSignal(options.signal);
@@ -124,8 +124,8 @@ export class Db implements AsyncDisposable {
   }
 
   /**
-   * All records of a range in key order over all shards. Pages are read as the loop goes on, each within
-   * `timeout`; leaving the loop ends the scan. Not a snapshot.
+   * Iterates over a range in key order, across all shards. Pages are fetched on demand, each within
+   * `timeout`. Leaving the loop ends the scan. Not a snapshot.
    */
   async *scan(options: ScanRange = {}): AsyncGenerator<KeyRecord, void, undefined> {
     checkSignal(options.signal);
@@ -154,8 +154,8 @@ export class Db implements AsyncDisposable {
   }
 
   /**
-   * Deletes all keys of a range; an empty prefix means everything. Not atomic: after an error part of the
-   * range may be gone, and calling again deletes the rest. `timeout` holds for each step of at most 1,000 keys.
+   * Deletes all keys in a range; an empty prefix matches every key. Not atomic: after an error, part of the
+   * range may be deleted, and a retry deletes the rest. `timeout` applies to each step of at most 1,000 keys.
    */
   deleteRange(options: RangeOptions & CallOptions): Promise<DeletedRange> {
     const call = new Promise<DeletedRange>((resolve, reject) => {
@@ -177,7 +177,7 @@ export class Db implements AsyncDisposable {
     return told('deleteRange', call);
   }
 
-  /** Ends all connections. What is still open fails with `ClosedError`. */
+  /** Closes all connections. Pending calls fail with `ClosedError`. */
   close(): Promise<void> {
     this.#core.close();
     return Promise.resolve();
@@ -210,18 +210,18 @@ const writeOptions: ReadonlySet<string> = new Set<keyof WriteOptions>([
   ...(['timeout', 'signal', 'ttl', 'ifVersion', 'ifAbsent', 'ifPresent', 'ifValue'] as const),
 ]);
 
-/** A condition that is misspelled, or has lost its value on the way here, must not become a write without one. */
+/** A misspelled or undefined condition must not turn into an unconditional write. */
 function checkNames(options: WriteOptions): void {
   for (const name in options) {
     if (!writeOptions.has(name)) {
       throw new InvalidArgumentError(
-        `"${name}" is no option of a write: use ${[...writeOptions].join(', ')}`,
+        `"${name}" is not a write option: use ${[...writeOptions].join(', ')}`,
       );
     }
     if (name.startsWith('if') && options[name as keyof WriteOptions] === undefined) {
-      const advice = name === 'ifVersion' ? '; for a key that must be absent say 0' : '';
+      const advice = name === 'ifVersion' ? '; use 0 for a key that must be absent' : '';
       throw new InvalidArgumentError(
-        `${name} is undefined: leave it out for a write without condition${advice}`,
+        `${name} is undefined: omit it for an unconditional write${advice}`,
       );
     }
   }

@@ -2,8 +2,8 @@ import { type ErrorDetails, FlotillaError, type Outcome, type Retry } from '@flo
 import type { ClientFailure } from './core/index.ts';
 
 /**
- * What a call of this package can fail with. `code` is literal, so that a `switch` narrows; `retry` says
- * whether trying again can help, `outcome` what to assume about a write: `not-applied`, or `unknown`.
+ * Options of a client error. Each error's `code` is a literal type, so that a `switch` narrows. `retry` says
+ * whether a retry can help, and `outcome` whether a write was `not-applied` or is `unknown`.
  */
 
 interface Facts {
@@ -21,7 +21,7 @@ abstract class ClientError extends FlotillaError {
   }
 }
 
-/** What a write had asked for: a version (0: absent), presence, or a value. */
+/** The condition of a write: a version (0: absent), presence, or a value. */
 export type Expectation = number | 'present' | 'value';
 
 /** A condition of a write did not hold; nothing was changed. */
@@ -30,7 +30,7 @@ export class ConflictError extends ClientError {
   override readonly retry = 'never';
   readonly key: string;
   readonly expected: Expectation;
-  /** The version that is there; 0: the key is absent. */
+  /** The current version; 0 if the key is absent. */
   readonly actual: number;
   constructor(key: string, expected: Expectation, actual: number) {
     const wanted =
@@ -42,7 +42,7 @@ export class ConflictError extends ClientError {
             ? 'to be present'
             : 'with another value';
     const found = actual === 0 ? 'it is absent' : `it is at version ${actual}`;
-    super(`"${key}" was expected ${wanted}, but ${found}: read it again and decide anew`, {
+    super(`"${key}" was expected ${wanted}, but ${found}: read it again before you retry`, {
       details: { key, expected, actual },
     });
     this.key = key;
@@ -51,55 +51,55 @@ export class ConflictError extends ClientError {
   }
 }
 
-/** The time for the operation and all its retries is over. */
+/** The operation, including its retries, exceeded its deadline. */
 export class DeadlineError extends ClientError {
   override readonly code = 'FLOTILLA_DEADLINE';
   override readonly retry = 'backoff';
 }
 
-/** No store could be reached that serves the shard. */
+/** No store that serves the shard was reachable. */
 export class UnavailableError extends ClientError {
   override readonly code = 'FLOTILLA_UNAVAILABLE';
   override readonly retry = 'backoff';
 }
 
-/** The session of a write ended while its fate was unknown; only a look at the data can tell. */
+/** The session expired while the outcome of a write was unknown. Read the key to find out. */
 export class SessionExpiredError extends ClientError {
   override readonly code = 'FLOTILLA_SESSION_EXPIRED';
   override readonly retry = 'never';
 }
 
-/** A store or this client holds too much already. */
+/** A store or this client is at capacity. */
 export class OverloadedError extends ClientError {
   override readonly code = 'FLOTILLA_OVERLOADED';
   override readonly retry = 'backoff';
 }
 
-/** An argument that no cluster would take; nothing was sent. */
+/** An argument is invalid; nothing was sent. */
 export class InvalidArgumentError extends ClientError {
   override readonly code = 'FLOTILLA_INVALID_ARGUMENT';
   override readonly retry = 'never';
 }
 
-/** An increment met a value that is not a decimal 64-bit integer. */
+/** The value to increment is not a decimal 64-bit integer. */
 export class NotANumberError extends ClientError {
   override readonly code = 'FLOTILLA_NOT_A_NUMBER';
   override readonly retry = 'never';
 }
 
-/** An increment would leave the range of 64-bit integers. */
+/** An increment would overflow a 64-bit integer. */
 export class OverflowError extends ClientError {
   override readonly code = 'FLOTILLA_OVERFLOW';
   override readonly retry = 'never';
 }
 
-/** An append would make the value longer than a value may be. */
+/** An append would exceed the value size limit. */
 export class ValueTooLargeError extends ClientError {
   override readonly code = 'FLOTILLA_VALUE_TOO_LARGE';
   override readonly retry = 'never';
 }
 
-/** The cluster understood and refused; `reason` is its own stable code. */
+/** The cluster rejected the request. `reason` is a stable code. */
 export class RefusedError extends ClientError {
   override readonly code = 'FLOTILLA_REFUSED';
   override readonly retry = 'never';
@@ -110,7 +110,7 @@ export class RefusedError extends ClientError {
   }
 }
 
-/** Client and store do not speak the same protocol. */
+/** The protocols of client and store are incompatible. */
 export class ProtocolError extends ClientError {
   override readonly code = 'FLOTILLA_PROTOCOL';
   override readonly retry = 'never';
@@ -122,7 +122,7 @@ export class UnsupportedError extends ClientError {
   override readonly retry = 'never';
 }
 
-/** The endpoints belong to another cluster than was asked for. */
+/** The endpoints belong to a different cluster than expected. */
 export class ClusterMismatchError extends ClientError {
   override readonly code = 'FLOTILLA_CLUSTER_MISMATCH';
   override readonly retry = 'never';
@@ -154,7 +154,7 @@ const classOf = {
   closed: ClosedError,
 } as const;
 
-/** The error for a failure of the core. */
+/** Converts a core failure to its error class. */
 export function errorOf(failure: ClientFailure): FlotillaError {
   const { message, outcome, details, cause } = failure;
   return new classOf[failure.code](message, { outcome, details, cause });

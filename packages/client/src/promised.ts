@@ -19,21 +19,21 @@ import {
 } from './errors.ts';
 import { KeyRecord, textOf, wholeNumber } from './values.ts';
 
-/** Operations of the core that settle a promise: the only one that the facade makes for each. */
+/** The consistency level of a read. */
 
 export type ReadName = 'linearizable' | 'follower' | 'stale';
 
 export interface CallOptions {
-  /** Ends the call early. A write that was sent may still be applied: see `outcome` of the error. */
+  /** Aborts the call. A write that was sent may still be applied: see the error's `outcome`. */
   readonly signal?: AbortSignal;
-  /** For this call and all its retries, ms. */
+  /** Timeout for the call, including retries, ms. */
   readonly timeout?: number;
 }
 
 export interface ReadOptions extends CallOptions {
   /** Default: `linearizable`. */
   readonly read?: ReadName;
-  /** With `stale`: how old an answer may be, ms. */
+  /** With `stale`: the maximum age of the result, ms. */
   readonly maxAge?: number;
 }
 
@@ -42,7 +42,7 @@ const STALE_MS = 5_000;
 export function levelOf(options: ReadOptions): { readonly level: ReadLevel; readonly maxAgeMs: number } {
   const { read = 'linearizable', maxAge } = options;
   if (maxAge !== undefined && read !== 'stale') {
-    throw new InvalidArgumentError(`maxAge has a meaning with read: 'stale' only, not with '${read}'`);
+    throw new InvalidArgumentError(`maxAge requires read: 'stale', not '${read}'`);
   }
   switch (read) {
     case 'linearizable':
@@ -63,14 +63,13 @@ export function timeoutOf(options: CallOptions): number | undefined {
   return options.timeout === undefined ? undefined : wholeNumber(options.timeout, 'timeout', 1);
 }
 
-/** Something that can be given up. */
 interface Endable {
   giveUp(code: FailureCode, message: string, cause?: unknown): void;
 }
 
 const ABORTED = 'the call was aborted by its signal';
 
-/** Throws if the signal has fired already, so that nothing is begun. */
+/** Throws if the signal is already aborted, so that no work starts. */
 export function checkSignal(signal: AbortSignal | undefined): void {
   if (signal?.aborted === true) throw errorOf(abortFailure(signal.reason));
 }
@@ -79,7 +78,7 @@ function abortFailure(cause: unknown): ClientFailure {
   return { code: 'aborted', message: ABORTED, retry: 'never', outcome: 'not-applied', details: {}, cause };
 }
 
-/** Gives `work` up when the signal fires; returns what removes the listener again. */
+/** Cancels `work` when the signal fires. Returns a function that removes the listener. */
 export function watchSignal(signal: AbortSignal | undefined, work: Endable): () => void {
   if (signal === undefined) return nothing;
   const onAbort = (): void => work.giveUp('aborted', ABORTED, signal.reason);
@@ -102,14 +101,14 @@ export interface WriteResult {
 
 function unfit(result: Result | undefined): ProtocolError {
   return new ProtocolError(
-    `a store answered with status ${result?.status}, which does not fit: update the older of client and store`,
+    `a store returned unexpected status ${result?.status}: upgrade the older of client and store`,
   );
 }
 
 export class PromisedWrite extends WriteOperation implements Endable {
   resolve!: (result: never) => void;
   reject!: (error: Error) => void;
-  /** Which condition an error names. */
+  /** The condition to report in a `ConflictError`. */
   expectation: Expectation = 'value';
   unwatch: () => void = nothing;
   readonly #core: ClientCore;
@@ -153,10 +152,10 @@ export class PromisedWrite extends WriteOperation implements Endable {
           `the value of "${key}" is not a decimal 64-bit integer: nothing was changed`,
         );
       case Status.overflow:
-        return new OverflowError(`the sum for "${key}" does not fit 64 bits: nothing was changed`);
+        return new OverflowError(`incrementing "${key}" would overflow 64 bits: nothing was changed`);
       case Status.tooLarge:
         return new ValueTooLargeError(
-          `the value of "${key}" would be longer than a value may be: nothing was changed`,
+          `the value of "${key}" would exceed the value size limit: nothing was changed`,
         );
       default:
         return unfit(result);
@@ -168,7 +167,7 @@ export class PromisedGet extends ReadOperation implements Endable {
   resolve!: (record: KeyRecord | undefined) => void;
   reject!: (error: Error) => void;
   unwatch: () => void = nothing;
-  /** The key as the caller wrote it, if as text. */
+  /** The original key, if the caller passed a string. */
   readonly #name: string | undefined;
   readonly #core: ClientCore;
 
@@ -193,7 +192,7 @@ export class PromisedGet extends ReadOperation implements Endable {
   }
 }
 
-/** Copies the value: what the core hands out is a part of a whole frame. */
+/** Copies the value, because the core returns a view of the whole frame. */
 export function recordOf(
   key: Uint8Array,
   name: string | undefined,

@@ -1,29 +1,29 @@
 import { channel } from 'node:diagnostics_channel';
 import type { ClientEvent } from './core/index.ts';
 
-/** The channel of `node:diagnostics_channel` on which each call that has ended is told. */
+/** The `node:diagnostics_channel` channel that publishes each completed call. */
 export const OPERATION_CHANNEL = 'flotilla:client:operation';
 
-/** The channel on which retries and connections are told, each as a {@link ClientEvent}. */
+/** The channel that publishes retries and connection changes, each as a {@link ClientEvent}. */
 export const EVENT_CHANNEL = 'flotilla:client:event';
 
 export interface OperationMessage {
   readonly operation: 'get' | 'getMany' | 'put' | 'append' | 'delete' | 'increment' | 'deleteRange';
-  /** From the call to its end, with all its retries. */
+  /** Includes all retries. */
   readonly durationMs: number;
-  /** As the caller gets it; undefined for a call that succeeded. */
+  /** The error that the caller receives; undefined on success. */
   readonly error: unknown;
 }
 
 const operations = channel(OPERATION_CHANNEL);
 const events = channel(EVENT_CHANNEL);
 
-/** Once the core has done its work: a listener may use the client, or close it. */
+/** Publishes in a microtask, so that a listener may use or close the client. */
 export function tellEvent(event: ClientEvent): void {
   if (events.hasSubscribers) queueMicrotask(() => events.publish(event));
 }
 
-/** Costs one look at a field while nobody listens. */
+/** Publishes the completion of `call`. Costs one field read if there are no subscribers. */
 export function told<T>(operation: OperationMessage['operation'], call: Promise<T>): Promise<T> {
   if (operations.hasSubscribers) tellEnd(operation, call);
   return call;

@@ -17,10 +17,10 @@ export type FailureCode =
 
 export interface ClientFailure {
   readonly code: FailureCode;
-  /** What failed, where, why, what to do. */
+  /** Says what failed, where and why, and what to do. */
   readonly message: string;
   readonly retry: Retry;
-  /** What the caller may assume about a write. Reads always say `not-applied`. */
+  /** Whether a write may have been applied. Always `not-applied` for reads. */
   readonly outcome: Outcome;
   readonly details: ErrorDetails;
   readonly cause: unknown;
@@ -50,7 +50,7 @@ export function failure(
   return { code, message, retry: retryOf[code], outcome, details, cause };
 }
 
-/** Why an attempt came to nothing; kept for the message of the error that ends the operation. */
+/** Why an attempt failed. Used in the error message if the operation times out. */
 export interface Trouble {
   readonly kind: 'route' | 'unreachable' | 'leaderless' | 'overload' | 'not-ready' | 'lost' | 'session';
   readonly text: string;
@@ -75,25 +75,25 @@ type TroubleName =
 export const troubles: { readonly [name in TroubleName]: Trouble } = {
   noConfig: { kind: 'route', text: 'no store has sent a cluster config yet' },
   noOwner: { kind: 'route', text: 'no group owns this shard yet: join a group with `flotilla join`' },
-  noGroup: { kind: 'route', text: 'the group is not in the newest config that is known here' },
-  moved: { kind: 'route', text: 'the shard was not where the newest known config says' },
-  unreachable: { kind: 'unreachable', text: 'no store of the group takes connections' },
+  noGroup: { kind: 'route', text: 'the group is not in the latest known config' },
+  moved: { kind: 'route', text: 'the shard is not at the group named by the latest known config' },
+  unreachable: { kind: 'unreachable', text: 'no store of the group is accepting connections' },
   leaderless: { kind: 'leaderless', text: 'the group has no leader' },
-  notReady: { kind: 'not-ready', text: 'the shard is arriving at its new group' },
+  notReady: { kind: 'not-ready', text: 'the shard is not yet active at its new group' },
   crowded: {
     kind: 'overload',
-    text: 'answers to other reads of this client came first: ask for less at once, or allow more time',
+    text: 'other reads of this client filled the reply: read less at once, or increase the timeout',
   },
   throttled: {
     kind: 'overload',
-    text: 'writes to the shard are slowed down, so that its move to another group can catch up: send less, or allow more time',
+    text: 'writes to the shard are throttled so that its move can catch up: reduce the load, or increase the timeout',
   },
-  lost: { kind: 'lost', text: 'the connection was lost before the answer came' },
-  unknown: { kind: 'lost', text: 'leadership was lost before the fate of the write was known' },
+  lost: { kind: 'lost', text: 'the connection was lost before the response arrived' },
+  unknown: { kind: 'lost', text: 'leadership was lost before the outcome of the write was known' },
   noSession: { kind: 'session', text: 'no store issued a session for writes' },
   badSession: {
     kind: 'session',
-    text: "the shard's time is behind the time at which the session was opened",
+    text: "the session's start time is ahead of the shard's log time",
   },
-  sessions: { kind: 'overload', text: 'the shard holds as many sessions as it may' },
+  sessions: { kind: 'overload', text: 'the shard has reached its session limit' },
 };

@@ -3,7 +3,7 @@ import type { ClientCore } from './client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from './failure.ts';
 import { ReadOperation } from './operation.ts';
 
-/** Many keys at once: one read each, which share frames per group. The first failure ends all of it. */
+/** One key of a `GetMany`. Reads for the same group share frames. The first failure fails them all. */
 
 class Item extends ReadOperation {
   readonly #owner: GetMany;
@@ -81,10 +81,10 @@ export class GetMany {
   }
 }
 
-/** An answer of a kind that the request cannot have. */
+/** The failure for a result status that is invalid for the request. */
 export function unfit(what: string, status: number | undefined): ClientFailure {
   return failure(
     'protocol',
-    `a store answered a ${what} with status ${status}: update the older of client and store`,
+    `a store returned unexpected status ${status} for a ${what}: upgrade the older of client and store`,
   );
 }

@@ -7,20 +7,20 @@ import type { Operation } from './operation.ts';
 import { OperationQueue } from './operation-queue.ts';
 
 /**
- * What waits for one group. Writes, linearizable reads and each other kind of read have a lane of their own,
- * because one frame holds one kind and goes to one store.
+ * A lane queues operations for one group. Writes and each kind of read have separate lanes, because a frame
+ * holds one kind and goes to one store.
  */
 
 export const WRITE_LANE = 0;
 
 const FORGET_SEARCH_MS = 3_000;
 
-/** For how long nobody has answered. A search that was dropped long ago is over. */
+/** Measures how long the search for a serving replica has lasted. Restarts after a long gap. */
 export class Search {
   #sinceMs: number | undefined;
   #missedMs = 0;
 
-  /** Nobody answered just now; says for how long that has been so. */
+  /** Records a failed attempt and returns the duration of the search so far. */
   miss(nowMs: number): number {
     if (this.#sinceMs === undefined || nowMs - this.#missedMs > FORGET_SEARCH_MS) this.#sinceMs = nowMs;
     this.#missedMs = nowMs;
@@ -43,27 +43,27 @@ export class Lane {
   readonly isWrite: boolean;
   /** Only the leader can serve it. */
   readonly needsLeader: boolean;
-  /** Sent before: first in line, since the floor of their session waits for them. */
+  /** Retries. They are sent first, because they keep their session's floor from advancing. */
   readonly again: OperationQueue = new OperationQueue();
   readonly fresh: OperationQueue = new OperationQueue();
   batchesInFlight = 0;
-  /** Those of them that are large batches of reads. */
+  /** The number of large read batches among `batchesInFlight`. */
   largeReadsInFlight = 0;
   readonly congestion: CongestionWindow = new CongestionWindow();
-  /** Nothing is sent before. */
+  /** The lane sends nothing before this time. */
   pausedUntilMs = 0;
   timer: TimerId | undefined;
-  /** Refusals for overload in a row. */
+  /** Consecutive overload rejections. */
   overloads = 0;
-  /** Which replica serves a lane that needs no leader, and how many in a row could not. */
+  /** Round-robin replica position of a lane that needs no leader. `misses` counts consecutive failures. */
   turn: number;
   misses = 0;
   readonly search: Search = new Search();
-  /** Why nothing is sent just now; for the message of an operation that runs out of time. */
+  /** Why the lane is blocked; used in timeout errors. */
   trouble: Trouble | undefined;
-  /** Some of what waits here is on a detour. */
+  /** Some queued operations are fallbacks from another group. */
   hasGuests = false;
-  /** Version of the routes under which everything here was seen to belong here. */
+  /** The routes version against which the queued operations were last checked. */
   sortedVersion = 0;
 
   constructor(group: Group, isWrite: boolean, level: ReadLevel, maxAgeMs: number) {
@@ -92,17 +92,17 @@ export class Group {
   readonly gid: number;
   incarnation: number;
   replicas: readonly StoreId[];
-  /** Who leads, as far as known. */
+  /** The last known leader. */
   leader: StoreId | undefined;
-  /** The leader answered as such; until then only small batches go out, one at a time. */
+  /** The leader has served a batch. Until then, the client sends one small batch at a time. */
   confirmed = false;
-  /** Which replica is asked next without a hint. */
+  /** The replica to try next when there is no leader hint. */
   turn: number;
-  /** Attempts in a row that met no leader. */
+  /** Consecutive attempts that found no leader. */
   misses = 0;
-  /** For the leader. */
+  /** The search for the leader. */
   readonly search: Search = new Search();
-  /** When the targets of its moves may be tried again. */
+  /** Earliest time of the next fallback to move targets. */
   detourAtMs = 0;
   readonly lanes: Map<number, Lane> = new Map();
 
@@ -143,7 +143,7 @@ export class Group {
   #lane(number: number, isWrite: boolean, level: ReadLevel, maxAgeMs: number): Lane {
     let lane = this.lanes.get(number);
     if (lane === undefined) {
-      // Callers choose the largest age, so there may be any number of lanes; idle ones go.
+      // Callers choose `maxAgeMs`, so the number of lanes is unbounded unless idle ones are dropped.
       if (this.lanes.size > 16) this.#dropIdleLanes();
       lane = new Lane(this, isWrite, level, maxAgeMs);
       this.lanes.set(number, lane);

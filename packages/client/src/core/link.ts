@@ -16,30 +16,30 @@ import { type ClientPorts, tuning } from './options.ts';
 import { Session } from './session.ts';
 
 /**
- * Everything that the client has with one store: at most one connection, opened when it is needed and again
- * after a jittered pause, the requests on their way over it, and the session that this store issued.
+ * A link is the client's state for one store: at most one connection (opened on demand, reopened with
+ * jittered backoff), its in-flight requests, and the session that the store issued.
  */
 
-/** What waits for an answer under one request number. */
+/** An in-flight request. */
 export interface Pending {
   readonly operations: number;
   onReply(reply: BatchReply): void;
   onAdminReply(cold: Uint8Array): void;
-  /** The connection ended first. */
+  /** The connection ended before the reply arrived. */
   onLost(reason: string): void;
 }
 
 export interface LinkOwner {
   readonly ports: ClientPorts;
-  /** Empty until a store has said it. */
+  /** Empty until learned from a store. */
   readonly clusterId: string;
-  /** A reason to close again, or undefined to take the store. */
+  /** Returns a reason to reject the store, or undefined to accept it. */
   onWelcome(link: Link, welcome: ClientWelcome): { refusal: string; reason: string } | undefined;
   onUp(link: Link): void;
   onDown(link: Link): void;
   onConfig(bytes: Uint8Array): void;
   onConfigDelta(bytes: Uint8Array): void;
-  /** Replies were handled: there may be room again. */
+  /** Replies were handled, which may have freed capacity. */
   onReplies(): void;
 }
 
@@ -50,7 +50,7 @@ export class Link implements ChannelEvents {
   /** Addresses to try, in turn. */
   addresses: string[];
   session: Session | undefined;
-  /** Commands and reads on their way. */
+  /** Commands and reads in flight. */
   inFlight = 0;
   /** Why the last attempt or connection ended. */
   lastEnd: ChannelEnd | undefined;
@@ -87,12 +87,12 @@ export class Link implements ChannelEvents {
     return this.#channel !== undefined && !this.isOpen;
   }
 
-  /** The network has yet to take what was sent: there is room again after one of the next answers. */
+  /** The socket's send buffer is full. The dispatcher checks again after each reply. */
   get isCrowded(): boolean {
     return this.#channel !== undefined && this.#channel.bufferedBytes >= tuning.bufferedBytesMax;
   }
 
-  /** `soon` also begins to dial if that is allowed now; `dead` is worth no waiting. */
+  /** Starts dialling if backoff allows. `soon`: worth waiting for; `dead`: try another store. */
   readiness(nowMs: number): 'open' | 'soon' | 'dead' {
     if (this.isOpen) return 'open';
     if (this.#channel !== undefined) return nowMs - this.#dialledMs < tuning.skip ? 'soon' : 'dead';
@@ -114,7 +114,7 @@ export class Link implements ChannelEvents {
     return this.#request;
   }
 
-  /** Seals and sends the frame; the answer goes to `pending`. */
+  /** Seals and sends the frame; the reply goes to `pending`. */
   request(out: Writer, kind: number, number: number, pending: Pending): void {
     const channel = must(this.#channel, 'a request needs an open connection');
     if (this.pending.size === 0) channel.heardMs = this.#owner.ports.clock.monoMs();
@@ -123,12 +123,12 @@ export class Link implements ChannelEvents {
     channel.send(sealFrame(out, kind, this.#owner.ports.hasher, true));
   }
 
-  /** The requests so far do not wait for others of this turn. */
+  /** Sends buffered requests without waiting for the end of the turn. */
   flush(): void {
     this.#channel?.flush();
   }
 
-  /** Keeps watch over a silent connection. */
+  /** Pings a silent connection, and closes it after the keepalive timeout. */
   pulse(nowMs: number): void {
     const channel = this.#channel;
     if (channel === undefined || !channel.isOpen) return;
@@ -145,7 +145,7 @@ export class Link implements ChannelEvents {
     channel.sendBare(FrameKind.ping);
   }
 
-  /** A session that may take new numbers, if this store gave one; renews it in the background as it ages. */
+  /** Returns this store's session if it accepts new writes. Renews an ageing session in the background. */
   freshSession(nowMs: number): Session | undefined {
     const session = this.session;
     const isFresh = session?.isFresh(nowMs) === true;
@@ -154,7 +154,7 @@ export class Link implements ChannelEvents {
     return isFresh ? session : undefined;
   }
 
-  /** Writes wait because one that is stuck holds the floor: another session lets them pass it. */
+  /** If a stuck write pins the floor, fetches a new session so that later writes can proceed. */
   onWindowFull(nowMs: number): void {
     const session = this.session;
     if (session?.isFull !== true) return;
@@ -162,7 +162,7 @@ export class Link implements ChannelEvents {
     if (nowMs - session.fullSinceMs >= tuning.stuckWindow) this.renew(nowMs);
   }
 
-  /** Fetches another session: they are issued in handshakes only, so over a short connection of its own. */
+  /** Fetches a new session over a short-lived connection, because only handshakes issue sessions. */
   renew(nowMs: number): void {
     if (this.#closed || this.#renewal !== undefined || !this.isOpen || nowMs < this.#renewAtMs) return;
     this.#renewAtMs = nowMs + 1_000;
@@ -194,7 +194,7 @@ export class Link implements ChannelEvents {
 
   onWelcome(welcome: ClientWelcome, channel: Channel): void {
     if (this.storeId !== undefined && this.storeId !== welcome.storeId) {
-      const reason = `store ${welcome.storeId} answers there, not ${this.storeId}`;
+      const reason = `the address belongs to store ${welcome.storeId}, not ${this.storeId}`;
       channel.fail('refused', reason, 'wrong-store');
       return;
     }
@@ -206,7 +206,7 @@ export class Link implements ChannelEvents {
     this.storeId = welcome.storeId;
     this.#failures = 0;
     this.lastEnd = undefined;
-    // A session that is still young is kept over reconnects: each one costs a row in every shard it writes to.
+    // Keep a recent session across reconnects: each session costs a row in every shard that it writes to.
     const age = this.session === undefined ? Number.POSITIVE_INFINITY : channel.helloMs - this.session.bornMs;
     if (age > sessionLimits.use / 2 || this.session?.expired === true || this.session?.isRefused === true)
       this.#takeSession(welcome, channel.helloMs);
@@ -220,7 +220,7 @@ export class Link implements ChannelEvents {
       while (from.remaining > 0) {
         const reply = readBatchReply(from, makeReader);
         const pending = this.#takePending(reply.request);
-        if (this.#takes('reply-lost')) pending?.onLost('its answer was lost');
+        if (this.#takes('reply-lost')) pending?.onLost('the reply was lost');
         else pending?.onReply(reply);
       }
       this.#owner.onReplies();
@@ -233,7 +233,7 @@ export class Link implements ChannelEvents {
     } else if (kind === FrameKind.configDelta) {
       this.#owner.onConfigDelta(body);
     } else if (kind !== FrameKind.pong) {
-      throw new DecodeError(`frame kind ${kind} is not for clients`, { kind });
+      throw new DecodeError(`frame kind ${kind} is not valid for clients`, { kind });
     }
   }
 
@@ -262,7 +262,7 @@ export class Link implements ChannelEvents {
   }
 
   #takeSession(welcome: ClientWelcome, helloMs: number): void {
-    // A store whose clock is off issues none.
+    // A store with a skewed clock issues no session.
     if (welcome.session.length === SESSION_BYTES) this.session = new Session(welcome.session, helloMs);
   }
 

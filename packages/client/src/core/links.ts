@@ -2,7 +2,7 @@ import type { StoreId } from '@flotilla/base';
 import type { ClusterConfig } from '@flotilla/wire';
 import { Link, type LinkOwner } from './link.ts';
 
-/** All stores that the client knows: named ones, and endpoints that have not said yet which store they are. */
+/** The links to all known stores, and to endpoints whose store ID is not known yet. */
 export class Links {
   readonly #owner: LinkOwner;
   readonly #byStore = new Map<StoreId, Link>();
@@ -26,8 +26,8 @@ export class Links {
   }
 
   /**
-   * The link has found out whose it is. False if that store has an open link already: then this one is not
-   * needed, and its address becomes a second way to the store.
+   * Registers a link under the store ID from its handshake. Returns false if the store already has an open
+   * link, which then keeps the new address as an alternative.
    */
   register(link: Link, storeId: StoreId): boolean {
     const known = this.#byStore.get(storeId);
@@ -47,25 +47,25 @@ export class Links {
     return true;
   }
 
-  /** One more link to an endpoint, until {@link dropDoubles}. */
+  /** Adds a duplicate link to an endpoint, until {@link dropDoubles}. */
   double(address: string): Link {
     const link = new Link(this.#owner, address);
     this.#strangers.push(link);
     return link;
   }
 
-  /** Closes endpoints that an earlier link, or that of a store, leads to as well. */
+  /** Closes unidentified links whose address another link already covers. */
   dropDoubles(): void {
     const known = new Set([...this.#byStore.values()].flatMap((link) => link.addresses));
     for (const link of this.#strangers.splice(0)) {
       const address = link.addresses[0] as string;
-      if (known.has(address)) link.close('another attempt was enough');
+      if (known.has(address)) link.close('duplicate connection attempt');
       else this.#strangers.push(link);
       known.add(address);
     }
   }
 
-  /** Learns new stores and new addresses; connections stay as they are until they are needed. */
+  /** Learns stores and addresses from a config, without opening or closing connections. */
   take(config: ClusterConfig): void {
     for (const store of config.stores) {
       if (store.address === '') continue;
@@ -80,7 +80,7 @@ export class Links {
     }
   }
 
-  /** An endpoint that turns out to be this store, else a new link: two for one address would dial it twice. */
+  /** Reuses an unidentified link with this address, to avoid dialling it twice, or creates one. */
   #linkTo(address: string, storeId: StoreId): Link {
     const at = this.#strangers.findIndex((stranger) => stranger.addresses.includes(address));
     const [stranger] = at < 0 ? [] : this.#strangers.splice(at, 1);
@@ -89,13 +89,13 @@ export class Links {
     return stranger;
   }
 
-  /** A leader hint may name a store that no config has told us of. */
+  /** A leader hint may name a store that is not in the cached config. */
   learn(storeId: StoreId, address: string): void {
     if (this.#byStore.has(storeId) || address === '') return;
     this.#byStore.set(storeId, this.#linkTo(address, storeId));
   }
 
-  /** Any open link, a different one each time; without one, begins to dial and returns undefined. */
+  /** Returns an open link, round-robin. If there is none, starts dialling and returns undefined. */
   any(nowMs: number): Link | undefined {
     this.#turn++;
     const open = this.all().filter((link) => link.isOpen);
@@ -108,7 +108,7 @@ export class Links {
     return this.all().some((link) => link.isOpen);
   }
 
-  /** Begins to dial one more of the stores that are not connected. */
+  /** Dials one more disconnected store. */
   dialAnother(nowMs: number): void {
     this.#restoreEndpoints();
     const closed = this.all().filter((link) => !link.isOpen);
@@ -118,7 +118,7 @@ export class Links {
     }
   }
 
-  /** Stores come and go, but what the user named is always worth another attempt. */
+  /** The configured endpoints remain candidates even after their stores leave the config. */
   #restoreEndpoints(): void {
     const known = new Set(this.all().flatMap((link) => link.addresses));
     for (const address of this.#endpoints) {
@@ -126,7 +126,7 @@ export class Links {
     }
   }
 
-  /** Why each store cannot be used now, for messages to people. */
+  /** Describes the state of each link, for error messages. */
   describe(): string {
     return this.all()
       .map((link) => {

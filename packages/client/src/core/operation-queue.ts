@@ -2,8 +2,8 @@ import { assert } from '@flotilla/base';
 import type { Operation } from './operation.ts';
 
 /**
- * Operations that wait, in order. Each knows its neighbours, so that one that ends leaves at once from wherever
- * it stands: thousands may run out of time behind one that has plenty.
+ * An intrusive doubly linked FIFO queue. Removal from any position takes constant time, because thousands of
+ * operations may time out behind one with a later deadline.
  */
 export class OperationQueue {
   #first: Operation | undefined;
@@ -15,7 +15,7 @@ export class OperationQueue {
   }
 
   push(operation: Operation): void {
-    assert(operation.queue === undefined, 'an operation waits in one place only');
+    assert(operation.queue === undefined, 'an operation can be in only one queue');
     operation.queue = this;
     operation.ahead = this.#last;
     if (this.#last === undefined) this.#first = operation;
@@ -35,27 +35,27 @@ export class OperationQueue {
   }
 
   remove(operation: Operation): void {
-    assert(operation.queue === this, 'only what waits here can leave');
+    assert(operation.queue === this, 'the operation must be in this queue');
     const { ahead, behind } = operation;
     if (ahead === undefined) this.#first = behind;
     else ahead.behind = behind;
     if (behind === undefined) this.#last = ahead;
     else behind.ahead = ahead;
-    // Whoever keeps an operation that has ended must not keep its neighbours with it.
+    // A retained operation must not keep its neighbours alive.
     operation.queue = undefined;
     operation.ahead = undefined;
     operation.behind = undefined;
     this.#length--;
   }
 
-  /** Everything that waits, in order; the queue is empty afterwards. */
+  /** Removes and returns all operations, in order. */
   takeAll(): Operation[] {
     const taken: Operation[] = [];
     for (let next = this.shift(); next !== undefined; next = this.shift()) taken.push(next);
     return taken;
   }
 
-  /** What waits, in order. Nothing may come or leave meanwhile. */
+  /** Visits the operations in order. `visit` must not modify the queue. */
   each(visit: (operation: Operation) => void): void {
     for (let next = this.#first; next !== undefined; next = next.behind) visit(next);
   }

@@ -5,18 +5,18 @@ import type { OperationQueue } from './operation-queue.ts';
 import type { Session } from './session.ts';
 
 /**
- * One command or read on its way through the client. It is the record that the codecs write from and the
- * object that hears of the end, so nothing else is allocated for it. Whoever makes one extends the class and
- * overrides {@link settled}, which is called exactly once, with either `result` or `failure` set.
+ * An operation is one command or read. It is both the codec input and the completion callback, so it needs no
+ * other allocation. Subclasses implement {@link settled}, which is called exactly once, with either `result`
+ * or `failure` set.
  */
 
 export const Phase = { idle: 0, queued: 1, sent: 2, waiting: 3, done: 4 } as const;
 export type Phase = (typeof Phase)[keyof typeof Phase];
 
-/** The shard follows from the key. */
+/** Shard number meaning that the shard is derived from the key. */
 export const BY_KEY = -1;
 
-/** A try at the target of a move whose source cannot be reached: see `detours.ts`. */
+/** An attempt at the target of a move whose source is unreachable; see `chooseDetours`. */
 export interface Detour {
   readonly gid: number;
   readonly epoch: number;
@@ -27,24 +27,24 @@ export abstract class Operation {
   shard: number = BY_KEY;
   epoch = 0;
   key: Uint8Array = EMPTY_BYTES;
-  /** On the monotonic clock, over all attempts. */
+  /** Monotonic time; covers all attempts. */
   deadlineMs = 0;
-  /** Attempts in a row that were sent elsewhere without a pause. */
+  /** Consecutive redirects followed without backoff. */
   redirects = 0;
-  /** Pauses so far that grow from one to the next. */
+  /** Backoffs so far; the exponent of the next one. */
   pauses = 0;
-  /** Since when its shard has been arriving where it was asked for; -1 if it is not. */
+  /** When the current group first reported the shard as not ready, or -1. */
   arrivingSinceMs = -1;
   detour: Detour | undefined;
-  /** End of the pause, while waiting. */
+  /** When the current backoff ends. */
   retryAtMs = 0;
-  /** What the client counts for it. */
+  /** Size charged against the client's memory limit. */
   bytes = 0;
   trouble: Trouble | undefined;
-  /** Byte fields are views of the answer's frame: copy what is kept. */
+  /** Byte fields are views of the reply frame: copy them to retain them. */
   result: Result | undefined;
   failure: ClientFailure | undefined;
-  /** Where it waits, and between which others: kept by the queue itself. */
+  /** The containing queue and list links, maintained by the queue. */
   queue: OperationQueue | undefined;
   ahead: Operation | undefined;
   behind: Operation | undefined;
@@ -60,12 +60,12 @@ export abstract class WriteOperation extends Operation implements Command {
   expected: Uint8Array = EMPTY_BYTES;
   ttl = 0;
   value: Uint8Array = EMPTY_BYTES;
-  /** Bound at the first attempt; a number belongs to one command in one shard for ever. */
+  /** Assigned at the first attempt. A sequence number permanently identifies one command in one shard. */
   session: Session | undefined;
   seq = 0;
-  /** How often a shard took that session for one of the future. */
+  /** How often a shard rejected the session as ahead of its log time. */
   sessionPauses = 0;
-  /** An attempt was sent, and whether it was executed is not known. */
+  /** An earlier attempt may have executed. */
   doubtful = false;
 
   measure(): void {

@@ -3,7 +3,7 @@ import type { Clock, ColdCodec, Hasher, Network, Random, RareBranches, Timers } 
 import { limits } from '@flotilla/wire';
 import type { ClientEvent } from './client-event.ts';
 
-/** Everything the core knows of the world. */
+/** The core's external dependencies. */
 export interface ClientPorts {
   readonly network: Network;
   readonly timers: Timers;
@@ -11,7 +11,7 @@ export interface ClientPorts {
   readonly random: Random;
   readonly hasher: Hasher;
   readonly coldCodec: ColdCodec;
-  /** Called in the middle of the core's work: it must not call back. */
+  /** Called synchronously; must not re-enter the core. */
   readonly observe?: (event: ClientEvent) => void;
   readonly rare?: RareBranches | undefined;
 }
@@ -19,20 +19,20 @@ export interface ClientPorts {
 export interface ClientOptions {
   /** Any stores of the cluster, `host:port`; the others are found through the config. */
   readonly endpoints: readonly string[];
-  /** Refuse any other cluster; by default the first store that answers decides. */
+  /** Rejects any other cluster. Defaults to the cluster of the first store that responds. */
   readonly clusterId?: string;
   /** One deadline for an operation and all its retries, ms. */
   readonly timeoutMs?: number;
-  /** How long the first connection may take, ms. */
+  /** Timeout for the first connection, ms. */
   readonly connectTimeoutMs?: number;
-  /** A batch is closed once it holds so many bytes; a larger command travels alone. */
+  /** Maximum batch size in bytes. A larger command is sent alone. */
   readonly batchBytesMax?: number;
   readonly batchCommandsMax?: number;
-  /** Batches of one group on their way at once. */
+  /** Maximum in-flight batches per lane of a group. */
   readonly batchesInFlightMax?: number;
-  /** Commands and reads on their way over one connection. */
+  /** Maximum in-flight commands and reads per connection. */
   readonly inFlightMax?: number;
-  /** Operations that the client holds in all, queued or on their way; one more is refused. */
+  /** Maximum queued and in-flight operations. Further ones are rejected. */
   readonly operationsMax?: number;
   readonly operationBytesMax?: number;
 }
@@ -50,7 +50,7 @@ export interface Settings {
   readonly operationBytesMax: number;
 }
 
-/** Entry header, refusal bits and session of a full batch, generously. */
+/** Upper bound for the entry header, refusal bits and session of a full batch. */
 const BATCH_HEAD_BYTES = 1024;
 
 export function settingsOf(options: ClientOptions): Settings {
@@ -67,61 +67,61 @@ export function settingsOf(options: ClientOptions): Settings {
     operationBytesMax: options.operationBytesMax ?? 268_435_456,
   };
   assert(settings.endpoints.length > 0, 'a client needs an endpoint');
-  assert(settings.batchBytesMax <= limits.batchBytes - BATCH_HEAD_BYTES, 'a batch must fit an entry');
-  assert(settings.batchCommandsMax <= limits.batchCommands, 'a batch must fit the limit of commands');
-  assert(settings.inFlightMax <= limits.inFlightRequests, 'a connection takes no more requests');
-  assert(settings.batchesInFlightMax >= 1 && settings.batchesInFlightMax <= 16, 'between 1 and 16 batches');
+  assert(settings.batchBytesMax <= limits.batchBytes - BATCH_HEAD_BYTES, 'batchBytesMax exceeds the entry size limit');
+  assert(settings.batchCommandsMax <= limits.batchCommands, 'batchCommandsMax exceeds the command limit');
+  assert(settings.inFlightMax <= limits.inFlightRequests, 'inFlightMax exceeds the connection limit');
+  assert(settings.batchesInFlightMax >= 1 && settings.batchesInFlightMax <= 16, 'batchesInFlightMax must be between 1 and 16');
   return settings;
 }
 
-/** Numbers that no user should have to know, ms unless named otherwise. */
+/** Internal tuning constants. Durations are in ms. */
 export const tuning = {
-  /** A store that does not take a connection within this time is passed over. */
+  /** A store that does not accept a connection within this time is skipped. */
   skip: 200,
-  /** Attempts at the first connection to a lone endpoint: with one of three stores down, one start in 6,561 fails. */
+  /** Initial dials of a single endpoint. With one of three stores down, one start in 6,561 fails. */
   loneDials: 8,
-  /** One of them that is silent for so long gets the next beside it. A store that is only busy should not get many. */
+  /** Delay before the next parallel dial of a single endpoint; long enough to spare a busy store. */
   loneSkip: 1_000,
   handshake: 3_000,
-  /** Silence on a connection with requests on their way: ask, then close. */
+  /** Silence before a ping, and before closing, while requests are in flight. */
   askBusy: 1_000,
   deadBusy: 3_000,
-  /** The same on an idle one. */
+  /** The same for an idle connection. */
   askIdle: 5_000,
   deadIdle: 15_000,
   pulse: 500,
   backoffMin: 25,
   backoffMax: 2_000,
-  /** Longest pause while a group has no leader. */
+  /** Maximum backoff while a group has no leader. */
   seekMax: 1_000,
-  /** A move leaves the old place behind; refusals that teach nothing wait at least this long. */
+  /** Minimum backoff after a redirect that names no newer route. */
   staleRoute: 25,
-  /** A shard that arrives is asked for as often as its group says, and only later ever more rarely. */
+  /** How long a not-ready shard is retried at its group's suggested interval before backing off. */
   arrival: 250,
-  /** The longest pause of a write to a shard whose writers are slowed down. */
+  /** Maximum jitter in the backoff of a throttled write. */
   throttleMax: 500,
-  /** Shards that are tried at once at the targets of their moves while a source cannot be reached. */
+  /** Maximum shards tried concurrently at their move targets while the source is unreachable. */
   detoursMax: 64,
   configAskMin: 25,
   configAskMax: 1_000,
-  /** Deadlines are looked at no more often than this. */
+  /** Minimum interval between deadline sweeps. */
   sweepMin: 5,
-  /** Commands in a batch that asks whether a store leads. */
+  /** Maximum commands in a batch to an unconfirmed leader. */
   probeCommands: 64,
-  /** Redirects that are followed without a pause, one after the other. */
+  /** Maximum consecutive redirects followed without backoff. */
   redirectsMax: 3,
-  /** A new session is fetched in the background at this age, as a part of its use. */
+  /** Fraction of a session's period of use after which it is renewed in the background. */
   renewAt: 0.9,
-  /** A window that stays full so long is held by a write that is stuck. */
+  /** A session window that stays full for this long is blocked by a stuck write. */
   stuckWindow: 400,
   /**
-   * With so many bytes that the network has not taken yet a connection gets no further batch. One more than that stays
-   * well below the 16 MiB at which a socket gives its other end up.
+   * Backpressure threshold of a socket's send buffer. Even with one more batch, the buffer stays well below
+   * the 16 MiB at which the socket disconnects.
    */
   bufferedBytesMax: 8_388_608,
-  /** So many gets for one group do not wait for the end of their turn. */
+  /** This many gets for one group are sent before the end of the turn. */
   earlyReads: 48,
-  /** Reads in one frame, and the bytes that their pages may bring. */
+  /** Maximum reads per frame, and maximum expected size of their pages. */
   readsPerFrame: 1024,
   readFramePageBytes: 2_097_152,
 } as const;

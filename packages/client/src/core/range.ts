@@ -2,12 +2,12 @@ import { compareBytes, EMPTY_BYTES, prefixEnd } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { hashTag, shardOf } from '@flotilla/wire';
 
-/** A range of keys and the shards that can hold any of them. */
+/** A half-open key range. */
 export interface KeyRange {
   readonly from: Uint8Array;
-  /** Exclusive; undefined: no end. */
+  /** Exclusive; undefined means unbounded. */
   readonly to: Uint8Array | undefined;
-  /** The prefix that the range came from, if it came from one. */
+  /** The prefix that defines the range, if any. */
   readonly prefix: Uint8Array | undefined;
 }
 
@@ -23,7 +23,7 @@ export function isEmptyRange(range: KeyRange): boolean {
   return range.to !== undefined && compareBytes(range.from, range.to) >= 0;
 }
 
-/** Keys are spread by hash, so a range lies in all shards; a prefix with a whole hash tag lies in one. */
+/** Keys are hashed, so a range spans all shards, unless its prefix contains a complete hash tag. */
 export function shardsOfRange(range: KeyRange, shardCount: number, hasher: Hasher): number[] {
   const prefix = range.prefix;
   if (prefix !== undefined && hashTag(prefix) !== prefix) return [shardOf(prefix, shardCount, hasher)];

@@ -2,27 +2,27 @@ import { applyConfigDelta, type ClusterConfig, readConfig, readConfigDelta } fro
 import type { Operation } from './operation.ts';
 
 /**
- * What the client believes about where shards live: the newest config, and over it what stores said while
- * they refused. A config may be older than such a refusal, therefore it never lowers a shard's epoch.
+ * The routing table: the latest config, overlaid with redirects from stores. A config may be older than a
+ * redirect, so it never lowers a shard's epoch.
  */
 export class Routes {
   config: ClusterConfig | undefined;
-  /** Owner gid of each shard; 0 while nobody owns it. */
+  /** The owning group of each shard; 0 if unassigned. */
   owner: Uint32Array = new Uint32Array(0);
   epoch: Uint32Array = new Uint32Array(0);
-  /** Raised with everything that is learned: what waits in a place may belong elsewhere since. */
+  /** Incremented on every change, after which queued operations may need rerouting. */
   version = 0;
 
   get shardCount(): number {
     return this.owner.length;
   }
 
-  /** Takes an encoded config; true if it was newer. Throws `DecodeError` for bytes that are none. */
+  /** Applies an encoded config and returns whether it was newer. Throws `DecodeError` if it is invalid. */
   takeBytes(bytes: Uint8Array): boolean {
     return this.take(readConfig(bytes));
   }
 
-  /** Takes what changed since the config held; `gap` if it starts from another one that is not older. */
+  /** Applies a config delta. Returns `gap` if it is newer but not based on the cached config. */
   takeDelta(bytes: Uint8Array): 'taken' | 'old' | 'gap' {
     const delta = readConfigDelta(bytes);
     if (this.config === undefined) return 'gap';
@@ -48,7 +48,7 @@ export class Routes {
     return true;
   }
 
-  /** Takes the owner that a store named in a refusal; true if that was news. */
+  /** Applies a redirect and returns whether it was newer than the cached route. */
   patch(shard: number, gid: number, epoch: number): boolean {
     if (gid === 0 || shard >= this.owner.length || epoch <= (this.epoch[shard] as number)) return false;
     this.owner[shard] = gid;
@@ -57,7 +57,7 @@ export class Routes {
     return true;
   }
 
-  /** Which group an operation goes to. A detour is over as soon as anything is learned of its shard. */
+  /** Returns the group for an operation. A fallback ends as soon as the shard's epoch changes. */
   gidFor(operation: Operation): number {
     const { detour, shard } = operation;
     if (detour !== undefined) {
@@ -67,7 +67,7 @@ export class Routes {
     return this.owner[shard] as number;
   }
 
-  /** The epoch under which it asks there. */
+  /** Returns the shard epoch to send with the operation. */
   epochFor(operation: Operation): number {
     return operation.detour?.epoch ?? (this.epoch[operation.shard] as number);
   }

@@ -7,15 +7,15 @@ import { ReadOperation } from './operation.ts';
 import { isEmptyRange, type KeyRange, shardsOfRange } from './range.ts';
 
 /**
- * All records of a range in key order. Keys are spread over shards by hash, so each shard is read page by
- * page and the pages are merged: the smallest head of all shards is next. Whenever one shard runs dry, all
- * that are nearly dry are asked again together, in one frame per group.
+ * Scans a range in key order. Keys are hashed across shards, so the cursor pages through each shard and
+ * merges the pages. When one shard's buffer is empty, it refills all nearly empty buffers, with one frame per
+ * group.
  *
- * A scan is not a snapshot: each page shows its shard as it was when the page was read. A shard that moves
- * is asked at its new group, after the last key that it gave.
+ * A scan is not a snapshot: each page reflects its shard at the time of the read. If a shard moves, the scan
+ * resumes at the new group after the last key received.
  */
 
-/** Records and bytes that all pages together may hold; a shard gets its part of both. */
+/** Total buffer limits, divided equally among the shards. */
 const BUFFER_RECORDS = 32_768;
 const BUFFER_BYTES = 16_777_216;
 const PAGE_RECORDS_MIN = 16;
@@ -24,7 +24,7 @@ const PAGE_BYTES_MIN = 16_384;
 export interface ScanOptions extends ReadChoice {
   readonly reverse: boolean;
   readonly limit: number;
-  /** For each page. */
+  /** Applies to each page. */
   readonly timeoutMs: number | undefined;
 }
 
@@ -41,17 +41,17 @@ class Page extends ReadOperation {
   }
 }
 
-/** What is known of one shard. */
+/** The scan state of one shard. */
 interface Stream {
   readonly shard: number;
   records: readonly PageRecord[];
   at: number;
-  /** Of the records from `at` on. */
+  /** Size of the records from `at` on. */
   heldBytes: number;
   from: Uint8Array;
   to: Uint8Array | undefined;
   limit: number;
-  /** The shard may have more than what is held here. */
+  /** The shard may have records beyond those buffered. */
   more: boolean;
   pending: Page | undefined;
 }
@@ -62,9 +62,9 @@ export class ScanCursor {
   readonly #range: KeyRange;
   readonly #options: ScanOptions;
   #streams: Stream[] = [];
-  /** Streams with a head, as a binary heap by that head. */
+  /** Non-empty streams, as a binary heap ordered by first key. */
   readonly #heap: Stream[] = [];
-  /** Streams without a head that may get one: nothing can be taken before they do. */
+  /** Empty streams that may have more records. The merge waits for them. */
   #missing = 0;
   #left: number;
   #started = false;
@@ -81,13 +81,13 @@ export class ScanCursor {
     if (isEmptyRange(range)) this.#left = 0;
   }
 
-  /** Nothing comes any more; says nothing about a failure. */
+  /** No more records will be returned. Check `failure` for the reason. */
   get isDone(): boolean {
     if (this.#closed || this.#left <= 0 || this.failure !== undefined) return true;
     return this.#started && this.#missing === 0 && this.#heap.length === 0;
   }
 
-  /** The next record if it is here already; after undefined look at `isDone`, `failure`, or call `fill`. */
+  /** Returns the next buffered record. On undefined, check `failure` and `isDone`, then call `fill`. */
   take(): PageRecord | undefined {
     if (this.#missing > 0 || this.isDone) return undefined;
     const stream = this.#heap[0];
@@ -104,7 +104,10 @@ export class ScanCursor {
     return record;
   }
 
-  /** Calls back, perhaps at once, when `take` can go on or everything has ended. One call at a time. */
+  /**
+   * Calls `done`, possibly synchronously, when `take` can continue or the scan has ended. Only one call may
+   * be pending.
+   */
   fill(done: () => void): void {
     if (this.#canGoOn()) {
       done();
@@ -179,7 +182,7 @@ export class ScanCursor {
       Math.max(PAGE_RECORDS_MIN, share(BUFFER_RECORDS)),
     );
     this.#pageBytesMax = Math.min(limits.scanPageBytes, Math.max(PAGE_BYTES_MIN, share(BUFFER_BYTES)));
-    // With a limit each shard is asked for half as much again as its fair part; one that holds more is asked again.
+    // With a limit, request 1.5 times each shard's share; a shard that has more is read again.
     const fair = Math.ceil((this.#left / shards.length) * 1.5) + 2;
     this.#streams = shards.map((shard) => ({
       shard,
@@ -196,7 +199,7 @@ export class ScanCursor {
     this.#fetch();
   }
 
-  /** Asks for the next page of every stream that is nearly empty. */
+  /** Requests the next page of every nearly empty stream. */
   #fetch(): void {
     const { level, maxAgeMs, reverse, timeoutMs } = this.#options;
     const deadlineMs = this.#core.deadlineMs(timeoutMs);
@@ -205,7 +208,7 @@ export class ScanCursor {
       const limit = Math.min(stream.limit, this.#left - held);
       const isNearlyEmpty = held * 2 <= stream.limit && stream.heldBytes * 2 <= this.#pageBytesMax;
       if (!stream.more || stream.pending !== undefined || !isNearlyEmpty || limit <= 0) continue;
-      // Its fair part of what is left is here already.
+      // The stream already holds its share of the remaining limit.
       if (held > 0 && held * this.#streams.length >= this.#left) continue;
       const page = new Page(this, stream);
       page.kind = ReadKind.scan;
@@ -222,7 +225,7 @@ export class ScanCursor {
       stream.pending = page;
       stream.limit = Math.min(this.#pageRecordsMax, stream.limit * 2);
       this.#core.submit(page);
-      // A full client refuses at once, which ends the scan.
+      // A client at capacity rejects synchronously, which ends the scan.
       if (this.failure !== undefined) return;
     }
   }
@@ -274,7 +277,7 @@ export class ScanCursor {
   }
 
   #removeTop(): void {
-    const last = must(this.#heap.pop(), 'a heap to take from');
+    const last = must(this.#heap.pop(), 'a non-empty heap');
     if (this.#heap.length === 0) return;
     this.#heap[0] = last;
     this.#sink(0);

@@ -2,11 +2,11 @@ import { assert } from '@flotilla/base';
 import { SESSION_BYTES, sessionLimits } from '@flotilla/wire';
 
 /**
- * One identity for exactly-once writes (move protocol, section 7). It hands out sequence numbers, knows
- * which of them are still waited for, and derives the floor: the lowest number that is neither answered nor
- * given up. Everything below the floor may be forgotten by the shards, so a number leaves only once.
+ * A session identifies exactly-once writes. It allocates sequence numbers, tracks the pending ones and
+ * derives the floor: the lowest number that is neither completed nor abandoned. Shards may discard results
+ * below the floor, so each number is released exactly once.
  *
- * Age is counted on the monotonic clock from before the hello was sent, hence never too young.
+ * Age is measured on the monotonic clock from before the hello was sent, so it is never underestimated.
  */
 
 const WINDOW = sessionLimits.window;
@@ -14,11 +14,11 @@ const WINDOW = sessionLimits.window;
 export class Session {
   readonly id: Uint8Array;
   readonly bornMs: number;
-  /** A shard said that it has expired; nothing is sent under it any more. */
+  /** A shard reported the session as expired; it is not used again. */
   expired = false;
-  /** Shards take it for one of the future: it gets no new numbers. */
+  /** Shards reject the session as ahead of their log time; it accepts no new writes. */
   isRefused = false;
-  /** Since when nothing could be sent because the window was full. */
+  /** When the full window started to block writes. */
   fullSinceMs: number | undefined;
   #next = 1;
   #floor = 1;
@@ -35,17 +35,17 @@ export class Session {
     return this.#floor;
   }
 
-  /** Window reached: no new number until the one at the floor is answered or given up. */
+  /** No number can be allocated until the one at the floor is released. */
   get isFull(): boolean {
     return this.#next - this.#floor >= WINDOW;
   }
 
-  /** New numbers may be taken. */
+  /** Whether the session accepts new writes. */
   isFresh(nowMs: number): boolean {
     return !this.expired && !this.isRefused && nowMs - this.bornMs < sessionLimits.use;
   }
 
-  /** Numbers taken before may be sent again. */
+  /** Whether earlier writes may still be retried. */
   canRetry(nowMs: number): boolean {
     return !this.expired && nowMs - this.bornMs < sessionLimits.use + sessionLimits.retry;
   }
@@ -58,7 +58,7 @@ export class Session {
     return seq;
   }
 
-  /** The number is answered or given up; true if the floor rose. */
+  /** Releases a completed or abandoned number. Returns whether the floor advanced. */
   release(seq: number): boolean {
     assert(seq >= this.#floor && seq < this.#next, () => `sequence number ${seq} is not open`);
     assert(this.#open[seq % WINDOW] === 1, () => `sequence number ${seq} was released twice`);

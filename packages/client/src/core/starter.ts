@@ -4,10 +4,10 @@ import type { Link } from './link.ts';
 import type { Links } from './links.ts';
 import { type ClientPorts, tuning } from './options.ts';
 
-const ADVICE = 'check that the cluster runs and that the endpoints are right';
-const WHO = 'give this client a token or a certificate that the cluster knows';
+const ADVICE = 'check that the cluster is running and that the endpoints are correct';
+const WHO = 'give this client a token or a certificate that the cluster accepts';
 
-/** Refusals that tell more than that there is no connection: another try would end alike. */
+/** Refusals that a retry cannot fix. */
 const verdicts: Readonly<Record<string, { readonly code: FailureCode; readonly advice: string }>> = {
   'wrong-cluster': { code: 'cluster-mismatch', advice: ADVICE },
   'wrong-protocol': { code: 'protocol', advice: ADVICE },
@@ -16,12 +16,12 @@ const verdicts: Readonly<Record<string, { readonly code: FailureCode; readonly a
 };
 
 /**
- * The first connection: endpoints are dialled in random order, the next one as soon as one fails or takes
- * longer than a moment. One welcome is enough; it ends in failure once every endpoint has failed, or when
- * the time is up, with the reason of each.
+ * Establishes the first connection. Dials the endpoints in random order, moving on as soon as one fails or is
+ * slow. Succeeds on the first welcome. Fails, with each endpoint's reason, when all have failed or on
+ * timeout.
  *
- * A lone endpoint may be a balancer that picks a store for each connection, also one that is down. So it is dialled
- * several times. Pauses would not better the odds, and without them a cluster that does not run is still told at once.
+ * A single endpoint may be a load balancer that can pick a dead store, so it is dialled several times. There
+ * is no backoff: it would not improve the odds, and would delay the error when the cluster is down.
  */
 export class Starter {
   readonly #ports: ClientPorts;
@@ -90,7 +90,7 @@ export class Starter {
       this.#next = this.#ports.timers.set(tuning.loneSkip, () => this.#dialNext());
   }
 
-  /** A link of its own, so that an attempt that is only slow goes on beside it. */
+  /** Uses a separate link, so that a slow attempt continues in parallel. */
   #repeat(): Link | undefined {
     const [first] = this.#tried;
     if (first === undefined || this.#repeatsLeft === 0) return undefined;
@@ -105,7 +105,7 @@ export class Starter {
 
   #failure(): ClientFailure {
     const all = this.#tried.map(({ link, address }) => {
-      return `${address}: ${link.lastEnd?.reason ?? `no answer within ${this.#timeoutMs} ms`}`;
+      return `${address}: ${link.lastEnd?.reason ?? `no response within ${this.#timeoutMs} ms`}`;
     });
     const reasons = [...new Set(all)];
     const decisive = this.#verdict() ?? '';

@@ -4,13 +4,13 @@ import type { Links } from './links.ts';
 import { tuning } from './options.ts';
 
 /**
- * Which store gets the next batch of a lane. The known leader first; without one the replicas in turn. A
- * store that is down, or takes longer than a moment to be reached, is passed over.
+ * The store for a lane's next batch: the known leader, or else the replicas in round-robin order. Stores that
+ * are down or slow to connect are skipped.
  */
 
 export type Choice =
   | { readonly link: Link }
-  /** Nobody can take it now; look again then, or when a link changes. */
+  /** No store is available. Retry after `waitMs`, or when a link changes. */
   | { readonly waitMs: number; readonly allDead: boolean };
 
 export function chooseTarget(lane: Lane, links: Links, nowMs: number): Choice {
@@ -42,7 +42,7 @@ function inTurn(
 ): Choice {
   const replicas = group.replicas;
   if (preferOpen) {
-    // Any replica can name the leader, so the first question goes where no time is lost on dialling.
+    // Any replica can name the leader, so start with one that is already connected.
     for (let step = 0; step < replicas.length; step++) {
       const link = links.of(replicas[(from + step) % replicas.length] as string);
       if (link?.isOpen !== true) continue;

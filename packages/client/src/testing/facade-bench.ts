@@ -6,7 +6,7 @@ import { FakeCluster } from './fake-cluster.ts';
 import { FakeNetwork } from './fake-network.ts';
 import { jsonCodec } from './json-codec.ts';
 
-/** The facade beside the fake cluster; virtual time goes on while a promise is open. */
+/** Runs the public client against the fake cluster, advancing virtual time while a promise is pending. */
 export class Bench {
   readonly time: VirtualTime = new VirtualTime();
   readonly network: FakeNetwork = new FakeNetwork(this.time);
@@ -40,7 +40,7 @@ export class Bench {
   async failureOf(work: Promise<unknown>): Promise<FlotillaError> {
     return this.run(work).then(
       () => {
-        throw new Error('it should have failed');
+        throw new Error('expected the call to fail');
       },
       (error) => error,
     );

@@ -3,7 +3,7 @@ import { type AdminRequest, FrameKind, parseAdminRequest, readAdmin, writeAdmin 
 import type { FakeCluster } from './fake-cluster.ts';
 import { jsonCodec } from './json-codec.ts';
 
-/** Lets every store of the cluster answer admin requests; gives the list of those that come. */
+/** Installs an admin handler on every store. Returns the live list of received requests. */
 export function answerAdmin(
   cluster: FakeCluster,
   answer: (request: AdminRequest, attempt: number) => ColdValue | 'break',

@@ -13,8 +13,8 @@ import { FakeShard } from './fake-shard.ts';
 import { FakeStore, type Seen, type SeenRead, type SeenWrite } from './fake-store.ts';
 
 /**
- * A cluster as the client sees it: stores, groups with leaders, shards with owners, records, and session rows
- * that answer repeats. Each frame is kept for the tests, and each store can be scripted frame by frame.
+ * A fake cluster with stores, group leaders, shard owners, records and session rows that deduplicate retries.
+ * It records every frame, and tests can script each store frame by frame.
  */
 
 function recordOf({ owner, epoch, move }: FakeShard): ShardRecord {
@@ -32,11 +32,11 @@ export class FakeCluster {
   readonly shards: FakeShard[];
   readonly leaders: Map<number, string> = new Map();
   readonly seen: Seen[] = [];
-  /** What configs say of a shard in place of the truth. */
+  /** Shard records that configs report instead of the actual state. */
   readonly shown: Map<number, ShardRecord> = new Map();
-  /** Stores that hold a replica of a group; all of them unless it is named here. */
+  /** The stores that hold each group's replicas; by default, all stores. */
   readonly places: Map<number, readonly string[]> = new Map();
-  /** Groups that were dismantled: no config names them, no store has a replica of them. */
+  /** Removed groups, which are in no config and have no replicas. */
   readonly dismantled: Set<number> = new Set();
   clusterId = 'fleet';
   configNumber = 1;
@@ -79,7 +79,7 @@ export class FakeCluster {
     return shardOf(new TextEncoder().encode(key), this.shards.length, this.hasher);
   }
 
-  /** Some key that lives in the shard. */
+  /** Returns a key that hashes to the shard. */
   keyIn(shard: number, salt = 'k'): string {
     for (let at = 0; ; at++) if (this.shardOfKey(`${salt}${at}`) === shard) return `${salt}${at}`;
   }
@@ -119,12 +119,12 @@ export class FakeCluster {
     };
   }
 
-  /** What configs say now of this shard stays so, whatever becomes of it. */
+  /** Makes later configs keep reporting the shard's current state. */
   freezeConfigOf(shard: number): void {
     this.shown.set(shard, recordOf(this.shard(shard)));
   }
 
-  /** A new config, pushed to every client. */
+  /** Pushes a new config to every client. */
   pushConfig(): void {
     this.configNumber++;
     for (const store of this.stores.values()) store.pushConfig();
