@@ -1,6 +1,7 @@
 import { parseAdminResult, type StatusPage } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { Bench } from './bench.ts';
+import { MoveBench } from './moves-bench.ts';
 
 function status(bench: Bench, storeId = 's1'): StatusPage {
   const slot = bench.client(bench.store(storeId)).admin('status', { after: '' });
@@ -52,22 +53,20 @@ test('with one disk lost and one store down, the advice is to start that store',
 });
 
 test('log time ahead of the clocks is reported once, with its effect on TTLs, until the clocks catch up', () => {
-  const bench = new Bench().serving();
-  for (const store of bench.stores) store.wallOffsetMs = 20_000;
+  const bench = MoveBench.with({ count: 3, shardCount: 2 });
+  bench.join([1, 's1', 's2', 's3']);
+  bench.settled();
+  for (const store of bench.stores) store.wallOffsetMs = 15_000;
   bench.run(10_000);
-  bench.leader(1).crash();
-  bench.run(3_000);
-  for (const store of bench.stores) {
-    store.wallOffsetMs = 0;
-    if (!store.isRunning) store.start();
-  }
-  bench.run(20_000);
+  bench.put('key', 'stamped while the clocks were ahead');
+  for (const store of bench.stores) store.wallOffsetMs = 0;
+  bench.run(10_000);
   const { health, problems } = status(bench);
   expect(health).toBe('healthy');
   expect(problems).toMatchObject([
     { what: 'log time is ahead of the clocks', evidence: expect.stringContaining('TTLs last 11 % longer') },
   ]);
-  bench.run(110_000);
+  bench.run(45_000);
   expect(status(bench).problems).toEqual([]);
   expect(bench.store('s1').events.filter((line) => line.startsWith('log-time-ahead'))).toHaveLength(1);
 });
