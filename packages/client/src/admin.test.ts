@@ -6,7 +6,7 @@ import { InvalidArgumentError, ProtocolError, RefusedError } from './errors.ts';
 import { Bench } from './testing/facade-bench.ts';
 import { answerAdmin } from './testing/fake-admin.ts';
 
-// What the facade asks the controller, and how it joins what comes in pages.
+// Admin request encoding and pagination.
 
 let open: Db | undefined;
 afterEach(async () => {
@@ -43,7 +43,7 @@ const move = (moveId: number, shard: number, change: Partial<MoveProgress> = {})
   ...change,
 });
 
-test('changes go with a request id of their own, and only plan where that is asked for', async () => {
+test('each change has a unique request id and is a dry run only on request', async () => {
   const { bench, db, seen } = await start(accept);
   const { admin } = db;
   const calls = [
@@ -67,7 +67,7 @@ test('changes go with a request id of their own, and only plan where that is ask
     const { requestId: _, ...rest } = params as { requestId?: string };
     return [method, JSON.stringify(rest)];
   });
-  // Stores are different connections, so what was sent at once may be seen in another order.
+  // Concurrent requests use different connections and may arrive in any order.
   expect(told.sort()).toEqual(
     [
       ['join', '{"plan":false,"groups":[{"gid":3,"stores":["s1","s2"]},{"gid":4,"stores":["s3"]}]}'],
@@ -90,7 +90,7 @@ test('changes go with a request id of their own, and only plan where that is ask
   expect(new Set(ids).size).toBe(calls.length);
 });
 
-test('a change that the cluster refuses is told in the words of the cluster', async () => {
+test("a rejected change reports the cluster's message", async () => {
   const message = 'no move 99 is under way: see `flotilla moves`';
   const { bench, db } = await start(() => ({ ok: false, code: 'unknown-move', message, retry: 'never' }));
   const error = await bench.failureOf(db.admin.cancel(99));
@@ -98,7 +98,7 @@ test('a change that the cluster refuses is told in the words of the cluster', as
   expect(error).toMatchObject({ message, reason: 'unknown-move', outcome: 'not-applied' });
 });
 
-test('the moves of all pages come as one list, each once and in order', async () => {
+test('moves from all pages are deduplicated and sorted', async () => {
   const pages: Record<string, { moves: MoveProgress[]; next: string }> = {
     '': { moves: [move(17, 4), move(18, 2)], next: 'a' },
     a: { moves: [move(18, 2, { state: 'done', pauseMs: 38 }), move(17, 5)], next: 'b' },
@@ -123,7 +123,7 @@ test('the moves of all pages come as one list, each once and in order', async ()
   ]);
 });
 
-test('a list of moves without an end is given up', async () => {
+test('endless move pagination fails', async () => {
   const same = await start(() => ({
     ok: true,
     result: { configNumber: 30, moves: [move(1, 1)], next: 'x' },
@@ -139,7 +139,7 @@ test('a list of moves without an end is given up', async () => {
   );
 });
 
-test('transitions of a store are joined from their pages, and a list without an end is given up', async () => {
+test('transitions are merged across pages, and endless pagination fails', async () => {
   const replica = (gid: number) => ({ gid, incarnation: 1, raftId: 2, transitions: [] });
   const { bench, db, seen } = await start(({ params }) => {
     const isFirst = 'after' in params && params.after === '';

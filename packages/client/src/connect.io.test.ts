@@ -5,14 +5,14 @@ import { connect } from './connect.ts';
 import { InvalidArgumentError, UnavailableError } from './errors.ts';
 import { EVENT_CHANNEL } from './telemetry.ts';
 
-test('real endpoints where nothing listens are named with the reason', async () => {
+test('the error names each unreachable endpoint', async () => {
   const error = await connect('flotilla://127.0.0.1:1,127.0.0.1:2').catch((reason: unknown) => reason);
   expect(error).toBeInstanceOf(UnavailableError);
   expect((error as Error).message).toContain('127.0.0.1:1');
   expect((error as Error).message).toContain('127.0.0.1:2');
 });
 
-test('a program without WebAssembly gets as far as any other', async () => {
+test('connect does not require WebAssembly', async () => {
   vi.resetModules();
   vi.stubGlobal('WebAssembly', undefined);
   onTestFinished(() => void vi.unstubAllGlobals());
@@ -20,7 +20,7 @@ test('a program without WebAssembly gets as far as any other', async () => {
   await expect(fresh.connect('127.0.0.1:1')).rejects.toMatchObject({ code: 'FLOTILLA_UNAVAILABLE' });
 });
 
-test('something that speaks another protocol on the port is a clear failure', async () => {
+test('an endpoint that uses another protocol fails with a clear error', async () => {
   const server = createServer((socket) => {
     socket.on('error', () => {}).resume();
     socket.end('SSH-2.0-OpenSSH_9.9\r\n');
@@ -34,12 +34,12 @@ test('something that speaks another protocol on the port is a clear failure', as
   await new Promise((resolve) => server.close(resolve));
 });
 
-test('credentials that cannot be used are named before anything is dialled', async () => {
+test('invalid credentials are rejected before dialling', async () => {
   const endpoints = '127.0.0.1:1';
   const key = 'no key';
   for (const [options, message] of [
-    [{ token: 'two words' }, /^token: it must be letters/],
-    [{ token: () => '\n' }, /^token: it must be letters/],
+    [{ token: 'two words' }, /^token: must be non-empty printable ASCII/],
+    [{ token: () => '\n' }, /^token: must be non-empty printable ASCII/],
     [{ tls: { ca: 'no certificate' } }, /^tls: the certificate of the authority is not in PEM form/],
     [{ tls: () => ({ ca: new Uint8Array(10), key }) }, /^tls: the certificate of the authority is not/],
   ] as const) {
@@ -47,12 +47,12 @@ test('credentials that cannot be used are named before anything is dialled', asy
     expect(error).toBeInstanceOf(InvalidArgumentError);
     expect((error as Error).message).toMatch(message);
   }
-  // The end of the line belongs to the file, not to the token.
+  // A trailing newline is not part of the token.
   const error = await connect({ endpoints, token: 'from-a-file\n' }).catch((reason: unknown) => reason);
   expect(error).toBeInstanceOf(UnavailableError);
 });
 
-test('a connection that cannot be made is told on the channel of events', async () => {
+test('a failed connection is published on the event channel', async () => {
   const events: unknown[] = [];
   const listen = (event: unknown): void => void events.push(event);
   subscribe(EVENT_CHANNEL, listen);

@@ -26,7 +26,7 @@ async function start(): Promise<{ bench: Bench; db: Db }> {
   return { bench, db: open };
 }
 
-test('what was put is found again, with its version and as text or bytes', async () => {
+test('get returns the stored value and version, as text or bytes', async () => {
   const { bench, db } = await start();
   const { version } = await bench.run(db.put('alice', 'hello'));
   expect(version).toBe(1);
@@ -44,7 +44,7 @@ test('what was put is found again, with its version and as text or bytes', async
   expect((await bench.run(db.get(binary)))?.keyBytes).toEqual(binary);
 });
 
-test('append, increment and delete do what they say', async () => {
+test('append, increment and delete update the record', async () => {
   const { bench, db } = await start();
   await bench.run(db.append('log', 'a'));
   await bench.run(db.append('log', 'b'));
@@ -58,7 +58,7 @@ test('append, increment and delete do what they say', async () => {
   );
 });
 
-test('a lost race is a ConflictError with what was expected and what is there', async () => {
+test('a lost race is a ConflictError with the expected and actual versions', async () => {
   const { bench, db } = await start();
   const { version } = await bench.run(db.put('alice', '1'));
   await bench.run(db.put('alice', '2', { ifVersion: version }));
@@ -72,11 +72,11 @@ test('a lost race is a ConflictError with what was expected and what is there', 
     actual: 2,
   });
   expect(error.message).toBe(
-    '"alice" was expected at version 1, but it is at version 2: read it again and decide anew',
+    '"alice" was expected at version 1, but it is at version 2: read it again before you retry',
   );
 });
 
-test('keys and values at their limit are taken, one byte more is refused before anything is sent', async () => {
+test('keys and values at the limit are accepted, and invalid arguments are rejected before sending', async () => {
   const { bench, db } = await start();
   await bench.run(db.put('k'.repeat(1024), 'x'.repeat(1_048_576)));
   const frames = bench.cluster.seen.length;
@@ -101,25 +101,25 @@ test('keys and values at their limit are taken, one byte more is refused before 
   expect(bench.cluster.seen.length).toBe(frames);
 });
 
-test('text that was cut in the middle of a character is refused: all such keys would be one', async () => {
+test('strings with lone surrogates are rejected', async () => {
   const { bench, db } = await start();
   await bench.run(db.put('x\u{1f600}', 'whole'));
   expect((await bench.run(db.get('x\u{1f600}')))?.text()).toBe('whole');
   for (const attempt of [db.get('x\ud83d'), db.put('x', 'y\ude00'), db.get(`${'long '.repeat(20)}\ud83d`)]) {
-    expect((await bench.failureOf(attempt)).message).toMatch(/half of a surrogate pair/);
+    expect((await bench.failureOf(attempt)).message).toMatch(/lone surrogate/);
   }
 });
 
-test('a condition that is misspelled or has lost its value is refused: the write would have none', async () => {
+test('a misspelled or undefined condition is rejected', async () => {
   const { bench, db } = await start();
   const lost = { ifVersion: (await bench.run(db.get('nobody')))?.version } as { ifVersion: number };
   expect((await bench.failureOf(db.put('nobody', 'x', lost))).message).toMatch(/ifVersion is undefined/);
   const misspelled = { ifversion: 3 } as object;
-  expect((await bench.failureOf(db.put('nobody', 'x', misspelled))).message).toMatch(/no option of a write/);
+  expect((await bench.failureOf(db.put('nobody', 'x', misspelled))).message).toMatch(/not a write option/);
   expect(await bench.run(db.get('nobody'))).toBeUndefined();
 });
 
-test('a loop over a scan gives records in key order, and leaving it ends the scan', async () => {
+test('a scan yields records in key order and ends when the loop exits', async () => {
   const { bench, db } = await start();
   await bench.run(Promise.all(Array.from({ length: 300 }, (_, at) => db.put(`user:${1000 + at}`, `${at}`))));
   const collect = async (most: number, options = {}): Promise<string[]> => {
@@ -146,7 +146,7 @@ test('getMany keeps the order of its keys', async () => {
   expect(await bench.run(db.getMany([]))).toEqual([]);
 });
 
-test('a signal that has fired already sends nothing; one that fires later says that the outcome is unknown', async () => {
+test('an already aborted signal sends nothing, and a later abort has an unknown outcome', async () => {
   const { bench, db } = await start();
   await bench.run(db.put('a', '1'));
   const frames = bench.cluster.seen.length;
@@ -171,7 +171,7 @@ test('a signal that has fired already sends nothing; one that fires later says t
   expect(await bench.failureOf(reading)).toBeInstanceOf(AbortedError);
 });
 
-test('a deadline that passes tells what is known about the write', async () => {
+test('a deadline error reports the outcome of the write', async () => {
   const { bench, db } = await start();
   await bench.run(db.put('a', '1'));
   for (const store of bench.cluster.stores.values()) store.script = () => 'ignore';
@@ -184,7 +184,7 @@ test('a deadline that passes tells what is known about the write', async () => {
   expect(await bench.failureOf(db.put('b', '2', { timeout: 200 }))).toMatchObject({ outcome: 'not-applied' });
 });
 
-test('retries are counted, and nothing else', async () => {
+test('the retry counter excludes first attempts', async () => {
   const { bench, db } = await start();
   // The first one may have to find the leader.
   await bench.run(db.put('a', '1'));
@@ -199,7 +199,7 @@ test('retries are counted, and nothing else', async () => {
   expect(db.retries).toBe(before + 3);
 });
 
-test('an answer that no caller can understand is a ProtocolError', async () => {
+test('an unexpected result status is a ProtocolError', async () => {
   const { bench, db } = await start();
   await bench.run(db.put('a', '1'));
   for (const store of bench.cluster.stores.values())
@@ -225,14 +225,14 @@ test('without a cluster connect rejects and names each endpoint', async () => {
   for (const name of ['s1.test:1', 's2.test:1', 's3.test:1']) expect(error.message).toContain(name);
 });
 
-test('endpoints come as a list or as an address', () => {
+test('endpoints are parsed from a list or a URL', () => {
   expect(parseEndpoints('flotilla://a:1, b:2')).toEqual(['a:1', 'b:2']);
   expect(parseEndpoints(['a:1', '[::1]:2'])).toEqual(['a:1', '[::1]:2']);
   expect(() => parseEndpoints('')).toThrow('no endpoints');
   expect(() => parseEndpoints('flotilla://a')).toThrow('"a" is not an endpoint');
 });
 
-test('endpoints from a variable that is not set are refused like any wrong argument', async () => {
+test('undefined endpoints are an InvalidArgumentError', async () => {
   const unset = undefined as unknown as string;
   for (const target of [
     unset,
@@ -276,7 +276,7 @@ test.each([
   [47, [47]],
   [97, [48, 48, 1]],
   [1_000, [48, 48, 48, 48, 808]],
-])('of %i gets for one group some leave before their turn ends, and all with it', async (count, batches) => {
+])('%i gets for one group are sent in early batches, and the rest at the end of the turn', async (count, batches) => {
   const { bench, db } = await start();
   await bench.run(db.put('alice', 'hello'));
   const calls = Array.from({ length: count }, () => db.get('alice'));
@@ -287,7 +287,7 @@ test.each([
   expect(found.map((record) => record?.text())).toEqual(calls.map(() => 'hello'));
 });
 
-test('gets that left early for a leader that is none any more are answered by the next', async () => {
+test('gets sent early to a former leader are served by the new leader', async () => {
   const { bench, db } = await start();
   await bench.run(db.put('alice', 'hello'));
   for (const [gid, leader] of bench.cluster.leaders)
@@ -297,7 +297,7 @@ test('gets that left early for a leader that is none any more are answered by th
   expect(db.retries).toBeGreaterThanOrEqual(300);
 });
 
-test('as many puts wait for the end of their turn', async () => {
+test('puts are never sent before the end of the turn', async () => {
   const { bench, db } = await start();
   await bench.run(db.put('alice', 'hello'));
   await bench.run(Promise.all(Array.from({ length: 101 }, () => db.put('alice', 'again'))));
@@ -305,7 +305,7 @@ test('as many puts wait for the end of their turn', async () => {
 });
 
 test.each(['plain', 'grüße', '\uFEFFmarked', 'x'.repeat(64), 'x'.repeat(65), '\0\x7f'])(
-  'a key that was asked for as bytes is told as text: %j',
+  'a key requested as bytes is returned as text: %j',
   async (key) => {
     const { bench, db } = await start();
     await bench.run(db.put(key, 'value'));

@@ -10,7 +10,7 @@ afterEach(() => {
   messages.length = 0;
 });
 
-test('calls are told as they end, with their errors, and reach their caller as they are', async () => {
+test('completed calls are published with their errors and returned unchanged', async () => {
   subscribe(OPERATION_CHANNEL, listen);
   const lost = new Error('lost the race');
   const call = Promise.resolve(1);
@@ -23,7 +23,7 @@ test('calls are told as they end, with their errors, and reach their caller as t
   ]);
 });
 
-test('calls are not told while nobody listens', async () => {
+test('calls are not published without subscribers', async () => {
   await told('get', Promise.resolve());
   subscribe(OPERATION_CHANNEL, listen);
   expect(messages).toEqual([]);

@@ -2,18 +2,18 @@ import { limits } from '@flotilla/wire';
 import { boundedRange, type KeyRange, prefixRange } from './core/index.ts';
 import { InvalidArgumentError } from './errors.ts';
 
-/** Keys and values as callers give and get them. */
+/** Conversion and validation of keys and values. */
 
-/** Text stands for its UTF-8 bytes. Bytes are not copied: leave them alone until the call has settled. */
+/** Strings are encoded as UTF-8. Bytes are not copied: do not modify them until the call settles. */
 export type Bytes = string | Uint8Array;
 
 const encoder = new TextEncoder();
-/** What begins with a byte order mark keeps it: text that was read is the text that was written. */
+/** Preserves a leading byte order mark, so that text round-trips. */
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 
 const SHORT_BYTES_MAX = 64;
 
-/** Keys are short and mostly ASCII; for those a loop costs half of a call into the encoder. */
+/** Fast path for short ASCII keys, where a loop is twice as fast as the encoder. */
 function encode(text: string): Uint8Array {
   if (text.length > SHORT_BYTES_MAX) return encodeAny(text);
   const bytes = new Uint8Array(text.length);
@@ -25,11 +25,11 @@ function encode(text: string): Uint8Array {
   return bytes;
 }
 
-/** The encoder writes the same three bytes for every half of a character: two keys would be one. */
+/** The encoder replaces every lone surrogate with U+FFFD, which would make distinct keys collide. */
 function encodeAny(text: string): Uint8Array {
   if (text.isWellFormed()) return encoder.encode(text);
   throw new InvalidArgumentError(
-    'text with half of a surrogate pair has no UTF-8: it was cut in the middle of a character, or is no text; pass bytes',
+    'a string with a lone surrogate cannot be encoded as UTF-8: pass a well-formed string or bytes',
   );
 }
 
@@ -39,7 +39,7 @@ export function bytesOf(given: Bytes, what: string): Uint8Array {
   throw new InvalidArgumentError(`${what} must be a string or a Uint8Array, not ${typeof given}`);
 }
 
-/** Short ASCII goes past the decoder, which would first move such an array out of the engine's heap. */
+/** Short ASCII bypasses the decoder, which would first move the array off the V8 heap. */
 export function textOf(bytes: Uint8Array): string {
   const isPlain = bytes.length <= SHORT_BYTES_MAX && isAscii(bytes);
   return isPlain ? Reflect.apply(String.fromCharCode, undefined, bytes) : decoder.decode(bytes);
@@ -80,7 +80,7 @@ export function wholeNumber(given: number, what: string, least: number): number 
 
 const INT64_MAX = 9_223_372_036_854_775_807n;
 
-/** The decimal text of an increment. */
+/** Encodes an increment as decimal text. */
 export function incrementOf(by: number | bigint): Uint8Array {
   if (typeof by === 'number' && !Number.isSafeInteger(by)) {
     throw new InvalidArgumentError(
@@ -94,7 +94,7 @@ export function incrementOf(by: number | bigint): Uint8Array {
 }
 
 export interface RangeOptions {
-  /** All keys that begin so. Not together with `from` or `to`. */
+  /** All keys with this prefix. Cannot be combined with `from` or `to`. */
   readonly prefix?: Bytes;
   /** First key, inclusive. */
   readonly from?: Bytes;
@@ -122,19 +122,19 @@ export function rangeOf(options: RangeOptions): KeyRange {
   return boundedRange(from, to);
 }
 
-/** A record as it was read. */
+/** A record returned by a read. */
 export class KeyRecord {
   /** The key as text. For a key that is not UTF-8 use `keyBytes`. */
   readonly key: string;
   readonly keyBytes: Uint8Array;
   /**
-   * The caller's own bytes. As small `Buffer`s do, those of up to 512 bytes share their `buffer` (2 KiB) with other values that
-   * were read: take `value.slice()` to transfer one, or to clone nothing else with it.
+   * Owned by the caller. Like small `Buffer`s, values of up to 512 bytes share a 2 KiB `buffer` with other
+   * values. Use `value.slice()` before transferring or cloning one.
    */
   readonly value: Uint8Array;
-  /** Grows with each change; what `ifVersion` compares. */
+  /** Increases with each change; compared by `ifVersion`. */
   readonly version: number;
-  /** Version at which the key appeared. */
+  /** The version at which the key was created. */
   readonly createVersion: number;
 
   constructor(key: string, keyBytes: Uint8Array, value: Uint8Array, version: number, createVersion: number) {

@@ -15,7 +15,7 @@ function join(harness: Harness, timeoutMs = 5000): { end?: AdminCall<'join'> } {
 
 const joined = { ok: true, result: { configNumber: 9, changed: true, message: 'group 3 was made' } };
 
-test('an admin request goes to any store and brings a typed result', () => {
+test('an admin request goes to any store and returns a typed result', () => {
   const harness = new Harness().connect();
   const seen = answerAdmin(harness.cluster, () => joined);
   const box = join(harness);
@@ -24,7 +24,7 @@ test('an admin request goes to any store and brings a typed result', () => {
   expect(seen[0]).toMatchObject({ method: 'join', params: { groups: [{ gid: 3, stores: ['s1', 's2'] }] } });
 });
 
-test('a change whose answer was lost is repeated under the same request id, at another store', () => {
+test('a change whose response was lost is retried with the same request id', () => {
   const harness = new Harness().connect();
   const seen = answerAdmin(harness.cluster, (_, attempt) => (attempt === 1 ? 'break' : joined));
   const box = join(harness);
@@ -34,7 +34,7 @@ test('a change whose answer was lost is repeated under the same request id, at a
   expect(new Set(seen.map((request) => JSON.stringify(request.params))).size).toBe(1);
 });
 
-/** As version 0.1.0 answers. */
+/** The response of version 0.1.0. */
 const unknownMethod = {
   ok: false,
   code: 'bad-request',
@@ -63,7 +63,7 @@ test('a method that no store knows is unsupported, and each store is asked once'
   });
 });
 
-test('a refusal for good ends it with the reason of the store, one for now is repeated', () => {
+test("a temporary rejection is retried, and a permanent one fails with the store's reason", () => {
   const harness = new Harness().connect();
   const refused = { ok: false, code: 'unknown-store', message: 'store s9 is not known', retry: 'never' };
   const later = { ok: false, code: 'no-leader', message: 'the controller has no leader', retry: 'backoff' };
@@ -78,7 +78,7 @@ test('a refusal for good ends it with the reason of the store, one for now is re
   });
 });
 
-test('a change that a store has sent on without an answer may have happened', () => {
+test('a forwarded change without a response has an unknown outcome', () => {
   for (const code of ['no-answer', 'unknown-outcome']) {
     const harness = new Harness().connect();
     const lost = { ok: false, code, message: 'the leader did not answer', retry: 'backoff' };
@@ -90,7 +90,7 @@ test('a change that a store has sent on without an answer may have happened', ()
   }
 });
 
-test('without any store an admin request says which were tried', () => {
+test('an admin request with no reachable store lists the stores tried', () => {
   const harness = new Harness({ stores: ['s1'] }).connect();
   harness.cluster.store('s1').stop();
   harness.time.advance(10);
@@ -100,7 +100,7 @@ test('without any store an admin request says which were tried', () => {
   expect(box.end?.failure?.message).toContain('s1.test:1');
 });
 
-test('an answer that does not fit its type is a protocol failure, not a crash', () => {
+test('a malformed response is a protocol failure, not a crash', () => {
   const harness = new Harness().connect();
   answerAdmin(harness.cluster, () => ({ ok: true, result: { configNumber: -1 } }));
   const box = join(harness);

@@ -6,7 +6,7 @@ import type { Lane } from './group.ts';
 import type { Link } from './link.ts';
 import type { Operation } from './operation.ts';
 
-test('a batch that was answered keeps none of its operations from the collector', () => {
+test('a completed batch releases its operations for garbage collection', () => {
   const answered: Operation[] = [];
   const owner: BatchOwner = {
     onResult: (_batch, operation) => answered.push(operation),

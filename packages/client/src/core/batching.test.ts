@@ -9,7 +9,7 @@ function sizes(harness: Harness, gid?: number): number[] {
     .map((seen) => seen.commands.length);
 }
 
-test('writes of one turn to one group leave in one frame, those to another group in another', () => {
+test('writes of one turn share one frame per group', () => {
   const harness = new Harness().warm();
   const writes = Array.from({ length: 40 }, (_, at) => harness.write(`key${at}`));
   expect(harness.cluster.writes).toEqual([]);
@@ -31,7 +31,7 @@ test('reads of one turn share one frame per group and level', () => {
   expect(frames.sort()).toEqual(['1 0 0', '1 1 0', '1 2 500', '2 0 0', '2 1 0', '2 2 500']);
 });
 
-test('a batch is closed at its limit of commands and of bytes', () => {
+test('a batch respects its command and byte limits', () => {
   const harness = new Harness({ groups: [1], batchCommandsMax: 10 }).warm();
   for (let at = 0; at < 35; at++) harness.write(`key${at}`);
   harness.time.advance(50);
@@ -44,7 +44,7 @@ test('a batch is closed at its limit of commands and of bytes', () => {
   for (const seen of small.cluster.writes) expect(seen.bytes).toBeLessThanOrEqual(10_000);
 });
 
-test('a command larger than the limit of a batch travels alone', () => {
+test('a command larger than the batch limit is sent alone', () => {
   const harness = new Harness({ groups: [1], batchBytesMax: 10_000 }).warm();
   const writes = [100, 1_048_576, 100].map((size, at) =>
     harness.write(`key${at}`, { value: new Uint8Array(size) }),
@@ -54,7 +54,7 @@ test('a command larger than the limit of a batch travels alone', () => {
   expect(writes.map((write) => write.end)).toEqual(['ok', 'ok', 'ok']);
 });
 
-test('the more batches are on their way, the larger the next one has to be', () => {
+test('the minimum batch size grows with the number of batches in flight', () => {
   const harness = new Harness({ groups: [1] }).warm();
   for (let turn = 0; turn < 100; turn++) {
     harness.write(`key${turn}`);
@@ -66,7 +66,7 @@ test('the more batches are on their way, the larger the next one has to be', () 
   expect(sizes(harness).reduce((sum, size) => sum + size)).toBe(100);
 });
 
-test('no more than the allowed batches of one group are on their way', () => {
+test('in-flight batches per group are limited', () => {
   const harness = new Harness({ groups: [1], batchesInFlightMax: 3, batchCommandsMax: 5 }).warm();
   for (const store of harness.cluster.stores.values()) store.script = () => 'ignore';
   for (let at = 0; at < 100; at++) harness.write(`key${at}`);
@@ -74,7 +74,7 @@ test('no more than the allowed batches of one group are on their way', () => {
   expect(sizes(harness)).toEqual([5, 5, 5]);
 });
 
-test('after an overload one batch goes first, and one more with each round of answers', () => {
+test('after an overload the window restarts at one batch and grows by one per round', () => {
   const harness = new Harness({ groups: [1], batchesInFlightMax: 4, batchCommandsMax: 10 }).warm();
   const { cluster } = harness;
   for (const store of cluster.stores.values()) {
@@ -86,7 +86,7 @@ test('after an overload one batch goes first, and one more with each round of an
   expect(rounds).toEqual([4, 1, 2, 3, 4, 4, 4, 2]);
 });
 
-test('a new leader is not spared for the overload of the old one', () => {
+test('a leader change resets the congestion window', () => {
   const harness = new Harness({ groups: [1], batchesInFlightMax: 4, batchCommandsMax: 10 }).warm();
   const { cluster } = harness;
   cluster.store('s1').script = () => {
@@ -97,11 +97,11 @@ test('a new leader is not spared for the overload of the old one', () => {
   for (let at = 0; at < 80; at++) harness.write(`key${at}`);
   harness.time.advance(2_000);
   const rounds = [...Map.groupBy(cluster.writes, ({ atMs }) => atMs).values()].map(({ length }) => length);
-  // One batch is sent away, and one finds out that the other store leads.
+  // One batch is redirected, and one confirms the new leader.
   expect(rounds).toEqual([4, 1, 1, 4, 3]);
 });
 
-test('a connection carries no more than its limit; the rest waits and goes on with the answers', () => {
+test('operations beyond the connection limit wait for replies', () => {
   const harness = new Harness({ groups: [1], inFlightMax: 20, batchCommandsMax: 8 }).warm();
   const writes = Array.from({ length: 100 }, (_, at) => harness.write(`key${at}`));
   harness.time.advance(1.5);
@@ -110,7 +110,7 @@ test('a connection carries no more than its limit; the rest waits and goes on wi
   expect(writes.every((write) => write.end === 'ok')).toBe(true);
 });
 
-test('writers that fill a connection all the time take turns with a read', () => {
+test('writers that saturate a connection do not starve a read', () => {
   const harness = new Harness({ groups: [1], inFlightMax: 20 }).warm();
   const write = (): void => {
     harness.write('busy').onSettled = write;
@@ -122,17 +122,17 @@ test('writers that fill a connection all the time take turns with a read', () =>
   expect(read.end).toBe('absent');
 });
 
-test('large writes wait until the network has taken those before them', () => {
+test('large writes wait for the send buffer to drain', () => {
   const harness = new Harness({ groups: [1, 2] }).warm();
   const value = new Uint8Array(1024 * 1024);
   const writes = Array.from({ length: 60 }, (_, at) => harness.write(`key${at}`, { value }));
   harness.time.advance(200);
   expect(writes.filter((write) => write.end === 'ok').length).toBe(60);
-  // A connection that was given up, with all that was on it, would have been dialled again.
+  // A connection dropped for buffer overflow would have been redialled.
   expect(harness.network.dials.length).toBe(new Set(harness.network.dials).size);
 });
 
-test('a client that holds too much refuses at once', () => {
+test('a client at capacity rejects operations immediately', () => {
   const harness = new Harness({ operationsMax: 10 }).connect();
   const writes = Array.from({ length: 12 }, (_, at) => harness.write(`key${at}`));
   expect(writes.slice(10).map((write) => write.end)).toEqual([
@@ -144,7 +144,7 @@ test('a client that holds too much refuses at once', () => {
   expect(harness.core.openOperations).toBe(0);
 });
 
-test('the time that is left is told with each frame', () => {
+test('each frame carries the remaining time', () => {
   const harness = new Harness({ groups: [1] }).warm();
   harness.write('a', {}, 1500);
   harness.write('b', {}, 700);
@@ -152,7 +152,7 @@ test('the time that is left is told with each frame', () => {
   expect(harness.cluster.writes[0]?.timeLeftMs).toBe(1500);
 });
 
-test('while no leader is known one small batch asks, and the rest follows its answer', () => {
+test('one small batch probes for the leader before the rest is sent', () => {
   const harness = new Harness({ groups: [1] }).connect();
   for (let at = 0; at < 500; at++) harness.write(`key${at}`);
   harness.time.advance(1000);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Harness } from '../testing/harness.ts';
 
-test('an operation that follows its shard is told as a retry, and one that arrives at once is not', () => {
+test('a redirect emits a retry event, and a first attempt does not', () => {
   const harness = new Harness({ shards: 4 }).warm();
   const key = harness.cluster.keyIn(0);
   harness.events.length = 0;
@@ -14,7 +14,7 @@ test('an operation that follows its shard is told as a retry, and one that arriv
   expect(harness.events).toContainEqual({ event: 'retry', shard: 0, gid: 2, reason: 'route' });
 });
 
-test('connections are told as they come and go', () => {
+test('connects and disconnects emit events', () => {
   const harness = new Harness({ groups: [1] }).warm();
   const address = 's1.test:1';
   expect(harness.events).toContainEqual({ event: 'connected', address, storeId: 's1' });
@@ -23,7 +23,7 @@ test('connections are told as they come and go', () => {
   expect(harness.events).toContainEqual({ event: 'disconnected', address, reason: expect.any(String) });
 });
 
-test('a config is told once, however many stores send it', () => {
+test('a config emits one event, however many stores send it', () => {
   const harness = new Harness({ shards: 4 }).warm();
   const told = harness.events.filter(({ event }) => event === 'config');
   expect(told).toEqual([{ event: 'config', number: harness.core.routes.config?.number }]);

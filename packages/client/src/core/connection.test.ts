@@ -2,7 +2,7 @@ import { BatchStatus } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { Harness } from '../testing/harness.ts';
 
-test('without any store the failure names each endpoint and why', () => {
+test('a failed connect gives the reason for each endpoint', () => {
   const harness = new Harness({ endpoints: ['a:1', 'b:2'] });
   harness.connect();
   expect(harness.started).toMatchObject({ code: 'unavailable', outcome: 'not-applied' });
@@ -11,7 +11,7 @@ test('without any store the failure names each endpoint and why', () => {
   expect(message).toContain('b:2: connection refused');
 });
 
-test('an endpoint that never answers does not keep the others waiting', () => {
+test('an unresponsive endpoint does not block the others', () => {
   const harness = new Harness({ endpoints: ['a:1', 's2.test:1'] });
   harness.network.peers.set('a:1', 'silent');
   harness.core.start((failed) => {
@@ -21,17 +21,17 @@ test('an endpoint that never answers does not keep the others waiting', () => {
   expect(harness.started).toBe('connected');
 });
 
-test('endpoints that all stay silent end the attempt when its time is up', () => {
+test('connect times out if no endpoint responds', () => {
   const harness = new Harness({ endpoints: ['a:1'], connectTimeoutMs: 2000 });
   harness.network.peers.set('a:1', 'silent');
   harness.connect();
   harness.time.advance(1900);
   expect(harness.started).toBeUndefined();
   harness.time.advance(100);
-  expect(harness.started).toMatchObject({ message: expect.stringContaining('no answer within 2000 ms') });
+  expect(harness.started).toMatchObject({ message: expect.stringContaining('no response within 2000 ms') });
 });
 
-test('a lone endpoint may be a balancer: it is dialled again until it leads to a store that runs', () => {
+test('a single endpoint is redialled until the load balancer picks a running store', () => {
   const harness = new Harness({ endpoints: ['all:1'] });
   harness.time.set(4.5, () => harness.network.peers.set('all:1', harness.cluster.store('s2')));
   harness.connect();
@@ -46,7 +46,7 @@ test('a lone endpoint may be a balancer: it is dialled again until it leads to a
   ).toEqual(['s1', 's2', 's3']);
 });
 
-test('a lone endpoint that leads to a silent machine is dialled again beside that attempt', () => {
+test('an unresponsive single endpoint is redialled in parallel', () => {
   const harness = new Harness({ endpoints: ['all:1'] });
   harness.network.peers.set('all:1', 'silent');
   harness.connect();
@@ -57,13 +57,13 @@ test('a lone endpoint that leads to a silent machine is dialled again beside tha
   expect(harness.started).toBe('connected');
 });
 
-test('a lone endpoint where nothing runs fails at once, after eight attempts, and is named once', () => {
+test('a single dead endpoint fails after eight immediate attempts and is reported once', () => {
   const harness = new Harness({ endpoints: ['a:1'] }).connect();
   expect(harness.started).toMatchObject({ message: expect.stringContaining('(a:1: connection refused)') });
   expect(harness.network.dials).toHaveLength(8);
 });
 
-test('a store that speaks another protocol refuses, and the failure says so', () => {
+test('an incompatible protocol version is reported without a retry', () => {
   const harness = new Harness({ stores: ['s1'] }, (cluster) => {
     cluster.store('s1').refusal = { code: 'wrong-protocol', message: 'this store speaks protocol 7 to 9' };
   }).connect();
@@ -90,7 +90,7 @@ test('a store of another cluster is refused, in both directions', () => {
   expect(mixed.cluster.seen.filter((seen) => seen.store === 's1').length).toBe(before);
 });
 
-test('a client that reached only a store without a config goes on to the others', () => {
+test('a client connected only to a store without a config tries the others', () => {
   const harness = new Harness({ groups: [1] }, (cluster) => {
     cluster.store('s1').knowsConfig = false;
     for (const id of ['s2', 's3']) cluster.store(id).stop();
@@ -112,7 +112,7 @@ test('stores are connected on demand, one connection each', () => {
   expect(harness.network.dials.length).toBeLessThanOrEqual(2);
 });
 
-test('a cluster that is down for minutes is asked at jittered distances, and used again at once (C7)', () => {
+test('a client backs off during a long outage and recovers promptly', () => {
   const harness = new Harness({ groups: [1] }).warm();
   for (const store of harness.cluster.stores.values()) store.stop();
   harness.time.advance(10);
@@ -129,7 +129,7 @@ test('a cluster that is down for minutes is asked at jittered distances, and use
   expect(late.end).toBe('ok');
 });
 
-test('a store that falls silent with requests on their way is asked, then left', () => {
+test('a silent store with requests in flight is pinged, then disconnected', () => {
   const harness = new Harness({ groups: [1] }).warm();
   const store = harness.cluster.store('s1');
   store.script = () => 'ignore';
@@ -142,7 +142,7 @@ test('a store that falls silent with requests on their way is asked, then left',
   expect(write.end).toBe('ok');
 });
 
-test('a store that works on a request and still answers pings keeps it', () => {
+test('a request is not retried while its store responds to pings', () => {
   const harness = new Harness({ groups: [1] }).warm();
   harness.cluster.store('s1').script = () => 'ignore';
   const write = harness.write('a', {}, 9000);
@@ -153,7 +153,7 @@ test('a store that works on a request and still answers pings keeps it', () => {
   expect(write.end).toBe('deadline/unknown');
 });
 
-test('one deadline holds over all retries', () => {
+test('one deadline covers all retries', () => {
   const harness = new Harness({ groups: [1] }).warm();
   for (const store of harness.cluster.stores.values()) {
     store.script = () => ({ wait: BatchStatus.overloaded, ms: 10 });
@@ -163,12 +163,12 @@ test('one deadline holds over all retries', () => {
   while (write.end === 'open') harness.time.runNext();
   expect(harness.time.monoMs() - begin).toBeCloseTo(700, -1);
   expect(write.end).toBe('deadline/not-applied');
-  expect(write.failure?.message).toContain('too much to do');
+  expect(write.failure?.message).toContain('queue is full');
   const left = harness.cluster.writes.map((seen) => seen.timeLeftMs);
   expect(left).toEqual([...left].sort((one, two) => two - one));
 });
 
-test('deadlines of many operations need one timer', () => {
+test('the deadlines of many operations share one timer', () => {
   const harness = new Harness({ groups: [1] }).warm();
   harness.cluster.store('s1').script = () => 'ignore';
   const before = harness.time.waiting;
@@ -180,7 +180,7 @@ test('deadlines of many operations need one timer', () => {
   expect(harness.core.openOperations).toBe(0);
 });
 
-test('what runs out of time during an outage leaves its queue, also from behind one that has plenty', () => {
+test('expired operations leave the queue even behind one with a later deadline', () => {
   const harness = new Harness({ groups: [1] }).warm();
   for (const store of harness.cluster.stores.values()) store.stop();
   harness.time.advance(10);
@@ -196,7 +196,7 @@ test('what runs out of time during an outage leaves its queue, also from behind 
   expect(patient.end).toBe('ok');
 });
 
-test('an overloaded store is asked less and less, and a spent budget refuses the rest', () => {
+test('retries against an overloaded store back off until the retry budget is exhausted', () => {
   const harness = new Harness({ groups: [1], timeoutMs: 600_000 }).warm();
   for (const store of harness.cluster.stores.values()) {
     store.script = () => ({ wait: BatchStatus.overloaded, ms: 0 });
@@ -210,7 +210,7 @@ test('an overloaded store is asked less and less, and a spent budget refuses the
   expect(((last.at(-1) ?? 0) - (last[0] ?? 0)) / 19).toBeGreaterThan(500);
 });
 
-test('a frame that cannot be read ends its connection only, and the write is repeated', () => {
+test('an invalid frame closes only its connection, and the write is retried', () => {
   const harness = new Harness({ groups: [1] }).warm();
   const store = harness.cluster.store('s1');
   store.script = (seen) => {
@@ -224,7 +224,7 @@ test('a frame that cannot be read ends its connection only, and the write is rep
   expect(harness.doubles()).toEqual([]);
 });
 
-test('a client that is closed ends everything once, and takes nothing new', () => {
+test('close fails each pending operation once and rejects new ones', () => {
   const harness = new Harness({ groups: [1] }).warm();
   harness.cluster.store('s1').script = () => 'ignore';
   const sent = harness.write('a');
@@ -245,10 +245,10 @@ test('a client that is closed ends everything once, and takes nothing new', () =
   expect([sent.settledTimes, queued.settledTimes, after.settledTimes]).toEqual([1, 1, 1]);
 });
 
-test('a cluster whose addresses all changed is found again through an endpoint that the user named', () => {
+test('after all addresses change, the client reconnects through a configured endpoint', () => {
   const harness = new Harness({ groups: [1], stores: ['s1'] }).warm();
   const store = harness.cluster.store('s1');
-  // The store restarts behind another address, and only the name that the user gave leads there.
+  // The store restarts with a new address and is reachable only through the configured endpoint.
   const config = harness.cluster.config();
   const moved = {
     ...config,
@@ -265,7 +265,7 @@ test('a cluster whose addresses all changed is found again through an endpoint t
   expect(write.end).toBe('ok');
 });
 
-test('a store that has left the cluster is asked for nothing any more', () => {
+test('a store that has left the cluster is no longer dialled', () => {
   const harness = new Harness({ endpoints: ['s1.test:1'] }).warm();
   const { cluster, network } = harness;
   cluster.store('s3').stop();
@@ -279,7 +279,7 @@ test('a store that has left the cluster is asked for nothing any more', () => {
   expect(new Set(network.dials.slice(before))).toEqual(new Set(['s1.test:1', 's2.test:1']));
 });
 
-test('a client that was stopped for a while reads what came before it calls a store silent', () => {
+test('a suspended client reads pending input before it declares a store silent', () => {
   const harness = new Harness({ groups: [1], stores: ['s1'] }).warm();
   const store = harness.cluster.store('s1');
   store.script = () => 'ignore';

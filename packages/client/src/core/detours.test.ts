@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { Harness } from '../testing/harness.ts';
 import { tuning } from './options.ts';
 
-// The source of a move is lost, and no config can tell what became of the shard.
+// Fallback to the target of a move when the source is down and no config shows the new owner.
 
 /** Stores s1 and s2 hold group 1, s3 and s4 hold group 2, so that one group can be lost without the other. */
 function apart(shards = 4): Harness {
@@ -29,7 +29,7 @@ function untilOver(harness: Harness, operation: { readonly end: string }): numbe
   return harness.time.monoMs() - begin;
 }
 
-test('a target that serves already is found while every store of the source is down', () => {
+test('an active target is found while every store of the source is down', () => {
   const harness = apart();
   const shard = harness.cluster.shard(0);
   shard.beginMove(7, 2);
@@ -44,7 +44,7 @@ test('a target that serves already is found while every store of the source is d
   harness.time.advance(20);
   expect(new Set(writes.map((write) => write.end))).toEqual(new Set(['ok']));
   expect(shard.executed.length).toBe(50);
-  // One went ahead; the others followed once it was known that the target serves.
+  // One operation probes the target; the others follow once it is known to serve.
   const targeted = harness.cluster.seen
     .filter((seen) => seen.gid === 2)
     .map((seen) => (seen.kind === 'write' ? seen.commands : seen.reads));
@@ -56,7 +56,7 @@ test('a target that serves already is found while every store of the source is d
   expect(commands(harness)).toEqual(['2 epoch 2']);
 });
 
-test('a target that serves already is found while the source has stores but no leader', () => {
+test('an active target is found while the source is reachable but has no leader', () => {
   const harness = apart();
   const shard = harness.cluster.shard(0);
   shard.beginMove(7, 2);
@@ -75,7 +75,7 @@ test('a target that serves already is found while the source has stores but no l
   expect(harness.doubles()).toEqual([]);
 });
 
-test('a target that does not serve yet is asked in turn with the source, rarely, and the source is not given up', () => {
+test('the client alternates between an inactive target and the source, with backoff', () => {
   for (const state of ['copying', 'frozen'] as const) {
     const harness = apart();
     const shard = harness.cluster.shard(0);
@@ -116,7 +116,7 @@ test('a move that was cancelled while the source was lost leaves its operations 
   expect(write.end).toBe('ok');
 });
 
-test('a target without a leader sends its guests home again', () => {
+test('fallback operations return to the source if the target has no leader', () => {
   const harness = apart();
   const shard = harness.cluster.shard(0);
   shard.beginMove(7, 2);
@@ -136,7 +136,7 @@ test('a target without a leader sends its guests home again', () => {
   expect(harness.doubles()).toEqual([]);
 });
 
-test('a target that takes nothing now does not keep its guests from a source that is there again', () => {
+test('fallback operations return from an overloaded target to a recovered source', () => {
   const harness = apart();
   const shard = harness.cluster.shard(0);
   shard.beginMove(7, 2);
@@ -148,13 +148,13 @@ test('a target that takes nothing now does not keep its guests from a source tha
   harness.cluster.store('s1').start();
   harness.time.advance(3000);
   expect(write.end).toBe('ok');
-  // Asked in turn with the source, not again and again.
+  // Attempts alternate with the source instead of repeating at the target.
   const sent = harness.cluster.writes.filter((seen) => seen.gid === 2);
   expect(sent.length).toBeGreaterThan(1);
   expect(sent.length).toBeLessThan(30);
 });
 
-test('a detour is over as soon as a config tells more of the shard', () => {
+test('a fallback ends as soon as a config has a newer route', () => {
   const stores = ['s1', 's2', 's3', 's4'];
   const harness = new Harness({ shards: 3, stores, groups: [1, 2, 3] }, (made) => {
     made.places.set(1, ['s1', 's2']);
@@ -168,7 +168,7 @@ test('a detour is over as soon as a config tells more of the shard', () => {
   lose(harness, 's1', 's2');
   cluster.store('s4').script = (seen) => {
     if (seen.gid !== 2) return 'serve';
-    // The move was cancelled, and the shard went elsewhere since.
+    // The move was cancelled, and the shard has since moved elsewhere.
     shard.moveTo(3);
     cluster.pushConfig();
     return { notLeader: 's3' };
@@ -179,7 +179,7 @@ test('a detour is over as soon as a config tells more of the shard', () => {
   expect(commands(harness).filter((each) => !each.startsWith('1'))).toEqual(['2 epoch 2', '3 epoch 2']);
 });
 
-test('of many moving shards one operation each makes the detour, and not more than a bounded number at once', () => {
+test('one operation per moving shard falls back, up to the concurrency limit', () => {
   const shards = 3 * tuning.detoursMax;
   const harness = apart(2 * shards);
   for (let shard = 0; shard < 2 * shards; shard += 2) harness.cluster.shard(shard).beginMove(7, 2);
@@ -201,7 +201,7 @@ test('of many moving shards one operation each makes the detour, and not more th
   expect(harness.doubles()).toEqual([]);
 });
 
-test('what waits for a lost group leaves as soon as a config names another owner', () => {
+test('operations queued for a failed group are rerouted when a config names another owner', () => {
   const harness = apart();
   lose(harness, 's1', 's2');
   const key = harness.cluster.keyIn(0);
@@ -214,7 +214,7 @@ test('what waits for a lost group leaves as soon as a config names another owner
   expect(writes.every((write) => write.end === 'ok')).toBe(true);
 });
 
-test('what waits behind a store that answers nothing leaves as soon as a config names another owner', () => {
+test('operations queued for an unresponsive store are rerouted when a config names another owner', () => {
   const harness = apart();
   harness.cluster.store('s1').script = () => 'ignore';
   const [moved, stays] = [harness.cluster.keyIn(0), harness.cluster.keyIn(2)];

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { answers, type SeenWrite } from '../testing/fake-store.ts';
 import { Harness } from '../testing/harness.ts';
 
-/** Where and as what a key was sent, attempt by attempt. */
+/** Returns the `session/seq` of each attempt to write the key. */
 function attempts(harness: Harness, key: string): string[] {
   return harness.cluster.writes.flatMap((seen) =>
     seen.commands
@@ -29,7 +29,7 @@ const once = (action: 'break' | 'serve-then-break') => {
   };
 };
 
-test('a write whose connection broke after it was executed is repeated under the same number and applied once', () => {
+test('a write whose reply was lost is retried with the same sequence number and applied once', () => {
   const harness = new Harness({ groups: [1] }).warm();
   harness.cluster.store('s1').script = once('serve-then-break');
   const write = harness.append('a', 'x');
@@ -41,7 +41,7 @@ test('a write whose connection broke after it was executed is repeated under the
   expect(new Set(sent).size).toBe(1);
 });
 
-test('a repeat keeps session and number over notLeader, unknown, moved and a change of store', () => {
+test('a retry keeps its session and sequence number across notLeader, unknown, moved and a store change', () => {
   const harness = new Harness({ shards: 4 }).warm();
   const key = harness.cluster.keyIn(0);
   const other = harness.cluster.keyIn(2);
@@ -69,7 +69,7 @@ test('a repeat keeps session and number over notLeader, unknown, moved and a cha
   expect(value(harness, key)).toBe('x');
 });
 
-test('the floor that is sent stays at the lowest open number while later ones are answered', () => {
+test('the floor stays at the lowest pending sequence number while later ones complete', () => {
   const harness = new Harness({ shards: 2, stores: ['s1'], groups: [1, 2] }).warm();
   const [slow, fast] = [harness.cluster.keyIn(0), harness.cluster.keyIn(1)];
   harness.cluster.store('s1').script = (seen) => (seen.gid === 1 ? 'ignore' : 'serve');
@@ -93,7 +93,7 @@ test('the floor that is sent stays at the lowest open number while later ones ar
   expect(harness.cluster.writes.at(-1)?.floor).toBe(5);
 });
 
-test('a write that was given up before it was sent was not applied, and leaves no number behind', () => {
+test('a write aborted before it is sent is not applied and uses no sequence number', () => {
   const harness = new Harness({ groups: [1] }).warm();
   const write = harness.write('a');
   harness.core.giveUp(write, 'aborted', 'changed my mind');
@@ -106,7 +106,7 @@ test('a write that was given up before it was sent was not applied, and leaves n
   expect(write.settledTimes).toBe(1);
 });
 
-test('a refused attempt does not end the doubt that a lost one left', () => {
+test('the outcome stays unknown after a lost attempt, even if later attempts are rejected', () => {
   const harness = new Harness({ groups: [1] }).warm();
   let step = 0;
   const script = () => {
@@ -125,7 +125,7 @@ test('a refused attempt does not end the doubt that a lost one left', () => {
   expect(refused.end).toBe('deadline/not-applied');
 });
 
-test('with the window full new writes wait, and what is stuck lets them go when it ends (C3)', () => {
+test('a full session window blocks new writes until the stuck write ends', () => {
   const harness = new Harness({ shards: 2, stores: ['s1'], groups: [1, 2], operationsMax: 20_000 }).warm();
   const [slow, fast] = [harness.cluster.keyIn(0), harness.cluster.keyIn(1)];
   const { window } = sessionLimits;
@@ -146,7 +146,7 @@ test('with the window full new writes wait, and what is stuck lets them go when 
   expect(answered()).toBe(window + 50);
 });
 
-test('a write that stays stuck costs the others half a second: they go on under another session', () => {
+test('writes blocked by a stuck write continue in a new session', () => {
   const harness = new Harness({ shards: 2, stores: ['s1'], groups: [1, 2], operationsMax: 20_000 }).warm();
   const [slow, fast] = [harness.cluster.keyIn(0), harness.cluster.keyIn(1)];
   harness.cluster.store('s1').script = (seen) => (seen.gid === 1 ? 'ignore' : 'serve');
@@ -159,7 +159,7 @@ test('a write that stays stuck costs the others half a second: they go on under 
   expect(new Set(harness.cluster.writes.map((seen) => seen.session)).size).toBe(2);
 });
 
-test('a session takes no new numbers after its time of use, without a pause for the writers', () => {
+test('a session is replaced within its period of use without delaying writes', () => {
   const harness = new Harness({ groups: [1], stores: ['s1'] }).warm();
   const used = new Set<string>();
   let slowest = 0;
@@ -188,7 +188,7 @@ test('an idle client gets a new session before it writes again', () => {
   expect(new Set(harness.cluster.writes.map((seen) => seen.session)).size).toBe(2);
 });
 
-test('a write in doubt is repeated under its old session until its time of retry, and no longer', () => {
+test('an in-doubt write is retried in its original session until the retry period ends', () => {
   const harness = new Harness({ groups: [1], stores: ['s1'], timeoutMs: 3_600_000 }).warm();
   harness.cluster.store('s1').script = (seen) =>
     seen.kind === 'write' && seen.commands[0]?.name === 'a' ? 'break' : 'serve';
@@ -201,7 +201,7 @@ test('a write in doubt is repeated under its old session until its time of retry
   expect(last).toBeLessThan(sessionLimits.use + sessionLimits.retry);
 });
 
-test('after SessionExpired a write that was surely not executed goes on under a new session', () => {
+test('after SessionExpired a write that never executed is retried in a new session', () => {
   const harness = new Harness({ groups: [1], stores: ['s1'] }).warm();
   let isFirst = true;
   harness.cluster.store('s1').script = () => {
@@ -216,7 +216,7 @@ test('after SessionExpired a write that was surely not executed goes on under a 
   expect(new Set(attempts(harness, 'a').map((name) => name.split('/')[0])).size).toBe(2);
 });
 
-test('a session that a clock far ahead has opened is given up after some attempts, but not by a write that has its number', () => {
+test('new writes abandon a session that is ahead of log time, but a sent write keeps it', () => {
   const harness = new Harness({ groups: [1], stores: ['s1'] }).warm();
   let first = '';
   harness.cluster.store('s1').script = (seen) => {
@@ -232,7 +232,7 @@ test('a session that a clock far ahead has opened is given up after some attempt
   expect(new Set(attempts(harness, 'a')).size).toBe(1);
 });
 
-test('after SessionExpired a write in doubt ends with an unknown outcome and is not sent again (C2)', () => {
+test('after SessionExpired an in-doubt write fails with an unknown outcome and is not resent', () => {
   const harness = new Harness({ groups: [1], stores: ['s1'] }).warm();
   let step = 0;
   harness.cluster.store('s1').script = () => {
@@ -256,7 +256,7 @@ test('writes to a store that issues no session use that of another store', () =>
   expect(harness.cluster.writes.at(-1)?.store).toBe('s1');
 });
 
-test('a batch with one bad command among good ones fails that one only', () => {
+test('a failing command does not affect the rest of its batch', () => {
   const harness = new Harness({ groups: [1] }).warm();
   harness.write('text');
   const bad = harness.write('text', { op: 4, value: new TextEncoder().encode('1') });
@@ -266,7 +266,7 @@ test('a batch with one bad command among good ones fails that one only', () => {
   expect(harness.cluster.writes.length).toBe(1);
 });
 
-test('under a storm of lost connections every acknowledged append is there once, in the order of its writer', () => {
+test('under repeated connection loss every acknowledged append is applied once, in order', () => {
   const harness = new Harness({ timeoutMs: 60_000 }).warm();
   let frames = 0;
   for (const store of harness.cluster.stores.values()) {

@@ -4,11 +4,11 @@ import { expect, test } from 'vitest';
 import type { Action } from '../testing/fake-store.ts';
 import { Harness } from '../testing/harness.ts';
 
-// Writes that a moving shard holds back: why they keep their numbers, and what that costs (decision 48).
+// Writes throttled during a move: why they keep their sequence numbers, and the cost (decision 48).
 
 const THROTTLED: Action = { result: (out) => writeWait(out, Status.throttled, 100) };
 
-test('a write that was held back is applied once although its frame comes again and is let through', () => {
+test('a throttled write is applied once even if a duplicate of its frame is admitted', () => {
   const harness = new Harness({ shards: 1, stores: ['s1'], groups: [1] }).warm();
   const store = harness.cluster.store('s1');
   const receive = store.onMessage.bind(store);
@@ -29,7 +29,7 @@ test('a write that was held back is applied once although its frame comes again 
   expect(records.map(({ value }) => utf8Decode(value))).toEqual(['x']);
 });
 
-test('while writes to one shard are held back again and again, other shards get about a window of writes a second', () => {
+test('while one shard stays throttled, other shards get about one session window of writes per second', () => {
   const harness = new Harness({ shards: 2, stores: ['s1'], groups: [1, 2] }).warm();
   const [slow, fast] = [harness.cluster.keyIn(0), harness.cluster.keyIn(1)];
   harness.cluster.store('s1').script = (seen) => (seen.gid === 1 ? THROTTLED : 'serve');

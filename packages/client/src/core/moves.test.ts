@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { answers } from '../testing/fake-store.ts';
 import { Harness } from '../testing/harness.ts';
 
-// Single operations while the shard that they are for moves between groups.
+// Single-key operations while their shard moves between groups.
 
 /** `gid epoch E` of every frame with writes. */
 const sent = (harness: Harness): string[] =>
@@ -16,7 +16,7 @@ function untilOver(harness: Harness, operation: { readonly end: string }): numbe
   return harness.time.monoMs() - begin;
 }
 
-/** Counts the questions for a config; nobody answers them. */
+/** Counts config requests without responding to them. */
 function countConfigs(harness: Harness): () => number {
   let asked = 0;
   for (const store of harness.cluster.stores.values()) {
@@ -27,7 +27,7 @@ function countConfigs(harness: Harness): () => number {
   return () => asked;
 }
 
-test('a frozen source sends a write to the target at once, which is asked every 10 ms and nobody else', () => {
+test('a frozen source redirects a write to the target, where it is retried every 10 ms', () => {
   const harness = new Harness({ shards: 4 }).warm();
   const configs = countConfigs(harness);
   const shard = harness.cluster.shard(0);
@@ -46,7 +46,7 @@ test('a frozen source sends a write to the target at once, which is asked every 
   expect(shard.executed.length).toBe(1);
 });
 
-test('a target that takes its time is asked ever more rarely after the first quarter of a second', () => {
+test('retries at a slow target back off after 250 ms', () => {
   const harness = new Harness({ shards: 4, timeoutMs: 20_000 }).warm();
   const shard = harness.cluster.shard(0);
   shard.beginMove(7, 2);
@@ -81,7 +81,7 @@ test('waiting for one move does not slow down the next one', () => {
   expect(untilOver(harness, write)).toBeLessThan(115);
 });
 
-test('a config that is pushed makes the next question for one as quick as the first', () => {
+test('a pushed config resets the config fetch backoff', () => {
   const harness = new Harness({ shards: 4 }).warm();
   const configs = countConfigs(harness);
   harness.cluster.shard(0).owner = 9;
@@ -97,7 +97,7 @@ test('a config that is pushed makes the next question for one as quick as the fi
   expect(configs()).toBe(before + 1);
 });
 
-test('a write that ran out of time while its shard arrived was not applied, and says what it waited for', () => {
+test('a write that times out during cutover is not applied and reports the reason', () => {
   const harness = new Harness({ shards: 4 }).warm();
   const shard = harness.cluster.shard(0);
   shard.beginMove(7, 2);
@@ -106,10 +106,10 @@ test('a write that ran out of time while its shard arrived was not applied, and 
   harness.time.advance(600);
   expect(write.end).toBe('deadline/not-applied');
   expect(write.failure).toMatchObject({ retry: 'backoff' });
-  expect(write.failure?.message).toContain('arriving at its new group');
+  expect(write.failure?.message).toContain('not yet active at its new group');
 });
 
-test('a wrong group with a higher epoch is followed, one without any makes the client ask for the config', () => {
+test('wrongGroup with a higher epoch redirects, and without a hint triggers a config fetch', () => {
   const harness = new Harness({ shards: 4 }).warm();
   const configs = countConfigs(harness);
   const shard = harness.cluster.shard(0);
@@ -143,7 +143,7 @@ test('an operation follows a shard through several moves in a row', () => {
   expect(sent(harness)).toEqual(['1 epoch 1', '2 epoch 5']);
 });
 
-test('a group that no config named yet is found by asking for the config', () => {
+test('a redirect to an unknown group triggers a config fetch', () => {
   const harness = new Harness({ shards: 4 }).warm();
   const configs = countConfigs(harness);
   harness.cluster.leaders.set(9, 's2');
@@ -156,7 +156,7 @@ test('a group that no config named yet is found by asking for the config', () =>
   expect(write.end).toBe('ok');
 });
 
-test('stores of a dismantled group lead to the new owner', () => {
+test('operations for a removed group reach the new owner', () => {
   const harness = new Harness({ shards: 4 }).warm();
   const configs = countConfigs(harness);
   for (const shard of [0, 2]) harness.cluster.shard(shard).moveTo(2);
@@ -170,7 +170,7 @@ test('stores of a dismantled group lead to the new owner', () => {
   expect([write.end, read.end]).toEqual(['ok', 'absent']);
 });
 
-test('a throttled write waits by itself, keeps its number, and spends nothing of the retry budget', () => {
+test('a throttled write blocks no others, keeps its sequence number and uses no retry budget', () => {
   const harness = new Harness({ shards: 2, stores: ['s1'], groups: [1] }).warm();
   const [slow, fast] = [harness.cluster.keyIn(0), harness.cluster.keyIn(1)];
   let refusals = 0;
@@ -190,7 +190,7 @@ test('a throttled write waits by itself, keeps its number, and spends nothing of
   expect(new Set(numbers).size).toBe(5);
   const pauses = frames.slice(1, 20).map((seen, at) => seen.atMs - (frames[at]?.atMs ?? 0));
   expect(new Set(pauses.map(Math.round)).size).toBeGreaterThan(5);
-  // The budget is whole: it still pays for ninety retries of a store that is overloaded.
+  // The budget is still full: it allows 90 retries against an overloaded store.
   let overloads = 0;
   harness.cluster.store('s1').script = () =>
     overloads++ < 90 ? { wait: BatchStatus.overloaded, ms: 1 } : 'serve';
@@ -199,7 +199,7 @@ test('a throttled write waits by itself, keeps its number, and spends nothing of
   expect([last.end, overloads]).toEqual(['ok', 91]);
 });
 
-test('a write that stays throttled until its deadline says that its shard is slowed down for a move', () => {
+test('a write throttled until its deadline reports the move as the reason', () => {
   const harness = new Harness({ groups: [1] }).warm();
   for (const store of harness.cluster.stores.values())
     store.script = () => ({ result: (out) => writeWait(out, Status.throttled, 50) });
@@ -207,11 +207,11 @@ test('a write that stays throttled until its deadline says that its shard is slo
   harness.time.advance(2100);
   expect(write.end).toBe('deadline/not-applied');
   expect(write.failure).toMatchObject({ retry: 'backoff' });
-  expect(write.failure?.message).toContain('slowed down, so that its move to another group can catch up');
+  expect(write.failure?.message).toContain('throttled so that its move can catch up');
   expect(harness.cluster.writes.length).toBeLessThan(30);
 });
 
-test('a replica that does not know of the move yet is passed over by reads that any replica answers', () => {
+test('stale reads skip a replica that has not applied the move', () => {
   const harness = new Harness({ shards: 4 }).warm();
   const key = harness.cluster.keyIn(0);
   harness.fill([key], 'there');
@@ -225,7 +225,7 @@ test('a replica that does not know of the move yet is passed over by reads that 
   }
 });
 
-test('under moves, freezes and lost connections every append is there once, in the order of its writer', () => {
+test('under moves, freezes and connection loss every append is applied once, in order', () => {
   for (let round = 0; round < 3; round++) {
     const random = new Prng(1000 + round);
     const harness = new Harness({ shards: 6, groups: [1, 2, 3], timeoutMs: 60_000 }).warm();

@@ -9,7 +9,7 @@ function filled(count: number): { queue: OperationQueue; reads: TestRead[] } {
   return { queue, reads };
 }
 
-test('whoever leaves, from an end or from between, the others keep their order', () => {
+test('removal from any position preserves the order of the rest', () => {
   for (let leaving = 1; leaving < 2 ** 5; leaving++) {
     const { queue, reads } = filled(5);
     const left = reads.filter((_, at) => (leaving & (1 << at)) !== 0);
@@ -25,14 +25,14 @@ test('whoever leaves, from an end or from between, the others keep their order',
   }
 });
 
-test('one that has left leads to none of the others', () => {
+test('a removed operation keeps no references to the others', () => {
   const { queue, reads } = filled(3);
   const read = reads[1] as TestRead;
   queue.remove(read);
   expect([read.queue, read.ahead, read.behind]).toEqual([undefined, undefined, undefined]);
 });
 
-test('an operation waits in one place only', () => {
+test('an operation can be in only one queue', () => {
   const { reads } = filled(1);
-  expect(() => new OperationQueue().push(reads[0] as TestRead)).toThrow(/one place only/);
+  expect(() => new OperationQueue().push(reads[0] as TestRead)).toThrow(/only one queue/);
 });

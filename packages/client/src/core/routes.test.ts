@@ -11,7 +11,7 @@ function cluster(): FakeCluster {
   return new FakeCluster(time, new FakeNetwork(time), 4, ['s1'], [1, 2]);
 }
 
-test('the config with the higher number wins, in whatever order they come', () => {
+test('the config with the highest number wins, regardless of arrival order', () => {
   const made = cluster();
   const routes = new Routes();
   const first = { ...made.config(), number: 5 };
@@ -21,7 +21,7 @@ test('the config with the higher number wins, in whatever order they come', () =
   expect(routes.config?.number).toBe(5);
 });
 
-test('neither a config nor a refusal lowers the epoch of a shard', () => {
+test('neither a config nor a redirect lowers the epoch of a shard', () => {
   const made = cluster();
   const routes = new Routes();
   routes.take({ ...made.config(), number: 1 });
@@ -37,7 +37,7 @@ test('neither a config nor a refusal lowers the epoch of a shard', () => {
   expect([routes.owner[0], routes.epoch[0]]).toEqual([1, 8]);
 });
 
-test('a pushed change is taken over the config that it starts from, and over no other', () => {
+test('a delta applies only to its base config', () => {
   const made = cluster();
   const first = { ...made.config(), number: 5 };
   const shards = first.shards.map((shard, at) => (at === 2 ? { ...shard, owner: 2, epoch: 9 } : shard));
@@ -56,13 +56,13 @@ test('a pushed change is taken over the config that it starts from, and over no 
   expect(routes.takeDelta(delta)).toBe('old');
 });
 
-test('a refusal about a shard that does not exist teaches nothing', () => {
+test('a redirect for a nonexistent shard is ignored', () => {
   const routes = new Routes();
   routes.take(cluster().config());
   expect(routes.patch(4, 2, 7)).toBe(false);
 });
 
-test('the retry budget is a hundred at once, then a tenth of what succeeds', () => {
+test('the retry budget allows a burst of 100, then one retry per ten successes', () => {
   const budget = new RetryBudget();
   let taken = 0;
   while (budget.take(0)) taken++;
@@ -75,14 +75,14 @@ test('the retry budget is a hundred at once, then a tenth of what succeeds', () 
   expect(repeated).toBe(100);
 });
 
-test('a spent retry budget comes back with time', () => {
+test('an exhausted retry budget refills over time', () => {
   const budget = new RetryBudget();
   while (budget.take(0));
   expect(budget.take(2000)).toBe(false);
   expect(budget.take(6000)).toBe(true);
 });
 
-test('pauses without a leader grow with the search and stay below a second', () => {
+test('leader search backoff grows with elapsed time, up to one second', () => {
   const random = { u32: () => 0, below: (limit: number) => limit - 1, fork: () => random };
   expect(seekDelayMs(random, 0)).toBeLessThanOrEqual(25);
   expect(seekDelayMs(random, 150)).toBeLessThanOrEqual(50);

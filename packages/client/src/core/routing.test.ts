@@ -16,7 +16,7 @@ test('a leader hint is followed at once and remembered', () => {
   expect(harness.cluster.seen.slice(before).map((seen) => seen.store)).toEqual(['s3']);
 });
 
-test('without a hint the replicas are asked in turn', () => {
+test('without a hint the replicas are tried round-robin', () => {
   const harness = new Harness({ groups: [1] }).connect();
   for (const store of harness.cluster.stores.values()) {
     store.script = () => (store.id === 's3' ? 'serve' : { notLeader: '' });
@@ -28,7 +28,7 @@ test('without a hint the replicas are asked in turn', () => {
   expect(harness.cluster.writes.length).toBeLessThanOrEqual(3);
 });
 
-test('two stores that name each other do not keep a client running in circles (C4)', () => {
+test('two stores that name each other as leader do not cause a busy loop', () => {
   const harness = new Harness({ groups: [1], stores: ['s1', 's2'] }).warm();
   harness.cluster.store('s1').script = () => ({ notLeader: 's2' });
   harness.cluster.store('s2').script = () => ({ notLeader: 's1' });
@@ -39,9 +39,9 @@ test('two stores that name each other do not keep a client running in circles (C
   expect(harness.cluster.writes.length).toBeLessThan(60);
 });
 
-test('a hint to a store that does not answer costs 200 ms at most (C5)', () => {
+test('a hint to an unresponsive store costs at most 200 ms', () => {
   const harness = new Harness({ groups: [1] }).warm();
-  // s1 led; it vanishes without a word, and s3 leads after a while.
+  // The leader s1 stops responding, and s3 is elected.
   harness.cluster.store('s1').stop();
   harness.network.peers.set('s1.test:1', 'silent');
   harness.time.advance(20);
@@ -54,7 +54,7 @@ test('a hint to a store that does not answer costs 200 ms at most (C5)', () => {
   expect(harness.time.monoMs() - begin).toBeLessThan(500);
 });
 
-test('after the death of a leader its successor is found within a fraction of the election', () => {
+test('a new leader is found shortly after its election', () => {
   const harness = new Harness({ groups: [1] }).warm();
   const begin = harness.time.monoMs();
   harness.cluster.store('s1').stop();
@@ -67,7 +67,7 @@ test('after the death of a leader its successor is found within a fraction of th
   expect(harness.time.monoMs() - begin).toBeLessThan(280);
 });
 
-test('a moved shard is followed at once, and its epoch is remembered over an older config', () => {
+test('a redirect is followed immediately and is not overridden by an older config', () => {
   const harness = new Harness({ shards: 4 }).warm();
   const key = harness.cluster.keyIn(0);
   const shard = harness.cluster.shards[0];
@@ -89,7 +89,7 @@ test('a moved shard is followed at once, and its epoch is remembered over an old
   expect(harness.cluster.writes.map((seen) => seen.gid)).toEqual([2]);
 });
 
-test('a refusal that teaches nothing makes the client ask for the config and wait a little', () => {
+test('a redirect without a newer route triggers a config fetch and backoff', () => {
   const harness = new Harness({ shards: 2, groups: [1] }).warm();
   let asked = 0;
   for (const store of harness.cluster.stores.values()) {
@@ -105,7 +105,7 @@ test('a refusal that teaches nothing makes the client ask for the config and wai
   expect(harness.cluster.writes.length).toBeLessThan(20);
 });
 
-test('a shard that is arriving is asked again at the same group after the time that it named', () => {
+test('a not-ready shard is retried at the same group after the suggested delay', () => {
   const harness = new Harness({ groups: [1] }).warm();
   let refusals = 2;
   harness.cluster.store('s1').script = () => (refusals-- > 0 ? { result: answers.notReady(250) } : 'serve');
@@ -117,7 +117,7 @@ test('a shard that is arriving is asked again at the same group after the time t
   expect(new Set(harness.cluster.writes.map((seen) => seen.store))).toEqual(new Set(['s1']));
 });
 
-test('a read for whose answer there was no room comes again at once, before those that came later', () => {
+test('a read omitted from a full reply is retried immediately, ahead of later reads', () => {
   const harness = new Harness({ groups: [1], batchesInFlightMax: 1 }).warm();
   let refusals = 1;
   harness.cluster.store('s1').script = () => (refusals-- > 0 ? { result: answers.notReady(0) } : 'serve');
@@ -141,7 +141,7 @@ test('operations that were submitted before any config is known wait for it', ()
   expect(write.end).toBe('ok');
 });
 
-test('a shard without an owner says so when the time is up', () => {
+test('the timeout error reports a shard without an owner', () => {
   const harness = new Harness({ shards: 1 }, (cluster) => {
     const shard = cluster.shards[0];
     if (shard !== undefined) Object.assign(shard, { owner: 0, epoch: 0 });
@@ -152,7 +152,7 @@ test('a shard without an owner says so when the time is up', () => {
   expect(write.failure?.message).toContain('no group owns');
 });
 
-test('a store without a replica of the group is passed over', () => {
+test('a store without a replica of the group is skipped', () => {
   const harness = new Harness({ groups: [1] }).connect();
   harness.cluster.leaders.set(1, 's2');
   for (const id of ['s1', 's3']) harness.cluster.store(id).script = () => ({ bare: BatchStatus.noGroup });
@@ -172,7 +172,7 @@ test('a follower read goes to any replica and moves on when that one cannot answ
   expect(read.end).toBe('there');
 });
 
-test('follower reads of a group that nobody leads are asked ever more rarely, and go on soon after', () => {
+test('follower reads back off while the group has no leader and recover promptly', () => {
   const harness = new Harness({ groups: [1] }).warm();
   harness.fill(['a'], 'there');
   for (const store of harness.cluster.stores.values()) store.script = () => ({ notLeader: '' });

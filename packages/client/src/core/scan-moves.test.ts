@@ -5,8 +5,7 @@ import { DeleteRange } from './delete-range.ts';
 import type { GetMany } from './get-many.ts';
 import { boundedRange, prefixRange } from './range.ts';
 
-// Calls that read or change many shards while the shards move: complete and without doubles, or a failure that
-// says that trying again can help.
+// Multi-shard calls during moves either complete without gaps or duplicates, or fail with a retryable error.
 
 const keysOf = (count: number): string[] => Array.from({ length: count }, (_, at) => `user:${10_000 + at}`);
 
@@ -14,7 +13,7 @@ const keysOf = (count: number): string[] => Array.from({ length: count }, (_, at
 const stored = (harness: Harness): string[] =>
   harness.cluster.shards.flatMap((shard) => shard.sorted().map(({ key }) => utf8Decode(key))).sort();
 
-/** Begins a move of the shard to its other group; nobody serves it for so long. */
+/** Moves the shard to the other group, keeping it frozen for `frozenMs`. */
 function moveAway(harness: Harness, number: number, frozenMs: number): void {
   const shard = harness.cluster.shard(number);
   if (shard.move !== undefined) return;
@@ -23,7 +22,7 @@ function moveAway(harness: Harness, number: number, frozenMs: number): void {
   harness.time.set(frozenMs, () => shard.activate());
 }
 
-test('a shard that freezes while its page is on the way is read at its new group, forward and in reverse', () => {
+test('a shard that freezes during a page request is read at its new group, in both directions', () => {
   for (const reverse of [false, true]) {
     const harness = new Harness({ shards: 4 }).warm();
     const keys = keysOf(5000);
@@ -42,7 +41,7 @@ test('a shard that freezes while its page is on the way is read at its new group
   }
 });
 
-test('a page waits for a shard that stays frozen, as long as its own time lasts', () => {
+test('a page request waits for a frozen shard until its deadline', () => {
   const harness = new Harness({ shards: 4 }).warm();
   const keys = keysOf(2000);
   harness.fill(keys);
@@ -53,10 +52,10 @@ test('a page waits for a shard that stays frozen, as long as its own time lasts'
   const cursor = harness.cursor(boundedRange(), { timeoutMs: 2000 });
   expect(harness.drain(cursor)).toEqual([]);
   expect(cursor.failure).toMatchObject({ code: 'deadline', retry: 'backoff', outcome: 'not-applied' });
-  expect(cursor.failure?.message).toContain('arriving at its new group');
+  expect(cursor.failure?.message).toContain('not yet active at its new group');
 });
 
-test('a scan whose shard freezes half way gives all up to there, then a failure that is worth a retry', () => {
+test('a scan interrupted by a freeze returns a prefix, then a retryable failure', () => {
   const harness = new Harness({ shards: 2 }).warm();
   const keys = keysOf(4000);
   harness.fill(keys);
@@ -95,7 +94,7 @@ test('random scans over shards that freeze and move agree with a model', () => {
   }
 });
 
-test('getMany gathers keys of shards that freeze and move meanwhile', () => {
+test('getMany reads keys while their shards freeze and move', () => {
   const harness = new Harness({ shards: 8 }).warm();
   const keys = keysOf(500);
   harness.fill(keys);
@@ -121,7 +120,7 @@ function deleteUsers(harness: Harness): DeleteRange {
   return all;
 }
 
-test('a range delete goes on at the new group after the last key that it deleted at the old one', () => {
+test('a range delete resumes at the new group after the last deleted key', () => {
   const harness = new Harness({ shards: 2 }).warm();
   harness.fill([...keysOf(6000), 'a', 'z']);
   let frames = 0;
@@ -137,12 +136,12 @@ test('a range delete goes on at the new group after the last key that it deleted
   expect(all.failure).toBeUndefined();
   expect(all.deleted).toBe(6000);
   expect(stored(harness)).toEqual(['a', 'z']);
-  // Nothing was begun anew: a shard takes a thousand keys a step, and not one step more than that.
+  // No shard restarted: each needs one step per 1,000 keys.
   const steps = harness.cluster.shards.map((shard) => shard.executed.length);
   expect(steps.reduce((sum, count) => sum + count, 0)).toBeLessThanOrEqual(8);
 });
 
-test('a step of a range delete whose answer was lost with its source is counted once, from the row at the target', () => {
+test('a range delete step whose reply was lost before a move is counted once', () => {
   for (let round = 0; round < 4; round++) {
     const random = new Prng(300 + round);
     const harness = new Harness({ shards: 4, timeoutMs: 30_000 }).warm();
@@ -151,7 +150,7 @@ test('a step of a range delete whose answer was lost with its source is counted 
       store.script = () => {
         if (random.below(4) > 0) return 'serve';
         const shard = random.below(4);
-        // The answer is lost and the shard is gone before the client can ask again.
+        // The reply is lost, and the shard moves before the client retries.
         harness.time.set(1, () => moveAway(harness, shard, random.below(100)));
         return 'serve-then-break';
       };

@@ -14,7 +14,7 @@ function keysOf(count: number, seed = 1): string[] {
 
 const sorted = (keys: readonly string[]) => [...keys].sort();
 
-test('a scan gives every record of all shards in key order', () => {
+test('a scan returns every record of all shards in key order', () => {
   const harness = new Harness({ shards: 16 }).warm();
   const keys = keysOf(3000);
   harness.fill(keys);
@@ -41,7 +41,7 @@ test('prefix, range, reverse and limit agree with a model', () => {
   expect(harness.drain(harness.cursor(boundedRange(utf8Encode('b'), utf8Encode('a'))))).toEqual([]);
 });
 
-test('a scan goes on behind what is not visible any more, in both directions', () => {
+test('a scan continues past gaps, in both directions', () => {
   const harness = new Harness({ shards: 8 }).warm();
   const keys = keysOf(200, 4);
   harness.fill(keys);
@@ -53,7 +53,7 @@ test('a scan goes on behind what is not visible any more, in both directions', (
   }
 });
 
-test('while one shard gives page after page, the others gather no more than their part of the bytes', () => {
+test('while one shard supplies many pages, the others buffer only their share of bytes', () => {
   const harness = new Harness({ shards: 64 }).warm();
   const large = 'x'.repeat(150_000);
   const run = Array.from({ length: 20 }, (_, at) => `a{tag}${at}`);
@@ -78,7 +78,7 @@ test('a limit keeps a scan from fetching everything, and one frame per group is 
   expect(harness.cluster.reads.length).toBeLessThanOrEqual(4);
 });
 
-test('a prefix with a whole hash tag is read from its one shard', () => {
+test('a prefix with a complete hash tag is read from a single shard', () => {
   const harness = new Harness({ shards: 16 }).warm();
   const keys = Array.from({ length: 50 }, (_, at) => `{42}:${at}`);
   harness.fill([...keys, '{43}:1']);
@@ -107,7 +107,7 @@ test('a shard that moves in the middle of a scan is continued after its last key
   }
 });
 
-test('pages of large values stay within their bytes', () => {
+test('pages of large values stay within the byte limit', () => {
   const harness = new Harness({ shards: 4 }).warm();
   const keys = keysOf(60, 5);
   harness.fill(keys, 'x'.repeat(300_000));
@@ -117,7 +117,7 @@ test('pages of large values stay within their bytes', () => {
   }
 });
 
-test('a shard that cannot be read fails the whole scan, after what was given before', () => {
+test('an unreadable shard fails the whole scan', () => {
   const harness = new Harness({ shards: 2, stores: ['s1'], groups: [1, 2] }).warm();
   harness.fill(keysOf(100, 6));
   harness.cluster.store('s1').script = (seen) => (seen.gid === 2 ? 'ignore' : 'serve');
@@ -127,7 +127,7 @@ test('a shard that cannot be read fails the whole scan, after what was given bef
   expect(cursor.take()).toBeUndefined();
 });
 
-test('a scan that is left gives up its pages', () => {
+test('closing a scan cancels its page requests', () => {
   const harness = new Harness().warm();
   harness.fill(keysOf(500, 7));
   const cursor = harness.cursor();
@@ -171,7 +171,7 @@ function deleteRange(harness: Harness, range = prefixRange(utf8Encode('user:')))
   return all;
 }
 
-test('a range is deleted in every shard, at most a thousand keys a command, and nothing else', () => {
+test('a range delete removes exactly the range from every shard, at most 1,000 keys per command', () => {
   const harness = new Harness({ shards: 2 }).warm();
   const keys = Array.from({ length: 5000 }, (_, at) => `user:${at}`);
   harness.fill([...keys, 'a', 'users', 'z']);
@@ -205,7 +205,7 @@ test('a range delete whose connection breaks counts and deletes every record onc
   expect(all.deleted).toBe(900);
 });
 
-test('a range delete that fails half way says how much is gone', () => {
+test('a partially failed range delete reports the number of deleted records', () => {
   const harness = new Harness({ shards: 2, stores: ['s1'], groups: [1, 2] }).warm();
   harness.fill(Array.from({ length: 100 }, (_, at) => `user:${at}`));
   harness.cluster.store('s1').script = (seen) => (seen.gid === 2 ? 'ignore' : 'serve');

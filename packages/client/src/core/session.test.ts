@@ -6,7 +6,7 @@ function session(): Session {
   return new Session(new Uint8Array(16), 0);
 }
 
-test('the floor is the lowest number that is neither answered nor given up', () => {
+test('the floor is the lowest unreleased sequence number', () => {
   const made = session();
   const numbers = [made.take(), made.take(), made.take(), made.take()];
   expect(numbers).toEqual([1, 2, 3, 4]);
@@ -29,7 +29,7 @@ test('the floor never passes the next number', () => {
   }
 });
 
-test('one number that stays open fills the window, and its end empties it', () => {
+test('one pending sequence number blocks the window until it is released', () => {
   const made = session();
   const stuck = made.take();
   for (let seq = 2; seq <= sessionLimits.window; seq++) made.release(made.take());
@@ -49,7 +49,7 @@ test('a number is released once', () => {
   expect(() => made.release(9)).toThrow('not open');
 });
 
-test('new numbers end with the time of use, repeats with the time of retry', () => {
+test('new writes stop after the period of use, and retries after the retry period', () => {
   const made = session();
   const { use, retry } = sessionLimits;
   expect(made.isFresh(use - 1)).toBe(true);

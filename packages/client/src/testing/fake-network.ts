@@ -1,6 +1,6 @@
 import type { Network, Socket, SocketHandler, SocketPath, Timers } from '@flotilla/ports';
 
-/** The least network that the tests of the client need: every message takes a millisecond, in order. */
+/** A server on the minimal test network, which delivers every message in order after 1 ms. */
 
 export interface FakePeer {
   onOpen(end: FakeEnd): void;
@@ -9,7 +9,7 @@ export interface FakePeer {
 }
 
 const LATENCY_MS = 1;
-/** As real sockets have it. */
+/** The same limit as for real sockets. */
 const BUFFERED_BYTES_MAX = 16 * 1024 * 1024;
 
 /** The server's side of one connection. */
@@ -30,7 +30,7 @@ export class FakeEnd {
 
 class FakeSocket implements Socket {
   readonly remoteAddress: string;
-  /** What is on its way. */
+  /** Bytes in flight. */
   bufferedBytes = 0;
   flushes = 0;
   peer: FakePeer | undefined;
@@ -63,7 +63,7 @@ class FakeSocket implements Socket {
   send(bytes: Uint8Array): void {
     if (this.#state !== 'open') return;
     this.bufferedBytes += bytes.length;
-    if (this.bufferedBytes > BUFFERED_BYTES_MAX) this.lose('too much waits for it');
+    if (this.bufferedBytes > BUFFERED_BYTES_MAX) this.lose('send buffer overflow');
     this.#timers.set(LATENCY_MS, () => {
       this.bufferedBytes -= bytes.length;
       this.peer?.onMessage(this.end, bytes);
@@ -93,7 +93,7 @@ class FakeSocket implements Socket {
 }
 
 export class FakeNetwork implements Network {
-  /** Who answers at an address; `silent` swallows the attempt. Anything else is refused. */
+  /** The peer at each address. A `silent` address never responds; an unlisted one refuses connections. */
   readonly peers: Map<string, FakePeer | 'silent'> = new Map();
   readonly dials: string[] = [];
   readonly #sockets: FakeSocket[] = [];

@@ -15,8 +15,8 @@ import {
 } from '@flotilla/wire';
 
 /**
- * One shard as its groups answer for it: records, session rows, and where it stands in a move. Records and rows
- * go with the shard, as in a real move.
+ * A fake shard holds records, session rows and move state. Records and rows move with the shard, as in a real
+ * cluster.
  */
 
 export interface FakeRecord {
@@ -29,23 +29,23 @@ export interface FakeRecord {
 export interface FakeMove {
   readonly moveId: number;
   readonly target: number;
-  /** `copying`: the source serves; `frozen`: nobody does. */
+  /** `copying`: the source serves; `frozen`: no group does. */
   state: 'copying' | 'frozen';
 }
 
-/** What a target says while a shard arrives. */
+/** The retry delay that a move target suggests before activation. */
 const RETRY_MS = 10;
 
 export class FakeShard {
   owner = 1;
   epoch = 1;
   move: FakeMove | undefined;
-  /** Who holds a frozen copy still and says where the shard went; any other group says `wrongGroup`. */
+  /** The group that still has a frozen copy and replies `moved`; other groups reply `wrongGroup`. */
   frozenIn = 0;
   /** Groups that do not serve the shard name the one that does. */
   givesHints = true;
   revision = 0;
-  /** So many questions for a page are answered by how far nothing is visible. */
+  /** The number of page requests to answer with a gap. */
   gaps = 0;
   readonly records: Map<string, FakeRecord> = new Map();
   readonly rows: Map<string, { floor: number; results: Map<number, Uint8Array> }> = new Map();
@@ -73,7 +73,7 @@ export class FakeShard {
     this.move = undefined;
   }
 
-  /** The whole move at once. */
+  /** Completes a move in one step. */
   moveTo(target: number): void {
     this.beginMove(0, target);
     this.activate();
@@ -118,7 +118,7 @@ export class FakeShard {
     const [first] = inside;
     if (this.gaps > 0 && first !== undefined) {
       this.gaps--;
-      // Exclusive where a scan comes from above.
+      // The bound is exclusive for a reverse scan.
       writeGap(out, read.reverse ? new Uint8Array([...first.key, 0]) : first.key);
       return;
     }
@@ -138,7 +138,7 @@ export class FakeShard {
     out.bool(page.length < inside.length);
   }
 
-  /** False after a refusal: the shard is not served by this group under this epoch now. */
+  /** Writes a rejection and returns false unless the group serves the shard at this epoch. */
   #admit(out: Writer, gid: number, epoch: number): boolean {
     const { move } = this;
     if (gid === move?.target) {

@@ -35,7 +35,7 @@ import {
 import type { FakeCluster } from './fake-cluster.ts';
 import type { FakeEnd, FakePeer } from './fake-network.ts';
 
-/** One store of the fake cluster: reads frames, keeps what it saw, and serves or does what its script says. */
+/** A write frame recorded by a fake store. */
 
 export interface SeenWrite {
   readonly kind: 'write';
@@ -60,17 +60,17 @@ export interface SeenRead {
 
 export type Seen = SeenWrite | SeenRead;
 
-/** What a scripted store does with a frame in place of serving it. */
+/** How a scripted store handles a frame. */
 export type Action =
   | 'serve'
-  /** Executes it, and the answer is lost with the connection. */
+  /** Executes the frame, then drops the connection without replying. */
   | 'serve-then-break'
   | 'break'
   | 'ignore'
   | { readonly notLeader: string }
   | { readonly bare: typeof BatchStatus.noGroup | typeof BatchStatus.unknown | typeof BatchStatus.expired }
   | { readonly wait: typeof BatchStatus.overloaded | typeof BatchStatus.notNow; readonly ms: number }
-  /** One result for all. */
+  /** Returns the same result for every operation. */
   | { readonly result: (out: Writer) => void };
 
 export class FakeStore implements FakePeer {
@@ -79,7 +79,7 @@ export class FakeStore implements FakePeer {
   readonly #cluster: FakeCluster;
   readonly ends: Set<FakeEnd> = new Set();
   script: (seen: Seen) => Action = () => 'serve';
-  /** Answers the hello with a refusal. */
+  /** If set, the store rejects handshakes. */
   refusal: { code: string; message: string } | undefined;
   knowsConfig = true;
   issuesSessions = true;
@@ -98,7 +98,7 @@ export class FakeStore implements FakePeer {
     this.#cluster.network.peers.set(this.address, this);
   }
 
-  /** As kill -9: connections end, and nobody answers any more. */
+  /** Simulates kill -9: resets all connections and refuses new ones. */
   stop(): void {
     this.#cluster.network.peers.delete(this.address);
     for (const end of this.ends) end.close('reset');
@@ -245,7 +245,7 @@ export class FakeStore implements FakePeer {
       } else if (typeof act === 'object' && 'bare' in act) {
         writeBare(out, request, act.bare);
       } else if (typeof act === 'object' && 'wait' in act) {
-        writeBatchWait(out, request, act.wait, act.ms, 'too much to do');
+        writeBatchWait(out, request, act.wait, act.ms, 'queue is full');
       } else {
         const length = beginResults(out, request);
         for (let at = 0; at < count; at++) {
@@ -269,7 +269,7 @@ export class FakeStore implements FakePeer {
   }
 }
 
-/** Results that scripts like to give. */
+/** Common results for scripts. */
 export const answers: {
   readonly moved: (gid: number, epoch: number) => (out: Writer) => void;
   readonly wrongGroup: (gid: number, epoch: number) => (out: Writer) => void;

@@ -17,7 +17,7 @@ import { FakeCluster } from './fake-cluster.ts';
 import { FakeNetwork } from './fake-network.ts';
 import { jsonCodec } from './json-codec.ts';
 
-/** A client core beside a fake cluster on virtual time, and short words for what tests do with it. */
+/** A write that counts how often it settles. */
 
 export class TestWrite extends WriteOperation {
   onSettled: (() => void) | undefined;
@@ -26,7 +26,7 @@ export class TestWrite extends WriteOperation {
     this.settledTimes++;
     this.onSettled?.();
   }
-  /** One word for what came of it. */
+  /** A short description of the outcome. */
   get end(): string {
     if (this.failure !== undefined) return `${this.failure.code}/${this.failure.outcome}`;
     if (this.result === undefined) return 'open';
@@ -82,7 +82,7 @@ export class Harness {
     );
   }
 
-  /** Connects and finds the leader of every group, then forgets what was seen. */
+  /** Connects, finds the leader of every group and clears the recorded frames. */
   warm(): this {
     this.connect();
     for (const [gid] of this.cluster.leaders) {
@@ -94,7 +94,7 @@ export class Harness {
     return this;
   }
 
-  /** Time passes without any event being handled, as for a process that is stopped. */
+  /** Advances the clock without running events, as if the process were suspended. */
   skip(ms: number): void {
     this.#skippedMs += ms;
   }
@@ -149,7 +149,7 @@ export class Harness {
     });
   }
 
-  /** Runs a scan to its end; the keys that it gave. */
+  /** Runs a scan to completion and returns its keys. */
   drain(cursor: ScanCursor, onRecord?: (record: PageRecord) => void): string[] {
     const keys: string[] = [];
     for (let rounds = 0; rounds < 10_000; rounds++) {
@@ -167,7 +167,7 @@ export class Harness {
     throw new Error('the scan does not end');
   }
 
-  /** Fills the cluster behind the client's back. */
+  /** Inserts records directly, bypassing the client. */
   fill(keys: readonly string[], value = 'v'): void {
     for (const key of keys) {
       const shard = this.cluster.shards[this.cluster.shardOfKey(key)];
@@ -179,7 +179,7 @@ export class Harness {
     }
   }
 
-  /** How often each (session, seq) was executed, over all shards: must be once each. */
+  /** Returns each `session/seq` that executed more than once, across all shards. */
   doubles(): string[] {
     const counts = new Map<string, number>();
     for (const shard of this.cluster.shards) {

@@ -1,7 +1,7 @@
 import { utf8Decode, utf8Encode } from '@flotilla/base';
 import type { ColdCodec, ColdValue } from '@flotilla/ports';
 
-/** Cold values as JSON; bytes as lists. Good enough between two ends of one test. */
+/** A test codec that encodes control values as JSON, with bytes as arrays. */
 export const jsonCodec: ColdCodec = {
   encode: (value) =>
     utf8Encode(
