@@ -5,7 +5,7 @@ export type { Hasher } from './hash.ts';
 export type { LogStore, LogWrite, ReplicaRecord } from './log-store.ts';
 export type { Listener, Network, Socket, SocketHandler, SocketPath, Standing } from './network.ts';
 export type { LogFields, LogLevel, LogSink } from './observe.ts';
-export type { PeerHandler, PeerIdentity, PeerLinks, PeerStatus, Urgency } from './peers.ts';
+export type { LineageConflict, PeerHandler, PeerIdentity, PeerLinks, PeerStatus, Urgency } from './peers.ts';
 export { Lane } from './peers.ts';
 export { neverRare, type RareBranches, type RarePoint, rarePoints } from './rare-branches.ts';
 export type { StateCheck } from './state-check.ts';

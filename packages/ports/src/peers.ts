@@ -28,6 +28,15 @@ export interface PeerHandler {
   onFrame(storeId: StoreId, lane: Lane, kind: number, body: Uint8Array): void;
 }
 
+/** A handshake showed that one of the two stores runs on a rolled-back or cloned data directory. */
+export interface LineageConflict {
+  /** Whose directory contradicts the other's record; `peer` if both do. */
+  readonly outdated: 'self' | 'peer';
+  /** The address that the peer advertised in that handshake. */
+  readonly address: string;
+  readonly evidence: string;
+}
+
 /** How the connections to one other store do, as seen from here. Times in ms. */
 export interface PeerStatus {
   readonly storeId: StoreId;
@@ -44,6 +53,8 @@ export interface PeerStatus {
   readonly queuedBytes: number;
   /** Why the consensus lane is down, as the last attempt said; empty while it is up. */
   readonly trouble: string;
+  /** Set from a refused handshake until the next link. */
+  readonly lineageConflict?: LineageConflict | undefined;
 }
 
 /** `urgent` overtakes `normal` on the same lane while both wait; within a class order is kept. */

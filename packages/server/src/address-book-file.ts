@@ -1,8 +1,9 @@
 import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeSync } from 'node:fs';
 import { open, rename } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { DecodeError, Reader, type StoreId, Writer, Xxh64 } from '@flotilla/base';
+import { DecodeError, type StoreId } from '@flotilla/base';
 import { type AddressEntry, readAddressBook, writeAddressBook } from '@flotilla/wire';
+import { decodeChecksummed, encodeChecksummed } from './datadir/checksummed.ts';
 
 /**
  * The address book on disk: where this store last knew its peers, so that a cluster whose seeds are all gone
@@ -16,30 +17,12 @@ const FILE = 'address-book';
 const FORMAT = 1;
 
 export function encodeAddressBook(entries: readonly AddressEntry[]): Uint8Array {
-  const out = new Writer();
-  out.reserve(8);
-  out.u8(FORMAT);
-  writeAddressBook(out, entries);
-  const hasher = new Xxh64();
-  hasher.hash(out.bytes.subarray(8, out.length));
-  out.patchU32(0, hasher.low);
-  out.patchU32(4, hasher.high);
-  return out.finish();
+  return encodeChecksummed(FORMAT, (out) => writeAddressBook(out, entries));
 }
 
 /** Throws `DecodeError` for anything that was not written whole by {@link encodeAddressBook}. */
 export function decodeAddressBook(bytes: Uint8Array): AddressEntry[] {
-  const from = new Reader(bytes);
-  const low = from.u32();
-  const high = from.u32();
-  const hasher = new Xxh64();
-  hasher.hash(bytes.subarray(8));
-  if (hasher.low !== low || hasher.high !== high) throw new DecodeError('its checksum does not fit');
-  const format = from.u8();
-  if (format !== FORMAT) throw new DecodeError(`its format ${format} is not known here`);
-  const entries = readAddressBook(from);
-  from.expectEnd();
-  return entries;
+  return decodeChecksummed(bytes, FORMAT, readAddressBook);
 }
 
 export class AddressBookFile {

@@ -22,6 +22,7 @@ import { AddressBookFile } from './address-book-file.ts';
 import type { StoreConfig } from './config/settings.ts';
 import { electionsSince } from './console/elections.ts';
 import { ConsoleFeed } from './console/feed.ts';
+import { LineageFile } from './datadir/lineage-file.ts';
 import { httpFaces } from './faces.ts';
 import { DescriptorBudget } from './health/descriptor-budget.ts';
 import { DirectoryMonitor } from './health/directory-monitor.ts';
@@ -82,6 +83,7 @@ async function compose(
   const clusterId = directory.identity?.clusterId;
   const storageFormat = directory.identity?.formatVersion ?? entryFormats.min;
   const clock = new NodeClock();
+  const lineage = new LineageFile(directory, log);
 
   // The port first: its number may be chosen by the system, and the rest needs to know it. Until everything
   // behind it stands, sockets are refused and their owners come back.
@@ -123,6 +125,7 @@ async function compose(
     addressBook: book.entries,
     onAddressBook: (entries) =>
       book.save(entries, (error) => log.log('warn', 'address-book-not-saved', { error })),
+    lineage,
     onTwin: (reason) => fatal(reason, 70),
     network,
     timers,
@@ -132,6 +135,8 @@ async function compose(
     compressor: new ZstdCompressor(),
     log,
   });
+  // Commits of this start must not count towards the previous one.
+  await lineage.flushed();
   const monitor: DirectoryMonitor = new DirectoryMonitor({
     storeId,
     health: directory.health,
@@ -242,6 +247,7 @@ async function compose(
     await new Promise<void>((resolve) => listener.close(resolve));
     timers.stop();
     await book.flushed();
+    await lineage.flushed();
     // A stop in the middle of a founding comes upon a directory that is half-way to its identity.
     await identityStored;
     await directory.close();

@@ -21,3 +21,4 @@ export { MemoryTableStore } from './memory-table-store.ts';
 export type { StoppedLogs, StoppedState, StoppedStore } from './stopped-directory.ts';
 export { openStoppedLogs, openStoppedState } from './stopped-directory.ts';
 export type { StoredLog, StoredRun } from './stored-logs.ts';
+export { syncFolder } from './sync-folder.ts';

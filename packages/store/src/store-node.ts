@@ -40,6 +40,7 @@ import { Forwarding } from './forwarding.ts';
 import { Health, stoppedText } from './health.ts';
 import { Integrity } from './integrity/integrity.ts';
 import { integrityTuning } from './integrity/tuning.ts';
+import { lineageConditions, lineageReadiness } from './lineage/conflicts.ts';
 import { moveTuning } from './moves/move-tuning.ts';
 import { Moves } from './moves/moves.ts';
 import type { StoreOptions, StorePorts } from './ports.ts';
@@ -289,6 +290,7 @@ export class StoreNode {
       }),
     ];
     this.#conditionSources.push(...(options.conditionSources ?? []));
+    this.#conditionSources.push(() => lineageConditions(storeId, ports.links.peers()));
     this.#holder.onChange((change) => {
       this.#reconcile(change.config);
       this.#service.pushConfig(change);
@@ -368,7 +370,7 @@ export class StoreNode {
 
   /** Ready: in a cluster, with a config, not draining, each own voter sound, caught up and getting on. */
   readiness(): { readonly ready: boolean; readonly reasons: readonly string[] } {
-    const reasons: string[] = [];
+    const reasons: string[] = [...lineageReadiness(this.#ports.links.peers())];
     if (this.#clusterId === '') reasons.push('this store belongs to no cluster yet');
     else if (this.#holder.config.number === 0) reasons.push('no config is known yet');
     else if (!this.#isRegistered()) reasons.push('the controller does not know this store yet');

@@ -5,6 +5,7 @@ export type { FabricOptions } from './fabric/options.ts';
 export { Traffic } from './fabric/traffic.ts';
 export { defaultFabricTuning, type FabricTuning } from './fabric/tuning.ts';
 export { copyOutOfFrame } from './frame-copy.ts';
+export type { LineageStorage } from './lineage/ledger.ts';
 export { ListenError } from './listen-error.ts';
 export {
   type LinkPolicy,

@@ -46,6 +46,10 @@ export const FrameKind = {
   /** The state of the sender is slower than its writers, or not any more. As `diskShort`, on the consensus lane. */
   stateSlow: 40,
   stateQuick: 41,
+  /** Answers a hello when the lineages conflict. The body is a welcome, so the dialler can verify the conflict. */
+  lineageRefusal: 42,
+  /** The sender's durable position. Sent on the consensus lane, to stores whose handshake carried a lineage. */
+  lineagePosition: 43,
   /** Between client and store. */
   write: 48,
   read: 49,

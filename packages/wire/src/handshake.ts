@@ -1,5 +1,6 @@
 import { DecodeError, Reader, type StoreId, utf8Decode, utf8Encode, type Writer } from '@flotilla/base';
 import { limits } from './limits.ts';
+import { type Lineage, readLineage, writeLineage } from './lineage.ts';
 
 /** First frames on every socket: `hello` from the one that dialled, then `welcome` or `refusal`. */
 
@@ -33,6 +34,8 @@ export interface Hello {
   /** The store that was dialled. Empty towards a seed, of clients, and in a welcome. */
   readonly meantFor: StoreId;
   readonly addressBook: readonly AddressEntry[];
+  /** Absent for clients, and for stores of releases that keep none. */
+  readonly lineage?: Lineage | undefined;
 }
 
 /** Answer to a peer's hello: the same facts about the one that was dialled. */
@@ -59,6 +62,8 @@ export interface Refusal {
 }
 
 const TEXT_BYTES_MAX = 1024;
+/** Distinguishes a lineage from other trailing bytes of a hello. */
+const LINEAGE_TAG = 0x4c;
 
 function writeText(out: Writer, text: string): void {
   out.bytes16(utf8Encode(text));
@@ -106,6 +111,9 @@ export function writeHello(out: Writer, hello: Hello): void {
   out.u8(hello.lane);
   writeText(out, hello.meantFor);
   writeAddressBook(out, hello.addressBook);
+  if (hello.lineage === undefined) return;
+  out.u8(LINEAGE_TAG);
+  writeLineage(out, hello.lineage);
 }
 
 /** Fields after the version range may grow in later protocols, so the range is read first and trailing bytes are allowed. */
@@ -114,7 +122,7 @@ export function readHello(body: Uint8Array): Hello {
   const role = from.u8();
   if (role !== Role.peer && role !== Role.client)
     throw new DecodeError(`unknown role ${role} in a hello`, { role });
-  return {
+  const hello: Hello = {
     role,
     protocolMin: from.u16(),
     protocolMax: from.u16(),
@@ -129,6 +137,7 @@ export function readHello(body: Uint8Array): Hello {
     meantFor: readText(from),
     addressBook: readAddressBook(from),
   };
+  return from.remaining > 0 && from.u8() === LINEAGE_TAG ? { ...hello, lineage: readLineage(from) } : hello;
 }
 
 export function writeClientWelcome(out: Writer, welcome: ClientWelcome): void {

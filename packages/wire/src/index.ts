@@ -8,6 +8,7 @@ export * from './entry-parts.ts';
 export * from './frames.ts';
 export * from './handshake.ts';
 export * from './limits.ts';
+export * from './lineage.ts';
 export * from './move-entries.ts';
 export * from './move-messages.ts';
 export * from './placement.ts';

@@ -16,11 +16,13 @@ import {
   type AddressEntry,
   FrameKind,
   type Hello,
+  LINEAGE_CONFLICT,
   protocol,
   type Refusal,
   readHello,
   readRefusal,
 } from '@flotilla/wire';
+import { LineageGuard } from '../lineage/guard.ts';
 import { AddressBook } from './address-book.ts';
 import { Backoff } from './backoff.ts';
 import { BookNotice } from './book-notice.ts';
@@ -73,6 +75,7 @@ export class Fabric implements PeerLinks {
   readonly #pulse: Pulse;
   readonly #peers: PeerMap;
   readonly #twins: TwinWatch;
+  readonly #guard: LineageGuard | undefined;
   /** Accepted, no hello yet. */
   readonly #strangers = new Set<Link>();
   readonly #slotOf = new Map<Link, Slot>();
@@ -111,10 +114,26 @@ export class Fabric implements PeerLinks {
     this.#formats = options.formats;
     this.#book = new AddressBook(options.identity, options.address, options.addressBook ?? [], options.clock);
     this.#notice = new BookNotice(this.#book, options.timers, options.onAddressBook);
-    this.#greeter = new Greeter(() => this.#self(), this.#book, this.#log, this.traffic);
+    this.#greeter = new Greeter(
+      () => this.#self(),
+      () => this.#guard?.lineage,
+      this.#book,
+      this.#log,
+      this.traffic,
+    );
     const { backoffMinMs, backoffMaxMs, seedsRestMinMs, seedsRestMaxMs } = this.#tuning;
     const makeBackoff = (): Backoff => new Backoff(backoffMinMs, backoffMaxMs, options.random);
     this.#peers = new PeerMap(makeBackoff, () => options.clock.monoMs());
+    this.#guard =
+      options.lineage &&
+      new LineageGuard({
+        self: options.identity,
+        storage: options.lineage,
+        peers: this.#peers,
+        clock: options.clock,
+        random: options.random.fork('lineage'),
+        log: this.#log,
+      });
     this.#pulse = new Pulse({ ...this.#owner, book: this.#book, clusterId: () => this.#clusterId });
     this.#discovery = new Discovery({
       seeds: options.seeds ?? [],
@@ -146,6 +165,7 @@ export class Fabric implements PeerLinks {
     this.#pulse.start(
       () => this.#peers.links(),
       () => {
+        this.#guard?.tick();
         if (this.#book.keep((storeId) => this.#minds(storeId))) this.#notice.changed();
         this.#discovery.advance();
         const missesAny = [...this.#wanted].some((storeId) => !this.isUp(storeId));
@@ -162,6 +182,7 @@ export class Fabric implements PeerLinks {
    * Connected peers report `fatalError` as the reason for the outage.
    */
   stop(how: 'in-order' | 'at-once' = 'in-order', fatalError?: string): void {
+    if (how === 'in-order') this.#guard?.flush();
     this.#state = 'stopped';
     this.#pulse.stop();
     this.#notice.stop();
@@ -308,6 +329,10 @@ export class Fabric implements PeerLinks {
     if (this.#state !== 'running' || !this.#wanted.has(storeId)) return;
     if (slot.link !== undefined || slot.dial !== undefined || slot.timer !== undefined) return;
     if (this.addressOf(storeId) === undefined) return;
+    // An outdated store waits to be dialled. Otherwise a clone would keep calling the addresses of the originals, and
+    // capture the first of them that restarts with an empty directory and therefore without records.
+    const conflict = slot.peer.lineageConflict;
+    if (conflict?.outdated === 'self' && conflict.address === this.addressOf(storeId)) return;
     const delayMs = this.#owner.rare.take('peer-dialled-at-once') ? 0 : slot.backoff.delayMs();
     slot.timer = this.#timers.set(delayMs, () => {
       slot.timer = undefined;
@@ -392,6 +417,8 @@ export class Fabric implements PeerLinks {
       link.answeredAtMs = this.#clock.monoMs();
       // Bulk data may stand before a pong, so only the other lane tells the time.
       if (link.lane === Lane.consensus) peer.clock.observe(readPong(body), link.answeredAtMs);
+    } else if (kind === FrameKind.lineagePosition) {
+      this.#guard?.onAnnouncement(link, body);
     } else {
       this.#handler?.onFrame(peer.storeId, link.lane as Lane, kind, body);
     }
@@ -401,6 +428,8 @@ export class Fabric implements PeerLinks {
     if (!link.dialled && kind === FrameKind.hello) this.#accept(link, readHello(body));
     else if (link.dialled && kind === FrameKind.welcome) this.#welcomed(link, readHello(body));
     else if (link.dialled && kind === FrameKind.refusal) this.#refused(link, readRefusal(body));
+    else if (link.dialled && kind === FrameKind.lineageRefusal)
+      this.#refusedForLineage(link, readHello(body));
     else link.abort(`frame kind ${kind} before the handshake`);
   }
 
@@ -411,6 +440,13 @@ export class Fabric implements PeerLinks {
     this.#greeter.refused(link, refusal, this.#slotOf.get(link)?.peer.storeId);
     const reason = twinReason(this.#self(), code);
     if (reason !== undefined && this.#twins.refused()) this.#options.onTwin?.(reason);
+  }
+
+  #refusedForLineage(link: Link, theirs: Hello): void {
+    this.#discovery.answered(link, 'taken');
+    const verdict = this.#judge(link, theirs, undefined);
+    if (verdict === undefined) link.close(`refused: ${LINEAGE_CONFLICT}`);
+    else this.#greeter.leave(link, theirs, verdict);
   }
 
   /** A hello on an accepted socket. */
@@ -436,7 +472,9 @@ export class Fabric implements PeerLinks {
   }
 
   #judge(link: Link, theirs: Hello, lane: number | undefined): Verdict | undefined {
-    return judge(this.#self(), theirs, lane) ?? judgeProof(theirs, link.provenStoreId);
+    const verdict = judge(this.#self(), theirs, lane) ?? judgeProof(theirs, link.provenStoreId);
+    if (this.#guard === undefined) return verdict;
+    return verdict === undefined ? this.#guard.judge(theirs) : this.#guard.judgeCopy(theirs, verdict);
   }
 
   /** Whether the links that there are make way for the one that a hello asks for. */
@@ -491,6 +529,8 @@ export class Fabric implements PeerLinks {
       peer.clock = new ClockEstimate();
     }
     link.becomeUp(hello);
+    peer.lineageConflict = undefined;
+    this.#guard?.announce(link);
     const { storeId, incarnation, address } = hello;
     const lane = laneName(link.lane);
     const direction = link.dialled ? 'dialled' : 'accepted';
@@ -545,6 +585,7 @@ export class Fabric implements PeerLinks {
   #linkLost(slot: Slot, link: Link, reason: string): void {
     slot.link = undefined;
     if (this.#state === 'stopped') return;
+    this.#guard?.flush();
     const upMs = this.#clock.monoMs() - link.upAtMs;
     // A link that worked is dialled again at once; one that drops as soon as it is up is no success.
     if (upMs >= this.#tuning.stableMs) slot.backoff.reset();

@@ -1,5 +1,13 @@
 import type { StoreId } from '@flotilla/base';
-import { FrameKind, type Hello, type Refusal, writeHello, writeRefusal } from '@flotilla/wire';
+import {
+  FrameKind,
+  type Hello,
+  LINEAGE_CONFLICT,
+  type Lineage,
+  type Refusal,
+  writeHello,
+  writeRefusal,
+} from '@flotilla/wire';
 import type { AddressBook } from './address-book.ts';
 import { makeHello, type Self, type Verdict } from './greeting.ts';
 import type { Link } from './link.ts';
@@ -12,12 +20,20 @@ const expected: ReadonlySet<string> = new Set(['duplicate', 'self-connection']);
 /** The frames of a handshake, and what people are told when it fails. */
 export class Greeter {
   readonly #self: () => Self;
+  readonly #lineage: () => Lineage | undefined;
   readonly #book: AddressBook;
   readonly #log: QuietLog;
   readonly #traffic: Traffic;
 
-  constructor(self: () => Self, book: AddressBook, log: QuietLog, traffic: Traffic) {
+  constructor(
+    self: () => Self,
+    lineage: () => Lineage | undefined,
+    book: AddressBook,
+    log: QuietLog,
+    traffic: Traffic,
+  ) {
     this.#self = self;
+    this.#lineage = lineage;
     this.#book = book;
     this.#log = log;
     this.#traffic = traffic;
@@ -31,11 +47,12 @@ export class Greeter {
     this.#introduce(link, FrameKind.welcome, '');
   }
 
-  /** Turns away the one that said hello. It learns the code and no more: it may be anybody. */
+  /** Refuses a hello. The sender learns only the code, unless it passed every check but that of the lineages. */
   refuse(link: Link, hello: Hello, verdict: Verdict): void {
     this.#traffic.refusals++;
     this.#report(link, hello, verdict);
-    link.sendNow(FrameKind.refusal, (out) => writeRefusal(out, { code: verdict.code, message: '' }));
+    if (verdict.code === LINEAGE_CONFLICT) this.#introduce(link, FrameKind.lineageRefusal, '');
+    else link.sendNow(FrameKind.refusal, (out) => writeRefusal(out, { code: verdict.code, message: '' }));
     link.close(verdict.code);
   }
 
@@ -59,7 +76,7 @@ export class Greeter {
   #introduce(link: Link, kind: number, meantFor: StoreId): void {
     link.bookRevision = this.#book.revision;
     const hello = makeHello(this.#self(), link.lane, meantFor, this.#book.entries());
-    link.sendNow(kind, (out) => writeHello(out, hello));
+    link.sendNow(kind, (out) => writeHello(out, { ...hello, lineage: this.#lineage() }));
   }
 
   #report(link: Link, theirs: Hello, verdict: Verdict): void {

@@ -34,6 +34,10 @@ export type RefusalCode =
   | 'duplicate'
   /** Another incarnation of that store still has a link; it is being checked. */
   | 'incarnation-busy'
+  /** One of the two stores runs on a rolled-back or cloned data directory. */
+  | 'lineage-conflict'
+  /** The two stores run on copies of one data directory; their peers decide between them. */
+  | 'directory-copy'
   /** Another process with the same data still answers. */
   | 'second-run';
 

@@ -10,6 +10,7 @@ import type {
   Timers,
 } from '@flotilla/ports';
 import type { AddressEntry } from '@flotilla/wire';
+import type { LineageStorage } from '../lineage/ledger.ts';
 import type { FabricTuning } from './tuning.ts';
 
 export interface FabricOptions {
@@ -28,6 +29,8 @@ export interface FabricOptions {
   readonly onAddressBook?: (entries: readonly AddressEntry[]) => void;
   /** Another process runs as this store, and this one must end: it has a copy of the other's data, or is blank. */
   readonly onTwin?: (reason: string) => void;
+  /** Without it, this store neither detects rolled-back and cloned peers nor is checked by them. */
+  readonly lineage?: LineageStorage | undefined;
   readonly network: Network;
   readonly timers: Timers;
   readonly clock: Clock;

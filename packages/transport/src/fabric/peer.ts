@@ -1,5 +1,6 @@
 import type { StoreId } from '@flotilla/base';
-import { Lane, type PeerStatus, type TimerId } from '@flotilla/ports';
+import { Lane, type LineageConflict, type PeerStatus, type TimerId } from '@flotilla/ports';
+import { LINEAGE_CONFLICT } from '@flotilla/wire';
 import type { Backoff } from './backoff.ts';
 import type { Link } from './link.ts';
 import { ClockEstimate } from './ping.ts';
@@ -26,6 +27,7 @@ export class Peer {
   bulkTold = false;
   /** Why there is no consensus lane, as the last end of one or the last dial said. */
   trouble = '';
+  lineageConflict: LineageConflict | undefined;
   /** When anything came over a consensus lane that is gone now; at first, when this store became known. */
   heardAtMs: number;
 
@@ -89,6 +91,7 @@ export function laneStatus(
 ): Omit<PeerStatus, 'storeId' | 'address' | 'wanted' | 'clockOffsetMs'> {
   const links = peer?.links ?? [];
   const consensus = peer?.slots[Lane.consensus].link;
+  const trouble = peer?.lineageConflict === undefined ? (peer?.trouble ?? '') : LINEAGE_CONFLICT;
   return {
     consensusUp: consensus !== undefined,
     bulkUp: peer?.slots[Lane.bulk].link !== undefined,
@@ -96,6 +99,7 @@ export function laneStatus(
     silentMs: nowMs - (consensus?.heardAtMs ?? peer?.heardAtMs ?? nowMs),
     unansweredMs: consensus && nowMs - consensus.answeredAtMs,
     queuedBytes: links.reduce((sum, link) => sum + link.queuedBytes, 0),
-    trouble: consensus === undefined ? (peer?.trouble ?? '') : '',
+    trouble: consensus === undefined ? trouble : '',
+    lineageConflict: peer?.lineageConflict,
   };
 }

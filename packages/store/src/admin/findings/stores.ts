@@ -1,4 +1,5 @@
 import type { StoreId } from '@flotilla/base';
+import { LINEAGE_CONFLICT } from '@flotilla/wire';
 import type { Vitals } from '../vitals.ts';
 import { groupsWords, type Scene, sizeWords, startCommand, timeWords } from './scene.ts';
 
@@ -9,7 +10,7 @@ export const SILENT_MS = 4_000;
 /** What is wrong with stores as such: those that do not answer, and what the others say of themselves. */
 export function findInStores(scene: Scene): void {
   for (const { storeId } of scene.config.stores) {
-    if (!scene.reports.has(storeId)) silent(storeId, scene);
+    if (!scene.reports.has(storeId) && !hasLineageConflict(storeId, scene)) silent(storeId, scene);
   }
   conditions(scene);
   for (const [storeId, { vitals }] of scene.reports) {
@@ -27,6 +28,13 @@ function conditions({ reports, say }: Scene): void {
       say(condition);
     }
   }
+}
+
+/** A condition then explains why the store does not answer, and restarting it would not help. */
+function hasLineageConflict(storeId: StoreId, { reports }: Scene): boolean {
+  return [...reports.values()].some(({ vitals }) =>
+    vitals.links.some((link) => link.storeId === storeId && link.trouble === LINEAGE_CONFLICT),
+  );
 }
 
 /** A store that holds nothing may be down for good: nobody misses it. */

@@ -1,0 +1,62 @@
+import { readFileSync } from 'node:fs';
+import { rename, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { DecodeError } from '@flotilla/base';
+import type { LogSink } from '@flotilla/ports';
+import { type DataDirectory, syncFolder } from '@flotilla/storage';
+import type { LineageStorage } from '@flotilla/transport';
+import { type Lineage, readLineage, writeLineage } from '@flotilla/wire';
+import { decodeChecksummed, encodeChecksummed } from './checksummed.ts';
+
+const FILE_NAME = 'lineage';
+const FORMAT = 1;
+
+/** The lineage of a data directory, in a file of its own that earlier releases ignore. */
+export class LineageFile implements LineageStorage {
+  readonly stored: Lineage | undefined;
+  readonly #directory: DataDirectory;
+  readonly #path: string;
+  #saving: Promise<void> | undefined;
+
+  constructor(directory: DataDirectory, log: LogSink) {
+    this.#directory = directory;
+    this.#path = join(directory.path, FILE_NAME);
+    this.stored = readStored(this.#path, log);
+  }
+
+  sequence(): number {
+    return this.#directory.logStore.transactions;
+  }
+
+  save(lineage: Lineage, done: (failure: Error | undefined) => void): void {
+    const finish = (failure?: Error): void => {
+      this.#saving = undefined;
+      done(failure);
+    };
+    this.#saving = this.#replace(lineage).then(() => finish(), finish);
+  }
+
+  /** Resolves when no save is in progress. */
+  async flushed(): Promise<void> {
+    while (this.#saving !== undefined) await this.#saving;
+  }
+
+  async #replace(lineage: Lineage): Promise<void> {
+    const temporary = `${this.#path}.tmp`;
+    const bytes = encodeChecksummed(FORMAT, (out) => writeLineage(out, lineage));
+    await writeFile(temporary, bytes, { mode: 0o600, flush: true });
+    await rename(temporary, this.#path);
+    await syncFolder(this.#directory.path);
+  }
+}
+
+/** A corrupt file counts as absent. That is safe for this store: peers that hold a record of it refuse it. */
+function readStored(path: string, log: LogSink): Lineage | undefined {
+  try {
+    return decodeChecksummed(readFileSync(path), FORMAT, readLineage);
+  } catch (error) {
+    if (error instanceof DecodeError) log.log('error', 'lineage-corrupt', { path, why: error.message });
+    else if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    return undefined;
+  }
+}
