@@ -1,7 +1,7 @@
 import { simulate, testCluster } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
 
-// The examples of docs/guide/testing-applications.md, which stand there word for word.
+// Examples quoted verbatim in docs/guide/testing-applications.md.
 
 test('what was acknowledged survives a power cut of all stores', async () => {
   using cluster = testCluster({ seed: 1, stores: 3 });
@@ -17,7 +17,7 @@ test('what was acknowledged survives a power cut of all stores', async () => {
 });
 
 for (const seed of [1, 2, 3]) {
-  test(`a counter counts through five seconds of faults (seed ${seed})`, async () => {
+  test(`a counter stays exact through five seconds of faults (seed ${seed})`, async () => {
     using cluster = testCluster({ seed });
     const db = cluster.client({ timeout: 30_000 });
     await cluster.run(async () => {
@@ -32,7 +32,7 @@ for (const seed of [1, 2, 3]) {
   });
 }
 
-test('reads go on while a shard moves to a new group', async () => {
+test('reads continue while a shard moves to a new group', async () => {
   using cluster = testCluster({ stores: 4, groups: 1 });
   const db = cluster.client();
   await cluster.run(async () => {
@@ -46,7 +46,7 @@ test('reads go on while a shard moves to a new group', async () => {
   cluster.check();
 });
 
-test('the cluster itself keeps its promises for a seed of our own', () => {
+test('a simulation with a chosen seed finds no violation', () => {
   const result = simulate({ seed: 42, seconds: 2, faults: ['power-cut', 'partition'] });
   expect(result.failure?.report()).toBeUndefined();
   expect(result.operations).toBeGreaterThan(0);

@@ -2,16 +2,17 @@ import { type TestCluster, testCluster } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
 import { invite, inviteCarelessly } from './guest-list.ts';
 
-// How the simulator finds a mistake that depends on timing: the same evening is played with many seeds, each with other
-// delays of network and disks and other moments at which guests ask; and the seed at which it goes wrong goes
-// wrong every time.
+// Finds a race with the simulator. The scenario runs with several seeds, each with different network, disk
+// and arrival delays. A seed that fails does so every time.
 
 const SEATS = 6;
 const SEEDS = [1, 2, 3, 4, 5];
 
 type Invite = typeof invite;
 
-/** Eight guests ask at two doors while a store is restarted; returns who was promised a seat, and who has one. */
+/**
+ * Eight guests arrive at two doors while a store restarts. Returns who was promised a seat and who has one.
+ */
 async function evening(cluster: TestCluster, ask: Invite): Promise<{ promised: string[]; seated: string[] }> {
   return cluster.run(async () => {
     const promised: string[] = [];
@@ -31,13 +32,13 @@ async function evening(cluster: TestCluster, ask: Invite): Promise<{ promised: s
   });
 }
 
-test('a careless program promises seats that are gone, and the seed that shows it shows it again', async () => {
+test('the unconditional write loses updates, and the failing seed reproduces it', async () => {
   const failing: number[] = [];
   for (const seed of SEEDS) {
     using cluster = testCluster({ seed });
     const { promised, seated } = await evening(cluster, inviteCarelessly);
     if (promised.length !== seated.length) failing.push(seed);
-    // The store did nothing wrong.
+    // The bug is in the application; the cluster's checks pass.
     cluster.check();
   }
   expect(failing.length).toBeGreaterThan(0);
@@ -49,7 +50,7 @@ test('a careless program promises seats that are gone, and the seed that shows i
   expect(again.hash).toBe(once.hash);
 });
 
-test('with a condition on its write the program keeps its promises at every seed', async () => {
+test('the conditional write loses no update with any seed', async () => {
   for (const seed of SEEDS) {
     using cluster = testCluster({ seed });
     const { promised, seated } = await evening(cluster, invite);

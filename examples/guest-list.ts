@@ -1,12 +1,12 @@
 import { ConflictError, type Db } from '@flotilla/client';
 
-/** Adds guests to the list of an evening, as long as there are seats. The list is one JSON value. */
+/** Adds guests to an evening's list while seats remain. The list is one JSON value. */
 
 function guestsOf(text: string | undefined): string[] {
   return text === undefined ? [] : (JSON.parse(text) as string[]);
 }
 
-/** Reads, decides and writes, as if nobody else did so. It passes every test that calls it once at a time. */
+/** An unguarded read-modify-write. It passes every test that does not call it concurrently. */
 export async function inviteCarelessly(
   db: Db,
   evening: string,
@@ -19,7 +19,7 @@ export async function inviteCarelessly(
   return true;
 }
 
-/** The same, but the write takes place only on the list that was read; otherwise it is read again. */
+/** The fix: the write is conditional on the version that was read, and a conflict causes a retry. */
 export async function invite(db: Db, evening: string, guest: string, seats: number): Promise<boolean> {
   for (;;) {
     const record = await db.get(evening);

@@ -2,13 +2,13 @@ import { type TestCluster, testCluster } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
 import { JobQueue } from './job-queue.ts';
 
-// The queue is tested against a cluster that fails: real stores and the real client in this process, on a simulated
-// network with simulated disks and clocks. A minute there takes well under a second, and a seed that fails fails again.
+// Tests the queue under faults. The real stores and client run in this process on a simulated network, disks
+// and clocks. A simulated minute takes under a second, and failures are reproducible by seed.
 
 const JOBS = 12;
 const LEASE_MS = 2_000;
 
-/** Takes jobs until all are done; returns how often each was finished by this worker. */
+/** Takes jobs until all are done. Returns the tasks that this worker finished. */
 async function work(cluster: TestCluster, name: string, workMs: () => number): Promise<string[]> {
   const db = cluster.client({ name, timeout: 30_000 });
   const queue = new JobQueue(db, { leaseMs: LEASE_MS, now: () => cluster.now() });
@@ -34,7 +34,7 @@ for (const seed of [1, 2]) {
       for (let number = 1; number <= JOBS; number++) await queue.add(`${number}`, `task ${number}`);
 
       const workers = ['anna', 'bert', 'cleo'].map((name) =>
-        // Now and then a worker takes longer than it may keep a job, and somebody else does it meanwhile.
+        // Occasionally a worker outlasts its lease, and another worker takes over the job.
         work(cluster, name, () => (cluster.random() < 0.1 ? 2 * LEASE_MS : 200 * cluster.random())),
       );
 
@@ -52,7 +52,7 @@ for (const seed of [1, 2]) {
       );
       for (const [name, result] of await queue.results()) expect(result).toMatch(`task ${name} by `);
     });
-    // Not about the queue, but about the cluster: the calls of all clients have one order that explains them.
+    // Checks the cluster rather than the queue: the history of all clients must be linearizable.
     cluster.check();
   });
 }

@@ -1,9 +1,9 @@
 import { ConflictError, type Db } from '@flotilla/client';
 
 /**
- * A queue of jobs for any number of workers. Each job is one key. Who changes it names the version that he saw, so
- * of two who want the same job one gets it, and a worker that was away for too long cannot finish what somebody
- * else has taken over. Keys and conditions are all that it needs: there is no lock that could be left behind.
+ * A job queue for any number of workers. Each job is one key, and every update is conditional on the version
+ * that the worker read. So only one worker can take a job, and a slow worker cannot finish a job that another
+ * has taken over. There is no lock that could be left behind.
  */
 
 type State = 'open' | 'taken' | 'done';
@@ -11,7 +11,7 @@ type State = 'open' | 'taken' | 'done';
 interface Job {
   readonly state: State;
   readonly task: string;
-  /** Whoever has taken the job must be done by then, else another may take it, ms since 1970. */
+  /** When the lease ends and another worker may take the job, in ms since the Unix epoch. */
   readonly untilMs?: number;
   readonly result?: string;
 }
@@ -19,14 +19,14 @@ interface Job {
 export interface TakenJob {
   readonly key: string;
   readonly task: string;
-  /** Proves that the job is still ours. */
+  /** Fencing token: proves that this worker still holds the job. */
   readonly version: number;
 }
 
 export interface JobQueueOptions {
   /** How long a worker may keep a job, ms. */
   readonly leaseMs: number;
-  /** The clock is an argument, so that a test can bring its own. */
+  /** The clock is injected so that tests can replace it. */
   readonly now: () => number;
 }
 
@@ -41,13 +41,13 @@ export class JobQueue {
     this.#options = options;
   }
 
-  /** Adding a job twice is adding it once. */
+  /** Idempotent. */
   async add(name: string, task: string): Promise<void> {
     const job: Job = { state: 'open', task };
     await unlessConflict(this.#db.put(PREFIX + name, JSON.stringify(job), { ifAbsent: true }));
   }
 
-  /** A job that is open or was taken for too long; undefined if there is none now. */
+  /** Takes a job that is open or whose lease has expired. Returns undefined if there is none. */
   async take(): Promise<TakenJob | undefined> {
     const nowMs = this.#options.now();
     for await (const record of this.#db.scan({ prefix: PREFIX })) {
@@ -56,13 +56,13 @@ export class JobQueue {
       const taken: Job = { ...job, state: 'taken', untilMs: nowMs + this.#options.leaseMs };
       const ifVersion = record.version;
       const written = await unlessConflict(this.#db.put(record.key, JSON.stringify(taken), { ifVersion }));
-      // Somebody was faster: there may be another job.
+      // On a conflict, another worker took the job first: try the next one.
       if (written !== undefined) return { key: record.key, task: job.task, version: written.version };
     }
     return undefined;
   }
 
-  /** False if it took too long and the job is somebody else's by now: then the result is not kept. */
+  /** Returns false, discarding the result, if another worker has taken over the job. */
   async finish({ key, task, version }: TakenJob, result: string): Promise<boolean> {
     const done: Job = { state: 'done', task, result };
     return (

@@ -2,7 +2,7 @@ import { testCluster } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
 import { eachPage, lock, placeOrder, unlock, withdraw } from './patterns.ts';
 
-test('nobody draws more from an account than there is, however many try at once', async () => {
+test('concurrent withdrawals never overdraw an account', async () => {
   using cluster = testCluster({ seed: 5 });
   const people = ['anna', 'bert', 'cleo'].map((name) => cluster.client({ name, timeout: 30_000 }));
   await cluster.run(async () => {
@@ -13,14 +13,14 @@ test('nobody draws more from an account than there is, however many try at once'
       people.flatMap((each) => [300, 200].map((cents) => withdraw(each, 'account', cents))),
     );
     await storm;
-    // Three of 300 and one of 200 do not fit together: whoever came first, something is refused.
+    // The withdrawals total 1,500, so at least one fails in any order.
     expect(drawn).toContain(false);
     expect(Number((await db?.get('account'))?.text())).toBeGreaterThanOrEqual(0);
   });
   cluster.check();
 });
 
-test('a lock has one owner at a time, ends by itself, and is never taken from the next one', async () => {
+test('a lock is exclusive, expires, and cannot be released by a previous owner', async () => {
   using cluster = testCluster({ seed: 6 });
   const db = cluster.client();
   await cluster.run(async () => {

@@ -1,8 +1,8 @@
 import { ConflictError, type Db, FlotillaError, type KeyRecord } from '@flotilla/client';
 
-/** The snippets of docs/guide/client.md: small answers to questions that every program has. */
+/** Common usage patterns, quoted in docs/guide/client.md. */
 
-/** Takes money from an account, or says that there is not enough. */
+/** Withdraws money from an account. Returns false if the balance is too low. */
 export async function withdraw(db: Db, account: string, cents: number): Promise<boolean> {
   for (;;) {
     const record = await db.get(account);
@@ -17,7 +17,7 @@ export async function withdraw(db: Db, account: string, cents: number): Promise<
   }
 }
 
-/** Version of the lock if it is ours, undefined if somebody else has it. `ttl` counts from before the call. */
+/** Returns the lock's version, or undefined if it is already held. Count `ttl` from before the call. */
 export async function lock(db: Db, name: string, owner: string, ttl: number): Promise<number | undefined> {
   try {
     const { version } = await db.put(`lock/${name}`, owner, { ifAbsent: true, ttl });
@@ -28,7 +28,7 @@ export async function lock(db: Db, name: string, owner: string, ttl: number): Pr
   }
 }
 
-/** Gives up a lock, unless it ended by itself and is somebody else's by now. */
+/** Releases a lock, unless it has expired or has a new owner. */
 export async function unlock(db: Db, name: string, version: number): Promise<void> {
   try {
     await db.delete(`lock/${name}`, { ifVersion: version });
@@ -37,7 +37,7 @@ export async function unlock(db: Db, name: string, version: number): Promise<voi
   }
 }
 
-/** Calls back with one page after the other; each begins where the last one ended. */
+/** Calls `visit` with consecutive pages of at most `limit` records. */
 export async function eachPage(
   db: Db,
   prefix: string,
@@ -54,7 +54,7 @@ export async function eachPage(
   if (page.length > 0) visit(page);
 }
 
-/** Stores an order once. The client repeats a write by itself; only when its time is over may nobody know the outcome. */
+/** Stores an order once. The client retries automatically, but after a timeout the outcome may be unknown. */
 export async function placeOrder(db: Db, id: string, order: string): Promise<void> {
   try {
     await db.put(`order/${id}`, order, { ifAbsent: true });

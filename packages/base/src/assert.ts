@@ -1,6 +1,6 @@
 /**
- * Assertions stay on in production. A failed one means that our own code is wrong: the process must stop,
- * because every promise made from here on would rest on a state that nobody understands.
+ * Assertions stay enabled in production. A failure indicates a bug, and the process must stop because its
+ * state can no longer be trusted.
  */
 export class InvariantError extends Error {
   readonly code = 'FLOTILLA_INVARIANT';
@@ -15,13 +15,13 @@ export function assert(condition: boolean, text: string | (() => string)): asser
   if (!condition) throw new InvariantError(typeof text === 'string' ? text : text());
 }
 
-/** The value, which must be there. */
+/** Returns the value, or throws {@link InvariantError} if it is undefined. */
 export function must<T>(value: T | undefined, text: string | (() => string)): T {
   if (value === undefined) throw new InvariantError(typeof text === 'string' ? text : text());
   return value;
 }
 
-/** Closes a `switch` over a union: a new member is a compile error here. */
+/** Exhaustiveness check for a `switch` over a union. */
 export function unreachable(value: never): never {
   throw new InvariantError(`unexpected value: ${String(value)}`);
 }

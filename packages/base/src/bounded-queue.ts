@@ -1,7 +1,7 @@
 import { assert } from './assert.ts';
 import { Fifo } from './fifo.ts';
 
-/** First in, first out, with a hard limit in items and in bytes. A full queue refuses; it never drops. */
+/** A FIFO queue limited in items and bytes. When full, it rejects new items rather than dropping old ones. */
 export class BoundedQueue<T> {
   readonly #itemsMax: number;
   readonly #bytesMax: number;
@@ -23,7 +23,7 @@ export class BoundedQueue<T> {
     return this.#bytes;
   }
 
-  /** False when the item does not fit. An empty queue takes one item of any size. */
+  /** Returns false if the item does not fit. An empty queue accepts one item of any size. */
   push(item: T, bytes: number): boolean {
     const length = this.length;
     if (length > 0 && (length >= this.#itemsMax || this.#bytes + bytes > this.#bytesMax)) return false;

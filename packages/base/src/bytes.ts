@@ -1,4 +1,4 @@
-/** Byte strings and UTF-8 without any host object, so that pure packages can use them. */
+/** Byte string and UTF-8 helpers that use no platform APIs, so that pure packages can import them. */
 
 export const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
 
@@ -36,7 +36,7 @@ export function concatBytes(...parts: readonly Uint8Array[]): Uint8Array {
   return whole;
 }
 
-/** The first key after `key`, in memory of its own. */
+/** Returns the immediate successor of `key`, in a new array. */
 export function keyAfter(key: Uint8Array): Uint8Array {
   const next = new Uint8Array(key.length + 1);
   next.set(key);
@@ -55,9 +55,9 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array | undefined {
   return undefined;
 }
 
-/** UTF-8 of the text; a lone surrogate becomes U+FFFD, as the WHATWG encoder does. */
+/** Encodes text as UTF-8. A lone surrogate becomes U+FFFD, as in the WHATWG encoder. */
 export function utf8Encode(text: string): Uint8Array {
-  // Most texts are names of ASCII letters: then their length is known, and nothing is copied.
+  // Most strings are ASCII, whose encoded length is known in advance, which saves a copy.
   let isAscii = true;
   for (let unit = 0; unit < text.length && isAscii; unit++) isAscii = text.charCodeAt(unit) < 0x80;
   const bytes = new Uint8Array(isAscii ? text.length : text.length * 3);
@@ -102,7 +102,7 @@ export function utf8EncodeInto(text: string, bytes: Uint8Array, at: number): num
   return end;
 }
 
-/** Text of the bytes; what is not UTF-8 becomes U+FFFD, one for each maximal bad part. */
+/** Decodes UTF-8, replacing each maximal invalid subpart with U+FFFD. */
 export function utf8Decode(bytes: Uint8Array): string {
   let text = '';
   let at = 0;
@@ -155,7 +155,7 @@ export function hexEncode(bytes: Uint8Array): string {
   return text;
 }
 
-/** Bytes of a hexadecimal text; undefined if it is not one. */
+/** Decodes hexadecimal text. Returns undefined if it is invalid. */
 export function hexDecode(text: string): Uint8Array | undefined {
   if (text.length % 2 !== 0 || !/^[0-9a-fA-F]*$/.test(text)) return undefined;
   const bytes = new Uint8Array(text.length / 2);
@@ -163,7 +163,7 @@ export function hexDecode(text: string): Uint8Array | undefined {
   return bytes;
 }
 
-/** The same memory as a plain array. The `slice` of Node's `Buffer` shares memory, and whoever keeps a part relies on a copy. */
+/** Returns a plain view of the same memory. Callers expect `slice` to copy, which a `Buffer`'s does not. */
 export function plainBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

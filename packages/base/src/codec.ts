@@ -4,13 +4,15 @@ import { DecodeError } from './errors.ts';
 import { putU32, putU53, u32At } from './integers.ts';
 
 /**
- * Little-endian binary writer and reader for hot messages and stored records. The writer grows; the reader
- * checks every length before it touches or allocates anything, and throws {@link DecodeError} only.
- * 64-bit counters travel as `u53`: eight bytes, of which the value uses 53 bits.
+ * Little-endian binary writer and reader for data-path messages and stored records. The writer grows as
+ * needed. The reader checks every length before it reads or allocates, and throws only {@link DecodeError}.
+ * 64-bit counters are encoded as `u53`: eight bytes, of which the value uses 53 bits.
+ *
+ * The reader's error messages can become part of the controller's apply results, so they must stay stable.
  */
 
 const TWO_32 = 0x1_0000_0000;
-/** A fraction on its way between a number and its bytes; the only one that needs a view. */
+/** Scratch space for float conversion, the only one that needs a `DataView`. */
 const fraction = new DataView(new ArrayBuffer(8));
 
 export class Writer {
@@ -21,7 +23,7 @@ export class Writer {
     this.bytes = new Uint8Array(capacity);
   }
 
-  /** Makes room for `count` more bytes and returns where they begin. */
+  /** Reserves `count` more bytes and returns their offset. */
   reserve(count: number): number {
     const at = this.length;
     const end = at + count;
@@ -109,12 +111,12 @@ export class Writer {
     putU53(this.bytes, at, value);
   }
 
-  /** A copy of what was written; the writer may be reset and used again. */
+  /** Returns a copy of the output; the writer may be reset and reused. */
   finish(): Uint8Array {
     return this.bytes.slice(0, this.length);
   }
 
-  /** What was written, without a copy: the writer is left empty, and without memory. */
+  /** Returns the output without copying; the writer gives up its buffer and is left empty. */
   take(): Uint8Array {
     const taken = this.bytes.subarray(0, this.length);
     this.bytes = EMPTY_BYTES;
@@ -212,7 +214,7 @@ export class Reader {
     return utf8Decode(this.bytes32(max));
   }
 
-  /** A list length of at most `max` items, each of which takes at least `bytesMin` of what is left. */
+  /** Reads a list length, checking it against `max` and, at `bytesMin` per item, the remaining input. */
   count(max: number, bytesMin: number): number {
     const count = this.u32();
     if (count > max || count * bytesMin > this.remaining) {
@@ -227,7 +229,7 @@ export class Reader {
     this.#take(count);
   }
 
-  /** Trailing bytes mean a format that we do not know. */
+  /** Rejects trailing bytes, which indicate an unknown format. */
   expectEnd(): void {
     if (this.at !== this.end) {
       throw new DecodeError(`${this.end - this.at} bytes too many at offset ${this.at}`, { at: this.at });

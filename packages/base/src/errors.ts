@@ -7,8 +7,8 @@ export type Outcome = 'not-applied' | 'unknown';
 export type ErrorDetails = Readonly<Record<string, unknown>>;
 
 /**
- * Base of every error that leaves a public interface. `code` is for switches, `retry` and `outcome` for
- * programs, the message (what, where, why, what to do next) for people.
+ * Base class of all public errors. `code`, `retry` and `outcome` are for programs. The message is for people:
+ * it says what failed, where and why, and what to do.
  */
 export abstract class FlotillaError extends Error {
   abstract readonly code: `FLOTILLA_${string}`;
@@ -22,13 +22,13 @@ export abstract class FlotillaError extends Error {
   }
 }
 
-/** Bytes from outside that do not follow their format. The border that read them answers or closes. */
+/** Malformed external input. The receiving component replies with an error or closes the connection. */
 export class DecodeError extends FlotillaError {
   override readonly code = 'FLOTILLA_DECODE';
   override readonly retry = 'never';
 }
 
-/** Stored bytes whose checksum does not fit. Never treated as absence (rule L8). */
+/** Stored data failed an integrity check. Never treated as absence (rule L8). */
 export class CorruptionError extends FlotillaError {
   override readonly code = 'FLOTILLA_CORRUPTION';
   override readonly retry = 'never';
@@ -43,7 +43,7 @@ export class NewerFormatError extends FlotillaError {
   override readonly retry = 'never';
 }
 
-/** Flags, files or arguments that cannot be used as they are. */
+/** Invalid flags, files or arguments. */
 export class UsageError extends FlotillaError {
   override readonly code = 'FLOTILLA_USAGE';
   override readonly retry = 'never';

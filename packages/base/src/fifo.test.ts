@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { BoundedQueue } from './bounded-queue.ts';
 import { Fifo } from './fifo.ts';
 
-test('what comes first leaves first, however much waits', () => {
+test('items leave in insertion order as the queue grows', () => {
   const queue = new Fifo<number>();
   let [pushed, taken] = [0, 0];
   for (let round = 0; round < 50; round++) {
@@ -17,7 +17,7 @@ test('what comes first leaves first, however much waits', () => {
   expect([queue.length, queue.peek(), queue.shift()]).toEqual([0, undefined, undefined]);
 });
 
-test('a queue does not keep what was taken from it, though more waits', async () => {
+test('a non-empty queue does not retain removed items', async () => {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;
   const plain = new Fifo<object>();
@@ -39,7 +39,7 @@ test('a queue does not keep what was taken from it, though more waits', async ()
       () => bounded.shift(),
     ),
   ];
-  // A weak reference holds for the turn in which it was made.
+  // A WeakRef keeps its target alive until the current turn ends.
   await nextTurn();
   collect();
   expect(taken.map((each) => each.deref())).toEqual([undefined, undefined]);

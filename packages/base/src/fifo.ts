@@ -1,4 +1,4 @@
-/** First in, first out, without a limit of its own. What was taken is not kept: buffers die young that way. */
+/** An unbounded FIFO queue. It drops references to removed items, so that they can be collected early. */
 export class Fifo<T> {
   #items: (T | undefined)[] = [];
   #head = 0;
@@ -30,7 +30,7 @@ export class Fifo<T> {
     return item;
   }
 
-  /** Everything that waits, in order; the queue is empty afterwards. */
+  /** Removes and returns all items, in order. */
   takeAll(): T[] {
     const taken = this.#head === 0 ? this.#items : this.#items.slice(this.#head);
     this.#items = [];

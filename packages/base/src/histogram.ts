@@ -1,17 +1,16 @@
 import { assert } from './assert.ts';
 
-/** Upper bounds for durations in ms: from a copy in memory to a disk that hangs. */
+/** Bucket upper bounds for durations in ms, from a memory copy to a stalled disk. */
 export const DURATION_BOUNDS_MS: readonly number[] = [
   0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500, 5_000, 10_000,
 ];
 
 /**
- * How often a measurement fell between two bounds. To observe costs a few comparisons and allocates nothing, so that
- * busy code may hold one and whoever wants to know reads it later.
+ * A fixed-bucket histogram. `observe` costs a few comparisons and does not allocate, so it suits hot paths.
  */
 export class Histogram {
   readonly bounds: readonly number[];
-  /** How many were at most each bound and above the one before; the last one is for those above all bounds. */
+  /** Non-cumulative count per inclusive upper bound; the last element counts values above all bounds. */
   readonly counts: number[];
   count = 0;
   sum = 0;
@@ -20,7 +19,7 @@ export class Histogram {
     assert(
       bounds.length > 0 && bounds.every((bound, at) => at === 0 || bound > (bounds[at - 1] as number)),
       () => {
-        return `the bounds of a histogram rise: ${bounds.join(', ')}`;
+        return `histogram bounds must be increasing: ${bounds.join(', ')}`;
       },
     );
     this.bounds = bounds;

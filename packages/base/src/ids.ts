@@ -4,10 +4,10 @@ import { UsageError } from './errors.ts';
 /** Permanent name of a store: 1 to 64 characters `a-z A-Z 0-9 . _ -`, first one alphanumeric. */
 export type StoreId = string;
 
-/** Names one founding of one data group for ever: a gid may be used again, the pair never. */
+/** Permanently identifies a group: a gid may be reused, but the pair is unique. */
 export interface GroupName {
   readonly gid: number;
-  /** Number of the config that founded the group; 0 for the controller group. */
+  /** Number of the config that created the group; 0 for the controller group. */
   readonly incarnation: number;
 }
 
@@ -34,7 +34,7 @@ export function isStoreId(text: string): boolean {
   return true;
 }
 
-/** The text as a store id, or a {@link UsageError} that says what a store id looks like. */
+/** Parses a store ID. Throws a {@link UsageError} that describes the valid format. */
 export function parseStoreId(text: string): StoreId {
   if (isStoreId(text)) return text;
   throw new UsageError(
@@ -43,7 +43,7 @@ export function parseStoreId(text: string): StoreId {
   );
 }
 
-/** The text as the id of a data group (1 … 4294967294). */
+/** Parses the ID of a data group (1 … 4294967294). */
 export function parseGid(text: string): number {
   const gid = Number(text);
   if (/^[0-9]{1,10}$/.test(text) && isCount(gid) && gid >= 1 && gid <= GID_MAX) return gid;

@@ -5,8 +5,8 @@ import { Prng } from './prng.ts';
 const EDGES = [0, 1, 0x7f, 0x80, 0xff, 0x100, 0xffff, 0x7fff_ffff, 0x8000_0000, 0xffff_ffff];
 const COUNTS = [...EDGES, 0x1_0000_0000, 0x1_ffff_ffff, 2 ** 52 + 1, Number.MAX_SAFE_INTEGER];
 
-describe('integers in bytes', () => {
-  test('are what a view writes and reads, at any place and for any number', () => {
+describe('integer encoding', () => {
+  test('matches DataView for any offset and value', () => {
     const random = new Prng(3);
     for (const count of [...COUNTS, ...Array.from({ length: 200 }, () => random.below(2 ** 53))]) {
       const at = random.below(8);

@@ -1,12 +1,11 @@
 /**
- * Integers in bytes, written byte by byte. A `DataView` would cost more than everything done with it: small arrays
- * lie on the heap of the engine, which moves their bytes out into memory of their own as soon as anybody asks for
- * their buffer.
+ * Integer encoding, byte by byte. A `DataView` would dominate the cost: V8 keeps small arrays on its heap and
+ * moves them off-heap as soon as their `buffer` is accessed.
  */
 
 const TWO_32 = 0x1_0000_0000;
 
-/** Little endian, as everything on the wire is. */
+/** Little-endian, like all integers on the wire. */
 export function u32At(bytes: Uint8Array, at: number): number {
   return i32At(bytes, at) >>> 0;
 }
@@ -28,13 +27,13 @@ export function putU32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at + 3] = value >>> 24;
 }
 
-/** Eight bytes; the value is a safe count. */
+/** Writes eight bytes. The value must be a non-negative safe integer. */
 export function putU53(bytes: Uint8Array, at: number, value: number): void {
   putU32(bytes, at, value >>> 0);
   putU32(bytes, at + 4, Math.floor(value / TWO_32));
 }
 
-/** Big endian, for keys: their order is the order of the numbers. */
+/** Big-endian, so that keys sort in numeric order. */
 export function u32BigAt(bytes: Uint8Array, at: number): number {
   return (
     (((bytes[at] as number) << 24) |
@@ -45,7 +44,7 @@ export function u32BigAt(bytes: Uint8Array, at: number): number {
   );
 }
 
-/** Eight bytes; nothing is checked, as such keys are our own. */
+/** Reads eight bytes without a range check; for internal keys only. */
 export function u64BigAt(bytes: Uint8Array, at: number): number {
   return u32BigAt(bytes, at) * TWO_32 + u32BigAt(bytes, at + 4);
 }

@@ -1,6 +1,6 @@
 /**
- * Seeded random numbers (sfc32 seeded through splitmix32). One stream per subsystem: `fork(name)` depends
- * on seed and name only, so taking one consumer away does not shift the numbers of the others.
+ * Seeded random numbers (sfc32 seeded through splitmix32), with one stream per subsystem. `fork(name)`
+ * depends only on the seed and the name, so removing one consumer does not affect the others.
  */
 export class Prng {
   readonly #seed: number;

@@ -1,6 +1,6 @@
 /**
- * The values that consensus, storage and wire share. They hold ids, never addresses; all numbers are safe
- * integers; `data` and `context` are opaque bytes that nobody changes after they were handed over.
+ * Types shared by consensus, storage and wire. They hold IDs, never addresses. All numbers are safe integers.
+ * `data` and `context` are opaque and must not be modified once passed on.
  */
 
 /** Raft id of a replica within its group: 1, 2, 3 … never reused. 0 means none. */
@@ -16,7 +16,7 @@ export interface Entry {
   readonly data: Uint8Array;
 }
 
-/** What must survive a crash before any message that follows from it leaves (Raft paper, figure 2). */
+/** State that must be durable before any message that depends on it is sent (Raft paper, figure 2). */
 export interface HardState {
   readonly term: number;
   readonly vote: RaftId;
@@ -32,7 +32,7 @@ export interface ConfState {
   readonly autoLeave: boolean;
 }
 
-/** Where a snapshot stands. `data` is what the host needs to fetch it (empty in tests of the core). */
+/** The log position of a snapshot. The host uses `data` to fetch it (empty in tests of the core). */
 export interface SnapshotMeta {
   readonly index: number;
   readonly term: number;
@@ -40,7 +40,7 @@ export interface SnapshotMeta {
   readonly data: Uint8Array;
 }
 
-/** Message kinds. Those up to `timeoutNow` travel between replicas, the others never leave a process. */
+/** Message kinds. Those up to `timeoutNow` are sent between replicas; the others are local. */
 export const MessageKind = {
   app: 1,
   appResp: 2,
@@ -74,8 +74,8 @@ export const APPEND_THREAD: RaftId = -1;
 export const APPLY_THREAD: RaftId = -2;
 
 /**
- * One message of the protocol. Always all fields, so that every message has one hidden class; unused
- * numbers are 0, unused lists empty.
+ * A Raft message. All fields are always present, so that messages share one hidden class. Unused numbers are
+ * 0 and unused lists are empty.
  */
 export interface Message {
   readonly kind: MessageKind;
@@ -91,6 +91,6 @@ export interface Message {
   readonly entries: readonly Entry[];
   readonly snapshot: SnapshotMeta | undefined;
   readonly context: Uint8Array;
-  /** Storage messages only: what to deliver once their work is durable. */
+  /** Storage messages only: the messages to deliver once the write is durable. */
   readonly responses: readonly Message[];
 }

@@ -1,8 +1,9 @@
 import { EMPTY_BYTES } from './bytes.ts';
 
 /**
- * Memory for one short-lived byte string at a time. Even a view costs as much as copying a small record, so the last one
- * is handed out again while the length stays the same. It never shrinks: for what may be large, have one in a process.
+ * A reusable buffer for one short-lived byte string at a time. Creating a view costs as much as copying a
+ * small record, so the last view is reused while the length is unchanged. The buffer never shrinks: for large
+ * data, use one instance per process.
  */
 export class Scratch {
   #memory: Uint8Array = EMPTY_BYTES;

@@ -3,7 +3,7 @@ import { Prng } from './prng.ts';
 import { VirtualTime } from './virtual-time.ts';
 
 describe('virtual time', () => {
-  test('callbacks run in order of their time, and in the order of asking at the same time', () => {
+  test('callbacks run in order of due time, then of scheduling', () => {
     const time = new VirtualTime();
     const seen: string[] = [];
     time.set(10, () => seen.push('ten, first'));
@@ -15,7 +15,7 @@ describe('virtual time', () => {
     expect(time.monoMs()).toBe(10);
   });
 
-  test('soon runs after what is already due and before what is asked later', () => {
+  test('soon runs after callbacks already due and before those scheduled later', () => {
     const time = new VirtualTime();
     const seen: string[] = [];
     time.set(0, () => seen.push('due'));
@@ -28,7 +28,7 @@ describe('virtual time', () => {
     expect(seen).toEqual(['due', 'soon', 'asked in soon', 'soon again']);
   });
 
-  test('a cleared timer never runs and a done one may be cleared', () => {
+  test('a cleared timer never runs, and a fired one may be cleared', () => {
     const time = new VirtualTime();
     let runs = 0;
     const done = time.set(1, () => runs++);
@@ -41,7 +41,7 @@ describe('virtual time', () => {
     expect(time.waiting).toBe(0);
   });
 
-  test('a timer without end never runs and holds nothing up', () => {
+  test('an infinite timer never runs and blocks nothing', () => {
     const time = new VirtualTime();
     time.set(Number.POSITIVE_INFINITY, () => expect.unreachable());
     expect(time.nextDueMs()).toBeUndefined();
@@ -56,7 +56,7 @@ describe('virtual time', () => {
     expect([time.monoMs(), time.wallMs()]).toEqual([5, 505]);
   });
 
-  test('ten thousand random timers run in the order that a sort gives', () => {
+  test('10,000 random timers run in sorted order', () => {
     const time = new VirtualTime();
     const random = new Prng(7);
     const ran: number[] = [];

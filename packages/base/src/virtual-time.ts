@@ -1,16 +1,16 @@
 import { assert } from './assert.ts';
 
 /**
- * A clock and timers that stand still until they are told to go on. Everything that waits does so in one
- * heap ordered by (due time, order of asking), so that the same calls always lead to the same sequence of
- * callbacks. It has the shape of the ports `Clock` and `Timers`, which this package may not name.
+ * A manually advanced clock with timers. Callbacks run in order of due time, then of scheduling, so the same
+ * calls always produce the same sequence. Structurally implements the `Clock` and `Timers` ports, which this
+ * package cannot import.
  */
 
 interface Waiting {
   readonly id: number;
   readonly due: number;
   readonly sequence: number;
-  /** Undefined once cleared; the entry then waits to be swept out. */
+  /** Undefined once cleared; the entry is removed lazily. */
   callback: (() => void) | undefined;
 }
 
@@ -20,7 +20,7 @@ export class VirtualTime {
   #sequence = 0;
   readonly #heap: Waiting[] = [];
   readonly #byId = new Map<number, Waiting>();
-  /** `soon` callbacks, oldest first. They are due now, so their own list saves them the heap. */
+  /** `soon` callbacks, oldest first. They are already due, so they bypass the heap. */
   #soon: Waiting[] = [];
   #soonHead = 0;
 
@@ -36,7 +36,7 @@ export class VirtualTime {
     return this.#nowMs + this.#wallOffsetMs;
   }
 
-  /** Moves the wall clock, as an administrator or a time service does; nothing else notices. */
+  /** Steps the wall clock without affecting timers or the monotonic clock. */
   jumpWall(byMs: number): void {
     this.#wallOffsetMs += byMs;
   }
@@ -54,7 +54,7 @@ export class VirtualTime {
     if (waiting === undefined) return;
     this.#byId.delete(id);
     waiting.callback = undefined;
-    // Timers that are set and cleared over and over must not fill the heap with the dead.
+    // Keep cleared timers from accumulating in the heap.
     if (this.#heap.length > 64 && this.#heap.length > 2 * this.#byId.size) this.#sweep();
   }
 
@@ -63,17 +63,17 @@ export class VirtualTime {
     this.#soon.push(this.#waiting(this.#nowMs, callback));
   }
 
-  /** How many callbacks wait. */
+  /** The number of pending callbacks. */
   get waiting(): number {
     return this.#byId.size + this.#soon.length - this.#soonHead;
   }
 
-  /** When the next callback is due; undefined if none waits. */
+  /** When the next callback is due; undefined if there is none. */
   nextDueMs(): number | undefined {
     return this.#peek()?.due;
   }
 
-  /** Goes to the next callback and runs it. False if none waits. */
+  /** Advances to the next callback and runs it. Returns false if there is none. */
   runNext(): boolean {
     const next = this.#peek();
     if (next === undefined) return false;
@@ -95,7 +95,7 @@ export class VirtualTime {
     return true;
   }
 
-  /** Lets `ms` pass and runs all that becomes due meanwhile, also what the callbacks ask for. */
+  /** Advances by `ms`, running every callback that becomes due, including newly scheduled ones. */
   advance(ms: number): void {
     const until = this.#nowMs + ms;
     for (let next = this.#peek(); next !== undefined && next.due <= until; next = this.#peek())

@@ -1,9 +1,9 @@
 import { i32At } from './integers.ts';
 
 /**
- * xxh64 with seed 0 on 32-bit halves: no bigint, no allocation, no host object. A 64-bit product needs the
- * high half of a 32 × 32 product, which JavaScript does not have; `mulHigh` makes it from 16-bit limbs.
- * Each constant therefore stands here as high half, low half, and the two limbs of the low half.
+ * xxh64 with seed 0 on 32-bit halves, without bigints, allocation or platform APIs. A 64-bit product needs
+ * the high half of a 32 × 32 product, which JavaScript lacks; `mulHigh` computes it from 16-bit limbs. Each
+ * constant is therefore given as its high half, its low half, and the two limbs of the low half.
  */
 
 const P1H = 0x9e3779b1 | 0;
@@ -39,7 +39,7 @@ function carry(sum: number, addend: number): number {
   return sum >>> 0 < addend >>> 0 ? 1 : 0;
 }
 
-/** Fits the `Hasher` port. One object serves any number of callers, one call at a time. */
+/** Implements the `Hasher` port. An instance can be shared, one call at a time. */
 export class Xxh64 {
   #high = 0;
   #low = 0;
@@ -63,7 +63,7 @@ export class Xxh64 {
       this.#high = P5H;
       this.#low = P5L;
     }
-    // From here on all lengths are alike: add the length, then mix in what is left in steps of 8, 4 and 1.
+    // Add the length, then mix in the remaining input in steps of 8, 4 and 1 bytes.
     let low = (this.#low + length) | 0;
     let high = (this.#high + carry(low, length) + Math.floor(length / 0x1_0000_0000)) | 0;
     let mixLow = 0;
@@ -127,7 +127,7 @@ export class Xxh64 {
     return low >>> 0;
   }
 
-  /** Takes all whole stripes of 32 bytes, leaves their merged hash in the fields, returns where they end. */
+  /** Consumes all complete 32-byte stripes, stores their merged hash and returns the end offset. */
   #stripes(bytes: Uint8Array): number {
     const lanes = this.#lanes;
     // Seed 0: P1 + P2, P2, 0, -P1.

@@ -2,7 +2,7 @@ import { DecodeError, Prng } from '@flotilla/base';
 import type { ColdCodec, ColdValue } from '@flotilla/ports';
 import { describe, expect, test } from 'vitest';
 
-/** Lists inside lists; the innermost is empty. */
+/** Returns nested lists; the innermost is empty. */
 function nested(depth: number): ColdValue {
   let value: ColdValue = [];
   for (let level = 1; level < depth; level++) value = [value];
@@ -31,11 +31,11 @@ function randomText(random: Prng): string {
 }
 
 export function coldCodecContract(name: string, makeCodec: () => ColdCodec): void {
-  describe(`${name} keeps the contract of a cold codec`, () => {
+  describe(`control codec contract: ${name}`, () => {
     const codec = makeCodec();
     const again = (value: ColdValue): ColdValue => codec.decode(codec.encode(value));
 
-    test('plain values come back as they were', () => {
+    test('plain values round-trip', () => {
       const values: ColdValue[] = [
         null,
         true,
@@ -66,7 +66,7 @@ export function coldCodecContract(name: string, makeCodec: () => ColdCodec): voi
       expect(again(Number.NaN)).toBeNaN();
     });
 
-    test('bytes come back as bytes of their own', () => {
+    test('decoded bytes do not share memory with the input', () => {
       for (const length of [0, 1, 255, 256, 65_536]) {
         const sent = new Uint8Array(length).fill(length & 255);
         const encoded = codec.encode(sent);
@@ -77,14 +77,14 @@ export function coldCodecContract(name: string, makeCodec: () => ColdCodec): voi
       }
     });
 
-    test('what encode returns is not touched by the next encode', () => {
+    test('encode does not overwrite its previous result', () => {
       const first = codec.encode('first');
       const copy = first.slice();
       codec.encode('second, and longer');
       expect(first).toEqual(copy);
     });
 
-    test('objects come back without a prototype, and every key is only a key', () => {
+    test('decoded objects have no prototype and no special keys', () => {
       const sent = JSON.parse(
         '{"__proto__":{"polluted":1},"constructor":"c","toString":[2],"hasOwnProperty":null,"7":8}',
       );
@@ -108,26 +108,26 @@ export function coldCodecContract(name: string, makeCodec: () => ColdCodec): voi
       expect(again(undefined)).toBe(null);
     });
 
-    test('depth 16 passes in both directions and depth 17 in none', () => {
+    test('depth 16 round-trips and depth 17 is rejected', () => {
       expect(again(nested(16))).toEqual(nested(16));
       expect(() => codec.encode(nested(17))).toThrow(/deeper than 16/);
       expect(() => codec.encode(nested(20_000))).toThrow(/deeper than 16/);
     });
 
-    test('4,096 elements pass and one more does not', () => {
+    test('4,096 elements round-trip and 4,097 are rejected', () => {
       const full = Array.from({ length: 64 }, () => new Array(63).fill(0));
       expect(again(full)).toEqual(full);
       expect(() => codec.encode([...full, 1])).toThrow(/4096 elements/);
     });
 
-    test('things that are not plain data are refused before they are sent', () => {
+    test('encode rejects values that are not plain data', () => {
       class Thing {}
       for (const value of [new Map(), new Set(), new Thing(), new Date(0), 1n, Symbol('s'), () => 1]) {
         expect(() => codec.encode(value as unknown as ColdValue)).toThrow(/cannot be sent|can be sent/);
       }
     });
 
-    test('random values come back as they were', () => {
+    test('random values round-trip', () => {
       const random = new Prng(11);
       for (let round = 0; round < 2000; round++) {
         const value = randomValue(random, 5);
@@ -143,7 +143,7 @@ export function coldCodecContract(name: string, makeCodec: () => ColdCodec): voi
       expect(() => codec.decode(Uint8Array.of(...encoded, 0))).toThrow(DecodeError);
     });
 
-    test('random and damaged bytes give a value or a decode error, nothing else', () => {
+    test('random and corrupt input yields only a value or a decode error', () => {
       const random = new Prng(12);
       for (let round = 0; round < 5000; round++) {
         const damaged = random.chance(0.5)

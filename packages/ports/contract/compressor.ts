@@ -2,14 +2,14 @@ import { DecodeError } from '@flotilla/base';
 import type { Compressor } from '@flotilla/ports';
 import { describe, expect, test } from 'vitest';
 
-/** What every compressor owes: the same bytes back, and nothing but a decode error for anything else. */
+/** Contract tests for a `Compressor`: data round-trips, and invalid input causes only decode errors. */
 export function compressorContract(name: string, make: () => Compressor): void {
-  describe(`${name} as a compressor`, () => {
+  describe(`compressor contract: ${name}`, () => {
     const repetitive = new Uint8Array(10_000).fill(7, 0, 9_000);
     const ascending = Uint8Array.from({ length: 300 }, (_, at) => at);
     const samples = [new Uint8Array(0), Uint8Array.of(1), repetitive, ascending];
 
-    test('gives back what it took, at every level', () => {
+    test('round-trips at every level', () => {
       const compressor = make();
       for (const sample of samples) {
         for (const level of [1, 3]) {
@@ -19,7 +19,7 @@ export function compressorContract(name: string, make: () => Compressor): void {
       }
     });
 
-    test('gives bytes whose slice is a copy, so that a part which is kept does not keep the whole', () => {
+    test('returns plain arrays whose slice is a copy', () => {
       const compressor = make();
       const packed = compressor.compress(repetitive, 1);
       for (const bytes of [packed, compressor.decompress(packed, repetitive.length)]) {
@@ -31,7 +31,7 @@ export function compressorContract(name: string, make: () => Compressor): void {
       expect(make().compress(repetitive, 1).length).toBeLessThan(repetitive.length / 10);
     });
 
-    test('refuses bytes that unpack to more or to less than was announced', () => {
+    test('rejects input that does not decompress to the declared length', () => {
       const compressor = make();
       const packed = compressor.compress(repetitive, 1);
       for (const length of [0, 1, repetitive.length - 1, repetitive.length + 1]) {
@@ -39,7 +39,7 @@ export function compressorContract(name: string, make: () => Compressor): void {
       }
     });
 
-    test('takes damaged bytes for a decode error or for others of the announced length', () => {
+    test('corrupt input yields a decode error or output of the declared length', () => {
       const compressor = make();
       const packed = compressor.compress(repetitive, 1);
       for (let at = 0; at < packed.length; at++) {

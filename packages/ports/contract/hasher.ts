@@ -2,7 +2,7 @@ import { Prng } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { beforeAll, describe, expect, test } from 'vitest';
 
-/** Results that other implementations of xxh64 with seed 0 give as well. */
+/** Test vectors for xxh64 with seed 0. */
 const known: readonly (readonly [input: string, high: number, low: number])[] = [
   ['', 0xef46db37, 0x51d8e999],
   ['a', 0xd24ec4f1, 0xa98c6e5b],
@@ -10,7 +10,7 @@ const known: readonly (readonly [input: string, high: number, low: number])[] = 
   ['Nobody inspects the spammish repetition', 0xfbcea83c, 0x8a378bf1],
 ];
 
-/** What every hasher does. `reference` is another implementation, as a 64-bit number. */
+/** Contract tests for a `Hasher`. `reference` creates an independent implementation to compare against. */
 export function hasherContract(
   name: string,
   create: () => Promise<Hasher>,
@@ -29,7 +29,7 @@ export function hasherContract(
       }
     });
 
-    test('a view of a larger buffer hashes as its bytes alone, whatever surrounds them', () => {
+    test('the hash of a view ignores the surrounding bytes', () => {
       const whole = new Uint8Array(300).map((_, at) => at * 13);
       for (let length = 0; length <= 100; length++) {
         for (const offset of [0, 1, 3, 8]) {
@@ -53,7 +53,7 @@ export function hasherContract(
     });
 
     if (reference !== undefined) {
-      test('all lengths up to 200 and random long inputs hash as elsewhere', async () => {
+      test('matches the reference for all lengths up to 200 and for random long inputs', async () => {
         const other = await reference();
         const random = new Prng(2);
         for (let round = 0; round < 400; round++) {

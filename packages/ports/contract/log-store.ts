@@ -3,11 +3,11 @@ import type { LogStore, LogWrite, ReplicaRecord } from '@flotilla/ports';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 
 export interface LogStoreHarness {
-  /** The store as it is now; another object after `reopen`. */
+  /** The current store; replaced by `reopen`. */
   readonly store: LogStore;
-  /** Lets a little time pass, so that commits get on. */
+  /** Advances time so that commits progress. */
   advance(): Promise<void>;
-  /** Closes the store in order and opens what it left. */
+  /** Closes the store cleanly and reopens it. */
   reopen(): Promise<void>;
   close(): Promise<void>;
 }
@@ -37,7 +37,7 @@ export function entries(from: number, to: number, term: number, bytes = 10): Ent
   }));
 }
 
-/** What every log store does, however it stores. */
+/** Contract tests for a `LogStore`. */
 export function logStoreContract(name: string, open: () => Promise<LogStoreHarness>): void {
   describe(`log store contract: ${name}`, () => {
     let harness: LogStoreHarness;
@@ -64,7 +64,7 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
     };
     const begin = (of: GroupName = group): Promise<void> => commit({ group: of, replica: replica(of) });
 
-    test('a blank store knows no replicas, and a group that it does not know has an empty log', () => {
+    test('an empty store has no replicas, and an unknown group has an empty log', () => {
       expect(harness.store.replicas()).toEqual([]);
       expect(harness.store.damaged()).toEqual([]);
       expect(harness.store.hardState(group)).toBeUndefined();
@@ -91,7 +91,7 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
       expect(all()).toEqual(entries(1, 4, 2));
     });
 
-    test('commits are answered once each, in the order of the calls, never inside the call', async () => {
+    test('commit callbacks run once each, in order and asynchronously', async () => {
       await begin();
       const answers: number[] = [];
       for (let index = 1; index <= 40; index++) {
@@ -130,7 +130,7 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
       while (answered < 20) await harness.advance();
     });
 
-    test('everything is there after the store was opened again', async () => {
+    test('all data survives a reopen', async () => {
       const other = { gid: 7, incarnation: 2 ** 40 };
       const confChange = { index: 4, term: 2, kind: EntryKind.confChangeV2, data: new Uint8Array() };
       await commit(
@@ -155,12 +155,12 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
       expect(harness.store.hardState(other)).toBeUndefined();
       expect(all()).toEqual([...entries(1, 3, 1), confChange]);
       expect(all(other)).toEqual(entries(1, 1, 5, 300_000));
-      // With something for what is kept beside the entries.
+      // Allow for metadata overhead.
       expect(harness.store.bytes(other)).toBeGreaterThanOrEqual(300_000);
       expect(harness.store.bytes(other)).toBeLessThan(310_000);
     });
 
-    test('an entry of a mebibyte and indexes and terms beyond 32 bits come back whole', async () => {
+    test('1 MiB entries and indexes and terms beyond 32 bits round-trip', async () => {
       const far = 2 ** 45;
       const start = { index: far, term: 2 ** 40, confState: nobody };
       const huge = entries(far + 1, far + 3, 2 ** 41, 1024 * 1024);
@@ -172,7 +172,7 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
       expect(all()).toEqual(huge);
     });
 
-    test('entries are cut after the byte limit, but the first one always comes', async () => {
+    test('reads stop at the byte limit but return at least one entry', async () => {
       await begin();
       await commit({ group, entries: entries(1, 3, 1, 100) });
       await commit({ group, entries: entries(4, 9, 1, 100) });
@@ -190,7 +190,7 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
       }
     });
 
-    test('entries outside of the log are a fault of the caller', async () => {
+    test('reads and writes outside the log throw', async () => {
       await begin();
       await commit({ group, entries: entries(1, 9, 1) });
       await commit({ group, compactTo: 3 });
@@ -200,7 +200,7 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
       expect(() => harness.store.commit([{ group, entries: entries(3, 3, 1) }], () => undefined)).toThrow();
     });
 
-    test('the first write of a group brings its replica record', () => {
+    test('the first write of a group must include its replica record', () => {
       expect(() => harness.store.commit([{ group, entries: entries(1, 1, 1) }], () => undefined)).toThrow(
         /replica record/,
       );
@@ -208,7 +208,7 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
 
     describe('replacing a suffix', () => {
       const cases: readonly (readonly [title: string, from: number])[] = [
-        ['at the border of two commits', 4],
+        ['at the boundary between two commits', 4],
         ['inside the entries of one commit', 6],
         ['over several commits', 2],
         ['of the last entry', 9],
@@ -235,7 +235,7 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
         });
       }
 
-      test('again and again while nothing is durable yet', async () => {
+      test('repeatedly, before anything is durable', async () => {
         await begin();
         let answered = 0;
         for (let term = 1; term <= 20; term++) {
@@ -252,7 +252,7 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
     });
 
     describe('compaction', () => {
-      test('moves the start, with its term, and survives', async () => {
+      test('advances the start index and term durably', async () => {
         await begin();
         await commit({ group, entries: entries(1, 3, 1) });
         await commit({ group, entries: entries(4, 9, 2) });
@@ -270,7 +270,7 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
         }
       });
 
-      test('of the whole log leaves an empty one that goes on', async () => {
+      test('of the whole log leaves an empty log that accepts appends', async () => {
         await begin();
         await commit({ group, entries: entries(1, 5, 3) });
         await commit({ group, compactTo: 5 });
@@ -284,7 +284,7 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
         expect(all()).toEqual(entries(6, 7, 3));
       });
 
-      test('does nothing when it is late', async () => {
+      test('to an already compacted index has no effect', async () => {
         await begin();
         await commit({ group, entries: entries(1, 5, 1) });
         await commit({ group, compactTo: 4 });
@@ -347,7 +347,7 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
         expect(harness.store.hardState(group)).toEqual({ term: 4, vote: 2, commit: 0 });
       });
 
-      test('another raft id begins without the vote of the one before', async () => {
+      test('a new raft id does not inherit the previous vote', async () => {
         await begin();
         await commit({ group, entries: entries(1, 9, 1), hardState: { term: 4, vote: 2, commit: 3 } });
         await commit({ group, replica: replica(group, { raftId: 5, generation: 2 }) });
@@ -357,7 +357,7 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
         expect(harness.store.bytes(group)).toBe(0);
       });
 
-      test('another raft id uses the indexes of the log before anew', async () => {
+      test('a new raft id reuses the indexes of the previous log', async () => {
         await begin();
         for (let index = 1; index <= 5; index++) await commit({ group, entries: entries(index, index, 1) });
         await commit({ group, replica: replica(group, { raftId: 5 }), entries: entries(1, 2, 7) });
@@ -369,7 +369,7 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
         }
       });
 
-      test('a tombstone stays, without a log, and its raft id never comes back', async () => {
+      test('a tombstone persists without a log, and its raft id cannot be reused', async () => {
         await begin();
         await commit({ group, entries: entries(1, 9, 1), hardState: { term: 4, vote: 2, commit: 3 } });
         const tombstone = replica(group, { removed: true });
@@ -423,7 +423,7 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
   });
 }
 
-/** One log as an array. */
+/** Reference model of one log, backed by an array. */
 class Model {
   readonly #name: GroupName;
   #record: ReplicaRecord;

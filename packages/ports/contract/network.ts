@@ -1,22 +1,22 @@
 import type { Listener, Network, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 
-/** A world in which the suite can make networks and let things happen. */
+/** The environment in which the suite creates networks and advances time. */
 export interface NetworkLab {
-  /** The network of one process, named for messages only. */
+  /** Returns the network of one process. `node` is used only in messages. */
   network(node: string): Network;
-  /** `listen` takes it any number of times and chooses a free port. */
+  /** An address for which each `listen` picks a free port. */
   readonly anyAddress: string;
-  /** Nobody listens there. */
+  /** An address without a listener. */
   readonly deadAddress: string;
-  /** Lets the world go on until the condition holds; fails if it never does. */
+  /** Runs until the condition holds; fails if it never does. */
   until(condition: () => boolean): Promise<void>;
-  /** Lets everything that is under way settle. */
+  /** Waits for in-flight events. */
   settle(): Promise<void>;
   close(): Promise<void>;
 }
 
-/** Writes down everything that a handler hears, in order. */
+/** Records all socket events in order. */
 class Recorder implements SocketHandler {
   readonly heard: string[] = [];
   readonly messages: Uint8Array[] = [];
@@ -40,7 +40,7 @@ class Recorder implements SocketHandler {
 }
 
 export function networkContract(name: string, makeLab: () => NetworkLab | Promise<NetworkLab>): void {
-  describe(`${name} keeps the contract of a network`, () => {
+  describe(`network contract: ${name}`, () => {
     let lab: NetworkLab;
     beforeEach(async () => {
       lab = await makeLab();
@@ -72,12 +72,12 @@ export function networkContract(name: string, makeLab: () => NetworkLab | Promis
       const socket = lab.network('client').dial(listener.address, path, client);
       client.socket = socket;
       await lab.until(() => client.heard.length > 0 && server.heard.length > 0);
-      // A network may read strangers slowly, and cut them off.
+      // A network may rate-limit or close unauthenticated connections.
       server.socket?.vouch('member');
       return { listener, client, server, there: socket, back: server.socket as Socket };
     }
 
-    test('both ends hear that they are open, once, and on which path', async () => {
+    test('both ends get one open event, and the server sees the path', async () => {
       for (const path of ['/peer', '/client'] as const) {
         const { client, server } = await pair(path);
         expect(server.path).toBe(path);
@@ -101,7 +101,7 @@ export function networkContract(name: string, makeLab: () => NetworkLab | Promis
       );
     });
 
-    test('a message of several megabytes and an empty one arrive as they were', async () => {
+    test('empty and multi-megabyte messages arrive intact', async () => {
       const { server, client, there, back } = await pair();
       const large = new Uint8Array(3_000_000);
       for (let at = 0; at < large.length; at++) large[at] = (at * 31) & 255;
@@ -127,7 +127,7 @@ export function networkContract(name: string, makeLab: () => NetworkLab | Promis
       expect([...received]).toEqual([9, 2, 3]);
     });
 
-    test('whoever accepts may send at once', async () => {
+    test('the server may send from inside accept', async () => {
       const client = new Recorder();
       const listener = await listen((socket) => {
         socket.send(Uint8Array.of(7));
@@ -148,7 +148,7 @@ export function networkContract(name: string, makeLab: () => NetworkLab | Promis
       expect(client.messages).toHaveLength(0);
     });
 
-    test('dialling where nobody listens ends in one close with a reason', async () => {
+    test('dialling an address without a listener yields one close with a reason', async () => {
       for (const address of [lab.deadAddress, 'not an address']) {
         const client = new Recorder();
         lab.network('client').dial(address, '/peer', client);
@@ -169,7 +169,7 @@ export function networkContract(name: string, makeLab: () => NetworkLab | Promis
       expect(server.closed).toBe('that was all');
     });
 
-    test('a close is heard once at both ends, never inside the call, and nothing follows', async () => {
+    test('both ends get one asynchronous close event, and nothing after it', async () => {
       const { client, server, there, back } = await pair();
       there.close('enough');
       expect(client.closed).toBeUndefined();
@@ -196,7 +196,7 @@ export function networkContract(name: string, makeLab: () => NetworkLab | Promis
       expect(server.heard).toEqual(['open', 'close']);
     });
 
-    test('a dial that is given up closes without ever opening', async () => {
+    test('a cancelled dial closes without opening', async () => {
       const listener = await listen(() => new Recorder());
       const client = new Recorder();
       lab.network('client').dial(listener.address, '/peer', client).close('changed my mind');
@@ -205,7 +205,7 @@ export function networkContract(name: string, makeLab: () => NetworkLab | Promis
       expect(client.heard).toEqual(['close']);
     });
 
-    test('a long reason is cut, not refused', async () => {
+    test('a long close reason is truncated, not rejected', async () => {
       const { server, there } = await pair();
       there.close('ä'.repeat(400));
       await lab.until(() => server.closed !== undefined);
@@ -227,12 +227,12 @@ export function networkContract(name: string, makeLab: () => NetworkLab | Promis
       expect(again.address).toBe(listener.address);
     });
 
-    test('an address that is taken gives an error that names it', async () => {
+    test('listening on an address in use fails with an error that names it', async () => {
       const { listener } = await pair();
       await expect(listen(() => undefined, listener.address)).rejects.toThrow(listener.address);
     });
 
-    test('bytes handed over fall back to none when everything was taken', async () => {
+    test('bufferedBytes returns to zero after delivery', async () => {
       const { there, server } = await pair();
       for (let count = 0; count < 50; count++) there.send(new Uint8Array(100_000));
       await lab.until(() => server.messages.length === 50);

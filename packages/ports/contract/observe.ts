@@ -7,7 +7,7 @@ export interface LogSinkHarness {
 }
 
 export function logSinkContract(name: string, make: () => LogSinkHarness): void {
-  describe(`${name} as a log sink`, () => {
+  describe(`log sink contract: ${name}`, () => {
     test('keeps level, event and fields of each line, in order', () => {
       const { sink, read } = make();
       sink.log('info', 'leader-elected', { group: '1.4', term: 7 });
@@ -20,7 +20,7 @@ export function logSinkContract(name: string, make: () => LogSinkHarness): void 
       ]);
     });
 
-    test('takes fields that cannot be written as they are, and goes on', () => {
+    test('tolerates fields that cannot be serialized', () => {
       const { sink, read } = make();
       const round: Record<string, unknown> = {};
       round.self = round;

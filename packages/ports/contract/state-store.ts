@@ -3,11 +3,11 @@ import type { StateStore, StateView } from '@flotilla/ports';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 
 export interface StateStoreHarness {
-  /** The store as it is now; another object after `reopen`. */
+  /** The current store; replaced by `reopen`. */
   readonly store: StateStore;
-  /** Lets a little time pass, so that commits and background work get on. */
+  /** Advances time so that commits and background work progress. */
   advance(): Promise<void>;
-  /** Closes the store in order and opens what it left. */
+  /** Closes the store cleanly and reopens it. */
   reopen(): Promise<void>;
   close(): Promise<void>;
 }
@@ -17,7 +17,7 @@ const bytes = (value: string): Uint8Array => text.encode(value);
 const show = (value: Uint8Array | undefined): string | undefined =>
   value === undefined ? undefined : new TextDecoder().decode(value);
 
-/** What every state store does, however it stores. */
+/** Contract tests for a `StateStore`. */
 export function stateStoreContract(name: string, open: () => Promise<StateStoreHarness>): void {
   describe(`state store contract: ${name}`, () => {
     let harness: StateStoreHarness;
@@ -65,7 +65,7 @@ export function stateStoreContract(name: string, open: () => Promise<StateStoreH
       }
     };
 
-    test('whoever keeps changes in memory writes them back as part of every transaction', async () => {
+    test('writes from the beforeCommit hook are part of the transaction', async () => {
       let kept = ['k=1'];
       harness.store.beforeCommit(() => {
         for (const item of kept) put(...(item.split('=') as [string, string]));
@@ -76,12 +76,12 @@ export function stateStoreContract(name: string, open: () => Promise<StateStoreH
       expect(list('', undefined)).toEqual(['a=1', 'k=1']);
       kept = ['k=2'];
       await first;
-      // What was kept since then belongs to the next transaction, which nobody ended.
+      // The later change belongs to the next transaction, which was never committed.
       await harness.reopen();
       expect(list('', undefined)).toEqual(['a=1', 'k=1']);
     });
 
-    test('writes are visible at once, and stay when they are durable and when the store was opened again', async () => {
+    test('writes are visible immediately, after commit and after reopen', async () => {
       put('a', '1');
       put('b', '2');
       harness.store.delete(bytes('b'));
@@ -96,7 +96,7 @@ export function stateStoreContract(name: string, open: () => Promise<StateStoreH
       }
     });
 
-    test('what was never committed is gone when the store was opened again', async () => {
+    test('uncommitted writes are lost on reopen', async () => {
       put('a', '1');
       await commit();
       put('a', '2');
@@ -105,7 +105,7 @@ export function stateStoreContract(name: string, open: () => Promise<StateStoreH
       expect(list('', undefined)).toEqual(['a=1']);
     });
 
-    test('commits are answered once each, in the order of the calls, never inside the call', async () => {
+    test('commit callbacks run once each, in order and asynchronously', async () => {
       const answers: number[] = [];
       for (let number = 0; number < 40; number++) {
         if (number % 3 > 0) put(`k${number % 7}`, `${number}`);
@@ -120,7 +120,7 @@ export function stateStoreContract(name: string, open: () => Promise<StateStoreH
       expect(answers).toEqual(Array.from({ length: 40 }, (_, at) => at));
     });
 
-    test('keys of any bytes, long keys, empty values and values of a mebibyte come back', async () => {
+    test('binary keys, long keys, empty values and 1 MiB values round-trip', async () => {
       const keys = [
         new Uint8Array([0]),
         new Uint8Array([0, 0]),
@@ -152,7 +152,7 @@ export function stateStoreContract(name: string, open: () => Promise<StateStoreH
       }
     });
 
-    test('the memory of a key and a value that were put may be used again at once', async () => {
+    test('put copies its key and value', async () => {
       const [key, value] = [bytes('a'), bytes('first')];
       harness.store.put(key, value);
       key.fill(0);
@@ -185,7 +185,7 @@ export function stateStoreContract(name: string, open: () => Promise<StateStoreH
         expect(list('', undefined, { reverse: true })).toEqual(all.toReversed());
       });
 
-      test('hold the lower bound and not the upper one, both ways', async () => {
+      test('include the lower bound and exclude the upper bound, in both directions', async () => {
         await fill();
         for (const reverse of [false, true]) {
           const sorted = (...pairs: string[]): string[] => (reverse ? pairs.toReversed() : pairs);
@@ -199,14 +199,14 @@ export function stateStoreContract(name: string, open: () => Promise<StateStoreH
         }
       });
 
-      test('stop where the visitor says', async () => {
+      test('stop when the visitor returns false', async () => {
         await fill();
         expect(list('', undefined, { limit: 1 })).toEqual(['b=1']);
         expect(list('', undefined, { limit: 2 })).toEqual(['b=1', 'c=2']);
         expect(list('', undefined, { limit: 3, reverse: true })).toEqual(['g=2', 'd=2', 'c=2']);
       });
 
-      test('refuse that their visitor uses the store', async () => {
+      test('reject calls to the store from the visitor', async () => {
         await fill();
         const uses: readonly (() => void)[] = [
           () => get('b'),
@@ -225,7 +225,7 @@ export function stateStoreContract(name: string, open: () => Promise<StateStoreH
         expect(list('', undefined)).toEqual(['b=1', 'c=2', 'd=2', 'g=2']);
       });
 
-      test('that a visitor breaks off with an error leave the store as it was', async () => {
+      test('leave the store unchanged if the visitor throws', async () => {
         await fill();
         const fail = (): boolean => {
           throw new Error('enough');
@@ -246,7 +246,7 @@ export function stateStoreContract(name: string, open: () => Promise<StateStoreH
       });
     });
 
-    test('a range is deleted as one write: durable and pending keys in it, none beside it', async () => {
+    test('deleteRange removes exactly the durable and pending keys in the range', async () => {
       for (const key of ['a', 'b', 'c', 'd', 'e']) put(key, '1');
       await commit();
       put('bb', '2');
@@ -299,7 +299,7 @@ export function stateStoreContract(name: string, open: () => Promise<StateStoreH
         third?.close();
       });
 
-      test('of different times do not disturb each other', async () => {
+      test('opened at different times are independent', async () => {
         put('a', '1');
         await commit();
         const first = harness.store.snapshot();
@@ -315,7 +315,7 @@ export function stateStoreContract(name: string, open: () => Promise<StateStoreH
       });
     });
 
-    test('a released range disappears in the background, pending writes in it too, its neighbours stay', async () => {
+    test('release deletes exactly the range in the background, including pending writes', async () => {
       for (let number = 0; number < 1_700; number++) put(`m${number}`, 'x');
       put('l', '1');
       put('n', '1');
@@ -340,7 +340,7 @@ export function stateStoreContract(name: string, open: () => Promise<StateStoreH
       await until(() => list('', undefined).length === 0);
     });
 
-    test('commits go on while ranges are released', async () => {
+    test('commits continue while ranges are released', async () => {
       for (let number = 0; number < 1_200; number++) put(`m${number}`, 'x');
       await commit();
       harness.store.release(bytes('m'), bytes('n'));

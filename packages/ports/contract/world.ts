@@ -1,16 +1,16 @@
 import type { Clock, Random, Timers } from '@flotilla/ports';
 import { describe, expect, test } from 'vitest';
 
-/** Clock and timers that belong together, and a way to let their time pass. */
+/** A clock, its timers, and a way to advance them. */
 export interface WorldLab {
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Lets the world go on until the condition holds; fails if it never does. */
+  /** Runs until the condition holds; fails if it never does. */
   until(condition: () => boolean): Promise<void>;
 }
 
 export function clockContract(name: string, makeLab: () => WorldLab): void {
-  describe(`${name} keeps the contract of a clock`, () => {
+  describe(`clock contract: ${name}`, () => {
     test('the monotonic clock never goes back', async () => {
       const { clock, timers, until } = makeLab();
       let last = clock.monoMs();
@@ -36,8 +36,8 @@ export function clockContract(name: string, makeLab: () => WorldLab): void {
 }
 
 export function timersContract(name: string, makeLab: () => WorldLab): void {
-  describe(`${name} keeps the contract of timers`, () => {
-    test('a timer calls back once, not before its time, and never inside the call that sets it', async () => {
+  describe(`timers contract: ${name}`, () => {
+    test('a timer fires once, asynchronously and never early', async () => {
       const { clock, timers, until } = makeLab();
       for (const delayMs of [0, 0.4, 1, 3.7, 20]) {
         let calls = 0;
@@ -45,7 +45,7 @@ export function timersContract(name: string, makeLab: () => WorldLab): void {
         const begin = clock.monoMs();
         timers.set(delayMs, () => {
           expect(inside).toBe(false);
-          // Differences of fractions are not exact.
+          // Allow for floating-point error.
           expect(clock.monoMs() - begin).toBeGreaterThan(delayMs - 1e-6);
           calls++;
         });
@@ -60,7 +60,7 @@ export function timersContract(name: string, makeLab: () => WorldLab): void {
       }
     });
 
-    test('a delay in the past means as soon as possible', async () => {
+    test('a negative delay means as soon as possible', async () => {
       const { timers, until } = makeLab();
       let called = false;
       timers.set(-100, () => {
@@ -70,7 +70,7 @@ export function timersContract(name: string, makeLab: () => WorldLab): void {
       await until(() => called);
     });
 
-    test('a cleared timer never calls back; clearing it again, or a done one, does nothing', async () => {
+    test('a cleared timer never fires, and clearing a cleared or fired timer has no effect', async () => {
       const { timers, until } = makeLab();
       let wrong = 0;
       let done = false;
@@ -102,14 +102,14 @@ export function timersContract(name: string, makeLab: () => WorldLab): void {
       expect(called).toEqual(['first', 'end']);
     });
 
-    test('every timer has an id of its own', () => {
+    test('timer ids are unique', () => {
       const { timers } = makeLab();
       const ids = Array.from({ length: 100 }, () => timers.set(1_000_000, () => {}));
       expect(new Set(ids).size).toBe(100);
       for (const id of ids) timers.clear(id);
     });
 
-    test('a timer of years neither fires at once nor is refused', async () => {
+    test('a delay of years is accepted and does not fire early', async () => {
       const { timers, until } = makeLab();
       let early = false;
       let waited = false;
@@ -128,7 +128,7 @@ export function timersContract(name: string, makeLab: () => WorldLab): void {
       expect(early).toBe(false);
     });
 
-    test('soon calls back once, later than the caller and before time passes, in order of asking', async () => {
+    test('soon callbacks run once, asynchronously, in order and before later timers', async () => {
       const { timers, until } = makeLab();
       const called: string[] = [];
       timers.set(50, () => called.push('timer'));
@@ -145,8 +145,8 @@ export function timersContract(name: string, makeLab: () => WorldLab): void {
 }
 
 export function randomContract(name: string, makeRandom: () => Random): void {
-  describe(`${name} keeps the contract of chance`, () => {
-    test('u32 gives whole numbers over the whole range', () => {
+  describe(`random contract: ${name}`, () => {
+    test('u32 returns integers across the full range', () => {
       const random = makeRandom();
       let low = 0;
       let ones = 0;

@@ -1,4 +1,4 @@
-/** Plain data of cold messages: admin requests, status. Maps and class instances do not travel. */
+/** Plain data of control messages, such as admin requests and status. Excludes maps and class instances. */
 export type ColdValue =
   | undefined
   | null
@@ -11,13 +11,13 @@ export type ColdValue =
 
 export interface ColdCodec {
   /**
-   * A member that is undefined is left out, any other undefined arrives as null. Throws `UsageError` for what
-   * `decode` would refuse, and for maps and class instances.
+   * Omits undefined members and encodes any other undefined as null. Throws `UsageError` for maps, class
+   * instances and values that `decode` would reject.
    */
   encode(value: ColdValue): Uint8Array;
   /**
-   * Throws `DecodeError` for anything malformed, deeper than 16, of more than 4,096 elements, with a length
-   * beyond the end, or with an extension type. Objects come back without a prototype.
+   * Throws `DecodeError` for input that is malformed, truncated, nested deeper than 16, has more than 4,096
+   * elements, or uses an extension type. Decoded objects have no prototype.
    */
   decode(bytes: Uint8Array): ColdValue;
 }

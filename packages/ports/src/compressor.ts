@@ -3,7 +3,7 @@
  * arrays, whose `slice` copies.
  */
 export interface Compressor {
-  /** Level 1 is for traffic that is in a hurry, 3 for bulk. */
+  /** Use level 1 for latency-sensitive traffic and 3 for bulk data. */
   compress(bytes: Uint8Array, level: number): Uint8Array;
   /** Exactly `rawLength` bytes, or `DecodeError`; never allocates more than that. */
   decompress(bytes: Uint8Array, rawLength: number): Uint8Array;

@@ -1,8 +1,8 @@
 /** Free space of the file system under the data directory, sampled by its owner at least twice a second. */
 export interface DiskSpace {
-  /** For data: room inside the file of the states counts, too. */
+  /** Space available for data, including free pages inside the state file. */
   freeBytes(): number;
-  /** For any file, beyond what is kept for the log. */
+  /** Space available for any file, excluding the log reserve. */
   vacantBytes(): number;
   totalBytes(): number;
 }

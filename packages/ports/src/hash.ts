@@ -1,6 +1,6 @@
 /**
- * xxh64 with seed 0, without a bigint per call. It is integrity and placement, never authentication.
- * The two halves of the last result stand in `high` and `low` until the next call.
+ * xxh64 with seed 0, without a bigint per call. Used for integrity and placement, never for authentication.
+ * `high` and `low` hold the result until the next call.
  */
 export interface Hasher {
   /** Hashes the bytes and returns the low half. */

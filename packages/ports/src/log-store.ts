@@ -1,17 +1,17 @@
 import type { ConfState, Entry, GroupName, HardState, RaftId } from '@flotilla/base';
 
 /**
- * Durable Raft logs of all groups of one store. One commit per turn carries the writes of many groups;
- * commits become durable whole and in call order.
+ * The durable Raft logs of all groups on a store. One commit per turn carries the writes of many groups.
+ * Commits become durable atomically and in call order.
  */
 
-/** What a store knows about one of its replicas before it reads any state. */
+/** Replica metadata, available without reading the state store. */
 export interface ReplicaRecord {
   readonly group: GroupName;
   readonly raftId: RaftId;
-  /** Names the key range of the state store that holds this replica's state; raised by snapshot installs. */
+  /** Selects the replica's key range in the state store. Increases with each snapshot installation. */
   readonly generation: number;
-  /** The log begins after this position; its state is contained in the generation pointed at. */
+  /** The log begins after this position; the state in `generation` covers everything up to it. */
   readonly start: { readonly index: number; readonly term: number; readonly confState: ConfState };
   /** A removed replica stays as a tombstone: its raft id must never run here again. */
   readonly removed: boolean;
@@ -19,10 +19,10 @@ export interface ReplicaRecord {
 
 export interface LogWrite {
   readonly group: GroupName;
-  /** Creates the replica, installs a snapshot, or marks it as removed. With it the log before is dropped. */
+  /** Creates the replica, installs a snapshot, or marks the replica as removed. Discards the existing log. */
   readonly replica?: ReplicaRecord;
   readonly hardState?: HardState;
-  /** Ascending without gaps. Whatever the log held from `entries[0].index` on is replaced. */
+  /** Consecutive entries. They replace the log from `entries[0].index` on. */
   readonly entries?: readonly Entry[];
   /** Entries up to and including this index are dropped; becomes `start.index`. */
   readonly compactTo?: number;
@@ -32,8 +32,8 @@ export interface LogStore {
   /** All replicas found at open, tombstones included. */
   replicas(): readonly ReplicaRecord[];
   /**
-   * Groups whose record, hard state or log was found damaged: every read of them throws `CorruptionError`, and
-   * they take no write but one that replaces the whole replica. One without a readable record is only here.
+   * Groups with a corrupt record, hard state or log. Reads of them throw `CorruptionError`, and the only
+   * write allowed replaces the whole replica. A group with an unreadable record is not listed by `replicas`.
    */
   damaged(): readonly GroupName[];
   /** Undefined for a replica without one. */
@@ -43,15 +43,15 @@ export interface LogStore {
   /** Term of a present entry or of `start`; undefined outside. Throws `CorruptionError`. */
   term(group: GroupName, index: number): number | undefined;
   /**
-   * Entries of [lo, hi), cut after `bytesMax`, or sooner, but at least one. The range must be present. Throws
-   * `CorruptionError` for entries whose checksum does not fit.
+   * Returns a non-empty prefix of [lo, hi), ending at `bytesMax` or sooner. The range must be present. Throws
+   * `CorruptionError` on a checksum mismatch.
    */
   entries(group: GroupName, lo: number, hi: number, bytesMax: number): readonly Entry[];
   /**
-   * Applies all writes as one atomic, durable transaction. `done` comes after they are durable, or with the
-   * failure: then the process must stop (rule L5). Reads see the writes at once.
+   * Applies all writes in one atomic transaction. Calls `done` when they are durable, or with a failure,
+   * after which the process must stop (rule L5). Reads see the writes immediately.
    */
   commit(writes: readonly LogWrite[], done: (failure: Error | undefined) => void): void;
-  /** Bytes that the log of the group takes, entries and what is kept beside them: for compaction decisions. */
+  /** The size of the group's log, including overhead; used for compaction decisions. */
   bytes(group: GroupName): number;
 }

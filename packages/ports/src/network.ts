@@ -1,11 +1,11 @@
 import type { StoreId } from '@flotilla/base';
 
 /**
- * Message-oriented sockets: whole messages of bytes, in order, or a close. Everything above (frames,
- * handshake, address book, queues) is pure code over this port and runs the same in the simulator.
+ * Message-oriented sockets that deliver complete messages in order until they close. The layers above
+ * (frames, handshake, address book, queues) use only this port, so they run unchanged in the simulator.
  */
 
-/** Between stores; of clients; of the console's page, which only listens. */
+/** The endpoints for peers, clients and the console's receive-only feed. */
 export type SocketPath = '/peer' | '/client' | '/console/live';
 
 export interface SocketHandler {
@@ -17,54 +17,55 @@ export interface SocketHandler {
    */
   onMessage(bytes: Uint8Array): void;
   /**
-   * Called once, also when the socket never opened or this end closed it; nothing follows. Never called from
-   * inside `dial`, `send`, `close` or `terminate`. `refusal` is a stable code such as `unauthenticated`, if the
-   * other end turned this one away before it opened.
+   * The last event. Called once, even if the socket never opened or this end closed it, and never from inside
+   * `dial`, `send`, `close` or `terminate`. If the remote end rejected the connection before it opened,
+   * `refusal` is a stable code such as `unauthenticated`.
    */
   onClose(reason: string, refusal?: string | undefined): void;
 }
 
 /**
- * What the other end has shown: that it knows the cluster, that it asks for what can be answered, that it is a store.
+ * How far the remote end is trusted: a `guest` has presented the cluster ID, a `customer` sends valid
+ * requests, and a `member` is a store.
  */
 export type Standing = 'guest' | 'customer' | 'member';
 
 export interface Socket {
   /**
-   * Hands one message to the network. The bytes must not change afterwards. Only after `onOpen` (whoever
-   * accepts may send inside `accept`); ignored after a close.
+   * Sends one message. The bytes must not change afterwards. Allowed after `onOpen` or inside `accept`;
+   * ignored after a close.
    */
   send(bytes: Uint8Array): void;
-  /** Only where a network gathers the messages of one callback until its end: those so far leave now. */
+  /** Sends buffered messages now. Only for networks that coalesce the messages of one callback. */
   flush?(): void;
-  /** Closes in order; what was sent before may still arrive. */
+  /** Closes gracefully; messages already sent may still arrive. */
   close(reason: string): void;
-  /** Closes at once and drops what was not sent. */
+  /** Closes immediately and drops unsent messages. */
   terminate(): void;
   /**
-   * A network may read strangers slowly, and guests not as fast as they can send, so that neither cost the others much.
-   * Of a customer this is said again with each request: one that makes no sense any more is a guest after a while.
+   * Sets the trust level. A network may rate-limit unauthenticated connections strictly, and `guest`
+   * connections less so. Each valid request renews `customer`, which otherwise reverts to `guest`.
    */
   vouch(standing: Standing): void;
-  /** Bytes handed over and not yet taken by the operating system. */
+  /** Bytes sent but not yet accepted by the operating system. */
   readonly bufferedBytes: number;
-  /** Only where messages arrive in pieces: grows with each piece, before its message is whole. */
+  /** Bytes received, including partial messages. Only for networks that receive messages in chunks. */
   readonly receivedBytes?: number;
-  /** `host:port` of the other end, for messages to people. */
+  /** `host:port` of the remote end, for diagnostics. */
   readonly remoteAddress: string;
-  /** The store that the other end has proved to be; undefined where the network proves nothing. */
+  /** The authenticated store ID of the remote end; undefined if the network does not authenticate. */
   readonly provenStoreId?: StoreId | undefined;
 }
 
 export interface Listener {
-  /** The address that others can dial, with the port that was really bound. */
+  /** The address to dial, with the actual bound port. */
   readonly address: string;
   /** Stops accepting and closes every accepted socket; then calls back. */
   close(done: () => void): void;
 }
 
 export interface Network {
-  /** Dials `host:port`; names are resolved at each call. The handler hears of success and of failure. */
+  /** Dials `host:port`, resolving the name on each call. Reports success or failure to the handler. */
   dial(address: string, path: SocketPath, handler: SocketHandler): Socket;
   /**
    * Accepts sockets at `address`. `accept` returns the handler of a new socket, which is open at once, or

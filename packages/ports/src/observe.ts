@@ -1,4 +1,4 @@
-/** What a component tells the people who run it. */
+/** Structured logging. */
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 export type LogFields = Readonly<Record<string, unknown>>;

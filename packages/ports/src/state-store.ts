@@ -1,12 +1,12 @@
 /**
- * Ordered map of bytes that holds the applied state of all replicas of one store. Writes join one open
- * transaction and are visible to reads at once; `commit` ends it, and each transaction becomes durable
- * whole and in order. What a crash takes is replayed from the logs, so nobody waits for it.
+ * An ordered byte map that holds the applied state of all replicas on a store. Writes join one open
+ * transaction and are visible immediately. `commit` ends it; transactions become durable atomically and in
+ * order. Writes lost in a crash are replayed from the logs, so clients never wait for a commit.
  */
 export interface StateView {
   /**
-   * Undefined if absent. The value is lent: it is valid until the next call to this or the log store, and no longer than
-   * the turn. Throws `CorruptionError` when the stored checksum does not fit.
+   * Returns undefined if the key is absent. The value is borrowed: it is valid until the next call to this
+   * store or the log store, and at most until the turn ends. Throws `CorruptionError` on a checksum mismatch.
    */
   get(key: Uint8Array): Uint8Array | undefined;
   /**
@@ -21,14 +21,14 @@ export interface StateView {
   ): void;
 }
 
-/** Frozen view of everything durable at its opening. Ends by itself when nobody reads it for long (reads then throw). */
+/** A view of the durable state at the time it was opened. Expires when idle for long; reads then throw. */
 export interface StateSnapshot extends StateView {
   close(): void;
 }
 
 /**
- * By default transactions may gather for a minute or more: many writes then share a page. `timely`: for seconds at most, as
- * work in the background goes on only after it. `soon`: somebody waits for it.
+ * `relaxed` (the default) may be deferred for a minute or more, so that many writes share a page. `timely` is
+ * deferred for seconds at most, because background work depends on it. `soon` has a waiting caller.
  */
 export type CommitUrgency = 'soon' | 'timely' | 'relaxed';
 
@@ -40,29 +40,29 @@ export interface StateStore extends StateView {
   /** Removes [from, to) as one write. For bounded ranges; unbounded ones go through `release`. */
   deleteRange(from: Uint8Array, to: Uint8Array): void;
   /**
-   * A hint: [from, to) was empty, and the open transaction has put about so many bytes there. Such neighbours fill their
-   * pages by themselves, so a store may bring them to its disk early, a few at a time. True or not, it changes nothing
-   * that a read, a snapshot or a restart shows. The bounds are kept.
+   * Hints that [from, to) was empty and that the open transaction has written about `bytes` there. Such keys
+   * fill whole pages, so the store may write them early and incrementally. Even a wrong hint does not affect
+   * reads, snapshots or recovery. The store retains `from` and `to`.
    */
   filled?(from: Uint8Array, to: Uint8Array, bytes: number): void;
   /**
-   * `writeBack` runs as every transaction ends, whoever ends it: what its owner still keeps in memory belongs to
-   * what was put already, and goes with it. It only puts and deletes. There is one owner.
+   * Registers the single hook that runs at the end of every transaction, so that changes cached by its owner
+   * commit atomically with the other writes. The hook may only put and delete.
    */
   beforeCommit(writeBack: () => void): void;
   /** Ends the open transaction; `done` when it is durable, or with the failure (the process must stop). */
   commit(done: (failure: Error | undefined) => void, urgency?: CommitUrgency): void;
-  /** Memory that is taken by keys and values that are written and not durable. */
+  /** Memory used by writes that are not yet durable. */
   readonly pendingBytes: number;
-  /** True while the disk is so far behind that nothing more should be written until a commit is answered. */
+  /** Backpressure: the disk is so far behind that writers should wait for a commit to complete. */
   readonly isCongested?: boolean;
-  /** True while all commits that are not answered wait by the store's own choice, for a later one, and not for its disk. */
+  /** True while all pending commits are deliberately deferred rather than waiting for the disk. */
   readonly isGathering?: boolean;
   /** Opens a view of all that is durable now. At most two at a time; undefined if that many are open. */
   snapshot(): StateSnapshot | undefined;
   /**
-   * Gives up a key range that nobody reads any more: removed in slices in the background, at any time.
-   * Not part of any transaction; repeated after a restart by whoever owns the range. The bounds are kept.
+   * Deletes an unused key range incrementally in the background. This is not transactional, so the owner of
+   * the range must repeat the call after a restart. The store retains `from` and `to`.
    */
   release(from: Uint8Array, to: Uint8Array): void;
 }

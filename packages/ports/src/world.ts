@@ -1,9 +1,9 @@
-/** Time and chance. Nothing inside the pure packages knows another clock or another dice. */
+/** Time and randomness. Pure packages obtain both only through these ports. */
 
 export interface Clock {
   /** Monotonic milliseconds with fractions, from any origin. Leases and deadlines use only this. */
   monoMs(): number;
-  /** Milliseconds since 1970 as this machine believes; may jump. Only log stamps and names use it. */
+  /** Milliseconds since the Unix epoch; may jump. Used only for log timestamps and identifiers. */
   wallMs(): number;
 }
 
@@ -12,9 +12,9 @@ export type TimerId = number;
 export interface Timers {
   /** Calls back once, not before `delayMs` have passed. */
   set(delayMs: number, callback: () => void): TimerId;
-  /** A timer that is done or unknown is left alone. */
+  /** Has no effect on a fired or unknown timer. */
   clear(id: TimerId): void;
-  /** Calls back once after the events of this turn of the event loop were handled: the place to batch. */
+  /** Calls back once after the events of this event loop turn; used for batching. */
   soon(callback: () => void): void;
 }
 
@@ -23,6 +23,6 @@ export interface Random {
   u32(): number;
   /** Uniform in [0, limit), limit up to 2^32. */
   below(limit: number): number;
-  /** A stream of its own; consumers of different names do not shift each other's numbers. */
+  /** Returns an independent stream. Streams with different names do not affect each other. */
   fork(name: string): Random;
 }
