@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { TokenBucket } from './token-bucket.ts';
 
-describe('a bucket of bytes', () => {
-  test('lets one piece of any size through, and holds the rate over time', () => {
+describe('token bucket', () => {
+  test('admits chunks of any size and maintains the average rate', () => {
     const bucket = new TokenBucket(1_000, 0);
     let passed = 0;
     for (let now = 0; now <= 60_000; now += 10) {
@@ -14,7 +14,7 @@ describe('a bucket of bytes', () => {
     expect(passed).toBeLessThanOrEqual(60_000 + 50 + 5_000);
   });
 
-  test('without a rate lets everything through', () => {
+  test('admits everything at rate 0', () => {
     const bucket = new TokenBucket(0, 0);
     bucket.take(1e12);
     expect(bucket.allows(0)).toBe(true);
@@ -30,7 +30,7 @@ describe('a bucket of bytes', () => {
     expect(bucket.allows(1_001)).toBe(true);
   });
 
-  test('that had no rate begins full with its first one', () => {
+  test('starts full when a rate is first set', () => {
     const bucket = new TokenBucket(0, 0);
     bucket.setRate(1_000, 5_000);
     expect(bucket.allows(5_000)).toBe(true);

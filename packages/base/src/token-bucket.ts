@@ -1,23 +1,23 @@
-/** What may pass at once after a rest, as time at the full rate. */
+/** The burst size, expressed as time at the full rate. */
 const BURST_MS = 50;
 
 /**
- * Lets bytes pass at a rate. What is larger than what is left passes as well and leaves a debt, which the next
- * one waits for: so a piece of any size passes, and the rate holds all the same.
+ * A byte rate limiter. A request larger than the balance is admitted and leaves a debt that delays the next
+ * one, so chunks of any size pass while the average rate holds.
  */
 export class TokenBucket {
   #bytesPerMs: number;
   #left: number;
   #atMs: number;
 
-  /** A rate of 0 lets everything pass. */
+  /** A rate of 0 means unlimited. */
   constructor(bytesPerSecond: number, nowMs: number) {
     this.#bytesPerMs = bytesPerSecond / 1_000;
     this.#left = this.#full;
     this.#atMs = nowMs;
   }
 
-  /** What was owed stays owed, at the new rate. */
+  /** Any debt is kept and repaid at the new rate. */
   setRate(bytesPerSecond: number, nowMs: number): void {
     if (this.#bytesPerMs === bytesPerSecond / 1_000) return;
     this.#fill(nowMs);
@@ -34,7 +34,7 @@ export class TokenBucket {
     return this.#bytesPerMs > 0;
   }
 
-  /** True if something may pass now. */
+  /** Whether a request is admitted now. */
   allows(nowMs: number): boolean {
     if (this.#bytesPerMs === 0) return true;
     this.#fill(nowMs);

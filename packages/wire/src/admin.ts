@@ -21,28 +21,28 @@ import { readUpgradeStatus, type UpgradeStatus } from './upgrade/upgrade-status.
 import { readVerifyParams, readVerifyStatus, type VerifyParams, type VerifyStatus } from './verify.ts';
 
 /**
- * Admin requests of clients. Any store takes them and forwards to the leader of the controller group.
+ * Admin requests. Any store accepts them and forwards them to the leader of the controller group.
  *
- *   admin:       request u32 · cold value { method, params }
- *   adminReply:  request u32 · cold value { ok: true, result } or { ok: false, code, message, retry }
+ *   admin:       request u32 · control value { method, params }
+ *   adminReply:  request u32 · control value { ok: true, result } or { ok: false, code, message, retry }
  *
- * Params and results are plain data. A config travels as bytes of its own format (`config.ts`), since its
- * columns would break the element limit of cold values. What both sides read from the other goes through the
- * `parse…` functions here, which throw `DecodeError` with the path of what does not fit. These shapes are type
- * aliases, since an interface is not assignable to `ColdValue`.
+ * Params and results are plain data. A config is sent in its own binary format (`config.ts`), because it
+ * would exceed the element limit of control values. Both sides validate their input with the `parse…`
+ * functions, which throw `DecodeError` with the path of the invalid field. The shapes are type aliases
+ * because an interface is not assignable to `ColdValue`.
  */
 
-/** Commands that change something carry an id made by the client: a repeat gets the first answer. */
+/** Mutating requests carry a client-generated ID, so that a retry receives the original response. */
 type Change = {
   readonly requestId: string;
 };
 
 type Planned = {
-  /** Only tell what would happen. */
+  /** Dry run. */
   readonly plan: boolean;
 };
 
-/** All open moves that one config ordered, or the one of them that moves `shard`. */
+/** Selects all open moves with this ID, or only the move of `shard`. */
 type MoveName = {
   readonly moveId: number;
   readonly shard: number | undefined;
@@ -53,46 +53,46 @@ export type JoinGroup = {
   readonly stores: readonly StoreId[];
 };
 
-/** What a change did. */
+/** The result of a mutating request. */
 export type ChangeResult = {
   /** Number of the config that holds the change. */
   readonly configNumber: number;
-  /** False when the cluster already was as asked. */
+  /** False if the cluster was already in the requested state. */
   readonly changed: boolean;
-  /** One or more sentences for people: what will happen now, what will not. */
+  /** A human-readable summary of the effect. */
   readonly message: string;
-  /** What the moves come to, as far as shards move. With `plan: true` nothing happened yet. */
+  /** The resulting shard moves, if any. With `plan: true`, they have not been started. */
   readonly plan: MovePlan | undefined;
 };
 
 export type MovePlan = {
-  /** The first of them, by shard. */
+  /** The first `PLAN_MOVES_MAX` moves, by shard. */
   readonly moves: readonly PlannedShard[];
   readonly count: number;
   /** Keys and values of all moving shards, as last reported by their leaders. */
   readonly bytes: number;
-  /** Expected, with the pacing of now. */
+  /** Estimated duration at the current rate limit. */
   readonly seconds: number;
 };
 
 export type PlannedShard = {
   readonly shard: number;
-  /** 0: nobody serves it yet. */
+  /** 0 if the shard is unassigned. */
   readonly from: number;
   readonly to: number;
   readonly bytes: number;
 };
 
-/** One replica that goes, and the store that gets another one for it. */
+/** A planned replica replacement. */
 export type PlannedReplica = {
   readonly gid: number;
   readonly from: StoreId;
   readonly to: StoreId;
 };
 
-/** What a change of members did. */
+/** The result of a membership change. */
 export type MembersResult = Omit<ChangeResult, 'plan'> & {
-  /** The first of those that are going to be replaced for it; with `plan: true` nothing happened yet. */
+  /** The first of the resulting replacements. With `plan: true`, they have not been started. */
   readonly replicas: readonly PlannedReplica[];
 };
 
@@ -104,7 +104,7 @@ export type ConfigSummary = {
 };
 
 export const moveStates = [
-  /** Its turn has not come, or its source or target cannot be reached. */
+  /** The move is queued, or its source or target is unreachable. */
   'waiting',
   'copying',
   'catching-up',
@@ -131,17 +131,17 @@ export type MoveProgress = {
   readonly bytes: number;
   readonly totalBytes: number;
   readonly bytesPerSecond: number;
-  /** Undefined while nobody can say. */
+  /** Undefined while there is no estimate. */
   readonly etaMs: number | undefined;
   /** From the source's freeze to the target's activation, as the target measured it. */
   readonly pauseMs: number | undefined;
-  /** Since the driver of now took it up, or took in all. */
+  /** Time since the current driver started the move; once finished, its total duration. */
   readonly ageMs: number;
-  /** Why it does not go on; empty if it does. */
+  /** Why the move is stalled; empty otherwise. */
   readonly problem: string;
 };
 
-/** One page of the moves; the client asks again with `after: next`. */
+/** One page of moves. Request the next with `after: next`. */
 export type MovesPage = {
   readonly configNumber: number;
   readonly moves: readonly MoveProgress[];
@@ -156,14 +156,14 @@ export interface AdminParams {
   readonly pause: Change & MoveName;
   readonly resume: Change & MoveName;
   readonly cancel: Change & MoveName;
-  /** What is undefined stays as it is. */
+  /** Undefined fields keep their values. */
   readonly policy: Change & { readonly [P in keyof ClusterPolicy]: ClusterPolicy[P] | undefined };
   readonly replace: Change & Planned & { readonly gid: number; readonly from: StoreId; readonly to: StoreId };
   readonly cancelReplace: Change & { readonly gid: number };
   readonly drain: Change & Planned & { readonly store: StoreId };
   readonly undrain: Change & { readonly store: StoreId };
   readonly forget: Change & { readonly store: StoreId };
-  /** `all`: those that ended lately, too. */
+  /** `all` includes recently finished moves. */
   readonly moves: { readonly all: boolean; readonly after: string };
   readonly transferLeader: Change & { readonly gid: number; readonly store: StoreId };
   /** Without a number: the newest. */
@@ -220,10 +220,10 @@ export interface AdminFailure {
 
 export type AdminReply = { readonly ok: true; readonly result: ColdValue } | AdminFailure;
 
-/** Summaries in one answer: four values each must stay far below the element limit of cold values. */
+/** Summaries per response, at four values each; well below the element limit of control values. */
 export const CONFIG_SUMMARIES_MAX = 500;
 export const REQUEST_ID_LENGTH_MAX = 64;
-/** Moves in one plan or on one page: a dozen values each must stay below the element limit of cold values. */
+/** Moves per plan and per page, chosen to stay below the element limit of control values. */
 export const PLAN_MOVES_MAX = 500;
 export const MOVES_PER_PAGE = 200;
 
@@ -250,7 +250,7 @@ function joinGroup(value: ColdValue, where: string): JoinGroup {
   return { gid: gid(group.gid, `${where}.gid`), stores: list(group.stores, at, limits.storesMax, storeId) };
 }
 
-/** Server side: the request of a client. */
+/** Server side: validates a client's request. */
 export function parseAdminRequest(value: ColdValue): AdminRequest {
   const request = fields(value, 'request');
   const params = fields(request.params, 'params');
@@ -361,7 +361,7 @@ export function isUnknownMethod({ code, message }: AdminFailure): boolean {
   return code === 'bad-request' && message.endsWith(UNKNOWN_METHOD);
 }
 
-/** Client side: the outer part of an answer. */
+/** Client side: validates the envelope of a response. */
 export function parseAdminReply(value: ColdValue): AdminReply {
   const reply = fields(value, 'reply');
   if (flag(reply.ok, 'ok')) return { ok: true, result: reply.result };
@@ -489,7 +489,7 @@ const results: { readonly [M in AdminMethod]: (value: ColdValue) => AdminResults
   finalizeUpgrade: changeResult,
 };
 
-/** Client side: the result of a successful answer. */
+/** Client side: validates the result of a successful response. */
 export function parseAdminResult<M extends AdminMethod>(method: M, value: ColdValue): AdminResults[M] {
   return results[method](value);
 }

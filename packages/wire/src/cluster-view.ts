@@ -2,39 +2,39 @@ import type { StoreId } from '@flotilla/base';
 import type { MoveProgress } from './admin.ts';
 import type { StatusPage } from './status.ts';
 
-/** What the console of a store shows: JSON in binary messages, one a second, from the store to the page. */
+/** The console feed. A store sends the page one binary JSON message per second. */
 
-/** Something that happened, in words. */
+/** A human-readable cluster event. */
 export interface ClusterEvent {
   readonly atMs: number;
   readonly kind: 'health' | 'election' | 'move' | 'config';
   readonly what: string;
 }
 
-/** How much the shards had to do in a few seconds that ended then. */
+/** Shard load during the few seconds up to `atMs`. */
 export interface LoadColumn {
   readonly atMs: number;
-  /** Operations a second by equal parts of the shards, in their order. */
+  /** Operations per second for equally sized ranges of shards, in shard order. */
   readonly bands: readonly number[];
 }
 
-/** One survey of the cluster. What is said of shards stands in their order. */
+/** One sample of the cluster's state. Per-shard arrays are indexed by shard. */
 export interface ClusterOverview {
   readonly status: Omit<StatusPage, 'next'>;
   /** gid that serves the shard; 0 for none. */
   readonly owners: readonly number[];
-  /** Reads and writes a second, in the last few. */
+  /** Recent reads and writes per second. */
   readonly operations: readonly number[];
   readonly bytes: readonly number[];
-  /** Open ones, and those that ended lately. */
+  /** Open and recently finished moves. */
   readonly moves: readonly MoveProgress[];
 }
 
 export interface ClusterView extends ClusterOverview {
   readonly atMs: number;
-  /** Who made this view. */
+  /** The store that produced this view. */
   readonly storeId: StoreId;
-  /** What is new since the last message; in the first one all that is remembered. */
+  /** Events since the previous message. The first message carries the retained history. */
   readonly events: readonly ClusterEvent[];
   readonly loads: readonly LoadColumn[];
 }

@@ -1,7 +1,7 @@
 import { DecodeError, isCount, type StoreId } from '@flotilla/base';
 import type { ColdValue } from '@flotilla/ports';
 
-/** Readers of cold values from elsewhere: each gives what it is named after, or says where what did not fit. */
+/** Validators for untrusted control values. Each returns the typed value or throws with the field's path. */
 
 export function wrong(where: string, wanted: string): DecodeError {
   return new DecodeError(`${where} is not ${wanted}`, { where });
@@ -59,7 +59,7 @@ export function bytes(value: ColdValue, where: string): Uint8Array {
   return value;
 }
 
-/** Absent and null are the same: a cold value may lose the difference. */
+/** Treats absent and null alike, because encoding may lose the difference. */
 export function optional<T>(value: ColdValue | undefined, read: (value: ColdValue) => T): T | undefined {
   return value === undefined || value === null ? undefined : read(value);
 }

@@ -8,8 +8,8 @@ import { limits } from './limits.ts';
  *   op u8 · flags u8 · shard u16 · epoch u32 · seq - floor u16 · key bytes16
  *   [version u53] [expected bytes32] [ttl u53] · value bytes32
  *
- * `value` is: what to put or append; the decimal text of an increment; for a range delete the end of the
- * range (empty: to the end of the shard), with the start as `key` and the largest count in `ttl`'s place.
+ * `value` holds the data to put or append, or the decimal text of an increment. For a range delete, `key` is
+ * the start, `value` the end (empty: unbounded) and `ttl` the maximum number of keys.
  */
 
 export const Op = {
@@ -45,7 +45,7 @@ export const Flag = {
   ifPresent: 2,
   ifVersion: 4,
   ifValue: 8,
-  /** A relative time to live; for a range delete, the largest count. */
+  /** A relative time to live; for a range delete, the maximum number of keys. */
   ttl: 16,
 } as const;
 
@@ -103,8 +103,8 @@ export function commandBytes(command: Command): number {
 }
 
 /**
- * Reads the next command into `command` (reused, no allocation but views). Throws `DecodeError` if it cannot
- * even be walked; limits and unknown operations are judged by the caller, per command.
+ * Decodes the next command into `command`, allocating only views. Throws `DecodeError` if it is malformed.
+ * The caller checks limits and unknown operations per command.
  */
 export function readCommand(from: Reader, command: Command): void {
   command.op = from.u8() as Op;
@@ -119,7 +119,7 @@ export function readCommand(from: Reader, command: Command): void {
   command.value = from.bytes32(limits.batchBytes);
 }
 
-/** Why a command that could be walked must not be executed in an entry of that format; undefined if it may. */
+/** Returns why a decoded command is invalid in an entry of this format, or undefined if it is valid. */
 export function commandFault(command: Command, format: number = ENTRY_FORMAT): string | undefined {
   const operation: OperationSpec | undefined = operations[command.op];
   if (operation === undefined || operation.since > format) return `unknown operation ${command.op}`;
@@ -137,7 +137,7 @@ export function commandFault(command: Command, format: number = ENTRY_FORMAT): s
   return undefined;
 }
 
-/** The number of commands must be plausible before anything is walked. */
+/** Validates the command count before any command is decoded. */
 export function checkCommandCount(count: number, from: Reader): void {
   if (count === 0 || count > limits.batchCommands || count * COMMAND_BYTES_MIN > from.remaining) {
     throw new DecodeError(

@@ -31,14 +31,14 @@ import { limits } from './limits.ts';
 import { readConfigHeader, writeConfigHeader } from './upgrade/config-header.ts';
 
 /**
- * What turns one config into a later one. Stores push deltas to each other and to clients, so that a change
- * of one shard costs some tens of bytes however large the map is. A delta fits exactly one config: who holds
- * another one asks for the whole.
+ * The difference between a config and a later one. Stores push deltas to peers and clients, so changing one
+ * shard costs tens of bytes regardless of the shard count. A delta applies to exactly one config; a receiver
+ * with a different one requests the full config.
  */
 export interface ConfigDelta {
   /** Number of the config that the delta applies to. */
   readonly from: number;
-  /** Number of the config that it makes. */
+  /** Number of the resulting config. */
   readonly number: number;
   readonly cause: string;
   readonly author: string;
@@ -49,12 +49,12 @@ export interface ConfigDelta {
   /** Groups that are new or differ, ascending gid. */
   readonly groups: readonly GroupRecord[];
   readonly groupsGone: readonly number[];
-  /** Undefined if it runs where it ran. */
+  /** Undefined if unchanged. */
   readonly controller: GroupRecord | undefined;
   /** Stores that are new or differ, ascending id. */
   readonly stores: readonly StoreRecord[];
   readonly storesGone: readonly StoreId[];
-  /** Undefined if it is as it was. */
+  /** Undefined if unchanged. */
   readonly policy: ClusterPolicy | undefined;
   /** Cluster format of the resulting config. */
   readonly format: number;
@@ -123,7 +123,7 @@ function samePolicy(left: ClusterPolicy, right: ClusterPolicy): boolean {
   );
 }
 
-/** Items of `to` that `from` does not have alike, and keys that only `from` has. */
+/** Returns the added or changed items and the removed keys. */
 function diffList<T, K>(
   from: readonly T[],
   to: readonly T[],
@@ -191,9 +191,9 @@ function patchList<T, K extends number | string>(
 }
 
 /**
- * The config that the delta makes of `config`; undefined if the delta is for another one, which happens when
- * pushes are lost or doubled. Throws `DecodeError` for a delta that would lower an epoch or change the number
- * of shards: it cannot come from the history of this cluster.
+ * Applies a delta. Returns undefined if it is based on another config, as after a lost or duplicated push.
+ * Throws `DecodeError` if it would lower an epoch or change the shard count, which no delta of this cluster
+ * does.
  */
 export function applyConfigDelta(config: ClusterConfig, delta: ConfigDelta): ClusterConfig | undefined {
   if (delta.from !== config.number) return undefined;

@@ -11,41 +11,41 @@ import { limits } from './limits.ts';
 import { readConfigHeader, writeConfigHeader } from './upgrade/config-header.ts';
 
 /**
- * The versioned map of the cluster. Every change makes a new number; clients and stores keep the newest they
- * have seen. Shards travel in columns, so that 4,096 of them fit a page of a few tens of KiB.
+ * The versioned cluster map. Every change creates a new number; clients and stores keep the latest that they
+ * have seen. Shards are encoded in columns, so 4,096 of them take a few tens of KiB.
  */
 
 export const MovePhase = { moving: 0, cancelling: 1 } as const;
 export type MovePhase = (typeof MovePhase)[keyof typeof MovePhase];
 
-/** An open intent to bring a shard to `target`; its source is the shard's owner, or nobody (owner 0). */
+/** A pending move of a shard to `target`. The source is the shard's owner, if it has one. */
 export interface MoveIntent {
   /** Number of the config that ordered the move. */
   readonly moveId: number;
   readonly target: number;
   readonly phase: MovePhase;
   readonly paused: boolean;
-  /** Where the shard goes when this move has ended, either way; 0: it stays where it then is. */
+  /** The group to move to after this move completes or is cancelled; 0 for none. */
   readonly next: number;
 }
 
 export interface ShardRecord {
-  /** gid that serves the shard; 0 while nobody does. */
+  /** The group that serves the shard; 0 if unassigned. */
   readonly owner: number;
-  /** Raised by one at each change of owner; 0 before the first. */
+  /** Incremented at each change of owner; 0 before the first. */
   readonly epoch: number;
   readonly intent: MoveIntent | undefined;
-  /** Placed by hand: balancing leaves it alone until the next join or leave. */
+  /** Placed manually: balancing skips it until the next join or leave. */
   readonly pinned: boolean;
 }
 
-/** How the cluster treats its moves. */
+/** Cluster-wide move settings. */
 export interface ClusterPolicy {
-  /** Balance by load without being asked. */
+  /** Balance by load automatically. */
   readonly auto: boolean;
-  /** What the moves into one store may copy per second together; 0: no limit. */
+  /** Combined copy rate limit of the moves into one store; 0 means unlimited. */
   readonly moveBytesPerSecond: number;
-  /** Moves into one store at a time. */
+  /** Maximum concurrent moves into one store. */
   readonly movesPerStore: number;
 }
 
@@ -61,32 +61,32 @@ export interface ReplicaPlace {
   readonly storeIncarnation: string;
 }
 
-/** One replica of a group goes, and another one takes its place. */
+/** A pending replacement of one replica by another. */
 export interface MemberChange {
   /** Number of the config that ordered it. */
   readonly id: number;
   readonly add: ReplicaPlace;
-  /** Raft id of the replica that goes; its place stands among the replicas until the change has ended. */
+  /** Raft ID of the outgoing replica, which stays in `replicas` until the change completes. */
   readonly remove: RaftId;
-  /** It shall end without effect, unless it is too late for that. */
+  /** Cancellation was requested; it may be too late to take effect. */
   readonly cancelling: boolean;
 }
 
 export interface GroupRecord {
   readonly gid: number;
-  /** Number of the config that founded the group. */
+  /** Number of the config that created the group. */
   readonly incarnation: number;
-  /** Whom the group was founded with: the configuration before the first entry of its log, for ever. */
+  /** The initial members: the Raft configuration before the first log entry. Never changes. */
   readonly founders: readonly ReplicaPlace[];
   /** Ascending raft ids. */
   readonly replicas: readonly ReplicaPlace[];
-  /** Above every raft id that the group ever gave away. */
+  /** Greater than every Raft ID that the group has assigned. */
   readonly nextRaftId: RaftId;
   readonly change: MemberChange | undefined;
   readonly leaving: boolean;
 }
 
-/** A group as it is founded; ascending raft ids. */
+/** Returns the record of a new group. `replicas` must be sorted by Raft ID. */
 export function foundedGroup(
   gid: number,
   incarnation: number,
@@ -96,7 +96,7 @@ export function foundedGroup(
   return { gid, incarnation, founders: replicas, replicas, nextRaftId, change: undefined, leaving: false };
 }
 
-/** What a store says of itself. */
+/** The attributes that a store reports about itself. */
 export interface StoreFacts {
   readonly storeId: StoreId;
   readonly incarnation: string;
@@ -107,15 +107,15 @@ export interface StoreFacts {
 }
 
 export interface StoreRecord extends StoreFacts {
-  /** Its replicas go elsewhere, and it gets no new ones. */
+  /** Its replicas are being moved away, and it receives no new ones. */
   readonly draining: boolean;
 }
 
 export interface ClusterConfig {
   readonly number: number;
-  /** What made this config, in words: `join 3`, `done move 17 of shard 4`. */
+  /** The change that produced this config: `join 3`, `done move 17 of shard 4`. */
   readonly cause: string;
-  /** Who asked for it. */
+  /** The originator of the change. */
   readonly author: string;
   /** Log time of the controller group, ms since 1970. */
   readonly atMs: number;
@@ -132,7 +132,7 @@ export interface ClusterConfig {
   readonly format: number;
 }
 
-/** The shortest record of a group, and of a store. */
+/** Minimum encoded sizes of a group record and a store record. */
 export const GROUP_BYTES_MIN = 24;
 export const STORE_BYTES_MIN = 17;
 
@@ -220,7 +220,7 @@ export function writeGroup(out: Writer, group: GroupRecord): void {
   out.u32(group.gid);
   out.u53(group.incarnation);
   writeReplicas(out, group.replicas);
-  // Nothing, while the group runs where it was founded.
+  // Encoded as an empty list while the group still has its initial members.
   writeReplicas(out, sameReplicas(group.founders, group.replicas) ? NO_REPLICAS : group.founders);
   out.u53(group.nextRaftId);
   out.bool(group.change !== undefined);

@@ -5,19 +5,19 @@ import { isSupportedFormat } from './limits.ts';
 import { MoveStep, readMoveEntry } from './move-entries.ts';
 import { readTimeBody } from './time-entries.ts';
 
-/** One thing that an entry of a data group does, for people who read a log: each command of a batch is one. */
+/** One action in a data group's entry, such as one command of a batch; used to inspect logs. */
 export interface EntryPart {
   readonly name: EntryPartName;
   readonly shard: number;
-  /** Of a command; for a range the first one. */
+  /** The command's key, or the start of its range. */
   readonly key: Uint8Array | undefined;
 }
 
 export type EntryPartName = keyof typeof Op | keyof typeof MoveStep | 'expire';
 
 /**
- * Of the commands of clients only deletes give room; of the steps of a move only pages are held back for want of it. The
- * last changes must not be, since nobody serves their shard by then.
+ * Actions that are rejected while a disk is nearly full. Deletes are exempt because they free space. Of the
+ * move steps, only pages are rejected: the final changes must proceed, because the shard is frozen by then.
  */
 const takesRoom: ReadonlySet<EntryPartName> = new Set<EntryPartName>([
   ...(Object.keys(Op) as (keyof typeof Op)[]).filter((name) => operations[Op[name]].needsSpace),
@@ -30,7 +30,7 @@ function nameOf<Name extends string>(codes: Readonly<Record<Name, number>>, code
   return found;
 }
 
-/** None for an entry that concerns no shard. Throws `DecodeError` for what no group would execute whole. */
+/** Returns no parts for an entry that concerns no shard. Throws `DecodeError` if any part is invalid. */
 export function entryParts(entry: Uint8Array): readonly EntryPart[] {
   if (entry.length === 0) return [];
   const head = readEntryHead(entry);
@@ -61,8 +61,8 @@ export function entryParts(entry: Uint8Array): readonly EntryPart[] {
 }
 
 /**
- * True for an entry of a data group that goes on while a disk is nearly full. Any bytes get an answer: a leader takes a
- * batch with an unknown operation and refuses that command alone, so such entries are proposed and reach followers.
+ * Whether a data group's entry is allowed while a disk is nearly full. It accepts any bytes: a leader rejects
+ * an unknown operation individually and still proposes the batch, so such entries reach followers.
  */
 export function sparesRoom(entry: Uint8Array): boolean {
   try {

@@ -2,11 +2,10 @@ import { DecodeError, putU53, Reader, type Writer } from '@flotilla/base';
 import { limits } from './limits.ts';
 
 /**
- * An entry of a data group. A batch of client commands is encoded once, by the client, with room for this
- * header; the leader that proposes it fills in stamp and refusals in place, and the same bytes are logged,
- * replicated and applied.
+ * An entry of a data group. The client encodes a batch once, reserving space for this header. The leader
+ * fills in the timestamp and refusal bits in place, and the same bytes are logged, replicated and applied.
  *
- *   format u8 · kind u8 · count u16 · stamp u53 · refused, one bit per command · body
+ *   format u8 · kind u8 · count u16 · timestamp u53 · refused, one bit per command · body
  *
  * Body of a client batch: session 16 bytes · floor u53 · commands (see `commands.ts`).
  */
@@ -19,7 +18,7 @@ export const SESSION_BYTES = 16;
 export const EntryBody = {
   /** Commands of one client session. */
   clientBatch: 1,
-  /** Removal of what expired, by the shard's own time. */
+  /** Removes records and sessions that have expired by the shard's log time. */
   time: 2,
   /** One step of a move, or the first activation of a shard. */
   move: 3,
@@ -58,7 +57,7 @@ export function refusedBytes(count: number): number {
   return (count + 7) >> 3;
 }
 
-/** Writes a head with empty stamp and no refusals; returns where the entry begins. */
+/** Writes a header with a zero timestamp and no refusals. Returns the entry's offset. */
 export function beginEntry(
   out: Writer,
   kind: EntryBody,
@@ -75,7 +74,7 @@ export function beginEntry(
   return at;
 }
 
-/** Head of an entry; throws `DecodeError` if the bytes are too short. Format and kind are not judged here. */
+/** Decodes the header. Throws `DecodeError` if it is truncated. Does not validate format or kind. */
 export function readEntryHead(entry: Uint8Array): EntryHead {
   const from = new Reader(entry);
   const format = from.u8();
@@ -87,12 +86,12 @@ export function readEntryHead(entry: Uint8Array): EntryHead {
   return { format, kind, count, stamp, refusedAt, bodyAt: from.at };
 }
 
-/** How many commands an entry says to have. */
+/** Returns the command count from the header, without validation. */
 export function entryCount(entry: Uint8Array): number {
   return (entry[2] ?? 0) | ((entry[3] ?? 0) << 8);
 }
 
-/** The leader's part, written into the client's bytes before they are proposed. */
+/** Sets the timestamp in place. The leader calls this before it proposes the entry. */
 export function stampEntry(entry: Uint8Array, stamp: number): void {
   putU53(entry, 4, stamp);
 }
@@ -106,7 +105,7 @@ export function isRefused(entry: Uint8Array, head: EntryHead, at: number): boole
   return ((entry[head.refusedAt + (at >> 3)] as number) & (1 << (at & 7))) !== 0;
 }
 
-/** Clears what a client may not set: stamp and refusal bits come from the leader alone. */
+/** Clears the timestamp and refusal bits, which only the leader may set. */
 export function clearLeaderPart(entry: Uint8Array, head: EntryHead): void {
   stampEntry(entry, 0);
   entry.fill(0, head.refusedAt, head.bodyAt);

@@ -3,7 +3,7 @@ import type { Hasher } from '@flotilla/ports';
 
 /**
  * A frame is one message on a socket: checksum u64, magic u16, version u8, kind u8, body length u32, body.
- * The checksum covers everything after itself. A frame that does not fit closes its socket, nothing else.
+ * The checksum covers everything after itself. An invalid frame closes only its socket.
  */
 
 export const FRAME_HEADER_BYTES = 16;
@@ -28,13 +28,13 @@ export const FrameKind = {
   config: 22,
   adminForward: 23,
   adminForwardReply: 24,
-  /** The sender is about to stop: no leadership is for it while this connection lasts. Without a body. */
+  /** The sender is shutting down: transfer no leadership to it while this connection lasts. No body. */
   draining: 25,
-  /** Also to clients. Fits exactly one config; who holds another asks for the whole. */
+  /** Also sent to clients. A receiver without the base config requests the full config. */
   configDelta: 26,
   moveStep: 27,
   moveStepReply: 28,
-  /** The disk of the sender has no room for more data, or has some again. Without a body; forgotten with the connection. */
+  /** The sender's disk is nearly full, or has recovered. No body; applies until the connection closes. */
   diskShort: 29,
   diskRoom: 30,
   /** Between stores, bulk lane. */
@@ -43,7 +43,7 @@ export const FrameKind = {
   snapshotAck: 34,
   moveAsk: 35,
   moveReply: 36,
-  /** The state of the sender is slower than its writers, or not any more. As `diskShort`, on the consensus lane. */
+  /** The sender's state store lags behind its writes, or has recovered. Consensus lane, like `diskShort`. */
   stateSlow: 40,
   stateQuick: 41,
   /** Answers a hello when the lineages conflict. The body is a welcome, so the dialler can verify the conflict. */
@@ -65,7 +65,7 @@ export function beginFrame(out: Writer): void {
   out.reserve(FRAME_HEADER_BYTES);
 }
 
-/** Fills in the header of the frame that `out` holds and returns the frame's bytes: a copy, or the writer's own with `take`. */
+/** Fills in the header and returns the frame: a copy or, with `take`, the writer's own buffer. */
 export function sealFrame(out: Writer, kind: number, hasher: Hasher, take = false): Uint8Array {
   out.patchU16(8, MAGIC);
   out.patchU8(10, FRAME_VERSION);
@@ -83,7 +83,7 @@ export interface Frame {
   readonly body: Uint8Array;
 }
 
-/** The frame in one socket message; throws `DecodeError` that names what does not fit. */
+/** Validates and decodes the frame in a socket message. Throws `DecodeError` if it is invalid. */
 export function openFrame(message: Uint8Array, hasher: Hasher, bytesMax: number): Frame {
   if (message.length < FRAME_HEADER_BYTES) {
     throw new DecodeError(`a message of ${message.length} bytes is shorter than a frame header`);
@@ -100,14 +100,14 @@ export function openFrame(message: Uint8Array, hasher: Hasher, bytesMax: number)
   const length = header.u32();
   if (magic !== MAGIC) throw new DecodeError('these bytes are not a Flotilla frame (wrong magic)');
   if (version !== FRAME_VERSION) {
-    throw new DecodeError(`frame version ${version} is not spoken here (only ${FRAME_VERSION})`, { version });
+    throw new DecodeError(`frame version ${version} is not supported (only ${FRAME_VERSION})`, { version });
   }
   if (length !== message.length - FRAME_HEADER_BYTES) {
-    throw new DecodeError(`a frame says ${length} bytes and has ${message.length - FRAME_HEADER_BYTES}`);
+    throw new DecodeError(`a frame declares ${length} bytes but has ${message.length - FRAME_HEADER_BYTES}`);
   }
   hasher.hash(message.subarray(8));
   if (hasher.low !== low || hasher.high !== high) {
-    throw new DecodeError('the checksum of a frame does not fit its bytes', { kind });
+    throw new DecodeError('frame checksum mismatch', { kind });
   }
   return { kind, body: message.subarray(FRAME_HEADER_BYTES) };
 }

@@ -2,12 +2,12 @@ import { DecodeError, Reader, type StoreId, utf8Decode, utf8Encode, type Writer 
 import { limits } from './limits.ts';
 import { type Lineage, readLineage, writeLineage } from './lineage.ts';
 
-/** First frames on every socket: `hello` from the one that dialled, then `welcome` or `refusal`. */
+/** The first frames on every socket: `hello` from the dialler, then `welcome` or `refusal`. */
 
 export const Role = { peer: 1, client: 2 } as const;
 export type Role = (typeof Role)[keyof typeof Role];
 
-/** One line of the address book. The higher version wins; a store raises its own at every start. */
+/** An address book entry. The higher version wins; a store increases its own at every start. */
 export interface AddressEntry {
   readonly storeId: StoreId;
   readonly incarnation: string;
@@ -26,22 +26,24 @@ export interface Hello {
   /** Empty for clients. */
   readonly storeId: StoreId;
   readonly incarnation: string;
-  /** Random, of this one process: a copy of the data directory has the same incarnation. 0 for clients. */
+  /**
+   * Random per process; distinguishes copies of a data directory, which share an incarnation. 0 for clients.
+   */
   readonly run: number;
   readonly address: string;
   /** Lane number; 0 for clients. */
   readonly lane: number;
-  /** The store that was dialled. Empty towards a seed, of clients, and in a welcome. */
+  /** The intended recipient. Empty when dialling a seed, for clients, and in a welcome. */
   readonly meantFor: StoreId;
   readonly addressBook: readonly AddressEntry[];
   /** Absent for clients, and for stores of releases that keep none. */
   readonly lineage?: Lineage | undefined;
 }
 
-/** Answer to a peer's hello: the same facts about the one that was dialled. */
+/** The response to a peer's hello, with the same fields for the accepting store. */
 export type Welcome = Hello;
 
-/** Answer to a client's hello. */
+/** The response to a client's hello. */
 export interface ClientWelcome {
   readonly protocol: number;
   readonly clusterId: string;
@@ -57,7 +59,7 @@ export interface ClientWelcome {
 export interface Refusal {
   /** Stable code such as `wrong-cluster`. */
   readonly code: string;
-  /** For people; says what to do. Empty towards strangers. */
+  /** Human-readable advice. Empty for unauthenticated connections. */
   readonly message: string;
 }
 

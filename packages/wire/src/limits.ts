@@ -1,30 +1,30 @@
 import { assert } from '@flotilla/base';
 
 /**
- * Hard values: part of the wire and entry formats. Changing one needs a new format number and a decision
- * record, because replicas decide by them at apply.
+ * Fixed limits of the wire and entry formats. Apply depends on them, so changing one requires a new format
+ * number and a decision record.
  */
 export const limits = {
   keyBytes: 1024,
   valueBytes: 1_048_576,
-  /** All commands of one batch together, which is also the largest entry. */
+  /** Total size of a batch, which is also the maximum entry size. */
   batchBytes: 4_194_304,
   batchCommands: 4096,
   scanPageRecords: 1000,
   scanPageBytes: 1_048_576,
   rangeDeleteKeys: 1000,
-  /** Of all that a store has under way, and one more for each: less than 100 ms of work for each replica. */
+  /** Keys in a store's in-flight range deletes, plus one per command: under 100 ms of work per replica. */
   rangeDeleteKeysInFlight: 16_000,
-  /** Stored bytes after which a range delete, and a removal of what expired, end before they have all their keys. */
+  /** Stored bytes after which a range delete or an expiry stops early. */
   removedBytes: 4_194_304,
-  /** Stored bytes that the commands of one entry may read and write: what comes after that is told to come again. */
+  /** Stored bytes that one entry may read and write. Commands beyond the limit must be retried. */
   entryWorkBytes: 16_777_216,
   /** Records and session rows that one time entry may remove, over all its shards. */
   timeEntryItems: 1000,
   inFlightRequests: 4096,
   peerFrameBytes: 8_388_608,
   clientFrameBytes: 5_242_880,
-  /** What a client may want to have back from a ping. */
+  /** Maximum payload that a store echoes for a client's ping. */
   pingBytes: 65_536,
   connections: 4096,
   replicasPerGroup: 7,
@@ -33,11 +33,13 @@ export const limits = {
   storesMax: 1024,
   addressBytes: 256,
   snapshotChunkBytes: 262_144,
-  /** Items of one page or delta of a move, unless a single item or revision is larger: 256 KiB with all around it. */
+  /**
+   * Item bytes per page or delta of a move (256 KiB with overhead), unless one item or revision is larger.
+   */
   importPieceBytes: 258_048,
-  /** The largest page or delta: a session row with all results of range deletes is the largest item. */
+  /** Maximum page or delta. The largest item is a session row full of range delete results. */
   importBytes: 6_291_456,
-  /** A source freezes when at most so much is open: the last changes travel with the answer. */
+  /** A source freezes once at most this many bytes of changes remain; the response carries them. */
   freezeBytes: 262_144,
   /** Entries of a change index that one `TrimExport` drops, and the rest of their last revision. */
   trimEntries: 4096,
@@ -46,7 +48,7 @@ export const limits = {
 
 /** Sessions and time: constants of the entry format, not settings. Times in ms. */
 export const sessionLimits = {
-  /** Life of a session. */
+  /** Session lifetime. */
   life: 1_800_000,
   /** How long a client opens new sequence numbers under one session. */
   use: 900_000,
@@ -54,7 +56,7 @@ export const sessionLimits = {
   retry: 300_000,
   skewMax: 10_000,
   rowsPerShard: 65_536,
-  /** Sequence numbers above the floor that may be open. */
+  /** Maximum span of pending sequence numbers, from the floor. */
   window: 4096,
 } as const;
 

@@ -2,13 +2,13 @@ import { DecodeError, type Reader, type Writer } from '@flotilla/base';
 import { limits } from './limits.ts';
 
 /**
- * Steps of a move as entries of a data group (body kind `EntryBody.move`, one step per entry), and what the
- * group answers to them. A step is checked as it is applied, on the applied state, and never refused for being
- * late, only for not fitting: then it changes nothing.
+ * Move steps as entries of a data group (body kind `EntryBody.move`, one step per entry), and their results.
+ * Apply validates each step against the replicated state, regardless of how late it arrives. A step that does
+ * not match the state has no effect.
  */
 
 export const MoveStep = {
-  /** First assignment of a shard that nobody serves. */
+  /** The first assignment of an unowned shard. */
   activateEmpty: 1,
 
   // In the source
@@ -57,14 +57,14 @@ export interface BeginExport extends OfMove {
 
 export interface TrimExport extends OfMove {
   readonly step: typeof MoveStep.trimExport;
-  /** Revision up to which the change index may go. */
+  /** The revision up to which the change index may be trimmed. */
   readonly to: number;
 }
 
 export interface Freeze extends OfMove {
   readonly step: typeof MoveStep.freeze;
   readonly epoch: number;
-  /** How far the target has come. */
+  /** The source revision that the target has reached. */
   readonly pos: number;
   /** gid of the target, for redirects. */
   readonly target: number;
@@ -87,13 +87,13 @@ export interface BeginImport extends OfMove {
   readonly base: number;
 }
 
-/** A page as its source made it, bytes and all: see `move-messages.ts`. */
+/** A page exactly as the source encoded it; see `move-messages.ts`. */
 export interface ImportChunk extends OfMove {
   readonly step: typeof MoveStep.importChunk;
   readonly page: Uint8Array;
 }
 
-/** Changes as their source made them, bytes and all. */
+/** A delta exactly as the source encoded it. */
 export interface ImportDelta extends OfMove {
   readonly step: typeof MoveStep.importDelta;
   readonly delta: Uint8Array;
@@ -176,7 +176,7 @@ export function writeMoveEntry(out: Writer, entry: MoveEntry): void {
   }
 }
 
-/** Bytes are views into the reader's. Throws `DecodeError` for a step that is not known here. */
+/** Byte fields are views of the input. Throws `DecodeError` for an unknown step. */
 export function readMoveEntry(from: Reader): MoveEntry {
   const step = from.u8() as MoveStep;
   const moveId = from.u53();
@@ -217,7 +217,7 @@ export function readMoveEntry(from: Reader): MoveEntry {
 export const MoveAnswer = {
   active: 1,
   stale: 2,
-  /** The export is open: r0. */
+  /** The export is open; its change index starts after revision `r0`. */
   opened: 3,
   frozen: 4,
   closed: 5,
@@ -227,7 +227,7 @@ export const MoveAnswer = {
   cancelled: 9,
   tooLate: 10,
   done: 11,
-  /** Where the import stands. */
+  /** Reports the progress of the import. */
   staged: 12,
   digest: 13,
   gap: 14,
@@ -242,14 +242,14 @@ export interface FrozenFacts {
   readonly digests: ShardDigests;
 }
 
-/** What a group answers to a step, in the place of command results. */
+/** The result of a step, returned instead of command results. */
 export type MoveOutcome =
   | { readonly answer: typeof MoveAnswer.opened | typeof MoveAnswer.trimmed; readonly r0: number }
   | {
       readonly answer: typeof MoveAnswer.frozen;
       readonly r0: number;
       readonly facts: FrozenFacts;
-      /** What an `importDelta` takes: the changes after the `pos` that was asked with; empty if it fits none. */
+      /** The changes after the requested `pos`, for an `importDelta`; empty if they do not fit in one. */
       readonly delta: Uint8Array;
     }
   | { readonly answer: typeof MoveAnswer.notYet; readonly openBytes: number; readonly r0: number }
@@ -310,7 +310,7 @@ export function writeMoveOutcome(out: Writer, outcome: MoveOutcome): void {
   }
 }
 
-/** Bytes are views into the reader's. */
+/** Byte fields are views of the input. */
 export function readMoveOutcome(from: Reader): MoveOutcome {
   const answer = from.u8() as MoveAnswer;
   switch (answer) {
