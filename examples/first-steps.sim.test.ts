@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 
 // Examples quoted verbatim in docs/guide/testing-applications.md.
 
-test('what was acknowledged survives a power cut of all stores', async () => {
+test('an acknowledged write survives a power cut of all stores', async () => {
   using cluster = testCluster({ seed: 1, stores: 3 });
   const db = cluster.client();
   await cluster.run(async () => {
