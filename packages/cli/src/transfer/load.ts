@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import PQueue from 'p-queue';
 import { CommandFailure, ExitCode, type Failure, failureOf } from '../failure.ts';
 import { plural } from '../text/table.ts';
 import { parseRecordLine } from './json-line.ts';
@@ -51,9 +53,9 @@ export async function loadLines(
   target: LoadTarget,
   options: LoadOptions,
 ): Promise<LoadSummary> {
-  const writesMax = options.writesMax ?? 2_048;
+  const queue = new PQueue({ concurrency: options.writesMax ?? 2_048 });
   const bytesMax = options.bytesMax ?? 16 * 1024 * 1024;
-  const inFlight = new Map<string, Promise<void>>();
+  const keysInFlight = new Set<string>();
   let bytesInFlight = 0;
   let stored = 0;
   let failed = 0;
@@ -80,10 +82,6 @@ export async function loadLines(
     wake?.();
   };
   const onSignal = (): void => interrupt(STOPPED);
-  const somethingEnded = (): Promise<void> =>
-    new Promise((resolve) => {
-      wake = resolve;
-    });
   const reader = lines[Symbol.asyncIterator]();
   // An input may be idle for hours, and a reason to stop does not wait for its next line.
   const nextLine = (): Promise<Line | undefined> =>
@@ -97,6 +95,8 @@ export async function loadLines(
   const write = async (name: string, line: number, key: Uint8Array, value: Uint8Array): Promise<void> => {
     const size = key.length + value.length;
     try {
+      // The load may have ended while this write was queued.
+      if (mustStop()) return endAt(line);
       await target.put(key, value);
       stored += 1;
       bytes += size;
@@ -104,9 +104,10 @@ export async function loadLines(
       const failure = failureOf(error);
       if (writeFailure === undefined || gravity(failure) > gravity(writeFailure)) writeFailure = failure;
       await fail(line, failure.report.message, failure.exitCode === ExitCode.unavailable);
+    } finally {
+      keysInFlight.delete(name);
+      bytesInFlight -= size;
     }
-    inFlight.delete(name);
-    bytesInFlight -= size;
     options.onProgress(stored, endOffset);
     wake?.();
   };
@@ -127,18 +128,19 @@ export async function loadLines(
     }
     const name = Buffer.from(record.key).toString('latin1');
     const size = record.key.length + record.value.length;
-    const mustWait = (): boolean =>
-      inFlight.has(name) ||
-      inFlight.size >= writesMax ||
-      (inFlight.size > 0 && bytesInFlight + size > bytesMax);
-    while (mustWait()) await somethingEnded();
+    while (keysInFlight.has(name) || (bytesInFlight > 0 && bytesInFlight + size > bytesMax)) {
+      await once(queue, 'next');
+    }
     if (mustStop()) break;
     bytesInFlight += size;
-    inFlight.set(name, write(name, line.number, record.key, record.value));
+    keysInFlight.add(name);
+    queue.add(() => write(name, line.number, record.key, record.value)).catch(interrupt);
+    // Backpressure: the input is not read while a write waits for a free slot.
+    if (queue.size > 0) await queue.onEmpty();
   }
   // Not awaited: the input is closed only after a read that may still be waiting.
   void reader.return?.();
-  await Promise.all(inFlight.values());
+  await queue.onIdle();
   options.signal?.removeEventListener('abort', onSignal);
   // Also after the last line: Ctrl-C ends the program that feeds a pipe, too, which looks like the end of the input.
   if (interruption !== undefined) endAt(linesDone + 1);

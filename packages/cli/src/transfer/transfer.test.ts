@@ -156,6 +156,14 @@ describe('load', () => {
     expect(store.values.size).toBe(20);
   });
 
+  test('does not send a queued write after an earlier one has ended the load', async () => {
+    const store = new Store();
+    store.refuse.add('a');
+    const { summary } = await load(store, [line('a', '1'), line('b', '2')], { writesMax: 1 });
+    expect(summary).toMatchObject({ stored: 0, failed: 1, resumeLine: 1 });
+    expect(store.values.size).toBe(0);
+  });
+
   test('ends at the first bad line and says its number', async () => {
     const store = new Store();
     const { summary, failures } = await load(store, [line('a', '1'), '', 'nonsense', line('b', '2')]);
