@@ -1,4 +1,5 @@
 import { Command, CommanderError } from 'commander';
+import type { CommandSpec, Context, Io } from './command-spec.ts';
 import { benchCommand } from './commands/bench.ts';
 import { checkCommand } from './commands/check.ts';
 import { clusterCommands } from './commands/cluster.ts';
@@ -24,41 +25,11 @@ import {
   outputFailure,
   QuietExit,
 } from './failure.ts';
-import { addGlobals, type Globals, readGlobals } from './globals.ts';
-import { Output, type OutputOptions } from './output.ts';
+import { addGlobals, readGlobals } from './globals.ts';
+import { Output } from './output.ts';
 import { version } from './version.ts';
 
 /** The command line: which commands there are, how they are run, and how everything that fails is told. */
-
-export interface Io {
-  readonly stdin: NodeJS.ReadStream;
-  readonly stdout: OutputOptions['stdout'];
-  readonly stderr: NodeJS.WriteStream;
-  readonly environment: Readonly<Record<string, string | undefined>>;
-}
-
-/** What a command works with. */
-export interface Context {
-  readonly io: Io;
-  readonly output: Output;
-  readonly globals: Globals;
-  /** Connects to the cluster; closed when the command ends. */
-  database(timeoutMs?: number): Promise<Database>;
-}
-
-export interface CommandSpec {
-  /** Name and arguments, e.g. `put <key> [value]`. */
-  readonly usage: string;
-  readonly summary: string;
-  /** Lines of arguments that really work; `--help` ends with them. */
-  readonly examples: readonly [string, string];
-  readonly options?: (command: Command) => void;
-  /** Options that take time to load; only for a command that is about to be used. */
-  readonly prepare?: (command: Command) => Promise<void>;
-  readonly run: (context: Context, args: readonly string[], options: Options) => Promise<void>;
-}
-
-export type Options = Readonly<Record<string, unknown>>;
 
 const EXIT_CODES = 'Exit codes: 0 done, 1 wrong usage or refused, 2 cluster degraded, 3 unavailable.';
 

@@ -1,8 +1,8 @@
 import { constants, createReadStream, openSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { Socket } from 'node:net';
+import type { Io } from './command-spec.ts';
 import { CommandFailure } from './failure.ts';
-import type { Io } from './program.ts';
 
 /** Files named on the command line; `-` is standard input. */
 

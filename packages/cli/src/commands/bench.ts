@@ -6,12 +6,12 @@ import type { LoadPlan, Second } from '../bench/load.ts';
 import type { BenchTarget, OperationsPlan } from '../bench/operations.ts';
 import type { BenchFile, BenchResult } from '../bench/result.ts';
 import { reads, type Workload, type WorkloadName, workloads } from '../bench/workloads.ts';
+import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import type { Database } from '../database.ts';
 import { CommandFailure, ExitCode, failureOf, QuietExit } from '../failure.ts';
 import { at } from '../globals.ts';
 import { untilSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
-import type { CommandSpec, Context, Options } from '../program.ts';
 import { countText, plural, tableLines } from '../text/table.ts';
 
 const CALLERS_MAX = 65_536;

@@ -1,6 +1,6 @@
 import type { ChangeResult } from '@flotilla/client';
 import type { Command } from 'commander';
-import type { Context } from '../program.ts';
+import type { Context } from '../command-spec.ts';
 import { planLines } from '../text/moves.ts';
 
 /** What commands say that change the cluster, or only tell what they would change. */

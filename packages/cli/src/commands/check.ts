@@ -1,5 +1,5 @@
+import type { CommandSpec, Context } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
-import type { CommandSpec, Context } from '../program.ts';
 import { inputName, openInput, STANDARD_INPUT } from '../stdin.ts';
 import { readLines } from '../transfer/line-reader.ts';
 

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
+import type { CommandSpec } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
-import type { CommandSpec } from '../program.ts';
 import { bytesOfArgument, jsonField, shown } from '../text/bytes.ts';
 import { configJson, configLines, summaryLine } from '../text/config.ts';
 import { gidOf, groupsOf, numberOf, storeIdOf } from './arguments.ts';

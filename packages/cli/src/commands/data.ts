@@ -1,8 +1,8 @@
 import { parseDuration } from '@flotilla/server/texts';
 import type { Command } from 'commander';
+import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import type { WriteConditions } from '../database.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
-import type { CommandSpec, Context, Options } from '../program.ts';
 import { readAll } from '../stdin.ts';
 import { bytesOfArgument, hexOf, jsonField, jsonRecord, shown } from '../text/bytes.ts';
 

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
+import type { CommandSpec } from '../command-spec.ts';
 import { gatherBundle } from '../debug/bundle.ts';
 import { CommandFailure } from '../failure.ts';
-import type { CommandSpec } from '../program.ts';
 import { configJson } from '../text/config.ts';
 import { bytesText } from '../text/table.ts';
 import { version } from '../version.ts';

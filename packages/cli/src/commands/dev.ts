@@ -2,12 +2,12 @@ import { mkdirSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { Command } from 'commander';
+import type { CommandSpec, Options } from '../command-spec.ts';
 import { Database } from '../database.ts';
 import { checkData, type DevOptions, forgottenStores, planDev } from '../dev/plan.ts';
 import { checkPortsFree } from '../dev/ports.ts';
 import { Supervisor } from '../dev/supervisor.ts';
 import { CommandFailure } from '../failure.ts';
-import type { CommandSpec, Options } from '../program.ts';
 import { plural } from '../text/table.ts';
 
 /** Flags for a new cluster only. Not defaults of commander, which would look as if a person had said them. */

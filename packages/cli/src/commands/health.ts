@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseDuration } from '@flotilla/server/texts';
 import type { Command } from 'commander';
+import type { CommandSpec } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { untilSignal } from '../moves/until-signal.ts';
-import type { CommandSpec } from '../program.ts';
 import { doctorLines } from '../text/doctor.ts';
 import { exitCodes, type StatusInput, statusLines } from '../text/status.ts';
 import { topLines } from '../text/top.ts';

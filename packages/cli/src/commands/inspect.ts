@@ -1,8 +1,8 @@
 import type { EntryReport, StoppedLogs, StoppedState, StoppedStore } from '@flotilla/server/inspect';
 import type { Command } from 'commander';
 import { ownInvocation, runInPlace } from '../child-command.ts';
+import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
-import type { CommandSpec, Context, Options } from '../program.ts';
 import { entryJson, entryLines, logLines, replicaLines, storeLines } from '../text/inspect.ts';
 import { gidOf, numberOf } from './arguments.ts';
 

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MembersResult } from '@flotilla/client';
 import type { Command } from 'commander';
+import type { CommandSpec, Context } from '../command-spec.ts';
 import type { Database } from '../database.ts';
 import { CommandFailure } from '../failure.ts';
 import { replicasUnderWay, type Watched } from '../members/progress.ts';
 import { watchReplicas } from '../members/watch.ts';
 import { untilSignal } from '../moves/until-signal.ts';
-import type { CommandSpec, Context } from '../program.ts';
 import { gidOf, storeIdOf } from './arguments.ts';
 import { tellChange } from './change.ts';
 

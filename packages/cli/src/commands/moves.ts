@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseBytes, sizeText } from '@flotilla/server/texts';
 import type { Command } from 'commander';
+import type { CommandSpec, Options } from '../command-spec.ts';
 import type { Database, PolicyChange } from '../database.ts';
 import { CommandFailure } from '../failure.ts';
 import { untilSignal } from '../moves/until-signal.ts';
 import { type WatchSource, watchChanges, watchLive } from '../moves/watch.ts';
-import type { CommandSpec, Options } from '../program.ts';
 import { type MoveInput, snapshotLines } from '../text/moves.ts';
 import { gidOf, moveOf, numberOf } from './arguments.ts';
 import { planOption, tellChange } from './change.ts';

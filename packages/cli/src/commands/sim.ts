@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { nodeInvocation, runInPlace } from '../child-command.ts';
+import type { CommandSpec } from '../command-spec.ts';
 import { CommandFailure, QuietExit } from '../failure.ts';
-import type { CommandSpec } from '../program.ts';
 import { version } from '../version.ts';
 
 /** The simulator is a program of its own, so that nothing of a real process is loaded next to virtual time. */

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
 import type { StoreConfig } from '@flotilla/server/config';
 import { Option } from 'commander';
+import type { CommandSpec, Options } from '../command-spec.ts';
 import { CommandFailure, QuietExit } from '../failure.ts';
 import { type Environment, variable } from '../globals.ts';
-import type { CommandSpec, Options } from '../program.ts';
 
 /** One store of a cluster. Its flags come from the table of settings in the server. */
 

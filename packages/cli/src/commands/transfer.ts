@@ -1,6 +1,6 @@
+import type { CommandSpec } from '../command-spec.ts';
 import { untilSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
-import type { CommandSpec } from '../program.ts';
 import { inputBytes, inputName, openInput } from '../stdin.ts';
 import { bytesOfArgument, jsonField } from '../text/bytes.ts';
 import { Progress } from '../text/progress.ts';

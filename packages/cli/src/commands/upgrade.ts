@@ -1,5 +1,5 @@
+import type { CommandSpec, Context } from '../command-spec.ts';
 import { CommandFailure } from '../failure.ts';
-import type { CommandSpec, Context } from '../program.ts';
 import { finalizeUpgrade } from '../upgrade/finalize.ts';
 import { upgradeHeadline, upgradeLines } from '../upgrade/text.ts';
 

@@ -1,7 +1,7 @@
 import type { VerifyReport } from '@flotilla/client';
 import type { Command } from 'commander';
+import type { CommandSpec } from '../command-spec.ts';
 import { ExitCode, QuietExit } from '../failure.ts';
-import type { CommandSpec } from '../program.ts';
 import { Progress } from '../text/progress.ts';
 import { bytesText, countText, plural } from '../text/table.ts';
 import { gidOf } from './arguments.ts';

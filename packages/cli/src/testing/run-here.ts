@@ -1,5 +1,6 @@
 import { Readable, Writable } from 'node:stream';
-import { type Io, run } from '../program.ts';
+import type { Io } from '../command-spec.ts';
+import { run } from '../program.ts';
 
 /** Runs a command in the process of the test, on streams that the test may bring. */
 

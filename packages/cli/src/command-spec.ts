@@ -1,0 +1,36 @@
+import type { Command } from 'commander';
+import type { Database } from './database.ts';
+import type { Globals } from './globals.ts';
+import type { Output, OutputOptions } from './output.ts';
+
+/** The interface between a command and the program that runs it. */
+
+export interface Io {
+  readonly stdin: NodeJS.ReadStream;
+  readonly stdout: OutputOptions['stdout'];
+  readonly stderr: NodeJS.WriteStream;
+  readonly environment: Readonly<Record<string, string | undefined>>;
+}
+
+/** What a command works with. */
+export interface Context {
+  readonly io: Io;
+  readonly output: Output;
+  readonly globals: Globals;
+  /** Connects to the cluster; closed when the command ends. */
+  database(timeoutMs?: number): Promise<Database>;
+}
+
+export interface CommandSpec {
+  /** Name and arguments, e.g. `put <key> [value]`. */
+  readonly usage: string;
+  readonly summary: string;
+  /** Lines of arguments that really work; `--help` ends with them. */
+  readonly examples: readonly [string, string];
+  readonly options?: (command: Command) => void;
+  /** Options that take time to load; only for a command that is about to be used. */
+  readonly prepare?: (command: Command) => Promise<void>;
+  readonly run: (context: Context, args: readonly string[], options: Options) => Promise<void>;
+}
+
+export type Options = Readonly<Record<string, unknown>>;
