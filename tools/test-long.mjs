@@ -30,6 +30,8 @@ const suites = {
   ],
   // Pods are restarted, added and removed under writers that hardly rest.
   pods: [vitest('test/process/kubernetes'), { FLOTILLA_REST_MS: '15' }],
+  // A rolling upgrade from the previous release, which is installed from git history.
+  upgrade: [bootstrap('test/compat/upgrade/main.ts'), { FLOTILLA_SEED: seed }],
   // Power cuts on real data files.
   'crash-images': [bootstrap('test/crash-images/main.ts', '--images', '5000', '--seed', seed)],
   // Single flipped bits in the files of a real store.

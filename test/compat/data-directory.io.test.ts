@@ -1,0 +1,115 @@
+import { connect, type Db } from '@flotilla/client';
+import { startStore } from '@flotilla/server';
+import { loadConfig } from '@flotilla/server/config';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { removeDirectories, temporaryDirectory } from '../process/harness/places.ts';
+import { settled } from '../process/harness/shards.ts';
+import { until } from '../process/harness/waits.ts';
+import { workingTree } from './checkout.ts';
+import { describeRecords, type Expected, unpackFixture } from './fixture/fixture.ts';
+import { sendIncrement } from './fixture/increment.ts';
+import { recordedReleases } from './releases.ts';
+
+const MINUTE_MS = 60_000;
+
+let data: string;
+let expected: Expected;
+
+/** Sessions and TTLs expire by the wall clock, so it runs relative to the recording, whatever today's date is. */
+function setClock(sinceKillMs: number): void {
+  const offsetMs = expected.killedAtMs + sinceKillMs - performance.now();
+  vi.spyOn(Date, 'now').mockImplementation(() => Math.floor(offsetMs + performance.now()));
+}
+
+/** Runs a store on the directory for the duration of `work`. The store must log no error. */
+async function withStore(work: (db: Db, address: string) => Promise<void>): Promise<void> {
+  const flags = { id: 's1', data, listen: '127.0.0.1:0' };
+  const errors: unknown[] = [];
+  const store = await startStore(loadConfig({ flags, environment: {}, file: undefined }).config, {
+    log: {
+      log: (level, event, fields) => {
+        if (level === 'error') errors.push({ event, ...fields });
+      },
+    },
+    onFatal: (reason) => errors.push(reason),
+  });
+  try {
+    const { node, address } = store;
+    expect(node.clusterId).toBe(expected.clusterId);
+    await until('the new address', () => node.config.stores.find((each) => each.address === address));
+    await until('readiness', () => node.readiness().ready || undefined);
+    await using db = await connect(address);
+    await work(db, address);
+  } finally {
+    await store.stopNow();
+    expect.soft(errors).toEqual([]);
+  }
+}
+
+async function expectIntact(db: Db): Promise<void> {
+  expect(await describeRecords(db)).toEqual(expected.records);
+  const keys = Object.keys(expected.records);
+  expect((await db.getMany(keys)).map((record) => record?.key)).toEqual(keys);
+  for (const { request, reply } of expected.increments) {
+    expect(await sendIncrement(db, request), `retry on ${request.key}`).toEqual(reply);
+  }
+  expect(await describeRecords(db), 'records after the retries').toEqual(expected.records);
+}
+
+async function completeMove(db: Db): Promise<void> {
+  await db.admin.policy({ moveBytesPerSecond: 0 });
+  expect((await settled(db)).shards[expected.move.shard]?.owner).toBe(expected.move.target);
+}
+
+async function expectExpiryOnTime(): Promise<void> {
+  const { ttlMs, keys } = expected.expiring;
+  setClock(ttlMs - 10 * MINUTE_MS);
+  await withStore(async (db) => {
+    // A write advances the log time of its group.
+    await Promise.all(keys.map((key) => db.delete(`${key}/absent`)));
+    expect(await describeRecords(db)).toEqual(expected.records);
+  });
+  setClock(ttlMs);
+  const remaining = Object.entries(expected.records).filter(([key]) => !keys.includes(key));
+  await withStore(async (db) => {
+    await expect.poll(() => describeRecords(db), { timeout: 15_000 }).toEqual(Object.fromEntries(remaining));
+  });
+}
+
+describe.each(recordedReleases())('a data directory that %s left after SIGKILL', (release) => {
+  beforeEach(() => {
+    data = temporaryDirectory();
+    expected = unpackFixture(release, data);
+    setClock(MINUTE_MS);
+  });
+
+  afterEach(() => {
+    vi.restoreAllMocks();
+    removeDirectories();
+  });
+
+  test('keeps its records, sessions and TTLs, and completes its open move', async () => {
+    await withStore(async (db) => {
+      await expectIntact(db);
+      expect(await db.admin.moves()).toMatchObject([expected.move]);
+      await completeMove(db);
+      await expectIntact(db);
+    });
+    await expectExpiryOnTime();
+  });
+
+  test('keeps its records, sessions and TTLs through finalization and a restart', async () => {
+    await withStore(async (db, address) => {
+      await completeMove(db);
+      await workingTree.output(['upgrade', 'finalize', '--endpoints', address]);
+      await expectIntact(db);
+    });
+    await withStore(async (db) => {
+      await expectIntact(db);
+      await db.admin.move(expected.move.shard, expected.move.source);
+      await settled(db);
+      await expectIntact(db);
+    });
+    await expectExpiryOnTime();
+  });
+});

@@ -1,0 +1,21 @@
+import { afterAll, expect, test } from 'vitest';
+import { removeDirectories } from '../process/harness/places.ts';
+import { endAll } from '../process/harness/running.ts';
+import { workingTree } from './checkout.ts';
+import { recordedReleases } from './releases.ts';
+import { collectors } from './surface/collectors.ts';
+import { breakingChanges, readSurface } from './surface/surface.ts';
+
+afterAll(async () => {
+  await endAll();
+  removeDirectories();
+});
+
+test.each(Object.entries(collectors))('the released surface is intact: %s', async (part, collect) => {
+  const current = await collect(workingTree);
+  expect.hasAssertions();
+  for (const release of recordedReleases()) {
+    const advice = `Programs written against ${release} would break. Keep a renamed item as a deprecated alias`;
+    expect(breakingChanges(readSurface(release, part), current), advice).toEqual([]);
+  }
+});

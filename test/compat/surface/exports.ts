@@ -1,0 +1,96 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { must } from '@flotilla/base';
+import { API, type Checker, SymbolFlags, type Symbol as TsSymbol, type Type } from 'typescript/unstable/sync';
+import { temporaryDirectory } from '../../process/harness/places.ts';
+import type { Checkout } from '../checkout.ts';
+import { REQUIRED, type Surface } from './surface.ts';
+
+/** Types that callers construct or implement, where a new required member is a breaking change. */
+const INPUT_TYPE = /^@flotilla\/ports |(Options|Ports|Hooks| StoreConfig)$/;
+const NESTING_MAX = 3;
+
+/** Lists the values and types that each entry point exports, as the TypeScript compiler sees them. */
+export function collectExports(checkout: Checkout): Surface {
+  const config = writeProject(checkout);
+  const api = new API({ cwd: checkout.root });
+  try {
+    const [project] = api.updateSnapshot({ openProjects: [config] }).getProjects();
+    const { program, checker } = must(project, 'a TypeScript project');
+    return new Map(
+      [...checkout.entryPoints].flatMap(([specifier, file]) => {
+        const source = must(program.getSourceFile(file), `the source file of ${specifier}`);
+        return [...exportsOf(checker, specifier, must(checker.getSymbolAtLocation(source), 'a module'))];
+      }),
+    );
+  } finally {
+    api.close();
+  }
+}
+
+function writeProject({ root, entryPoints }: Checkout): string {
+  const path = join(temporaryDirectory(), 'tsconfig.json');
+  const config = {
+    extends: join(root, 'tsconfig.base.json'),
+    compilerOptions: {
+      lib: ['es2024', 'esnext.disposable'],
+      types: ['node'],
+      typeRoots: [join(root, 'node_modules/@types')],
+      noEmit: true,
+    },
+    files: [...entryPoints.values()],
+  };
+  writeFileSync(path, JSON.stringify(config));
+  return path;
+}
+
+function* exportsOf(checker: Checker, specifier: string, module: TsSymbol): Iterable<[string, string[]]> {
+  // Unlike the list of exports, the type of the module omits classes that are exported with `export type`.
+  for (const value of checker.getPropertiesOfType(must(checker.getTypeOfSymbol(module), 'a module type'))) {
+    const type = must(checker.getTypeOfSymbol(value), `the type of ${value.name}`);
+    // The text of a string constant is not part of the surface.
+    yield [`value ${specifier} ${value.name}`, type.isStringLiteralType() ? [] : membersOf(checker, type)];
+  }
+  for (const exported of checker.getExportsOfModule(module)) {
+    const symbol = exported.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
+    if (!(symbol.flags & SymbolFlags.Type)) continue;
+    const name = `${specifier} ${exported.name}`;
+    const type = checker.getDeclaredTypeOfSymbol(symbol);
+    yield [`type ${name}`, membersOf(checker, type)];
+    if (INPUT_TYPE.test(name) && !(symbol.flags & SymbolFlags.Class)) {
+      const required = propertiesOf(checker, type).filter(({ flags }) => !(flags & SymbolFlags.Optional));
+      yield [REQUIRED + name, required.map(nameOf)];
+    }
+  }
+}
+
+/** Property paths and the alternatives of string unions. Named types are not expanded inside other types. */
+function membersOf(checker: Checker, type: Type, depth = 0): string[] {
+  if (depth > NESTING_MAX || (depth > 0 && type.getAliasSymbol() !== undefined)) return [];
+  if (type.isStringLiteralType()) return /^\S+$/.test(type.value) ? [`'${type.value}'`] : [];
+  if (type.isUnionType()) return type.getTypes().flatMap((each) => membersOf(checker, each, depth));
+  if (type.isTypeReference() && checker.isArrayLikeType(type)) {
+    return checker.getTypeArguments(type).flatMap((each) => membersOf(checker, each, depth + 1));
+  }
+  if (depth > 0 && (type.isClassOrInterface() || type.isTypeReference())) return [];
+  return propertiesOf(checker, type).flatMap((property) => {
+    const name = nameOf(property);
+    const inner = property.flags & SymbolFlags.Method ? undefined : checker.getTypeOfSymbol(property);
+    const nested = inner === undefined ? [] : membersOf(checker, inner, depth + 1);
+    return [name, ...nested.map((member) => `${name}.${member}`)];
+  });
+}
+
+/** Omits `#private` members and those inherited from built-in or third-party types. */
+function propertiesOf(checker: Checker, type: Type): TsSymbol[] {
+  if (!type.isObjectType() && !type.isIntersectionType()) return [];
+  return checker.getPropertiesOfType(type).filter(({ name, declarations }) => {
+    if (name.includes('#') || name === 'prototype') return false;
+    return !declarations.some(({ path }) => path.endsWith('.d.ts'));
+  });
+}
+
+/** The compiler names a symbol-keyed member `__@iterator@12`, with a number that varies between runs. */
+function nameOf({ name }: TsSymbol): string {
+  return name.replace(/^.*?@(\w+)@\d+$/, '[$1]').replaceAll(' ', '%20');
+}

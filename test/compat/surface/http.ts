@@ -1,0 +1,41 @@
+import { temporaryDirectory } from '../../process/harness/places.ts';
+import type { Checkout } from '../checkout.ts';
+import type { Surface } from './surface.ts';
+
+const LINUX_ONLY_METRIC = /^process_(virtual_memory_bytes|heap_bytes|open_fds|max_fds)$/;
+
+/** Starts a store, and lists its routes with their media types and JSON fields, and its metrics with their types. */
+export async function collectHttp(checkout: Checkout): Promise<Surface> {
+  const { store, address } = await checkout.startSingleStore(temporaryDirectory(), 1);
+  const get = (path: string): Promise<Response> => fetch(`http://${address}${path}`);
+  try {
+    const surface: Surface = new Map();
+    // The 404 response lists the available routes.
+    for (const path of (await (await get('/no-such-route')).text()).match(/\/[\w/-]+/g) ?? []) {
+      const response = await get(path);
+      const body = await response.text();
+      if (response.status === 404) continue;
+      const [type = ''] = (response.headers.get('content-type') ?? '').split(';');
+      surface.set(`route ${path}`, [
+        type,
+        ...(type === 'application/json' ? fieldsOf(JSON.parse(body)) : []),
+      ]);
+    }
+    const metrics = await (await get('/metrics')).text();
+    for (const [, name = '', type = ''] of metrics.matchAll(/^# TYPE (\S+) (\S+)$/gm)) {
+      if (!LINUX_ONLY_METRIC.test(name)) surface.set(`metric ${name}`, [type]);
+    }
+    return surface;
+  } finally {
+    await store.stop('SIGKILL');
+  }
+}
+
+function fieldsOf(value: unknown): string[] {
+  if (Array.isArray(value)) return value.flatMap(fieldsOf);
+  if (typeof value !== 'object' || value === null) return [];
+  return Object.entries(value).flatMap(([name, inner]) => [
+    name,
+    ...fieldsOf(inner).map((field) => `${name}.${field}`),
+  ]);
+}

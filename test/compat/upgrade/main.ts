@@ -1,0 +1,144 @@
+// Upgrades a cluster from the previous release to the working tree under load: `npm run test:long -- upgrade`.
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { removeDirectories } from '../../process/harness/places.ts';
+import { endAll } from '../../process/harness/running.ts';
+import { type Checkout, workingTree } from '../checkout.ts';
+import { installRelease } from '../releases.ts';
+import { CheckedLoad } from './checked-load.ts';
+import { openDataset, verifyDataset } from './dataset.ts';
+import { MixedCluster, STORES } from './mixed-cluster.ts';
+import {
+  changeGroups,
+  exerciseCommands,
+  expectRollbackRefused,
+  moveShard,
+  placeLeaders,
+} from './operations.ts';
+
+const PREVIOUS_RELEASE = 'b31f949';
+const SCENARIO_TIMEOUT_MS = 900_000;
+
+const seed = Number(process.env.FLOTILLA_SEED ?? 1);
+
+function progress(message: string): void {
+  console.log(`${process.uptime().toFixed(0).padStart(4)} s  ${message}`);
+}
+
+async function expectUpgradeState(cluster: MixedCluster, state: string): Promise<void> {
+  const status = await workingTree.output(cluster.command('upgrade status --json'));
+  assert.equal(JSON.parse(status).state, state, `expected ${state}: ${status}`);
+}
+
+async function rollingUpgrade(cluster: MixedCluster, release: Checkout): Promise<void> {
+  const dataset = openDataset();
+  progress(`load ${dataset.file} into a cluster of ${release.name}`);
+  await cluster.bootstrap(release);
+  await release.output([...cluster.command('load'), dataset.file]);
+  await using oldClient = await cluster.connect(release);
+  await using newClient = await cluster.connect(workingTree);
+  const load = new CheckedLoad({ oldClient, newClient }, seed);
+
+  const step = async (title: string, work: () => Promise<unknown>): Promise<void> => {
+    progress(title);
+    await work();
+    await cluster.healthy(release);
+    await cluster.healthy(workingTree);
+    await load.round();
+  };
+  const restart = (id: string, version: Checkout, signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<void> =>
+    step(`restart ${id} after ${signal}: ${version.name}`, async () => {
+      await cluster.stop(id, signal);
+      await load.round();
+      await cluster.start(id, version);
+    });
+  const finalize = cluster.command('upgrade finalize');
+
+  await step('use the new CLI on the old cluster', () => exerciseCommands(cluster, workingTree));
+  await restart('s1', workingTree);
+  await step('move a shard from a new leader to an old one, under an old controller', async () => {
+    await placeLeaders(newClient, ['s3', 's1', 's2']);
+    await moveShard(cluster, workingTree, 1, 2);
+  });
+  await step('move a shard from an old leader to a new one, under a new controller', async () => {
+    await placeLeaders(oldClient, ['s1', 's1', 's2']);
+    await moveShard(cluster, release, 2, 1);
+    await exerciseCommands(cluster, release);
+  });
+  await restart('s2', workingTree, 'SIGKILL');
+  for (const controller of ['s3', 's1']) {
+    await step(`finalize is refused while s3 is old and ${controller} leads the controller`, async () => {
+      await placeLeaders(newClient, [controller]);
+      await expectUpgradeState(cluster, 'blocked');
+      const { code, out, err } = await workingTree.run(finalize);
+      assert.equal(code, 1, out + err);
+      assert.match(out + err, /\bs3\b/);
+    });
+  }
+  // The refused attempts must have left rollback possible.
+  await restart('s1', release, 'SIGKILL');
+  await step('read the dataset from the rolled-back store', async () => {
+    await placeLeaders(oldClient, ['s1', 's1', 's1']);
+    await verifyDataset(newClient, dataset);
+  });
+  await restart('s1', workingTree);
+  await restart('s3', workingTree);
+  // Upgrading the last store must not end rollback either.
+  await restart('s2', release);
+  await restart('s2', workingTree);
+  await expectUpgradeState(cluster, 'ready');
+  await step('finalize', () => workingTree.output(finalize));
+  await expectUpgradeState(cluster, 'finalized');
+  await step('use the old CLI on the finalized cluster', () => exerciseCommands(cluster, release));
+  await step('add and remove a group with the old CLI', () => changeGroups(cluster, release, oldClient));
+  for (const id of STORES) {
+    await step(`${release.name} refuses the directory of ${id}, which then serves the dataset`, async () => {
+      await expectRollbackRefused(cluster, id, release, workingTree);
+      await placeLeaders(oldClient, [id, id, id]);
+      await verifyDataset(oldClient, dataset);
+    });
+  }
+  await verifyDataset(newClient, dataset);
+  const requests = await load.verify(newClient);
+  progress(`${dataset.records.size} records intact; ${requests} requests, none failed, linearizable`);
+}
+
+async function oldClientOnNewCluster(cluster: MixedCluster, release: Checkout): Promise<void> {
+  progress(`use the client and CLI of ${release.name} on a new cluster`);
+  await cluster.bootstrap(workingTree);
+  await expectUpgradeState(cluster, 'finalized');
+  await using oldClient = await cluster.connect(release);
+  await using newClient = await cluster.connect(workingTree);
+  const load = new CheckedLoad({ oldClient, newClient }, seed);
+  await load.round();
+  await changeGroups(cluster, release, oldClient);
+  await exerciseCommands(cluster, release);
+  await expectRollbackRefused(cluster, 's1', release, workingTree);
+  await load.round();
+  progress(`${await load.verify(oldClient)} requests, none failed, linearizable`);
+}
+
+async function timeout(): Promise<never> {
+  await sleep(SCENARIO_TIMEOUT_MS);
+  throw new Error(`the scenario did not finish within ${SCENARIO_TIMEOUT_MS} ms`);
+}
+
+try {
+  const release = installRelease(PREVIOUS_RELEASE);
+  for (const scenario of [rollingUpgrade, oldClientOnNewCluster]) {
+    const cluster = await MixedCluster.allocate();
+    try {
+      await Promise.race([scenario(cluster, release), timeout()]);
+      assert.deepEqual(cluster.loggedErrors(), []);
+    } catch (error) {
+      console.error(`${cluster.logTails()}\n${scenario.name} failed with FLOTILLA_SEED=${seed}:`, error);
+      process.exitCode = 1;
+    } finally {
+      await endAll();
+    }
+  }
+} finally {
+  removeDirectories();
+}
+// A scenario that timed out still has open clients.
+process.exit();

@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict';
+import { must } from '@flotilla/base';
+import type { Db } from '@flotilla/client';
+import { settled, shardsOf } from '../../process/harness/shards.ts';
+import { until } from '../../process/harness/waits.ts';
+import type { Checkout } from '../checkout.ts';
+import { type MixedCluster, STORES } from './mixed-cluster.ts';
+
+/** Transfers the leadership of group N to `stores[N]`. Group 0 is the controller. */
+export async function placeLeaders(db: Db, stores: readonly string[]): Promise<void> {
+  for (const [gid, store] of stores.entries()) {
+    await until(
+      `${store} to lead group ${gid}`,
+      async () => (await db.admin.transferLeader(gid, store)).leader === store || undefined,
+    );
+  }
+}
+
+export async function moveShard(
+  cluster: MixedCluster,
+  cli: Checkout,
+  source: number,
+  target: number,
+): Promise<void> {
+  await using db = await cluster.connect(cli);
+  const shard = must(shardsOf(await db.admin.config(), source)[0], `a shard of group ${source}`);
+  await cli.output(cluster.command(`move ${shard} ${target}`));
+  assert.equal((await settled(db)).shards[shard]?.owner, target);
+}
+
+/** Runs the data commands and the read-only administrative commands. */
+export async function exerciseCommands(cluster: MixedCluster, cli: Checkout): Promise<void> {
+  const run = (line: string): Promise<string> => cli.output(cluster.command(line));
+  await cluster.healthy(cli);
+  for (const line of ['put cli/n 1', 'append cli/n 0', 'incr cli/n 5', 'cas cli/n 15 done']) await run(line);
+  assert.equal((await run('get cli/n')).trim(), 'done');
+  assert.match(await run('scan cli/'), /cli\/n\s+done/);
+  await run('del cli/n');
+  assert.equal(await run('dump cli/'), '');
+  for (const line of ['config', 'where cli/n', 'moves --all', 'policy', 'rebalance --plan']) await run(line);
+
+  await using db = await cluster.connect(cli);
+  const { configs } = await db.admin.configs();
+  for (const { number } of configs) assert.equal((await db.admin.config(number)).number, number);
+  for (const store of STORES) assert.notDeepEqual(await db.admin.transitions(store), []);
+}
+
+/** Adds a group and removes it again. `db` stays connected and must follow both changes. */
+export async function changeGroups(cluster: MixedCluster, cli: Checkout, db: Db): Promise<void> {
+  await cli.output(cluster.command(`join 3=${STORES.join(',')}`));
+  assert.notDeepEqual(shardsOf(await settled(db, 90_000), 3), []);
+  await cli.output(cluster.command('leave 3'));
+  assert.deepEqual(
+    (await settled(db, 90_000)).groups.map(({ gid }) => gid),
+    [1, 2],
+  );
+}
+
+/** Checks that the release refuses the directory of a store, and that `current` can still open it afterwards. */
+export async function expectRollbackRefused(
+  cluster: MixedCluster,
+  id: string,
+  release: Checkout,
+  current: Checkout,
+): Promise<void> {
+  await cluster.stop(id);
+  const store = cluster.spawn(id, release);
+  await assert.rejects(store.event('listening'), `${release.name} opened the directory of ${id}`);
+  assert.equal((await store.exit).code, 1);
+  assert.match(store.err.join('\n'), /Start the newer version again/);
+  await cluster.start(id, current);
+  await cluster.healthy(current);
+}
