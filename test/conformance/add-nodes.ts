@@ -6,7 +6,7 @@ import { CommandError, type Environment } from './environment.ts';
 import { type Argument, boolean, integer, single, type TestCase } from './parser.ts';
 import { type NodeConfig, TestNode } from './test-node.ts';
 
-/** The command `add-nodes`: what its arguments say about the nodes. */
+/** The `add-nodes` command. */
 
 export const ELECTION_TICKS = 3;
 export const HEARTBEAT_TICKS = 1;
@@ -61,7 +61,7 @@ export function addNodes(env: Environment, test: TestCase): void {
   }
 }
 
-/** What is not known is ignored, as etcd's harness does it: variants of its files come with arguments of their own. */
+/** Applies one argument. Unknown arguments are ignored, as in etcd's harness. */
 function set(settings: Settings, argument: Argument): void {
   switch (argument.key) {
     case 'inflight':
@@ -88,7 +88,7 @@ function set(settings: Settings, argument: Argument): void {
     case 'disable-conf-change-validation':
       settings.disableConfChangeValidation = boolean(single(argument));
       break;
-    // The rest is ours, see test/scenarios/raft.
+    // The remaining arguments are extensions; see test/scenarios/raft.
     case 'disable-proposal-forwarding':
       settings.disableProposalForwarding = boolean(single(argument));
       break;

@@ -1,8 +1,8 @@
 import { type Argument, integer, MalformedError, single, type TestCase } from './parser.ts';
 
-/** How the commands read their arguments. Bare words and `key=value` may stand in any order among each other. */
+/** Argument accessors. Positional and `key=value` arguments may be interleaved. */
 
-/** Bare arguments, in written order. */
+/** Returns the positional arguments in order. */
 export function positional(test: TestCase): string[] {
   return test.args.filter(({ values }) => values.length === 0).map(({ key }) => key);
 }
@@ -15,13 +15,13 @@ export function firstNumber(test: TestCase): number {
   return integer(positional(test)[0]);
 }
 
-/** For commands about a node and a second number. */
+/** Returns a node ID and a second number. */
 export function twoNumbers(test: TestCase): readonly [number, number] {
   const [first, second] = positional(test);
   return [integer(first), integer(second)];
 }
 
-/** The bare argument behind the node. */
+/** Returns the positional argument after the node ID. */
 export function word(test: TestCase): string {
   const text = positional(test)[1];
   if (text === undefined) throw new MalformedError(`${test.command} needs a second argument`);

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { difference, expectPass, THREE } from './interaction-text.ts';
 
-/** The interaction commands, their options and errors, above all what etcd's own files never use. */
+/** The interaction commands, especially options and errors that etcd's files do not cover. */
 
-test('errors are text of the case, also where nothing else is printed', () => {
+test('command errors are printed at every log level', () => {
   expectPass(`no-such-thing 1
 ----
 unknown command
@@ -38,7 +38,7 @@ index must be specified as > 1 due to bootstrap
 `);
 });
 
-test('a node without arguments knows nothing, and arguments that nobody knows are ignored', () => {
+test('a node without arguments starts empty, and unknown arguments are ignored', () => {
   expectPass(`add-nodes colour=blue 1 large
 ----
 INFO 1 switched to configuration voters=()
@@ -180,7 +180,7 @@ a->10 MsgSnap Term:1 Log:0/0
 `);
 });
 
-test('what is delivered may be chosen by recipient and type, and what is dropped, too', () => {
+test('deliver-msgs filters by recipient and type and can drop messages', () => {
   expectPass(`${THREE}deliver-msgs 1 2 3
 ----
 no messages
@@ -234,15 +234,15 @@ test.each([
   ['a proposal has data', 'propose 1', 'needs a second argument'],
   ['a timeout is a number', 'set-randomized-election-timeout 1 timeout=soon', 'not an integer'],
   ['a timeout is named', 'set-randomized-election-timeout 1 3', 'needs timeout='],
-  ['booleans are spelt in Go', 'add-nodes 1 prevote=yes', 'not a boolean: yes'],
-  ['a list is no value', 'transfer-leadership from=(1,2) to=3', 'from takes one value'],
+  ['booleans use Go syntax', 'add-nodes 1 prevote=yes', 'not a boolean: yes'],
+  ['a list is not a single value', 'transfer-leadership from=(1,2) to=3', 'from takes one value'],
 ])('a malformed case fails: %s', (_, directive, problem) => {
   const text = difference(`${THREE}${directive}\n----\nok\n`);
   expect(text).toContain('threw');
   expect(text).toContain(problem);
 });
 
-test('an answer of somebody who is no member is refused with the words of the reference', () => {
+test('a response from a non-member is rejected with the etcd error text', () => {
   expectPass(`add-nodes 2 voters=(1) index=5
 ----
 INFO 1 switched to configuration voters=(1)
@@ -287,7 +287,7 @@ stabilize
 `);
 });
 
-test('stabilize leaves what lies with nodes that it does not name, and gives its level back', () => {
+test('stabilize runs only the named nodes and restores the log level', () => {
   expectPass(`${THREE}log-level info
 ----
 ok

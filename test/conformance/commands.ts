@@ -11,7 +11,7 @@ import { integer, MalformedError, single, type TestCase } from './parser.ts';
 
 type Command = (env: Environment, test: TestCase) => void;
 
-/** Runs a case; the text to compare. */
+/** Runs a case and returns its output. */
 export function runInteraction(env: Environment, test: TestCase): string {
   env.output.take();
   const command = COMMANDS.get(test.command);
@@ -28,7 +28,7 @@ export function runInteraction(env: Environment, test: TestCase): string {
   return text === '' ? 'ok' : text;
 }
 
-/** For commands that take one node or several: several are announced and indented. */
+/** Runs a command on each named node. With several nodes, each output gets a heading and is indented. */
 function forEachNode(env: Environment, test: TestCase, title: string, run: (number: number) => void): void {
   const list = numbers(test);
   const only = list[0];
@@ -45,7 +45,7 @@ function forEachNode(env: Environment, test: TestCase, title: string, run: (numb
 
 function accept(proposal: Proposal): void {
   if (proposal.accepted) return;
-  // A change that was refused for what is under way has left an empty entry in its place.
+  // These rejections append an empty entry instead, which etcd does not report as an error.
   const { reason } = proposal;
   const replaced =
     reason === 'conf-change-pending' || reason === 'conf-change-joint' || reason === 'conf-change-not-joint';
@@ -66,7 +66,7 @@ function deliverMessages(env: Environment, test: TestCase): void {
     else if (key === 'type') kindName = values[0];
     else if (key === 'drop') {
       for (const value of values) recipients.push({ to: integer(value), drop: true });
-    } else throw new MalformedError(`deliver-msgs does not know ${key}`);
+    } else throw new MalformedError(`unknown argument ${key} for deliver-msgs`);
   }
   for (const { to, drop } of recipients) {
     if (drop && recipients.some((other) => other.to === to && !other.drop)) {
@@ -174,7 +174,7 @@ const COMMANDS = new Map<string, Command>([
     },
   ],
   ['send-snapshot', (env, test) => env.sendSnapshot(...twoNumbers(test))],
-  // The rest is ours, see test/scenarios/raft.
+  // The remaining commands are extensions; see test/scenarios/raft.
   [
     'read-index',
     (env, test) => {

@@ -1,9 +1,9 @@
 import { test } from 'vitest';
 import { expectPass, THREE } from './interaction-text.ts';
 
-/** The command `propose-conf-change`: every way to write a change, and to write it wrong. */
+/** Valid and invalid input to `propose-conf-change`. */
 
-test('changes of membership: every way to write them wrong', () => {
+test('invalid conf changes report errors', () => {
   expectPass(`${THREE}propose-conf-change 1 transition=sometimes
 v4
 ----
@@ -61,7 +61,7 @@ Messages:
 `);
 });
 
-test('a joint configuration takes no operations before it is left', () => {
+test('a joint configuration rejects further changes until it is left', () => {
   expectPass(`${THREE}propose-conf-change 1 transition=explicit
 l4
 ----

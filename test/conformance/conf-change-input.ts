@@ -3,7 +3,7 @@ import type { ConfChange, ConfChangeKind, ConfChangeSingle, ConfChangeTransition
 import { CommandError } from './environment.ts';
 import { boolean, integer, single, type TestCase } from './parser.ts';
 
-/** Changes of membership as the files write them. */
+/** Parses the conf change notation of the data files. */
 
 const TRANSITIONS = new Map<string, ConfChangeTransition>([
   ['auto', 'auto'],
@@ -28,7 +28,7 @@ export function parseOperations(text: string): ConfChangeSingle[] {
   });
 }
 
-/** The change of a `propose-conf-change` case. `context=` is ours, see test/scenarios/raft. */
+/** Parses a `propose-conf-change` case. `context=` is an extension; see test/scenarios/raft. */
 export function parseConfChange(test: TestCase): { readonly change: ConfChange; readonly isV1: boolean } {
   let isV1 = false;
   let transition: ConfChangeTransition = 'auto';

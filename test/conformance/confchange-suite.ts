@@ -23,7 +23,7 @@ export class ConfChangeSuite {
   #lastIndex = 0;
 
   run(test: TestCase): string {
-    // Every case stands for one more entry of the log, failed ones too.
+    // Every case advances the last index, even if it fails.
     const lastIndex = this.#lastIndex++;
     let outcome: MembershipChange;
     try {

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { conform } from './conform.ts';
 
-/** The command `npm run conformance` on directories of all kinds. */
+/** `npm run conformance` on various directory layouts. */
 
 let directory = '';
 
@@ -30,7 +30,7 @@ function run(...args: string[]): { passes: boolean; lines: string[] } {
 
 const VOTE = 'vote\n----\nVoteWon\n';
 
-test('all three suites run, however deep their files lie and whatever they are called', () => {
+test('all three suites run regardless of file depth and name', () => {
   write('quorum/a.txt', `${VOTE}\n${VOTE}`);
   write('quorum/deeper/and deeper/a.txt', VOTE);
   write('other/confchange/x-y.txt', 'simple\nv1\n----\nvoters=(1)\n1: StateProbe match=0 next=1\n');
@@ -42,7 +42,7 @@ test('all three suites run, however deep their files lie and whatever they are c
   expect(run(directory)).toEqual({ passes: true, lines: ['5 files, 6 cases passed, 0 failed'] });
 });
 
-test('a folder of one suite may be named itself', () => {
+test('a single suite folder can be run directly', () => {
   write('quorum/a.txt', VOTE);
   write('interaction/b.txt', 'nothing\n----\nok\n');
   expect(run(join(directory, 'quorum'))).toEqual({
@@ -51,7 +51,7 @@ test('a folder of one suite may be named itself', () => {
   });
 });
 
-test('the first difference of each failing file is printed, and the cases behind it count as failed', () => {
+test('the first difference of each file is printed, and later cases count as failed', () => {
   write('quorum/right.txt', VOTE);
   write('quorum/wrong.txt', `# A comment\n${VOTE}\nvote cfg=(1) votes=(_)\n----\nVoteWon\n\n${VOTE}`);
   write('interaction/wrong.txt', 'add-nodes 1\n----\nINFO 1 switched to configuration voters=()\n');
@@ -69,7 +69,7 @@ test('the first difference of each failing file is printed, and the cases behind
   ]);
 });
 
-test('a file that is no data file fails alone', () => {
+test('a malformed file fails without affecting the others', () => {
   write('quorum/a.txt', 'vote\nVoteWon\n');
   write('quorum/b.txt', '# Nothing but a comment\n');
   write('quorum/c.txt', VOTE);
@@ -77,18 +77,18 @@ test('a file that is no data file fails alone', () => {
     passes: false,
     lines: [
       'FAIL quorum/a.txt: line 1: no ---- after the directive',
-      'FAIL quorum/b.txt: there is no case in it',
+      'FAIL quorum/b.txt: the file contains no cases',
       '3 files, 1 cases passed, 2 failed',
     ],
   });
 });
 
-test('white space counts', () => {
+test('whitespace is significant', () => {
   write('quorum/a.txt', 'vote\n----\nVoteWon \n');
   expect(run(directory).passes).toBe(false);
 });
 
-test('a directory that is absent, no directory, or empty is said to be so', () => {
+test('a missing, empty or non-directory path is reported', () => {
   const absent = run(join(directory, 'absent'));
   expect(absent).toEqual({
     passes: false,
@@ -105,7 +105,7 @@ test('a directory that is absent, no directory, or empty is said to be so', () =
   expect(empty.lines[0]).toContain('holds no .txt file in a folder quorum, confchange, interaction');
 });
 
-test('the directory may come from FLOTILLA_RAFT_TESTDATA, and an argument goes before it', () => {
+test('FLOTILLA_RAFT_TESTDATA sets the directory, and an argument overrides it', () => {
   write('one/quorum/a.txt', VOTE);
   write('two/quorum/a.txt', `${VOTE}\n${VOTE}`);
   vi.stubEnv('FLOTILLA_RAFT_TESTDATA', join(directory, 'one'));
@@ -113,7 +113,7 @@ test('the directory may come from FLOTILLA_RAFT_TESTDATA, and an argument goes b
   expect(run(join(directory, 'two')).lines).toEqual(['1 files, 2 cases passed, 0 failed']);
 });
 
-test.each([[['a', 'b']], [['--rewrite']], [['--what']]])('%j is answered with the usage', (args) => {
+test.each([[['a', 'b']], [['--rewrite']], [['--what']]])('%j prints the usage', (args) => {
   const { passes, lines } = run(...args);
   expect(passes).toBe(false);
   expect(lines[0]).toMatch(/^usage: /);

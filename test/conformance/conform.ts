@@ -2,11 +2,11 @@ import { Prng } from '@flotilla/base';
 import { dataDirectory, findDataFiles } from './data-files.ts';
 import { rewriteFile, runFile } from './runner.ts';
 
-/** The command `npm run conformance`, but for the process around it. */
+/** The implementation of `npm run conformance`. */
 
 const USAGE = 'usage: npm run conformance -- [--rewrite] [DIR]';
 
-/** Runs all data files of a directory. True if there are some and all pass. */
+/** Runs all data files in a directory. Returns true if at least one exists and all pass. */
 export function conform(args: readonly string[], print: (line: string) => void): boolean {
   const rewrite = args[0] === '--rewrite';
   const [given, ...more] = rewrite ? args.slice(1) : args;

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { type DataFile, dataDirectory, findDataFiles, SCENARIOS_DIRECTORY } from './data-files.ts';
 import { type Random, runFile } from './runner.ts';
 
-// No file may depend on what the election timeouts happen to be.
+// No file may depend on the randomized election timeouts.
 const prng = new Prng(7);
 const RANDOM: readonly (readonly [string, Random])[] = [
   ['shortest', () => 0],
@@ -25,8 +25,8 @@ const { files, problem } = findDataFiles(dataDirectory(undefined));
 if (files !== undefined) {
   runAll("etcd raft's data files", files);
 } else {
-  test("etcd raft's data files are not here", (context) => {
-    console.log(`conformance skipped: ${problem} Name another one with FLOTILLA_RAFT_TESTDATA.`);
+  test("etcd raft's data files are not available", (context) => {
+    console.log(`conformance skipped: ${problem} Set FLOTILLA_RAFT_TESTDATA to their directory.`);
     context.skip();
   });
 }

@@ -3,14 +3,14 @@ import { join, resolve, sep } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 
-/** Where the data files are, and which suite each of them belongs to. */
+/** Finds data files and assigns each to a suite. */
 
 export const SUITES = ['quorum', 'confchange', 'interaction'] as const;
 export type Suite = (typeof SUITES)[number];
 
 export interface DataFile {
   readonly suite: Suite;
-  /** Path below the directory that was searched. */
+  /** The path relative to the searched directory. */
   readonly name: string;
   readonly path: string;
 }
@@ -24,16 +24,16 @@ const FOLDERS_DEPTH_MAX = 32;
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
-/** Our own files in the same form: what etcd's leave out. */
+/** Flotilla's own scenarios, in the same format, for behaviour that etcd's files do not cover. */
 export const SCENARIOS_DIRECTORY: string = resolve(root, 'test/scenarios/raft');
 
-/** The directory that was asked for; else that of FLOTILLA_RAFT_TESTDATA; else the one beside the checkout. */
+/** Returns the given directory, else FLOTILLA_RAFT_TESTDATA, else the default next to the checkout. */
 export function dataDirectory(given: string | undefined): string {
   const wanted = given || process.env.FLOTILLA_RAFT_TESTDATA;
   return wanted ? resolve(wanted) : resolve(root, '../shared/conformance/etcd-raft');
 }
 
-/** The data files below a directory, however deep, in the order of their names. */
+/** Finds data files recursively, sorted by name. */
 export function findDataFiles(directory: string): Found {
   const files: DataFile[] = [];
   try {
@@ -51,7 +51,7 @@ export function findDataFiles(directory: string): Found {
 }
 
 function collect(directory: string, below: string, depth: number, files: DataFile[]): void {
-  if (depth > FOLDERS_DEPTH_MAX) throw new Error(`more than ${FOLDERS_DEPTH_MAX} folders in each other`);
+  if (depth > FOLDERS_DEPTH_MAX) throw new Error(`folders are nested more than ${FOLDERS_DEPTH_MAX} deep`);
   for (const name of readdirSync(directory).sort()) {
     const path = join(directory, name);
     const stats = statSync(path);
@@ -64,7 +64,7 @@ function collect(directory: string, below: string, depth: number, files: DataFil
   }
 }
 
-/** The innermost folder that is named like a suite decides. */
+/** Returns the innermost folder name that is a suite name. */
 function suiteOf(directory: string): Suite | undefined {
   for (const folder of resolve(directory).split(sep).reverse()) {
     const suite = SUITES.find((known) => known === folder);

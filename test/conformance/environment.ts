@@ -6,7 +6,7 @@ import { MalformedError } from './parser.ts';
 import { renderEntry, renderMessage, renderProgressMap, renderReady, renderRole } from './render.ts';
 import type { TestNode } from './test-node.ts';
 
-/** An error that belongs to the expected text of a case. */
+/** An error whose message is part of the case's output. */
 export class CommandError extends Error {}
 
 const STEP_ERRORS: Readonly<Record<Exclude<StepResult, 'ok'>, string>> = {
@@ -17,7 +17,7 @@ const STEP_ERRORS: Readonly<Record<Exclude<StepResult, 'ok'>, string>> = {
   inconsistent: 'raft: message contradicts durable state',
 };
 
-/** Two nodes that answer each other for ever would keep a run from ever failing. */
+/** Turns an endless message exchange into a failure instead of a hang. */
 const STABILIZE_ROUNDS_MAX = 10_000;
 
 /** The nodes and the network of one file. */
@@ -90,7 +90,7 @@ export class Environment {
     this.inFlight.push(...work.responses);
   }
 
-  /** Takes the messages for a recipient out of the network, in order, and steps or drops them. */
+  /** Delivers or drops a recipient's in-flight messages in order. Returns their count. */
   deliver(to: RaftId, kindName: string | undefined, drop: boolean): number {
     const taken: Message[] = [];
     this.inFlight = this.inFlight.filter((message) => {
@@ -111,13 +111,13 @@ export class Environment {
     return taken.length;
   }
 
-  /** Lets the nodes work until nothing is left to do among them. */
+  /** Runs the given nodes until they are idle. */
   stabilize(numbers: readonly number[]): void {
     const { output } = this;
     let rounds = 0;
     for (let busy = true; busy; ) {
       busy = false;
-      if (++rounds > STABILIZE_ROUNDS_MAX) throw new MalformedError('the nodes never come to rest');
+      if (++rounds > STABILIZE_ROUNDS_MAX) throw new MalformedError('the nodes did not stabilize');
       for (const number of numbers) {
         if (!this.node(number).raft.hasReady()) continue;
         busy = true;
@@ -147,7 +147,7 @@ export class Environment {
     }
   }
 
-  /** Puts a snapshot on the network without the sender's raft knowing of it. */
+  /** Injects a snapshot message without involving the sender's Raft node. */
   sendSnapshot(from: number, to: RaftId): void {
     const node = this.node(from);
     const message = draft(MessageKind.snap, to);

@@ -2,13 +2,13 @@ import { expect } from 'vitest';
 import { parseFile } from './parser.ts';
 import { runCases } from './runner.ts';
 
-/** Interaction files as texts, for tests of the harness. */
+/** Runs inline interaction files, for testing the harness. */
 
-/** What is wrong with a file; undefined if nothing is. */
+/** Returns the first difference from the expected output, if any. */
 export const difference = (text: string): string | undefined =>
   runCases('interaction', 'file', parseFile(text), () => 0).difference;
 
-/** Three nodes of which 1 leads with everything applied everywhere, and nothing printed. */
+/** A prelude that silently creates three nodes, elects node 1 and applies all entries. */
 export const THREE = `log-level none
 ----
 ok

@@ -3,7 +3,7 @@ import type { RaftLogger, RaftLogLevel } from '@flotilla/raft';
 export const LEVELS = ['DEBUG', 'INFO', 'WARN', 'ERROR', 'FATAL', 'NONE'] as const;
 export type Level = (typeof LEVELS)[number];
 
-/** What a case prints: texts of the commands and log lines of the nodes, in the order in which they happen. */
+/** Collects a case's command output and log lines in order. */
 export class Output implements RaftLogger {
   level: Level = 'DEBUG';
   #text = '';
@@ -12,7 +12,7 @@ export class Output implements RaftLogger {
     return this.#text === '';
   }
 
-  /** Text so far; the buffer is empty afterwards. */
+  /** Returns and clears the buffered text. */
   take(): string {
     const text = this.#text;
     this.#text = '';
@@ -28,7 +28,7 @@ export class Output implements RaftLogger {
     if (LEVELS.indexOf(this.level) <= LEVELS.indexOf(name)) this.#text += `${name} ${text()}\n`;
   }
 
-  /** Everything that `run` prints gets two spaces in front of each line, and its last line an end. */
+  /** Indents the output of `run` by two spaces and terminates its last line. */
   indented(run: () => void): void {
     const outer = this.take();
     try {

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { boolean, integer, parseFile } from './parser.ts';
 
-/** The grammar of data files, above all what etcd's own files never use. */
+/** The data file grammar, especially features that etcd's files do not use. */
 
-/** Directive and input of every case, and what it expects, in a short form. */
+/** Returns each case as [command, arguments, input, expected output]. */
 function parsed(text: string): unknown {
   return parseFile(text).map(({ command, args, input, expected }) => [
     command,
@@ -13,7 +13,7 @@ function parsed(text: string): unknown {
   ]);
 }
 
-test('blank lines and comments may stand between cases, and comments are indented at will', () => {
+test('blank lines and indented comments are allowed between cases', () => {
   const text = '\n# one\n\n  ## two\nfirst\n----\nok\n\n\n\n# three\n\nsecond\n----\nok\n';
   expect(parsed(text)).toEqual([
     ['first', [], '', 'ok\n'],
@@ -21,7 +21,7 @@ test('blank lines and comments may stand between cases, and comments are indente
   ]);
 });
 
-test('a backslash at the end of a directive takes the next line in', () => {
+test('a trailing backslash continues a directive', () => {
   expect(parsed('  do a \\\n   b=1 \\\n  c\n----\n')).toEqual([['do', ['a', { b: ['1'] }, 'c'], '', '']]);
 });
 
@@ -87,9 +87,9 @@ test.each([
     'a\n----\n----\nok\n',
     'line 3: the double separator is not closed',
   ],
-  ['text right behind a double separator', 'a\n----\n----\nx\n----\n----\nb\n', 'a blank line has to follow'],
-  ['a list without its end', 'a b=(1,2\n----\nok\n', 'unbalanced parentheses'],
-])('%s is told, not guessed at', (_, text, problem) => {
+  ['text immediately after a double separator', 'a\n----\n----\nx\n----\n----\nb\n', 'a blank line has to follow'],
+  ['an unclosed list', 'a b=(1,2\n----\nok\n', 'unbalanced parentheses'],
+])('%s is an error', (_, text, problem) => {
   expect(() => parseFile(text)).toThrow(problem);
 });
 

@@ -1,11 +1,11 @@
 /**
- * Reads data-driven test files: a directive line, an optional input block, `----`, and the expected output up
- * to the first blank line. Nothing here knows what the commands mean.
+ * Parses data-driven test files: a directive line, an optional input block, `----`, and the expected output
+ * up to the first blank line. The parser does not interpret commands.
  */
 
 export interface Argument {
   readonly key: string;
-  /** Empty for a bare word, one empty text for `key=`. */
+  /** Empty for a positional argument; one empty string for `key=`. */
   readonly values: readonly string[];
 }
 
@@ -21,7 +21,7 @@ export interface TestCase {
   readonly expectedTo: number;
 }
 
-/** The file does not follow the grammar, or a command was called in a way that it does not know. */
+/** The file has a syntax error, or a command has invalid arguments. */
 export class MalformedError extends Error {}
 
 const SEPARATOR = '----';
@@ -72,7 +72,7 @@ function simpleBlock(lines: readonly string[], begin: number): Block {
   return { text, end: at, next: at };
 }
 
-/** Between doubled separators blank lines may be expected too. */
+/** A block between double separators may contain blank lines. */
 function doubleBlock(lines: readonly string[], begin: number): Block {
   let text = '';
   for (let at = begin; at < lines.length; at++) {

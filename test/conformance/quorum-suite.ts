@@ -36,7 +36,7 @@ export function runQuorum(test: TestCase): string {
   return `${describe(all, indexes)}${index === Number.POSITIVE_INFINITY ? '∞' : index}\n`;
 }
 
-/** Hands the values out in the order in which the voters are written; `_` leaves one without. */
+/** Assigns values to voters in written order. `_` means no value. */
 function assign<Value>(
   ids: readonly RaftId[],
   values: readonly string[],
@@ -81,7 +81,7 @@ function committed(
   }
   const naive = Math.min(naiveIndex(voters, indexOf), naiveIndex(outgoing, indexOf));
   assert(naive === result, () => `counting gives ${naive}, sorting ${result}`);
-  // Whoever is below the result may as well be at 0, and one of them further down changes nothing.
+  // Lowering a voter that is already below the result must not change it.
   for (const low of [...voters, ...outgoing]) {
     if ((indexOf(low) ?? 0) >= result) continue;
     const lowered = (id: RaftId): number | undefined => (id === low ? 0 : indexOf(id));

@@ -65,7 +65,7 @@ function renderId(id: RaftId): string {
   return id.toString(16);
 }
 
-/** Without a newline at its end. */
+/** The result has no trailing newline. */
 export function renderMessage(message: Message, indent = ''): string {
   const { from, to, kind, term, logTerm, index, entries, snapshot, responses } = message;
   let text = `${indent}${renderId(from)}->${renderId(to)} ${messageKindName(kind)} Term:${term} Log:${logTerm}/${index}`;
@@ -141,7 +141,7 @@ const ESCAPES = new Map([
   ['\v', '\\v'],
 ]);
 
-/** Data in double quotes, escaped as Go's %q does it. */
+/** Quotes and escapes data like Go's %q. */
 export function quote(data: Uint8Array): string {
   let text = '"';
   for (const char of new TextDecoder().decode(data)) {

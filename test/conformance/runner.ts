@@ -6,11 +6,11 @@ import { Environment } from './environment.ts';
 import { parseFile, type TestCase } from './parser.ts';
 import { runQuorum } from './quorum-suite.ts';
 
-/** Runs data files and compares; knows nothing of what they say. */
+/** Runs data files and compares the actual output with the expected output. */
 
 export interface FileResult {
   readonly passed: number;
-  /** The case that failed, and those behind it, which depend on it. */
+  /** Counts the failed case and all later ones, which depend on it. */
   readonly failed: number;
   /** The first difference; undefined if there is none. */
   readonly difference: string | undefined;
@@ -29,11 +29,11 @@ export function runFile(file: DataFile, random: Random): FileResult {
   } catch (error) {
     return failed(error);
   }
-  if (cases.length === 0) return failed('there is no case in it');
+  if (cases.length === 0) return failed('the file contains no cases');
   return runCases(file.suite, file.name, cases, random);
 }
 
-/** Stops at the first case that prints something else than it should: the later ones depend on its outcome. */
+/** Stops at the first failing case, because later cases depend on it. */
 export function runCases(suite: Suite, name: string, cases: readonly TestCase[], random: Random): FileResult {
   const run = runnerOf(suite, random);
   let passed = 0;
@@ -48,7 +48,7 @@ export function runCases(suite: Suite, name: string, cases: readonly TestCase[],
   return { passed, failed: 0, difference: undefined };
 }
 
-/** Writes what the cases print now in place of what they expect. For our own files, to be read before they are committed. */
+/** Replaces the expected output with the actual output. Review the diff before committing it. */
 export function rewriteFile(file: DataFile, random: Random): void {
   const text = readFileSync(file.path, 'utf8');
   const lines = text.split('\n');
@@ -83,7 +83,7 @@ function check(test: TestCase, run: (test: TestCase) => string): string | undefi
   return actual === test.expected ? undefined : firstDifference(test.expected, actual);
 }
 
-/** What is printed ends with a newline, unless it is nothing. */
+/** Ensures that non-empty text ends with a newline. */
 function completed(text: string): string {
   return text === '' || text.endsWith('\n') ? text : `${text}\n`;
 }

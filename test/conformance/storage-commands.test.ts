@@ -1,9 +1,9 @@
 import { test } from 'vitest';
 import { expectPass, THREE } from './interaction-text.ts';
 
-/** The interaction commands about storage and its threads. */
+/** The interaction commands for storage and its threads. */
 
-test('storage: what was compacted once cannot be again, and the log shows what is stable', () => {
+test('raft-log prints stable entries, and compacting an index twice fails', () => {
   expectPass(`${THREE}propose 1 "a\\b"
 ----
 ok
@@ -31,7 +31,7 @@ log is empty: first index=13, last index=12
 `);
 });
 
-test('without work the storage threads say so, one node or several', () => {
+test('idle storage threads report that they have no work', () => {
   expectPass(`${THREE}process-append-thread 1
 ----
 no append work to perform
@@ -56,7 +56,7 @@ process-apply-thread 3 1
 `);
 });
 
-test('own messages and those of storage threads are never dropped', () => {
+test('self-addressed and storage messages are never dropped', () => {
   expectPass(`add-nodes 1 voters=(1) index=2 async-storage-writes=true
 ----
 INFO 1 switched to configuration voters=(1)

@@ -2,13 +2,13 @@ import { expect, test } from 'vitest';
 import { parseFile } from './parser.ts';
 import { runCases } from './runner.ts';
 
-/** The quorum and confchange commands, above all what etcd's own files never use. */
+/** The quorum and confchange commands, especially cases that etcd's files do not cover. */
 
 function expectPass(suite: 'quorum' | 'confchange', text: string): void {
   expect(runCases(suite, 'file', parseFile(text), () => 0).difference).toBeUndefined();
 }
 
-test('values go to voters as written, first half first, whatever the order of the arguments', () => {
+test('values are assigned to cfg and then cfgj, regardless of argument order', () => {
   expectPass(
     'quorum',
     `committed idx=(100,_,50) cfgj=(2) cfg=(3,1)
@@ -54,7 +54,7 @@ VoteLost
   );
 });
 
-test('an empty half decides nothing, two empty halves agree', () => {
+test('an empty half does not affect the result, and two empty halves win', () => {
   expectPass(
     'quorum',
     `committed cfgj=zero
@@ -78,7 +78,7 @@ committed cfgj=(1) idx=(12)
   );
 });
 
-test('too few and too many values are an error of the case', () => {
+test('a wrong number of values is reported in the output', () => {
   const file = parseFile(
     'vote cfg=(1,2) votes=(y)\n----\n\nvote cfg=(1) votes=(y,n)\n----\n\ncommitted cfg=(1)\n----\n',
   );
@@ -97,7 +97,7 @@ test.each(['vote cfg=(1) votes=(x)', 'committed cfg=(1) idx=(0)', 'vote cfg=(a) 
   },
 );
 
-test('failed changes leave all as it was, but for the index at which the next member begins', () => {
+test('a failed change only advances the last index', () => {
   expectPass(
     'confchange',
     `simple
@@ -150,7 +150,7 @@ voters=(1 b) learners=(c)
   );
 });
 
-test('a joint configuration is entered once, keeps who goes out, and is left by one command', () => {
+test('a joint configuration cannot be re-entered and keeps outgoing voters until it is left', () => {
   expectPass(
     'confchange',
     `enter-joint
@@ -205,7 +205,7 @@ voters=(10) learners=(1 11)
   );
 });
 
-test('within one change the last word about a member counts, and a removed one begins anew', () => {
+test('the last operation on a member wins, and a re-added member gets fresh progress', () => {
   expectPass(
     'confchange',
     `simple

@@ -10,7 +10,7 @@ import { decodeConfChange, type RaftConfig, RaftNode } from '@flotilla/raft';
 import type { MemoryStorage } from '@flotilla/raft/testing';
 import { MalformedError } from './parser.ts';
 
-/** Where a state machine stood, and which members the group had there. */
+/** An applied index and the configuration at that index. */
 interface AppliedState {
   readonly index: number;
   readonly confState: ConfState;
@@ -18,17 +18,14 @@ interface AppliedState {
 
 export type NodeConfig = Omit<RaftConfig, 'storage'>;
 
-/** A node with the host that drives it by command: storage, storage threads, and the history of its snapshots. */
+/** A node with a command-driven host: storage, storage threads and snapshot history. */
 export class TestNode {
   readonly #config: NodeConfig;
   #raft: RaftNode;
   readonly storage: MemoryStorage;
-  /**
-   * What its state machine could be sent as: grows with every applied entry, and the last one is what storage
-   * answers for a snapshot. A received snapshot does not enter it.
-   */
+  /** One snapshot per applied entry. Storage returns the last one. Received snapshots are not included. */
   #history: SnapshotMeta[];
-  /** Where the state machine stood, from the start on; received snapshots count here. */
+  /** The applied states since the start or the last received snapshot. */
   #states: AppliedState[];
   appendWork: Message[] = [];
   applyWork: Message[] = [];
@@ -70,7 +67,7 @@ export class TestNode {
 
   apply(entries: readonly Entry[]): void {
     for (const entry of entries) {
-      // Handed out before a snapshot that is installed by now, and contained in it.
+      // Skip entries covered by a snapshot that was installed after they were queued.
       if (entry.index <= (this.#states[0] as AppliedState).index) continue;
       const before = this.latestSnapshot;
       let { confState } = before;
@@ -92,13 +89,13 @@ export class TestNode {
   }
 
   /**
-   * A crash, and a new start from what is durable: the log, and the state machine as of `applied`, or of the
-   * newest state if that is undefined. Work that the storage threads have not done is lost.
+   * Simulates a crash and restarts from the durable log and the state at `applied` (default: the latest).
+   * Pending storage work is lost.
    */
   restart(applied: number | undefined): void {
     const newest = this.#states[this.#states.length - 1];
     const state = applied === undefined ? newest : this.#states.find(({ index }) => index === applied);
-    if (state === undefined) throw new MalformedError(`the state machine never stood at ${applied}`);
+    if (state === undefined) throw new MalformedError(`there is no applied state at index ${applied}`);
     this.#states = this.#states.filter(({ index }) => index <= state.index);
     const first = this.#history[0] as SnapshotMeta;
     this.#history = [first, ...this.#history.slice(1).filter(({ index }) => index <= state.index)];

@@ -2,7 +2,7 @@ import { EMPTY_BYTES } from '@flotilla/base';
 import { expect, test } from 'vitest';
 import { confOf, TestCluster } from './test-cluster.ts';
 
-test('the way out of a joint configuration is taken when the transfer that stood in its way is called off (thesis 4.3)', () => {
+test('auto-leave proceeds when the transfer that blocked it is aborted (thesis 4.3)', () => {
   const cluster = new TestCluster(3);
   const leader = cluster.elect(1);
   cluster.isolate(3);

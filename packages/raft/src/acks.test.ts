@@ -4,9 +4,9 @@ import type { RaftConfig } from './config.ts';
 import type { ProgressView } from './describe.ts';
 import { messageOf, TestCluster } from './test-cluster.ts';
 
-/** What a leader makes of answers (paper 5.3; sending ahead of them: thesis 10.2). Member 2 is the one looked at. */
+/** The leader's handling of responses (paper 5.3; pipelining: thesis 10.2), observed for member 2. */
 
-/** Leader 1 of {1, 2, 3} with entries 1 to 4, of which members 2 and 3 have, and know as committed, all. */
+/** Node 1 leads {1, 2, 3}. Entries 1 to 4 are committed on every member. */
 function leading(config: Partial<RaftConfig> = {}): TestCluster {
   const cluster = new TestCluster(3, { config });
   cluster.elect(1);
@@ -22,7 +22,7 @@ function answer(cluster: TestCluster, from: RaftId, fields: Partial<Message>): v
 const progressOf = (cluster: TestCluster, id: RaftId = 2): ProgressView =>
   cluster.node(1).status().progress.get(id) as ProgressView;
 
-/** What the leader sends to a member now, as (first entry's predecessor, entries, commit). */
+/** Returns the pending appends to a member as [previous index, entry count, commit]. */
 function sent(cluster: TestCluster, to: RaftId = 2): number[][] {
   cluster.work(1);
   const messages = cluster.inFlight(MessageKind.app, to);
@@ -31,7 +31,7 @@ function sent(cluster: TestCluster, to: RaftId = 2): number[][] {
 }
 
 describe('acknowledgements (paper 5.3)', () => {
-  test('only raise what is known to match, however late and in whatever order they come', () => {
+  test('never lower the match index when delayed or reordered', () => {
     const cluster = leading();
     for (const index of [3, 1, 0, 4, 2]) {
       answer(cluster, 2, { index });
@@ -40,7 +40,7 @@ describe('acknowledgements (paper 5.3)', () => {
     expect(sent(cluster)).toEqual([]);
   });
 
-  test('of index 0 answer an append of an earlier term, and do not send a probe back to the begin of the log', () => {
+  test('of index 0, which respond to an earlier term, do not rewind a probe', () => {
     const cluster = leading({ preVote: true });
     cluster.elect(3);
     cluster.isolate(2);
@@ -50,7 +50,7 @@ describe('acknowledgements (paper 5.3)', () => {
     expect(progressOf(cluster)).toMatchObject({ state: 'probe', match: 0, next: 6 });
   });
 
-  test('release the wait of the member that answered, not that of others', () => {
+  test('unpause only the member that responded', () => {
     const cluster = leading();
     for (const id of [2, 3]) cluster.node(1).reportUnreachable(id);
     cluster.propose(1, 'd');
@@ -61,7 +61,7 @@ describe('acknowledgements (paper 5.3)', () => {
     expect([2, 3].map((id) => progressOf(cluster, id).paused)).toEqual([false, true]);
   });
 
-  test('count for the commit as far as they go, the largest of a majority (paper figure 2)', () => {
+  test('commit the highest index that a quorum has (paper figure 2)', () => {
     const cluster = new TestCluster(5);
     const leader = cluster.elect(1);
     for (const id of [2, 3, 4, 5]) cluster.isolate(id);
@@ -79,7 +79,7 @@ describe('acknowledgements (paper 5.3)', () => {
     }
   });
 
-  test('of an earlier leadership count for nothing, the own one included', () => {
+  test('from an earlier term are ignored, including self-acknowledgements', () => {
     const cluster = new TestCluster(3, { config: { asyncStorageWrites: true } });
     const leader = cluster.elect(1);
     cluster.isolate(1);
@@ -102,7 +102,7 @@ describe('acknowledgements (paper 5.3)', () => {
   });
 });
 
-describe('refusals (paper 5.3)', () => {
+describe('rejections (paper 5.3)', () => {
   const refusal = (index: number, rejectHint: number, logTerm: number): Partial<Message> => ({
     index,
     reject: true,
@@ -110,19 +110,19 @@ describe('refusals (paper 5.3)', () => {
     logTerm,
   });
 
-  test('while replicating: only one above what matches is genuine; it ends the sending ahead', () => {
+  test('in replicate state count only above the match index, and switch to probing', () => {
     const cluster = leading();
     for (const index of [2, 4]) answer(cluster, 2, refusal(index, 1, 1));
     expect([progressOf(cluster).state, sent(cluster)]).toEqual(['replicate', []]);
     cluster.propose(1, 'd', 'e');
     cluster.propose(1, 'f');
     sent(cluster);
-    answer(cluster, 2, refusal(6, 4, 1)); // The message that followed 6 came before the one with 5 and 6.
+    answer(cluster, 2, refusal(6, 4, 1)); // The append of entry 7 overtook the append of entries 5 and 6.
     expect(progressOf(cluster)).toMatchObject({ state: 'probe', match: 4, next: 5 });
     expect(sent(cluster)).toEqual([[4, 3, 4]]);
   });
 
-  test('while probing: only the one of the probe under way is genuine, and never below what matches', () => {
+  test('in probe state count only for the current probe, and never rewind past the match index', () => {
     const cluster = leading();
     cluster.node(1).reportUnreachable(2);
     cluster.propose(1, 'd');
@@ -136,7 +136,7 @@ describe('refusals (paper 5.3)', () => {
     expect(progressOf(cluster)).toMatchObject({ state: 'probe', match: 4, next: 5 });
   });
 
-  test('of a new leader lead the probes back to where the logs agree, one message at a time', () => {
+  test('make a new leader probe back to the match point, one message at a time', () => {
     const cluster = leading();
     cluster.drop = ({ to }) => to === 2;
     cluster.elect(3);
@@ -153,25 +153,25 @@ describe('refusals (paper 5.3)', () => {
   });
 });
 
-describe('probing, with entries and without (paper 5.3, thesis 10.2.2)', () => {
-  test('one message with entries is under way at a time; empty ones do not stand in its way', () => {
+describe('probing (paper 5.3, thesis 10.2.2)', () => {
+  test('allows one non-empty append in flight and does not pause after an empty one', () => {
     const cluster = leading();
     cluster.node(1).reportUnreachable(2);
-    // Nothing to send: the heartbeat's answer brings an empty probe, and it pauses nothing.
+    // With nothing to send, a heartbeat response triggers an empty probe, which does not pause.
     cluster.node(1).step(messageOf({ kind: MessageKind.heartbeatResp, from: 2, to: 1, term: 1 }));
     expect([sent(cluster), progressOf(cluster).paused]).toEqual([[[4, 0, 4]], false]);
     cluster.propose(1, 'd');
     expect([sent(cluster), progressOf(cluster).paused]).toEqual([[[4, 1, 4]], true]);
     cluster.propose(1, 'e');
     expect(sent(cluster)).toEqual([]);
-    // It may be lost. A heartbeat's answer lets one more go.
+    // The probe may be lost. A heartbeat response allows one more.
     cluster.node(1).step(messageOf({ kind: MessageKind.heartbeatResp, from: 2, to: 1, term: 1 }));
     expect([sent(cluster), progressOf(cluster).paused]).toEqual([[[4, 2, 4]], true]);
   });
 });
 
-describe('the window of what is in flight (thesis 10.2.2)', () => {
-  test('one acknowledgement frees every message up to it, and those behind it stay', () => {
+describe('the in-flight window (thesis 10.2.2)', () => {
+  test('an acknowledgement frees only the messages up to its index', () => {
     const cluster = leading({ inflightMessagesMax: 4 });
     for (const text of ['d', 'e', 'f', 'g']) cluster.propose(1, text);
     sent(cluster);
@@ -182,7 +182,7 @@ describe('the window of what is in flight (thesis 10.2.2)', () => {
     expect(progressOf(cluster)).toMatchObject({ inflightCount: 1, inflightFull: false });
   });
 
-  test('each entry is sent once to each member that answers, whatever the batches', () => {
+  test('each entry is sent once to each responsive member, regardless of batching', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     let entriesSent = 0;
@@ -197,7 +197,7 @@ describe('the window of what is in flight (thesis 10.2.2)', () => {
       cluster.settle();
     }
     expect(entriesSent).toBe(20);
-    // Entry, answer, commit, answer: four for each of two members.
+    // Append, response, commit update, response: four messages per follower and entry.
     expect(messagesSent).toBe(80);
     cluster.propose(1, 'p', 'q', 'r');
     cluster.propose(1, 's');
@@ -206,13 +206,13 @@ describe('the window of what is in flight (thesis 10.2.2)', () => {
   });
 });
 
-describe('telling the commit index (paper 5.3)', () => {
+describe('commit index propagation (paper 5.3)', () => {
   /** Member 2 has been sent entry 5, but not that it is committed; member 3 has acknowledged it. */
   function untold(): TestCluster {
     const cluster = leading();
     cluster.node(1).reportUnreachable(2);
     cluster.propose(1, 'd');
-    sent(cluster); // To 2 as a probe, so that nothing else goes there until it is answered.
+    sent(cluster); // The append to 2 is a probe, so 2 is paused until it responds.
     answer(cluster, 3, { index: 5 });
     cluster.settle();
     cluster.network = [];
@@ -220,7 +220,7 @@ describe('telling the commit index (paper 5.3)', () => {
     return cluster;
   }
 
-  test('an acknowledgement of what is committed meanwhile brings an empty message that tells it', () => {
+  test('acknowledging an already committed entry triggers a commit update', () => {
     const cluster = untold();
     answer(cluster, 2, { index: 5 });
     expect(sent(cluster)).toEqual([[5, 0, 5]]);
@@ -228,20 +228,20 @@ describe('telling the commit index (paper 5.3)', () => {
     expect(sent(cluster)).toEqual([]);
   });
 
-  test('it does so again where a heartbeat has told less since: that may be all that arrived', () => {
+  test('the commit index is sent again after a heartbeat carried a lower one', () => {
     const cluster = leading();
     cluster.isolate(2);
     cluster.propose(1, 'd');
-    cluster.settle(); // Entry 5 was sent to 2, and that it is committed.
+    cluster.settle(); // Entry 5 and its commit index were sent to 2.
     expect(cluster.node(1).commitIndex).toBe(5);
-    cluster.tick(1); // The heartbeat says 4: no more is known to match.
+    cluster.tick(1); // The heartbeat carries commit 4, the match index.
     cluster.settle();
     cluster.heal();
     answer(cluster, 2, { index: 5 });
     expect(sent(cluster)).toEqual([[5, 0, 5]]);
   });
 
-  test('members that have been sent nothing beyond what they know are told nothing more', () => {
+  test('an up-to-date member receives no commit update', () => {
     const cluster = leading();
     cluster.isolate(2);
     answer(cluster, 2, { index: 4 });
@@ -250,7 +250,7 @@ describe('telling the commit index (paper 5.3)', () => {
 });
 
 describe('heartbeats (paper 5.2)', () => {
-  test('go to every member at its time, learners too, and say no commit beyond what is known to match', () => {
+  test('go to voters and learners at each interval, with the commit index clamped to the match index', () => {
     const cluster = new TestCluster(4, { learners: [4], config: { heartbeatTicks: 3 } });
     cluster.elect(1);
     cluster.isolate(3);
@@ -283,7 +283,7 @@ describe('heartbeats (paper 5.2)', () => {
     expect(cluster.node(2).electionElapsed).toBe(0);
   });
 
-  test('commit at the follower what they say, and are answered, also where nothing moves', () => {
+  test('advance the commit index of a follower and always get a response', () => {
     const cluster = new TestCluster(2);
     cluster.elect(1);
     cluster.drop = ({ commit, kind }) => kind === MessageKind.app && commit > 1;
@@ -301,7 +301,7 @@ describe('heartbeats (paper 5.2)', () => {
 });
 
 describe('uncommitted bytes', () => {
-  test('of one leadership do not weigh on the next one of the same node', () => {
+  test('do not carry over to a later term of the same leader', () => {
     const cluster = new TestCluster(3, { config: { uncommittedBytesMax: 10 } });
     const leader = cluster.elect(1);
     cluster.isolate(1);
@@ -317,10 +317,10 @@ describe('uncommitted bytes', () => {
     expect(cluster.propose(1, 'z'.repeat(10)).accepted).toBe(true);
   });
 
-  test('are given back by the own entries of a leadership, not by older ones that it applies meanwhile', () => {
+  test('are released only by entries of the current term', () => {
     const cluster = new TestCluster(3, { config: { uncommittedBytesMax: 10, asyncStorageWrites: true } });
     cluster.elect(1);
-    // 2 takes over with an old entry of 10 bytes that nobody has committed.
+    // Node 2 takes over with an uncommitted 10-byte entry from the previous term.
     cluster.drop = ({ kind }) => kind === MessageKind.appResp;
     cluster.propose(1, 'o'.repeat(10));
     cluster.settle();
@@ -337,7 +337,7 @@ describe('uncommitted bytes', () => {
     expect([leader.appliedIndex, leader.status().uncommittedBytes]).toEqual([4, 0]);
   });
 
-  test('are given back as entries are applied, not as they are committed', () => {
+  test('are released on apply, not on commit', () => {
     const cluster = new TestCluster(1, { config: { uncommittedBytesMax: 10, asyncStorageWrites: true } });
     const leader = cluster.elect(1);
     cluster.propose(1, 'x'.repeat(10));

@@ -5,11 +5,11 @@ import { entryBytes } from './storage.ts';
 import { hear, lone } from './test-alone.ts';
 import { confOf, entryOf, messageOf, TestCluster, TestMember } from './test-cluster.ts';
 
-/** Asynchronous storage whose work is slow, overtaken by events, or cut off by a crash (thesis 10.2.1). */
+/** Asynchronous storage work that is slow, superseded or interrupted by a crash (thesis 10.2.1). */
 
 const config = { asyncStorageWrites: true };
 
-/** Takes a Ready; orders queue up, and what is left are the messages to others. */
+/** Processes every Ready, queues the storage requests and returns the messages to peers. */
 function take(member: TestMember): readonly Message[] {
   const sent: Message[] = [];
   while (member.node.hasReady()) {
@@ -22,7 +22,7 @@ function take(member: TestMember): readonly Message[] {
   return sent;
 }
 
-/** Executes the oldest write, tells the node of it, and returns what may be sent from then on. */
+/** Completes the oldest write, steps its local responses and returns those for peers. */
 function write(member: TestMember): readonly Message[] {
   const order = member.appendWork.shift();
   if (order === undefined) throw new Error('there is nothing to write');
@@ -39,7 +39,7 @@ const snapshotOf = (index: number, term: number) => ({
   data: EMPTY_BYTES,
 });
 
-describe('a follower with a slow disk (paper figure 2: durable before the answer)', () => {
+describe('a follower with a slow disk (paper figure 2)', () => {
   test('acknowledges each append when its own write is done, and not before', () => {
     const member = lone([], 1, config);
     for (const index of [0, 1, 2]) {
@@ -53,7 +53,7 @@ describe('a follower with a slow disk (paper figure 2: durable before the answer
     }
   });
 
-  test('applies what is durable and committed, in order, while later writes are under way', () => {
+  test('applies durable committed entries in order while later writes are in progress', () => {
     const member = lone([], 1, config);
     hear(member, { kind: MessageKind.app, entries: [entryOf(1, 1), entryOf(2, 1)], commit: 2 });
     take(member);
@@ -67,14 +67,14 @@ describe('a follower with a slow disk (paper figure 2: durable before the answer
     expect(member.applyWork.map(({ entries }) => entries.map(({ index }) => index))).toEqual([[1, 2], [3]]);
   });
 
-  test('whose write is overtaken by another leader sends both acknowledgements, each of its own term', () => {
+  test('acknowledges both leaders, each in its term, when a pending write is superseded', () => {
     const member = lone([1], 1, config);
     hear(member, { kind: MessageKind.app, index: 1, logTerm: 1, entries: [entryOf(2, 1), entryOf(3, 1)] });
     take(member);
     const entries = [entryOf(2, 2)];
     hear(member, { kind: MessageKind.app, from: 3, term: 2, index: 1, logTerm: 1, entries, commit: 2 });
     take(member);
-    // The first leader is told what is durable then; its term is over, so it believes nothing of it.
+    // The acknowledgement to the first leader carries that leader's term.
     expect(write(member)).toMatchObject([{ to: 2, term: 1, index: 3 }]);
     expect(member.node).toMatchObject({ lastIndex: 2, lastTerm: 2, appliedIndex: 0 });
     take(member);
@@ -85,7 +85,7 @@ describe('a follower with a slow disk (paper figure 2: durable before the answer
     expect(member.applyWork[1]?.entries.map(({ index, term }) => [index, term])).toEqual([[2, 2]]);
   });
 
-  test('that loses power before a write forgets it, and has promised nothing', () => {
+  test('loses an unfinished write in a crash without having acknowledged it', () => {
     const member = lone([1], 1, config);
     hear(member, { kind: MessageKind.app, index: 1, logTerm: 1, entries: [entryOf(2, 1)] });
     hear(member, { kind: MessageKind.vote, from: 3, term: 2, index: 2, logTerm: 1 });
@@ -94,7 +94,7 @@ describe('a follower with a slow disk (paper figure 2: durable before the answer
     expect(member.node).toMatchObject({ term: 1, vote: 0, lastIndex: 1 });
   });
 
-  test('holds a vote until term and vote are durable, with everything that was unstable before', () => {
+  test('sends a vote only once term, vote and all earlier writes are durable', () => {
     const member = lone([1], 1, config);
     hear(member, { kind: MessageKind.app, index: 1, logTerm: 1, entries: [entryOf(2, 1)] });
     take(member);
@@ -107,7 +107,7 @@ describe('a follower with a slow disk (paper figure 2: durable before the answer
 });
 
 describe('a leader with a slow disk (thesis 10.2.1)', () => {
-  test('that is deposed while it writes counts none of it, and takes over the other log', () => {
+  test('ignores its pending write when deposed and adopts the new log', () => {
     const cluster = new TestCluster(3, { config });
     cluster.elect(1);
     cluster.isolate(1);
@@ -117,7 +117,7 @@ describe('a leader with a slow disk (thesis 10.2.1)', () => {
     cluster.elect(2);
     cluster.propose(2, 'theirs');
     cluster.settle();
-    // While 1 was away its write took place, but its notice comes after the new leader's messages.
+    // Node 1's write completed during the partition, but the response follows the new leader's messages.
     const member = cluster.member(1);
     member.appendWork = [];
     cluster.heal();
@@ -130,7 +130,7 @@ describe('a leader with a slow disk (thesis 10.2.1)', () => {
     expect(member.state.digest).toBe(cluster.member(3).state.digest);
   });
 
-  test('takes a member that was removed meanwhile for a stranger, whose late answers are refused', () => {
+  test('rejects late responses from a removed member', () => {
     const cluster = new TestCluster(3, { config });
     const leader = cluster.elect(1);
     cluster.propose(1, 'a');
@@ -148,7 +148,7 @@ describe('a leader with a slow disk (thesis 10.2.1)', () => {
     expect(leader.status().progress.has(3)).toBe(false);
   });
 
-  test('leads at once when the votes are there, and commits its first entry with the disks of others', () => {
+  test('commits its first entry on a quorum of followers before its own write completes', () => {
     const cluster = new TestCluster(3, { config });
     cluster.node(1).campaign();
     cluster.work(1);
@@ -162,7 +162,7 @@ describe('a leader with a slow disk (thesis 10.2.1)', () => {
     for (const id of [2, 3]) while (cluster.work(id) || cluster.appendOne(id));
     while (cluster.deliver());
     expect(cluster.node(1)).toMatchObject({ commitIndex: 1, firstCommitOfTermDone: true });
-    // It is applied here when it is durable here.
+    // The leader applies the entry only once it is durable locally.
     while (cluster.work(1));
     expect(cluster.member(1).applyWork).toEqual([]);
     cluster.appendOne(1);
@@ -186,7 +186,7 @@ describe('snapshots and a slow disk (paper 7)', () => {
     expect(member.node).toMatchObject({ appliedIndex: 5, promotable: true, firstIndex: 6 });
   });
 
-  test('a second one may arrive while the first is written: the notice of the first is not that of the second', () => {
+  test('completing the first snapshot does not complete a second one that arrived meanwhile', () => {
     const member = lone([1], 1, config);
     hear(member, offer(5));
     take(member);
@@ -199,7 +199,7 @@ describe('snapshots and a slow disk (paper 7)', () => {
     expect(member.node).toMatchObject({ appliedIndex: 9, promotable: true });
   });
 
-  test('entries behind one are taken and written, and applied when the snapshot is in place', () => {
+  test('entries after a snapshot are written immediately and applied once it is installed', () => {
     const member = lone([1], 1, config);
     hear(member, offer(5));
     take(member);
@@ -213,7 +213,7 @@ describe('snapshots and a slow disk (paper 7)', () => {
     expect(member.applyWork.map(({ entries }) => entries.map(({ index }) => index))).toEqual([[6]]);
   });
 
-  test('one that arrives while entries are applied does not bring their notice down', () => {
+  test('a late apply response does not lower the applied index of a snapshot', () => {
     const member = lone([1, 1], 1, config);
     hear(member, { kind: MessageKind.app, index: 2, logTerm: 1, commit: 2 });
     take(member);
@@ -231,9 +231,9 @@ describe('snapshots and a slow disk (paper 7)', () => {
   });
 });
 
-describe('pages of application after a restart (thesis 3.8)', () => {
+describe('apply batches after a restart (thesis 3.8)', () => {
   for (const asyncStorageWrites of [false, true]) {
-    test(`leave out no entry, whatever their size (${asyncStorageWrites ? 'asynchronous' : 'synchronous'})`, () => {
+    test(`skip no entry at any size limit (${asyncStorageWrites ? 'asynchronous' : 'synchronous'})`, () => {
       const texts = ['a', 'b'.repeat(40), 'c', 'd'.repeat(90), 'e', 'f'];
       for (let limit = 1; limit < 160; limit += 7) {
         const storage = new MemoryStorage();

@@ -14,7 +14,7 @@ import { confOf, entryOf, messageOf, TestCluster, TestMember } from './test-clus
 
 const config = { asyncStorageWrites: true };
 
-/** A follower 1 of {1, 2, 3} with asynchronous writes, and what a leader of a term appends to it. */
+/** Returns follower 1 of {1, 2, 3} with asynchronous writes, and a function that sends it an append. */
 function follower(): {
   member: TestMember;
   append: (term: number, index: number, logTerm: number, entry: number, commit?: number) => void;
@@ -36,7 +36,7 @@ function follower(): {
   };
 }
 
-/** Executes the oldest write; its notice to the node itself comes later. */
+/** Completes the oldest write and returns its local responses without stepping them. */
 function write(member: TestMember): readonly Parameters<TestMember['node']['step']>[0][] {
   const order = member.appendWork.shift();
   if (order === undefined) return [];
@@ -46,7 +46,7 @@ function write(member: TestMember): readonly Parameters<TestMember['node']['step
 }
 
 describe('asynchronous storage writes (thesis 10.2.1)', () => {
-  test('entries are applied only once they are durable here, however committed they are', () => {
+  test('committed entries are applied only once they are durable locally', () => {
     const { member, append } = follower();
     append(1, 0, 0, 1, 1);
     expect(member.node.commitIndex).toBe(1);
@@ -61,7 +61,7 @@ describe('asynchronous storage writes (thesis 10.2.1)', () => {
     expect(member.node.appliedIndex).toBe(1);
   });
 
-  test('acknowledgements ride on the write that they speak of', () => {
+  test('an acknowledgement is attached to the write that it covers', () => {
     const { member, append } = follower();
     append(1, 0, 0, 1);
     const order = member.appendWork[0];
@@ -71,18 +71,18 @@ describe('asynchronous storage writes (thesis 10.2.1)', () => {
     ]);
   });
 
-  test('a notice of an overwritten entry does not make its successor stable', () => {
+  test('the storage response for an overwritten entry does not mark its replacement stable', () => {
     const { member, append } = follower();
     append(1, 0, 0, 1);
     append(2, 0, 0, 2);
     for (const response of write(member)) member.node.step(response);
-    // The second write has not happened; the log must still answer from memory.
+    // The second write is pending, so the log must still read the entry from memory.
     expect(member.node.termAt(1)).toBe(2);
     append(2, 1, 2, 2, 1);
     expect(member.node.hasReady()).toBe(false);
   });
 
-  test('nor does it when the same entry came back since: entry terms repeat, terms of nodes do not (ABA)', () => {
+  test('a storage response from an earlier term is ignored even if the entry matches again (ABA)', () => {
     const { member, append } = follower();
     append(1, 0, 0, 1);
     append(2, 0, 0, 2);
@@ -94,7 +94,7 @@ describe('asynchronous storage writes (thesis 10.2.1)', () => {
     expect(member.node.termAt(1)).toBe(1);
   });
 
-  test('many writes may be under way, and each Ready contains only what is new', () => {
+  test('several writes may be in progress, and each Ready contains only new entries', () => {
     const cluster = new TestCluster(3, { config });
     cluster.elect(1);
     for (const text of ['a', 'b', 'c']) {
@@ -111,7 +111,7 @@ describe('asynchronous storage writes (thesis 10.2.1)', () => {
     expect(cluster.member(3).appliedTexts()).toEqual(['a', 'b', 'c']);
   });
 
-  test('pages of application wait for their acknowledgement', () => {
+  test('an apply batch waits for the acknowledgement of the previous one', () => {
     const limit = entryBytes(entryOf(1, 1, 'a')) * 2;
     const cluster = new TestCluster(1, { config: { ...config, committedBytesPerReadyMax: limit } });
     cluster.elect(1);
@@ -127,7 +127,7 @@ describe('asynchronous storage writes (thesis 10.2.1)', () => {
     expect(cluster.member(1).appliedTexts()).toEqual(['a', 'b', 'c']);
   });
 
-  test('a snapshot counts as applied by its notice, even one of an earlier term', () => {
+  test('a storage response marks a snapshot applied even after a term change', () => {
     const { member } = follower();
     const snapshot = { index: 5, term: 1, confState: confOf([1, 2, 3]), data: new Uint8Array(0) };
     member.node.step(messageOf({ kind: MessageKind.snap, from: 2, to: 1, term: 1, snapshot }));
@@ -141,7 +141,7 @@ describe('asynchronous storage writes (thesis 10.2.1)', () => {
     expect([member.node.appliedIndex, member.node.promotable]).toEqual([5, true]);
   });
 
-  test('a change of membership that a snapshot overtakes goes to the configuration from before the snapshot', () => {
+  test('a conf change overtaken by a snapshot applies to the pre-snapshot configuration', () => {
     const { member } = follower();
     const { node } = member;
     const add: ConfChange = {
@@ -158,7 +158,7 @@ describe('asynchronous storage writes (thesis 10.2.1)', () => {
     };
     take();
     for (const response of write(member)) node.step(response);
-    expect(node.ready().committedEntries.length).toBe(1); // Handed out; the host takes its time.
+    expect(node.ready().committedEntries.length).toBe(1); // The host has not applied it yet.
     const snapshot = { index: 5, term: 1, confState: confOf([1, 2, 3], [5]), data: new Uint8Array(0) };
     node.step(messageOf({ kind: MessageKind.snap, from: 2, to: 1, term: 1, snapshot }));
     take();
@@ -169,7 +169,7 @@ describe('asynchronous storage writes (thesis 10.2.1)', () => {
     expect(node.confState.voters).toEqual([1, 2, 3, 4]);
   });
 
-  test('a late or repeated notice of application does no harm', () => {
+  test('a late or duplicate apply response has no effect', () => {
     const cluster = new TestCluster(1, { config });
     cluster.elect(1);
     cluster.propose(1, 'a');
@@ -181,14 +181,14 @@ describe('asynchronous storage writes (thesis 10.2.1)', () => {
     expect(cluster.node(1).appliedIndex).toBe(2);
   });
 
-  test('there is nothing to advance', () => {
+  test('advance() throws', () => {
     const { member } = follower();
     expect(() => member.node.advance()).toThrow(InvariantError);
   });
 });
 
 describe('synchronous writes', () => {
-  test('advance comes between two calls of ready', () => {
+  test('ready() and advance() must alternate', () => {
     const cluster = new TestCluster(1);
     const node = cluster.node(1);
     node.campaign();
@@ -198,7 +198,7 @@ describe('synchronous writes', () => {
     expect(() => node.advance()).toThrow(InvariantError);
   });
 
-  test('only entries, term and vote have to survive a crash at once, a moved commit does not', () => {
+  test('mustSync is set for entries, term and vote, but not for the commit index alone', () => {
     const cluster = new TestCluster(2);
     cluster.node(1).campaign();
     cluster.work(1);

@@ -2,7 +2,7 @@ import { EMPTY_BYTES, MessageKind, type RaftId } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
 import { TestCluster } from './test-cluster.ts';
 
-/** Whole groups through a fault and back (paper 5, figure 3): members that fail, come back, and agree again. */
+/** Failure and recovery of whole groups (paper 5, figure 3). */
 
 function pass(cluster: TestCluster, rounds: number): void {
   for (let round = 0; round < rounds; round++) {
@@ -11,7 +11,7 @@ function pass(cluster: TestCluster, rounds: number): void {
   }
 }
 
-/** Leaders of the highest term that anybody leads. */
+/** Returns the leaders of the highest term that has one. */
 function leadersOf(cluster: TestCluster): readonly RaftId[] {
   const leaders = [...cluster.members.values()].filter(({ node }) => node.role === 'leader');
   const term = Math.max(...leaders.map(({ node }) => node.term));
@@ -19,7 +19,7 @@ function leadersOf(cluster: TestCluster): readonly RaftId[] {
 }
 
 describe('elections (paper 5.2)', () => {
-  test('without faults there is one leader, and it stays for good', () => {
+  test('without faults, one leader is elected and remains', () => {
     const cluster = new TestCluster(3);
     pass(cluster, 40);
     const [leader] = leadersOf(cluster);
@@ -30,7 +30,7 @@ describe('elections (paper 5.2)', () => {
     expect([1, 2, 3].map((id) => cluster.node(id).term)).toEqual(terms);
   });
 
-  test('a majority elects a leader, a minority never does, and who comes back follows', () => {
+  test('only a quorum elects a leader, and reconnected members follow it', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.isolate(1);
@@ -39,7 +39,7 @@ describe('elections (paper 5.2)', () => {
     expect([2, 3]).toContain(second);
     cluster.isolate(second);
     pass(cluster, 60);
-    expect(leadersOf(cluster)).toEqual([second]); // Nobody of a higher term: the third one is alone.
+    expect(leadersOf(cluster)).toEqual([second]); // The third node is alone and cannot win a higher term.
     cluster.heal();
     pass(cluster, 60);
     expect(leadersOf(cluster).length).toBe(1);
@@ -47,7 +47,7 @@ describe('elections (paper 5.2)', () => {
     for (const id of [1, 2, 3]) expect(cluster.node(id).leaderId).toBe(leader);
   });
 
-  test('of seven members any three may be away, and there is always a leader', () => {
+  test('seven members elect a leader with three of them isolated', () => {
     const cluster = new TestCluster(7, { config: { preVote: true, checkQuorum: true } });
     for (let round = 0; round < 10; round++) {
       cluster.heal();
@@ -68,7 +68,7 @@ describe('elections (paper 5.2)', () => {
 });
 
 describe('agreement (paper 5.3)', () => {
-  test('goes on while a majority is there, stops without it, and takes up again', () => {
+  test('continues with a quorum, stops without one and resumes when it returns', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.isolate(3);
@@ -85,7 +85,7 @@ describe('agreement (paper 5.3)', () => {
     for (const id of [1, 2, 3]) expect(cluster.member(id).appliedTexts()).toEqual(['with two', 'alone']);
   });
 
-  test('proposals at once in one term are all applied, everywhere in the same order', () => {
+  test('concurrent proposals are all applied in the same order on every node', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     for (const [at, id] of [1, 2, 3, 2, 1].entries()) cluster.propose(id, `${at}`);
@@ -95,7 +95,7 @@ describe('agreement (paper 5.3)', () => {
     for (const id of [2, 3]) expect(cluster.member(id).appliedTexts()).toEqual(order);
   });
 
-  test('what a leader took while it was cut off vanishes when it comes back, and its index is used again', () => {
+  test('entries accepted by a partitioned leader are overwritten when it rejoins', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.propose(1, '101');
@@ -119,7 +119,7 @@ describe('agreement (paper 5.3)', () => {
     for (const id of [1, 2, 3]) expect(cluster.member(id).appliedTexts()).toEqual(['101', '203', '305']);
   });
 
-  test('a late append of a leader that is gone changes nothing that a later one committed', () => {
+  test('a delayed append from a deposed leader does not change committed entries', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.propose(1, 'old');
@@ -140,7 +140,7 @@ describe('agreement (paper 5.3)', () => {
 });
 
 describe('restarts (paper 5.5)', () => {
-  test('of all, of one and of each majority in turn lose nothing that was acknowledged', () => {
+  test('of some or all members lose no acknowledged entry', () => {
     const cluster = new TestCluster(5);
     const texts: string[] = [];
     for (let round = 0; round < 10; round++) {
@@ -161,21 +161,21 @@ describe('restarts (paper 5.5)', () => {
     for (const member of cluster.members.values()) expect(member.appliedTexts()).toEqual(texts);
   });
 
-  test('a leader that restarts together with one of two followers meets the other one again', () => {
+  test('a restarted leader catches up a lagging follower while the other is down', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.isolate(3);
     cluster.propose(1, '102');
     cluster.settle();
     cluster.heal();
-    // 2 is down; 1 comes back and meets 3, which lacks the entry.
+    // Node 2 is down. Node 1 restarts and reconnects to 3, which lacks the entry.
     for (const id of [1, 2]) cluster.member(id).restart();
     cluster.isolate(2);
     cluster.elect(1);
     expect(cluster.member(3).appliedTexts()).toEqual(['102']);
   });
 
-  test('from a snapshot and the log behind it go on where they were', () => {
+  test('resume from a snapshot and the entries after it', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     const texts: string[] = [];
@@ -187,14 +187,14 @@ describe('restarts (paper 5.5)', () => {
       const before = [1, 2, 3].map((id) => cluster.node(id).appliedIndex);
       for (const member of cluster.members.values()) member.restart();
       expect([1, 2, 3].map((id) => cluster.node(id).appliedIndex)).toEqual(before);
-      // Once more, at once.
+      // Restart again immediately.
       for (const member of cluster.members.values()) member.restart();
       cluster.elect(1);
     }
     for (const member of cluster.members.values()) expect(member.appliedTexts()).toEqual(texts);
   });
 
-  test('a member that restarts while the leader lives starts no election', () => {
+  test('a restarted follower does not disrupt a live leader', () => {
     const cluster = new TestCluster(3, { config: { preVote: true, checkQuorum: true } });
     cluster.elect(1);
     for (const id of [2, 3, 2]) {
@@ -205,7 +205,7 @@ describe('restarts (paper 5.5)', () => {
   });
 });
 
-test('a log does not grow without bound while nothing can be committed: the limit of bytes holds it', () => {
+test('the uncommitted size limit bounds the log while nothing can commit', () => {
   const cluster = new TestCluster(3, { config: { uncommittedBytesMax: 1_000, asyncStorageWrites: true } });
   const leader = cluster.elect(1);
   for (const id of [2, 3]) cluster.isolate(id);

@@ -25,7 +25,7 @@ const changes: readonly ConfChange[] = [
   { transition: 'auto', changes: [], context: Uint8Array.of(9) },
 ];
 
-test('every change reads back as it was written', () => {
+test('conf changes round-trip through the encoding', () => {
   for (const change of changes) expect(decodeConfChange(encodeConfChange(change))).toEqual(change);
 });
 
@@ -34,7 +34,7 @@ test('leaving a joint configuration takes no bytes', () => {
   expect(isLeaveJoint(decodeConfChange(EMPTY_BYTES))).toBe(true);
 });
 
-test('whatever else the bytes are, they are refused with a typed error', () => {
+test('malformed data throws DecodeError', () => {
   const good = encodeConfChange(changes[3] as ConfChange);
   for (let length = 1; length < good.length; length++) {
     expect(() => decodeConfChange(good.subarray(0, length))).toThrow(DecodeError);
@@ -51,6 +51,6 @@ test('whatever else the bytes are, they are refused with a typed error', () => {
   }
 });
 
-test('a change of one member is simple unless it asks for joint consensus; several always go through it', () => {
+test('a change uses joint consensus if it requests it or has several operations', () => {
   expect(changes.map(entersJoint)).toEqual([false, false, true, true, false]);
 });

@@ -1,11 +1,11 @@
 import { DecodeError, EMPTY_BYTES, type RaftId, Reader, Writer } from '@flotilla/base';
 
 /**
- * A proposed change of membership, and its bytes as the data of an entry.
+ * How a conf change takes effect.
  *
- * `auto` takes the simple way where one step is safe (at most one operation) and joint consensus otherwise;
- * without operations it leaves a joint configuration. `joint-implicit` always goes through a joint
- * configuration that the leader leaves by itself, `joint-explicit` through one that waits for a second change.
+ * `auto` uses a simple change for one operation and joint consensus for more; with no operations it leaves
+ * the joint configuration. `joint-implicit` always enters a joint configuration, which the leader leaves
+ * automatically. `joint-explicit` stays joint until a second change.
  */
 export type ConfChangeTransition = 'auto' | 'joint-implicit' | 'joint-explicit';
 export type ConfChangeKind = 'add-voter' | 'add-learner' | 'remove' | 'update';
@@ -18,7 +18,7 @@ export interface ConfChangeSingle {
 export interface ConfChange {
   readonly transition: ConfChangeTransition;
   readonly changes: readonly ConfChangeSingle[];
-  /** Opaque bytes for whoever applies the change. */
+  /** Opaque application data. */
   readonly context: Uint8Array;
 }
 
@@ -41,7 +41,7 @@ export function entersJoint(change: ConfChange): boolean {
   return change.transition !== 'auto' || change.changes.length > 1;
 }
 
-/** Why a change does not fit into an entry that every replica can read; undefined if it does. */
+/** Returns the reason why the change cannot be encoded, or undefined if it is valid. */
 export function confChangeProblem(change: ConfChange): string | undefined {
   if (change.changes.length > CHANGES_MAX) return `${change.changes.length} operations in one conf change`;
   if (change.context.length > CONTEXT_BYTES_MAX) return `a context of ${change.context.length} bytes`;
@@ -51,7 +51,7 @@ export function confChangeProblem(change: ConfChange): string | undefined {
   return undefined;
 }
 
-/** Entry data of the change. Leaving a joint configuration, which leaders do by themselves, is no bytes at all. */
+/** Encodes the change as entry data. A leave-joint change without a context is empty. */
 export function encodeConfChange(change: ConfChange): Uint8Array {
   if (isLeaveJoint(change) && change.context.length === 0) return EMPTY_BYTES;
   const out = new Writer(8 + change.changes.length * 9 + change.context.length);
@@ -66,7 +66,7 @@ export function encodeConfChange(change: ConfChange): Uint8Array {
   return out.finish();
 }
 
-/** The change in an entry's data; throws {@link DecodeError} for anything else. */
+/** Decodes entry data. Throws {@link DecodeError} if it is malformed. */
 export function decodeConfChange(data: Uint8Array): ConfChange {
   if (data.length === 0) return LEAVE_JOINT;
   const from = new Reader(data);

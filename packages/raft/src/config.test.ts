@@ -14,7 +14,7 @@ const config: RaftConfig = {
   messageBytesMax: 100,
 };
 
-test('settings that make sense together pass', () => {
+test('valid settings are accepted', () => {
   expect(() => checkConfig(config)).not.toThrow();
 });
 

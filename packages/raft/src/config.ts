@@ -2,58 +2,65 @@ import { type ErrorDetails, FlotillaError, type RaftId, UsageError } from '@flot
 import type { RaftLogger } from './logger.ts';
 import type { RaftStorage } from './storage.ts';
 
-/** How a leader proves itself before a read: by a round of heartbeats, or by trusting its lease. */
+/** How a leader confirms its leadership before a read: by a heartbeat round or by its lease. */
 export type ReadOnlyMode = 'safe' | 'lease-based';
 
-/** Lets a host hold entries back for reasons that no core knows: the way to a member may be shared with other groups. */
+/** Lets the host apply backpressure to appends, since a connection may be shared with other groups. */
 export interface AppendGate {
-  /** Asked before entries from `index` on are read for that member. After a no it is sent nothing; see `resumeAppends`. */
+  /**
+   * Called before reading entries from `index` for a member. False suppresses the append; see
+   * `resumeAppends`.
+   */
   admits(to: RaftId, index: number): boolean;
-  /** An append with so many payload bytes was made. */
+  /** Reports the payload size of an append that was queued. */
   passed(to: RaftId, bytes: number): void;
 }
 
 export interface RaftConfig {
-  /** Own id, above 0; never another node's, never used twice in a group. */
+  /** The ID of this node. It is positive, unique in the group and never reused. */
   readonly id: RaftId;
   readonly storage: RaftStorage;
-  /** Index up to which the state machine already stands; at least `firstIndex() - 1` of storage. */
+  /** The applied index of the state machine; at least `storage.firstIndex() - 1`. */
   readonly applied: number;
-  /** Ticks without a leader after which an election begins; the actual number is random up to twice this. */
+  /** The minimum election timeout. The actual timeout is randomized up to twice this value. */
   readonly electionTicks: number;
-  /** Ticks between two heartbeats of a leader; below `electionTicks`. */
+  /** The heartbeat interval; less than `electionTicks`. */
   readonly heartbeatTicks: number;
   /**
-   * Writes and application go out as messages to storage threads, and their responses come back through
-   * `step`. False: the host does both in between `ready` and `advance`.
+   * If true, log writes and applies are sent as messages to storage threads, which respond through `step`. If
+   * false, the host does both between `ready` and `advance`.
    */
   readonly asyncStorageWrites: boolean;
-  /** Ask around before raising the term, so that a node that was cut off disturbs nobody (thesis 9.6). */
+  /**
+   * Holds a pre-vote before raising the term, so a partitioned node cannot disrupt the group (thesis 9.6).
+   */
   readonly preVote: boolean;
-  /** A leader that hears no majority steps down, and followers of a live leader give no votes (thesis 6.2). */
+  /**
+   * A leader without an active quorum steps down, and followers of a live leader do not vote (thesis 6.2).
+   */
   readonly checkQuorum: boolean;
   /**
-   * `lease-based` trusts ticks for its safety: those of all members have the same length, and no host calls
-   * `campaign` or shortens a timeout while it hears a leader. Needs `checkQuorum`.
+   * `lease-based` is safe only if all members tick at the same rate and no host calls `campaign` or shortens
+   * a timeout while in contact with a leader. It requires `checkQuorum`.
    */
   readonly readOnly: ReadOnlyMode;
-  /** A leader that a change removed or made a learner steps down as it applies that change. */
+  /** A leader steps down when it applies a change that removes or demotes it. */
   readonly stepDownOnRemoval: boolean;
-  /** Followers refuse proposals instead of passing them on to the leader. */
+  /** Followers reject proposals instead of forwarding them to the leader. */
   readonly disableProposalForwarding: boolean;
-  /** Lets changes of membership through that the leader would refuse. For tests of what comes then. */
+  /** Accepts conf changes that the leader would normally reject. For tests only. */
   readonly disableConfChangeValidation: boolean;
-  /** Bytes of entries in one append message. One entry always goes. */
+  /** Limit on entry bytes per append message. One entry is always allowed. */
   readonly messageBytesMax: number;
-  /** Bytes of entries handed out for application and not acknowledged. One entry always goes. */
+  /** Limit on bytes of entries being applied. One entry is always allowed. */
   readonly committedBytesPerReadyMax: number;
-  /** Payload bytes of own proposals that are not applied yet; above it proposals are refused. */
+  /** Limit on payload bytes of this leader's unapplied proposals. Further proposals are rejected. */
   readonly uncommittedBytesMax: number;
   /** Append messages in flight to one follower. */
   readonly inflightMessagesMax: number;
   /** Payload bytes in flight to one follower; at least `messageBytesMax`. */
   readonly inflightBytesMax: number;
-  /** Without one, only the window of each follower limits what it is sent. */
+  /** Without a gate, only each follower's in-flight window limits appends. */
   readonly gate?: AppendGate | undefined;
   /** A uniform random number in [0, limit), for election timeouts only. */
   readonly random: (limit: number) => number;
@@ -61,8 +68,8 @@ export interface RaftConfig {
 }
 
 /**
- * Stored state that no correct history leads to. The replica must not take part: it could vote twice, or let
- * a commit vanish. The host quarantines it.
+ * The stored state is inconsistent. The host quarantines the replica, which could otherwise vote twice or
+ * lose a committed entry.
  */
 export class RaftStateError extends FlotillaError {
   override readonly code = 'FLOTILLA_RAFT_STATE';
@@ -72,7 +79,7 @@ export class RaftStateError extends FlotillaError {
   }
 }
 
-/** Throws {@link UsageError} unless the settings make sense together. */
+/** Throws {@link UsageError} if the settings are invalid. */
 export function checkConfig(config: RaftConfig): void {
   const wrong = (text: string): never => {
     throw new UsageError(`raft configuration of node ${config.id}: ${text}`);

@@ -29,8 +29,8 @@ export interface WaitingRead {
 }
 
 /**
- * The state of one node: everything that the handlers of the protocol read and change, and nothing else. Roles
- * change only through `becomeFollower`, `becomePreCandidate`, `becomeCandidate` and `becomeLeader` (roles.ts).
+ * The state of one node, shared by the protocol handlers. The role changes only through `becomeFollower`,
+ * `becomePreCandidate`, `becomeCandidate` and `becomeLeader` (roles.ts).
  */
 export class Core {
   readonly id: RaftId;
@@ -42,18 +42,18 @@ export class Core {
 
   role: Role = 'follower';
   term = 0;
-  /** Whom this node voted for in `term`; 0 for nobody. */
+  /** The candidate this node voted for in `term`; 0 if none. */
   vote: RaftId = 0;
   /** 0 while unknown. */
   leaderId: RaftId = 0;
 
-  /** Member to which leadership is being handed; 0 if none. Proposals are refused meanwhile. */
+  /** The target of the current leadership transfer; 0 if none. Proposals are rejected during a transfer. */
   transferee: RaftId = 0;
-  /** While a snapshot waits for its installation: the configuration as of what the host has applied. */
+  /** While a snapshot is pending: the configuration at the host's applied index. */
   confBeforeSnapshot: ConfState | undefined = undefined;
-  /** Index of the newest change of membership that may be unapplied. No other is accepted until it is. */
+  /** Index of the latest possibly unapplied conf change. No other is accepted until it is applied. */
   pendingConfIndex = 0;
-  /** Up to here entries are committed, and none is an unapplied change of membership. Only saves reading them again. */
+  /** Entries up to this index are committed and contain no unapplied conf change. Avoids rescanning them. */
   scannedIndex = 0;
   /** Leader: index of the empty entry with which its term began. */
   termFirstIndex = 0;
@@ -69,9 +69,9 @@ export class Core {
   /** Leader: reads that arrived before it committed an entry of its term. */
   waitingReads: WaitingRead[] = [];
 
-  /** Messages that may leave at once. */
+  /** Messages that may be sent immediately. */
   outbox: Message[] = [];
-  /** Messages, also to this node itself, that may leave only when all that is unstable now is durable. */
+  /** Messages, including self-addressed ones, that must wait until the current unstable state is durable. */
   outboxAfterAppend: Message[] = [];
 
   constructor(config: RaftConfig) {
@@ -88,7 +88,7 @@ export class Core {
     this.id = config.id;
     this.config = config;
     this.logger = logger;
-    // Applied entries are committed, whatever the hard state says: it is written less often than state is.
+    // The stored commit index may lag the applied index because it is persisted less often.
     const committed = Math.max(hardState?.commit ?? 0, applied);
     this.log = new RaftLog(storage, committed, applied, config.committedBytesPerReadyMax, logger);
     this.tracker = new Tracker(config.inflightMessagesMax, config.inflightBytesMax);
@@ -105,13 +105,15 @@ export class Core {
     return { term: this.term, vote: this.vote, commit: this.log.committed };
   }
 
-  /** A voter that knows its log may campaign. While a snapshot is under way the log is not known. */
+  /** True if this node may campaign: it is a voter and has no pending snapshot. */
   get promotable(): boolean {
     const self = this.tracker.get(this.id);
     return self !== undefined && !self.isLearner && this.log.unstable.snapshot === undefined;
   }
 
-  /** True if this node leads and has committed an entry of its term: its commit index is up to date from there on. */
+  /**
+   * True if this node is the leader and has committed an entry of its term, so its commit index is current.
+   */
   get firstCommitOfTermDone(): boolean {
     return this.role === 'leader' && this.log.committed >= this.termFirstIndex;
   }
@@ -123,13 +125,13 @@ export class Core {
   randomizeElectionTicks(): void {
     const { electionTicks, random } = this.config;
     const extra = random(electionTicks);
-    assert(extra >= 0 && extra < electionTicks, () => `random(${electionTicks}) answered ${extra}`);
+    assert(extra >= 0 && extra < electionTicks, () => `random(${electionTicks}) returned ${extra}`);
     this.randomizedElectionTicks = electionTicks + extra;
   }
 
   /**
-   * Queues a message. Votes carry the term that they are about; forwarded proposals and reads none, because
-   * they are not bound to this node's idea of the term; everything else the current one.
+   * Queues a message. The caller sets the term of vote messages. Forwarded proposals and reads have no term
+   * because they are valid in any term. All other messages get the current term.
    */
   send(message: Draft): void {
     const { kind } = message;
@@ -140,7 +142,7 @@ export class Core {
       kind === MessageKind.preVote ||
       kind === MessageKind.preVoteResp;
     if (!isVote) {
-      assert(message.term === 0, 'the term of a message is set by sending it');
+      assert(message.term === 0, 'the term must be unset when sending a non-vote message');
       if (kind !== MessageKind.prop && kind !== MessageKind.readIndex) message.term = this.term;
     }
     if (waitsForDurability(kind)) {
@@ -148,7 +150,7 @@ export class Core {
       return;
     }
     if (kind === MessageKind.timeoutNow) this.reads.lease.giveUp();
-    assert(message.to !== this.id, 'only votes and acknowledgements are sent to oneself');
+    assert(message.to !== this.id, 'only votes and acknowledgements may be self-addressed');
     this.outbox.push(message);
   }
 }
@@ -162,7 +164,7 @@ function checkStored(
   const { id, applied, storage } = config;
   const details = { id, applied, first, last, hardState };
   if (last < first - 1)
-    throw new RaftStateError(`the log ends at ${last} before its begin ${first}`, details);
+    throw new RaftStateError(`the log ends at ${last}, before its first index ${first}`, details);
   if (applied < first - 1) {
     throw new RaftStateError(`applied ${applied}, but the log was compacted up to ${first - 1}`, details);
   }
@@ -171,13 +173,13 @@ function checkStored(
     hardState !== undefined &&
     !(Number.isSafeInteger(hardState.term) && Number.isSafeInteger(hardState.commit))
   ) {
-    throw new RaftStateError('term and commit index are safe integers', details);
+    throw new RaftStateError('term and commit index must be safe integers', details);
   }
   if (hardState !== undefined && hardState.commit > last) {
     throw new RaftStateError(`committed ${hardState.commit}, but the log ends at ${last}`, details);
   }
-  // A term is noted before or with its first entry: whoever forgot the term forgot a vote as well. Behind a snapshot
-  // there may be a replica that has just been made from it, and has heard of no term yet.
+  // A term is persisted before or with its first entry, so a lost term implies a possibly lost vote. An empty
+  // log is exempt: a replica just created from a snapshot may have no term yet.
   const term = last < first ? 0 : (storage.term(last) ?? 0);
   if (term > (hardState?.term ?? 0)) {
     throw new RaftStateError(`entry ${last} has term ${term}, but the hard state is older`, details);

@@ -3,8 +3,8 @@ import type { ConfChange, ConfChangeKind, ConfChangeTransition } from './conf-ch
 import type { Progress, ProgressState } from './progress.ts';
 
 /**
- * Texts of values in log lines. They follow the wording of etcd's raft word for word, because its data files
- * compare them: ids are hexadecimal here.
+ * Formats values for log lines. The output, including hexadecimal IDs, matches etcd's raft exactly because
+ * its test data compares it.
  */
 
 export type Role = 'follower' | 'candidate' | 'leader' | 'pre-candidate';
@@ -43,7 +43,7 @@ const PROGRESS_NAMES: Readonly<Record<ProgressState, string>> = {
   snapshot: 'StateSnapshot',
 };
 
-/** What a description of progress needs; both {@link Progress} and a status row have it. */
+/** A read-only copy of a {@link Progress}, for log lines and status. */
 export interface ProgressView {
   readonly state: ProgressState;
   readonly match: number;

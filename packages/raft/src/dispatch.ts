@@ -39,7 +39,7 @@ import { becomeFollower } from './roles.ts';
 import type { StepResult } from './step-result.ts';
 import { entriesBytes } from './storage.ts';
 
-/** The way of a message through the core: checks at the border, then the term, then the table. */
+/** Message dispatch: validate the message, check its term, then call the handler for the current role. */
 
 type Handler = (core: Core, message: Message) => StepResult;
 
@@ -61,7 +61,7 @@ const CANDIDATE = table([
   [MessageKind.timeoutNow, ignoreTimeoutNow],
 ]);
 
-/** The whole protocol. A pair without a handler is ignored: it is late, or means nothing in that role. */
+/** Handlers by role and message kind. A message without a handler is stale or irrelevant and is ignored. */
 const handlers: Readonly<Record<Role, readonly (Handler | undefined)[]>> = {
   follower: table([
     [MessageKind.app, handleAppend],
@@ -100,7 +100,7 @@ function table(rows: readonly (readonly [MessageKind, Handler])[]): readonly (Ha
   return row;
 }
 
-/** A message from another process or from a storage thread. Whatever it says, this does not throw. */
+/** Validates and handles a message from a peer or a storage thread. Invalid input does not throw. */
 export function stepFromOutside(core: Core, message: Message): StepResult {
   const { kind, from } = message;
   const fromThread = isStorageThread(from);
@@ -116,7 +116,7 @@ export function stepFromOutside(core: Core, message: Message): StepResult {
   return step(core, message);
 }
 
-/** A message of this node to itself, or one that passed the border. Term 0 is bound to no term. */
+/** Handles a local or already validated message. Term 0 bypasses the term check. */
 export function step(core: Core, message: Message): StepResult {
   const { term } = message;
   if (term > core.term) {
@@ -130,8 +130,8 @@ export function step(core: Core, message: Message): StepResult {
 }
 
 /**
- * What the protocol relies on and no correct node breaks. It matters here because a message of term 0 would
- * pass the term check, and a gap in the entries would pass the log's.
+ * Checks the properties that the handlers assume. Without this, a message of term 0 would pass the term check
+ * and non-contiguous entries would pass the log matching check.
  */
 function isWellFormed(core: Core, message: Message): boolean {
   const { kind, term } = message;
@@ -140,7 +140,7 @@ function isWellFormed(core: Core, message: Message): boolean {
   if (message.from === core.id && !mayComeBack(kind)) return false;
   if (kind === MessageKind.prop) return message.entries.length > 0;
   if (kind === MessageKind.readIndex) return true;
-  // A node that was just founded is at term 0, and may refuse a pre-vote there.
+  // A newly bootstrapped node is at term 0 and may reject a pre-vote in that term.
   if (term === 0) return kind === MessageKind.preVoteResp && message.reject;
   if (kind === MessageKind.app) {
     let { index, logTerm } = message;
@@ -166,7 +166,7 @@ function isWellFormed(core: Core, message: Message): boolean {
   return true;
 }
 
-/** Terms and indexes are counts, and there is a term left to campaign in. */
+/** Terms and indexes must be non-negative safe integers, and the term must allow one more election. */
 function hasSafeNumbers(message: Message): boolean {
   return (
     isSafe(message.term) &&
@@ -182,7 +182,7 @@ function isSafe(count: number): boolean {
   return Number.isSafeInteger(count) && count >= 0;
 }
 
-/** Own votes and acknowledgements come by way of the disk, requests of this node by way of another one. */
+/** A node receives its own votes and acknowledgements from storage, and its own requests by forwarding. */
 function mayComeBack(kind: MessageKind): boolean {
   return (
     waitsForDurability(kind) ||
@@ -192,12 +192,12 @@ function mayComeBack(kind: MessageKind): boolean {
   );
 }
 
-/** The message knows a later term than this node. False if that ends it. */
+/** Handles a term above this node's. Returns false if the message must be dropped. */
 function meetHigherTerm(core: Core, message: Message): boolean {
   const { kind, from } = message;
   const isVoteRequest = kind === MessageKind.vote || kind === MessageKind.preVote;
   if (isVoteRequest && !isTransferCampaign(message) && inLease(core)) {
-    // A leader was heard within the shortest election timeout: whoever campaigns was cut off, or is removed.
+    // The leader was active within the minimum election timeout, so the candidate is partitioned or removed.
     core.logger?.log('info', () => {
       const { lastTerm, lastIndex } = core.log;
       const heard = core.config.electionTicks - core.electionElapsed;
@@ -206,7 +206,7 @@ function meetHigherTerm(core: Core, message: Message): boolean {
     });
     return false;
   }
-  // A pre-vote and its granting name a term that nobody has entered yet. A refusal names one that somebody has.
+  // Pre-vote requests and grants carry a future term. A rejection carries the sender's actual term.
   if (kind === MessageKind.preVote) return true;
   if (kind === MessageKind.preVoteResp && !message.reject) return true;
   core.logger?.log(
@@ -219,9 +219,9 @@ function meetHigherTerm(core: Core, message: Message): boolean {
   return true;
 }
 
-/** The plain election timeout counts here, not the randomized one: it is what leaders may rely on. */
+/** Uses the minimum election timeout, because leaders cannot rely on the randomized one. */
 function inLease(core: Core): boolean {
-  // Where reads rest on it, this outlives that the leader is known.
+  // With lease-based reads, the promise holds even if the leader is no longer known.
   if (core.reads.lease.promisedTicks > 0) return true;
   return core.config.checkQuorum && core.leaderId !== 0 && core.electionElapsed < core.config.electionTicks;
 }
@@ -232,20 +232,21 @@ function answerLowerTerm(core: Core, message: Message): void {
     (core.config.checkQuorum || core.config.preVote) &&
     (kind === MessageKind.heartbeat || kind === MessageKind.app)
   ) {
-    // Usually silence is right: the sender will learn of our term when we campaign. Not so here:
+    // Ignoring the message usually suffices, since the sender learns our term when we campaign. The
+    // exception:
     //
-    // 1. This node was cut off, campaigned (without pre-vote, or before it was switched on) and is at a
-    //    higher term than the leader. Now it is back.
-    // 2. The others hold the leader's lease and ignore its requests, so the leader never hears its term.
-    // 3. It ignores the leader's messages, because their term is lower: it is stuck for ever.
+    // 1. This node campaigned during a partition (without pre-vote, or before it was enabled) and rejoins
+    //    with a higher term than the leader.
+    // 2. The others ignore its vote requests because of the lease, so the leader never adopts its term.
+    // 3. It ignores the leader's messages because their term is lower, and never catches up.
     //
-    // An answer with our term makes the leader step down, and the next election settles it.
+    // Responding with our term makes the leader step down and forces an election.
     core.send(draft(MessageKind.appResp, from));
     return;
   }
   if (kind === MessageKind.preVote) {
-    // Before pre-vote was switched on everywhere, somebody may have got a higher term with a shorter log. Two
-    // such groups would ignore each other's pre-votes; the refusal carries our term to the candidate.
+    // Before pre-vote was enabled everywhere, a node may have reached a higher term with a shorter log.
+    // Neither side could then win a pre-vote. The rejection carries our term to the candidate.
     core.logger?.log('info', () => {
       const { lastTerm, lastIndex } = core.log;
       return `${hex(core.id)} [logterm: ${lastTerm}, index: ${lastIndex}, vote: ${hex(core.vote)}] rejected ${messageKindName(kind)} from ${hex(from)} [logterm: ${message.logTerm}, index: ${message.index}] at term ${core.term}`;
@@ -257,13 +258,13 @@ function answerLowerTerm(core: Core, message: Message): void {
     return;
   }
   if (kind === MessageKind.storageAppendResp) {
-    // A write that began in an earlier term. Its entries may have been overwritten since, even twice, so that
-    // index and entry term look right again while the last write is still under way:
+    // The write began in an earlier term. Its entries may have been overwritten twice since, so that index
+    // and term match again while a write is still in progress (ABA):
     //
-    // 1. Term 1: entry (5, term 1) is handed out for writing.
-    // 2. Term 2: it is replaced by (5, term 2), handed out too.
-    // 3. Term 3: the new leader brings (5, term 1) back, and it waits for its write.
-    // 4. The notice of 1 arrives. (5, term 1) fits, yet storage is about to write (5, term 2) over it.
+    // 1. Term 1: a write of entry (5, term 1) starts.
+    // 2. Term 2: (5, term 2) replaces it, and that write starts too.
+    // 3. Term 3: the new leader restores (5, term 1), which waits to be written.
+    // 4. Write 1 completes. (5, term 1) matches, but storage is about to overwrite it with (5, term 2).
     if (message.index !== 0) {
       core.logger?.log(
         'info',
@@ -271,7 +272,7 @@ function answerLowerTerm(core: Core, message: Message): void {
           `${hex(core.id)} [term: ${core.term}] ignored entry appends from a ${messageKindName(kind)} message with lower term [term: ${message.term}]`,
       );
     }
-    // A snapshot is committed, nobody replaces it: its notice counts in every term.
+    // A snapshot is committed state, so its acknowledgement is valid in any term.
     if (message.snapshot !== undefined) snapshotApplied(core, message.snapshot.index);
     return;
   }

@@ -5,8 +5,8 @@ import { hear, lone } from './test-alone.ts';
 import { confOf, entryOf, messageOf } from './test-cluster.ts';
 import { UnstableLog } from './unstable.ts';
 
-describe('what a Ready hands out for writing', () => {
-  test('names a vote also where the term is durable already (paper figure 2)', () => {
+describe('a Ready', () => {
+  test('includes a new vote even if the term is already durable (paper figure 2)', () => {
     const member = lone([1, 2], 3);
     hear(member, { kind: MessageKind.vote, from: 2, logTerm: 2, index: 2 });
     const ready = member.node.ready();
@@ -14,7 +14,7 @@ describe('what a Ready hands out for writing', () => {
     expect(ready.mustSync).toBe(true);
   });
 
-  test('names a snapshot once, also while its write is under way', () => {
+  test('does not repeat a snapshot whose write is in progress', () => {
     const member = lone([], 1, { asyncStorageWrites: true });
     const snapshot = { index: 5, term: 1, confState: confOf([1, 2, 3]), data: EMPTY_BYTES };
     hear(member, { kind: MessageKind.snap, snapshot });
@@ -26,14 +26,14 @@ describe('what a Ready hands out for writing', () => {
   });
 });
 
-test('a notice that nothing was applied changes nothing', () => {
+test('an empty apply response has no effect', () => {
   const member = lone([1], 1);
   const notice = messageOf({ kind: MessageKind.storageApplyResp, from: APPLY_THREAD, to: 1 });
   expect(member.node.step(notice)).toBe('ok');
   expect(member.node.appliedIndex).toBe(0);
 });
 
-test('entries that replace a log of which a part is durable already stand where they say', () => {
+test('replacing entries in a partly stable log keeps the indexes correct', () => {
   const log = new UnstableLog(1, undefined);
   log.append([entryOf(1, 1), entryOf(2, 1), entryOf(3, 1)]);
   log.acceptInProgress();
@@ -43,7 +43,7 @@ test('entries that replace a log of which a part is durable already stand where 
   expect(log.nextEntries()).toEqual([entryOf(2, 2)]);
 });
 
-test('changes that a snapshot overtakes build on each other, not on the snapshot', () => {
+test('conf changes overtaken by a snapshot build on each other, not on the snapshot', () => {
   const { node } = lone([1, 1], 1, { asyncStorageWrites: true });
   const snapshot = { index: 5, term: 1, confState: confOf([1, 2]), data: EMPTY_BYTES };
   node.step(messageOf({ kind: MessageKind.snap, from: 2, to: 1, term: 1, snapshot }));

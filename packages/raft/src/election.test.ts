@@ -15,7 +15,7 @@ import { ask, hear, lone } from './test-alone.ts';
 import { confOf, entryOf, messageOf, TEST_CONFIG, TestCluster, TestMember } from './test-cluster.ts';
 
 describe('one vote per term (paper 5.2)', () => {
-  test('the first candidate of a term gets the vote, a second one does not, the first may ask again', () => {
+  test('only the first candidate of a term gets the vote, including on a repeated request', () => {
     const member = lone([1], 1);
     expect(ask(member, 2, 2, 1, 1)).toBe('granted');
     expect(ask(member, 3, 2, 1, 1)).toBe('rejected');
@@ -35,7 +35,7 @@ describe('one vote per term (paper 5.2)', () => {
     expect(ask(member, 3, 1, 1, 5)).toBe('rejected');
   });
 
-  test('a vote is not given against a known leader of the term', () => {
+  test('a vote is rejected while the term has a known leader', () => {
     const member = lone([1], 1);
     member.node.step(messageOf({ kind: MessageKind.heartbeat, from: 2, to: 1, term: 2 }));
     expect(member.node.vote).toBe(0);
@@ -44,7 +44,7 @@ describe('one vote per term (paper 5.2)', () => {
     expect(ask(member, 3, 2, 1, 1)).toBe('granted');
   });
 
-  test('falling back to follower within the term keeps the vote: two leaders of one term else', () => {
+  test('becoming a follower within the term keeps the vote', () => {
     const member = lone([1], 1);
     member.node.campaign();
     member.node.ready();
@@ -69,7 +69,7 @@ describe('one vote per term (paper 5.2)', () => {
   });
 });
 
-test('a vote starts the timer anew, a refusal and a pre-vote do not: the candidate gets its chance', () => {
+test('granting a vote resets the election timer; a rejection or pre-vote does not', () => {
   const elapsed = (kind: MessageKind, index: number): number => {
     const member = lone([1], 1);
     for (let ticks = 0; ticks < 7; ticks++) member.node.tick();
@@ -83,7 +83,7 @@ test('a vote starts the timer anew, a refusal and a pre-vote do not: the candida
   expect(elapsed(MessageKind.preVote, 1)).toBe(7);
 });
 
-test('a voter never helps a candidate whose log is behind its own (paper 5.4.1)', () => {
+test('a voter rejects a candidate whose log is behind its own (paper 5.4.1)', () => {
   const table: readonly (readonly [number, number, string])[] = [
     [2, 2, 'granted'],
     [2, 9, 'granted'],
@@ -97,7 +97,7 @@ test('a voter never helps a candidate whose log is behind its own (paper 5.4.1)'
   }
 });
 
-test('while joint an election needs both majorities (thesis 4.3)', () => {
+test('a joint election needs both majorities (thesis 4.3)', () => {
   const joint = { ...confOf([1, 2, 3]), votersOutgoing: [3, 4, 5] };
   const storage = new MemoryStorage();
   storage.setConfState(joint);
@@ -115,7 +115,7 @@ test('while joint an election needs both majorities (thesis 4.3)', () => {
   expect(node.role).toBe('leader');
 });
 
-test('a joint election is lost with one of the two majorities (thesis 4.3)', () => {
+test('a joint election is lost if either majority rejects (thesis 4.3)', () => {
   const storage = new MemoryStorage();
   storage.setConfState({ ...confOf([1, 2, 3]), votersOutgoing: [3, 4, 5] });
   const { node } = new TestMember(1, storage, {});
@@ -126,11 +126,11 @@ test('a joint election is lost with one of the two majorities (thesis 4.3)', () 
   expect(node.role).toBe('follower');
 });
 
-test('the first answer of a voter counts, later ones do not (paper 5.2)', () => {
+test('only the first response of a voter counts (paper 5.2)', () => {
   const member = lone([1], 1);
   member.node.campaign();
   member.node.ready();
-  member.node.advance(); // The own vote counts.
+  member.node.advance(); // Counts the self-vote.
   const answer = (from: number, reject: boolean): void => {
     member.node.step(messageOf({ kind: MessageKind.voteResp, from, to: 1, term: 2, reject }));
   };
@@ -140,7 +140,7 @@ test('the first answer of a voter counts, later ones do not (paper 5.2)', () => 
   expect(member.node.role).toBe('candidate');
 });
 
-test('a late own pre-vote is no vote for the election that followed (thesis 9.6)', () => {
+test('a delayed self-pre-vote does not count in the following election (thesis 9.6)', () => {
   const storage = new MemoryStorage();
   storage.setConfState(confOf([1, 2, 3]));
   const { node } = new TestMember(1, storage, { preVote: true, asyncStorageWrites: true });
@@ -167,7 +167,7 @@ test('a candidate counts its own vote only once it is durable (paper figure 2)',
   expect(node.role).toBe('leader');
 });
 
-test('nobody leads a term that its own disk does not know, whoever else votes for it', () => {
+test('a candidate with a quorum of other votes leads only once its own is durable', () => {
   const storage = new MemoryStorage();
   storage.setConfState(confOf([1, 2, 3]));
   const { node } = new TestMember(1, storage, { asyncStorageWrites: true });
@@ -181,8 +181,8 @@ test('nobody leads a term that its own disk does not know, whoever else votes fo
   expect(node.role).toBe('leader');
 });
 
-describe('who may campaign (thesis 4.1, 4.2)', () => {
-  test('a learner and a node outside of its configuration do not', () => {
+describe('eligibility to campaign (thesis 4.1, 4.2)', () => {
+  test('learners and non-members do not campaign', () => {
     for (const conf of [confOf([2, 3], [1]), confOf([2, 3])]) {
       const storage = new MemoryStorage();
       storage.setConfState(conf);
@@ -195,13 +195,13 @@ describe('who may campaign (thesis 4.1, 4.2)', () => {
     }
   });
 
-  test('a learner votes all the same: its configuration may be the older one', () => {
+  test('a learner votes, because its configuration may be stale', () => {
     const storage = new MemoryStorage();
     storage.setConfState(confOf([2, 3], [1]));
     expect(ask(new TestMember(1, storage, {}), 2, 1, 0, 0)).toBe('granted');
   });
 
-  test('a node that waits for the installation of a snapshot does not', () => {
+  test('a node with a pending snapshot does not campaign', () => {
     const member = lone([1], 1);
     member.node.step(
       messageOf({
@@ -223,7 +223,7 @@ describe('who may campaign (thesis 4.1, 4.2)', () => {
     expect(member.node.role).toBe('candidate');
   });
 
-  test('a node with a committed change of membership that it has not applied does not', () => {
+  test('a node with a committed but unapplied conf change does not campaign', () => {
     const change = encodeConfChange({
       transition: 'auto',
       changes: [{ kind: 'add-voter', id: 4 }],
@@ -243,7 +243,7 @@ describe('who may campaign (thesis 4.1, 4.2)', () => {
     }
   });
 
-  test('who is far behind in applying reads the log that it started with once, and none that came since', () => {
+  test('the conf change scan reads the initial log once and skips later normal entries', () => {
     const member = lone([1, 1, 1], 1, { preVote: true });
     hear(member, { kind: MessageKind.app, index: 3, logTerm: 1, entries: [entryOf(4, 1)], commit: 4 });
     // Durable, and not applied.
@@ -257,11 +257,11 @@ describe('who may campaign (thesis 4.1, 4.2)', () => {
     expect(reads.mock.calls.map(([lo, hi]) => [lo, hi])).toEqual([[1, 4]]);
   });
 
-  test('a change that comes after a campaign stands against the next ones', () => {
+  test('a conf change received after a campaign blocks later campaigns', () => {
     const member = lone([1, 1], 1, { preVote: true });
     hear(member, { kind: MessageKind.heartbeat, commit: 1 });
     member.node.campaign();
-    // In the place of an entry that was there, and not committed, at that campaign.
+    // The change replaces an entry that was uncommitted during that campaign.
     const entries = [{ ...entryOf(2, 2), kind: EntryKind.confChangeV2 }, entryOf(3, 2)];
     hear(member, { kind: MessageKind.app, term: 2, index: 1, logTerm: 1, entries, commit: 3 });
     member.node.campaign();
@@ -269,7 +269,7 @@ describe('who may campaign (thesis 4.1, 4.2)', () => {
     expect(member.node.role).toBe('follower');
   });
 
-  test('a leader ignores the wish to campaign', () => {
+  test('a leader ignores campaign()', () => {
     const cluster = new TestCluster(3);
     const leader = cluster.elect(1);
     leader.campaign();
@@ -278,7 +278,7 @@ describe('who may campaign (thesis 4.1, 4.2)', () => {
 });
 
 describe('election timeouts (paper 5.2)', () => {
-  test('they are drawn from [T, 2T), all of them, and drawn anew with each campaign', () => {
+  test('cover [T, 2T) and are randomized for each campaign', () => {
     const prng = new Prng(1);
     const storage = new MemoryStorage();
     storage.setConfState(confOf([1, 2, 3]));
@@ -347,7 +347,7 @@ describe('messages of other terms (paper 5.1)', () => {
     expect(follower.hasReady()).toBe(false);
   });
 
-  test('a candidate that hears the leader of its term concedes', () => {
+  test('a candidate becomes a follower on an append from the leader of its term', () => {
     const member = lone([1], 1);
     member.node.campaign();
     member.node.step(
@@ -365,7 +365,7 @@ describe('messages of other terms (paper 5.1)', () => {
   });
 });
 
-test('a refusal of a vote tells the commit index, which counts only where the log has that very entry', () => {
+test('the commit index in a vote rejection is adopted only if the log has that entry', () => {
   const told = (index: number, term: number): number => {
     const member = lone([1, 1, 2], 2);
     member.node.campaign();
@@ -382,7 +382,7 @@ test('a refusal of a vote tells the commit index, which counts only where the lo
   expect(told(4, 2)).toBe(0);
 });
 
-test('the border refuses what no correct node sends, and nothing throws', () => {
+test('step() rejects invalid messages without throwing', () => {
   const cluster = new TestCluster(3);
   const leader = cluster.elect(1);
   const follower = cluster.node(2);
@@ -413,12 +413,12 @@ test('the border refuses what no correct node sends, and nothing throws', () => 
   expect(leader.role).toBe('leader');
 });
 
-test('ids, terms and indexes are safe integers, and a term is left to campaign in', () => {
+test('IDs, terms and indexes must be safe integers, and the term must allow another election', () => {
   const { node } = lone([1], 1);
   const heartbeat = { kind: MessageKind.heartbeat, from: 2, to: 1, term: 2 };
   for (const wrong of [Number.NaN, -1, 0.5, 2 ** 53, Number.POSITIVE_INFINITY]) {
     for (const field of ['term', 'index', 'logTerm', 'commit', 'rejectHint', 'from'] as const) {
-      // Ids below 0 are those of the storage threads, which no message from outside has.
+      // Negative IDs belong to the storage threads and never come from a peer.
       if (field === 'from' && wrong === -1) continue;
       expect(node.step(messageOf({ ...heartbeat, [field]: wrong })), `${field} ${wrong}`).toBe('malformed');
     }

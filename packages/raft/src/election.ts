@@ -10,10 +10,10 @@ import type { StepResult } from './step-result.ts';
 
 export type Campaign = 'pre-election' | 'election' | 'transfer';
 
-/** Bytes of entries looked at in one go when searching for unapplied changes of membership. */
+/** Bytes read per batch when scanning for unapplied conf changes. */
 const SCAN_BYTES = 1 << 20;
 
-/** Starts an election, unless this node should not. */
+/** Starts an election if this node is eligible. */
 export function campaignIfAllowed(core: Core, campaign: Campaign): void {
   if (core.role === 'leader') {
     core.logger?.log('debug', () => `${hex(core.id)} ignoring MsgHup because already leader`);
@@ -36,17 +36,18 @@ export function campaignIfAllowed(core: Core, campaign: Campaign): void {
 }
 
 /**
- * Configurations take effect as they are applied, not as they are appended. Without this rule:
+ * A configuration takes effect on apply, so a node must not campaign with a committed but unapplied conf
+ * change. Otherwise:
  *
- * 1. {1,2,3} adds 4 and then 5, one simple change after the other; both commit, node 3 has applied neither.
- * 2. Nodes 1, 4 and 5 form a majority of {1..5}; 2 and 3 one of {1,2,3}, which 3 still believes in.
- * 3. 3 campaigns with the vote of 2, while 1 leads with 4 and 5: two leaders that know nothing of each other.
+ * 1. {1,2,3} adds 4 and then 5 by two simple changes. Both commit, but node 3 has applied neither.
+ * 2. Nodes 1, 4 and 5 are a quorum of {1..5}. Nodes 2 and 3 are a quorum of {1,2,3}, which 3 still uses.
+ * 3. Node 3 wins with the vote of 2 while 1 leads with 4 and 5, giving two leaders.
  *
- * What is committed is enough to look at: as long as at most one change is under way, majorities of
- * neighbouring configurations overlap.
+ * Checking committed entries suffices: at most one change is pending, and quorums of consecutive
+ * configurations intersect.
  *
- * Whoever is far behind in applying would read for seconds, and its host with it. So a scan goes on where the last ended, and
- * reads nothing behind the last entry that may be a change.
+ * Scanning a long apply backlog would block the host for seconds, so each scan resumes where the last ended
+ * and stops at the last possible conf change.
  */
 function hasUnappliedConfChange(core: Core): boolean {
   const { log } = core;
@@ -66,13 +67,13 @@ function runCampaign(core: Core, campaign: Campaign): void {
   if (pre) becomePreCandidate(core);
   else becomeCandidate(core);
   const kind = pre ? MessageKind.preVote : MessageKind.vote;
-  // A pre-vote asks about the next term without entering it.
+  // A pre-vote requests the next term without entering it.
   const term = pre ? core.term + 1 : core.term;
   const { lastIndex, lastTerm } = core.log;
   for (const id of core.tracker.voters) {
     if (id === core.id) {
-      // The own vote counts when it is durable, like everybody else's: a candidate that crashed after
-      // counting a vote that it does not remember could vote again in that term.
+      // Like any vote, the self-vote counts only once durable. Otherwise the candidate could crash after
+      // counting it and vote again in the same term.
       const own = draft(responseKind(kind), id);
       own.term = term;
       core.send(own);
@@ -97,18 +98,18 @@ function responseKind(kind: MessageKind): MessageKind {
 }
 
 /**
- * Answers a request for a vote or a pre-vote, in any role. Neither needs the candidate or this node to be a
- * voter in *our* configuration: ours may be older than theirs. A learner that was promoted by a change that it
- * has not applied yet would otherwise hold up the very election that could tell it.
+ * Handles a vote or pre-vote request in any role. Neither node needs to be a voter in the local
+ * configuration, which may be stale. Otherwise a learner that has not yet applied its promotion could block
+ * the election.
  */
 export function handleVoteRequest(core: Core, message: Message): StepResult {
   const { kind, from, index, logTerm } = message;
   const mayVote =
-    // A repeated request gets the same answer.
+    // A repeated request gets the same response.
     core.vote === from ||
-    // Not voted, and nobody leads this term: a known leader has a majority, and the vote could only harm.
+    // This node has not voted and knows of no leader in this term.
     (core.vote === 0 && core.leaderId === 0) ||
-    // A pre-vote promises nothing.
+    // A pre-vote is not binding.
     (kind === MessageKind.preVote && message.term > core.term);
   const granted = mayVote && core.log.isUpToDate(index, logTerm);
   core.logger?.log('info', () => {
@@ -119,7 +120,7 @@ export function handleVoteRequest(core: Core, message: Message): StepResult {
   });
   const answer = draft(responseKind(kind), from);
   if (granted) {
-    // The term of the request, not ours: a pre-candidate asks about a term that neither side has entered.
+    // Echo the request's term: a pre-vote is for a term that neither node has entered.
     answer.term = message.term;
     answer.context = encodePosition(index, logTerm);
     core.send(answer);
@@ -137,21 +138,20 @@ export function handleVoteRequest(core: Core, message: Message): StepResult {
 }
 
 /**
- * A refusal tells how far the refusing node knows the log to be committed. Without it a change that removes
- * nodes can stop the group for good:
+ * Adopts the commit index carried by a vote rejection. Without it, removing nodes can make the group
+ * permanently unavailable:
  *
- * 1. Nodes 2 and 1 are voters, 2 leads. It removes itself (or 2 and 3 of {1, 2, 3} leave together): the change
- *    is committed, and applied by 2, but 1 does not hear of the commit.
- * 2. 2 crashes, with uncommitted entries behind the change. It is no voter any more and never campaigns again.
- * 3. 1 is the only voter and has every committed entry. In the configuration that it knows it needs the vote
- *    of 2, whose log is longer: refused, for ever.
+ * 1. Node 2 leads {1, 2} and removes itself (or 2 and 3 leave {1, 2, 3} together). It commits and applies the
+ *    change, but 1 does not learn of the commit.
+ * 2. Node 2 crashes with uncommitted entries after the change. It is no longer a voter and never campaigns.
+ * 3. Node 1 is the only voter and has every committed entry. Its stale configuration requires the vote of 2,
+ *    which has a longer log and always rejects.
  *
- * With the commit index in the refusal, 1 applies the change and elects itself. Believing it is safe: whatever
- * is committed at (index, term) is committed in every log that has an entry of that term there.
+ * With the commit index, 1 applies the change and elects itself. This is safe: a committed (index, term) is
+ * committed in every log that contains it.
  *
- * What is learned may be a change that this node has not applied. The election under way goes on all the same: the
- * change is one step ahead of the configuration that it is held in. A second one cannot be in this log, because it
- * would have told that the first one is committed before the election began.
+ * The election continues even if this commits an unapplied conf change, since that change is only one step
+ * ahead. The log cannot hold a second one, whose append would have committed the first before the election.
  */
 function learnCommit(core: Core, context: Uint8Array): void {
   const position = decodePosition(context);
@@ -159,14 +159,14 @@ function learnCommit(core: Core, context: Uint8Array): void {
 }
 
 /**
- * A vote tells for which log it was given: the one whose last entry the request named. Requests leave before what
- * they say is durable, so a crash may leave the candidate with a shorter log and without the term, and it may
- * campaign in the same term again:
+ * A granted vote echoes the last log position of the request and counts only for that log. Requests are sent
+ * before the candidate's state is durable, so after a crash it may campaign in the same term with a shorter
+ * log:
  *
- * 1. 1 leads term 1; entry 5 is durable on 1 and 3, so committed, and on its way to the disk of 2.
- * 2. 2 campaigns in term 2 with entry 5 at the end of its log. 3 votes for it; its answer is slow.
- * 3. 2 loses power, and with it entry 5 and term 2. It comes back, and campaigns in term 2 with entry 4 at the end.
- * 4. The answer of step 2 arrives. If it counted, 2 would lead without entry 5, and overwrite it.
+ * 1. Node 1 leads term 1. Entry 5 is committed on 1 and 3, and 2 is still writing it.
+ * 2. Node 2 campaigns in term 2 with last index 5. Node 3 grants its vote, but the response is delayed.
+ * 3. Node 2 loses power, entry 5 and term 2. It restarts and campaigns in term 2 with last index 4.
+ * 4. The delayed vote arrives. If it counted, 2 would lead without entry 5 and overwrite it.
  */
 function isForAnotherLog(core: Core, context: Uint8Array): boolean {
   const position = decodePosition(context);
@@ -176,7 +176,7 @@ function isForAnotherLog(core: Core, context: Uint8Array): boolean {
 
 const POSITION_BYTES = 16;
 
-/** A place in a log, as the context of an answer. */
+/** Encodes a log position as the context of a vote response. */
 function encodePosition(index: number, term: number): Uint8Array {
   const out = new Writer(POSITION_BYTES);
   out.u53(index);
@@ -184,7 +184,7 @@ function encodePosition(index: number, term: number): Uint8Array {
   return out.take();
 }
 
-/** Undefined for what is no place in a log: then nothing was told. */
+/** Returns undefined if the context holds no valid position. */
 function decodePosition(context: Uint8Array): { readonly index: number; readonly term: number } | undefined {
   if (context.length !== POSITION_BYTES) return undefined;
   try {
@@ -196,15 +196,15 @@ function decodePosition(context: Uint8Array): { readonly index: number; readonly
 }
 
 /**
- * A vote for the election under way. Answers of the other kind are late ones of an earlier stage.
+ * Counts a vote in the current election. Responses from the other phase are stale and ignored.
  *
- * Nobody leads a term that its own disk does not know, also if the votes of others suffice:
+ * A candidate becomes leader only once its own vote is durable, even if the others form a quorum. Otherwise:
  *
- * 1. 3 campaigns in term 2; 1 and 2 vote for it before its own write is durable. It leads, and sends entry
- *    (5, term 2) to 1, which makes it durable.
- * 2. 3 loses power, and with it term, vote and entry. It comes back in term 1 and campaigns in term 2 again.
- * 3. 2 gave it its vote of that term and gives it again: 3 leads term 2 once more, with another (5, term 2).
- * 4. 1 takes its own entry for that one, because index and term are equal. Two logs differ for ever.
+ * 1. Node 3 wins term 2 with the votes of 1 and 2 before its own write is durable. It sends (5, term 2) to 1,
+ *    which persists it.
+ * 2. Node 3 loses power, term, vote and entry. It restarts in term 1 and campaigns in term 2 again.
+ * 3. Node 2 repeats its vote. Node 3 leads term 2 again and appends a different (5, term 2).
+ * 4. Node 1 keeps its entry because index and term match. The logs diverge permanently.
  */
 export function handleVoteResponse(core: Core, message: Message): StepResult {
   const { kind, from, reject } = message;
@@ -232,7 +232,7 @@ export function handleVoteResponse(core: Core, message: Message): StepResult {
       broadcastAppend(core);
     }
   } else if (result === 'lost') {
-    // Same term: a refusal of a pre-vote carries the term of whoever refused, and was handled before.
+    // Keep the current term. If a rejection carried a higher one, `step` has already adopted it.
     becomeFollower(core, core.term, 0);
   }
   return 'ok';

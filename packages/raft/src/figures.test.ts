@@ -3,9 +3,9 @@ import { describe, expect, test } from 'vitest';
 import type { RaftConfig } from './config.ts';
 import { bytesOf, entryOf, TestCluster, type TestMember } from './test-cluster.ts';
 
-/** The situations that the Raft paper draws (figures 7 and 8), and others in which logs went apart. */
+/** Figures 7 and 8 of the Raft paper, and other cases of log divergence. */
 
-/** A group whose members start with logs of these terms, in a term that none of them has led. */
+/** Creates a leaderless group in `term` whose members' logs have the given entry terms. */
 function groupOf(
   logs: readonly (readonly number[])[],
   term: number,
@@ -24,21 +24,21 @@ function groupOf(
 
 const termsOf = ({ storage }: TestMember): number[] => storage.all().map(({ term }) => term);
 
-describe('a new leader brings every log to its own (paper 5.3, figure 7)', () => {
+describe('a new leader repairs every follower log (paper 5.3, figure 7)', () => {
   const leader = [1, 1, 1, 4, 4, 5, 5, 6, 6, 6];
   const figure: Readonly<Record<string, readonly number[]>> = {
     'one entry is missing': [1, 1, 1, 4, 4, 5, 5, 6, 6],
     'many entries are missing': [1, 1, 1, 4],
-    'one entry too many': [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 6],
-    'two of a later term': [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 7, 7],
-    'missing and too many': [1, 1, 1, 4, 4, 4, 4],
-    'long forks of earlier terms': [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3],
+    'one extra entry': [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 6],
+    'two extra entries of a later term': [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 7, 7],
+    'missing and extra entries': [1, 1, 1, 4, 4, 4, 4],
+    'a long divergent suffix of earlier terms': [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3],
   };
   for (const [name, terms] of Object.entries(figure)) {
     test(name, () => {
-      // The third one is far behind and votes.
+      // Node 3 is far behind and grants its vote.
       const cluster = groupOf([leader, terms, [1]], 7);
-      cluster.drop = ({ from, to }) => from === 2 && to === 1; // Its refusal of a vote or its log do not matter.
+      cluster.drop = ({ from, to }) => from === 2 && to === 1; // Keep node 2 out of the election.
       cluster.node(1).campaign();
       cluster.settle();
       expect(cluster.node(1).role).toBe('leader');
@@ -53,7 +53,7 @@ describe('a new leader brings every log to its own (paper 5.3, figure 7)', () =>
     });
   }
 
-  test('a fork goes, whether it is as long as what replaces it, shorter or longer', () => {
+  test('a divergent suffix is replaced regardless of its length', () => {
     for (const [own, other] of [
       [
         [1, 3, 3],
@@ -75,7 +75,7 @@ describe('a new leader brings every log to its own (paper 5.3, figure 7)', () =>
   });
 
   test('a leader that lacks newer entries of a minority overwrites them', () => {
-    // 4 and 5 took entries of terms 2 and 3 from leaders that are gone; 1 leads with the votes of 2 and 3.
+    // Nodes 4 and 5 have entries from former leaders of terms 2 and 3. Node 1 wins with the votes of 2 and 3.
     const cluster = groupOf([[1], [1], [1], [1, 2], [1, 3]], 3);
     cluster.elect(1);
     for (const id of [4, 5]) expect(termsOf(cluster.member(id))).toEqual([1, 4]);
@@ -83,7 +83,7 @@ describe('a new leader brings every log to its own (paper 5.3, figure 7)', () =>
 });
 
 describe('fast backtracking (paper 5.3, at the end)', () => {
-  /** How often the follower refused until both logs were equal, and the index of each probe. */
+  /** Returns one element per append that the follower rejected before the logs converged. */
   function probes(own: readonly number[], other: readonly number[], compacted = 0): number[] {
     const cluster = groupOf([own, other, [own[0] ?? 1]], 9, compacted);
     if (compacted > 0) {
@@ -106,8 +106,8 @@ describe('fast backtracking (paper 5.3, at the end)', () => {
 
   const many = (count: number, term: number): number[] => new Array<number>(count).fill(term);
 
-  test('each refusal skips a whole term of disagreement, on whichever side it lies', () => {
-    // The follower's fork is of terms below the leader's: it answers with the end of what may agree.
+  test('each rejection skips a whole conflicting term in either log', () => {
+    // The follower's divergent terms are lower than the leader's. It hints at the last possible match.
     expect(probes([1, ...many(60, 5)], [1, ...many(60, 2)]).length).toBeLessThanOrEqual(2);
     expect(probes([1, ...many(30, 2), ...many(30, 6)], [1, ...many(60, 1)]).length).toBeLessThanOrEqual(2);
     expect(probes([1, ...many(30, 2), ...many(30, 4)], [1, ...many(20, 2), ...many(60, 3)]).length).toBe(2);
@@ -115,21 +115,21 @@ describe('fast backtracking (paper 5.3, at the end)', () => {
     expect(probes([1, 2, 2, 4, 4, 6, 6], [1, 1, 3, 3, 5, 5, 5]).length).toBeLessThanOrEqual(4);
   });
 
-  test('a follower that is only behind refuses once, however far', () => {
+  test('a follower that only lags rejects once, regardless of the distance', () => {
     expect(probes(many(300, 1), many(10, 1)).length).toBe(1);
     expect(probes([...many(100, 1), ...many(200, 2)], many(10, 1)).length).toBe(1);
   });
 
-  test('a follower whose log is compacted below the fork is found, too', () => {
+  test('finds the match point in a partly compacted follower log', () => {
     expect(probes([...many(10, 1), ...many(20, 4)], [...many(10, 1), ...many(20, 2)], 8).length).toBe(1);
   });
 
-  test('two rounds of fifty entries that nobody committed are gone after a few messages', () => {
+  test('two runs of fifty uncommitted entries are replaced after a few rejections', () => {
     const cluster = new TestCluster(5);
     cluster.elect(1);
     cluster.propose(1, 'base');
     cluster.settle();
-    // 1 and 2 go on alone with what nobody else hears, then 3 and 4 with 5, then 4 alone.
+    // First {1, 2} appends without a quorum, then {3, 4, 5} commits, then 3 appends alone.
     for (const id of [3, 4, 5]) for (const other of [1, 2]) cluster.cut(id, other);
     for (let count = 0; count < 50; count++) cluster.propose(1, `lost ${count}`);
     cluster.settle();
@@ -160,9 +160,10 @@ describe('fast backtracking (paper 5.3, at the end)', () => {
 });
 
 describe('an entry of an earlier term on a majority may still be lost (paper 5.4.2, figure 8)', () => {
-  /** Until step (c) of the figure: S1 leads term 4 and has brought its entry (2, term 2) to S2 and S3. */
+  /** Runs to step (c): S1 leads term 4 and has replicated (2, term 2) to S2 and S3. */
   function stepC(): TestCluster {
-    // S2 gets the entry once more, so that S1 knows of it. Each message has one entry; what S1 adds in term 4 gets nowhere.
+    // S2 starts without the entry so that it acknowledges it. Each append has one entry, and no entry of term
+    // 4 is replicated.
     const cluster = groupOf([[1, 2], [1], [1], [1], [1, 3]], 3, 1, { messageBytesMax: 1 });
     cluster.isolate(4);
     cluster.isolate(5);
@@ -185,7 +186,7 @@ describe('an entry of an earlier term on a majority may still be lost (paper 5.4
     expect(cluster.node(1).commitIndex).toBe(1);
   });
 
-  test('(d) so the fifth one may win with the votes of all others, and overwrite it', () => {
+  test('(d) S5 can win the next election and overwrite it', () => {
     const cluster = stepC();
     cluster.heal();
     cluster.isolate(1);
@@ -199,7 +200,7 @@ describe('an entry of an earlier term on a majority may still be lost (paper 5.4
     expect(termsOf(cluster.member(1))).toEqual([1, 3, 5]);
   });
 
-  test('(e) an entry of the own term on a majority commits it, and then the fifth one cannot win', () => {
+  test('(e) replicating a current-term entry commits it, and S5 can no longer win', () => {
     const cluster = stepC();
     cluster.drop = () => false;
     cluster.node(1).reportUnreachable(2);
@@ -215,7 +216,7 @@ describe('an entry of an earlier term on a majority may still be lost (paper 5.4
     expect(cluster.node(5).role).not.toBe('leader');
   });
 
-  test('a thousand leaders that crash around their commit lose nothing that anybody applied', () => {
+  test('no applied entry is lost in a thousand campaigns that end in a crash', () => {
     for (const seed of [1, 2, 3, 4]) {
       const prng = new Prng(seed);
       const cluster = new TestCluster(5, { config: { messageBytesMax: 1, asyncStorageWrites: true } });

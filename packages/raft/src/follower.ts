@@ -8,9 +8,9 @@ import { switchToSnapshot } from './reconfigure.ts';
 import { becomeFollower } from './roles.ts';
 import type { StepResult } from './step-result.ts';
 
-/** What a follower does with the messages of its leader; candidates become followers of it first. */
+/** Handlers for messages from the leader. A candidate that receives one becomes a follower first. */
 
-/** A message of this term from its leader. There is one leader in a term, so a candidate has lost. */
+/** Accepts the sender as leader of the current term. A term has one leader, so a candidate has lost. */
 function acceptLeader(core: Core, message: Message): void {
   if (core.role !== 'follower') becomeFollower(core, message.term, message.from);
   core.electionElapsed = 0;
@@ -24,7 +24,7 @@ export function handleAppend(core: Core, message: Message): StepResult {
   const { index: previous, logTerm, entries, from } = message;
   const answer = draft(MessageKind.appResp, from);
   if (previous < log.committed) {
-    // A late message about a part that is settled. Tell how far it is settled.
+    // The append starts below the commit index. Respond with the commit index.
     answer.index = log.committed;
     core.send(answer);
     return 'ok';
@@ -33,8 +33,7 @@ export function handleAppend(core: Core, message: Message): StepResult {
     const last = previous + entries.length;
     const conflict = log.findConflict(entries);
     if (conflict !== 0) log.append(entries.slice(conflict - previous - 1));
-    // The log may go on behind `last`, with entries of which this message says nothing. They may be remains of
-    // another leader: neither commit nor acknowledge them.
+    // Entries after `last` may come from another leader, so neither commit nor acknowledge them.
     log.commitTo(Math.min(message.commit, last));
     answer.index = last;
     core.send(answer);
@@ -45,8 +44,8 @@ export function handleAppend(core: Core, message: Message): StepResult {
     () =>
       `${hex(core.id)} [logterm: ${log.term(previous) ?? 0}, index: ${previous}] rejected MsgApp [logterm: ${logTerm}, index: ${previous}] from ${hex(from)}`,
   );
-  // The logs do not agree at `previous`. They cannot agree either at any index where our term is above the
-  // leader's term there, because terms never fall along a log; so the hint skips those in one step.
+  // The logs differ at `previous`. Terms never decrease along a log, so they also differ at every earlier
+  // index whose local term exceeds `logTerm`. The hint skips those in one step.
   const hint = log.findConflictByTerm(Math.min(previous, log.lastIndex), logTerm);
   answer.index = previous;
   answer.reject = true;
@@ -58,11 +57,11 @@ export function handleAppend(core: Core, message: Message): StepResult {
 
 export function handleHeartbeat(core: Core, message: Message): StepResult {
   if (message.commit > core.log.lastIndex) {
-    // The leader clamps this to what we acknowledged, and only what is durable is acknowledged.
+    // The leader clamps the commit index to our match index, which covers only durable entries.
     core.logger?.log(
       'error',
       () =>
-        `${hex(core.id)} was told commit ${message.commit} but its log ends at ${core.log.lastIndex}: it lost acknowledged entries`,
+        `${hex(core.id)} received commit ${message.commit} but its log ends at ${core.log.lastIndex}: it lost acknowledged entries`,
     );
     return 'inconsistent';
   }
@@ -91,14 +90,14 @@ export function handleSnapshot(core: Core, message: Message): StepResult {
   return 'ok';
 }
 
-/** True if the snapshot replaces our log. False if we are as far, or can get there with what we have. */
+/** Returns true if the snapshot replaced the log, false if it is unnecessary or excludes this node. */
 function restore(core: Core, message: Message): boolean {
   const { log } = core;
   const { snapshot } = message;
   if (snapshot === undefined || snapshot.index <= log.committed) return false;
   const { index, term, confState } = snapshot;
   if (!isMember(confState, core.id)) {
-    // Restoring it would leave a node that knows that it is not in the group but goes on taking part.
+    // Restoring it would leave this node participating in a group of which it is not a member.
     core.logger?.log(
       'warn',
       () =>
@@ -126,7 +125,7 @@ function restore(core: Core, message: Message): boolean {
   return true;
 }
 
-/** The leader wants this node to take over, now: no pre-vote, and no lease stands against its requests. */
+/** Campaigns immediately for a leadership transfer, bypassing pre-vote and leases. */
 export function handleTimeoutNow(core: Core, message: Message): StepResult {
   core.logger?.log(
     'info',
@@ -137,7 +136,7 @@ export function handleTimeoutNow(core: Core, message: Message): StepResult {
   return 'ok';
 }
 
-/** A request to move leadership that was asked of a follower goes on to the leader. */
+/** Forwards a leadership transfer request to the leader. */
 export function passOnTransfer(core: Core, message: Message): StepResult {
   if (core.leaderId === 0) {
     core.logger?.log(
@@ -153,9 +152,9 @@ export function passOnTransfer(core: Core, message: Message): StepResult {
 }
 
 /**
- * The host knows that the leader is gone (a broken connection, say). Forgetting it frees this node to vote for
- * another within the term; the election timer goes on. With lease-based reads a leader relies on being
- * remembered for as long as the timer runs.
+ * Forgets a leader that the host considers down, for example after a closed connection, so that this node can
+ * vote immediately. The election timer keeps running. Ignored with lease-based reads, which rely on followers
+ * not voting before the timeout.
  */
 export function handleForgetLeader(core: Core): StepResult {
   if (core.config.readOnly === 'lease-based') {

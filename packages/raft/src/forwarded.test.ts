@@ -10,8 +10,8 @@ function change(...changes: ConfChange['changes']) {
   return { index: 0, term: 0, kind: EntryKind.confChangeV2, data: text };
 }
 
-describe('a proposal that a follower has passed on', () => {
-  test('ends at a change that cannot be applied: what came before it stays, what follows is dropped', () => {
+describe('a forwarded proposal', () => {
+  test('keeps the entries before an invalid conf change and drops the rest', () => {
     const cluster = new TestCluster(3);
     const leader = cluster.elect(1);
     const entries = [
@@ -26,7 +26,7 @@ describe('a proposal that a follower has passed on', () => {
     expect(leader.confState.voters).toEqual([1, 2, 3]);
   });
 
-  test('may bring data, a change and data again, in that order', () => {
+  test('preserves the order of normal entries and conf changes', () => {
     const cluster = new TestCluster(3);
     const leader = cluster.elect(1);
     const entries = [data('a'), data('b'), change({ kind: 'add-learner', id: 4 }), data('c')];

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { encodeConfChange } from './conf-change.ts';
 import { bytesOf, confOf, entryOf, messageOf, TestCluster } from './test-cluster.ts';
 
-/** Messages of random content, most of them impossible. The core may refuse or even believe them, but never throw. */
+/** Random, mostly invalid messages. The core may reject or accept them but must not throw. */
 
 const KINDS = Object.values(MessageKind);
 
@@ -48,7 +48,7 @@ function randomMessage(prng: Prng, term: number, last: number): Message {
   });
 }
 
-test('whatever a message says, stepping it does not throw, in any role', () => {
+test('step() does not throw for random messages in any role', () => {
   const seen = new Map<string, number>();
   for (let seed = 1; seed <= 150; seed++) {
     const prng = new Prng(seed);
@@ -65,7 +65,7 @@ test('whatever a message says, stepping it does not throw, in any role', () => {
     const { node } = cluster.member(1);
     for (let round = 0; round < 150; round++) {
       const message = randomMessage(prng, node.term, node.lastIndex);
-      // Responses of storage threads are this host's own, and not remote input.
+      // Storage responses are trusted local input.
       if (message.from < 0) continue;
       const result = node.step(message);
       const key = `${node.role} ${result}`;

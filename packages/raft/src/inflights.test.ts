@@ -2,7 +2,7 @@ import { InvariantError, Prng } from '@flotilla/base';
 import { expect, test } from 'vitest';
 import { Inflights } from './inflights.ts';
 
-test('a window is full by count or by bytes, and one message may pass the byte limit', () => {
+test('a window fills by count or bytes, and the last message may exceed the byte limit', () => {
   const byCount = new Inflights(2, 1_000);
   byCount.add(1, 10);
   expect(byCount.full).toBe(false);
@@ -27,7 +27,7 @@ test('an acknowledgement frees everything up to it', () => {
   expect([window.count, window.bytes]).toEqual([0, 0]);
 });
 
-test('indexes only grow', () => {
+test('indexes must increase', () => {
   const window = new Inflights(4, 1_000);
   window.add(5, 1);
   expect(() => window.add(5, 1)).toThrow(InvariantError);

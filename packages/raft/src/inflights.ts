@@ -1,9 +1,9 @@
 import { assert } from '@flotilla/base';
 
 /**
- * The window of append messages that were sent to one follower and not acknowledged yet, limited by count and
- * by bytes. A ring of (last index of the message, payload bytes) that starts small and doubles on demand: a
- * store hosts thousands of groups, and almost all of their windows stay nearly empty.
+ * The window of unacknowledged appends to one follower, limited by count and bytes. It is a ring buffer of
+ * (last index, payload bytes) that starts small and doubles on demand, because a store hosts thousands of
+ * groups and most windows stay nearly empty.
  */
 
 const CAPACITY_FIRST = 8;
@@ -30,12 +30,12 @@ export class Inflights {
     return this.#bytes;
   }
 
-  /** True when nothing more may be sent until an acknowledgement frees room. One message may pass the byte limit. */
+  /** True if sending must wait for an acknowledgement. The last message may exceed the byte limit. */
   get full(): boolean {
     return this.#count >= this.#countMax || this.#bytes >= this.#bytesMax;
   }
 
-  /** Notes a message whose last entry is `index`. Indexes only grow: the log is sent in order. */
+  /** Records a message whose last entry is `index`. Indexes must increase. */
   add(index: number, bytes: number): void {
     assert(!this.full, 'a message was sent into a full window');
     if (this.#count === this.#indexes.length) this.#grow();
@@ -53,8 +53,8 @@ export class Inflights {
   }
 
   /**
-   * Frees every message up to `index`, not only the one acknowledged. Acknowledgements are cumulative, and a
-   * lost or overtaken one would otherwise leave its slot taken for ever.
+   * Frees every message up to `index`. Acknowledgements are cumulative, so a lost or reordered one does not
+   * leak a slot.
    */
   freeUpTo(index: number): void {
     const capacity = this.#indexes.length;

@@ -14,7 +14,7 @@ function change(
   return { transition, changes: changes.map(([kind, id]) => ({ kind, id })), context: EMPTY_BYTES };
 }
 
-/** Leader 1 of {1, 4, 5} and, outgoing, {1, 2, 3}. */
+/** Node 1 leads a joint configuration with incoming {1, 4, 5} and outgoing {1, 2, 3}. */
 function joint(config = {}): TestCluster {
   const cluster = new TestCluster(5, { voters: [1, 2, 3], config });
   const leader = cluster.elect(1);
@@ -26,8 +26,8 @@ function joint(config = {}): TestCluster {
   return cluster;
 }
 
-describe('while two configurations are in force, both majorities decide (paper 6, thesis 4.3)', () => {
-  test('an election is won in both halves and lost in either', () => {
+describe('a joint configuration (paper 6, thesis 4.3)', () => {
+  test('requires both majorities for an election', () => {
     // Incoming {1, 2, 3}, outgoing {3, 4, 5}; 1 campaigns.
     const conf = { ...confOf([1, 2, 3]), votersOutgoing: [3, 4, 5] };
     for (let granted = 0; granted < 16; granted++) {
@@ -49,7 +49,7 @@ describe('while two configurations are in force, both majorities decide (paper 6
     }
   });
 
-  test('a read is confirmed by both', () => {
+  test('requires both majorities to confirm a read', () => {
     for (const [reached, answered] of [
       [[2, 4], true],
       [[2, 3], false],
@@ -63,7 +63,7 @@ describe('while two configurations are in force, both majorities decide (paper 6
     }
   });
 
-  test('a member of the outgoing half only still leads, votes and is sent entries, until it is left', () => {
+  test('lets outgoing-only voters lead, vote and receive entries', () => {
     const cluster = joint();
     cluster.elect(2);
     cluster.propose(2, 'x');
@@ -76,7 +76,7 @@ describe('while two configurations are in force, both majorities decide (paper 6
     cluster.elect(4);
   });
 
-  test('a voter that becomes a learner votes in the outgoing half until it is left', () => {
+  test('keeps a demoted voter voting until it is left', () => {
     const cluster = new TestCluster(3);
     const leader = cluster.elect(1);
     leader.proposeConfChange(change('joint-explicit', ['add-learner', 3]));
@@ -91,7 +91,7 @@ describe('while two configurations are in force, both majorities decide (paper 6
     expect(cluster.node(3).promotable).toBe(false);
   });
 
-  test('it is left by whoever leads, also after a restart in the middle', () => {
+  test('can be left by a new leader after a restart', () => {
     const cluster = joint();
     for (const member of cluster.members.values()) member.restart();
     cluster.elect(3);
@@ -102,8 +102,8 @@ describe('while two configurations are in force, both majorities decide (paper 6
   });
 });
 
-describe('members that come in (thesis 4.2)', () => {
-  test('are sent something at once, and not with the next heartbeat', () => {
+describe('added members (thesis 4.2)', () => {
+  test('are probed without waiting for a heartbeat', () => {
     const cluster = new TestCluster(3, { voters: [1, 2] });
     const leader = cluster.elect(1);
     cluster.propose(1, 'a');
@@ -119,7 +119,7 @@ describe('members that come in (thesis 4.2)', () => {
     expect(cluster.node(3).commitIndex).toBe(leader.commitIndex);
   });
 
-  test('with an id that was a member before are new: what was known of its log is forgotten', () => {
+  test('start with fresh progress even if the ID was a member before', () => {
     const tracker = new Tracker(10, 1_000);
     tracker.configure(confOf([1, 2]), [1, 2], 5);
     tracker.get(2)?.advance(5);
@@ -129,7 +129,7 @@ describe('members that come in (thesis 4.2)', () => {
     expect(tracker.get(2)).toMatchObject({ match: 0, next: 9, recentActive: true });
   });
 
-  test('as learners do not hold up a commit, and as voters count from the moment of application on', () => {
+  test('do not block commits as learners, and count as voters once the promotion is applied', () => {
     const cluster = new TestCluster(2, { voters: [1] });
     const leader = cluster.elect(1);
     cluster.isolate(2);
@@ -140,7 +140,7 @@ describe('members that come in (thesis 4.2)', () => {
     leader.proposeConfChange(change('auto', ['add-voter', 2]));
     cluster.propose(1, 'b');
     cluster.settle();
-    // The change was committed by the old configuration, and so was what stood before its application.
+    // The old configuration committed the change and the entries proposed before it was applied.
     cluster.propose(1, 'c');
     cluster.settle();
     expect([leader.confState.voters, cluster.member(1).appliedTexts()]).toEqual([
@@ -153,7 +153,7 @@ describe('members that come in (thesis 4.2)', () => {
     expect(cluster.member(2).appliedTexts()).toEqual(['a', 'b', 'c']);
   });
 
-  test('one after the other from one voter to five, and back to one', () => {
+  test('a group grows from one voter to five and shrinks back, one at a time', () => {
     const cluster = new TestCluster(5, { voters: [1] });
     let leader = cluster.elect(1);
     for (const id of [2, 3, 4, 5]) {
@@ -176,7 +176,7 @@ describe('members that come in (thesis 4.2)', () => {
     expect(cluster.member(5).appliedTexts()).toEqual(['alone']);
   });
 
-  test('adding a member twice, or removing a stranger, changes nothing', () => {
+  test('adding an existing member or removing a non-member has no effect', () => {
     const cluster = new TestCluster(3);
     const leader = cluster.elect(1);
     for (const kind of ['add-voter', 'add-voter'] as const) {
@@ -190,21 +190,21 @@ describe('members that come in (thesis 4.2)', () => {
   });
 });
 
-describe('two changes raced by leaders of different terms (the bug of single-server changes, 2015; R1)', () => {
-  test('the one that only its leader has goes with its leadership, and no two majorities are apart', () => {
+describe('competing conf changes from different terms (the 2015 single-server change bug)', () => {
+  test('an unreplicated change of a deposed leader cannot create a disjoint quorum', () => {
     const cluster = new TestCluster(5, { voters: [1, 2, 3, 4] });
-    // Leader 1 adds 5; nobody but itself and 5 could ever hear of it.
+    // Leader 1 proposes adding 5 while partitioned from the other voters.
     cluster.elect(1);
     for (const id of [2, 3, 4]) cluster.cut(1, id);
     cluster.node(1).proposeConfChange(change('auto', ['add-voter', 5]));
     cluster.settle();
-    expect(cluster.node(1).confState.voters).toEqual([1, 2, 3, 4]); // In force when applied, not when appended.
+    expect(cluster.node(1).confState.voters).toEqual([1, 2, 3, 4]); // Changes take effect on apply.
     // Leader 2 of the next term removes 1.
     cluster.elect(2);
     expect(cluster.node(2).proposeConfChange(change('auto', ['remove', 1])).accepted).toBe(true);
     cluster.settle();
     expect(cluster.node(2).confState.voters).toEqual([2, 3, 4]);
-    // 1 campaigns again with its change in the log; the old majority cannot come together.
+    // Node 1 campaigns again with its change in the log but cannot reach a quorum.
     cluster.member(1).restart();
     expect(cluster.node(1).lastIndex).toBe(2);
     cluster.heal();
@@ -222,7 +222,7 @@ describe('two changes raced by leaders of different terms (the bug of single-ser
     expect(cluster.node(leaders[0] as RaftId).confState).toEqual(confOf([2, 3, 4]));
   });
 
-  test('a leader takes no change before it has applied all that it found in its log', () => {
+  test('a new leader rejects conf changes until it has applied its inherited log', () => {
     const cluster = new TestCluster(4);
     cluster.elect(1);
     cluster.node(1).proposeConfChange(change('auto', ['remove', 4]));
@@ -244,8 +244,8 @@ describe('two changes raced by leaders of different terms (the bug of single-ser
   });
 });
 
-describe('changes that are passed on to the leader (thesis 6.2)', () => {
-  test('are judged there: the first is taken, the second becomes an empty entry', () => {
+describe('forwarded proposals (thesis 6.2)', () => {
+  test('are validated by the leader, which replaces a second conf change with an empty entry', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     expect(cluster.node(2).proposeConfChange(change('auto', ['add-learner', 4]))).toMatchObject({
@@ -258,7 +258,7 @@ describe('changes that are passed on to the leader (thesis 6.2)', () => {
     expect(cluster.node(1).lastIndex).toBe(3);
   });
 
-  test('may stand among data, and all of it is taken in order, or nothing where a change is no change', () => {
+  test('are appended in order, or not at all if a conf change is malformed', () => {
     const cluster = new TestCluster(3);
     const leader = cluster.elect(1);
     const entry = (kind: EntryKind, data: Uint8Array) => ({ index: 0, term: 0, kind, data });
@@ -278,7 +278,7 @@ describe('changes that are passed on to the leader (thesis 6.2)', () => {
     expect([leader.confState.learners, leader.lastIndex]).toEqual([[4], 4]);
   });
 
-  test('are dropped by a leader that is handing over, and by nodes that know none', () => {
+  test('are dropped during a leadership transfer and by nodes without a leader', () => {
     const cluster = new TestCluster(3);
     const leader = cluster.elect(1);
     cluster.isolate(3);
@@ -290,7 +290,7 @@ describe('changes that are passed on to the leader (thesis 6.2)', () => {
     expect(cluster.node(3).step(messageOf({ ...prop, to: 3 }))).toBe('proposal-dropped');
   });
 
-  test('go on from a follower that is asked by another one', () => {
+  test('are forwarded again by a follower', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     const entries = [{ index: 0, term: 0, kind: EntryKind.normal, data: bytesOf('x') }];
@@ -300,7 +300,7 @@ describe('changes that are passed on to the leader (thesis 6.2)', () => {
   });
 });
 
-test('a leader that removes itself leaves no gap longer than two election timeouts (R4)', () => {
+test('a leader that removes itself is replaced within two election timeouts', () => {
   for (const stepDownOnRemoval of [true, false]) {
     const cluster = new TestCluster(3, {
       config: { preVote: true, checkQuorum: true, stepDownOnRemoval },
@@ -308,7 +308,7 @@ test('a leader that removes itself leaves no gap longer than two election timeou
     cluster.elect(1);
     cluster.node(1).proposeConfChange(change('auto', ['remove', 1]));
     cluster.settle();
-    // Where it does not step down its host hands over, or it goes; here it goes.
+    // Without step-down, the host must transfer leadership or stop the replica. Simulate stopping it.
     if (!stepDownOnRemoval) cluster.isolate(1);
     const leads = (id: number): boolean => cluster.node(id).role === 'leader';
     for (let rounds = 0; rounds < 20 && ![2, 3].some(leads); rounds++) {

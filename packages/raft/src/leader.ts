@@ -18,7 +18,7 @@ import {
 import { becomeFollower } from './roles.ts';
 import type { StepResult } from './step-result.ts';
 
-/** What a leader does with answers and reports about its members, and the transfer of leadership. */
+/** The leader's handlers for responses, host reports and leadership transfer. */
 
 function memberOf(core: Core, id: RaftId): Progress | undefined {
   const progress = core.tracker.get(id);
@@ -46,8 +46,9 @@ export function handleAppendResponse(core: Core, message: Message): StepResult {
 }
 
 function handleAck(core: Core, progress: Progress, index: number): void {
-  // A probe that is answered with what we knew has still told us that the logs agree there. Index 0 answers no probe, but
-  // an append of an earlier term of ours: to go on from there would send the whole log, or a snapshot.
+  // A probe acknowledged at the known match index still confirms that the logs match there. Index 0 is
+  // instead a response to an append from an earlier term; replicating from there would send the whole log or
+  // a snapshot.
   const agreed = index > 0 && progress.match === index && progress.state === 'probe';
   if (!progress.advance(index) && !agreed) return;
   const isSelf = progress.id === core.id;
@@ -56,11 +57,11 @@ function handleAck(core: Core, progress: Progress, index: number): void {
     startWaitingReads(core);
     broadcastAppend(core);
   } else if (!isSelf && progress.wantsCommit(core.log.committed)) {
-    // It has entries of whose commit no message has told it, and there may be none for a while.
+    // The follower has not been sent this commit index, and no other append may follow soon.
     sendAppend(core, progress, true);
   }
   if (isSelf) return;
-  // There is room again: one answer may release several messages.
+  // One acknowledgement may free capacity for several messages.
   sendMissing(core, progress);
   if (progress.id === core.transferee && progress.match === core.log.lastIndex) {
     core.logger?.log(
@@ -75,7 +76,7 @@ export function handleHeartbeatResponse(core: Core, message: Message): StepResul
   const progress = memberOf(core, message.from);
   if (progress === undefined) return 'ok';
   progress.recentActive = true;
-  // It is alive, so what was sent before is answered or lost. One more message finds out.
+  // The follower is alive, so earlier appends were acknowledged or lost. Allow one more to find out.
   progress.flowPaused = false;
   if (progress.match < core.log.lastIndex || progress.state === 'probe') sendAppend(core, progress, true);
   const round = decodeRound(message.context);
@@ -91,7 +92,7 @@ export function handleBeat(core: Core): StepResult {
   return 'ok';
 }
 
-/** Once per election timeout: has a majority answered since the last time? (thesis 6.2) */
+/** Runs once per election timeout. Steps down unless a quorum responded since the last check (thesis 6.2). */
 export function handleCheckQuorum(core: Core): StepResult {
   if (!core.tracker.quorumActive()) {
     core.logger?.log('warn', () => `${hex(core.id)} stepped down to follower since quorum is not active`);
@@ -103,7 +104,7 @@ export function handleCheckQuorum(core: Core): StepResult {
   return 'ok';
 }
 
-/** The host could not deliver to a member: what is in flight is lost, most likely. */
+/** The host could not reach a member, so its in-flight appends are probably lost. */
 export function handleUnreachable(core: Core, message: Message): StepResult {
   const progress = memberOf(core, message.from);
   if (progress === undefined) return 'ok';
@@ -116,11 +117,11 @@ export function handleUnreachable(core: Core, message: Message): StepResult {
   return 'ok';
 }
 
-/** The host reports how the sending of a snapshot ended (`reject`: badly). */
+/** Handles the result of sending a snapshot. `reject` means failure. */
 export function handleSnapshotStatus(core: Core, message: Message): StepResult {
   const progress = memberOf(core, message.from);
   if (progress === undefined || progress.state !== 'snapshot') return 'ok';
-  // After a failure probing goes back to what is known to match, not to behind the snapshot.
+  // After a failure, probe from the match index instead of the snapshot index.
   if (message.reject) progress.pendingSnapshot = 0;
   progress.becomeProbe();
   const verb = message.reject ? 'failed' : 'succeeded';
@@ -129,12 +130,12 @@ export function handleSnapshotStatus(core: Core, message: Message): StepResult {
     () =>
       `${hex(core.id)} snapshot ${verb}, resumed sending replication messages to ${hex(message.from)} [${describeProgress(viewProgress(progress))}]`,
   );
-  // Sent it is, installed it may not be. Wait for its acknowledgement, or for the next heartbeat's answer.
+  // The snapshot may not be installed yet. Wait for its acknowledgement or the next heartbeat response.
   progress.flowPaused = true;
   return 'ok';
 }
 
-/** Hands leadership to the member `from` as soon as that has the whole log (thesis 3.10). */
+/** Transfers leadership to the member `from` once it has caught up (thesis 3.10). */
 export function handleTransfer(core: Core, message: Message): StepResult {
   const target = message.from;
   const progress = memberOf(core, target);
@@ -163,12 +164,12 @@ export function handleTransfer(core: Core, message: Message): StepResult {
   }
   if (target === core.id) {
     core.logger?.log('debug', () => `${me} is already leader. Ignored transferring leadership to self`);
-    // If that called a transfer off, what was refused for its sake is due.
+    // An aborted transfer may have blocked the automatic leave-joint proposal.
     leaveJointIfDue(core);
     return 'ok';
   }
   core.logger?.log('info', () => `${me} [term ${term}] starts to transfer leadership to ${hex(target)}`);
-  // The transfer has one election timeout; then the leader goes on by itself.
+  // The leader aborts the transfer after one election timeout.
   core.electionElapsed = 0;
   core.transferee = target;
   if (progress.match === core.log.lastIndex) {
@@ -184,7 +185,7 @@ export function handleTransfer(core: Core, message: Message): StepResult {
   return 'ok';
 }
 
-/** Somebody else sends as the leader of the term that this node leads. */
+/** Reports another node that claims leadership of this leader's term. */
 export function handleSecondLeader(core: Core, message: Message): StepResult {
   core.logger?.log(
     'error',

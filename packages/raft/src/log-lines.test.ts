@@ -6,7 +6,9 @@ import { MemoryStorage } from './memory-storage.ts';
 import { bytesOf, confOf, entryOf, messageOf, TestCluster, TestMember } from './test-cluster.ts';
 import { UnstableLog } from './unstable.ts';
 
-/** Log lines keep the words of etcd's raft, so that its data files and its users' tools fit. Here: those that the files do not reach. */
+/**
+ * Log lines match etcd's raft for compatibility. These tests cover those that its data files do not reach.
+ */
 
 class Lines implements RaftLogger {
   lines: string[] = [];
@@ -15,7 +17,7 @@ class Lines implements RaftLogger {
   }
 }
 
-/** What a cluster of three with leader 1 (and learner 4) logs while something is done to it. */
+/** Returns the lines logged during `act` by three voters, led by node 1, and learner 4. */
 function during(act: (cluster: TestCluster) => void, config: Partial<RaftConfig> = {}): string[] {
   const logger = new Lines();
   const cluster = new TestCluster(4, { logger, config, learners: [4] });
@@ -91,7 +93,7 @@ describe('log lines', () => {
     expect(lines).toContain('INFO 1 sent MsgTimeoutNow to 2 after received MsgAppResp');
   });
 
-  test('of requests that nobody can serve', () => {
+  test('of dropped requests', () => {
     const logger = new Lines();
     const cluster = new TestCluster(3, { logger, config: { disableProposalForwarding: true } });
     logger.lines = [];
@@ -110,7 +112,7 @@ describe('log lines', () => {
     ]);
   });
 
-  test('of snapshots: reported, ignored, overtaken by the log, and withheld', () => {
+  test('of reported, ignored and fast-forwarded snapshots', () => {
     const lines = during((cluster) => {
       cluster.isolate(3);
       cluster.propose(1, 'a', 'b');
@@ -149,7 +151,7 @@ describe('log lines', () => {
     ]);
   });
 
-  test('of a member that was not heard from and needs a snapshot', () => {
+  test('of an inactive member that needs a snapshot', () => {
     const lines = during(
       (cluster) => {
         cluster.isolate(3);
@@ -185,7 +187,7 @@ describe('log lines', () => {
     ]);
   });
 
-  test('of limits, orders that come late, and ids above nine (hexadecimal)', () => {
+  test('of size limits, a late TimeoutNow and hexadecimal IDs', () => {
     const limited = during(
       (cluster) => {
         cluster.propose(1, 'xx');
@@ -214,7 +216,7 @@ describe('log lines', () => {
     ]);
   });
 
-  test('are handed over as functions: a logger that drops a level never builds its texts', () => {
+  test('are passed as functions, so a logger can skip building them', () => {
     let offered = 0;
     const logger: RaftLogger = {
       log: (level, text) => {

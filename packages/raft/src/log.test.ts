@@ -24,7 +24,7 @@ test('terms are known from the compacted entry to the last one', () => {
   expect(known).toEqual([undefined, 1, 1, 2, 2, 3, undefined]);
 });
 
-test('a slice crosses from storage into the unstable part and keeps to its size', () => {
+test('a slice spans stable and unstable entries and respects the size limit', () => {
   const log = sample();
   const size = entryBytes(entryOf(1, 1, 'x'));
   expect(indexes(log.slice(4, 10, UNLIMITED))).toEqual([4, 5, 6, 7, 8, 9]);
@@ -36,7 +36,7 @@ test('a slice crosses from storage into the unstable part and keeps to its size'
   expect(log.slice(3, 10, UNLIMITED)).toBeUndefined();
 });
 
-test('an append that is contained already conflicts nowhere (paper 5.3)', () => {
+test('entries already in the log do not conflict (paper 5.3)', () => {
   const log = sample();
   expect(log.findConflict([entryOf(7, 2), entryOf(8, 3)])).toBe(0);
   expect(log.findConflict([])).toBe(0);
@@ -44,7 +44,7 @@ test('an append that is contained already conflicts nowhere (paper 5.3)', () => 
   expect(log.findConflict([entryOf(7, 2), entryOf(8, 4)])).toBe(8);
 });
 
-test('a conflict hint skips every entry above the given term, and stops at what is compacted', () => {
+test('a conflict hint skips entries above the given term and stops at the compaction point', () => {
   const log = sample();
   expect(log.findConflictByTerm(9, 2)).toEqual({ index: 7, term: 2 });
   expect(log.findConflictByTerm(9, 1)).toEqual({ index: 5, term: 1 });
@@ -60,7 +60,7 @@ test('only an entry of the given term is committed by counting (paper 5.4.2)', (
   expect(log.committed).toBe(8);
 });
 
-test('the commit index never goes back and never passes the end', () => {
+test('the commit index never decreases or exceeds the last index', () => {
   const log = sample();
   log.commitTo(6);
   log.commitTo(5);
@@ -74,7 +74,7 @@ test('committed entries are never overwritten', () => {
   expect(() => log.append([entryOf(8, 5)])).toThrow(InvariantError);
 });
 
-test('entries that are not durable here are applied only where the write comes first', () => {
+test('unstable entries are returned for apply only in synchronous mode', () => {
   const log = sample();
   log.commitTo(9);
   expect(indexes(log.nextCommitted(true))).toEqual([5, 6, 7, 8, 9]);
@@ -83,7 +83,7 @@ test('entries that are not durable here are applied only where the write comes f
   expect(log.appliableIndex(false)).toBe(8);
 });
 
-test('application is handed out in pages, and the next one waits for an acknowledgement', () => {
+test('committed entries are returned in batches, each waiting for an acknowledgement', () => {
   const size = entryBytes(entryOf(1, 1, 'x'));
   const log = sample(size * 2);
   log.commitTo(9);
@@ -99,7 +99,7 @@ test('application is handed out in pages, and the next one waits for an acknowle
   expect(indexes(log.nextCommitted(true))).toEqual([8, 9]);
 });
 
-test('nothing is applied while a snapshot waits for its installation', () => {
+test('nothing is applied while a snapshot is pending', () => {
   const log = sample();
   log.commitTo(6);
   log.restore({ index: 20, term: 4, confState: confOf([1]), data: EMPTY_BYTES });

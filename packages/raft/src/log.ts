@@ -4,11 +4,11 @@ import { countWithin, entriesBytes, type RaftStorage } from './storage.ts';
 import { UnstableLog } from './unstable.ts';
 
 /**
- * The whole log of a node: stable storage below, the unstable part above, and three positions in it:
+ * A node's log: stable storage followed by the unstable entries. Its indexes satisfy
  *
  *     applied ≤ applying ≤ committed ≤ last
  *
- * `applying` is how far entries were handed out for application, `applied` how far that was acknowledged.
+ * `applying` is the last index passed to the host for apply, and `applied` the last it acknowledged.
  */
 export class RaftLog {
   readonly storage: RaftStorage;
@@ -39,7 +39,7 @@ export class RaftLog {
     this.#confIndexMax = storage.lastIndex();
     assert(
       applied <= committed && committed <= storage.lastIndex(),
-      'a log begins with its positions in order',
+      'a log must start with applied <= committed <= last',
     );
   }
 
@@ -55,7 +55,7 @@ export class RaftLog {
     return this.#applied;
   }
 
-  /** No change of membership lies behind this index. Any entry that was stored before the start may be one. */
+  /** No conf change follows this index. Any entry stored before startup is assumed to be one. */
   get confIndexMax(): number {
     return this.#confIndexMax;
   }
@@ -77,7 +77,7 @@ export class RaftLog {
     return term;
   }
 
-  /** Undefined if the entry is compacted or not there. */
+  /** Returns undefined if the entry is compacted or does not exist. */
   term(index: number): number | undefined {
     const term = this.unstable.term(index);
     if (term !== undefined) return term;
@@ -89,13 +89,13 @@ export class RaftLog {
     return this.term(index) === term;
   }
 
-  /** A voter must not help a candidate whose log is behind its own (paper 5.4.1). */
+  /** True if a log ending at (index, term) is at least as up to date as this one (paper 5.4.1). */
   isUpToDate(index: number, term: number): boolean {
     const lastTerm = this.lastTerm;
     return term > lastTerm || (term === lastTerm && index >= this.lastIndex);
   }
 
-  /** Entries of [lo, hi) up to `bytesMax`, at least one if there is one; undefined if they are compacted. */
+  /** Returns entries in [lo, hi) up to `bytesMax`, always including the first; undefined if compacted. */
   slice(lo: number, hi: number, bytesMax: number): readonly Entry[] | undefined {
     assert(
       lo <= hi && hi <= this.lastIndex + 1,
@@ -109,12 +109,12 @@ export class RaftLog {
     let stable = this.storage.entries(lo, cut, bytesMax);
     assert(
       stable.length > 0 && stable.length <= cut - lo,
-      'storage answers at least one entry and no more than asked',
+      'storage must return at least one entry and no more than requested',
     );
-    assert((stable[0] as Entry).index === lo, () => `storage answers ${stable[0]?.index} for ${lo}`);
+    assert((stable[0] as Entry).index === lo, () => `storage returned entry ${stable[0]?.index} for index ${lo}`);
     const fitting = countWithin(stable, 0, stable.length, bytesMax);
     if (fitting < stable.length) stable = stable.slice(0, fitting);
-    // Fewer than asked for: the limit is reached already, or storage has its own.
+    // A short result means that the byte limit or a storage limit was reached.
     if (hi <= offset || stable.length < cut - lo) return stable;
     const bytesLeft = bytesMax - entriesBytes(stable);
     if (bytesLeft <= 0) return stable;
@@ -128,21 +128,20 @@ export class RaftLog {
     return this.slice(index, this.lastIndex + 1, bytesMax);
   }
 
-  // ---- growing
+  // ---- appending
 
   append(entries: readonly Entry[]): void {
     if (entries.length === 0) return;
     const from = (entries[0] as Entry).index;
     assert(from > this.#committed, () => `appending at ${from} would overwrite committed ${this.#committed}`);
     this.unstable.append(entries);
-    // What lay behind these entries is gone.
+    // The append truncated any later entries, so the index may decrease.
     for (const { kind, index } of entries) if (kind !== EntryKind.normal) this.#confIndexMax = index;
   }
 
   /**
-   * Index of the first entry that is missing here or differs; 0 if all are here. An append that arrives late,
-   * with entries that we have and more behind them, must not cut those off (paper 5.3: truncate on conflict
-   * only), because they may have been acknowledged already.
+   * Returns the index of the first missing or conflicting entry, or 0 if all are present. A delayed append of
+   * existing entries must not truncate later ones, which may already be acknowledged (paper 5.3).
    */
   findConflict(entries: readonly Entry[]): number {
     for (const entry of entries) {
@@ -162,9 +161,9 @@ export class RaftLog {
   }
 
   /**
-   * The largest index up to `index` whose term is at most `term`: the logs cannot agree above it. Returns the
-   * index with its term, 0 for a term that is not known. Both ends do this with the other's answer, so that
-   * one round trip skips a whole term of disagreement (paper 5.3, last paragraph, but faster).
+   * Returns the largest index up to `index` whose term is at most `term`, and its term (0 if unknown). The
+   * logs cannot match above it. Leader and follower both use this, so one round trip skips at least a whole
+   * conflicting term (a refinement of paper 5.3).
    */
   findConflictByTerm(index: number, term: number): { readonly index: number; readonly term: number } {
     for (let at = index; at > 0; at--) {
@@ -178,19 +177,19 @@ export class RaftLog {
   // ---- committing and applying
 
   commitTo(index: number): void {
-    if (index <= this.#committed) return; // Never goes back.
-    assert(index <= this.lastIndex, () => `commit ${index} lies behind the end ${this.lastIndex} of the log`);
+    if (index <= this.#committed) return; // The commit index never decreases.
+    assert(index <= this.lastIndex, () => `commit ${index} exceeds last index ${this.lastIndex}`);
     this.#committed = index;
   }
 
-  /** Commits up to `index` if that entry is of `term`. True if it moved. */
+  /** Commits up to `index` if that entry has `term`. Returns true if the commit index advanced. */
   maybeCommit(index: number, term: number): boolean {
     if (index <= this.#committed || !this.matches(index, term)) return false;
     this.commitTo(index);
     return true;
   }
 
-  /** Last index that may be applied. With asynchronous writes an entry must be durable *here* first. */
+  /** The last index that may be applied. With asynchronous writes, an entry must first be durable locally. */
   appliableIndex(allowUnstable: boolean): number {
     if (allowUnstable) return this.#committed;
     return Math.min(this.#committed, this.unstable.offset - 1);
@@ -201,11 +200,11 @@ export class RaftLog {
     return this.#applying < this.appliableIndex(allowUnstable);
   }
 
-  /** The next entries to apply, as many as the quota of entries being applied allows. */
+  /** Returns the next entries to apply, within the apply quota. */
   nextCommitted(allowUnstable: boolean): readonly Entry[] {
     if (!this.hasNextCommitted(allowUnstable)) return NO_ENTRIES;
     const quota = this.#applyingBytesMax - this.#applyingBytes;
-    assert(quota > 0, 'entries are handed out for application beyond the quota');
+    assert(quota > 0, 'the apply quota is exceeded');
     const entries = this.slice(this.#applying + 1, this.appliableIndex(allowUnstable) + 1, quota);
     assert(entries !== undefined, 'an entry was compacted before it was applied');
     return entries;
@@ -218,15 +217,15 @@ export class RaftLog {
     );
     this.#applying = index;
     this.#applyingBytes += bytes;
-    // If the page was cut, the rest waits for an acknowledgement even though a little quota may be left:
-    // otherwise the pages would shrink to single entries.
+    // If the quota truncated this batch, wait for an acknowledgement even if some quota remains. Otherwise
+    // batches would shrink to single entries.
     this.#applyingPaused =
       this.#applyingBytes >= this.#applyingBytesMax || index < this.appliableIndex(allowUnstable);
   }
 
   appliedTo(index: number, bytes: number): void {
-    assert(index <= this.#committed, () => `applied ${index} lies behind committed ${this.#committed}`);
-    assert(index >= this.#applied, () => `applied goes back from ${this.#applied} to ${index}`);
+    assert(index <= this.#committed, () => `applied ${index} exceeds committed ${this.#committed}`);
+    assert(index >= this.#applied, () => `applied index decreased from ${this.#applied} to ${index}`);
     this.#applied = index;
     if (this.#applying < index) this.#applying = index;
     this.#applyingBytes = Math.max(0, this.#applyingBytes - bytes);
@@ -239,7 +238,7 @@ export class RaftLog {
       () =>
         `log [${this.describe()}] starts to restore snapshot [index: ${snapshot.index}, term: ${snapshot.term}]`,
     );
-    assert(snapshot.index > this.#committed, 'a snapshot of what is committed already is not restored');
+    assert(snapshot.index > this.#committed, 'a restored snapshot must be ahead of the commit index');
     this.#committed = snapshot.index;
     this.unstable.restore(snapshot);
   }

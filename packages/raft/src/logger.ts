@@ -1,8 +1,8 @@
 export type RaftLogLevel = 'debug' | 'info' | 'warn' | 'error';
 
 /**
- * Receives what the core has to say. The text is built only if somebody calls it, and without a logger not
- * even the function that builds it is made (`logger?.log(...)`), so that silence costs nothing.
+ * Receives the core's log lines. The text is built lazily, and without a logger `logger?.log(...)` does not
+ * even allocate the closure.
  */
 export interface RaftLogger {
   log(level: RaftLogLevel, text: () => string): void;

@@ -40,7 +40,7 @@ test('a member that is removed and added in one simple change is a new one', () 
   expect(joint).toMatchObject({ ok: true, fresh: [] });
 });
 
-test('a refused change names its reason and leaves nothing behind', () => {
+test('a rejected change reports its reason and has no effect', () => {
   const conf = confOf([1, 2, 3]);
   expect(changeSimply(conf, [add(4), add(5)])).toEqual({
     ok: false,
@@ -50,7 +50,7 @@ test('a refused change names its reason and leaves nothing behind', () => {
   expect(conf).toEqual(confOf([1, 2, 3]));
 });
 
-test('a configuration from outside is checked before anybody relies on it', () => {
+test('confStateProblem detects invalid configurations', () => {
   expect(confStateProblem(confOf([1, 2], [3]))).toBeUndefined();
   expect(confStateProblem(confOf([2, 1]))).toContain('ascending');
   expect(confStateProblem(confOf([0, 1]))).toContain('raft id');
@@ -60,7 +60,7 @@ test('a configuration from outside is checked before anybody relies on it', () =
   expect(confStateProblem({ ...confOf([]), votersOutgoing: [1] })).toContain('incoming');
 });
 
-test('one joint change ends where the same operations one by one end', () => {
+test('a joint change gives the same result as its operations applied one by one', () => {
   const prng = new Prng(5);
   let compared = 0;
   for (let round = 0; round < 1_500; round++) {
@@ -82,7 +82,7 @@ test('one joint change ends where the same operations one by one end', () => {
   expect(compared).toBeGreaterThan(500);
 });
 
-test('neighbouring configurations never decide without a common member (thesis 4.1, 4.3)', () => {
+test('quorums of consecutive configurations intersect (thesis 4.1, 4.3)', () => {
   const prng = new Prng(9);
   const wins = (conf: ConfState, yes: ReadonlySet<number>): boolean =>
     jointIndex(conf.voters, conf.votersOutgoing, (id) => (yes.has(id) ? 1 : 0)) >= 1;

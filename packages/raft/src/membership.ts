@@ -2,19 +2,19 @@ import { assert, type ConfState, type RaftId } from '@flotilla/base';
 import { type ConfChange, type ConfChangeSingle, entersJoint, isLeaveJoint } from './conf-change.ts';
 
 /**
- * The rules of membership change (thesis chapter 4) as functions from one configuration to the next. A change
- * works on a draft, so that one that fails leaves nothing half done.
+ * Membership changes (thesis chapter 4) as pure functions on configurations. Each works on a draft, so a
+ * failed change has no effect.
  *
- * Simple changes alter at most one voter, because then every old majority shares a member with every new one.
- * Anything else goes through a joint configuration, in which both majorities decide; a voter demoted there
- * stays a voter of the outgoing half until the end, and waits in `learnersNext`.
+ * A simple change alters at most one voter, so old and new quorums intersect. Other changes use a joint
+ * configuration, which requires both majorities. A demoted voter remains an outgoing voter, listed in
+ * `learnersNext`, until the joint configuration ends.
  */
 
 export type MembershipChange =
   | {
       readonly ok: true;
       readonly conf: ConfState;
-      /** Members that come in new and of whose log nothing is known, even if their id was a member before. */
+      /** Added members, whose progress must be reset even if the ID was a member before. */
       readonly fresh: readonly RaftId[];
     }
   | { readonly ok: false; readonly reason: string };
@@ -49,7 +49,7 @@ export function isVoter(conf: ConfState, id: RaftId): boolean {
   return conf.voters.includes(id) || conf.votersOutgoing.includes(id);
 }
 
-/** The configuration after a proposed change, by the way that its transition asks for. */
+/** Returns the configuration that results from the change, using its transition. */
 export function changeMembership(conf: ConfState, change: ConfChange): MembershipChange {
   if (isLeaveJoint(change)) return leaveJoint(conf);
   if (entersJoint(change)) return enterJoint(conf, change.transition !== 'joint-explicit', change.changes);
@@ -68,7 +68,7 @@ export function changeSimply(conf: ConfState, changes: readonly ConfChangeSingle
   return draft.finish();
 }
 
-/** Opens a joint configuration: the voters of now go out, the changed ones come in. */
+/** Enters a joint configuration in which the current voters are the outgoing set. */
 export function enterJoint(
   conf: ConfState,
   autoLeave: boolean,
@@ -83,7 +83,7 @@ export function enterJoint(
   return problem === undefined ? draft.finish() : refuse(problem);
 }
 
-/** Closes a joint configuration: the incoming voters decide alone. */
+/** Leaves a joint configuration, keeping only the incoming voters. */
 export function leaveJoint(conf: ConfState): MembershipChange {
   if (!isJoint(conf)) return refuse("can't leave a non-joint config");
   const draft = new Draft(conf);
@@ -91,7 +91,7 @@ export function leaveJoint(conf: ConfState): MembershipChange {
   return draft.finish();
 }
 
-/** What is wrong with a configuration that came from outside; undefined if nothing is. */
+/** Returns the reason why the configuration is invalid, or undefined if it is valid. */
 export function confStateProblem(conf: ConfState): string | undefined {
   for (const ids of [conf.voters, conf.votersOutgoing, conf.learners, conf.learnersNext]) {
     for (let at = 0; at < ids.length; at++) {
@@ -102,8 +102,8 @@ export function confStateProblem(conf: ConfState): string | undefined {
   }
   for (const id of conf.learners) if (isVoter(conf, id)) return `${id} is a learner and a voter`;
   for (const id of conf.learnersNext) {
-    if (!conf.votersOutgoing.includes(id)) return `${id} is to become a learner but is no outgoing voter`;
-    if (conf.voters.includes(id)) return `${id} is to become a learner and a voter`;
+    if (!conf.votersOutgoing.includes(id)) return `${id} is in learnersNext but is not an outgoing voter`;
+    if (conf.voters.includes(id)) return `${id} is in both learnersNext and voters`;
   }
   if (!isJoint(conf) && conf.autoLeave) return 'auto-leave outside a joint configuration';
   if (isJoint(conf) && conf.voters.length === 0) return 'a joint configuration without incoming voters';
@@ -121,7 +121,7 @@ class Draft {
 
   constructor(conf: ConfState) {
     const problem = confStateProblem(conf);
-    assert(problem === undefined, () => `a change begins from a broken configuration: ${problem}`);
+    assert(problem === undefined, () => `invalid configuration before a change: ${problem}`);
     this.voters = new Set(conf.voters);
     this.outgoing = new Set(conf.votersOutgoing);
     this.#learners = new Set(conf.learners);
@@ -130,10 +130,10 @@ class Draft {
     this.autoLeave = conf.autoLeave;
   }
 
-  /** Applies the operations in order; the text is the reason why the outcome is not acceptable. */
+  /** Applies the operations in order. Returns a reason if the result is invalid. */
   apply(changes: readonly ConfChangeSingle[]): string | undefined {
     for (const { kind, id } of changes) {
-      // Id 0 stands for an operation that the application crossed out after it was proposed.
+      // ID 0 marks an operation that the application cancelled after it was proposed.
       if (id === 0) continue;
       if (kind === 'add-voter') this.#makeVoter(id);
       else if (kind === 'add-learner') this.#makeLearner(id);
@@ -161,7 +161,7 @@ class Draft {
       autoLeave: this.autoLeave,
     };
     const problem = confStateProblem(conf);
-    assert(problem === undefined, () => `a change ends in a broken configuration: ${problem}`);
+    assert(problem === undefined, () => `invalid configuration after a change: ${problem}`);
     assert(differenceSize(this.#members, new Set(membersOf(conf))) === 0, 'members and roles disagree');
     return { ok: true, conf, fresh: ascending(this.#fresh) };
   }
@@ -178,7 +178,7 @@ class Draft {
     this.#join(id);
     this.voters.delete(id);
     this.#learnersNext.delete(id);
-    // Still an outgoing voter: were it a learner at once, the outgoing majority would shrink before its time.
+    // Defer demoting an outgoing voter, which still counts toward the outgoing quorum.
     if (this.outgoing.has(id)) this.#learnersNext.add(id);
     else this.#learners.add(id);
   }

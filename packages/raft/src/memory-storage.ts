@@ -2,17 +2,17 @@ import { assert, type ConfState, type Entry, type HardState, type SnapshotMeta }
 import { EMPTY_CONF_STATE } from './membership.ts';
 import { countWithin, type RaftStorage } from './storage.ts';
 
-/** A log in memory that follows the contract of {@link RaftStorage}. For tests, simulations and benchmarks. */
+/** An in-memory {@link RaftStorage} for tests, simulations and benchmarks. */
 export class MemoryStorage implements RaftStorage {
   #hardState: HardState | undefined = undefined;
   #confState: ConfState = EMPTY_CONF_STATE;
   #snapshot: SnapshotMeta | undefined = undefined;
-  /** Where the log begins: index and term of what was compacted last. */
+  /** Index and term of the last compacted entry. */
   #baseIndex = 0;
   #baseTerm = 0;
   #entries: Entry[] = [];
 
-  /** Begins behind a snapshot, as a founded replica does. */
+  /** Starts the log after a snapshot position, like a newly created replica. */
   bootstrap(index: number, term: number, confState: ConfState): void {
     assert(this.lastIndex() === 0, 'only an empty storage is bootstrapped');
     this.#baseIndex = index;
@@ -40,7 +40,7 @@ export class MemoryStorage implements RaftStorage {
   entries(lo: number, hi: number, bytesMax: number): readonly Entry[] {
     assert(
       lo > this.#baseIndex && lo < hi && hi <= this.lastIndex() + 1,
-      () => `entries ${lo}-${hi} are not here`,
+      () => `entries ${lo}-${hi} are out of range`,
     );
     const begin = lo - this.#baseIndex - 1;
     return this.#entries.slice(begin, begin + countWithin(this.#entries, begin, begin + hi - lo, bytesMax));
@@ -58,12 +58,12 @@ export class MemoryStorage implements RaftStorage {
     this.#confState = confState;
   }
 
-  /** What `snapshot()` answers from here on. */
+  /** Sets the result of `snapshot()`. */
   setSnapshot(snapshot: SnapshotMeta | undefined): void {
     this.#snapshot = snapshot;
   }
 
-  /** Overwrites from the first entry's index on, and truncates everything behind the last one. */
+  /** Truncates the log at the first entry's index and appends the entries. */
   append(entries: readonly Entry[]): void {
     const usable = entries.filter((entry) => entry.index > this.#baseIndex);
     const first = usable[0];
@@ -73,7 +73,7 @@ export class MemoryStorage implements RaftStorage {
     for (const entry of usable) this.#entries.push(entry);
   }
 
-  /** The log becomes what the snapshot stands for. */
+  /** Replaces the log with the snapshot. */
   applySnapshot(snapshot: SnapshotMeta): void {
     this.#baseIndex = snapshot.index;
     this.#baseTerm = snapshot.term;
@@ -82,11 +82,11 @@ export class MemoryStorage implements RaftStorage {
     this.#snapshot = snapshot;
   }
 
-  /** Forgets entries up to `index`; false if that happened before. */
+  /** Discards entries up to `index`. Returns false if they are already compacted. */
   compact(index: number): boolean {
     if (index <= this.#baseIndex) return false;
     const term = this.term(index);
-    assert(term !== undefined, () => `compacting ${index} behind the end ${this.lastIndex()}`);
+    assert(term !== undefined, () => `compaction index ${index} exceeds last index ${this.lastIndex()}`);
     this.#entries = this.#entries.slice(index - this.#baseIndex);
     this.#baseIndex = index;
     this.#baseTerm = term;

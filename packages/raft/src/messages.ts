@@ -8,12 +8,12 @@ import {
 } from '@flotilla/base';
 import { NO_ENTRIES } from './log.ts';
 
-/** A message while it is being filled in. Once sent it is a {@link Message} and nobody changes it. */
+/** A message under construction. Once sent, it is an immutable {@link Message}. */
 export type Draft = { -readonly [Field in keyof Message]: Message[Field] };
 
 const NO_RESPONSES: readonly Message[] = [];
 
-/** Every message is made here, so that all have one hidden class. Sender and term are filled in on sending. */
+/** Creates every message, so that all share one hidden class. `send` sets the sender and term. */
 export function draft(kind: MessageKind, to: RaftId): Draft {
   return {
     kind,
@@ -62,7 +62,7 @@ const NAMES = new Map<MessageKind, string>([
   [MessageKind.storageApplyResp, 'MsgStorageApplyResp'],
 ]);
 
-/** The name under which etcd's raft, its logs and its test files know the kind. */
+/** Returns the name that etcd's raft uses for the kind in logs and test data. */
 export function messageKindName(kind: MessageKind): string {
   return NAMES.get(kind) ?? `Msg(${kind})`;
 }
@@ -76,7 +76,7 @@ export function isLocalKind(kind: MessageKind): boolean {
   return kind > MessageKind.timeoutNow;
 }
 
-/** Answers count only from members. */
+/** Responses are accepted only from members. */
 export function isResponseKind(kind: MessageKind): boolean {
   switch (kind) {
     case MessageKind.appResp:
@@ -93,15 +93,12 @@ export function isResponseKind(kind: MessageKind): boolean {
   }
 }
 
-/**
- * Messages that claim something about the own disk: votes and acknowledgements. They wait until everything
- * that is unstable now is durable.
- */
+/** Votes and acknowledgements promise durability, so they wait until the unstable state is persisted. */
 export function waitsForDurability(kind: MessageKind): boolean {
   return kind === MessageKind.appResp || kind === MessageKind.voteResp || kind === MessageKind.preVoteResp;
 }
 
-/** In the context of a vote request: the leader itself asked for this election, so leases do not stand against it. */
+/** The context of a vote request for a leadership transfer, which bypasses leases. */
 const TRANSFER = 'CampaignTransfer';
 export const CAMPAIGN_TRANSFER: Uint8Array = Uint8Array.from(TRANSFER, (letter) => letter.charCodeAt(0));
 

@@ -16,9 +16,8 @@ import type { StepResult } from './step-result.ts';
 import { tick } from './timers.ts';
 
 /**
- * One member of one Raft group, as a state machine without I/O. Time comes in as ticks, the network and the
- * disk as messages; what has to happen outside comes out as one {@link Ready}. The same inputs always give the
- * same outputs.
+ * One member of a Raft group, as a deterministic state machine without I/O. Its inputs are ticks and messages
+ * from the network and storage. Its output is a {@link Ready}.
  *
  *     tick, step, propose, …  →  hasReady?  →  ready  →  persist, send, apply  →  step / advance
  */
@@ -26,7 +25,7 @@ export class RaftNode {
   readonly #core: Core;
   readonly #ready: ReadyMaker;
 
-  /** Starts from what storage holds. Throws `RaftStateError` if no correct history leads there. */
+  /** Restores the node from storage. Throws `RaftStateError` if the stored state is inconsistent. */
   constructor(config: RaftConfig) {
     const core = new Core(config);
     becomeFollower(core, core.term, 0);
@@ -40,12 +39,12 @@ export class RaftNode {
 
   // ---- inputs
 
-  /** One unit of time has passed. */
+  /** Advances the logical clock by one tick. */
   tick(): void {
     tick(this.#core);
   }
 
-  /** A message of another member, or a response of a storage thread. Never throws for what the message says. */
+  /** Handles a message from a peer or a storage thread. Invalid input does not throw. */
   step(message: Message): StepResult {
     return stepFromOutside(this.#core, message);
   }
@@ -57,8 +56,8 @@ export class RaftNode {
   }
 
   /**
-   * Proposes a change of membership. As in etcd's raft, a leader replicates an empty entry in place of a change
-   * that does not fit what is under way. `kind` only says how the entry is marked.
+   * Proposes a conf change. As in etcd's raft, the leader replaces it with an empty entry if it conflicts
+   * with a pending change or the joint state. `kind` only sets the entry kind.
    */
   proposeConfChange(
     change: ConfChange,
@@ -68,9 +67,9 @@ export class RaftNode {
   }
 
   /**
-   * Asks for an index that a linearizable read has to see; the answer is a `readStates` item with the same
-   * context. Contexts must be unique per node, over restarts too: an answer to an earlier use that is still
-   * on the network would be taken for the new one's. False if the request was dropped; it may also be lost.
+   * Requests the index for a linearizable read. The result arrives in `readStates` with the same context.
+   * Contexts must be unique per node, even across restarts, or a delayed response could match a newer
+   * request. Returns false if the request was dropped. An accepted request may still be lost.
    */
   readIndex(context: Uint8Array): boolean {
     const core = this.#core;
@@ -78,34 +77,34 @@ export class RaftNode {
     return requestRead(core, 0, context);
   }
 
-  /** Starts an election (with pre-vote, if that is on), if this node may. */
+  /** Starts an election, with pre-vote if enabled, if this node is eligible. */
   campaign(): void {
     step(this.#core, draft(MessageKind.hup, 0));
   }
 
-  /** Hands leadership to a voter; a follower passes the wish on. Ends with the next election timeout at the latest. */
+  /** Transfers leadership to a voter, aborting after an election timeout. A follower forwards the request. */
   transferLeader(to: RaftId): void {
     this.#local(MessageKind.transferLeader, to);
   }
 
-  /** A follower that forgets its leader gives its vote within the term again. Others ignore it. */
+  /** Makes a follower forget its leader so that it can vote immediately. No effect in other roles. */
   forgetLeader(): void {
     step(this.#core, draft(MessageKind.forgetLeader, 0));
   }
 
-  /** The last message to that member was not delivered. */
+  /** Reports that the last message to the member was not delivered. */
   reportUnreachable(id: RaftId): void {
     this.#local(MessageKind.unreachable, id);
   }
 
-  /** The gate may admit entries for that member again. Ignored by whoever does not lead it any more. */
+  /** Retries appends to a member that the gate had blocked. No effect unless this node is its leader. */
   resumeAppends(id: RaftId): void {
     const core = this.#core;
     const progress = core.tracker.get(id);
     if (core.role === 'leader' && progress !== undefined) sendMissing(core, progress);
   }
 
-  /** The snapshot for that member was delivered, or it failed. Every `snap` message needs one of the two. */
+  /** Reports whether a snapshot was delivered. Must be called for every `snap` message. */
   reportSnapshot(id: RaftId, ok: boolean): void {
     const report = draft(MessageKind.snapStatus, 0);
     report.from = id;
@@ -113,12 +112,12 @@ export class RaftNode {
     step(this.#core, report);
   }
 
-  /** Takes a committed change into effect, as its entry is applied. Returns the configuration to persist with it. */
+  /** Applies a committed conf change. Returns the configuration to persist with the applied state. */
   applyConfChange(change: ConfChange): ConfState {
     return applyConfChange(this.#core, change);
   }
 
-  /** Replaces the random election timeout until the next change of role or term draws another. */
+  /** Overrides the election timeout until a role or term change randomizes it again. */
   overrideElectionTimeout(ticks: number): void {
     assert(ticks > 0, 'a timeout takes at least one tick');
     this.#core.randomizedElectionTicks = ticks;
@@ -130,12 +129,12 @@ export class RaftNode {
     return this.#ready.hasReady();
   }
 
-  /** Takes what there is to do. See {@link Ready} for the order in which it has to be done. */
+  /** Returns the pending work. See {@link Ready} for the required order. */
   ready(): Ready {
     return this.#ready.ready();
   }
 
-  /** Synchronous mode: the last Ready is persisted, sent and applied. */
+  /** Synchronous mode: reports that the last Ready was persisted, sent and applied. */
   advance(): void {
     this.#ready.advance();
   }
@@ -154,7 +153,7 @@ export class RaftNode {
     return this.#core.term;
   }
 
-  /** Whom this node voted for in its term; 0 for nobody. */
+  /** The candidate this node voted for in the current term; 0 if none. */
   get vote(): RaftId {
     return this.#core.vote;
   }
@@ -168,7 +167,7 @@ export class RaftNode {
     return this.#core.log.committed;
   }
 
-  /** Up to where application was acknowledged. */
+  /** The last index that the host acknowledged as applied. */
   get appliedIndex(): number {
     return this.#core.log.applied;
   }
@@ -189,7 +188,7 @@ export class RaftNode {
     return this.#core.tracker.conf;
   }
 
-  /** Member to which leadership is being handed; 0 if none. */
+  /** The target of the current leadership transfer; 0 if none. */
   get transferee(): RaftId {
     return this.#core.transferee;
   }
@@ -199,22 +198,24 @@ export class RaftNode {
     return this.#core.promotable;
   }
 
-  /** The leader has committed an entry of its own term: from here on its commit index is up to date. */
+  /**
+   * True if this node is the leader and has committed an entry of its term, so its commit index is current.
+   */
   get firstCommitOfTermDone(): boolean {
     return this.#core.firstCommitOfTermDone;
   }
 
-  /** Ticks since the leader was heard (follower) or since the last quorum check (leader). */
+  /** Ticks since the last message from the leader (follower) or the last quorum check (leader). */
   get electionElapsed(): number {
     return this.#core.electionElapsed;
   }
 
-  /** Term of an entry; undefined if it is compacted or not there. */
+  /** Returns the term of an entry, or undefined if it is compacted or does not exist. */
   termAt(index: number): number | undefined {
     return this.#core.log.term(index);
   }
 
-  /** Leaders only: up to where that member's log is known to be like this one; 0 if that is not known. */
+  /** Leader only: returns the member's match index, or 0 if unknown. */
   matchOf(id: RaftId): number {
     return this.#core.tracker.get(id)?.match ?? 0;
   }
@@ -223,7 +224,7 @@ export class RaftNode {
     return statusOf(this.#core);
   }
 
-  /** A message of this node to itself that is about another member: that one stands in `from`. */
+  /** Steps a local message about another member, whose ID goes in `from`. */
   #local(kind: MessageKind, about: RaftId): void {
     const message = draft(kind, 0);
     message.from = about;

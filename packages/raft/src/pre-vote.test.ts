@@ -5,7 +5,7 @@ import { ask, hear, lone, take } from './test-alone.ts';
 import { messageOf, TestCluster } from './test-cluster.ts';
 
 describe('leases and pre-vote (thesis 6.4, 9.6)', () => {
-  test('the lease lasts the plain election timeout, however long the randomized one is', () => {
+  test('the lease lasts the minimum election timeout, not the randomized one', () => {
     const member = lone([1], 1, { checkQuorum: true, random: (limit: number) => limit - 1 });
     member.node.step(messageOf({ kind: MessageKind.heartbeat, from: 2, to: 1, term: 1 }));
     member.node.ready();
@@ -18,7 +18,7 @@ describe('leases and pre-vote (thesis 6.4, 9.6)', () => {
     expect(ask(member, 3, 2, 1, 1)).toBe('granted');
   });
 
-  test('the vote request of a transfer passes the lease, a pre-vote request does not', () => {
+  test('a transfer vote request bypasses the lease; a pre-vote request does not', () => {
     const member = lone([1], 1, { checkQuorum: true, preVote: true });
     member.node.step(messageOf({ kind: MessageKind.heartbeat, from: 2, to: 1, term: 1 }));
     member.node.ready();
@@ -38,7 +38,7 @@ describe('leases and pre-vote (thesis 6.4, 9.6)', () => {
     expect([member.node.term, member.node.vote]).toEqual([2, 3]);
   });
 
-  test('with pre-vote a node that was cut off does not depose the leader when it returns', () => {
+  test('with pre-vote, a partitioned node does not depose the leader when it rejoins', () => {
     const cluster = new TestCluster(3, { config: { preVote: true, checkQuorum: true } });
     cluster.elect(1);
     cluster.isolate(3);
@@ -56,7 +56,7 @@ describe('leases and pre-vote (thesis 6.4, 9.6)', () => {
     expect(cluster.node(1).term).toBe(1);
   });
 
-  test('a node stuck at a higher term frees itself through the answer to a heartbeat', () => {
+  test('a node stuck at a higher term forces an election by responding to a heartbeat', () => {
     const cluster = new TestCluster(3, { config: { checkQuorum: true } });
     cluster.elect(1);
     cluster.isolate(3);
@@ -80,7 +80,7 @@ describe('leases and pre-vote (thesis 6.4, 9.6)', () => {
     expect(cluster.node(1).term).toBe(7);
   });
 
-  test('a leader without an active majority of voters steps down, learners do not help (thesis 6.2)', () => {
+  test('a leader without an active quorum steps down despite active learners (thesis 6.2)', () => {
     const cluster = new TestCluster(5, { config: { checkQuorum: true }, learners: [4, 5] });
     cluster.elect(1);
     cluster.cut(1, 2);
@@ -92,7 +92,7 @@ describe('leases and pre-vote (thesis 6.4, 9.6)', () => {
     expect([cluster.node(1).role, cluster.node(1).leaderId]).toEqual(['follower', 0]);
   });
 
-  test('a leader with an active majority stays', () => {
+  test('a leader with an active quorum remains leader', () => {
     const cluster = new TestCluster(5, { config: { checkQuorum: true } });
     cluster.elect(1);
     cluster.isolate(4);
@@ -105,7 +105,7 @@ describe('leases and pre-vote (thesis 6.4, 9.6)', () => {
   });
 });
 
-/** Everybody ticks, and all that follows happens, `rounds` times. */
+/** Ticks the given nodes and settles the cluster, `rounds` times. */
 function pass(cluster: TestCluster, rounds: number, ids: Iterable<RaftId> = cluster.members.keys()): void {
   const ticking = [...ids];
   for (let round = 0; round < rounds; round++) {
@@ -118,8 +118,8 @@ function leaders(cluster: TestCluster): readonly RaftId[] {
   return [...cluster.members.values()].filter(({ node }) => node.role === 'leader').map(({ id }) => id);
 }
 
-describe('pre-vote where not everybody is at the same term (thesis 9.6)', () => {
-  test('a pre-vote of a lower term is refused with the own term, and a refusal is believed', () => {
+describe('pre-vote with differing terms (thesis 9.6)', () => {
+  test('a pre-vote rejection carries the current term, which the pre-candidate adopts', () => {
     const member = lone([1], 7, { preVote: true });
     hear(member, { kind: MessageKind.preVote, term: 3, index: 9, logTerm: 2 });
     expect(take(member)).toMatchObject([{ kind: MessageKind.preVoteResp, term: 7, reject: true }]);
@@ -129,13 +129,13 @@ describe('pre-vote where not everybody is at the same term (thesis 9.6)', () => 
     expect([member.node.role, member.node.term]).toEqual(['follower', 12]);
   });
 
-  test('a node that got to a higher term before pre-vote was on helps the others to elect a leader', () => {
+  test('a node that raised its term before pre-vote was enabled does not block elections', () => {
     const cluster = new TestCluster(3, { config: { preVote: true } });
     cluster.isolate(3);
     cluster.elect(1);
     cluster.propose(1, 'a');
     cluster.settle();
-    // 3 has a short log and a high term: nobody would vote for it, and it would hear nobody of a lower term.
+    // Node 3 has a short log and a high term: it cannot win, and it rejects candidates of lower terms.
     cluster.member(3).storage.setHardState({ term: 5, vote: 3, commit: 0 });
     cluster.member(3).restart();
     cluster.heal();
@@ -147,7 +147,7 @@ describe('pre-vote where not everybody is at the same term (thesis 9.6)', () => 
     expect([cluster.node(2).term, cluster.node(3).leaderId]).toEqual([6, 2]);
   });
 
-  test('a node with a smaller term that comes back as the leader goes does not hold up the election', () => {
+  test('a node that rejoins with a lower term as the leader fails does not block the election', () => {
     const cluster = new TestCluster(3, { config: { preVote: true } });
     cluster.elect(1);
     cluster.isolate(3);
@@ -179,16 +179,16 @@ describe('pre-vote where not everybody is at the same term (thesis 9.6)', () => 
   });
 });
 
-describe('check of the quorum (thesis 6.2)', () => {
+describe('check-quorum (thesis 6.2)', () => {
   const config = { checkQuorum: true, preVote: true };
 
-  test('a leader is replaced when a majority has missed it, and not while they hold its lease', () => {
+  test('a leader is replaced only after its lease has expired on a quorum', () => {
     const cluster = new TestCluster(3, { config });
     cluster.elect(1);
     cluster.isolate(1);
     cluster.node(2).campaign();
     cluster.settle();
-    // 3 has heard the leader lately.
+    // The lease has not expired on node 3.
     expect(leaders(cluster)).toEqual([1]);
     expect(cluster.node(2).role).toBe('pre-candidate');
     cluster.tick(3, 9);
@@ -203,7 +203,7 @@ describe('check of the quorum (thesis 6.2)', () => {
     expect([cluster.node(2).role, cluster.node(3).leaderId]).toEqual(['leader', 2]);
   });
 
-  test('a pre-candidate has no leader whose lease would stand against others', () => {
+  test('a pre-candidate no longer enforces the lease of its former leader', () => {
     const cluster = new TestCluster(3, { config });
     cluster.elect(1);
     cluster.isolate(1);
@@ -215,7 +215,7 @@ describe('check of the quorum (thesis 6.2)', () => {
     expect(leaders(cluster).filter((id) => id !== 1).length).toBe(1);
   });
 
-  test('both majorities have to answer a leader of a joint configuration (thesis 4.3)', () => {
+  test('a leader of a joint configuration needs both majorities to be active (thesis 4.3)', () => {
     for (const [reached, role] of [
       [[2, 4], 'leader'],
       [[2, 3], 'follower'],
@@ -235,7 +235,7 @@ describe('check of the quorum (thesis 6.2)', () => {
       });
       cluster.settle();
       expect(leader.confState).toMatchObject({ voters: [1, 4, 5], votersOutgoing: [1, 2, 3] });
-      cluster.tick(1, 10); // Whatever was heard until now no longer counts.
+      cluster.tick(1, 10); // The quorum check clears the activity flags.
       cluster.settle();
       cluster.tick(1, 10);
       for (const id of [2, 3, 4, 5]) if (!reached.some((other) => other === id)) cluster.isolate(id);
@@ -262,13 +262,13 @@ describe('check of the quorum (thesis 6.2)', () => {
     cluster.settle();
     cluster.tick(1);
     expect(leader.role).toBe('leader');
-    cluster.tick(1, 10); // Nobody is there, which the check after that notices.
+    cluster.tick(1, 10); // Node 2 never responds, so the following check fails.
     expect(leader.role).toBe('follower');
   });
 });
 
 describe('disruptive servers (thesis 4.2.3, 9.6)', () => {
-  test('without pre-vote a node that was cut off deposes the leader by its term, but wins nothing', () => {
+  test('without pre-vote, a rejoining node deposes the leader but cannot win', () => {
     const cluster = new TestCluster(3, { config: { checkQuorum: true } });
     cluster.elect(1);
     cluster.isolate(3);
@@ -283,7 +283,7 @@ describe('disruptive servers (thesis 4.2.3, 9.6)', () => {
     expect(cluster.member(3).appliedTexts()).toEqual(['a']);
   });
 
-  test('a member that was removed and does not know it disturbs nobody, however long it campaigns (R5)', () => {
+  test('a member unaware of its removal does not disrupt the group', () => {
     const cluster = new TestCluster(4, { config: { checkQuorum: true, preVote: true } });
     const leader = cluster.elect(1);
     cluster.isolate(4);
@@ -305,7 +305,7 @@ describe('disruptive servers (thesis 4.2.3, 9.6)', () => {
     expect(cluster.member(2).appliedTexts()).toEqual(['x']);
   });
 
-  test('a member that knows that it was removed neither campaigns nor votes itself into the group', () => {
+  test('a member that applied its removal does not campaign', () => {
     const cluster = new TestCluster(3, { config: { checkQuorum: true, preVote: true } });
     const leader = cluster.elect(1);
     leader.proposeConfChange({
@@ -314,7 +314,7 @@ describe('disruptive servers (thesis 4.2.3, 9.6)', () => {
       context: EMPTY_BYTES,
     });
     cluster.settle();
-    // The leader stops sending to it as it applies the change, so it may be told by nobody; here it was.
+    // The leader stops replicating to a removed member, so apply the change there explicitly.
     cluster.node(3).applyConfChange({
       transition: 'auto',
       changes: [{ kind: 'remove', id: 3 }],
@@ -324,7 +324,7 @@ describe('disruptive servers (thesis 4.2.3, 9.6)', () => {
     expect([leaders(cluster), cluster.node(3).role, cluster.node(3).term]).toEqual([[1], 'follower', 1]);
   });
 
-  test('in one direction, too: who hears nobody but is heard keeps its term for a hundred timeouts (R23)', () => {
+  test('a node that can send but not receive keeps its term for a hundred timeouts', () => {
     const cluster = new TestCluster(3, { config: { checkQuorum: true, preVote: true } });
     cluster.elect(1);
     cluster.drop = ({ to }) => to === 3;
@@ -335,7 +335,7 @@ describe('disruptive servers (thesis 4.2.3, 9.6)', () => {
     expect([leaders(cluster), cluster.node(1).term, cluster.node(3).leaderId]).toEqual([[1], 1, 1]);
   });
 
-  test('a learner with a huge term does not stop the group: it is deposed once and goes on', () => {
+  test('the group elects a new leader after a learner rejoins with a much higher term', () => {
     const cluster = new TestCluster(4, { config: { checkQuorum: true, preVote: true }, learners: [4] });
     cluster.elect(1);
     cluster.isolate(4);
@@ -349,7 +349,7 @@ describe('disruptive servers (thesis 4.2.3, 9.6)', () => {
   });
 });
 
-test('forgetting the leader frees the vote, but never where reads rely on being remembered (thesis 6.4)', () => {
+test('forgetLeader() allows voting, except with lease-based reads (thesis 6.4)', () => {
   for (const readOnly of ['safe', 'lease-based'] as const) {
     const member = lone([1], 1, { checkQuorum: true, readOnly });
     hear(member, { kind: MessageKind.heartbeat });

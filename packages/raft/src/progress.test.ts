@@ -22,13 +22,13 @@ test('a stale rejection of a probe is ignored: only the one of the last probe co
   expect(progress.next).toBe(5);
 });
 
-test('a rejection never moves the next index to or below what matches', () => {
+test('a rejection keeps the next index above the match index', () => {
   const progress = progressOf(5, 8);
   expect(progress.retreat(7, 1)).toBe(true);
   expect(progress.next).toBe(6);
 });
 
-test('a stale rejection while replicating is ignored: the logs are known to agree there', () => {
+test('a rejection at the match index is ignored in replicate state', () => {
   const progress = progressOf(5, 6);
   progress.becomeReplicate();
   progress.noteSent(3, 30);
@@ -38,7 +38,7 @@ test('a stale rejection while replicating is ignored: the logs are known to agre
   expect(progress.next).toBe(6);
 });
 
-test('acknowledgements that bring nothing new are recognized', () => {
+test('a stale acknowledgement is ignored', () => {
   const progress = progressOf(5, 6);
   progress.flowPaused = true;
   expect(progress.advance(5)).toBe(false);
@@ -47,7 +47,7 @@ test('acknowledgements that bring nothing new are recognized', () => {
   expect([progress.match, progress.next, progress.paused]).toEqual([7, 8, false]);
 });
 
-test('replication runs ahead of the answers until the window is full', () => {
+test('appends are pipelined until the window is full', () => {
   const progress = progressOf(5, 6);
   progress.becomeReplicate();
   for (let sent = 0; sent < 3; sent++) {
@@ -57,7 +57,7 @@ test('replication runs ahead of the answers until the window is full', () => {
   expect([progress.next, progress.paused, progress.inflights.full]).toEqual([12, true, true]);
 });
 
-test('an empty message into a full window pauses again, so that one goes per heartbeat answer', () => {
+test('an empty append with a full window pauses replication again', () => {
   const progress = progressOf(5, 6);
   progress.becomeReplicate();
   for (let sent = 0; sent < 3; sent++) progress.noteSent(1, 10);
@@ -66,7 +66,7 @@ test('an empty message into a full window pauses again, so that one goes per hea
   expect(progress.paused).toBe(true);
 });
 
-test('after a snapshot probing goes on behind it, after a failed one where the logs matched', () => {
+test('probing resumes after a successful snapshot, or at the match index after a failed one', () => {
   const done = progressOf(2, 3);
   done.becomeSnapshot(20);
   expect([done.paused, done.next, done.sentCommit]).toEqual([true, 21, 20]);
@@ -79,17 +79,17 @@ test('after a snapshot probing goes on behind it, after a failed one where the l
   expect(failed.next).toBe(3);
 });
 
-test('a commit index is worth a message only if it lets the member commit more of what it was sent', () => {
+test('a commit update is needed only if it lets the member commit more entries', () => {
   const progress = progressOf(0, 6);
   progress.sentCommit = 3;
   expect(progress.wantsCommit(3)).toBe(false);
   expect(progress.wantsCommit(4)).toBe(true);
-  // It knows that everything it was sent is committed: a higher index tells it nothing.
+  // The member knows that all entries sent to it are committed.
   progress.sentCommit = 5;
   expect(progress.wantsCommit(9)).toBe(false);
 });
 
-test('a retreat takes back the commit index that lost messages may have told', () => {
+test('a rejection lowers sentCommit for messages presumed lost', () => {
   const probing = progressOf(2, 9);
   probing.sentCommit = 8;
   probing.retreat(8, 3);
@@ -102,7 +102,7 @@ test('a retreat takes back the commit index that lost messages may have told', (
   expect([replicating.next, replicating.sentCommit]).toEqual([3, 2]);
 });
 
-test('what was told in messages that are taken as lost was not told (probing after replication)', () => {
+test('switching from replicate to probe lowers sentCommit', () => {
   const progress = progressOf(2, 3);
   progress.becomeReplicate();
   progress.noteSent(6, 6);

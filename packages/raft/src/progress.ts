@@ -2,31 +2,31 @@ import { assert, type RaftId } from '@flotilla/base';
 import { Inflights } from './inflights.ts';
 
 /**
- * What a leader knows about one member, and how it sends to it:
+ * How the leader replicates to a member:
  *
- * - `probe`: the leader does not know where the logs agree. One message with entries at a time, until an answer.
- * - `replicate`: they agree up to `match`. Entries are sent ahead (`next` moves with the sending, not with the
- *   answers), as far as the in-flight window allows.
- * - `snapshot`: the entries it needs are compacted. A snapshot is under way and nothing else is sent.
+ * - `probe`: the match point is unknown. The leader sends one non-empty append and waits for the response.
+ * - `replicate`: the logs match up to `match`. Appends are pipelined within the in-flight window, and `next`
+ *   advances on send.
+ * - `snapshot`: the required entries are compacted. Appends are paused while a snapshot is in flight.
  */
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 
 export class Progress {
   readonly id: RaftId;
-  /** Learners get entries but count for no majority. */
+  /** Learners receive entries but do not count toward a quorum. */
   isLearner: boolean;
   state: ProgressState = 'probe';
-  /** The highest index known to be durable there and equal to ours. */
+  /** The highest index known to be durable on the member and to match the leader's log. */
   match: number;
   /** The next index to send. Always above `match`. */
   next: number;
-  /** Probe: an answer is awaited. Replicate: the window was full at the last sending. */
+  /** Probe: a response is pending. Replicate: the window was full after the last send. */
   flowPaused = false;
-  /** Index of the snapshot under way; 0 unless in state `snapshot`. */
+  /** Index of the snapshot in flight; 0 unless in state `snapshot`. */
   pendingSnapshot = 0;
-  /** Heard from since the last check of the quorum. */
+  /** True if the member has responded since the last quorum check. */
   recentActive: boolean;
-  /** The highest commit index that a message told it, as far as we know. Avoids repeating what it knows. */
+  /** The highest commit index sent to the member. Avoids redundant commit updates. */
   sentCommit = 0;
   readonly inflights: Inflights;
 
@@ -39,7 +39,7 @@ export class Progress {
     countMax: number,
     bytesMax: number,
   ) {
-    assert(next > match, 'the next index to send lies above the matched one');
+    assert(next > match, 'the next index must exceed the match index');
     this.id = id;
     this.isLearner = isLearner;
     this.match = match;
@@ -48,13 +48,13 @@ export class Progress {
     this.inflights = new Inflights(countMax, bytesMax);
   }
 
-  /** True while nothing may be sent. In `replicate` a full window still lets empty messages through later. */
+  /** True while appends are paused. A heartbeat response allows an empty one even with a full window. */
   get paused(): boolean {
     return this.state === 'snapshot' || this.flowPaused;
   }
 
   becomeProbe(): void {
-    // A snapshot that was sent, or may have arrived, is not worth sending entries for again.
+    // Do not resend entries covered by a snapshot that may have arrived.
     const after = this.state === 'snapshot' ? Math.max(this.match, this.pendingSnapshot) : this.match;
     this.#enter('probe');
     this.next = after + 1;
@@ -73,30 +73,30 @@ export class Progress {
     this.sentCommit = index;
   }
 
-  /** Books a sent append message with `count` entries of `bytes` payload. */
+  /** Records a sent append with `count` entries and `bytes` of payload. */
   noteSent(count: number, bytes: number): void {
     if (this.state === 'replicate') {
       if (count > 0) {
         this.next += count;
         this.inflights.add(this.next - 1, bytes);
       }
-      // After an empty message too: with a full window one empty message is sent per heartbeat answer, which
-      // is enough to notice that everything in flight was lost, and no more than that.
+      // This includes empty appends: with a full window, one per heartbeat response is enough to detect that
+      // all in-flight messages were lost.
       this.flowPaused = this.inflights.full;
     } else if (this.state === 'probe') {
-      // An empty probe does not pause: it costs little, and its answer may be the one that never comes.
+      // An empty probe does not pause replication: it is cheap, and its response may be lost.
       if (count > 0) this.flowPaused = true;
     } else {
       assert(false, 'nothing is appended to a member that waits for a snapshot');
     }
   }
 
-  /** True if telling it `commit` lets it commit more: it was told less, and it was sent entries beyond that. */
+  /** True if sending `commit` could advance the member's commit index. */
   wantsCommit(commit: number): boolean {
     return commit > this.sentCommit && this.sentCommit < this.next - 1;
   }
 
-  /** An acknowledgement up to `index`. False if it brings nothing new. */
+  /** Records an acknowledgement up to `index`. Returns false if it is stale. */
   advance(index: number): boolean {
     if (index <= this.match) return false;
     this.match = index;
@@ -106,12 +106,11 @@ export class Progress {
   }
 
   /**
-   * A rejection of the append that followed `rejected`, with a hint where the logs may agree. Messages are
-   * reordered and repeated, so most of the care goes into telling a genuine rejection from a late one:
+   * Lowers `next` after the member rejected the append following index `rejected`. `hint` is where the logs
+   * may match. Messages can be reordered or duplicated, so this returns false for a stale rejection:
    *
-   * 1. Replicating, `rejected` ≤ match: we know since then that the logs agree there. Late; ignored.
-   * 2. Probing or in snapshot, `rejected` ≠ next-1: an answer to a probe that we no longer care about. Acting on
-   *    it would move `next` back below what later answers have taught us. Ignored.
+   * 1. In `replicate`, `rejected` ≤ match: the logs are already known to match there.
+   * 2. Otherwise, `rejected` ≠ next-1: it responds to an earlier probe and would undo later progress.
    */
   retreat(rejected: number, hint: number): boolean {
     if (this.state === 'replicate') {
@@ -134,7 +133,7 @@ export class Progress {
     this.inflights.reset();
   }
 
-  /** Messages beyond `next` are taken as lost, and with them the commit index that they told. */
+  /** Appends from `next` on are presumed lost, along with the commit index they carried. */
   #forgetCommitAfterNext(): void {
     if (this.sentCommit > this.next - 1) this.sentCommit = this.next - 1;
   }

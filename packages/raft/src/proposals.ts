@@ -8,8 +8,8 @@ import { appendEmpty, appendOwn, broadcastAppend } from './replication.ts';
 import type { StepResult } from './step-result.ts';
 
 /**
- * Why a proposal was not taken. `forwarded`: it is on its way to the leader, its fate is unknown. The reasons
- * that begin with `conf-change` say that the change does not fit the configuration or one still under way.
+ * Why a proposal was not appended. `forwarded` means that it was sent to the leader and its outcome is
+ * unknown. `conf-change-*` means that it conflicts with the configuration or with a pending change.
  */
 export type ProposalRefusal =
   | 'no-leader'
@@ -26,18 +26,18 @@ export type ProposalRefusal =
 export type Proposal =
   | {
       readonly accepted: true;
-      /** Of the last entry of the proposal; its entries are consecutive. */
+      /** Index of the proposal's last entry. Its entries are consecutive. */
       readonly index: number;
       readonly term: number;
     }
   | {
       readonly accepted: false;
       readonly reason: ProposalRefusal;
-      /** Whom this node follows; 0 if it knows no leader. */
+      /** The current leader; 0 if unknown. */
       readonly leader: RaftId;
     };
 
-/** Proposes entries of data, on any node. */
+/** Proposes normal entries, in any role. */
 export function proposeData(core: Core, data: readonly Uint8Array[]): Proposal {
   if (core.role !== 'leader') return passOn(core, EntryKind.normal, data);
   const refusal = refusalOfLeader(core);
@@ -47,9 +47,9 @@ export function proposeData(core: Core, data: readonly Uint8Array[]): Proposal {
   return accepted(core);
 }
 
-/** Proposes a change of membership, on any node. */
+/** Proposes a conf change, in any role. */
 export function proposeChange(core: Core, kind: EntryKind, change: ConfChange): Proposal {
-  // Replicas would stop at an entry that they cannot read.
+  // An undecodable entry would stop every replica.
   if (confChangeProblem(change) !== undefined) return refuse(core, 'conf-change-impossible');
   if (core.role !== 'leader') return passOn(core, kind, [encodeConfChange(change)]);
   const refusal = refusalOfLeader(core);
@@ -68,10 +68,10 @@ function refuse(core: Core, reason: ProposalRefusal): Proposal {
 }
 
 function refusalOfLeader(core: Core): ProposalRefusal | undefined {
-  // A leader that was removed replicates what it has, so that its own removal gets through, and no more.
+  // A removed leader keeps replicating its log, including its own removal, but accepts no new entries.
   if (core.tracker.get(core.id) === undefined) return 'not-member';
   if (core.transferee !== 0) {
-    // Otherwise the target would never catch up, and what is proposed now would most likely be lost.
+    // New entries would keep the target from catching up and would probably be lost.
     core.logger?.log(
       'debug',
       () =>
@@ -106,9 +106,8 @@ function refusalToPassOn(core: Core): ProposalRefusal | undefined {
 }
 
 /**
- * Appends a change if it may follow what is under way, and an empty entry if not. One at a time (thesis 4.1):
- * with a second change on top of an unapplied one, the leader would count majorities of a configuration from
- * which the other changes the distance by two, and old and new majorities need not meet.
+ * Appends a conf change, or an empty entry if it conflicts with a pending change or the joint state. Only one
+ * change may be pending (thesis 4.1), because quorums two changes apart need not intersect.
  */
 function appendChange(core: Core, kind: EntryKind, change: ConfChange): ProposalRefusal | undefined {
   const { conf } = core.tracker;
@@ -135,8 +134,8 @@ function appendChange(core: Core, kind: EntryKind, change: ConfChange): Proposal
       appendEmpty(core);
       return refusal;
     }
-    // All earlier changes are applied, so this is the configuration that the change will meet. One that cannot
-    // be applied would stop every replica that reaches it; it must not get into the log.
+    // All earlier changes are applied, so this change will apply to `conf`. An invalid one must stay out of
+    // the log, where it would stop every replica.
     const outcome = changeMembership(conf, change);
     if (!outcome.ok) {
       core.logger?.log(
@@ -191,7 +190,7 @@ export function handleForwardedProposal(core: Core, message: Message): StepResul
   return result;
 }
 
-/** A forwarded proposal that reached a node which is not the leader either. */
+/** Handles a forwarded proposal on a node that is not the leader. */
 export function handleStrayProposal(core: Core, message: Message): StepResult {
   if (core.role !== 'follower' || refusalToPassOn(core) !== undefined) {
     if (core.role !== 'follower') {

@@ -11,20 +11,20 @@ test('a majority is more than half of the voters (paper 5.2)', () => {
   expect([1, 2, 3, 4, 5, 6, 7].map(majority)).toEqual([1, 2, 2, 3, 3, 4, 4]);
 });
 
-test('an index is committed once a majority has it, and voters without an answer count as zero', () => {
+test('an index is committed once a majority has it, counting unknown indexes as zero', () => {
   expect(majorityIndex([1, 2, 3], from({ 1: 5, 2: 9 }))).toBe(5);
   expect(majorityIndex([1, 2, 3], from({ 1: 5 }))).toBe(0);
   expect(majorityIndex([1, 2, 3, 4], from({ 1: 4, 2: 3, 3: 2, 4: 1 }))).toBe(2);
   expect(majorityIndex([], from({}))).toBe(Number.POSITIVE_INFINITY);
 });
 
-test('while joint an index needs both majorities (thesis 4.3)', () => {
+test('a joint index needs both majorities (thesis 4.3)', () => {
   expect(jointIndex([1, 2, 3], [3, 4, 5], from({ 1: 9, 2: 9, 3: 9, 4: 0, 5: 0 }))).toBe(0);
   expect(jointIndex([1, 2, 3], [3, 4, 5], from({ 1: 9, 2: 9, 3: 9, 4: 4, 5: 0 }))).toBe(4);
   expect(jointIndex([1, 2, 3], [], from({ 1: 9, 2: 8 }))).toBe(8);
 });
 
-test('a vote is decided as soon as the missing answers cannot change it', () => {
+test('a vote is decided as soon as the missing responses cannot change it', () => {
   expect(majorityVote([1, 2, 3], from({ 1: true, 2: true }))).toBe('won');
   expect(majorityVote([1, 2, 3], from({ 1: true, 2: false }))).toBe('pending');
   expect(majorityVote([1, 2, 3], from({ 1: false, 2: false }))).toBe('lost');
@@ -32,7 +32,7 @@ test('a vote is decided as soon as the missing answers cannot change it', () => 
   expect(majorityVote([1, 2, 3, 4], from({ 1: true, 2: true }))).toBe('pending');
 });
 
-test('a joint vote is won in both halves and lost in one (thesis 4.3)', () => {
+test('a joint vote is won if both halves win and lost if either loses (thesis 4.3)', () => {
   expect(jointVote([1, 2], [3], from({ 1: true, 2: true }))).toBe('pending');
   expect(jointVote([1, 2], [3], from({ 1: true, 2: true, 3: false }))).toBe('lost');
   expect(jointVote([1, 2], [3], from({ 3: false }))).toBe('lost');

@@ -1,23 +1,23 @@
 import type { RaftId } from '@flotilla/base';
 
 /**
- * Quorum arithmetic: what a majority has acknowledged, and whether a vote is decided. It knows nothing of
- * roles, logs or messages; a configuration is two lists of voters, the second empty unless it is joint.
+ * Quorum arithmetic for acknowledged indexes and votes. A configuration is two lists of voters; the second is
+ * empty unless it is joint.
  *
- * Joint consensus (thesis 4.3) needs one idea only: a decision counts when *both* majorities made it. So
- * every function here is the plain one applied twice and combined by the more cautious answer.
+ * Joint consensus (thesis 4.3) requires both majorities, so each joint function evaluates both lists and
+ * returns the more conservative result.
  */
 
 export type VoteResult = 'won' | 'lost' | 'pending';
 
-/** How many of `count` voters decide. For 0 it is 1, which nobody reaches: callers treat empty sets first. */
+/** Returns the quorum size for `count` voters. Callers must handle an empty set, for which it returns 1. */
 export function majority(count: number): number {
   return (count >> 1) + 1;
 }
 
 /**
- * The highest index that a majority of `voters` has reached; `undefined` counts as 0. An empty set restricts
- * nothing and answers infinity, so that it disappears in the minimum of a joint decision.
+ * Returns the highest index that a majority of `voters` has reached; `undefined` counts as 0. Returns
+ * infinity for an empty set, so that it does not affect the joint minimum.
  */
 export function majorityIndex(
   voters: readonly RaftId[],
@@ -52,7 +52,7 @@ export function jointIndex(
   return Math.min(first, majorityIndex(outgoing, indexOf));
 }
 
-/** Result of a vote: `undefined` means not heard of yet. An empty set agrees with everything. */
+/** Returns the result of a vote. `undefined` means no response yet. An empty set always wins. */
 export function majorityVote(
   voters: readonly RaftId[],
   voteOf: (id: RaftId) => boolean | undefined,

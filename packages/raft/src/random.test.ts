@@ -5,9 +5,9 @@ import { isMember, isVoter } from './membership.ts';
 import { bytesOf, TestCluster, type TestMember, textOf } from './test-cluster.ts';
 
 /**
- * Random schedules over a lossy, reordering, duplicating network with crashes that lose everything that was not
- * durable, against the four properties of figure 3 of the paper and linearizable reads. A failure names its
- * seed; `FLOTILLA_RAFT_SEEDS=17` runs that one, `FLOTILLA_RAFT_SEEDS=1000-2000` a range.
+ * Checks four safety properties of the paper's figure 3, and linearizable reads, on random schedules with
+ * message loss, reordering, duplication and crashes. A failure reports its seed. `FLOTILLA_RAFT_SEEDS=17`
+ * runs one seed and `FLOTILLA_RAFT_SEEDS=1000-2000` a range.
  */
 
 const IDS: readonly RaftId[] = [1, 2, 3, 4, 5];
@@ -26,7 +26,7 @@ class World {
   readonly cluster: TestCluster;
   readonly #changesMembers: boolean;
   #clock = 0;
-  // What the properties remember.
+  // History for the property checks.
   readonly #leaderOfTerm = new Map<number, RaftId>();
   readonly #termAtCommit = new Map<number, number>();
   #commitMax = 0;
@@ -68,7 +68,7 @@ class World {
     return this.#pick([...this.cluster.members.values()]) as TestMember;
   }
 
-  /** One random thing happens, with or without faults. */
+  /** Performs one random action, which may be a fault if `faults` is set. */
   act(faults: boolean): void {
     const { prng, cluster } = this;
     const { id, node } = this.#member();
@@ -178,7 +178,7 @@ class World {
     this.#votes.set(key, hardState.vote);
   }
 
-  /** Whatever one node commits at an index is what every node commits there. */
+  /** All nodes commit the same entry at an index. */
   #checkCommits({ id, node }: TestMember): void {
     const commit = node.commitIndex;
     const seen = this.#seenCommit.get(id) ?? 0;
@@ -210,7 +210,7 @@ class World {
     }
   }
 
-  /** State machine safety: the same entries in the same order, and the same membership, whoever applies them. */
+  /** State machine safety: all nodes have the same state and configuration at an applied index. */
   #checkState({ id, state }: TestMember): void {
     const known = this.#digests.get(state.index);
     same(known ?? state.digest, state.digest, () => `state of ${id} at ${state.index}`);
@@ -220,7 +220,7 @@ class World {
     this.#confs.set(state.index, conf);
   }
 
-  /** A read sees at least what was committed anywhere when it was asked. */
+  /** A read observes every entry that was committed when it was requested. */
   #checkReads({ id, reads }: TestMember): void {
     for (let at = this.#readsChecked.get(id) ?? 0; at < reads.length; at++) {
       const { index, text } = reads[at] as (typeof reads)[number];
@@ -250,7 +250,7 @@ class World {
     }
   }
 
-  /** Without faults the group finds a leader, commits, and everybody in it gets there. */
+  /** Once faults stop, the group elects a leader and commits, and every member catches up. */
   recover(): void {
     const { cluster } = this;
     cluster.heal();
@@ -270,13 +270,13 @@ class World {
       }
       for (const member of cluster.members.values()) {
         const { node } = member;
-        // A snapshot has to name the member that needs it, so make a new one, without compacting.
+        // A snapshot's configuration must include its receiver, so take a new one without compacting.
         if (node.role === 'leader' && member.state.index >= member.storage.firstIndex()) member.compact(0);
-        // Snapshots that got lost are the host's to report.
+        // The host must report lost snapshots.
         for (const [id, { state }] of node.status().progress) {
           if (state === 'snapshot') node.reportSnapshot(id, false);
         }
-        // A leader that was removed or demoted stays until somebody tells it to go.
+        // A removed or demoted leader remains until the host transfers leadership.
         if (node.role === 'leader' && !isVoter(node.confState, node.id)) {
           node.transferLeader(this.#pick(node.confState.voters) as RaftId);
         }
@@ -322,7 +322,7 @@ test('safety and recovery hold on random schedules (paper, figure 3)', () => {
     for (const key of Object.keys(total) as (keyof typeof total)[]) total[key] += world.counts[key];
   }
   if (last - first < 50) return;
-  // A schedule in which nothing happens proves nothing.
+  // Guard against schedules that exercise too little.
   expect(total.leaders).toBeGreaterThan(300);
   expect(total.commits).toBeGreaterThan(2_000);
   expect(total.reads).toBeGreaterThan(300);

@@ -2,30 +2,30 @@ import { EMPTY_BYTES, type RaftId, Reader, Writer } from '@flotilla/base';
 import { TickLease } from './tick-lease.ts';
 
 /**
- * Reads that wait for the proof that this node still leads (thesis 6.4). Each one opens a *round*: a number that
- * travels in the context of heartbeats and comes back in their answers. Once a majority answered round r or
- * a later one, nobody else was leader when round r began, so every read of r and earlier may be answered.
+ * A read waiting for leadership confirmation (thesis 6.4). Each read opens a *round*, a number that
+ * heartbeats carry and responses echo. Once a quorum acknowledges round r or later, no newer leader existed
+ * when r began, so all reads up to r may proceed.
  *
- * The round, and not the caller's context, is what is acknowledged. Contexts come from many nodes and may
- * repeat; with them as keys an answer to an old heartbeat could confirm a new read:
+ * Acknowledgements use rounds because caller contexts come from many nodes and may repeat. With contexts, an
+ * old heartbeat response could confirm a new read:
  *
- * 1. A client of node B reads under context X. The leader's heartbeat with X goes out and is delayed.
- * 2. B restarts and uses X again, for a read that must see a later write.
- * 3. The late answer to 1 arrives and would confirm 2 with a majority that may have moved on since.
+ * 1. Node B reads with context X. The response to the leader's heartbeat for X is delayed.
+ * 2. B restarts and reuses X for a read that must see a later write.
+ * 3. The delayed response confirms the second read, although the quorum may have a new leader.
  *
- * Rounds never repeat within a leadership, and answers of another term never get here.
+ * Rounds never repeat within a term, and responses from other terms never reach the queue.
  */
 export interface ReadRequest {
   readonly round: number;
-  /** The commit index when the request arrived: what the reader must see at least. */
+  /** The commit index when the request arrived. The read must observe at least this index. */
   readonly index: number;
-  /** Who asked; the own id for a read of this node. */
+  /** The requesting node; 0 or this node's ID for a local read. */
   readonly from: RaftId;
   readonly context: Uint8Array;
 }
 
 export class ReadOnlyQueue {
-  /** Used where reads trust ticks, and only there. */
+  /** Used only for lease-based reads. */
   readonly lease: TickLease = new TickLease();
   #round = 0;
   #waiting: ReadRequest[] = [];
@@ -45,7 +45,7 @@ export class ReadOnlyQueue {
     return ++this.#round;
   }
 
-  /** Queues a read and returns its round, which has to go out with heartbeats now. */
+  /** Queues a read and returns its round, which the caller must broadcast in heartbeats. */
   add(index: number, from: RaftId, context: Uint8Array): number {
     this.#round++;
     this.#waiting.push({ round: this.#round, index, from, context });
@@ -53,7 +53,7 @@ export class ReadOnlyQueue {
   }
 
   acknowledge(id: RaftId, round: number): void {
-    if (round > this.#round) return; // Not ours: nobody can answer a round that was never asked.
+    if (round > this.#round) return; // This leader never sent that round.
     if (round > (this.#acknowledged.get(id) ?? 0)) this.#acknowledged.set(id, round);
   }
 
@@ -61,7 +61,7 @@ export class ReadOnlyQueue {
     return this.#acknowledged.get(id) ?? 0;
   }
 
-  /** Takes out every read up to the round that a quorum acknowledged, oldest first. */
+  /** Removes and returns all reads up to the confirmed round, oldest first. */
   release(roundConfirmed: number): readonly ReadRequest[] {
     let count = 0;
     while (count < this.#waiting.length && (this.#waiting[count] as ReadRequest).round <= roundConfirmed)
@@ -69,7 +69,7 @@ export class ReadOnlyQueue {
     return count === 0 ? NONE : this.#waiting.splice(0, count);
   }
 
-  /** The end of a leadership: who waits finds out by its own means and asks again. */
+  /** Drops all pending reads when leadership ends. Callers must detect this and retry. */
   reset(): void {
     this.#round = 0;
     this.#waiting = [];
@@ -88,7 +88,7 @@ export function encodeRound(round: number): Uint8Array {
   return out.take();
 }
 
-/** 0 for whatever is not a round. */
+/** Returns 0 if the context holds no valid round. */
 export function decodeRound(context: Uint8Array): number {
   if (context.length !== 8) return 0;
   const from = new Reader(context);

@@ -7,8 +7,8 @@ function read(cluster: TestCluster, id: number, text: string): boolean {
   return cluster.node(id).readIndex(bytesOf(text));
 }
 
-describe('reads with a round of heartbeats (thesis 6.4)', () => {
-  test('leader and followers read at the commit index of that moment', () => {
+describe('ReadIndex with a heartbeat round (thesis 6.4)', () => {
+  test('leader and followers read at the current commit index', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.propose(1, 'a', 'b');
@@ -29,7 +29,7 @@ describe('reads with a round of heartbeats (thesis 6.4)', () => {
     expect(cluster.member(4).reads).toEqual([{ index: 1, text: 'l' }]);
   });
 
-  test('a leader that a majority does not answer confirms nothing', () => {
+  test('a leader without a quorum confirms no read', () => {
     const cluster = new TestCluster(5);
     cluster.elect(1);
     cluster.isolate(3);
@@ -45,7 +45,7 @@ describe('reads with a round of heartbeats (thesis 6.4)', () => {
     expect(cluster.member(1).reads.map(({ text }) => text)).toEqual(['x']);
   });
 
-  test('answers of learners confirm nothing', () => {
+  test('responses from learners do not confirm a read', () => {
     const cluster = new TestCluster(5, { learners: [4, 5] });
     cluster.elect(1);
     cluster.isolate(2);
@@ -55,7 +55,7 @@ describe('reads with a round of heartbeats (thesis 6.4)', () => {
     expect(cluster.member(1).reads).toEqual([]);
   });
 
-  test('a deposed leader answers no read, not even one that it took before', () => {
+  test('a deposed leader confirms no read, even one accepted earlier', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.isolate(1);
@@ -71,7 +71,7 @@ describe('reads with a round of heartbeats (thesis 6.4)', () => {
     expect(cluster.member(1).reads).toEqual([]);
   });
 
-  test('answers to the rounds of an earlier leadership confirm nothing in a later one: their numbers repeat', () => {
+  test('rounds acknowledged in an earlier term do not confirm later reads', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     for (const text of ['a', 'b', 'c']) read(cluster, 1, text);
@@ -84,7 +84,7 @@ describe('reads with a round of heartbeats (thesis 6.4)', () => {
     expect(cluster.member(1).reads.map(({ text }) => text)).toEqual(['a', 'b', 'c']);
   });
 
-  test('reads that wait end with the leadership, confirmed or not: who asked asks again', () => {
+  test('pending reads are dropped when leadership ends', () => {
     for (const early of [true, false]) {
       const cluster = new TestCluster(3);
       if (early) cluster.drop = ({ kind }) => kind === MessageKind.app;
@@ -109,7 +109,7 @@ describe('reads with a round of heartbeats (thesis 6.4)', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.propose(1, 'acknowledged');
-    // 2 and 3 have the entry, 1 commits it and answers its client; nobody hears of the commit.
+    // Nodes 2 and 3 have the entry. Node 1 commits it, but the commit update is lost.
     cluster.drop = ({ kind, from, commit }) => from === 1 && kind === MessageKind.app && commit === 2;
     cluster.settle();
     expect([cluster.node(1).commitIndex, cluster.node(2).commitIndex]).toEqual([2, 1]);
@@ -132,7 +132,7 @@ describe('reads with a round of heartbeats (thesis 6.4)', () => {
     expect(cluster.member(3).reads).toEqual([{ index: 3, text: 's' }]);
   });
 
-  test('an answer to an earlier round does not confirm a later read', () => {
+  test('a response to an earlier round does not confirm a later read', () => {
     const cluster = new TestCluster(3);
     const leader = cluster.elect(1);
     cluster.drop = ({ kind }) => kind === MessageKind.heartbeatResp;
@@ -168,7 +168,7 @@ describe('reads with a round of heartbeats (thesis 6.4)', () => {
     expect([cluster.member(1).reads, leader.status().readsWaiting]).toEqual([[{ index: 1, text: 'x' }], 0]);
   });
 
-  test('a leader that is no voter any more does not confirm reads alone', () => {
+  test('a leader that is no longer a voter does not confirm reads alone', () => {
     const cluster = new TestCluster(2);
     const leader = cluster.elect(1);
     leader.proposeConfChange({
@@ -184,7 +184,7 @@ describe('reads with a round of heartbeats (thesis 6.4)', () => {
     expect(cluster.member(1).reads).toEqual([]);
   });
 
-  test('reads that wait are released when a change makes the quorum smaller', () => {
+  test('pending reads are released when a conf change shrinks the quorum', () => {
     const cluster = new TestCluster(2);
     const leader = cluster.elect(1);
     leader.proposeConfChange({
@@ -210,8 +210,8 @@ describe('reads with a round of heartbeats (thesis 6.4)', () => {
   });
 });
 
-describe('reads over several leaderships (thesis 6.4)', () => {
-  test('an answer of an earlier leadership confirms nothing, though its round has the same number', () => {
+describe('reads across leader changes (thesis 6.4)', () => {
+  test('a response from an earlier term does not confirm a round with the same number', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.drop = ({ kind }) => kind === MessageKind.heartbeatResp;
@@ -237,7 +237,7 @@ describe('reads over several leaderships (thesis 6.4)', () => {
     expect(cluster.member(1).reads).toEqual([]);
   });
 
-  test('a request that reaches a former leader goes on to the one that it follows now', () => {
+  test('a former leader forwards a request to the current leader', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     const request = messageOf({ kind: MessageKind.readIndex, from: 3, to: 1, context: bytesOf('r') });
@@ -246,13 +246,13 @@ describe('reads over several leaderships (thesis 6.4)', () => {
     cluster.settle();
     cluster.node(1).step(request);
     cluster.work(1);
-    // It is bound to no term: what the one who asks knows of the term does not matter.
+    // A forwarded read has no term, so the requester's term is irrelevant.
     expect(cluster.inFlight(MessageKind.readIndex)).toMatchObject([{ from: 3, to: 2, term: 0 }]);
     cluster.settle();
     expect(cluster.member(3).reads).toEqual([{ index: cluster.node(2).commitIndex, text: 'r' }]);
   });
 
-  test('a request at a candidate is lost, and leaves nothing behind', () => {
+  test('a candidate drops a request', () => {
     const cluster = new TestCluster(3);
     const { node } = cluster.member(1);
     node.campaign();
@@ -262,7 +262,7 @@ describe('reads over several leaderships (thesis 6.4)', () => {
   });
 });
 
-test('a leader takes so many reads and not one more; each of them is answered', () => {
+test('a leader accepts reads up to the limit and confirms all of them', () => {
   const limit = 65_536;
   const cluster = new TestCluster(3);
   const leader = cluster.elect(1);
@@ -282,7 +282,7 @@ test('a leader takes so many reads and not one more; each of them is answered', 
   expect(leader.readIndex(context)).toBe(true);
 }, 30_000);
 
-test('lease-based reads of followers go through the leader, and need no round either', () => {
+test('lease-based follower reads go through the leader without a heartbeat round', () => {
   const cluster = new TestCluster(4, {
     config: { readOnly: 'lease-based', checkQuorum: true },
     learners: [4],
@@ -301,7 +301,7 @@ test('lease-based reads of followers go through the leader, and need no round ei
   expect(heartbeats).toEqual([]);
 });
 
-test('lease-based reads need no round, but the first commit of the term all the same', () => {
+test('lease-based reads wait for the first commit of the term', () => {
   const cluster = new TestCluster(3, { config: { readOnly: 'lease-based', checkQuorum: true } });
   cluster.drop = ({ kind }) => kind === MessageKind.app;
   cluster.elect(1);
@@ -318,8 +318,8 @@ test('lease-based reads need no round, but the first commit of the term all the 
   expect(cluster.member(1).reads[1]).toEqual({ index: 1, text: 'y' });
 });
 
-describe('the queue of reads', () => {
-  test('releases in order, up to the round that a quorum confirmed, and forgets what it released', () => {
+describe('the read queue', () => {
+  test('releases reads in order up to the confirmed round', () => {
     const queue = new ReadOnlyQueue();
     for (const letter of 'abc') queue.add(1, 0, bytesOf(letter));
     expect(queue.roundPending).toBe(3);
@@ -330,7 +330,7 @@ describe('the queue of reads', () => {
     expect(queue.roundPending).toBe(0);
   });
 
-  test('acknowledges no round that was never asked, and none backwards', () => {
+  test('ignores acknowledgements of unsent and older rounds', () => {
     const queue = new ReadOnlyQueue();
     queue.add(1, 0, bytesOf('a'));
     queue.acknowledge(2, 9);
@@ -340,7 +340,7 @@ describe('the queue of reads', () => {
     expect(queue.acknowledged(2)).toBe(1);
   });
 
-  test('rounds travel as eight bytes, and none as nothing', () => {
+  test('encodes a round in eight bytes, and round 0 as empty', () => {
     expect(encodeRound(0).length).toBe(0);
     expect(new Reader(encodeRound(7)).u53()).toBe(7);
     for (const round of [1, 2 ** 32, 2 ** 53 - 1]) expect(decodeRound(encodeRound(round))).toBe(round);

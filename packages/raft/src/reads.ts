@@ -7,10 +7,10 @@ import type { StepResult } from './step-result.ts';
 
 /** Linearizable reads without log entries (thesis 6.4). */
 
-/** Requests that may wait at a leader. Beyond it they are dropped, and whoever asked asks again. */
+/** Limit on pending reads at a leader. Further reads are dropped, and the caller must retry. */
 const READS_WAITING_MAX = 65_536;
 
-/** A read asked of this node, by itself or by another (`from`). False if it was dropped. */
+/** Handles a local or forwarded read request. Returns false if it was dropped. */
 export function requestRead(core: Core, from: RaftId, context: Uint8Array): boolean {
   if (core.role === 'leader') return readAsLeader(core, from, context);
   if (core.leaderId === 0) {
@@ -32,7 +32,7 @@ export function handleReadRequest(core: Core, message: Message): StepResult {
   return 'ok';
 }
 
-/** The leader's answer to a read that this node asked for. */
+/** Handles the leader's response to a forwarded read. */
 export function handleReadAnswer(core: Core, message: Message): StepResult {
   core.readStates.push({ index: message.index, context: message.context });
   return 'ok';
@@ -44,11 +44,11 @@ function readAsLeader(core: Core, from: RaftId, context: Uint8Array): boolean {
     startRead(core, from, context);
     return true;
   }
-  // Until then the commit index may lie below what an earlier leader has answered clients for:
+  // Until the first commit of the term, the commit index may lag writes that an earlier leader acknowledged:
   //
-  // 1. Leader A commits entry 7, answers its client, and crashes before anybody hears of the commit.
-  // 2. B, which has entry 7, becomes leader; its own commit index is still 6.
-  // 3. A read at 6 would not see what the client of 1 was told is written.
+  // 1. Leader A commits entry 7, responds to its client and crashes before sending the new commit index.
+  // 2. B, which has entry 7, becomes leader with commit index 6.
+  // 3. A read at index 6 would miss the acknowledged write.
   core.waitingReads.push({ from, context });
   return true;
 }
@@ -59,11 +59,11 @@ function startRead(core: Core, from: RaftId, context: Uint8Array): void {
       answerRead(core, from, context, core.log.committed);
       return;
     }
-    // Otherwise by a round, like any other read.
+    // Without a lease, fall back to a heartbeat round.
   }
   const round = core.reads.add(core.log.committed, from, context);
   core.reads.acknowledge(core.id, round);
-  // A voter alone is its own majority. Whoever is no voter any more needs the others, however few they are.
+  // A sole voter is its own quorum. A leader that is no longer a voter always needs the others.
   releaseConfirmedReads(core);
   if (core.reads.roundPending > 0) broadcastHeartbeat(core);
 }
@@ -75,7 +75,7 @@ function holdsLease({ tracker, reads, id, config }: Core): boolean {
   return reads.lease.holds(round, config.electionTicks);
 }
 
-/** The first commit of the term, at the latest now: reads that waited for it begin. */
+/** Starts the reads that were waiting for the first commit of the term, once it has happened. */
 export function startWaitingReads(core: Core): void {
   if (core.waitingReads.length === 0 || !core.firstCommitOfTermDone) return;
   const waiting = core.waitingReads;

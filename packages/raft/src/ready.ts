@@ -15,7 +15,7 @@ import { step } from './dispatch.ts';
 import { type Draft, draft } from './messages.ts';
 import { entriesBytes } from './storage.ts';
 
-/** Volatile state, for the host's eyes. */
+/** Volatile state reported to the host. */
 export interface SoftState {
   /** 0 while unknown. */
   readonly leaderId: RaftId;
@@ -23,56 +23,54 @@ export interface SoftState {
 }
 
 /**
- * All that the host owes the core at this point. Taking it is accepting it: nothing in here is handed out
- * again. **The order of the fields is the order of safety.**
+ * The work that the host must do. Each item is returned only once. **Safety depends on the order below.**
  *
- * Synchronous mode (`asyncStorageWrites: false`), step by step, then `advance()`:
+ * Synchronous mode (`asyncStorageWrites: false`): do these steps, then call `advance()`.
  *
- * 1. Make `hardState`, `entries` and `snapshot` durable, in one write or in this order: snapshot before
- *    entries, entries not without the hard state. `entries` replace everything from their first index on.
- * 2. Only then send `messages`. They contain votes and acknowledgements, which are promises about step 1.
- * 3. Apply `snapshot`, then `committedEntries` in order (they may be among `entries`: never before step 1).
- *    For an entry that changes membership call `applyConfChange`.
+ * 1. Persist `hardState`, `entries` and `snapshot`. Unless the write is atomic, persist the entries last.
+ *    `entries` replace the log from their first index on.
+ * 2. Only then send `messages`, whose votes and acknowledgements depend on step 1.
+ * 3. Apply `snapshot`, then `committedEntries` in order. They may overlap `entries`, so step 1 must come
+ *    first. Call `applyConfChange` for each conf change.
  *
- * Asynchronous mode (`asyncStorageWrites: true`): send all `messages` at once, in order; those to the two
- * storage threads are work orders, and repeat what the other fields show:
+ * Asynchronous mode (`asyncStorageWrites: true`): send all `messages` immediately, in order. Messages to the
+ * two storage threads are requests that repeat the other fields.
  *
- * 1. `storageAppend` to {@link APPEND_THREAD}: term, vote and commit (if not all zero), `entries`, `snapshot`.
- *    Make it durable, orders in the order they came, and only then deliver its `responses`: to this node
- *    through `step`, to others over the network. None may be delivered before, because the vote or
- *    acknowledgement in it claims that the write happened, those to this node included.
- * 2. `storageApply` to {@link APPLY_THREAD}: apply its entries, then step its response. Orders in order. The two
- *    threads are not ordered among each other: if a snapshot was installed since, skip the entries (changes of
- *    membership too) up to its index, and step the response all the same.
- * 3. All other messages claim nothing about the own disk and may leave before any write.
+ * 1. `storageAppend` to {@link APPEND_THREAD} carries term, vote and commit (unless all zero), `entries` and
+ *    `snapshot`. Persist requests in order. Deliver a request's `responses` only once it is durable,
+ *    including those to this node, which go through `step`.
+ * 2. `storageApply` to {@link APPLY_THREAD}: apply its entries, then step its response. Process requests in
+ *    order. The two threads are not ordered relative to each other. If a snapshot was installed meanwhile,
+ *    skip the entries up to its index, including conf changes, but still step the response.
+ * 3. All other messages promise no durability and may be sent before any write.
  */
 export interface Ready {
   /** Set if it changed. Nothing to persist. */
   readonly softState: SoftState | undefined;
-  /** Set if it changed: persist before sending (a vote that is forgotten is given twice). */
+  /** Set if it changed. Persist it before sending, or the node could vote twice after a crash. */
   readonly hardState: HardState | undefined;
-  /** Persist, truncating whatever stands at their indexes and above. */
+  /** Entries to persist, replacing the log from their first index on. */
   readonly entries: readonly Entry[];
-  /** Persist: it replaces log and state. */
+  /** A snapshot to persist. It replaces the log and the state. */
   readonly snapshot: SnapshotMeta | undefined;
-  /** Apply, in order. Committed for good, also if this node loses leadership meanwhile. */
+  /** Entries to apply in order. They stay committed even if this node loses leadership. */
   readonly committedEntries: readonly Entry[];
   /** Reads that may be answered once the state has applied `index`. */
   readonly readStates: readonly ReadState[];
-  /** Send, in order: after persisting (synchronous mode), or as the rules above say (asynchronous mode). */
+  /** Messages to send in order, following the rules above. */
   readonly messages: readonly Message[];
   /**
-   * True if `hardState` and `entries` have to survive a crash before anything depends on them; a `snapshot` always
-   * has to. A moved commit alone need not, but nothing that is written later may survive without it: a node that
-   * has a second change of membership in its log must know, over a crash as well, that the first one is committed.
-   * It would campaign in a configuration two changes behind otherwise, with a majority that meets no other.
+   * True if `hardState` and `entries` must be synced; a `snapshot` always must. A change to the commit index
+   * alone needs no sync, but no later write may survive a crash without it. A node with a second conf change
+   * in its log must know that the first is committed, or it could campaign in a configuration two changes
+   * old, whose quorums need not intersect the current ones.
    */
   readonly mustSync: boolean;
 }
 
 const NO_READ_STATES: readonly ReadState[] = [];
 
-/** Makes Readies, and remembers what was handed out. */
+/** Builds each Ready and tracks what has already been returned. */
 export class ReadyMaker {
   readonly #core: Core;
   readonly #async: boolean;
@@ -81,7 +79,7 @@ export class ReadyMaker {
   #term: number;
   #vote: RaftId;
   #commit: number;
-  /** Synchronous mode: what the host's writing and applying means to this node, stepped by `advance`. */
+  /** Synchronous mode: self-addressed responses for `advance` to step. */
   #onAdvance: Message[] = [];
   #advanceDue = false;
 
@@ -110,7 +108,7 @@ export class ReadyMaker {
   }
 
   ready(): Ready {
-    assert(!this.#advanceDue, 'in synchronous mode advance() comes between two calls of ready()');
+    assert(!this.#advanceDue, 'in synchronous mode, advance() must be called before the next ready()');
     const core = this.#core;
     const { unstable } = core.log;
     const softState = this.#softStateChanged() ? { leaderId: core.leaderId, role: core.role } : undefined;
@@ -145,8 +143,8 @@ export class ReadyMaker {
   }
 
   advance(): void {
-    assert(!this.#async, 'with asynchronous storage writes responses take the place of advance()');
-    assert(this.#advanceDue, 'advance() follows ready()');
+    assert(!this.#async, 'advance() must not be called with asynchronous storage writes');
+    assert(this.#advanceDue, 'advance() must follow ready()');
     this.#advanceDue = false;
     const messages = this.#onAdvance;
     this.#onAdvance = [];
@@ -193,16 +191,16 @@ export class ReadyMaker {
     }
     order.entries = entries;
     order.snapshot = snapshot;
-    // Also when the entries went out with earlier orders: their notices may have been refused for their term,
-    // and then only a later one makes these entries stable.
+    // Attach a response even if earlier requests carried the entries. Their responses may have been ignored
+    // after a term change, and then only a later one can mark the entries stable.
     if (core.log.unstable.count > 0 || snapshot !== undefined) held.push(this.#appendNotice(snapshot));
     order.responses = held;
     return order;
   }
 
   /**
-   * "All that was unstable is durable", bound to the term of now. It names the *last* entry of the log: if that
-   * is still there when the notice comes, and the term is the same, then so is everything before it.
+   * Builds the response that marks the unstable log durable. It carries the current term and the *last*
+   * entry: if both are unchanged when it arrives, so are all earlier entries.
    */
   #appendNotice(snapshot: SnapshotMeta | undefined): Draft {
     const core = this.#core;

@@ -16,8 +16,8 @@ function blank(id: RaftId, cluster: TestCluster): void {
   cluster.add(new TestMember(id, new MemoryStorage(), cluster.member(1).config));
 }
 
-describe('changes of membership (thesis chapter 4)', () => {
-  test('one is under way at a time; a second one becomes an empty entry', () => {
+describe('conf changes (thesis chapter 4)', () => {
+  test('only one may be pending; a second becomes an empty entry', () => {
     const cluster = new TestCluster(3);
     const leader = cluster.elect(1);
     expect(leader.proposeConfChange(change('auto', ['add-learner', 4])).accepted).toBe(true);
@@ -36,7 +36,7 @@ describe('changes of membership (thesis chapter 4)', () => {
     expect(leader.proposeConfChange(change('auto', ['add-learner', 5])).accepted).toBe(true);
   });
 
-  test('a committed change counts as under way until it is applied', () => {
+  test('a committed change is pending until it is applied', () => {
     const cluster = new TestCluster(1, { config: { asyncStorageWrites: true } });
     const leader = cluster.elect(1);
     leader.proposeConfChange(change('auto', ['add-learner', 4]));
@@ -49,7 +49,7 @@ describe('changes of membership (thesis chapter 4)', () => {
     expect(leader.proposeConfChange(change('auto', ['add-learner', 5])).accepted).toBe(true);
   });
 
-  test('a new leader waits until it has applied its log before it takes a change', () => {
+  test('a new leader accepts a change only after applying its log', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.propose(1, 'a');
@@ -66,7 +66,7 @@ describe('changes of membership (thesis chapter 4)', () => {
     });
   });
 
-  test('joint and simple changes are refused where they do not fit, impossible ones before they enter the log', () => {
+  test('changes that conflict with the joint state are rejected, and invalid ones stay out of the log', () => {
     const cluster = new TestCluster(3);
     const leader = cluster.elect(1);
     expect(leader.proposeConfChange(LEAVE_JOINT)).toMatchObject({ reason: 'conf-change-not-joint' });
@@ -87,7 +87,7 @@ describe('changes of membership (thesis chapter 4)', () => {
     expect(() => leader.applyConfChange(all)).toThrow(InvariantError);
   });
 
-  test('what no replica could read does not enter the log: so many operations are taken, and not one more', () => {
+  test('a change that exceeds the encoding limits does not enter the log', () => {
     for (const [count, taken] of [
       [256, true],
       [257, false],
@@ -112,7 +112,7 @@ describe('changes of membership (thesis chapter 4)', () => {
     });
   });
 
-  test('a refused change that did not fit the limits leaves no change pending', () => {
+  test('a change rejected by the size limit does not become pending', () => {
     const cluster = new TestCluster(3, { config: { uncommittedBytesMax: 10 } });
     const leader = cluster.elect(1);
     cluster.isolate(1);
@@ -124,7 +124,7 @@ describe('changes of membership (thesis chapter 4)', () => {
     expect(leader.status().pendingConfIndex).toBeLessThanOrEqual(1);
   });
 
-  test('a blank node joins as a learner, catches up by snapshot and becomes a voter', () => {
+  test('an empty node joins as a learner, catches up by snapshot and becomes a voter', () => {
     const cluster = new TestCluster(3);
     const leader = cluster.elect(1);
     cluster.propose(1, 'a', 'b');
@@ -146,7 +146,7 @@ describe('changes of membership (thesis chapter 4)', () => {
     cluster.elect(4);
   });
 
-  test('the context of a change and operations that were crossed out pass through', () => {
+  test('updates with a context and cancelled operations leave the configuration unchanged', () => {
     const cluster = new TestCluster(3);
     const leader = cluster.elect(1);
     leader.proposeConfChange({ ...change('auto', ['update', 2]), context: bytesOf('c') });
@@ -154,13 +154,13 @@ describe('changes of membership (thesis chapter 4)', () => {
     expect(leader.applyConfChange(change('auto', ['add-voter', 0]))).toEqual(confOf([1, 2, 3]));
   });
 
-  test('a smaller quorum commits at once what it has', () => {
+  test('shrinking the quorum immediately commits the entries that it has', () => {
     const cluster = new TestCluster(2);
     const leader = cluster.elect(1);
     leader.proposeConfChange(change('auto', ['remove', 2]));
     cluster.propose(1, 'x');
     cluster.work(1);
-    // The change reaches 2, the proposal behind it does not.
+    // The change reaches node 2, but the next proposal does not.
     cluster.deliver();
     cluster.network = [];
     cluster.settle();
@@ -168,7 +168,7 @@ describe('changes of membership (thesis chapter 4)', () => {
     expect(cluster.member(1).appliedTexts()).toEqual(['x']);
   });
 
-  test('while joint a commit needs both majorities', () => {
+  test('a commit in a joint configuration needs both majorities', () => {
     const cluster = new TestCluster(5, { voters: [1, 2, 3] });
     const leader = cluster.elect(1);
     leader.proposeConfChange(
@@ -197,7 +197,7 @@ describe('changes of membership (thesis chapter 4)', () => {
   });
 });
 
-describe('leaving a joint configuration by itself (thesis 4.3)', () => {
+describe('auto-leave (thesis 4.3)', () => {
   const joint = change('joint-implicit', ['add-learner', 4]);
 
   test('happens once the change is applied, and only once', () => {
@@ -215,7 +215,7 @@ describe('leaving a joint configuration by itself (thesis 4.3)', () => {
     expect(ways.length).toBe(2);
   });
 
-  test('waits for the pending conf index: entries applied on the way do not trigger it again', () => {
+  test('is not proposed again while earlier entries are applied', () => {
     const cluster = new TestCluster(1, { config: { committedBytesPerReadyMax: 1 } });
     const leader = cluster.elect(1);
     leader.proposeConfChange(joint);
@@ -226,15 +226,15 @@ describe('leaving a joint configuration by itself (thesis 4.3)', () => {
       .storage.all()
       .filter(({ kind }) => kind !== EntryKind.normal);
     expect([ways.length, leader.confState.votersOutgoing]).toEqual([2, []]);
-    // Nor does a refused way out leave empty entries behind.
+    // No rejected leave-joint proposal added an empty entry.
     expect(leader.lastIndex).toBe(6);
   });
 
-  test('is the business of the next leader if the first one is gone', () => {
+  test('is proposed by the next leader if the first one fails', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.node(1).proposeConfChange(joint);
-    // The way out never leaves node 1.
+    // The leave-joint entry is never replicated.
     cluster.drop = ({ from, entries }) => from === 1 && entries.some(({ index }) => index > 2);
     cluster.settle();
     expect(cluster.node(2).confState.autoLeave).toBe(true);
@@ -244,7 +244,7 @@ describe('leaving a joint configuration by itself (thesis 4.3)', () => {
     expect(cluster.node(2).confState).toEqual(confOf([1, 2, 3], [4]));
   });
 
-  test('is tried again when a transfer that stood in its way has failed', () => {
+  test('is retried when the transfer that blocked it times out', () => {
     const cluster = new TestCluster(3);
     const leader = cluster.elect(1);
     cluster.isolate(3);
@@ -259,7 +259,7 @@ describe('leaving a joint configuration by itself (thesis 4.3)', () => {
 });
 
 describe('a leader that is removed (thesis 4.2.2)', () => {
-  test('stays in charge without counting itself, takes no proposals, and probes nobody anew', () => {
+  test('keeps sending heartbeats but rejects proposals', () => {
     const cluster = new TestCluster(3);
     const leader = cluster.elect(1);
     leader.proposeConfChange(change('auto', ['remove', 1]));
@@ -271,7 +271,7 @@ describe('a leader that is removed (thesis 4.2.2)', () => {
     expect(cluster.inFlight(MessageKind.heartbeat).length).toBe(2);
   });
 
-  test('does nothing more in the switch: it probes nobody on behalf of a group that it is no part of', () => {
+  test('sends no probes when it applies its removal', () => {
     const cluster = new TestCluster(3, { config: { asyncStorageWrites: true } });
     const leader = cluster.elect(1);
     cluster.cut(1, 3);
@@ -281,7 +281,7 @@ describe('a leader that is removed (thesis 4.2.2)', () => {
     while (cluster.work(2) || cluster.appendOne(2));
     cluster.deliver();
     while (cluster.work(1) || cluster.appendOne(1));
-    // Committed and handed out. 3 is behind, and nothing stands against sending to it.
+    // The change is committed and queued for apply. Node 3 lags and is not paused.
     expect([leader.commitIndex, cluster.member(1).applyWork.length]).toEqual([2, 1]);
     leader.reportUnreachable(3);
     expect(leader.status().progress.get(3)).toMatchObject({ state: 'probe', paused: false, next: 2 });
@@ -289,10 +289,10 @@ describe('a leader that is removed (thesis 4.2.2)', () => {
     expect([leader.confState.voters, leader.hasReady()]).toEqual([[2, 3], false]);
   });
 
-  test('does not take the group with it when nobody has heard of the commit', () => {
+  test('does not leave the group unavailable if the commit update is lost', () => {
     const cluster = new TestCluster(2, { config: { preVote: true } });
     const leader = cluster.elect(2);
-    // The commit of the change never reaches 1, an entry behind the change never gets to it at all.
+    // Node 1 receives neither the commit of the change nor the entry after it.
     cluster.drop = ({ from, entries, commit }) =>
       from === 2 && (commit > 1 || entries.some(({ index }) => index > 2));
     leader.proposeConfChange(change('auto', ['remove', 2]));
@@ -309,7 +309,7 @@ describe('a leader that is removed (thesis 4.2.2)', () => {
     expect([cluster.node(1).role, cluster.node(1).confState.voters]).toEqual(['leader', [1]]);
   });
 
-  test('steps down as it applies the change, if it is configured so', () => {
+  test('steps down on applying the change if stepDownOnRemoval is set', () => {
     for (const kind of ['remove', 'add-learner'] as const) {
       const cluster = new TestCluster(3, { config: { stepDownOnRemoval: true } });
       const leader = cluster.elect(1);

@@ -8,23 +8,22 @@ import { releaseConfirmedReads, startWaitingReads } from './reads.ts';
 import { broadcastAppend, broadcastMissing, maybeCommit } from './replication.ts';
 import { becomeFollower } from './roles.ts';
 
-/** What follows from applying: new configurations, and the step out of a joint one. */
+/** Applies conf changes and leaves joint configurations automatically. */
 
 /**
- * Takes a committed change into effect, as its entry is applied. With asynchronous storage writes a snapshot may
- * get in between:
+ * Applies a committed conf change. With asynchronous storage writes, a snapshot may overtake it:
  *
- * 1. Entry 5 (add voter 4) is handed out for application, and waits in the queue of the apply thread.
- * 2. A snapshot of index 9 arrives. From here on its configuration is in force, in which 4 was removed again.
- * 3. The host applies entry 5, because the snapshot is not installed yet. It needs the configuration as of
- *    entry 5, to persist with its state; the one in force must not get voter 4 back.
+ * 1. Entry 5 (add voter 4) is queued for the apply thread.
+ * 2. A snapshot at index 9 arrives. Its configuration, from which 4 was removed again, becomes active.
+ * 3. The host applies entry 5 before installing the snapshot. It must persist the configuration as of entry
+ *    5, but the active one must not regain voter 4.
  *
- * So while a snapshot waits for its installation, what is applied goes to the configuration from before it.
+ * While a snapshot is pending, changes therefore apply to `confBeforeSnapshot`.
  */
 export function applyConfChange(core: Core, change: ConfChange): ConfState {
   const overtaken = core.confBeforeSnapshot;
   const outcome = changeMembership(overtaken ?? core.tracker.conf, change);
-  // Every replica meets it in the same place, so going on without it would not even be wrong alone.
+  // The leader validated the change against the same configuration, so a failure here is a bug.
   assert(
     outcome.ok,
     () =>
@@ -35,7 +34,7 @@ export function applyConfChange(core: Core, change: ConfChange): ConfState {
   return outcome.conf;
 }
 
-/** The configuration of a snapshot replaces ours; nothing that was known of the members' logs is kept. */
+/** Switches to a snapshot's configuration and resets the progress of all members. */
 export function switchToSnapshot(core: Core, conf: ConfState): void {
   core.confBeforeSnapshot ??= core.tracker.conf;
   core.tracker.configure(
@@ -59,13 +58,12 @@ function switchTo(core: Core, conf: ConfState, fresh: readonly RaftId[]): ConfSt
   if (core.role !== 'leader') return conf;
   const self = core.tracker.get(core.id);
   if (self === undefined || self.isLearner) {
-    // A leader that leaves may stay in charge until somebody else is elected: it does not count itself, and
-    // keeps heartbeats and replication going. It does nothing more here, so as not to commit or probe on
-    // behalf of a group that it is no part of.
+    // A removed or demoted leader may keep sending heartbeats and appends until the next election, without
+    // counting toward the quorum. It skips the commit and probes below because it is no longer a voter.
     if (core.config.stepDownOnRemoval) becomeFollower(core, core.term, 0);
     return conf;
   }
-  // A smaller quorum may have what the larger one had not yet.
+  // The new quorum may already have entries that the old one lacked.
   if (maybeCommit(core)) {
     startWaitingReads(core);
     broadcastAppend(core);
@@ -78,7 +76,7 @@ function switchTo(core: Core, conf: ConfState, fresh: readonly RaftId[]): ConfSt
   return conf;
 }
 
-/** The state machine stands at `index`. Repeated and late notices do no harm. */
+/** Advances the applied index. Duplicate and stale notifications are harmless. */
 export function appliedTo(core: Core, index: number, bytes: number): void {
   core.log.appliedTo(Math.max(index, core.log.applied), bytes);
   leaveJointIfDue(core);
@@ -91,8 +89,8 @@ export function snapshotApplied(core: Core, index: number): void {
 }
 
 /**
- * Proposes the way out of a joint configuration that is to be left automatically. Not before everything up to
- * `pendingConfIndex` is applied: a change may be in there, and the way out itself, proposed already, is too.
+ * Proposes leaving an auto-leave joint configuration once `pendingConfIndex` is applied. Until then the log
+ * may hold a pending change, including an earlier leave-joint proposal.
  */
 export function leaveJointIfDue(core: Core): void {
   if (core.role !== 'leader' || !core.tracker.conf.autoLeave) return;

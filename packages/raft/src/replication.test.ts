@@ -24,15 +24,15 @@ function append(member: TestMember, fields: Partial<Message>): Message | undefin
 
 const logTerms = (member: TestMember): number[] => member.storage.all().map(({ term }) => term);
 
-describe('a follower takes entries (paper 5.3)', () => {
-  test('an append that is contained already truncates nothing and acknowledges only itself', () => {
+describe('appends on a follower (paper 5.3)', () => {
+  test('a duplicate append truncates nothing and is acknowledged at its own last index', () => {
     const member = follower([1, 1, 1], 1);
     const answer = append(member, { index: 0, logTerm: 0, entries: [entryOf(1, 1)] });
     expect(logTerms(member)).toEqual([1, 1, 1]);
     expect([answer?.reject, answer?.index]).toEqual([false, 1]);
   });
 
-  test('it commits at most what the append has verified, whatever the leader has committed', () => {
+  test('the commit index does not exceed the last index that the append verified', () => {
     const member = follower([1, 1, 1, 1], 2);
     append(member, { index: 1, logTerm: 1, entries: [entryOf(2, 1)], commit: 4 });
     expect(member.node.commitIndex).toBe(2);
@@ -40,20 +40,20 @@ describe('a follower takes entries (paper 5.3)', () => {
     expect(member.node.commitIndex).toBe(3);
   });
 
-  test('a conflicting entry goes, with all behind it', () => {
+  test('a conflicting entry and all later ones are truncated', () => {
     const member = follower([1, 1, 1, 1], 2);
     const answer = append(member, { index: 1, logTerm: 1, entries: [entryOf(2, 1), entryOf(3, 2)] });
     expect(logTerms(member)).toEqual([1, 1, 2]);
     expect(answer?.index).toBe(3);
   });
 
-  test('a message about a part that is committed is answered with the commit index', () => {
+  test('an append below the commit index is acknowledged with the commit index', () => {
     const member = follower([1, 1, 1, 1], 1, 3);
     const answer = append(member, { index: 1, logTerm: 1, entries: [entryOf(2, 9)].slice(1) });
     expect([answer?.reject, answer?.index]).toEqual([false, 3]);
   });
 
-  test('a refusal hints at the last index where the logs may agree', () => {
+  test('a rejection hints at the last index where the logs may match', () => {
     const member = follower([1, 1, 3, 3, 3], 4);
     const behind = append(member, { index: 9, logTerm: 4 });
     expect([behind?.reject, behind?.index, behind?.rejectHint, behind?.logTerm]).toEqual([true, 9, 5, 3]);
@@ -63,7 +63,7 @@ describe('a follower takes entries (paper 5.3)', () => {
 });
 
 describe('committing (paper 5.4.2)', () => {
-  test('entries of earlier terms are committed only behind one of the own term', () => {
+  test('entries of earlier terms commit only together with a current-term entry', () => {
     // Figure 8: the old entry reaches a majority, but no entry of the leader's term does.
     const cluster = new TestCluster(3);
     cluster.elect(1);
@@ -73,7 +73,7 @@ describe('committing (paper 5.4.2)', () => {
     expect(cluster.node(1).commitIndex).toBe(1);
     cluster.member(1).restart();
     cluster.heal();
-    // Messages carry one entry each, and those of the new term get lost.
+    // Drop all appends that contain entries of the new term.
     cluster.drop = ({ entries }) => entries.some(({ term }) => term === 2);
     cluster.member(1).restart();
     cluster.node(1).campaign();
@@ -82,7 +82,7 @@ describe('committing (paper 5.4.2)', () => {
       cluster.tick(1);
     }
     expect(cluster.node(1).role).toBe('leader');
-    // Offer exactly the old entry, as a leader with small messages would.
+    // Acknowledge only the old entry, as if it had been sent alone.
     for (const id of [2, 3]) {
       cluster.node(1).step(messageOf({ kind: MessageKind.appResp, from: id, to: 1, term: 2, index: 2 }));
     }
@@ -115,7 +115,7 @@ describe('committing (paper 5.4.2)', () => {
     for (const member of cluster.members.values()) expect(member.appliedTexts()).toEqual(['a', 'b', 'c']);
   });
 
-  test('learners count for no majority', () => {
+  test('learners do not count toward the quorum', () => {
     const cluster = new TestCluster(5, { learners: [4, 5] });
     cluster.elect(1);
     cluster.isolate(2);
@@ -127,13 +127,13 @@ describe('committing (paper 5.4.2)', () => {
 });
 
 describe('flow control (paper 5.3, thesis 10.2.2)', () => {
-  test('a full window stops sending, and one acknowledgement of the last frees all of it', () => {
+  test('a full window blocks appends, and acknowledging the last message frees it', () => {
     const cluster = new TestCluster(2, { config: { inflightMessagesMax: 3 } });
     cluster.elect(1);
     for (const text of ['a', 'b', 'c', 'd', 'e']) cluster.propose(1, text);
     cluster.work(1);
     expect(cluster.inFlight(MessageKind.app).map(({ entries }) => entries.length)).toEqual([1, 1, 1]);
-    // Only the answer to the last message arrives.
+    // Only the response to the last message arrives.
     cluster.network = [];
     const match = cluster.node(1).lastIndex - 2;
     cluster.node(1).step(messageOf({ kind: MessageKind.appResp, from: 2, to: 1, term: 1, index: match }));
@@ -142,7 +142,7 @@ describe('flow control (paper 5.3, thesis 10.2.2)', () => {
     expect(cluster.inFlight(MessageKind.app).map(({ entries }) => entries.length)).toContain(2);
   });
 
-  test('a window in bytes stops sending too', () => {
+  test('the in-flight byte limit blocks appends', () => {
     const cluster = new TestCluster(2, { config: { inflightBytesMax: 100, messageBytesMax: 100 } });
     cluster.elect(1);
     for (let count = 0; count < 5; count++) cluster.propose(1, 'x'.repeat(60));
@@ -153,7 +153,7 @@ describe('flow control (paper 5.3, thesis 10.2.2)', () => {
     expect(cluster.member(2).appliedTexts().length).toBe(5);
   });
 
-  test('behind a shut gate a member is sent nothing, and on resuming as much as the gate admits', () => {
+  test('a closed gate blocks appends, and resumeAppends() sends as many as it admits', () => {
     let admitted = Number.POSITIVE_INFINITY;
     const passed: number[] = [];
     const gate = { admits: () => admitted-- > 0, passed: (_to: number, bytes: number) => passed.push(bytes) };
@@ -171,7 +171,7 @@ describe('flow control (paper 5.3, thesis 10.2.2)', () => {
     expect(passed).toEqual([60, 60]);
   });
 
-  test('who waited at the gate and leads no more sends nothing on resuming', () => {
+  test('resumeAppends() sends nothing after leadership is lost', () => {
     let isOpen = true;
     const cluster = new TestCluster(2, { config: { gate: { admits: () => isOpen, passed: () => {} } } });
     cluster.elect(1);
@@ -185,7 +185,7 @@ describe('flow control (paper 5.3, thesis 10.2.2)', () => {
     expect(cluster.inFlight(MessageKind.app)).toEqual([]);
   });
 
-  test('messages keep to their size, and a larger entry goes alone', () => {
+  test('appends respect the size limit, and an oversized entry is sent alone', () => {
     const cluster = new TestCluster(2, {
       config: { messageBytesMax: entryBytes(entryOf(1, 1, 'xxxx')) * 2 },
     });
@@ -206,7 +206,7 @@ describe('flow control (paper 5.3, thesis 10.2.2)', () => {
     expect(sizes).toEqual([2, 1, 1, 1]);
   });
 
-  test('one acknowledgement releases as many messages as the window has room for', () => {
+  test('one acknowledgement releases as many messages as the window allows', () => {
     const cluster = new TestCluster(2, { config: { messageBytesMax: 1, inflightMessagesMax: 3 } });
     cluster.elect(1);
     cluster.isolate(2);
@@ -221,7 +221,7 @@ describe('flow control (paper 5.3, thesis 10.2.2)', () => {
     );
   });
 
-  test('a heartbeat answer lets one message to a paused member go, no more', () => {
+  test('a heartbeat response allows exactly one append to a paused member', () => {
     const cluster = new TestCluster(2, { config: { inflightMessagesMax: 1 } });
     cluster.elect(1);
     cluster.propose(1, 'a');
@@ -238,7 +238,7 @@ describe('flow control (paper 5.3, thesis 10.2.2)', () => {
     }
   });
 
-  test('a member that lost messages is found out by an empty one and catches up', () => {
+  test('an empty append detects lost messages, and the member catches up', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.drop = ({ to, entries }) => to === 3 && entries.length > 0;
@@ -251,7 +251,7 @@ describe('flow control (paper 5.3, thesis 10.2.2)', () => {
     expect(cluster.member(3).appliedTexts()).toEqual(['a', 'b']);
   });
 
-  test('a late rejection does not set replication back', () => {
+  test('a stale rejection does not change progress', () => {
     const cluster = new TestCluster(2);
     cluster.elect(1);
     cluster.propose(1, 'a', 'b');
@@ -274,13 +274,13 @@ describe('flow control (paper 5.3, thesis 10.2.2)', () => {
     expect(leader.hasReady()).toBe(false);
   });
 
-  test('a commit index is told once: by the message that carries it, or by an empty one', () => {
+  test('no commit update follows an append that already carried the commit index', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.isolate(3);
     cluster.propose(1, 'a');
     cluster.settle();
-    // Node 3 lost the entry, and the empty message that told its commit.
+    // Node 3 missed the entry and its commit update.
     cluster.heal();
     const empty: number[] = [];
     cluster.drop = ({ kind, to, entries }) => {
@@ -290,11 +290,11 @@ describe('flow control (paper 5.3, thesis 10.2.2)', () => {
     cluster.tick(1);
     cluster.settle();
     expect(cluster.node(3).commitIndex).toBe(2);
-    // One empty probe after the heartbeat answer; the entries that follow carry the commit.
+    // One empty probe follows the heartbeat response. The next append carries the commit index.
     expect(empty).toEqual([3]);
   });
 
-  test('long logs that went apart meet in few round trips', () => {
+  test('long divergent logs converge in a few round trips', () => {
     // The leader has terms 1 2 4 4 4 …, the follower 1 1 1 … 3 3 3 …: two probes find index 1.
     const leaderTerms = [1, ...new Array(50).fill(2), ...new Array(50).fill(4)];
     const followerTerms = [1, ...new Array(40).fill(1), ...new Array(40).fill(3)];
@@ -319,7 +319,7 @@ describe('flow control (paper 5.3, thesis 10.2.2)', () => {
     expect(logTerms(cluster.member(2))).toEqual(logTerms(cluster.member(1)));
   });
 
-  test('an answer to a probe that tells nothing new still ends the probing: the logs agree there', () => {
+  test('a probe acknowledged at the known match index switches to replicate state', () => {
     const cluster = new TestCluster(2);
     const leader = cluster.elect(1);
     leader.reportUnreachable(2);
@@ -328,7 +328,7 @@ describe('flow control (paper 5.3, thesis 10.2.2)', () => {
     expect(leader.status().progress.get(2)).toMatchObject({ state: 'replicate', match: 1, next: 2 });
   });
 
-  test('unreachable members are probed from what matches', () => {
+  test('an unreachable member is probed from its match index', () => {
     const cluster = new TestCluster(2);
     cluster.elect(1);
     cluster.isolate(2);
@@ -342,11 +342,11 @@ describe('flow control (paper 5.3, thesis 10.2.2)', () => {
 });
 
 describe('proposals (thesis 6.2)', () => {
-  test('a leader refuses payload beyond the limit of uncommitted bytes, never empty entries; applying returns it', () => {
+  test('the uncommitted size limit rejects non-empty proposals until entries are applied', () => {
     const cluster = new TestCluster(3, { config: { uncommittedBytesMax: 100 } });
     const leader = cluster.elect(1);
     cluster.isolate(1);
-    expect(cluster.propose(1, 'x'.repeat(150)).accepted).toBe(true); // One always fits.
+    expect(cluster.propose(1, 'x'.repeat(150)).accepted).toBe(true); // The first is always accepted.
     expect(cluster.propose(1, 'y')).toEqual({ accepted: false, reason: 'overloaded', leader: 1 });
     expect(leader.propose([bytesOf('')]).accepted).toBe(true);
     cluster.settle();
@@ -357,7 +357,7 @@ describe('proposals (thesis 6.2)', () => {
     expect(cluster.propose(1, 'z'.repeat(99)).accepted).toBe(true);
   });
 
-  test('a refused batch leaves nothing behind', () => {
+  test('a rejected batch has no effect', () => {
     const cluster = new TestCluster(3, { config: { uncommittedBytesMax: 10 } });
     const leader = cluster.elect(1);
     cluster.propose(1, 'abc');
@@ -366,7 +366,7 @@ describe('proposals (thesis 6.2)', () => {
     expect([leader.lastIndex, leader.status().uncommittedBytes]).toEqual([lastIndex, 3]);
   });
 
-  test('a follower passes proposals on, or says who leads', () => {
+  test('a follower forwards proposals or reports the leader', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     expect(cluster.propose(2, 'x')).toEqual({ accepted: false, reason: 'forwarded', leader: 1 });
@@ -379,7 +379,7 @@ describe('proposals (thesis 6.2)', () => {
     expect(strict.node(2).hasReady()).toBe(false);
   });
 
-  test('a candidate takes no proposals', () => {
+  test('a candidate rejects proposals', () => {
     const cluster = new TestCluster(3);
     cluster.isolate(1);
     cluster.node(1).campaign();

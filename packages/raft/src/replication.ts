@@ -11,9 +11,9 @@ import { payloadBytes } from './storage.ts';
 /** The leader's side of log replication (paper 5.3). */
 
 /**
- * Puts entries of one kind at the end of the leader's log. The leader's own acknowledgement takes the same road
- * as those of others: it is queued behind the write, and counts for the commit when that is durable. False if
- * the limit of uncommitted bytes stands against it; one proposal always fits, and empty ones do not count.
+ * Appends entries of one kind to the leader's log. Like a follower's, the leader's acknowledgement counts
+ * only once the write is durable. Returns false if the uncommitted size limit would be exceeded. One proposal
+ * is always allowed, and empty entries do not count.
  */
 export function appendOwn(core: Core, kind: EntryKind, data: readonly Uint8Array[]): boolean {
   let bytes = 0;
@@ -39,7 +39,7 @@ export function appendOwn(core: Core, kind: EntryKind, data: readonly Uint8Array
   return true;
 }
 
-/** Applied entries make room for proposals, except those from before this leadership, which took none. */
+/** Releases the proposal quota of applied entries. Entries of earlier terms consumed none. */
 export function returnQuota(core: Core, applied: readonly Entry[]): void {
   let bytes = 0;
   for (const { index, data } of applied) if (index >= core.termFirstIndex) bytes += data.length;
@@ -48,7 +48,7 @@ export function returnQuota(core: Core, applied: readonly Entry[]): void {
 
 const EMPTY_DATA: readonly Uint8Array[] = [EMPTY_BYTES];
 
-/** An entry that does nothing: the first one of a term, and the one in place of a refused change. */
+/** Appends a no-op entry, at the start of a term or in place of a rejected conf change. */
 export function appendEmpty(core: Core): void {
   const appended = appendOwn(core, EntryKind.normal, EMPTY_DATA);
   assert(appended, 'an empty entry passes every limit');
@@ -60,14 +60,14 @@ export function broadcastAppend(core: Core): void {
   }
 }
 
-/** Sends whatever members have not been sent yet; nothing to those who have all. */
+/** Sends an append to each member that has unsent entries. */
 export function broadcastMissing(core: Core): void {
   for (const progress of core.tracker.members) {
     if (progress.id !== core.id) sendAppend(core, progress, false);
   }
 }
 
-/** Sends what the member lacks, as far as its window and the gate allow. Each message takes what fits. */
+/** Sends appends until the member has been sent all entries or its window or the gate blocks. */
 export function sendMissing(core: Core, progress: Progress): void {
   while (sendAppend(core, progress, false)) {
     // Sent one; try the next.
@@ -75,9 +75,9 @@ export function sendMissing(core: Core, progress: Progress): void {
 }
 
 /**
- * Sends one append message, or a snapshot where the entries are gone. False if nothing was sent: the member
- * is paused, or the gate is shut, or it has everything and an empty message (which tells the commit index) was not
- * asked for.
+ * Sends one append, or a snapshot if the entries are compacted. Returns false if nothing was sent, for
+ * example when the member is paused or the gate blocks. `evenIfEmpty` allows an append that carries only the
+ * commit index.
  */
 export function sendAppend(core: Core, progress: Progress, evenIfEmpty: boolean): boolean {
   if (progress.paused) return false;
@@ -86,7 +86,7 @@ export function sendAppend(core: Core, progress: Progress, evenIfEmpty: boolean)
   const previousTerm = log.term(previous);
   if (previousTerm === undefined) return sendSnapshot(core, progress);
   let entries: readonly Entry[] = NO_ENTRIES;
-  // With a full window only empty messages go: they find out whether what is in flight was lost.
+  // With a full window, send only empty appends, which detect lost in-flight messages.
   if (progress.state !== 'replicate' || !progress.inflights.full) {
     const isLacking = progress.next <= log.lastIndex;
     if (isLacking && core.config.gate?.admits(progress.id, progress.next) === false) return false;
@@ -111,7 +111,7 @@ export function sendAppend(core: Core, progress: Progress, evenIfEmpty: boolean)
 function sendSnapshot(core: Core, progress: Progress): boolean {
   const { log } = core;
   if (!progress.recentActive) {
-    // Snapshots are dear, and a member that does not answer heartbeats will not take one either.
+    // Snapshots are expensive, and an unresponsive member is unlikely to receive one.
     core.logger?.log(
       'debug',
       () => `ignore sending snapshot to ${hex(progress.id)} since it is not recently active`,
@@ -119,8 +119,8 @@ function sendSnapshot(core: Core, progress: Progress): boolean {
     return false;
   }
   const snapshot = log.unstable.snapshot ?? log.storage.snapshot();
-  // A snapshot from before the member was added does not name it; it would be refused, and the member be waited
-  // for in vain. The next heartbeat's answer asks storage again.
+  // The member would ignore a snapshot taken before it was added, stalling replication. The next heartbeat
+  // response triggers a retry.
   if (snapshot === undefined || snapshot.index === 0 || !isMember(snapshot.confState, progress.id)) {
     core.logger?.log(
       'debug',
@@ -146,7 +146,7 @@ function sendSnapshot(core: Core, progress: Progress): boolean {
   return true;
 }
 
-/** Heartbeats to all, with the newest round that reads wait for. A lease rests on rounds for which none waits, too. */
+/** Sends heartbeats with the latest pending read round. Lease-based reads open a new round every time. */
 export function broadcastHeartbeat(core: Core): void {
   const { reads, config } = core;
   let round = reads.roundPending;
@@ -158,7 +158,7 @@ export function broadcastHeartbeat(core: Core): void {
   for (const progress of core.tracker.members) {
     if (progress.id === core.id) continue;
     const message = draft(MessageKind.heartbeat, progress.id);
-    // Never beyond what is known to match there: the member takes this commit without looking at its log.
+    // Clamp to the match index: the member adopts this commit index without checking its log.
     message.commit = Math.min(progress.match, core.log.committed);
     message.context = context;
     core.send(message);
@@ -167,19 +167,19 @@ export function broadcastHeartbeat(core: Core): void {
 }
 
 /**
- * Commits what a majority has, if it ends in an entry of the own term (paper 5.4.2). The term matters; figure 8
- * of the paper in short, S1 to S5:
+ * Commits the quorum's match index if that entry is of the current term (paper 5.4.2). Figure 8 of the paper
+ * shows why:
  *
- * 1. S1 leads term 2, and replicates entry 2 of term 2 to S2 only.
- * 2. S5 leads term 3 with votes of S3, S4, and takes another entry 2, of term 3.
- * 3. S1 leads term 4 and replicates its old entry 2 to S3. It is on a majority now.
- * 4. If it counted as committed, S5 could still win term 5 (its last term 3 beats 2) and overwrite it.
+ * 1. S1 leads term 2 and replicates entry 2 to S2 only.
+ * 2. S5 wins term 3 with the votes of S3 and S4, and appends a different entry 2.
+ * 3. S1 leads term 4 and replicates its old entry 2 to S3. A quorum now has it.
+ * 4. S5 can still win term 5, because its last term is 3, and overwrite the entry.
  */
 export function maybeCommit(core: Core): boolean {
   return core.log.maybeCommit(core.tracker.quorumMatch(), core.term);
 }
 
-/** A refusal of an append: find out whether it is genuine, and probe further back. */
+/** Handles a rejected append by probing further back, unless the rejection is stale. */
 export function handleRejection(core: Core, progress: Progress, message: Message): void {
   const { from, index, rejectHint, logTerm } = message;
   core.logger?.log(
@@ -204,15 +204,14 @@ export function handleRejection(core: Core, progress: Progress, message: Message
   sendAppend(core, progress, true);
 }
 
-/** An accepting answer that brought news: change how we send to that member. */
+/** Updates the member's replication state after a new acknowledgement. */
 export function resumeAfterAck(core: Core, progress: Progress): void {
   if (progress.state === 'probe') {
     progress.becomeReplicate();
   } else if (progress.state === 'replicate') {
     progress.inflights.freeUpTo(progress.match);
   } else if (progress.match + 1 >= core.log.firstIndex) {
-    // Whether it was our snapshot or another way that brought it here does not matter: the log reaches on
-    // from what it has. So the index of the snapshot under way is not compared.
+    // The member can now catch up from the log, however it got there, so `pendingSnapshot` is irrelevant.
     core.logger?.log(
       'debug',
       () =>

@@ -4,18 +4,17 @@ import { hex } from './describe.ts';
 import { appendEmpty } from './replication.ts';
 
 /**
- * The four transitions between roles; no other code sets role or term. (Within a term a follower learns who leads,
- * and may forget it.) All but the one to pre-candidate begin with the same reset, so that nothing of an old role
- * survives into a new one.
+ * The four role transitions; no other code changes role or term. All except `becomePreCandidate` begin with
+ * this reset, so that no state carries over from the previous role.
  */
 
 function reset(core: Core, term: number): void {
-  assert(term >= core.term, () => `the term goes back from ${core.term} to ${term}`);
+  assert(term >= core.term, () => `the term decreased from ${core.term} to ${term}`);
   assert(Number.isSafeInteger(term), 'terms are safe integers');
   if (core.term !== term) {
     core.term = term;
-    // Only a new term frees the vote. A pre-candidate or leader that falls back within its term has voted:
-    // were its vote cleared, it could elect a second leader of the same term.
+    // Only a new term clears the vote. Otherwise a node that steps down within a term could vote again and
+    // elect a second leader.
     core.vote = 0;
   }
   core.leaderId = 0;
@@ -39,8 +38,8 @@ export function becomeFollower(core: Core, term: number, leaderId: RaftId): void
 }
 
 /**
- * Neither term nor vote change: a pre-candidate promises nothing, it only asks. The timers keep their state,
- * the leader is unknown from here on (otherwise this node would still refuse votes for its sake).
+ * A pre-vote is not binding, so term, vote and timers are unchanged. The leader is cleared, or this node
+ * would keep refusing votes because of the lease.
  */
 export function becomePreCandidate(core: Core): void {
   assert(core.role !== 'leader', 'a leader does not campaign');

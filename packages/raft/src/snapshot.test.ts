@@ -37,7 +37,7 @@ describe('snapshots (paper 7, figure 13)', () => {
     }
   });
 
-  test('are not sent to a member that is not heard from', () => {
+  test('are not sent to an inactive member', () => {
     const cluster = lagging({ checkQuorum: true });
     cluster.isolate(3);
     cluster.tick(1, 10); // The quorum check clears the flags.
@@ -70,7 +70,7 @@ describe('snapshots (paper 7, figure 13)', () => {
     expect(progressOf(cluster)).toMatchObject({ state: 'probe', next: 5, paused: true });
   });
 
-  test('that failed are tried again from what matches, after the next heartbeat', () => {
+  test('are retried after a failure, following the next heartbeat', () => {
     const cluster = lagging();
     cluster.drop = ({ kind }) => kind === MessageKind.snap;
     cluster.tick(1);
@@ -85,7 +85,7 @@ describe('snapshots (paper 7, figure 13)', () => {
     expect(cluster.node(3).appliedIndex).toBe(4);
   });
 
-  test('that do not name the member are not sent: it would refuse them, and be waited for in vain', () => {
+  test('are not sent to a member missing from their configuration', () => {
     const cluster = lagging();
     const { storage } = cluster.member(1);
     const current = storage.snapshot();
@@ -99,7 +99,7 @@ describe('snapshots (paper 7, figure 13)', () => {
     expect(cluster.node(3).appliedIndex).toBe(4);
   });
 
-  test('a report for a member that gets no snapshot changes nothing', () => {
+  test('a report for a member without a pending snapshot has no effect', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     const before = progressOf(cluster);
@@ -108,7 +108,7 @@ describe('snapshots (paper 7, figure 13)', () => {
     expect(progressOf(cluster)).toEqual(before);
   });
 
-  test('an older one that is acknowledged resumes replication if the log reaches on from it', () => {
+  test('an acknowledgement resumes replication only if the log covers the remaining entries', () => {
     const cluster = lagging();
     cluster.drop = ({ kind }) => kind === MessageKind.snap;
     cluster.tick(1);
@@ -120,13 +120,13 @@ describe('snapshots (paper 7, figure 13)', () => {
     expect(progressOf(cluster)).toMatchObject({ state: 'replicate', match: 4, next: 5 });
   });
 
-  test('need not arrive themselves: the log may reach on from an acknowledgement below them', () => {
+  test('an acknowledgement below the snapshot index can resume replication', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.isolate(3);
     cluster.propose(1, 'a', 'b', 'c');
     cluster.settle();
-    cluster.member(1).compact(2); // A snapshot of 4; entries from 3 on are there.
+    cluster.member(1).compact(2); // The snapshot is at index 4, and the log starts at 3.
     cluster.heal();
     cluster.drop = ({ kind }) => kind === MessageKind.snap;
     cluster.tick(1);
@@ -136,7 +136,7 @@ describe('snapshots (paper 7, figure 13)', () => {
     expect(progressOf(cluster)).toMatchObject({ state: 'replicate', match: 2, next: 5 });
   });
 
-  test('stay under way when a message was not delivered: only a report, or an answer, ends them', () => {
+  test('remain pending when the member is reported unreachable', () => {
     const cluster = lagging();
     cluster.drop = ({ kind }) => kind === MessageKind.snap;
     cluster.tick(1);
@@ -148,7 +148,7 @@ describe('snapshots (paper 7, figure 13)', () => {
     expect(progressOf(cluster)).toMatchObject({ state: 'snapshot', pendingSnapshot: 4 });
   });
 
-  test('are not disturbed by answers of before: an acknowledgement of what is known, a late refusal', () => {
+  test('remain pending after a stale acknowledgement or rejection', () => {
     const cluster = lagging();
     cluster.drop = ({ kind }) => kind === MessageKind.snap;
     cluster.tick(1);
@@ -174,7 +174,7 @@ describe('snapshots (paper 7, figure 13)', () => {
     expect(progressOf(cluster)).toMatchObject({ state: 'replicate', isLearner: true });
   });
 
-  test('make a learner of a voter and a voter of a learner, as their configuration says', () => {
+  test('promote or demote the receiver according to their configuration', () => {
     const promoted = new TestCluster(3, { learners: [3] });
     promoted.elect(1);
     const confState = confOf([1, 3], [2]);
@@ -186,7 +186,7 @@ describe('snapshots (paper 7, figure 13)', () => {
     }
   });
 
-  test('of a leader whose term is over are ignored (paper figure 13)', () => {
+  test('from an earlier term are ignored (paper figure 13)', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.elect(3);
@@ -195,7 +195,7 @@ describe('snapshots (paper 7, figure 13)', () => {
     expect(cluster.node(2).commitIndex).toBe(2);
   });
 
-  test('of what is committed already are answered with the commit index', () => {
+  test('of committed entries are acknowledged with the commit index', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.propose(1, 'a', 'b');
@@ -205,7 +205,7 @@ describe('snapshots (paper 7, figure 13)', () => {
     expect([ready.snapshot, ready.messages[0]?.index]).toEqual([undefined, 3]);
   });
 
-  test('acknowledge nothing behind the commit index then: that may be the remains of another leader (paper 5.3)', () => {
+  test('that are ignored do not acknowledge entries after the commit index (paper 5.3)', () => {
     const member = lone([1, 1, 2], 3);
     hear(member, { kind: MessageKind.heartbeat, commit: 2 });
     take(member);
@@ -213,7 +213,7 @@ describe('snapshots (paper 7, figure 13)', () => {
     expect(take(member).map(({ kind, index }) => [kind, index])).toEqual([[MessageKind.appResp, 2]]);
   });
 
-  test('of what is compacted already are answered in the same way', () => {
+  test('of compacted entries are acknowledged with the commit index', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.propose(1, 'a', 'b', 'c');
@@ -228,7 +228,7 @@ describe('snapshots (paper 7, figure 13)', () => {
     ]);
   });
 
-  test('of entries that we have only move the commit index', () => {
+  test('of entries already in the log only advance the commit index', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.propose(1, 'a', 'b', 'c');
@@ -241,7 +241,7 @@ describe('snapshots (paper 7, figure 13)', () => {
     expect([ready.snapshot, ready.hardState?.commit, cluster.node(2).lastIndex]).toEqual([undefined, 3, 4]);
   });
 
-  test('that do not name the receiver are ignored', () => {
+  test('whose configuration excludes the receiver are ignored', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     const confState = confOf([1, 3]);
@@ -249,7 +249,7 @@ describe('snapshots (paper 7, figure 13)', () => {
     expect([cluster.node(2).commitIndex, cluster.node(2).confState]).toEqual([1, confOf([1, 2, 3])]);
   });
 
-  test('that would not make a configuration are malformed', () => {
+  test('with an invalid configuration are malformed', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     const confState = { ...confOf([1, 2, 3]), learners: [2] };
@@ -258,7 +258,7 @@ describe('snapshots (paper 7, figure 13)', () => {
     );
   });
 
-  test('take over the whole configuration, joint halves and learners included', () => {
+  test('restore the whole configuration, including outgoing voters and learners', () => {
     const confState = {
       voters: [1, 2],
       votersOutgoing: [1, 3],

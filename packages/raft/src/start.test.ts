@@ -5,7 +5,7 @@ import { MemoryStorage } from './memory-storage.ts';
 import { RaftNode } from './node.ts';
 import { confOf, entryOf, TEST_CONFIG, TestCluster } from './test-cluster.ts';
 
-/** Entries 6 to 9 behind a compacted 5. */
+/** A log compacted up to index 5, with entries 6 to 9. */
 function stored(commit: number): MemoryStorage {
   const storage = new MemoryStorage();
   storage.setConfState(confOf([1, 2, 3]));
@@ -19,12 +19,12 @@ const start = (storage: MemoryStorage, applied: number, overrides = {}): RaftNod
   new RaftNode({ ...TEST_CONFIG, random: () => 0, ...overrides, id: 1, storage, applied });
 
 describe('starting from storage', () => {
-  test('what was applied is committed, whatever the hard state says', () => {
+  test('the commit index is at least the applied index', () => {
     expect(start(stored(0), 7).commitIndex).toBe(7);
     expect(start(stored(8), 7).commitIndex).toBe(8);
   });
 
-  test('a node starts as a follower with term and vote, and has nothing to say', () => {
+  test('a node starts as a follower with its stored term and vote and no Ready', () => {
     const node = start(stored(7), 7);
     expect([node.role, node.term, node.vote, node.leaderId, node.hasReady()]).toEqual([
       'follower',
@@ -35,12 +35,12 @@ describe('starting from storage', () => {
     ]);
   });
 
-  test('committed entries that were not applied come again, none is left out', () => {
+  test('all committed but unapplied entries are replayed', () => {
     const node = start(stored(8), 6);
     expect(node.ready().committedEntries.map(({ index }) => index)).toEqual([7, 8]);
   });
 
-  test('a state that no correct history leads to is a typed error: the host quarantines the replica', () => {
+  test('inconsistent stored state throws RaftStateError', () => {
     expect(() => start(stored(7), 4)).toThrow(RaftStateError);
     expect(() => start(stored(7), 10)).toThrow(RaftStateError);
     expect(() => start(stored(10), 7)).toThrow(RaftStateError);
@@ -59,7 +59,7 @@ describe('starting from storage', () => {
     expect(start(stored(9), 9).appliedIndex).toBe(9);
   });
 
-  test('settings that do not fit together are refused', () => {
+  test('invalid settings are rejected', () => {
     for (const overrides of [
       { electionTicks: 1 },
       { heartbeatTicks: 0 },
@@ -73,7 +73,7 @@ describe('starting from storage', () => {
   });
 });
 
-test('a whole cluster restarts and goes on with its log', () => {
+test('a restarted cluster continues with its log', () => {
   const cluster = new TestCluster(3);
   cluster.elect(1);
   cluster.propose(1, 'a', 'b');
@@ -85,13 +85,13 @@ test('a whole cluster restarts and goes on with its log', () => {
   for (const member of cluster.members.values()) expect(member.appliedTexts()).toEqual(['a', 'b', 'c']);
 });
 
-test('an idle group asks for nothing', () => {
+test('an idle group has no Ready', () => {
   const cluster = new TestCluster(3);
   cluster.elect(1);
   expect([1, 2, 3].map((id) => cluster.node(id).hasReady())).toEqual([false, false, false]);
 });
 
-test('the status of a leader shows its members, that of others does not', () => {
+test('only the status of a leader includes progress', () => {
   const cluster = new TestCluster(3);
   cluster.elect(1);
   const status = cluster.node(1).status();

@@ -2,7 +2,7 @@ import type { ConfState, RaftId } from '@flotilla/base';
 import type { Core } from './core.ts';
 import { type ProgressView, type Role, viewProgress } from './describe.ts';
 
-/** A picture of one node, for people and for the host's decisions. Made on demand; costs allocations. */
+/** A point-in-time copy of a node's state, for diagnostics and the host. Allocated on demand. */
 export interface Status {
   readonly id: RaftId;
   readonly role: Role;
@@ -14,13 +14,13 @@ export interface Status {
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly confState: ConfState;
-  /** Member to which leadership is being handed; 0 if none. */
+  /** The target of the current leadership transfer; 0 if none. */
   readonly transferee: RaftId;
   readonly pendingConfIndex: number;
   readonly uncommittedBytes: number;
   /** Reads that wait for a confirmation or for the first commit of the term. */
   readonly readsWaiting: number;
-  /** What the leader knows of each member, itself included, ascending by id. Empty on other nodes. */
+  /** The progress of every member, including the leader, in ID order. Empty on other nodes. */
   readonly progress: ReadonlyMap<RaftId, ProgressView>;
 }
 

@@ -1,13 +1,13 @@
 /**
- * What became of a message:
+ * The result of stepping a message:
  *
- * - `ok`: handled, or ignored because it is late;
- * - `local-message`: of a kind that never comes from another process;
- * - `unknown-peer`: an answer from somebody who is no member;
- * - `proposal-dropped`: a proposal that nobody took;
- * - `malformed`: fields that no correct node sends; nothing was changed;
- * - `inconsistent`: contradicts what this node has durable (it lost acknowledged entries, or two nodes lead one
- *   term). Nothing was changed, an error was logged, and the host should quarantine the replica.
+ * - `ok`: handled, or ignored as stale.
+ * - `local-message`: a local-only kind was received from a peer.
+ * - `unknown-peer`: a response from a non-member.
+ * - `proposal-dropped`: the proposal was dropped.
+ * - `malformed`: invalid fields. The state is unchanged.
+ * - `inconsistent`: contradicts this node's durable state (lost acknowledged entries, or two leaders in a
+ *   term). The state is unchanged, an error was logged, and the host should quarantine the replica.
  */
 export type StepResult =
   | 'ok'

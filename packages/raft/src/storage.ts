@@ -1,29 +1,29 @@
 import type { ConfState, Entry, HardState, SnapshotMeta } from '@flotilla/base';
 
 /**
- * A synchronous view of the durable log. With asynchronous storage writes it may lag behind what was handed
- * out for writing; it must never be ahead of what a crash would leave, except for entries whose write is
- * under way and will be repeated in the same place.
+ * A synchronous view of the durable log. With asynchronous storage writes it may lag the requested writes. It
+ * must not expose non-durable data, except entries whose write is in progress and would be repeated at the
+ * same index.
  *
- * An empty log has `lastIndex() = firstIndex() - 1`; the term of `firstIndex() - 1` is known (0 for index 0).
+ * An empty log has `lastIndex() = firstIndex() - 1`. The term of `firstIndex() - 1` is known (0 for index 0).
  */
 export interface RaftStorage {
   initialState(): { readonly hardState: HardState | undefined; readonly confState: ConfState };
-  /** The first index after what was compacted. */
+  /** The first index that is not compacted. */
   firstIndex(): number;
   lastIndex(): number;
-  /** Undefined if compacted or not there yet. */
+  /** Returns undefined if the entry is compacted or does not exist. */
   term(index: number): number | undefined;
-  /** Entries of [lo, hi), at least one, then as many as fit into `bytesMax` as {@link entryBytes} counts them. */
+  /** Returns entries in [lo, hi) up to `bytesMax`, measured by {@link entryBytes}, but at least one. */
   entries(lo: number, hi: number, bytesMax: number): readonly Entry[];
   /**
-   * The newest snapshot that can be sent; undefined if there is none at the moment. It is sent only to members
-   * that its configuration names: after adding one, make a snapshot that is new enough.
+   * Returns the latest snapshot, or undefined if none is available yet. It is sent only to members of its
+   * configuration, so adding a member requires a newer snapshot.
    */
   snapshot(): SnapshotMeta | undefined;
 }
 
-/** Bytes that an entry counts for in all limits but the one of uncommitted bytes: its data and its head. */
+/** Per-entry overhead in size limits, except those that count only payload bytes. */
 const ENTRY_HEAD_BYTES = 16;
 
 export function entryBytes(entry: Entry): number {

@@ -3,9 +3,9 @@ import type { RaftConfig } from './config.ts';
 import { MemoryStorage } from './memory-storage.ts';
 import { confOf, entryOf, messageOf, TestMember } from './test-cluster.ts';
 
-/** One node without its group, for tests of single rules: what others say is stepped into it by hand. */
+/** Helpers for testing a single node by stepping messages into it directly. */
 
-/** Node 1 of {1, 2, 3} with log terms as given, at a term. */
+/** Creates node 1 with the given entry terms and current term. */
 export function lone(
   terms: readonly number[],
   term: number,
@@ -19,12 +19,12 @@ export function lone(
   return new TestMember(1, storage, overrides);
 }
 
-/** A message from 2, of the node's own term unless said otherwise. */
+/** Delivers a message, by default from node 2 and in the receiver's term. */
 export function hear(member: TestMember, fields: Partial<Message> & Pick<Message, 'kind'>): void {
   member.node.step(messageOf({ from: 2, to: 1, term: member.node.term, ...fields }));
 }
 
-/** Synchronous mode: does all that is due, and returns what the node sent. */
+/** Synchronous mode: processes every pending Ready and returns the sent messages. */
 export function take(member: TestMember): readonly Message[] {
   const sent: Message[] = [];
   while (member.node.hasReady()) {
@@ -37,7 +37,7 @@ export function take(member: TestMember): readonly Message[] {
   return sent;
 }
 
-/** The answer of a node to a vote request. */
+/** Delivers a vote request and returns the outcome. */
 export function ask(
   member: TestMember,
   from: RaftId,

@@ -26,8 +26,8 @@ import type { Ready } from './ready.ts';
 import type { StepResult } from './step-result.ts';
 
 /**
- * A group in one process for tests: nodes with storage in memory and a network that is a list of messages. Nothing
- * happens by itself; a test orders every step, or calls `settle` for all that is due.
+ * An in-process test group with in-memory storage and a message list as its network. A test drives each step
+ * or calls `settle` to run all pending work.
  */
 
 export const UNLIMITED: number = Number.MAX_SAFE_INTEGER;
@@ -54,7 +54,7 @@ export function confOf(voters: readonly RaftId[], learners: readonly RaftId[] = 
   return { voters, votersOutgoing: [], learners, learnersNext: [], autoLeave: false };
 }
 
-/** A log entry whose data are the letters of a text. */
+/** Creates a log entry with the text as its data. */
 export function entryOf(index: number, term: number, text = ''): Entry {
   return { index, term, kind: EntryKind.normal, data: bytesOf(text) };
 }
@@ -67,7 +67,7 @@ export function textOf(data: Uint8Array): string {
   return String.fromCharCode(...data);
 }
 
-/** One node and what its host keeps: the log, and a state machine that is a digest of all it applied. */
+/** A node with its log and a state machine that digests every applied entry. */
 export class TestMember {
   readonly id: RaftId;
   readonly storage: MemoryStorage;
@@ -79,7 +79,7 @@ export class TestMember {
   applyWork: Message[] = [];
   applied: Entry[] = [];
   reads: { readonly index: number; readonly text: string }[] = [];
-  /** Index and digest of the state. It survives a crash as of `durable`. */
+  /** The applied index, digest and configuration. */
   state: { readonly index: number; readonly digest: number; readonly conf: ConfState };
   history: { readonly index: number; readonly digest: number; readonly conf: ConfState }[] = [];
 
@@ -120,7 +120,7 @@ export class TestMember {
 
   apply(entries: readonly Entry[]): void {
     for (const entry of entries) {
-      // A snapshot may have overtaken the order: the state is further already, and so is the configuration.
+      // Skip entries covered by a snapshot that overtook this request.
       if (entry.index <= this.state.index) continue;
       assert(
         entry.index === this.state.index + 1,
@@ -137,7 +137,7 @@ export class TestMember {
     }
   }
 
-  /** Makes a snapshot of the state as it is, and drops the log up to `index`. */
+  /** Snapshots the current state and compacts the log up to `index`. */
   compact(index: number = this.state.index): void {
     const out = new Writer(8);
     out.u53(this.state.digest);
@@ -151,7 +151,7 @@ export class TestMember {
     this.history = this.history.filter((state) => state.index >= this.storage.firstIndex() - 1);
   }
 
-  /** Loses all that was not durable; `state` may fall back to any earlier point that the log still reaches. */
+  /** Discards all non-durable state. `state` may be any earlier state from which the log can be replayed. */
   restart(state: TestMember['state'] = this.state): void {
     this.state = state;
     this.history = this.history.filter(({ index }) => index <= state.index);
@@ -177,7 +177,7 @@ function mix(digest: number, value: number): number {
 export interface ClusterOptions {
   readonly config?: Partial<RaftConfig>;
   readonly learners?: readonly RaftId[];
-  /** Voters, if not all nodes that are no learners. */
+  /** Defaults to all nodes that are not learners. */
   readonly voters?: readonly RaftId[];
   readonly logger?: RaftLogger;
 }
@@ -187,7 +187,7 @@ export class TestCluster {
   network: Message[] = [];
   /** Results of stepping that were not `ok`. */
   readonly troubles: StepResult[] = [];
-  /** True drops a message on its way out of its sender. */
+  /** Returns true to drop an outgoing message. */
   drop: (message: Message) => boolean = () => false;
   readonly #cut = new Set<string>();
 
@@ -218,7 +218,7 @@ export class TestCluster {
 
   // ---- faults
 
-  /** Nothing passes between the two any more, in both directions. */
+  /** Partitions the two nodes from each other in both directions. */
   cut(one: RaftId, other: RaftId): void {
     this.#cut.add(`${one}-${other}`).add(`${other}-${one}`);
   }
@@ -234,7 +234,7 @@ export class TestCluster {
 
   // ---- steps
 
-  /** Takes one Ready, if there is one, and does what it says; with asynchronous storage the orders only queue up. */
+  /** Processes one Ready, if any. With asynchronous storage, the storage requests are only queued. */
   work(id: RaftId): boolean {
     const member = this.member(id);
     if (!member.node.hasReady()) return false;
@@ -252,7 +252,7 @@ export class TestCluster {
     return true;
   }
 
-  /** Executes the first order of the append thread and delivers its responses. */
+  /** Executes the append thread's next request and delivers its responses. */
   appendOne(id: RaftId): boolean {
     const member = this.member(id);
     const order = member.appendWork.shift();
@@ -290,7 +290,7 @@ export class TestCluster {
     if (result !== 'ok') this.troubles.push(result);
   }
 
-  /** Delivers the message at a place in the network, the oldest one by default. */
+  /** Delivers the queued message at position `at`, by default the oldest. */
   deliver(at = 0): boolean {
     const [message] = this.network.splice(at, 1);
     if (message === undefined) return false;
@@ -298,14 +298,14 @@ export class TestCluster {
     return true;
   }
 
-  /** Lets everything happen that is due, without any time passing. */
+  /** Runs all pending work without ticking. */
   settle(): void {
     let steps = 0;
     for (;;) {
       let busy = false;
       for (const id of this.members.keys()) {
         while (this.work(id) || this.appendOne(id) || this.applyOne(id)) {
-          assert(++steps < 100_000, 'the cluster does not come to rest');
+          assert(++steps < 100_000, 'the cluster did not become idle');
           busy = true;
         }
       }
@@ -330,13 +330,13 @@ export class TestCluster {
     return this.node(id).propose(texts.map(bytesOf));
   }
 
-  /** Messages of a kind that a node has handed out and nobody got yet. */
+  /** Returns the undelivered messages of a kind. */
   inFlight(kind: MessageKind, to?: RaftId): Message[] {
     return this.network.filter((message) => message.kind === kind && (to === undefined || message.to === to));
   }
 }
 
-/** A message with the fields that matter; all others are empty. */
+/** Creates a message. Omitted fields are empty. */
 export function messageOf(fields: Partial<Message> & Pick<Message, 'kind' | 'from' | 'to'>): Message {
   return {
     term: 0,

@@ -1,4 +1,4 @@
-/** For tests, simulations and benchmarks: a storage in memory, and the parts that the data files of etcd's raft test alone. */
+/** Test support: in-memory storage, a test cluster and the internals that etcd's test data exercises. */
 export { viewProgress } from './describe.ts';
 export { Inflights } from './inflights.ts';
 export type { MembershipChange } from './membership.ts';

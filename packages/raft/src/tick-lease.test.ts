@@ -13,7 +13,7 @@ function elected(): TestCluster {
   return cluster;
 }
 
-/** The same clock for all. */
+/** Ticks all nodes at the same rate. */
 function pass(cluster: TestCluster, ticks: number): void {
   for (let at = 0; at < ticks; at++) {
     for (const id of cluster.members.keys()) cluster.tick(id);
@@ -27,10 +27,10 @@ function reads(cluster: TestCluster, id: number): number {
   return cluster.member(id).reads.length;
 }
 
-describe('no stale read on a lease (thesis 6.4.1)', () => {
-  test('of a leader that was cut off and still leads, while another one was elected', () => {
+describe('a lease allows no stale read (thesis 6.4.1)', () => {
+  test('on a partitioned leader after another was elected', () => {
     const cluster = elected();
-    // The check of the quorum is just over, so the next one passes and only the one after that fails.
+    // A quorum check has just run, so the next one passes and only the one after it fails.
     pass(cluster, T + 1);
     expect(reads(cluster, 1)).toBe(1);
     cluster.isolate(1);
@@ -44,7 +44,7 @@ describe('no stale read on a lease (thesis 6.4.1)', () => {
     expect(reads(cluster, 1)).toBe(1);
   });
 
-  test('of a leader whose answers were on their way for long', () => {
+  test('when heartbeat responses are delayed', () => {
     const cluster = elected();
     pass(cluster, T - 1);
     cluster.drop = ({ kind }) => kind === MessageKind.heartbeat;
@@ -60,7 +60,7 @@ describe('no stale read on a lease (thesis 6.4.1)', () => {
     expect(reads(cluster, 1)).toBe(0);
   });
 
-  test('of a leader that has ordered another member to take over, also if nothing came of it', () => {
+  test('after the leader sent TimeoutNow, even if the transfer failed', () => {
     const cluster = elected();
     cluster.node(1).transferLeader(3);
     cluster.work(1);
@@ -68,13 +68,13 @@ describe('no stale read on a lease (thesis 6.4.1)', () => {
     cluster.network = [];
     pass(cluster, T + 1);
     expect([cluster.node(1).role, cluster.node(1).transferee]).toEqual(['leader', 0]);
-    // The first one was answered meanwhile, by a round; the second one waits for its own.
+    // A heartbeat round confirmed the first read. The second waits for its own round.
     expect(reads(cluster, 1)).toBe(1);
     cluster.settle();
     expect(cluster.member(1).reads.length).toBe(2);
   });
 
-  test('of a leader whose followers forgot in a restart that they had heard it', () => {
+  test('when followers restart and forget their promises', () => {
     const cluster = elected();
     pass(cluster, 2);
     cluster.isolate(1);
@@ -88,7 +88,7 @@ describe('no stale read on a lease (thesis 6.4.1)', () => {
     expect(reads(cluster, 1)).toBe(1);
   });
 
-  test('of a leader whose follower learned a later term from somebody who leads nobody', () => {
+  test('when a follower learns a higher term from a non-leader', () => {
     const cluster = elected();
     pass(cluster, 2);
     const { node } = cluster.member(2);
@@ -102,7 +102,7 @@ describe('no stale read on a lease (thesis 6.4.1)', () => {
   });
 });
 
-test('a lease goes on while a majority answers, and takes no round of its own', () => {
+test('a lease is renewed while a quorum responds, and reads send no messages', () => {
   const cluster = elected();
   cluster.isolate(3);
   pass(cluster, 5 * T);
@@ -113,7 +113,7 @@ test('a lease goes on while a majority answers, and takes no round of its own', 
   expect(kinds).toEqual([]);
 });
 
-test('a lease is as old as the newest round that was answered, and one tick shorter than the promise', () => {
+test('a lease starts at the latest acknowledged round and is one tick shorter than the promise', () => {
   const lease = new TickLease();
   expect(lease.holds(9, T)).toBe(false);
   lease.reset();

@@ -1,28 +1,28 @@
 /**
- * The lease of reads that trust ticks (thesis 6.4.1). A member that hears its leader gives nobody else a vote for
- * one election timeout. So nobody else leads for that long after a round of heartbeats was sent that a majority
- * has answered, if all members tick at the same rate. What the rules are for:
+ * The leader lease for lease-based reads (thesis 6.4.1). After a message from its leader, a member promises
+ * not to vote for one election timeout. If all members tick at the same rate, no other leader can be elected
+ * for that long after the sending of a heartbeat round that a quorum acknowledges.
  *
- * - It is counted from the sending of a round, not from its answer, which may be on its way for long; and not from
- *   the check of the quorum either, by which a leader that was cut off leads for up to two election timeouts.
- * - It is one tick shorter than the promise, because nobody's tick begins as a message is sent.
- * - There is none from the sending of TimeoutNow until the term ends: votes are given against the promise then.
- * - A promise outlives role and term of its giver, and who restarts may have forgotten one: it gives no vote for
- *   an election timeout.
+ * - The lease starts when the round is sent. Responses may be delayed, and the quorum check can take two
+ *   election timeouts to depose a partitioned leader.
+ * - It is one tick shorter than the promise, because ticks are not aligned with messages.
+ * - Sending TimeoutNow revokes it for the rest of the term, because transfer votes bypass the promise.
+ * - A promise survives role and term changes. A restarted node may have forgotten one, so it does not vote
+ *   for an election timeout.
  */
 export class TickLease {
   #promisedTicks = 0;
   #now = 0;
   #isGivenUp = false;
-  /** The first round of each tick in which one was sent, as long as a lease may rest on it. */
+  /** The first round sent in each tick, kept while it can still support a lease. */
   #sent: { readonly round: number; readonly tick: number }[] = [];
 
-  /** For how many ticks this member still gives no vote. */
+  /** Ticks until this member may vote again. */
   get promisedTicks(): number {
     return this.#promisedTicks;
   }
 
-  /** A leader was heard, or may have been before a restart. */
+  /** Renews the promise after a message from the leader or a restart. */
   promise(electionTicks: number): void {
     this.#promisedTicks = electionTicks;
   }
@@ -32,7 +32,7 @@ export class TickLease {
     if (this.#promisedTicks > 0) this.#promisedTicks--;
   }
 
-  /** A new role. Round 0 is the first entry of a leader: a majority has taken that before there are any reads. */
+  /** Called on a role change. Round 0 stands for the leader's first entry, which commits before any read. */
   reset(): void {
     this.#isGivenUp = false;
     this.#sent = [{ round: 0, tick: this.#now }];
@@ -48,7 +48,7 @@ export class TickLease {
     this.#isGivenUp = true;
   }
 
-  /** `round`: the newest one that a majority has answered. */
+  /** True if the lease is valid. `round` is the latest round that a quorum acknowledged. */
   holds(round: number, electionTicks: number): boolean {
     const tick = this.#sent.findLast((each) => each.round <= round)?.tick;
     return !this.#isGivenUp && tick !== undefined && this.#now - tick < electionTicks - 1;

@@ -4,7 +4,7 @@ import { step } from './dispatch.ts';
 import { draft } from './messages.ts';
 import { leaveJointIfDue } from './reconfigure.ts';
 
-/** Ticks: the only time that the core knows. What falls due becomes a message to this node itself. */
+/** The core measures time only in ticks. An expired timer steps a local message. */
 
 const HUP = draft(MessageKind.hup, 0);
 const BEAT = draft(MessageKind.beat, 0);
@@ -30,7 +30,7 @@ function tickLeader(core: Core): void {
     core.electionElapsed = 0;
     if (core.config.checkQuorum) step(core, CHECK_QUORUM);
     if (core.role === 'leader' && core.transferee !== 0) {
-      // The target had its time. What was refused for its sake may be proposed again, by this node as well.
+      // The transfer timed out. Proposals are accepted again, including the automatic leave-joint.
       core.transferee = 0;
       leaveJointIfDue(core);
     }

@@ -4,9 +4,8 @@ import { Progress } from './progress.ts';
 import { jointIndex, jointVote, type VoteResult } from './quorum.ts';
 
 /**
- * The members of the group as one node sees them: the configuration, what it knows about each member's log,
- * and the votes of the election under way. Members lie in an array by ascending id: every broadcast goes in
- * that order, and for the handful of members that a group has a linear search beats a map.
+ * Tracks the configuration, each member's progress and the votes of the current election. Members are kept in
+ * an array sorted by ID, which fixes the broadcast order and is faster than a map at this size.
  */
 export class Tracker {
   readonly #inflightCountMax: number;
@@ -15,7 +14,7 @@ export class Tracker {
   #voters: readonly RaftId[] = [];
   #members: Progress[] = [];
   readonly #votes = new Map<RaftId, boolean>();
-  // Made once: these run for every acknowledgement.
+  // Allocated once because they run for every acknowledgement.
   readonly #matchOf = (id: RaftId): number | undefined => this.get(id)?.match;
   readonly #voteOf = (id: RaftId): boolean | undefined => this.#votes.get(id);
   readonly #activeOf = (id: RaftId): boolean => this.get(id)?.recentActive === true;
@@ -49,8 +48,8 @@ export class Tracker {
   }
 
   /**
-   * Takes over a configuration. Members that stay keep their progress, except `fresh` ones; new ones are
-   * probed from the end of our log, and count as active so that adding one does not fail the next quorum check.
+   * Installs a configuration. Existing members keep their progress unless listed in `fresh`. New members are
+   * probed from the last index and start active, so that adding one does not fail the next quorum check.
    */
   configure(conf: ConfState, fresh: readonly RaftId[], lastIndex: number): void {
     const members: Progress[] = [];
@@ -66,7 +65,7 @@ export class Tracker {
     this.#members = members;
   }
 
-  /** Forgets all that was known about the members' logs: it belonged to another leadership. */
+  /** Discards the votes and all progress, which is valid only under one leader. */
   reset(selfId: RaftId, lastIndex: number): void {
     this.resetVotes();
     this.#members = this.#members.map((progress) =>
@@ -84,7 +83,7 @@ export class Tracker {
     this.#votes.clear();
   }
 
-  /** The first answer of a voter counts; repeated and changed ones do not. */
+  /** Records a vote. Only a voter's first response counts. */
   recordVote(id: RaftId, granted: boolean): void {
     if (!this.#votes.has(id)) this.#votes.set(id, granted);
   }
@@ -93,7 +92,7 @@ export class Tracker {
     return this.#votes.has(id);
   }
 
-  /** Votes of members that are no learners, for the log. The decision is {@link voteResult}'s. */
+  /** Counts the votes of non-learners for logging. {@link voteResult} decides the election. */
   countVotes(): { granted: number; rejected: number } {
     let granted = 0;
     let rejected = 0;
@@ -120,7 +119,7 @@ export class Tracker {
     return jointIndex(this.#conf.voters, this.#conf.votersOutgoing, numberOf);
   }
 
-  /** True if a majority was heard from since the flags were cleared. Learners do not help. */
+  /** True if a quorum of voters has responded since the last quorum check. */
   quorumActive(): boolean {
     return jointVote(this.#conf.voters, this.#conf.votersOutgoing, this.#activeOf) === 'won';
   }

@@ -8,7 +8,7 @@ function leaders(cluster: TestCluster): number[] {
 }
 
 describe('leadership transfer (thesis 3.10)', () => {
-  test('to a member that is up to date happens at once, past lease and pre-vote', () => {
+  test('to an up-to-date member is immediate, bypassing lease and pre-vote', () => {
     const cluster = new TestCluster(3, { config: { preVote: true, checkQuorum: true } });
     cluster.elect(1);
     cluster.tick(1);
@@ -27,7 +27,7 @@ describe('leadership transfer (thesis 3.10)', () => {
     expect(marked).toBe(2);
   });
 
-  test('a follower passes the wish on to the leader', () => {
+  test('a follower forwards the request to the leader', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.node(2).transferLeader(3);
@@ -35,7 +35,7 @@ describe('leadership transfer (thesis 3.10)', () => {
     expect(leaders(cluster)).toEqual([3]);
   });
 
-  test('a target that is behind is caught up first, also by a snapshot', () => {
+  test('a lagging target catches up first, by snapshot if necessary', () => {
     for (const compact of [false, true]) {
       const cluster = new TestCluster(3);
       cluster.elect(1);
@@ -59,7 +59,7 @@ describe('leadership transfer (thesis 3.10)', () => {
     }
   });
 
-  test('the order goes out with the acknowledgement of the last entry, with none before it', () => {
+  test('TimeoutNow is sent only once the last entry is acknowledged', () => {
     const cluster = new TestCluster(3, { config: { messageBytesMax: 1 } });
     const leader = cluster.elect(1);
     cluster.isolate(3);
@@ -77,7 +77,7 @@ describe('leadership transfer (thesis 3.10)', () => {
     expect(orders(3)).toBe(1);
   });
 
-  test('nothing that was accepted is lost by it, and the former leader can get it back', () => {
+  test('loses no accepted entry and can return leadership to a former leader', () => {
     const cluster = new TestCluster(7, { config: { preVote: true, checkQuorum: true } });
     cluster.elect(1);
     const texts: string[] = [];
@@ -97,7 +97,7 @@ describe('leadership transfer (thesis 3.10)', () => {
     for (const member of cluster.members.values()) expect(member.appliedTexts()).toEqual(texts);
   });
 
-  test('an order of an earlier term, or to a member that may not campaign, starts no election', () => {
+  test('TimeoutNow from an earlier term or to a learner starts no election', () => {
     const cluster = new TestCluster(4, { learners: [4] });
     cluster.elect(1);
     cluster.elect(2);
@@ -108,7 +108,7 @@ describe('leadership transfer (thesis 3.10)', () => {
     expect([leaders(cluster), cluster.node(2).term]).toEqual([[2], 2]);
   });
 
-  test('a target that was removed is forgotten by everybody: the wish does nothing', () => {
+  test('to a removed member has no effect', () => {
     const cluster = new TestCluster(3);
     const leader = cluster.elect(1);
     const change = { kind: 'remove', id: 3 } as const;
@@ -119,7 +119,7 @@ describe('leadership transfer (thesis 3.10)', () => {
     expect([leaders(cluster), leader.transferee]).toEqual([[1], 0]);
   });
 
-  test('proposals are refused meanwhile, and taken again after one election timeout', () => {
+  test('blocks proposals for at most one election timeout', () => {
     const cluster = new TestCluster(3);
     const leader = cluster.elect(1);
     cluster.isolate(3);
@@ -132,7 +132,7 @@ describe('leadership transfer (thesis 3.10)', () => {
     expect(cluster.propose(1, 'x').accepted).toBe(true);
   });
 
-  test('the time of a transfer begins with it', () => {
+  test('restarts the election timer', () => {
     const cluster = new TestCluster(3);
     const leader = cluster.elect(1);
     cluster.isolate(3);
@@ -142,7 +142,7 @@ describe('leadership transfer (thesis 3.10)', () => {
     expect(leader.transferee).toBe(3);
   });
 
-  test('a second transfer replaces the first, the same one again changes nothing', () => {
+  test('a new target replaces the current one, and repeating a request has no effect', () => {
     const cluster = new TestCluster(3);
     const leader = cluster.elect(1);
     cluster.isolate(2);
@@ -157,7 +157,7 @@ describe('leadership transfer (thesis 3.10)', () => {
     expect(leader.transferee).toBe(0);
   });
 
-  test('to itself, to a learner and to strangers does nothing', () => {
+  test('to the leader itself, a learner or a non-member has no effect', () => {
     const cluster = new TestCluster(4, { learners: [4] });
     const leader = cluster.elect(1);
     for (const target of [1, 4, 9]) {
@@ -166,7 +166,7 @@ describe('leadership transfer (thesis 3.10)', () => {
     }
   });
 
-  test('ends when the target is removed or made a learner, and with the leadership', () => {
+  test('is aborted when the target is removed or demoted, or the leader steps down', () => {
     for (const kind of ['remove', 'add-learner'] as const) {
       const cluster = new TestCluster(4);
       const leader = cluster.elect(1);
@@ -184,7 +184,7 @@ describe('leadership transfer (thesis 3.10)', () => {
     expect([leader.role, leader.transferee]).toEqual(['follower', 0]);
   });
 
-  test('a candidate ignores the order to take over', () => {
+  test('a candidate ignores TimeoutNow', () => {
     const cluster = new TestCluster(3);
     cluster.isolate(1);
     const node = cluster.node(1);

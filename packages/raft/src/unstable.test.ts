@@ -12,7 +12,7 @@ function filled(): UnstableLog {
 const terms = (log: UnstableLog): number[] =>
   log.slice(log.offset, log.end, UNLIMITED).map(({ term }) => term);
 
-test('entries are handed out once', () => {
+test('entries are submitted to storage once', () => {
   const log = filled();
   expect(log.nextEntries().length).toBe(3);
   log.acceptInProgress();
@@ -21,7 +21,7 @@ test('entries are handed out once', () => {
   expect(log.nextEntries().map(({ index }) => index)).toEqual([8]);
 });
 
-test('overwriting entries that are being written hands the new ones out', () => {
+test('entries that replace in-progress ones are submitted to storage', () => {
   const log = filled();
   log.acceptInProgress();
   log.append([entryOf(6, 3)]);
@@ -36,19 +36,19 @@ test('overwriting below the offset replaces everything, durable entries included
   expect([log.offset, log.end, log.offsetInProgress]).toEqual([3, 5, 3]);
 });
 
-test('a stable notice counts only for the very entry that was written', () => {
+test('stableTo requires a matching index and term', () => {
   const log = filled();
   log.stableTo(7, 1); // Another term: overwritten meanwhile.
   expect(log.offset).toBe(5);
-  log.stableTo(9, 2); // Not here.
+  log.stableTo(9, 2); // Not in the log.
   expect(log.offset).toBe(5);
   log.stableTo(6, 1);
   expect([log.offset, log.count]).toEqual([7, 1]);
-  log.stableTo(6, 1); // Again, late.
+  log.stableTo(6, 1); // A late duplicate.
   expect([log.offset, log.count]).toEqual([7, 1]);
 });
 
-test('a stable notice for the index of the pending snapshot is no entry', () => {
+test('stableTo ignores the index of the pending snapshot', () => {
   const log = filled();
   log.restore({ index: 9, term: 3, confState: confOf([1]), data: EMPTY_BYTES });
   expect([log.offset, log.count, log.term(9), log.term(6)]).toEqual([10, 0, 3, undefined]);
@@ -60,7 +60,7 @@ test('a stable notice for the index of the pending snapshot is no entry', () => 
   expect(log.snapshot).toBeUndefined();
 });
 
-test('a snapshot is handed out once, a newer one again', () => {
+test('each snapshot is submitted to storage once', () => {
   const log = filled();
   log.restore({ index: 9, term: 3, confState: confOf([1]), data: EMPTY_BYTES });
   expect(log.nextSnapshot()?.index).toBe(9);
@@ -70,7 +70,7 @@ test('a snapshot is handed out once, a newer one again', () => {
   expect(log.nextSnapshot()?.index).toBe(12);
 });
 
-test('a long queue keeps its entries while it is cut at both ends', () => {
+test('the queue keeps its entries across many appends and stableTo calls', () => {
   const log = new UnstableLog(1, undefined);
   let end = 1;
   for (let round = 0; round < 300; round++) {

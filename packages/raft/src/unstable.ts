@@ -2,12 +2,12 @@ import { assert, type Entry, type SnapshotMeta } from '@flotilla/base';
 import type { RaftLogger } from './logger.ts';
 import { countWithin } from './storage.ts';
 
-/** Entries that are done with are cut off in portions of at least so many. */
+/** The minimum number of stable entries to remove from the array at once. */
 const HEAD_MIN = 64;
 
 /**
- * The end of the log that is not known to be durable: perhaps a snapshot, and the entries from `offset` on.
- * `offsetInProgress` is the first index that was not handed out for writing yet.
+ * The suffix of the log that is not known to be durable: an optional snapshot and the entries from `offset`
+ * on. `offsetInProgress` is the first index not yet submitted to storage.
  *
  *     stable storage        in progress            new
  *   … 7 8 9             10 11 12               13 14
@@ -19,7 +19,7 @@ export class UnstableLog {
   #snapshotInProgress = false;
   #offset: number;
   #offsetInProgress: number;
-  // A queue: entries before #head are done with and cut off from time to time.
+  // A queue. Entries before #head are stable and are removed in batches.
   #entries: Entry[] = [];
   #head = 0;
 
@@ -50,7 +50,7 @@ export class UnstableLog {
     return this.#snapshot;
   }
 
-  /** Undefined if the index is not in here. */
+  /** Returns undefined if the index is outside the unstable log. */
   term(index: number): number | undefined {
     if (index >= this.#offset) {
       const at = this.#head + index - this.#offset;
@@ -59,7 +59,7 @@ export class UnstableLog {
     return this.#snapshot !== undefined && this.#snapshot.index === index ? this.#snapshot.term : undefined;
   }
 
-  /** A copy of [lo, hi), cut to `bytesMax` but at least one entry. */
+  /** Returns a copy of [lo, hi), limited to `bytesMax` but with at least one entry. */
   slice(lo: number, hi: number, bytesMax: number): Entry[] {
     assert(lo >= this.#offset && lo <= hi && hi <= this.end, () => `slice ${lo}-${hi} of an unstable log`);
     const begin = this.#head + lo - this.#offset;
@@ -71,7 +71,7 @@ export class UnstableLog {
     return this.end > this.#offsetInProgress;
   }
 
-  /** Entries that were not handed out yet. */
+  /** Returns the entries not yet submitted to storage. */
   nextEntries(): Entry[] {
     return this.#entries.slice(this.#head + this.#offsetInProgress - this.#offset);
   }
@@ -80,23 +80,23 @@ export class UnstableLog {
     return this.#snapshotInProgress ? undefined : this.#snapshot;
   }
 
-  /** All that is here was handed out for writing. */
+  /** Marks all entries and the snapshot as submitted to storage. */
   acceptInProgress(): void {
     this.#offsetInProgress = Math.max(this.#offsetInProgress, this.end);
     if (this.#snapshot !== undefined) this.#snapshotInProgress = true;
   }
 
   /**
-   * The write up to (index, term) is durable. With asynchronous writes the entry may meanwhile be gone, or be
-   * another one of the same index; then the news is about something that no longer matters:
+   * Marks the log durable up to (index, term). Ignored if that entry was removed or replaced during an
+   * asynchronous write:
    *
-   * 1. Entry (5, term 1) is handed out for writing.
-   * 2. A leader of term 2 replaces it by (5, term 2), which waits for its own write.
-   * 3. The first write completes. If it counted for index 5, the new entry would be taken for durable, be
-   *    dropped from here, and the log would read the old one from storage.
+   * 1. A write of entry (5, term 1) starts.
+   * 2. A leader of term 2 replaces it with (5, term 2), which waits to be written.
+   * 3. The first write completes. If it counted for index 5, the new entry would be dropped as durable and
+   *    the log would read the old one from storage.
    *
-   * That the term is compared is only half of the protection; the other half is that the core ignores stable
-   * notices of a lower node term, because entry terms alone can repeat (old entry back after two overwrites).
+   * Comparing entry terms is not enough, since two overwrites can restore the old entry. The core therefore
+   * also ignores storage responses from an earlier node term.
    */
   stableTo(index: number, term: number): void {
     const own = this.term(index);
@@ -138,7 +138,7 @@ export class UnstableLog {
     this.#snapshotInProgress = false;
   }
 
-  /** Appends entries, overwriting whatever stands from their first index on, durable or not. */
+  /** Appends entries, replacing the log from their first index on, durable or not. */
   append(entries: readonly Entry[]): void {
     const from = (entries[0] as Entry).index;
     assert(from <= this.end, () => `appending at ${from} leaves a gap after ${this.end - 1}`);
@@ -157,7 +157,7 @@ export class UnstableLog {
     }
     this.#logger?.log('info', () => `truncate the unstable entries before index ${from}`);
     this.#entries.length = this.#head + from - this.#offset;
-    // What was handed out above is void: the new entries have to be handed out as well.
+    // The replacement entries must be submitted to storage too.
     this.#offsetInProgress = Math.min(this.#offsetInProgress, from);
   }
 

@@ -11,7 +11,7 @@ function member(id: number): TestMember {
   return new TestMember(id, storage, config);
 }
 
-/** What a node sends to another; its writes wait in `appendWork`. */
+/** Returns a node's messages to `to` and queues its writes in `appendWork`. */
 function sent(from: TestMember, to: number): Message[] {
   if (!from.node.hasReady()) return [];
   const { messages } = from.node.ready();
@@ -19,7 +19,7 @@ function sent(from: TestMember, to: number): Message[] {
   return messages.filter((message) => message.to === to);
 }
 
-/** Executes all writes of a node; answers what it sends to another afterwards. */
+/** Completes a node's writes and returns the resulting messages to `to`. */
 function written(from: TestMember, to: number): Message[] {
   const answers: Message[] = [];
   for (let order = from.appendWork.shift(); order !== undefined; order = from.appendWork.shift()) {
@@ -33,12 +33,12 @@ function written(from: TestMember, to: number): Message[] {
 
 const append = { kind: MessageKind.app, from: 1, term: 1, entries: [entryOf(1, 1, 'kept')] };
 
-test('a vote for a log that the candidate lost in a crash does not count for what is left of it', () => {
+test('a delayed vote does not count if the candidate lost entries in a crash', () => {
   const [candidate, voter] = [member(2), member(3)];
   for (const each of [candidate, voter]) each.node.step(messageOf({ ...append, to: each.id }));
   sent(voter, 1);
   written(voter, 1);
-  // The entry is on two disks of three, those of 1 and 3: committed. That of 2 has not written it.
+  // The entry is durable on 1 and 3, so it is committed. Node 2 has not written it.
   candidate.node.campaign();
   for (const request of sent(candidate, 3)) voter.node.step(request);
   sent(voter, 2);
@@ -58,7 +58,7 @@ test('a vote for a log that the candidate lost in a crash does not count for wha
   expect(candidate.node.role).toBe('candidate');
 });
 
-test('a vote for the log that came back from the crash counts, however late it is', () => {
+test('a delayed vote counts if the log of the candidate is unchanged after a crash', () => {
   const [candidate, voter] = [member(2), member(3)];
   candidate.node.campaign();
   for (const request of sent(candidate, 3)) voter.node.step(request);

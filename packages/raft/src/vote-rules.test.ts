@@ -7,7 +7,7 @@ import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } fro
 import { ask, hear, lone, take } from './test-alone.ts';
 import { confOf, entryOf, messageOf, TEST_CONFIG, TestCluster, TestMember } from './test-cluster.ts';
 
-/** Node 1 of {1, 2, 3} with the log [1, 2] in a role at term 3, or at term 4 where the role takes a campaign to get there. */
+/** Node 1 of {1, 2, 3} with entry terms [1, 2], at term 3, or at term 4 as candidate or leader. */
 function inRole(role: Role): TestMember {
   const member = lone([1, 2], 3, { preVote: role === 'pre-candidate' });
   if (role === 'follower') return member;
@@ -21,7 +21,7 @@ function inRole(role: Role): TestMember {
 
 const ROLES: readonly Role[] = ['follower', 'pre-candidate', 'candidate', 'leader'];
 
-/** Whether the own log [1, 2] lets a candidate pass whose log ends so (paper 5.4.1). */
+/** Candidate log positions, and whether each is up to date relative to the log [1, 2] (paper 5.4.1). */
 const LOGS: readonly (readonly [logTerm: number, index: number, fresh: boolean])[] = [
   [2, 2, true],
   [2, 3, true],
@@ -32,7 +32,7 @@ const LOGS: readonly (readonly [logTerm: number, index: number, fresh: boolean])
 ];
 
 describe('granting votes (paper figure 2, RequestVote; 5.2, 5.4.1)', () => {
-  test('within a term: only to whom the vote went already, or to anybody while there is neither vote nor leader', () => {
+  test('within a term, a vote is granted only as a repeat or if there is neither vote nor leader', () => {
     for (const vote of [0, 2, 3]) {
       for (const leader of [0, 2, 3]) {
         for (const [logTerm, index, fresh] of LOGS) {
@@ -54,7 +54,7 @@ describe('granting votes (paper figure 2, RequestVote; 5.2, 5.4.1)', () => {
     }
   });
 
-  test('of a higher term: in every role, to whoever has a log that is no older', () => {
+  test('at a higher term, every role grants a vote to an up-to-date candidate', () => {
     for (const role of ROLES) {
       for (const [logTerm, index, fresh] of LOGS) {
         const member = inRole(role);
@@ -69,7 +69,7 @@ describe('granting votes (paper figure 2, RequestVote; 5.2, 5.4.1)', () => {
     }
   });
 
-  test('a pre-vote is granted by the same logs, in every role, and changes nothing at all (thesis 9.6)', () => {
+  test('a pre-vote uses the same log check in every role and changes no state (thesis 9.6)', () => {
     for (const role of ROLES) {
       for (const [logTerm, index, fresh] of LOGS) {
         const member = inRole(role);
@@ -85,7 +85,7 @@ describe('granting votes (paper figure 2, RequestVote; 5.2, 5.4.1)', () => {
     }
   });
 
-  test('a vote and a pre-vote carry the term that was asked about, a refusal the own one', () => {
+  test('a grant carries the requested term, and a rejection the current term', () => {
     for (const kind of [MessageKind.vote, MessageKind.preVote]) {
       const granting = lone([1], 3);
       hear(granting, { kind, term: 7, index: 1, logTerm: 1 });
@@ -96,7 +96,7 @@ describe('granting votes (paper figure 2, RequestVote; 5.2, 5.4.1)', () => {
     }
   });
 
-  test('nobody asks whether either side is a voter: the configuration here may be the older one', () => {
+  test('neither node needs to be a voter in the local configuration', () => {
     const stranger = lone([1], 1);
     expect(ask(stranger, 77, 2, 1, 1)).toBe('granted');
     const outside = lone([1], 1, {}, [2, 3]);
@@ -104,8 +104,8 @@ describe('granting votes (paper figure 2, RequestVote; 5.2, 5.4.1)', () => {
   });
 });
 
-describe('one vote per term, also after a change of role (paper 5.2)', () => {
-  test('a pre-candidate that hears the leader of its term keeps its vote: the term has a leader already', () => {
+describe('one vote per term across role changes (paper 5.2)', () => {
+  test('a pre-candidate keeps its vote when it follows the leader of its term', () => {
     const member = lone([1], 1, { preVote: true });
     expect(ask(member, 2, 2, 1, 1)).toBe('granted');
     member.node.campaign();
@@ -114,11 +114,11 @@ describe('one vote per term, also after a change of role (paper 5.2)', () => {
     take(member);
     expect([member.node.role, member.node.term, member.node.vote]).toEqual(['follower', 2, 2]);
     member.node.forgetLeader();
-    // Were the vote free again, 3 would lead term 2 as well.
+    // If the vote were cleared, node 3 could also win term 2.
     expect(ask(member, 3, 2, 1, 1)).toBe('rejected');
   });
 
-  test('a candidate that conceded to the leader of its term votes for nobody else in it', () => {
+  test('a candidate that became a follower does not vote again in that term', () => {
     const member = lone([1], 1);
     member.node.campaign();
     take(member);
@@ -130,7 +130,7 @@ describe('one vote per term, also after a change of role (paper 5.2)', () => {
     expect(ask(member, 2, 3, 5, 5)).toBe('granted');
   });
 
-  test('a leader that steps down within its term votes for nobody else in it', () => {
+  test('a leader that steps down does not vote again in that term', () => {
     const member = lone([1], 1, { checkQuorum: true });
     member.node.campaign();
     take(member);
@@ -142,7 +142,7 @@ describe('one vote per term, also after a change of role (paper 5.2)', () => {
     expect(ask(member, 2, 2, 5, 5)).toBe('rejected');
   });
 
-  test('a request that comes late, of a term that is over, is not answered', () => {
+  test('a request from an earlier term gets no response', () => {
     const member = lone([1], 5);
     expect(ask(member, 2, 4, 9, 9)).toBe('silent');
     expect([member.node.term, member.node.vote]).toEqual([5, 0]);
@@ -150,7 +150,7 @@ describe('one vote per term, also after a change of role (paper 5.2)', () => {
 });
 
 describe('counting votes (paper 5.2)', () => {
-  test('a candidate of one to seven voters leads with a majority, fails without, and waits while it is open', () => {
+  test('a candidate wins, loses or waits according to the quorum, for one to seven voters', () => {
     for (let size = 1; size <= 7; size++) {
       const voters = Array.from({ length: size }, (_, at) => at + 1);
       const majority = Math.floor(size / 2) + 1;
@@ -158,7 +158,7 @@ describe('counting votes (paper 5.2)', () => {
         for (let refused = 0; granted + refused < size; refused++) {
           const member = lone([1], 1, {}, voters);
           member.node.campaign();
-          take(member); // The own vote.
+          take(member); // Counts the self-vote.
           for (let from = 2; from <= 1 + granted + refused; from++) {
             hear(member, { kind: MessageKind.voteResp, from, term: 2, reject: from > 1 + granted });
           }
@@ -171,7 +171,7 @@ describe('counting votes (paper 5.2)', () => {
     }
   });
 
-  test('answers of an earlier election, and repeated ones, elect nobody', () => {
+  test('stale and duplicate votes do not count', () => {
     const member = lone([1], 1, {}, [1, 2, 3, 4, 5]);
     member.node.campaign();
     take(member);
@@ -186,7 +186,7 @@ describe('counting votes (paper 5.2)', () => {
     expect(member.node.role).toBe('leader');
   });
 
-  test('the own vote that becomes durable after the election was lost does not revive it', () => {
+  test('a self-vote that becomes durable after the election was lost has no effect', () => {
     for (const preVote of [false, true]) {
       const member = lone([1], 1, { preVote, asyncStorageWrites: true });
       member.node.campaign();
@@ -205,7 +205,7 @@ describe('counting votes (paper 5.2)', () => {
     }
   });
 
-  test('votes of learners and strangers count for nothing', () => {
+  test('votes of learners and non-members do not count', () => {
     const storage = new MemoryStorage();
     storage.setConfState(confOf([1, 2, 3], [4, 5]));
     const member = new TestMember(1, storage, {});
@@ -224,12 +224,12 @@ describe('two candidates (paper 5.2)', () => {
     cluster.cut(1, 3);
     for (const id of [1, 3]) cluster.node(id).campaign();
     cluster.settle();
-    expect(cluster.node(1).role).toBe('leader'); // 2 heard it first.
+    expect(cluster.node(1).role).toBe('leader'); // Its request reached node 2 first.
     cluster.heal();
     return cluster;
   }
 
-  test('one wins, and the other one never wins with a shorter log, but raises the term', () => {
+  test('the loser raises the term but cannot win with its shorter log', () => {
     const cluster = duel(false);
     cluster.node(3).campaign();
     cluster.settle();
@@ -238,7 +238,7 @@ describe('two candidates (paper 5.2)', () => {
     expect([1, 2, 3].map((id) => cluster.node(id).lastIndex)).toEqual([1, 1, 0]);
   });
 
-  test('with pre-vote the one with the shorter log does not even raise the term (thesis 9.6)', () => {
+  test('with pre-vote, the loser does not raise the term (thesis 9.6)', () => {
     const cluster = duel(true);
     cluster.node(3).campaign();
     cluster.settle();
@@ -247,7 +247,7 @@ describe('two candidates (paper 5.2)', () => {
   });
 });
 
-test('any member of a healthy group can follow any other one as leader (paper 5.2)', () => {
+test('leadership can pass between any members of a healthy group (paper 5.2)', () => {
   for (const preVote of [false, true]) {
     const cluster = new TestCluster(3, { config: { preVote } });
     for (const id of [1, 2, 3, 2, 1, 3]) {
@@ -280,7 +280,7 @@ test('a higher term makes every role a follower that has kept its log (paper 5.1
   }
 });
 
-test('roles change only along the arrows of the paper (figure 4), and the term never goes back', () => {
+test('only valid role transitions are allowed, and the term never decreases (paper figure 4)', () => {
   const arrow: Readonly<Record<string, (core: Core) => void>> = {
     follower: (core) => becomeFollower(core, core.term, 0),
     'pre-candidate': becomePreCandidate,

@@ -8,16 +8,13 @@ import {
   wordsOf,
 } from './search.ts';
 
-/** A world in which some states can do all that others can, and more: those others need not be explored. */
+/** A world with subsumption: a state need not be explored if another one *covers* all its behaviours. */
 export interface CoveringWorld extends World {
-  /** States can cover each other only if so many first words are equal. */
+  /** The number of leading words that form the key. Only states with equal keys can cover each other. */
   readonly keyWords: number;
-  /** Whatever can come of the right state can come of the left one, which has the same key. */
+  /** True if every behaviour of `right` is also one of `left`. Both have the same key. */
   covers(left: Uint32Array, right: Uint32Array): boolean;
-  /**
-   * States are explored from the lowest rank on. Any rank is right; a good one has states come late, when those that
-   * cover them are known.
-   */
+  /** Exploration priority, lowest first. Any ranking is correct; a good one visits covering states first. */
   rank(row: Uint32Array): number;
 }
 
@@ -25,20 +22,18 @@ const PIECE_ROWS = 1 << 14;
 const LOOK_AT_CLOCK = 256;
 const PLACES_FIRST = 1 << 16;
 
-/**
- * Explores every state or one that covers it. Not breadth first, so the way to a violation is not the shortest one.
- */
+/** Explores every state or one that covers it. Not breadth-first, so counterexamples may not be minimal. */
 export class CoveringSearch {
   readonly #world: CoveringWorld;
   readonly #limits: SearchLimits;
-  /** Rows of states by number, in pieces that are never copied. */
+  /** State rows by ID, in chunks that are never reallocated. */
   readonly #pieces: Uint32Array[] = [];
-  /** For each key its last state, one higher; 0 for a free place. */
+  /** Hash table from key to its latest state ID + 1; 0 marks an empty slot. */
   #places = new Uint32Array(PLACES_FIRST);
   #keys = 0;
-  /** By state: the one before it that has the same key and is not covered, one higher. */
+  /** By state: ID + 1 of the previous uncovered state with the same key. */
   readonly #before = new Numbers();
-  /** By state: the one that it was found from, one higher. */
+  /** By state: ID + 1 of its parent. */
   readonly #parents = new Numbers();
   /** By state: 1 if another one covers it. */
   readonly #covered = new Numbers();
@@ -102,7 +97,7 @@ export class CoveringSearch {
     if (broken !== undefined) this.#break(broken.fault, id, broken.next, broken.fault);
   }
 
-  /** Takes a state that was reached, unless one that is known covers it. */
+  /** Adds a reached state unless a known state covers it. */
   #find(row: Uint32Array, parent: number): void {
     const world = this.#world;
     const place = this.#place(row);
@@ -130,7 +125,7 @@ export class CoveringSearch {
     this.#lowest = Math.min(this.#lowest, rank);
   }
 
-  /** Takes the states that the row covers out of a list of one key; answers its new head. */
+  /** Unlinks the states that the row covers from one key's list. Returns the new head. */
   #dropCovered(head: number, row: Uint32Array): number {
     let first = head;
     let kept = 0;
@@ -156,7 +151,7 @@ export class CoveringSearch {
     return this.#limits.sought === undefined || harm === this.#limits.sought;
   }
 
-  /** `inEvent`: what is wrong is wrong about the last event, and not about the state that it led to. */
+  /** Records a violation. `inEvent` is set if it lies in the last event rather than the resulting state. */
   #break({ what, harm }: Fault, from: number, last: Uint32Array, inEvent?: Fault): void {
     const way: Uint32Array[] = [last];
     for (let at = from + 1; at !== 0; at = this.#parents.get(at - 1)) way.unshift(this.#row(at - 1));
@@ -165,7 +160,7 @@ export class CoveringSearch {
     this.#violation ??= { what, harm, trace, state: story.state(last) };
   }
 
-  /** Events on the way to the state farthest away. */
+  /** Returns the depth of the search tree. */
   #depth(): number {
     let most = 0;
     const depths = new Uint32Array(this.#parents.length);
@@ -176,7 +171,7 @@ export class CoveringSearch {
     return most;
   }
 
-  /** The row of a state, until the next one is read. */
+  /** Returns a state's row in a shared buffer, valid until the next call. */
   #read(id: number): Uint32Array {
     const { width } = this.#world;
     const piece = this.#pieces[Math.floor(id / PIECE_ROWS)] as Uint32Array;
@@ -191,7 +186,7 @@ export class CoveringSearch {
     return (this.#pieces[Math.floor(id / PIECE_ROWS)] as Uint32Array).subarray(begin, begin + width);
   }
 
-  /** Where the key of the row is, or would be. */
+  /** Returns the slot that holds, or would hold, the row's key. */
   #place(row: Uint32Array): number {
     const mask = this.#places.length - 1;
     let at = this.#hash(row) & mask;

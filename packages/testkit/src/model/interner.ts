@@ -1,6 +1,8 @@
 import { equalBytes, Xxh64 } from '@flotilla/base';
 
-/** Gives equal bytes the same small number, and back. Exact: equal hashes are compared byte by byte. */
+/**
+ * Assigns a small integer ID to each distinct byte string. Hash collisions are resolved by comparing bytes.
+ */
 export class Interner {
   readonly #hasher = new Xxh64();
   readonly #items: Uint8Array[] = [];

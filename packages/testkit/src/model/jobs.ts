@@ -4,35 +4,35 @@ import { fileURLToPath } from 'node:url';
 import type { SearchResult } from './search.ts';
 
 /**
- * Searches that a process of its own runs one after the other: patches hold for all modules of a process, and what
- * a search has learned about the code stays warm for the next.
+ * Searches that run sequentially in one child process. Patches apply to the whole process, and later searches
+ * benefit from its warm-up.
  */
 export interface Job {
-  /** What is explored: a name in `models.ts`. */
+  /** A model name from `models.ts`. */
   readonly model: string;
   readonly searches: readonly string[];
   readonly variant: string | undefined;
-  /** For all of them together; what one leaves of its share the others have. */
+  /** The total time budget. Time that one search does not use goes to the others. */
   readonly seconds: number;
   readonly states: number;
-  /** Breadth first also where that is not usual, for the shortest way to what is wrong. */
+  /** Forces breadth-first search, to find the shortest counterexample. */
   readonly isShortest: boolean;
-  /** Of random walks. */
+  /** The seed for random walks. */
   readonly seed: number;
 }
 
-/** One line of the process for each search. */
+/** The child process prints one line per search. */
 export interface JobLine {
   readonly search: string;
   readonly result: SearchResult;
 }
 
 const child = fileURLToPath(new URL('./search-child.ts', import.meta.url));
-/** What a process may take beyond the time of its searches, to start and to tell. */
+/** Extra time for the child process to start and report. */
 const GRACE_MS = 120_000;
 const ERROR_LENGTH_MAX = 4000;
 
-/** Tells what each search found; rejects if the process ended before it told all, or was stopped. */
+/** Reports each search result. Rejects if the process fails or is aborted. */
 function runJob(job: Job, signal: AbortSignal, tell: (line: JobLine) => void): Promise<void> {
   const args = ['--conditions=flotilla-source', child, JSON.stringify(job)];
   const running = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'], signal });
@@ -48,12 +48,12 @@ function runJob(job: Job, signal: AbortSignal, tell: (line: JobLine) => void): P
       clearTimeout(timer);
       const what = job.variant ?? job.searches.join(', ');
       if (code === 0) resolve();
-      else reject(new Error(`the process that searches ${what} ended with ${killedBy ?? code}\n${errors}`));
+      else reject(new Error(`the search process for ${what} exited with ${killedBy ?? code}\n${errors}`));
     });
   });
 }
 
-/** Runs jobs side by side, so many at a time. When one fails, the others are stopped. */
+/** Runs jobs with bounded concurrency. If one fails, the others are aborted. */
 export async function runJobs(
   atOnce: number,
   jobs: readonly Job[],

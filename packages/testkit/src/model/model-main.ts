@@ -4,27 +4,28 @@ import { type Job, runJobs } from './jobs.ts';
 import { type Model, models, type SearchBounds, type WrongRule } from './models.ts';
 import type { SearchResult, Violation } from './search.ts';
 
-/** `npm run model`: explores small worlds of the real code, then shows that wrong ones would be noticed. */
+/** `npm run model`: model-checks the production code, then verifies that faulty variants are detected. */
 
 const usage = `usage: npm run model -- [${models.map(({ name }) => name).join(' | ')}] [options]
-explores, event by event (default: ${models[0]?.name}),
+Checks a model (default: ${models[0]?.name}), then verifies that each faulty variant is detected.
+Models:
 ${models.map(({ name, about }) => `  ${name}  ${about}`).join('\n')}
-and then the same with one rule left out, which must be found
-  --minutes M     time for the searches of the right rules together (default 5; from 10 on, large ones too)
-  --search NAME   only this search of the right rules
-  --variant NAME  only this wrong one
-  --clean         no wrong ones
-  --variants      only wrong ones
-  --shortest      breadth first, which takes longer and tells the shortest way to what is wrong
-  --seed N        first random walk (default: from the clock)
-  --list          name searches and variants, and what they are for`;
+Options:
+  --minutes M     time budget for the correct code (default 5; 10 or more adds the large searches)
+  --search NAME   run only this search
+  --variant NAME  run only this faulty variant
+  --clean         skip the faulty variants
+  --variants      run only the faulty variants
+  --shortest      search breadth-first: slower, but finds the shortest counterexample
+  --seed N        seed of the first random walk (default: from the clock)
+  --list          list the searches and variants`;
 
-/** Searches side by side: more would share memory and cores with the tests around. */
+/** More concurrent searches would compete with other tests for memory and cores. */
 const AT_ONCE_MAX = 2;
 const VARIANT_SECONDS = 60;
 /** About 100 bytes each. */
 const STATES_MAX = 20_000_000;
-/** Large searches would only take time from the others below this. */
+/** The minimum budget for large searches, which would otherwise starve the others. */
 const LARGE_MINUTES = 10;
 
 interface Options {
@@ -109,7 +110,7 @@ function tell(violation: Violation): void {
   for (const line of violation.state) console.log(`         ${line}`);
 }
 
-/** Searches with the same patches, dealt out to so many processes. */
+/** Groups the searches into jobs. A search with patches needs its own process. */
 function jobsOf(chosen: readonly SearchBounds[], options: Options, atOnce: number): readonly Job[] {
   const plain = chosen.filter(({ patches }) => patches.length === 0);
   const others = chosen.filter(({ patches }) => patches.length > 0);
@@ -130,7 +131,7 @@ function jobsOf(chosen: readonly SearchBounds[], options: Options, atOnce: numbe
   ];
 }
 
-/** All searches of the right rules, from the smallest on. */
+/** Runs the searches of the correct code, smallest first. Returns false on a violation. */
 async function explore(options: Options): Promise<boolean> {
   const { model } = options;
   const chosen = model.bounds.filter(({ name, isLarge }) =>
@@ -143,7 +144,7 @@ async function explore(options: Options): Promise<boolean> {
       'states',
       'transitions',
       'depth',
-      'way home',
+      'to goal',
       'frontier',
       'symmetry',
       'states/s',
@@ -178,13 +179,13 @@ function resultLine(search: string, result: SearchResult, { model, seed }: Optio
   );
 }
 
-/** Every wrong one must be found by what it does. */
+/** Returns true if every faulty variant produces its expected violation. */
 async function findVariants(options: Options): Promise<boolean> {
   const { model } = options;
   const chosen = model.variants.filter(
     ({ name }) => options.variant === undefined || name === options.variant,
   );
-  console.log(columns(`wrong ${model.wrongName}`, 'events', 'states', 'seconds', 'found'));
+  console.log(columns(`faulty ${model.wrongName}`, 'events', 'states', 'seconds', 'found'));
   const jobs = chosen.map(({ name, bounds }) => {
     const rest = { seconds: VARIANT_SECONDS, states: STATES_MAX, seed: 0, isShortest: options.isShortest };
     return { model: model.name, searches: [bounds], variant: name, ...rest };
@@ -198,7 +199,7 @@ async function findVariants(options: Options): Promise<boolean> {
     if (violation === undefined) missed++;
     else if (options.variant !== undefined) tell(violation);
   });
-  console.log(`${chosen.length - missed} of ${chosen.length} wrong ${model.wrongName}s found`);
+  console.log(`${chosen.length - missed} of ${chosen.length} faulty ${model.wrongName}s found`);
   return missed === 0;
 }
 

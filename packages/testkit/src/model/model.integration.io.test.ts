@@ -4,8 +4,8 @@ import { must } from '@flotilla/base';
 import { expect, test } from 'vitest';
 import { models } from './models.ts';
 
-// The searches run in processes of their own, since they patch modules as they are loaded. On a busy machine they
-// come less far in their time; a wrong protocol is found however long it takes.
+// Searches run in child processes because they patch modules on load. On a busy machine, time-limited
+// searches cover fewer states.
 
 const main = fileURLToPath(new URL('./model-main.ts', import.meta.url));
 
@@ -28,22 +28,22 @@ function model(...args: readonly string[]): Promise<Ended> {
   });
 }
 
-test('a minute of moves in the real groups and the real controller breaks no promise', {
+test('a one-minute search of the move model finds no violation', {
   timeout: 300_000,
 }, async () => {
   const { code, output } = await model('move', '--clean', '--minutes', '1', '--seed', '1');
   expect(output).not.toContain('then:');
   expect(code).toBe(0);
-  // The smaller ones are explored to their end on any machine.
+  // The smaller searches finish on any machine.
   for (const search of ['two-writes', 'one-write', 'trimmed', 'no-writes']) {
     expect(output).toMatch(new RegExp(`^${search} .* empty `, 'm'));
     expect(output).not.toMatch(new RegExp(`^${search} .* not empty `, 'm'));
   }
 });
 
-// The larger searches and all wrong cores are the suite `model-raft` of `npm run test:long`.
+// The larger searches and the faulty variants run in the `model-raft` suite of `npm run test:long`.
 test.each(['elections', 'one-term', 'swap-small', 'learner', 'proposal'])(
-  'three nodes with the real core break no promise in the whole search %s',
+  'the exhaustive Raft search %s finds no violation',
   { timeout: 300_000 },
   async (search) => {
     const { code, output } = await model('raft', '--clean', '--search', search, '--minutes', '4');
@@ -54,13 +54,13 @@ test.each(['elections', 'one-term', 'swap-small', 'learner', 'proposal'])(
   },
 );
 
-test('whoever names no model gets that of moves', async () => {
+test('the default model is move', async () => {
   const [unnamed, moves] = await Promise.all([model('--list'), model('move', '--list')]);
   expect(unnamed).toEqual(moves);
   expect(unnamed).toMatchObject({ code: 0, output: expect.stringMatching(/^search two-writes: /m) });
 });
 
-test('every protocol of moves that is wrong by one rule is found by the harm that it does', {
+test('every faulty move variant produces its expected violation', {
   timeout: 900_000,
 }, async () => {
   const { variants } = must(
@@ -68,26 +68,26 @@ test('every protocol of moves that is wrong by one rule is found by the harm tha
     'the model of moves',
   );
   const { code, output } = await model('move', '--variants');
-  expect(output).toContain(`${variants.length} of ${variants.length} wrong`);
+  expect(output).toContain(`${variants.length} of ${variants.length} faulty`);
   expect(code).toBe(0);
 });
 
-test('a wrong core is told event by event, in the names of the beginning', { timeout: 120_000 }, async () => {
+test('a faulty Raft variant prints a trace with the initial node IDs', { timeout: 120_000 }, async () => {
   const { code, output } = await model('raft', '--variant', 'votes-twice');
   expect(code).toBe(0);
   expect(output).toContain('campaigns in term 1');
   expect(output).toMatch(/receives vote of term 1 from \d, log ends at 0 of term 0/);
-  expect(output).toMatch(/then: node \d leads term 1, which was led before/);
+  expect(output).toMatch(/then: node \d leads term 1, which already had a leader/);
 });
 
-test('a wrong protocol alone is told event by event', { timeout: 120_000 }, async () => {
+test('a faulty move variant prints a trace', { timeout: 120_000 }, async () => {
   const { code, output } = await model('move', '--variant', 'forget-before-the-flip-is-seen');
   expect(code).toBe(0);
   expect(output).toContain('group 1: freeze(m5, epoch 2, pos 0) -> frozen at 0');
   expect(output).toContain('then: no group holds what was written');
 });
 
-test('what cannot be explored is named, with the usage', { timeout: 60_000 }, async () => {
+test('invalid arguments print an error and the usage', { timeout: 60_000 }, async () => {
   for (const [args, why] of [
     [['walk'], 'there is no model walk'],
     [['move', '--search', 'x'], 'there is no search x'],

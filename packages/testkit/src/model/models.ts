@@ -4,21 +4,21 @@ import type { Patch } from './patches.ts';
 import { allBounds as raftBounds } from './raft/bounds.ts';
 import { variants as raftVariants } from './raft/variants/index.ts';
 
-// What can be explored, by name. Nothing of the code that is explored may be imported here: it is loaded behind its
-// patches (`search-child.ts`).
+// The model registry. It must not import the code under test, which `search-child.ts` loads after installing
+// the patches.
 
-/** A small world, as far as whoever starts the searches needs to know it. */
+/** The properties of a search that the runner needs. */
 export interface SearchBounds {
   readonly name: string;
   readonly about: string;
   /** Takes minutes. */
   readonly isLarge: boolean;
-  /** Too large to be explored: random walks. */
+  /** Uses random walks because the state space is too large to enumerate. */
   readonly walks: boolean;
   readonly patches: readonly Patch[];
 }
 
-/** What is explored, with one rule left out. */
+/** A faulty variant: the code under test with one rule removed. */
 export interface WrongRule {
   readonly name: string;
   readonly rule: string;
@@ -32,11 +32,11 @@ export interface WrongRule {
 export interface Model {
   readonly name: string;
   readonly about: string;
-  /** What the wrong ones are called. */
+  /** The noun for a variant in the output. */
   readonly wrongName: string;
   readonly bounds: readonly SearchBounds[];
   readonly variants: readonly WrongRule[];
-  /** Searches of one process have equal shares of its time; else each has all that those before it left. */
+  /** If true, searches in one process share its time equally. Otherwise each may use all remaining time. */
   readonly sharesTime: boolean;
 }
 

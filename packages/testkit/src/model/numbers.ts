@@ -1,4 +1,4 @@
-/** A list of numbers of 32 bits that grows. */
+/** A growable array of unsigned 32-bit integers. */
 export class Numbers {
   #items = new Uint32Array(1 << 12);
   #length = 0;
@@ -24,7 +24,6 @@ export class Numbers {
     this.#items[this.#length++] = value;
   }
 
-  /** Takes the last one off. */
   pop(): number {
     this.#length--;
     return this.#items[this.#length] as number;

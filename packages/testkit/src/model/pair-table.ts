@@ -1,10 +1,10 @@
 import { assert } from '@flotilla/base';
 
-/** Open addressing on typed arrays: two numbers of 32 bits lead to two more. What was set stays. */
+/** An insert-only, open-addressing hash table from pairs of 32-bit integers to such pairs. */
 export class PairTable {
   #left: Uint32Array;
   #right: Uint32Array;
-  /** 0 marks a free place, so values are stored one higher. */
+  /** Stores value + 1, because 0 marks an empty slot. */
   #first: Uint32Array;
   #second: Uint32Array;
   #mask: number;
@@ -13,7 +13,7 @@ export class PairTable {
   second = 0;
 
   constructor(places = 1024) {
-    assert((places & (places - 1)) === 0, 'a table has a power of two of places');
+    assert((places & (places - 1)) === 0, 'the table size must be a power of two');
     this.#mask = places - 1;
     this.#left = new Uint32Array(places);
     this.#right = new Uint32Array(places);
@@ -35,7 +35,7 @@ export class PairTable {
     return at;
   }
 
-  /** The first value, or undefined; the second one stands in `second`. */
+  /** Returns the first value, or undefined, and stores the second in `second`. */
   get(left: number, right: number): number | undefined {
     const at = this.#place(left, right);
     const first = this.#first[at] as number;

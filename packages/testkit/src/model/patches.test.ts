@@ -4,18 +4,18 @@ import { patched } from './patches.ts';
 
 const patch = { file: 'a.ts', find: 'x > 1', replace: 'true' };
 
-test('a patch changes the one place that it fits', () => {
+test('a patch replaces its single match', () => {
   expect(patched('if (x > 1) go();', patch)).toBe('if (true) go();');
 });
 
-test('a patch that fits no place, or two, is an error and not a test that passes', () => {
+test('a patch with no match or several matches throws', () => {
   expect(() => patched('if (x >= 1) go();', patch)).toThrow(
     'a patch of a.ts matches 0 places instead of one',
   );
   expect(() => patched('x > 1 && x > 1', patch)).toThrow('matches 2 places');
 });
 
-test('what is put in stands as it is, dollar signs and all', () => {
+test('the replacement is inserted literally, including dollar signs', () => {
   expect(patched('a x > 1 b', { ...patch, replace: '$& $1' })).toBe('a $& $1 b');
 });
 
@@ -46,7 +46,7 @@ describe.each(models)('the model $name', ({ bounds, variants }) => {
     }
   });
 
-  test('names searches and wrong rules once', () => {
+  test('has unique search and variant names', () => {
     for (const names of [bounds.map(({ name }) => name), variants.map(({ name }) => name)]) {
       expect(new Set(names).size).toBe(names.length);
     }

@@ -4,25 +4,25 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { findCode } from './find-code.ts';
 
-/** A change of one place in one source file, made as the module is loaded; the file itself stays as it is. */
+/** A source replacement applied when the module loads. The file on disk is unchanged. */
 export interface Patch {
-  /** From the root of the repository. */
+  /** Relative to the repository root. */
   readonly file: string;
   /** Whole tokens that occur exactly once in the file. Whitespace, comments and trailing commas are ignored. */
   readonly find: string;
   readonly replace: string;
 }
 
-/** Everything that is wrong comes to its end. */
+/** Disables assertions, so that a fault can propagate to its visible effect. */
 export const noAssertions: Patch = {
   file: 'packages/base/src/assert.ts',
   find: 'if (!condition) throw',
   replace: 'if (false) throw',
 };
 
-/** A change of every module in a folder, behind the patches. */
+/** A transformation of every module in a folder, applied after the patches. */
 export interface Rewriting {
-  /** From the root of the repository, with a slash at its end. */
+  /** Relative to the repository root, with a trailing slash. */
   readonly folder: string;
   readonly rewritten: (text: string) => string;
 }
@@ -57,8 +57,8 @@ export function patchedFiles(patches: readonly Patch[]): ReadonlyMap<string, str
 }
 
 /**
- * From now on modules are loaded with these patches; before that nothing may be loaded that they concern. Returns
- * the patches whose module was not loaded until now.
+ * Installs a loader hook that applies the patches. Call it before importing any patched module. Returns a
+ * function that lists the patches whose module the hook has not loaded.
  */
 export function loadWith(patches: readonly Patch[], rewriting?: Rewriting): () => readonly Patch[] {
   const texts = patchedFiles(patches);

@@ -34,7 +34,7 @@ const unused = loadWith(
   isRaft ? opened : undefined,
 );
 
-// Behind the patches, since a module that is loaded already would stay as it is.
+// Import after installing the patches, which cannot affect a module that is already loaded.
 const [{ Search }, { CoveringSearch }, { Walks }] = await Promise.all([
   import('./search.ts'),
   import('./covering-search.ts'),

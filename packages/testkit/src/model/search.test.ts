@@ -18,7 +18,7 @@ function fault(what: string, harm?: string): Fault {
   return { what, harm };
 }
 
-/** A walk on a grid from the origin, one step right or up at a time, up to a size; home is the origin. */
+/** A bounded grid. Each step from the origin moves right or up, and the liveness goal is the origin. */
 class Grid implements World, Home {
   readonly width = 2;
   readonly symmetry = 1;
@@ -57,7 +57,7 @@ class Grid implements World, Home {
     return { progress: 'went', event };
   }
   deadEnd(): Fault {
-    return fault('nobody gets home', 'lost');
+    return fault('the goal is unreachable', 'lost');
   }
   story(): Story {
     return {
@@ -68,20 +68,20 @@ class Grid implements World, Home {
 }
 
 describe('a search', () => {
-  test('meets every state once and says that nothing is left', () => {
+  test('visits every state once and reports completion', () => {
     const result = new Search(new Grid(9), limits).run();
     expect(result).toMatchObject({ states: 100, transitions: 180, depth: 18, isWhole: true, wayHome: 18 });
     expect(result.violation).toBeUndefined();
   });
 
-  test('that has no time or room left says that it is not whole', () => {
+  test('is incomplete when it reaches the time or state limit', () => {
     expect(new Search(new Grid(200), { ...limits, seconds: 0 }).run().isWhole).toBe(false);
     const { isWhole, frontier } = new Search(new Grid(200), { ...limits, states: 300 }).run();
     expect(isWhole).toBe(false);
     expect(frontier).toBeGreaterThan(0);
   });
 
-  test('tells the shortest way to a state in which something is wrong', () => {
+  test('reports the shortest trace to a violating state', () => {
     class Trap extends Grid {
       override fault(row: Uint32Array): Fault | undefined {
         return row[0] === 2 && row[1] === 1 ? fault('a trap') : undefined;
@@ -93,7 +93,7 @@ describe('a search', () => {
     expect(violation?.state).toEqual(['at 2,1']);
   });
 
-  test('tells an event that is wrong by itself as the last one', () => {
+  test('ends the trace with a violating event', () => {
     class Step extends Grid {
       override stepFault(next: Uint32Array): Fault | undefined {
         return next[1] === 2 ? fault('one up too many') : undefined;
@@ -103,7 +103,7 @@ describe('a search', () => {
     expect(violation).toMatchObject({ what: 'one up too many', trace: ['up', 'up'], state: ['at 0,2'] });
   });
 
-  test('finds a state from which there is no way home', () => {
+  test('finds a state that cannot reach the goal', () => {
     class Stuck extends Grid {
       override advance(row: Uint32Array): Advance {
         if (row[0] !== 1 || row[1] !== 1) return super.advance(row);
@@ -111,13 +111,13 @@ describe('a search', () => {
       }
     }
     const { violation } = new Search(new Stuck(3), limits).run();
-    expect(violation?.what).toBe('nobody gets home');
+    expect(violation?.what).toBe('the goal is unreachable');
     expect(violation?.trace).toHaveLength(3);
-    expect(violation?.trace.at(-1)).toBe('from here on nothing fails any more:');
+    expect(violation?.trace.at(-1)).toBe('with no further faults:');
     expect(new Search(new Stuck(3), { ...limits, followsWaysHome: false }).run().isWhole).toBe(true);
   });
 
-  test('finds drivers that go round for ever', () => {
+  test('finds a livelock', () => {
     class Round extends Grid {
       override advance(row: Uint32Array): Advance {
         if (row[0] !== 3 || row[1] === 0) return super.advance(row);
@@ -126,10 +126,10 @@ describe('a search', () => {
       }
     }
     const { violation } = new Search(new Round(3), limits).run();
-    expect(violation).toMatchObject({ what: 'nobody gets home', harm: 'lost' });
+    expect(violation).toMatchObject({ what: 'the goal is unreachable', harm: 'lost' });
   });
 
-  test('for one harm passes over everything else that is wrong', () => {
+  test('for one kind of violation ignores the others', () => {
     class Both extends Grid {
       override fault(row: Uint32Array): Fault | undefined {
         if (row[0] === 1) return fault('a small thing');
@@ -145,8 +145,8 @@ describe('a search', () => {
   });
 });
 
-describe('a search that passes over what is covered', () => {
-  /** The fewer steps up, the more can still be done; ranked by all steps. */
+describe('a covering search', () => {
+  /** A state covers those with more steps up. The rank is the total number of steps. */
   class Budget extends Grid implements CoveringWorld {
     readonly keyWords = 1;
     covers(left: Uint32Array, right: Uint32Array): boolean {
@@ -162,7 +162,7 @@ describe('a search that passes over what is covered', () => {
     expect(result).toMatchObject({ states: 10, depth: 9, isWhole: true, frontier: 0 });
   });
 
-  test('replaces what it has found by what covers it, whatever the rank', () => {
+  test('keeps only covering states, regardless of rank', () => {
     class Late extends Budget {
       override rank(row: Uint32Array): number {
         return 20 - (row[1] as number);
@@ -173,7 +173,7 @@ describe('a search that passes over what is covered', () => {
     expect(states).toBe(10);
   });
 
-  test('tells a way to what is wrong about a state or an event', () => {
+  test('reports a trace to a violating state or event', () => {
     class Trap extends Budget {
       override fault(row: Uint32Array): Fault | undefined {
         return row[0] === 3 ? fault('a trap') : undefined;
@@ -198,7 +198,7 @@ describe('a search that passes over what is covered', () => {
     expect(new CoveringSearch(new Step(9), { ...limits, sought: 'joy' }).run().isWhole).toBe(true);
   });
 
-  test('that has no time left says what it has not explored', () => {
+  test('reports the frontier when it reaches the time limit', () => {
     class Wide extends Budget {
       override covers(left: Uint32Array, right: Uint32Array): boolean {
         return left[1] === right[1];
@@ -219,7 +219,7 @@ describe('random walks', () => {
     }
   }
 
-  test('meet what is wrong, and the same seed walks the same ways', () => {
+  test('find a violation and are reproducible by seed', () => {
     const results = [1, 1, 2].map((seed) => new Walks(new Corner(4), limits, seed).run());
     for (const { violation } of results) {
       expect(violation?.what).toBe('the corner');
@@ -230,13 +230,13 @@ describe('random walks', () => {
     expect(results[2]?.violation?.trace).not.toEqual(results[0]?.violation?.trace);
   });
 
-  test('look for the way home at every step', () => {
+  test('check liveness at every step', () => {
     class Lost extends Grid {
       override advance(row: Uint32Array): Advance {
         const event = { kind: 9, left: 0, right: 0, fault: undefined };
         return row[0] === 3 ? { progress: 'stuck', event } : super.advance(row);
       }
     }
-    expect(new Walks(new Lost(9), limits, 1).run().violation?.what).toBe('nobody gets home');
+    expect(new Walks(new Lost(9), limits, 1).run().violation?.what).toBe('the goal is unreachable');
   });
 });

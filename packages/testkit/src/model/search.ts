@@ -1,48 +1,48 @@
 import { Numbers } from './numbers.ts';
 import { StateTable } from './state-table.ts';
 
-/** What a search needs to know of the world that it explores. All rows are of the same width. */
+/** A state space. Each state is a row of `width` 32-bit words. */
 export interface World {
   readonly width: number;
-  /** Fills the row with the state in which everything begins. */
+  /** Fills the row with the initial state. */
   begin(row: Uint32Array): void;
   /**
-   * Tells every event that can happen in a state. The rows handed out are overwritten by the next one; `fault` is
-   * what was wrong about the event itself.
+   * Visits every successor of a state. The row and event passed to the callback are reused. The event's
+   * `fault` is a violation in the transition itself.
    */
   each(row: Uint32Array, tell: (next: Uint32Array, event: Event) => void): void;
-  /** What must not be so in this state. */
+  /** Returns the invariant that this state violates, if any. */
   fault(row: Uint32Array): Fault | undefined;
-  /** How a system in which nothing fails any more comes to rest, where that is looked at. */
+  /** The liveness check, if any: a fault-free schedule that must reach a goal state. */
   readonly home: Home | undefined;
-  /** How many states each one stood for on average that `fault` was asked about. */
+  /** The average number of symmetric states represented by each state passed to `fault`. */
   readonly symmetry: number;
-  /** Begins to tell how things went from the beginning on. */
+  /** Returns a formatter for a trace that starts at the initial state. */
   story(): Story;
 }
 
 export interface Home {
   /** Turns the row into the state after the next step. */
   advance(row: Uint32Array): Advance;
-  /** What is wrong about a state in which such a system stays, or to which it comes again and again. */
+  /** Classifies a state in which the schedule is stuck or loops. */
   deadEnd(row: Uint32Array): Fault;
 }
 
-/** Is told every event of one way, one after the other. */
+/** Formats one trace. Events must be passed in order. */
 export interface Story {
-  /** The event in words, in the state in which it happens. */
+  /** Describes an event, given the state before it. */
   event(row: Uint32Array, event: Event): string;
-  /** The state that the last event led to. */
+  /** Describes the final state. */
   state(row: Uint32Array): readonly string[];
 }
 
 export interface Fault {
   readonly what: string;
-  /** What somebody suffers from it; undefined for what only shows that something is not as it was meant. */
+  /** The user-visible effect; undefined for an internal invariant violation. */
   readonly harm: string | undefined;
 }
 
-/** Written over by the next one. */
+/** Event objects are reused, so callers must not retain them. */
 export interface Event {
   kind: number;
   left: number;
@@ -56,9 +56,9 @@ export interface Advance {
 }
 
 export interface Violation extends Fault {
-  /** Events from the beginning on, in words. */
+  /** Descriptions of the events, from the initial state on. */
   readonly trace: readonly string[];
-  /** The state in which it ends. */
+  /** A description of the final state. */
   readonly state: readonly string[];
 }
 
@@ -66,15 +66,15 @@ export interface SearchResult {
   readonly states: number;
   /** Events that led to another state. */
   readonly transitions: number;
-  /** Events on the shortest way to the state farthest away. */
+  /** The number of events on the path to the deepest state. */
   readonly depth: number;
-  /** Everything was explored. */
+  /** True if the search was exhaustive. */
   readonly isWhole: boolean;
   /** States that were found and not explored. */
   readonly frontier: number;
-  /** States that each one stands for. */
+  /** The average number of symmetric states that each stored state represents. */
   readonly symmetry: number;
-  /** Longest way home from any state. */
+  /** The longest fault-free path from any state to the goal. */
   readonly wayHome: number;
   readonly seconds: number;
   readonly violation: Violation | undefined;
@@ -83,9 +83,9 @@ export interface SearchResult {
 export interface SearchLimits {
   readonly seconds: number;
   readonly states: number;
-  /** From every state, what live drivers do must end well. */
+  /** Checks liveness: the fault-free schedule must reach the goal from every state. */
   readonly followsWaysHome: boolean;
-  /** Only this harm ends the search; undefined: every fault does. */
+  /** If set, only this kind of violation ends the search. */
   readonly sought: string | undefined;
 }
 
@@ -94,17 +94,17 @@ const WAY_TOLD_MAX = 40;
 const LOOK_AT_CLOCK = 256;
 
 /**
- * Breadth first over all states, so that the first violation found has the shortest trace. Each state is checked
- * as it is found: what must hold in it, and that the way home from it ends.
+ * Breadth-first search, so the first violation has the shortest trace. Each new state is checked for safety
+ * and liveness.
  */
 export class Search {
   readonly #world: World;
   readonly #limits: SearchLimits;
   readonly #table: StateTable;
   readonly #queue: Numbers = new Numbers();
-  /** By state: the one that it was found from, two higher; 1 for the first, 0 if it was only passed on a way home. */
+  /** By state: parent ID + 2; 1 for the initial state; 0 if only the liveness check visited it. */
   readonly #parents: Numbers = new Numbers();
-  /** By state: steps to rest, one higher; 0 while not known. */
+  /** By state: steps to the goal + 1; 0 if unknown. */
   readonly #homeward: Numbers = new Numbers();
   readonly #row: Uint32Array;
   readonly #probe: Uint32Array;
@@ -167,7 +167,7 @@ export class Search {
     });
   }
 
-  /** Takes a state that was reached; checks it if it is new. */
+  /** Adds a reached state and checks it if it is new. */
   #find(row: Uint32Array, parent: number): void {
     const id = this.#enter(row);
     if (this.#parents.get(id) !== 0) return;
@@ -194,7 +194,7 @@ export class Search {
     return id;
   }
 
-  /** Follows the way home until it ends or meets one that is known to end. */
+  /** Follows the fault-free schedule to the goal or to a state that was already checked. */
   #goHome(home: Home, id: number, row: Uint32Array): void {
     if (this.#homeward.get(id) !== 0) return;
     const way = [id];
@@ -207,7 +207,7 @@ export class Search {
       const isBroken = event.fault !== undefined && this.#counts(event.fault);
       if (progress === 'stuck' || isBroken || way.length > WAY_HOME_MAX) {
         const fault = isBroken ? event.fault : home.deadEnd(probe);
-        // What is not sought may be as it likes.
+        // Ignore violations of other kinds.
         if (this.#counts(fault)) this.#breakWay(home, id, way.length, fault);
         break;
       }
@@ -220,12 +220,12 @@ export class Search {
     this.#wayHome = Math.max(this.#wayHome, rest - 1);
   }
 
-  /** Tells a way home that does not end well: from the state on, what live drivers do. */
+  /** Records a liveness violation, appending the fault-free steps to the trace. */
   #breakWay(home: Home, id: number, steps: number, fault: Fault): void {
     this.#break(fault, this.#probe, (story) => {
       const row = new Uint32Array(this.#world.width);
       const before = new Uint32Array(this.#world.width);
-      const words = [...wordsOf(this.#world, story, this.#way(id)), 'from here on nothing fails any more:'];
+      const words = [...wordsOf(this.#world, story, this.#way(id)), 'with no further faults:'];
       this.#table.read(id, row);
       for (let step = 0; step < Math.min(steps, WAY_TOLD_MAX); step++) {
         before.set(row);
@@ -237,7 +237,7 @@ export class Search {
     });
   }
 
-  /** The first violation ends the search; its story is told when no event is being told any more. */
+  /** Records the first violation. The trace is built later, because `each` is not reentrant. */
   #break({ what, harm }: Fault, row: Uint32Array, tell: (story: Story) => readonly string[]): void {
     const last = row.slice();
     this.#story ??= () => {
@@ -246,7 +246,7 @@ export class Search {
     };
   }
 
-  /** The states on the way to a state, itself included. */
+  /** Returns the path from the initial state to this one, inclusive. */
   #way(id: number): readonly Uint32Array[] {
     const way: Uint32Array[] = [];
     for (let at = id + 2; at > 1; at = this.#parents.get(at - 2)) {
@@ -258,7 +258,7 @@ export class Search {
   }
 }
 
-/** The events that lead from one state to the next, the last of them perhaps with a fault, worked out anew. */
+/** Recomputes and describes the events along a path. `fault` is the last event's violation, if any. */
 export function wordsOf(
   world: World,
   story: Story,
@@ -276,7 +276,7 @@ export function wordsOf(
     });
     words.push(
       found === undefined
-        ? 'an event that does not happen again: the model is not deterministic'
+        ? 'an event that cannot be reproduced: the model is not deterministic'
         : story.event(row, found),
     );
   }

@@ -1,17 +1,14 @@
 import { assert } from '@flotilla/base';
 
-/** Rows live in pieces, so that the table grows without copying what it has. */
+/** Rows are stored in chunks, so the table grows without copying them. */
 const PIECE_ROWS = 1 << 14;
 
-/**
- * All states of a search, each once and exact: a row of words with the number at which it came first. Numbers
- * count up from 0 without gaps.
- */
+/** The exact set of visited states. Each distinct row gets a consecutive ID, starting at 0. */
 export class StateTable {
   readonly width: number;
   readonly rowsMax: number;
   readonly #pieces: Uint32Array[] = [];
-  /** Number of the row in each place, one higher; 0 for a free place. */
+  /** Hash slots holding row ID + 1; 0 marks an empty slot. */
   #places: Uint32Array = new Uint32Array(1 << 16);
   #mask: number = (1 << 16) - 1;
   #count = 0;
@@ -29,7 +26,7 @@ export class StateTable {
     return this.#count >= this.rowsMax;
   }
 
-  /** The number of the row; it is new if that is the `size` of before. */
+  /** Returns the row's ID. The row is new if the ID equals the previous `size`. */
   add(row: Uint32Array): number {
     let at = this.#hash(row) & this.#mask;
     for (let there = this.#places[at] as number; there !== 0; there = this.#places[at] as number) {

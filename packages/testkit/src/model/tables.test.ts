@@ -4,7 +4,7 @@ import { Interner } from './interner.ts';
 import { PairTable } from './pair-table.ts';
 import { StateTable } from './state-table.ts';
 
-test('a row gets a number once, in order of arrival, however the table grows', () => {
+test('rows keep their consecutive IDs as the table grows', () => {
   const random = new Prng(1);
   const table = new StateTable(5, 1_000_000);
   const known = new Map<string, number>();
@@ -19,7 +19,7 @@ test('a row gets a number once, in order of arrival, however the table grows', (
   }
   expect(wrong).toBe(0);
   expect(table.size).toBe(known.size);
-  // It has grown: places are doubled when half of them are taken, and there are 65,536 at first.
+  // The table has grown: it starts with 65,536 slots and doubles when half full.
   expect(table.size).toBeGreaterThan(40_000);
   const read = new Uint32Array(5);
   for (const [key, number] of known) {
@@ -29,7 +29,7 @@ test('a row gets a number once, in order of arrival, however the table grows', (
   expect(wrong).toBe(0);
 });
 
-test('a table says when it holds as many rows as it may', () => {
+test('a table reports when it is full', () => {
   const table = new StateTable(1, 2);
   expect(table.isFull).toBe(false);
   table.add(Uint32Array.of(1));
@@ -39,7 +39,7 @@ test('a table says when it holds as many rows as it may', () => {
   expect(table.isFull).toBe(true);
 });
 
-test('a pair leads to its values through any growth, also where they are 0', () => {
+test('a pair table keeps its values, including 0, as it grows', () => {
   const random = new Prng(2);
   const table = new PairTable(16);
   const known = new Map<string, readonly [number, number]>();
@@ -60,7 +60,7 @@ test('a pair leads to its values through any growth, also where they are 0', () 
   expect(table.size).toBe(known.size);
 });
 
-test('equal bytes get the same number, and different ones another', () => {
+test('the interner returns the same ID exactly for equal bytes', () => {
   const random = new Prng(3);
   const interner = new Interner();
   const known = new Map<string, number>();

@@ -1,14 +1,14 @@
 import { Prng } from '@flotilla/base';
 import type { Event, Fault, SearchLimits, SearchResult, Violation, World } from './search.ts';
 
-/** Steps of one walk at most. */
+/** The maximum length of a walk. */
 const STEPS_MAX = 400;
 const WAY_HOME_MAX = 400;
 const LOOK_AT_CLOCK = 16;
 
 /**
- * Random walks through a world that is too large to be explored: each event is chosen evenly among all that can
- * happen, until none can or the walk is long enough. One seed is one row of walks.
+ * Random walks through a state space too large to enumerate. Each step picks an enabled event uniformly,
+ * until none is enabled or the length limit is reached. The seed determines all walks.
  */
 export class Walks {
   readonly #world: World;
@@ -17,7 +17,7 @@ export class Walks {
   readonly #row: Uint32Array;
   readonly #next: Uint32Array;
   readonly #event: Event = { kind: 0, left: 0, right: 0, fault: undefined };
-  /** Of the walk that is under way. */
+  /** The events of the current walk. */
   #taken: Event[] = [];
   #steps = 0;
   #wayHome = 0;
@@ -72,7 +72,7 @@ export class Walks {
     }
   }
 
-  /** Picks one event of all that can happen; false if none can. */
+  /** Picks an enabled event. Returns false if there is none. */
   #choose(): boolean {
     let count = 0;
     this.#world.each(this.#row, (next, event) => {
@@ -99,7 +99,7 @@ export class Walks {
     return home.deadEnd(row);
   }
 
-  /** The walk in words, gone once more. */
+  /** Replays the walk to build its trace. */
   #story({ what, harm }: Fault): Violation {
     const row = new Uint32Array(this.#world.width);
     const next = new Uint32Array(this.#world.width);

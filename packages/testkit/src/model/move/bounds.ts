@@ -1,42 +1,42 @@
 import type { Patch } from '../patches.ts';
 import type { Write } from './writes.ts';
 
-/** How large one search is: small enough to be finished, large enough for what it is after. */
+/** The limits of one search, chosen so that it finishes and still reaches its scenario. */
 export interface Bounds {
   readonly name: string;
   /** What this search is for. */
   readonly about: string;
   readonly groups: number;
-  /** The search begins before the first assignment of the shard, else with a first owner that serves. */
+  /** If true, the search starts before the shard's first assignment; otherwise with a serving owner. */
   readonly isUnassigned: boolean;
-  /** Moves that people order. */
+  /** The number of moves that an operator may request. */
   readonly moves: number;
-  /** A move may be ordered while another is open. */
+  /** A move may be requested while another is in progress. */
   readonly redirects: boolean;
   readonly cancels: number;
-  /** How often people let a group leave or join again. */
+  /** The number of group leaves and rejoins. */
   readonly leaves: number;
   readonly trims: number;
   /** How often a client may give up a write whose outcome it does not know. */
   readonly giveUps: number;
-  /** What each client writes, one after the other. */
+  /** Each client's sequence of writes. */
   readonly programs: readonly (readonly Write[])[];
-  /** How much a page or delta holds at most; several: either may come. */
+  /** Size limits for pages and deltas. Each is explored. */
   readonly pieceBytes: readonly number[];
-  /** Changes are taken between pages as well. */
+  /** Deltas may also be applied between pages. */
   readonly changesEarly: boolean;
-  /** What is dropped is removed at any time later. */
+  /** Released ranges are deleted after an arbitrary delay. */
   readonly removesLate: boolean;
-  /** Pages that arrive changed, with a checksum that fits. */
+  /** The number of pages that arrive corrupted but with a valid checksum. */
   readonly damages: number;
-  /** Log times 0 to this are about, each a unit after the one before. */
+  /** Log time ranges from 0 to this value, in units of `unitMs`. */
   readonly timeMax: number;
   readonly unitMs: number;
   /** Takes minutes. */
   readonly isLarge: boolean;
-  /** Too large to be explored: random walks. */
+  /** Uses random walks because the state space is too large to enumerate. */
   readonly walks: boolean;
-  /** What is switched off, so that what stands behind it has to hold. */
+  /** Patches that disable one safeguard in order to test the next. */
   readonly patches: readonly Patch[];
 }
 
@@ -76,7 +76,7 @@ const least = {
   patches: [],
 };
 
-/** From the least to the largest. */
+/** Ordered from smallest to largest. */
 export const allBounds: readonly Bounds[] = [
   {
     ...least,
@@ -89,7 +89,7 @@ export const allBounds: readonly Bounds[] = [
   {
     ...least,
     name: 'damage',
-    about: 'a page changed on the way, with only the digest to notice',
+    about: 'a page corrupted in transit, detectable only by the digest',
     damages: 1,
     programs: [[x1]],
     patches: [
@@ -103,7 +103,7 @@ export const allBounds: readonly Bounds[] = [
   {
     ...least,
     name: 'deletes',
-    about: 'keys that go and come again while they are copied',
+    about: 'keys deleted and recreated during the copy',
     programs: [[x1, deleteX, x3]],
     changesEarly: true,
   },
@@ -126,14 +126,14 @@ export const allBounds: readonly Bounds[] = [
   {
     ...least,
     name: 'conditions',
-    about: 'conditions that fail, whose result must travel',
+    about: 'failed conditions, whose results must move with the shard',
     programs: [[x1, deleteX], [appendXIfAbsent]],
     changesEarly: true,
   },
   {
     ...least,
     name: 'trimmed',
-    about: 'change indexes that are cut before the target has seen them',
+    about: 'change indexes trimmed before the target has read them',
     trims: 1,
     cancels: 1,
     programs: [[x1, y2]],
@@ -164,7 +164,7 @@ export const allBounds: readonly Bounds[] = [
   {
     ...least,
     name: 'first-assignment',
-    about: 'a shard that nobody had, cancelled and sent elsewhere before it was served',
+    about: 'a first assignment that is cancelled or redirected before activation',
     groups: 2,
     isUnassigned: true,
     moves: 2,
@@ -174,7 +174,7 @@ export const allBounds: readonly Bounds[] = [
   {
     ...least,
     name: 'three-groups',
-    about: 'the same with a third group',
+    about: 'moves and cancellations among three groups',
     groups: 3,
     moves: 3,
     cancels: 2,
@@ -182,7 +182,7 @@ export const allBounds: readonly Bounds[] = [
   {
     ...least,
     name: 'leaves',
-    about: 'groups that leave, end with their last shard, and are founded anew',
+    about: 'groups that leave, are removed with their last shard and are recreated',
     groups: 3,
     leaves: 3,
     redirects: true,
@@ -191,7 +191,7 @@ export const allBounds: readonly Bounds[] = [
   {
     ...least,
     name: 'late-removal',
-    about: 'leftovers that each replica deletes whenever it likes',
+    about: 'released ranges deleted after an arbitrary delay',
     moves: 2,
     cancels: 1,
     programs: [[x1]],
@@ -213,7 +213,7 @@ export const allBounds: readonly Bounds[] = [
   {
     ...least,
     name: 'redirects',
-    about: 'moves that are sent elsewhere while they run',
+    about: 'moves redirected while in progress',
     groups: 3,
     moves: 3,
     redirects: true,
@@ -297,7 +297,7 @@ export const allBounds: readonly Bounds[] = [
   {
     ...least,
     name: 'wide',
-    about: 'random walks: three groups, two clients, everything at once but time',
+    about: 'random walks: three groups, two clients and many faults, without expiry',
     groups: 3,
     moves: 6,
     redirects: true,

@@ -6,7 +6,7 @@ function key(number: number): Uint8Array {
   return Uint8Array.of(number >> 4, number & 15);
 }
 
-test('a store reads as a sorted map would, and comes back from its bytes as it was', () => {
+test('a store behaves like a sorted map and round-trips through serialization', () => {
   const random = new Prng(4);
   const store = new CellStore(false);
   const map = new Map<number, number>();
@@ -50,7 +50,7 @@ test('a store reads as a sorted map would, and comes back from its bytes as it w
   }
 });
 
-test('equal contents are equal bytes, whatever led to them', () => {
+test('equal contents serialize identically, regardless of history', () => {
   const one = new CellStore(false);
   const other = new CellStore(false);
   for (const number of [1, 2, 3]) one.put(key(number), Uint8Array.of(7));
@@ -59,7 +59,7 @@ test('equal contents are equal bytes, whatever led to them', () => {
   expect(other.freeze()).toEqual(one.freeze());
 });
 
-test('what is released goes at once, or stays until the removal comes, which then takes whatever is there', () => {
+test('a released range is deleted immediately, or later along with any new keys in it', () => {
   const prompt = new CellStore(false);
   const late = new CellStore(true);
   for (const store of [prompt, late]) {

@@ -7,9 +7,8 @@ interface Range {
 }
 
 /**
- * State of one group as a value: two sorted arrays that can be frozen into canonical bytes and opened again.
- * Ranges that were released are removed at once, or, where removal is an event of its own, listed beside the
- * rest until it happens: a removal may come arbitrarily late.
+ * A group's state as two sorted arrays that can be serialized canonically and restored. Released ranges are
+ * deleted immediately or, with `removesLate`, by a separate event after an arbitrary delay.
  */
 export class CellStore implements StateStore {
   #keys: Uint8Array[] = [];
@@ -33,7 +32,7 @@ export class CellStore implements StateStore {
     return this.#released;
   }
 
-  /** Index of the first key that is not below. */
+  /** Returns the index of the first key >= `key`. */
   #at(key: Uint8Array): number {
     let low = 0;
     let high = this.#keys.length;
@@ -93,7 +92,7 @@ export class CellStore implements StateStore {
     this.#values.splice(begin, count);
   }
 
-  /** The model ends no transactions while anything is kept in memory. */
+  /** The model never commits while writes are buffered in memory. */
   beforeCommit(): void {}
 
   readonly pendingBytes = 0;
@@ -118,7 +117,7 @@ export class CellStore implements StateStore {
     this.#released.sort((left, right) => compareBytes(left.from, right.from));
   }
 
-  /** The removal in the background reaches a released range at last. */
+  /** Models the background deletion of a released range. */
   removeReleased(at: number): void {
     const range = this.#released[at];
     assert(range !== undefined, () => `there is no released range ${at}`);
@@ -126,7 +125,7 @@ export class CellStore implements StateStore {
     this.deleteRange(range.from, range.to);
   }
 
-  /** Canonical bytes: equal for equal states, whatever led to them. */
+  /** Serializes the state. Equal states give equal bytes, regardless of history. */
   freeze(): Uint8Array {
     const out = new Writer(1024);
     out.u32(this.#keys.length);
@@ -142,7 +141,7 @@ export class CellStore implements StateStore {
     return out.finish();
   }
 
-  /** Replaces everything by what the bytes hold; keys and values are views into them. */
+  /** Restores a serialized state. Keys and values are views into `bytes`. */
   thaw(bytes: Uint8Array): void {
     const from = new Reader(bytes);
     const count = from.u32();

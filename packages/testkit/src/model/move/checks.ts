@@ -8,12 +8,12 @@ import { asFault, gidOf, type MoveModel, placeOf } from './move-model.ts';
 import { Flag } from './moves.ts';
 import { contentReads, KEYS } from './writes.ts';
 
-/** What must hold in every state of the model, whatever led to it. */
+/** The invariants checked in every state. */
 export class Checks {
   readonly #model: MoveModel;
-  /** By history: number of the records and rows that the writes of it leave. */
+  /** By history: the content ID of the records and session rows that its writes produce. */
   readonly #contents: number[] = [];
-  /** By state of a group: what reads of all keys show. */
+  /** By group state: the result of reading all keys. */
   readonly #shown: string[] = [];
   readonly #promises = new PairTable();
   readonly #broken: (string | undefined)[] = [];
@@ -22,7 +22,7 @@ export class Checks {
     this.#model = model;
   }
 
-  /** What is broken; undefined if everything holds. */
+  /** Returns the first violated invariant, if any. */
   fault(row: Uint32Array): Fault | undefined {
     const { layout } = this.#model;
     let server: number | undefined;
@@ -38,18 +38,18 @@ export class Checks {
     return this.#contentFault(row, server) ?? this.#configFault(row, server) ?? this.#promiseFault(row);
   }
 
-  /** What is wrong about a state that live drivers do not get out of. */
+  /** Classifies a state from which running drivers cannot reach the goal. */
   deadEnd(row: Uint32Array): Fault {
     const { layout } = this.#model;
     const { owner } = this.#model.config(row).shards[SHARD] ?? {};
     for (let place = 0; place < layout.groups; place++) {
       if (this.#model.facts(row, place).state !== ShardState.serving || gidOf(place) !== owner) continue;
-      return { harm: 'never cleaned up', what: 'a dead end: no driver gets rid of what is left over' };
+      return { harm: 'never cleaned up', what: 'a dead end: no driver cleans up the remaining move state' };
     }
-    return { harm: 'nobody serves', what: 'a dead end: no driver brings the shard to where it belongs' };
+    return { harm: 'nobody serves', what: 'a dead end: no driver gets the shard served by its owner' };
   }
 
-  /** Somebody holds what was written, and whoever serves holds exactly that. */
+  /** Some group must hold the written data, and a serving group must hold exactly that data. */
   #contentFault(row: Uint32Array, server: number | undefined): Fault | undefined {
     const { groups, layout, ledger } = this.#model;
     const { history, events } = ledger.account(row[layout.account] as number);
@@ -60,7 +60,7 @@ export class Checks {
       this.#contents[history] ??= groups.content(state);
       if (this.#contents[history] === groups.content(state)) return undefined;
       return asFault(
-        `group ${gidOf(server)} serves, and not exactly the records and session rows that writes left`,
+        `group ${gidOf(server)} serves records or session rows that differ from those written`,
       );
     }
     if (events.length === 0 && !this.#hasBegun(row)) return undefined;
@@ -89,10 +89,10 @@ export class Checks {
       this.#shown[state] = shown;
     }
     const wanted = ledger.reads(row[layout.account] as number, KEYS, now);
-    return shown === wanted ? undefined : `reads show "${shown}", and the writes left "${wanted}"`;
+    return shown === wanted ? undefined : `reads returned "${shown}", expected "${wanted}"`;
   }
 
-  /** Without an open move the owner that the config names serves, at its epoch. */
+  /** With no move in progress, the configured owner must serve at the configured epoch. */
   #configFault(row: Uint32Array, server: number | undefined): Fault | undefined {
     const record = this.#model.config(row).shards[SHARD];
     if (record === undefined || record.intent !== undefined || record.owner === 0) return undefined;
@@ -100,11 +100,11 @@ export class Checks {
     const { status } = this.#model.facts(row, place);
     if (server === place && status?.epoch === record.epoch) return undefined;
     const is = status === undefined ? 'Absent' : `${stateWords[status.state]} at epoch ${status.epoch}`;
-    const what = `the config says that group ${record.owner} serves at epoch ${record.epoch}, and it is ${is}`;
+    const what = `group ${record.owner} should serve at epoch ${record.epoch} according to the config, but is ${is}`;
     return { harm: 'nobody serves', what };
   }
 
-  /** What is staged keeps the promise of its position, against the source as it is now. */
+  /** The staged copy must be consistent with the current source up to its position. */
   #promiseFault(row: Uint32Array): Fault | undefined {
     const { bounds, groups, layout } = this.#model;
     if (bounds.damages > 0) return undefined;
@@ -119,7 +119,7 @@ export class Checks {
       if (groups.facts(from).status?.openExport?.moveId !== moveId) continue;
       const fault = this.#promise(from, to);
       if (fault !== undefined)
-        return asFault(`the promise of pos is broken in group ${gidOf(target)}: ${fault}`);
+        return asFault(`the staging invariant is violated in group ${gidOf(target)}: ${fault}`);
     }
     return undefined;
   }

@@ -18,7 +18,7 @@ function storeRecord(at: number): StoreFacts {
   return { storeId: `s${at}`, incarnation: 'i', address: `h${at}:1`, addressVersion: 1, zone: '' };
 }
 
-/** Stores of the groups of a model: one each, since a group of a model is one log without replicas. */
+/** Each group has one store, because the model treats a group as one unreplicated log. */
 export function storeOf(gid: number): string {
   return `s${gid}`;
 }
@@ -30,8 +30,8 @@ interface Kept {
 }
 
 /**
- * The real controller group as a table: its states are told apart by the newest config alone, without what says
- * who made it and why. History and remembered answers decide nothing.
+ * The production controller as a memoized transition table. A state is identified by its latest config,
+ * without author, cause and time. Config history and cached responses do not affect transitions.
  */
 export class ControllerMachine {
   readonly #configs = new Interner();
@@ -47,7 +47,7 @@ export class ControllerMachine {
     this.#group = new ControllerGroup({ store: this.#store, prefix: PREFIX, codec });
   }
 
-  /** State of a founded cluster of one shard without groups. */
+  /** Returns the state of a bootstrapped cluster with one shard and no groups. */
   founded(stores: number): number {
     this.#store.thaw(new CellStore(false).freeze());
     this.#group.load();
@@ -110,7 +110,7 @@ export class ControllerMachine {
     return next;
   }
 
-  /** What the controller says to a command in a state, for people. */
+  /** Returns the controller's response message to a command, for traces. */
   answer(state: number, command: number): string {
     this.apply(state, command);
     this.#applied.get(state, command);

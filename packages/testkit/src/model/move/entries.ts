@@ -9,7 +9,7 @@ import { attemptEntry, type SentWrite } from './writes.ts';
 
 export type ReportKind = 'done' | 'cancelled' | 'tooLate';
 
-/** Steps that follow from the move alone. Pages, changes and facts of a freeze come from its source. */
+/** Steps determined by the move alone. Pages, deltas and freeze results come from the source. */
 export type PlainStep = Exclude<
   MoveStep,
   typeof MoveStep.importChunk | typeof MoveStep.importDelta | typeof MoveStep.activate
@@ -17,7 +17,7 @@ export type PlainStep = Exclude<
 
 const SMALL = 16;
 
-/** Everything that can be written into a log, each made once and then a number. */
+/** Builds and interns all log entries of the model. */
 export class Entries {
   readonly #groups: GroupMachine;
   readonly #controller: ControllerMachine;
@@ -36,8 +36,8 @@ export class Entries {
   }
 
   /**
-   * The entry with a step of a move, at a log time (below 0: at none). `value` is what the kind of step has besides:
-   * the base of an import, the place of a freeze, the end of a trim.
+   * Returns the entry for a move step at a log time (negative for none). `value` is the step's argument: the
+   * import base, freeze position or trim end.
    */
   step(move: number, step: PlainStep, value: number, time: number): number {
     assert(value < SMALL && time + 1 < SMALL, 'revisions and times of a model are small');
@@ -50,7 +50,7 @@ export class Entries {
     return entry;
   }
 
-  /** The entry of a write, with an epoch that is no reason to refuse it. */
+  /** Returns the entry for a write attempt at the given epoch. */
   attempt(sent: SentWrite, epoch: number, time: number): number {
     const key = (epoch * SMALL + sent.number) * SMALL + time;
     const known = this.#attempts.get(key);
@@ -61,25 +61,25 @@ export class Entries {
     return entry;
   }
 
-  /** The write in the entry of an attempt. */
+  /** Returns the write contained in an attempt's entry. */
   sentIn(entry: number): SentWrite | undefined {
     return this.#sent.get(entry);
   }
 
-  /** Log time of an entry in units; below 0 if it names none. */
+  /** Returns an entry's log time in units; negative if it has none. */
   timeOf(entry: number): number {
     const { stamp } = readEntryHead(this.#groups.entryBytes(entry));
     return (stamp - STAMP) / this.#unitMs;
   }
 
-  /** What stores tell the controller about a move. */
+  /** Returns the command that reports a move's outcome to the controller. */
   report(move: number, kind: ReportKind): number {
     return this.#command(kind, move, () => {
       return { kind, moves: [{ shard: SHARD, moveId: this.#moves.move(move).moveId }] };
     });
   }
 
-  // What people order
+  // Operator commands
 
   move(gid: number): number {
     return this.#command('move', gid, () => ({ kind: 'move', shard: SHARD, gid }));

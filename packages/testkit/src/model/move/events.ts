@@ -12,7 +12,7 @@ import { asFault, type MoveModel } from './move-model.ts';
 import { Flag, flagsOf, hasBase, numberOf, REVISIONS } from './moves.ts';
 import type { SentWrite } from './writes.ts';
 
-/** One event of a search, in numbers; `words.ts` has it in words. */
+/** Event kinds and their numeric arguments. `place` is a group's index in the state row. */
 export const EventKind = {
   /** A group applies an entry: place, entry. */
   entry: 0,
@@ -20,21 +20,21 @@ export const EventKind = {
   attempt: 1,
   /** The controller applies a command: its number. */
   command: 2,
-  /** A client hears an answer: client. */
+  /** A client receives a response: client. */
   hear: 3,
   /** A client gives up: client. */
   giveUp: 4,
-  /** A released range is removed: place, which. */
+  /** A released range is deleted: place, range index. */
   remove: 5,
-  /** A damaged page is applied: place, entry. */
+  /** A corrupted page is applied: place, entry. */
   damage: 6,
-  /** The stores of a group that the config names no more drop it: place. */
+  /** A group that is no longer in the config is deleted: place. */
   drop: 7,
 } as const;
 export type EventKind = (typeof EventKind)[keyof typeof EventKind];
 
 export interface Sink {
-  /** The row may not be kept. It may equal the one before only where something is broken. */
+  /** The sink must not retain the row. It equals the previous row only if there is a fault. */
   next(row: Uint32Array, kind: EventKind, left: number, right: number, fault: Fault | undefined): void;
 }
 
@@ -43,14 +43,13 @@ function harmful(harm: Harm, what: string): Fault {
 }
 
 /**
- * Everything that may happen next. An entry may be applied if some driver could ever have proposed it: the sum of
- * what was known at any time is kept in the row, so a message that is lost, doubled or late by any number of
- * moves needs no queue of its own.
+ * Enumerates the successors of a state. An entry is enabled if any driver could ever have proposed it. The
+ * row accumulates all past knowledge, so lost, duplicated and arbitrarily delayed messages need no queue.
  */
 export class Events {
   readonly #model: MoveModel;
   readonly #next: Uint32Array;
-  /** By state and pool: entries that do something. */
+  /** By state and pool: the entries that have an effect. */
   readonly #effective = new PairTable();
   readonly #lists: (readonly number[])[] = [];
   readonly #texts: string[] = [];
@@ -82,7 +81,7 @@ export class Events {
     this.#sink?.next(this.#next, kind, left, right, fault ?? this.#turnClock());
   }
 
-  /** The time of the shard never goes back, whoever serves it. */
+  /** Checks that the shard's log time never decreases, even across owners. */
   #turnClock(): Fault | undefined {
     const { bounds, layout } = this.#model;
     if (bounds.timeMax === 0) return undefined;
@@ -103,7 +102,7 @@ export class Events {
     return (Math.max(status?.timeFloor ?? 0, lastStamp) - STAMP) / this.#model.bounds.unitMs;
   }
 
-  /** An entry whose answer nobody waits for. */
+  /** Applies an entry whose result is unused. */
   #step(place: number, entry: number): void {
     const { groups, layout } = this.#model;
     const before = this.#row[layout.group(place)] as number;
@@ -113,7 +112,7 @@ export class Events {
     this.#tell(EventKind.entry, place, entry, fault);
   }
 
-  /** An entry whose answer lets others go on. */
+  /** Applies an entry whose result enables further steps. */
   #ask(place: number, at: number, entry: number): void {
     this.#next.set(this.#row);
     const fault = this.#model.ask(this.#next, place, at, entry);
@@ -141,7 +140,7 @@ export class Events {
     if (legal.tooLate(flags)) this.#command(model.report(this.#row, at, 'tooLate'));
   }
 
-  /** A group that was dropped, or is another one by now, hears nothing of a move. */
+  /** A deleted or recreated group receives no steps of the move. */
   #reaches(word: number, place: number, gone: number): boolean {
     const { layout } = this.#model;
     return (flagsOf(word) & gone) === 0 && this.#row[layout.group(place)] !== this.#model.gone;
@@ -203,7 +202,7 @@ export class Events {
     this.#damages(place, this.#row[layout.pool(at)] as number);
   }
 
-  /** Of all pages and changes that were ever readable, those that do something in this state. */
+  /** Returns the pages and deltas in the pool that have an effect in this state. */
   #fitting(state: number, pool: number): readonly number[] {
     const known = this.#effective.get(state, pool);
     if (known !== undefined) return this.#lists[known] as readonly number[];
@@ -252,7 +251,7 @@ export class Events {
     this.#tell(EventKind.drop, place, 0, undefined);
   }
 
-  /** What people order. */
+  /** Enumerates operator commands. */
   #orders(count: number): void {
     const model = this.#model;
     const { bounds, layout } = model;
@@ -298,7 +297,7 @@ export class Events {
     this.#tell(kind, client, 0, undefined);
   }
 
-  /** A write reaches a group, for the first time or again, with an epoch that cannot be the reason to refuse it. */
+  /** Applies a write or its retry, using the group's current epoch so that the epoch check passes. */
   #attempt(place: number, sent: SentWrite, isAwaited: boolean): void {
     const { bounds, groups, layout } = this.#model;
     const before = this.#row[layout.group(place)] as number;
@@ -318,7 +317,7 @@ export class Events {
     }
   }
 
-  /** Compares what a group did with a write with what must become of it; notes an execution in the account. */
+  /** Checks a write's result against the reference model and records its execution. */
   #judge(
     place: number,
     before: number,
@@ -339,18 +338,18 @@ export class Events {
       const next = ledger.execute(account, sent.number, now);
       this.#next[layout.account] = next;
       const wanted = ledger.account(next).results[sent.number];
-      return said === wanted ? undefined : wrong(`is answered "${said}" and not "${wanted}"`);
+      return said === wanted ? undefined : wrong(`returned "${said}", expected "${wanted}"`);
     }
     if (state !== ShardState.serving) return undefined;
     if (said === 'sessionExpired') {
       const isOver = this.now(this.#next, place) * bounds.unitMs >= sessionLimits.life;
-      return isAwaited && !isOver ? wrong('meets a session that has expired before its time') : undefined;
+      return isAwaited && !isOver ? wrong('found its session expired too early') : undefined;
     }
     if (said === 'belowFloor')
       return isAwaited ? wrong('is below the floor, and its client waits for it') : undefined;
     return said === first
       ? undefined
-      : wrong(`is answered "${said}" and at first was "${first ?? 'nothing'}"`);
+      : wrong(`returned "${said}", but its first result was "${first ?? 'nothing'}"`);
   }
 
   #said(answer: number): string {
@@ -361,7 +360,7 @@ export class Events {
     return text;
   }
 
-  /** A time entry takes away what is due by the time of its stamp. */
+  /** Applies time entries, which delete the items that have expired by their timestamp. */
   #time(place: number): void {
     const { bounds, groups, layout, ledger } = this.#model;
     if (bounds.timeMax === 0) return;

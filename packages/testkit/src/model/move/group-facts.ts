@@ -3,29 +3,29 @@ import { type DataGroup, GROUP_SHARD, readShardNames, ShardState, type ShardStat
 import type { CellStore } from './cell-store.ts';
 
 /**
- * What the model reads off the stored state of a group, independently of the code that wrote it: which items a
- * copy holds and at which revisions, what its change index names, and whether anything contradicts itself.
+ * Decodes a group's stored state independently of the code that wrote it: items, revisions, the change index
+ * and any inconsistencies.
  */
 
-/** Prefix of all keys, as short as can be. */
+/** The shortest possible key prefix. */
 export const PREFIX: Uint8Array = new Uint8Array([0x67]);
 /** The only shard. */
 export const SHARD = 0;
 
-/** Keys are prefix · shard u16 · generation u64 · kind u8 · name, big endian (`kv/keys.ts`). */
+/** Key layout, big-endian: prefix · shard u16 · generation u64 · kind u8 · name. */
 const GENERATION_AT = PREFIX.length + 2;
 const KIND_AT = GENERATION_AT + 8;
 const NAME_AT = KIND_AT + 1;
 const KeyKind = { record: 1, row: 2, expiry: 3, change: 4 } as const;
 
-/** Where a stored item keeps the revision of its last change, by kind. */
+/** Offset of the revision in a stored item, by kind. */
 const REVISION_AT = { [KeyKind.record]: 1, [KeyKind.row]: 8 } as const;
 const HASH_BYTES = 8;
 
 export interface Item {
-  /** Kind and name: what a cursor would say. */
+  /** Kind and name, as in a cursor. */
   readonly id: string;
-  /** For people. */
+  /** A description for traces. */
   readonly words: string;
   readonly revision: number;
   readonly bytes: Uint8Array;
@@ -37,17 +37,17 @@ export interface GroupFacts {
   readonly lastStamp: number;
   /** Records and rows of the copy: served, frozen or staged. */
   readonly items: ReadonlyMap<string, Item>;
-  /** Highest revision that the open export's index names for an item. */
+  /** Each item's highest revision in the open export's change index. */
   readonly indexed: ReadonlyMap<string, number>;
   /** Canonical bytes of `items`, for comparing whole copies. */
   readonly content: Uint8Array;
-  /** Generations in use, also by what is named no more. */
+  /** The highest generation in use, including unreferenced ones. */
   readonly generationMax: number;
   /** Ranges that wait to be removed. */
   readonly releasedCount: number;
-  /** Nothing is stored under generations that no shard record names. */
+  /** True if no data remains under an unreferenced generation. */
   readonly isSwept: boolean;
-  /** What contradicts itself; undefined if nothing does. */
+  /** The first inconsistency, if any. */
   readonly fault: string | undefined;
 }
 
@@ -69,7 +69,7 @@ export function itemId(kind: number, name: Uint8Array): string {
 }
 
 function itemWords(kind: number, name: Uint8Array): string {
-  // The last byte of a session id tells the sessions of the model apart.
+  // The model's session IDs differ in their last byte.
   return kind === KeyKind.row ? `the row of session ${name[name.length - 1]}` : utf8Decode(name);
 }
 
@@ -84,7 +84,7 @@ interface Found {
 const hasher = new Xxh64();
 const TWO_64 = 1n << 64n;
 
-/** Everything that is stored under one generation of the copy and one of the index. */
+/** Collects the data stored under the generations of the copy and of the change index. */
 function collect(store: CellStore, copy: number, index: number): Found {
   const items = new Map<string, Item>();
   const indexed = new Map<string, number>();
@@ -123,7 +123,7 @@ function collect(store: CellStore, copy: number, index: number): Found {
   return { items, indexed, content: content.finish(), sums, wrongHash };
 }
 
-/** The stored record of the shard, and whether anything lies about that it does not name. */
+/** Returns the generations that the shard record references and whether any others hold data. */
 function namesIn(store: CellStore): { copies: readonly number[]; generationMax: number; isSwept: boolean } {
   let copies: readonly number[] = [];
   const found = new Set<number>();
@@ -162,17 +162,17 @@ export function readFacts(group: DataGroup, store: CellStore): GroupFacts {
 function faultOf(status: ShardStatus | undefined, found: Found, group: DataGroup): string | undefined {
   if (status === undefined) return undefined;
   const { state, fence, moveId, openExport, staging } = status;
-  if (found.wrongHash !== undefined) return `the item hash of ${found.wrongHash} does not fit`;
+  if (found.wrongHash !== undefined) return `the item hash of ${found.wrongHash} does not match`;
   if (staging !== undefined && moveId <= fence) return `staging of move ${moveId} below fence ${fence}`;
   if ((staging !== undefined) !== (state === ShardState.importing)) return 'staging outside of Importing';
   if (openExport !== undefined) {
     const isOwn = state === ShardState.frozen && openExport.moveId === moveId;
     if (openExport.moveId <= fence && !isOwn)
       return `export of move ${openExport.moveId} below fence ${fence}`;
-    if (state !== ShardState.serving && state !== ShardState.frozen) return 'an export of no copy';
+    if (state !== ShardState.serving && state !== ShardState.frozen) return 'an export is open on a shard that is neither Serving nor Frozen';
     for (const item of found.items.values()) {
       if (item.revision > openExport.r0 && found.indexed.get(item.id) !== item.revision) {
-        return `${item.words} changed at revision ${item.revision}, and the change index does not say so`;
+        return `the change index lacks the change to ${item.words} at revision ${item.revision}`;
       }
     }
   }
@@ -180,14 +180,14 @@ function faultOf(status: ShardStatus | undefined, found: Found, group: DataGroup
   if (digests === undefined) return undefined;
   const same = (sum: bigint, digest: { readonly hi: number; readonly lo: number }): boolean =>
     sum === ((BigInt(digest.hi) << 32n) | BigInt(digest.lo));
-  if (!same(found.sums.records, digests.records)) return 'the digest of records is not the one of the items';
-  if (!same(found.sums.rows, digests.rows)) return 'the digest of rows is not the one of the items';
+  if (!same(found.sums.records, digests.records)) return 'the record digest does not match the items';
+  if (!same(found.sums.rows, digests.rows)) return 'the row digest does not match the items';
   return undefined;
 }
 
 /**
- * The promise of `pos`: every item copied so far equals the source's, or the source's present revision of it is
- * above `pos`. Returns what breaks it.
+ * Checks the staging invariant: every copied item equals the source's, unless its current revision in the
+ * source is above `pos`. Returns the violation, if any.
  */
 export function brokenPromise(source: GroupFacts, target: GroupFacts): string | undefined {
   const staging = target.status?.staging;
@@ -204,10 +204,10 @@ export function brokenPromise(source: GroupFacts, target: GroupFacts): string | 
   }
   for (const staged of target.items.values()) {
     if (!isCopied(staged.id)) return `${staged.words} is in the copy before its page`;
-    // Of what went before r0 nobody knows when: the copy must begin again, and cannot be completed.
+    // Deletions before r0 are no longer indexed, so this copy cannot complete and must restart.
     if ((source.status?.openExport?.r0 ?? 0) > staging.pos) continue;
     if (source.items.has(staged.id) || (source.indexed.get(staged.id) ?? 0) > staging.pos) continue;
-    return `${staged.words} is gone in the source, and lives in the copy up to revision ${staging.pos}`;
+    return `${staged.words} is deleted in the source but present in the copy up to revision ${staging.pos}`;
   }
   return undefined;
 }

@@ -28,12 +28,12 @@ import { CellStore } from './cell-store.ts';
 import { type GroupFacts, PREFIX, readFacts, SHARD } from './group-facts.ts';
 import { Pools } from './pools.ts';
 
-/** Log time of entries that are not about time. */
+/** The base log time, used by entries whose time is irrelevant. */
 export const STAMP = 1_000_000;
 
 const hasher = new Xxh64();
 
-/** Answers after which nothing may have changed. */
+/** Results that must leave the shard unchanged. */
 const refusals: ReadonlySet<MoveAnswer> = new Set([
   MoveAnswer.stale,
   MoveAnswer.refused,
@@ -43,26 +43,26 @@ const refusals: ReadonlySet<MoveAnswer> = new Set([
   MoveAnswer.tooLate,
 ]);
 
-/** Answers to reads that show what is stored. */
+/** Read statuses that expose stored data. */
 const shown: ReadonlySet<Status> = new Set([Status.record, Status.absent, Status.page]);
 
 export interface MachineOptions {
   /** Removal of released ranges is an event of its own. */
   readonly removesLate: boolean;
-  /** Sizes of pages and deltas that a source is asked for; several to have cuts in several places. */
+  /** Page and delta sizes to request from a source. Several sizes vary the boundaries. */
   readonly pieceBytes: readonly number[];
-  /** Where pages may begin: at every item that there can ever be. */
+  /** Page start positions, one for every possible item. */
   readonly cursors: readonly Uint8Array[];
-  /** Damaged pages are about, so items may not fit their hashes, and digests may differ. */
+  /** Pages may be corrupted, so hash and digest mismatches are expected. */
   readonly expectsDamage: boolean;
 }
 
-/** What a source has said in one of its states about one move. */
+/** The responses of a source in one state for one move. */
 export interface SourceFacts {
   readonly r0: number;
   /** Entries with pages and changes, as a pool. */
   readonly pieces: number;
-  /** Entry that activates with the facts of the freeze; undefined until then. */
+  /** The Activate entry; undefined until the source is frozen. */
   readonly activate: number | undefined;
   readonly frozen: FrozenFacts | undefined;
 }
@@ -71,10 +71,9 @@ const APPLY_FAULT = 0x8000_0000;
 const HASH_BYTES = 8;
 
 /**
- * The real state machine of a data group as a table: states and entries are numbers, and what an entry makes of
- * a state is worked out once by `DataGroup` itself. Groups of one model share it, since nothing in the state
- * tells which group it belongs to. The log index of an entry is one above the highest generation in use: the
- * machine asks of an index only that generations differ.
+ * The production `DataGroup` as a memoized transition table over interned states and entries. All groups
+ * share it, because a state does not identify its group. An entry's log index is the highest generation in
+ * use plus one, since indexes only need to give distinct generations.
  */
 export class GroupMachine {
   readonly pools: Pools = new Pools();
@@ -92,16 +91,16 @@ export class GroupMachine {
   readonly #sources = new PairTable();
   readonly #sourceFacts: (SourceFacts | undefined)[] = [];
   readonly #store: CellStore;
-  /** One for each size of pieces; the first applies what is to be applied. */
+  /** One instance per chunk size. The first also applies entries. */
   readonly #readers: readonly DataGroup[];
   readonly #group: DataGroup;
-  /** State that the store and the group hold now, as loaded. */
+  /** The state currently loaded into the store and the group. */
   #opened = -1;
-  /** Number of the answer to the entry that was applied last. */
+  /** The ID of the last applied entry's result. */
   answer = 0;
-  /** What was wrong about it; undefined if nothing was. */
+  /** The violation caused by that entry, if any. */
   fault: string | undefined = undefined;
-  /** Whether the last entry ended in an exception, without an answer. */
+  /** True if applying the last entry threw. */
   get isFailed(): boolean {
     return this.#answers.bytes(this.answer).length === 0;
   }
@@ -128,7 +127,7 @@ export class GroupMachine {
     return this.#facts[state] as GroupFacts;
   }
 
-  /** Number that stands for records and rows of the copy in a state. */
+  /** Returns the ID of the records and session rows in a state. */
   content(state: number): number {
     return this.#contentOf[state] as number;
   }
@@ -155,7 +154,7 @@ export class GroupMachine {
     return this.#answers.bytes(answer);
   }
 
-  /** What the state becomes; `answer` and `fault` say what came of the entry. */
+  /** Returns the next state and sets `answer` and `fault`. */
   apply(state: number, entry: number): number {
     const known = this.#applied.get(state, entry);
     if (known === undefined) return this.#run(state, entry);
@@ -172,7 +171,7 @@ export class GroupMachine {
     this.#opened = state;
   }
 
-  /** Number of what the store holds now. */
+  /** Interns the store's current state and returns its ID. */
   #take(): number {
     const size = this.#states.size;
     const state = this.#states.number(this.#store.freeze());
@@ -183,7 +182,7 @@ export class GroupMachine {
     return state;
   }
 
-  /** A released range is removed at last. */
+  /** Deletes a released range and returns the next state. */
   remove(state: number, at: number): number {
     const known = this.#removed.get(state, at);
     this.fault = undefined;
@@ -198,7 +197,9 @@ export class GroupMachine {
     return next;
   }
 
-  /** The same page with one bit of its last item changed, and a checksum that fits; undefined for other entries. */
+  /**
+   * Returns the page with one bit of its last item flipped and a valid checksum; undefined for other entries.
+   */
   damaged(entry: number): number | undefined {
     const known = this.#damaged.get(entry);
     if (known !== undefined || this.#damaged.has(entry)) return known;
@@ -213,7 +214,7 @@ export class GroupMachine {
     const page = must(openPage(step.page, hasher), 'a source seals its pages');
     if (page.items.length === 0) return undefined;
     const items = page.items.slice();
-    // Before the item's hash stands what it holds last: a value, or the version of a result.
+    // The last field before the item's hash is a value or the version of a result.
     const at = items.length - HASH_BYTES - 1 - (items[0] === ItemKind.row ? 7 : 0);
     items[at] = (items[at] as number) ^ 1;
     return this.step({ ...step, page: sealPage({ ...page, items }, hasher) });
@@ -239,7 +240,7 @@ export class GroupMachine {
       failed = true;
       this.fault = `the state machine failed: ${error instanceof Error ? error.message : String(error)}`;
     }
-    // Of an entry that failed there is no answer, whatever was written of it.
+    // Discard any partial result of a failed entry.
     this.answer = this.#answers.number(failed ? EMPTY_BYTES : out.finish());
     if (this.fault !== undefined) this.#faults.set(`${state} ${entry}`, this.fault);
     this.#applied.set(
@@ -255,7 +256,7 @@ export class GroupMachine {
     const before = this.facts(state);
     const after = this.facts(next);
     if (after.fault !== undefined && !this.#options.expectsDamage) return after.fault;
-    // The log's time may go on with any entry.
+    // Ignore log time, which any entry may advance.
     const isSame =
       this.content(state) === this.content(next) &&
       JSON.stringify(after.status) === JSON.stringify(before.status);
@@ -266,7 +267,7 @@ export class GroupMachine {
       if (outcome.answer === MoveAnswer.digest && !this.#options.expectsDamage)
         return 'the digests of source and target differ';
     }
-    if ((after.status?.fence ?? 0) < (before.status?.fence ?? 0)) return 'the fence fell';
+    if ((after.status?.fence ?? 0) < (before.status?.fence ?? 0)) return 'the fence decreased';
     if (before.state === ShardState.frozen && after.state === ShardState.frozen) {
       if (this.content(state) !== this.content(next)) return 'a frozen shard changed';
     }
@@ -275,18 +276,18 @@ export class GroupMachine {
     }
     const [from, to] = [before.status, after.status];
     if (from?.staging && to?.staging && from.generation === to.generation) {
-      if (to.staging.pos < from.staging.pos) return 'pos went back';
+      if (to.staging.pos < from.staging.pos) return 'pos decreased';
       if (compareBytes(to.staging.cursor, from.staging.cursor) < 0 && !to.staging.isComplete)
         return 'the cursor went back';
     }
     return this.#readFault(after);
   }
 
-  /** Reads show a serving shard and no other. */
+  /** Only a serving shard may serve reads. */
   #readFault(facts: GroupFacts): string | undefined {
     if (facts.state === ShardState.serving) return undefined;
     const result = this.#read({ ...blankRead(), shard: SHARD, epoch: facts.status?.epoch ?? 1 });
-    return shown.has(result.status) ? `a shard that is ${stateWords[facts.state]} shows a read` : undefined;
+    return shown.has(result.status) ? `a shard that is ${stateWords[facts.state]} served a read` : undefined;
   }
 
   #read(read: Read): Result {
@@ -295,7 +296,7 @@ export class GroupMachine {
     return readResult(new Reader(out.finish()));
   }
 
-  /** The answers of a group in this state to reads, one after the other. */
+  /** Executes the reads in this state. */
   reads(state: number, reads: readonly Read[]): readonly Result[] {
     this.#open(state);
     return reads.map((read) => this.#read(read));
@@ -309,7 +310,7 @@ export class GroupMachine {
     return readResult(new Reader(this.#answers.bytes(answer)));
   }
 
-  /** What a replica in this state says about a move; undefined if it is no source of it. */
+  /** Returns a replica's responses for a move, or undefined if it is not exporting for that move. */
   source(state: number, moveId: number): SourceFacts | undefined {
     const known = this.#sources.get(state, moveId);
     if (known !== undefined) return this.#sourceFacts[known];

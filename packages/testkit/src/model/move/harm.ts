@@ -1,4 +1,4 @@
-/** What clients or operators suffer when a protocol of moves is wrong. */
+/** The user-visible effects of a faulty move protocol. */
 export type Harm =
   | 'two groups serve'
   | 'wrong content'

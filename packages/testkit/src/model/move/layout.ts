@@ -1,6 +1,6 @@
 import { assert } from '@flotilla/base';
 
-/** What is counted up to a bound; four bits each, in one word. */
+/** Bounded counters, packed into one word at four bits each. */
 export const Counter = {
   moves: 0,
   cancels: 1,
@@ -15,8 +15,8 @@ export type Counter = (typeof Counter)[keyof typeof Counter];
 const MOVE_WORDS = 3;
 
 /**
- * Where a state keeps what, as words of a row: the config; the state of each group; of each move its flags, the
- * pieces that were ever readable and the facts of its freeze; the clients' account; the counters.
+ * Word offsets in a state row: the config, each group's state, three words per move (flags, pool of readable
+ * chunks, Activate entry), the clients' account and the counters.
  */
 export class Layout {
   readonly groups: number;
@@ -47,7 +47,7 @@ export class Layout {
     return this.move(at) + 1;
   }
 
-  /** Entry that activates, one higher; 0 while the move is not frozen. */
+  /** Offset of the Activate entry's ID + 1; the word is 0 until the source is frozen. */
   activate(at: number): number {
     return this.move(at) + 2;
   }

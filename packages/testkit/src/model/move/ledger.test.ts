@@ -29,20 +29,20 @@ function run(...events: readonly (readonly [write: number | 'removal', now: numb
   };
 }
 
-test('a failed condition takes a revision and tells the version that is there', () => {
+test('a failed condition consumes a revision and returns the current version', () => {
   const { results, reads } = run([appendX, 0], [appendIfAbsent, 0], [deleteX, 0]);
   expect(results[appendIfAbsent]).toBe('conflict @1');
   expect(results[deleteX]).toBe('ok @3');
   expect(reads(0)).toBe('no x, no y');
 });
 
-test('a delete of nothing tells version 0, and what comes again begins anew', () => {
+test('deleting an absent key returns version 0, and a later write creates the key', () => {
   const { results, reads } = run([deleteX, 0], [appendIfAbsent, 0], [appendX, 0]);
   expect(results[deleteX]).toBe('ok @0');
   expect(reads(0)).toBe('x=31 @3 since 2, no y');
 });
 
-test('what has expired is absent for reads and conditions, before and after its removal', () => {
+test('an expired record is absent for reads and conditions, before and after its deletion', () => {
   const { results, reads } = run([putY, 0], ['removal', 2], [putIfAbsent, 2]);
   expect(results[putIfAbsent]).toBe('ok @3');
   expect(reads(2)).toBe('no x, y=4 @3 since 3');
@@ -51,12 +51,12 @@ test('what has expired is absent for reads and conditions, before and after its 
   expect(run([putY, 0], [putIfAbsent, 2]).results[putIfAbsent]).toBe('ok @2');
 });
 
-test('a range delete counts what lives', () => {
+test('a range delete counts only unexpired records', () => {
   expect(run([appendX, 0], [putY, 0], [deleteAll, 1]).results[deleteAll]).toBe('deleted 2 @3');
   expect(run([appendX, 0], [putY, 0], [deleteAll, 2]).results[deleteAll]).toBe('deleted 1 @3');
 });
 
-test('accounts are equal by what happened and how far the clients are', () => {
+test('an account is identified by its events and client positions', () => {
   const ledger = new Ledger(writes);
   const begun = ledger.execute(ledger.blank(), appendX, 0);
   const on = ledger.goOn(begun, 0);

@@ -4,25 +4,24 @@ import { PairTable } from '../pair-table.ts';
 import type { SentWrite } from './writes.ts';
 
 /**
- * What really happened to the shard, whoever held it: the writes that were executed, in order, and how far each
- * client is. The ledger knows by itself what a map of lists must hold after them; it shares no code with the
- * groups.
+ * A state of the reference model: the executed writes in order, and each client's progress. The ledger
+ * computes the expected contents from it and shares no code with the groups.
  */
 export interface Account {
-  /** Executed writes in order, each with the shard's time; see `Ledger.event`. */
+  /** Executed writes in order, each with the shard's time; see `Ledger.execute`. */
   readonly events: readonly number[];
-  /** By client: place of the write that it waits for. */
+  /** By client: the position of its pending write. */
   readonly places: readonly number[];
-  /** By write: what its first execution came to; undefined while it was not executed. */
+  /** By write: the result of its first execution, if any. */
   readonly results: readonly (string | undefined)[];
-  /** Number that stands for the events alone. */
+  /** An ID for `events` alone. */
   readonly history: number;
 }
 
-/** In the place of a write: what had expired was removed. */
+/** The write number reserved for the deletion of expired items. */
 const REMOVAL = 15;
 const TIMES = 16;
-/** Beyond all events: a client goes on. */
+/** Cache key base for advancing a client, above all event numbers. */
 const GO_ON = 1 << 16;
 
 interface Cell {
@@ -108,7 +107,7 @@ export class Ledger {
     return [cells, `ok @${revision}`];
   }
 
-  /** A write was executed at a time of the shard. */
+  /** Records the execution of a write at the given shard time. */
   execute(account: number, write: number, now: number): number {
     const event = now * TIMES + write;
     return this.#after(account, event, () => {
@@ -125,12 +124,12 @@ export class Ledger {
     return after;
   }
 
-  /** What had expired at a time of the shard was removed. */
+  /** Records the deletion of the items expired at the given shard time. */
   remove(account: number, now: number): number {
     return this.execute(account, REMOVAL, now);
   }
 
-  /** The client goes on to its next write. */
+  /** Advances a client to its next write. */
   goOn(account: number, client: number): number {
     return this.#after(account, GO_ON + client, () => {
       const { events, places } = this.account(account);
@@ -141,7 +140,7 @@ export class Ledger {
     });
   }
 
-  /** What reads of the keys must show at a time of the shard. */
+  /** Returns the expected read results at the given shard time. */
   reads(account: number, keys: readonly string[], now: number): string {
     const cells = must(this.#cells[this.account(account).history], 'cells of an account');
     return keys
@@ -158,7 +157,7 @@ function isAlive(cell: Cell, now: number): boolean {
   return cell.expiresAt === 0 || now < cell.expiresAt;
 }
 
-/** Answers of a group to reads of the keys, in the ledger's words. */
+/** Formats a group's read results for comparison with the ledger. */
 export function readsText(keys: readonly string[], results: readonly Result[]): string {
   return keys
     .map((key, at) => {
@@ -170,7 +169,7 @@ export function readsText(keys: readonly string[], results: readonly Result[]): 
     .join(', ');
 }
 
-/** The answer of a group to a write, in the ledger's words. */
+/** Formats a group's write result for comparison with the ledger. */
 export function resultText(result: Result): string {
   switch (result.status) {
     case Status.ok:

@@ -1,16 +1,16 @@
 import { Flag } from './moves.ts';
 
 /**
- * When stores may say something about a move that does not follow from the state of one group alone. Whatever was
- * legal once stays possible: entries are late by any time, and a deposed driver goes on by the newest config that
- * it has seen. The protocol allows more than the drivers of now do, so both are here.
+ * Preconditions of the steps and reports that depend on more than one group's state. Once enabled, a step
+ * stays enabled: entries can be delayed arbitrarily, and a deposed driver keeps using its last config. The
+ * conditions cover both what the protocol allows and what the drivers do.
  */
 export const legal = {
-  /** Source's leader: a config shows that the move has ended, or a driver found the frozen copy due. */
+  /** Source leader: a config shows that the move has ended, or a driver decided to delete the frozen copy. */
   forget: (flags: number): boolean => (flags & (Flag.removed | Flag.forgetDue)) !== 0,
-  /** Target's leader: the same of a staged copy. */
+  /** Target leader: the same condition for a staged copy. */
   abort: (flags: number): boolean => (flags & (Flag.removed | Flag.abortDue)) !== 0,
-  /** Controller's leader: the move is being cancelled; of a first assignment the target decides. */
+  /** Controller leader: the move is being cancelled. For a first assignment, the target decides. */
   cancel: (flags: number): boolean => (flags & Flag.cancelAsked) !== 0,
   done: (flags: number): boolean => (flags & Flag.served) !== 0,
   cancelled: (flags: number): boolean => (flags & Flag.saidCancelled) !== 0,

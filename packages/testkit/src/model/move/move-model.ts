@@ -14,7 +14,7 @@ import { Ledger } from './ledger.ts';
 import { Flag, flagsOf, type Move, MoveList, numberOf, openMove, withBase, withFlag } from './moves.ts';
 import { cursorsOf, type SentWrite, sentWrites } from './writes.ts';
 
-/** What the answer to a step lets others know: a flag, pieces as a pool, an entry that activates (one higher). */
+/** What a step's result enables: a flag, a pool of chunks and an Activate entry (ID + 1). */
 interface Heard {
   readonly flag: number;
   readonly pool: number;
@@ -24,9 +24,8 @@ interface Heard {
 const nothing: Heard = { flag: 0, pool: 0, activate: 0 };
 
 /**
- * One shard, a few groups, the controller and some clients: what a state is, and what one event makes of it. An
- * event is one entry applied to one log, or one client that goes on. Every method that takes `row` changes it,
- * and returns what was wrong about the event.
+ * The states and transitions of one shard, a few groups, the controller and some clients. An event applies
+ * one entry to one log or advances one client. Transitions modify `row` in place and return any violation.
  */
 export class MoveModel {
   readonly bounds: Bounds;
@@ -40,10 +39,10 @@ export class MoveModel {
   /** By answer and move. */
   readonly #heard = new PairTable();
   readonly #answers: Heard[] = [];
-  /** State of a group that is not there, and of one that was just founded. */
+  /** The states of a deleted group and of a newly created one. */
   gone = 0;
   #start = 0;
-  /** Config of the cluster as it was founded. */
+  /** The bootstrap config. */
   #oldest = 0;
   /** By state and config. */
   readonly #duties = new PairTable();
@@ -51,7 +50,7 @@ export class MoveModel {
 
   constructor(bounds: Bounds) {
     this.bounds = bounds;
-    // A first assignment that is cancelled is planned anew.
+    // A cancelled first assignment is planned again.
     const again = bounds.isUnassigned ? bounds.cancels : 0;
     this.layout = new Layout(bounds.groups, 1 + bounds.moves + bounds.leaves + again);
     this.writes = sentWrites(bounds.programs);
@@ -89,7 +88,7 @@ export class MoveModel {
     return this.entries.step(numberOf(row[this.layout.move(at)] as number), step, value, time);
   }
 
-  /** The command with which stores tell how a move ended. */
+  /** Returns the command that reports a move's outcome. */
   report(row: Uint32Array, at: number, kind: ReportKind): number {
     return this.entries.report(numberOf(row[this.layout.move(at)] as number), kind);
   }
@@ -106,7 +105,7 @@ export class MoveModel {
     return this.moves.move(numberOf(row[this.layout.move(at)] as number));
   }
 
-  /** How many moves there were so far. */
+  /** Returns the number of moves started so far. */
   moveCount(row: Uint32Array): number {
     const { layout } = this;
     let count = 0;
@@ -123,7 +122,7 @@ export class MoveModel {
     row[word] = withFlag(row[word] as number, flag);
   }
 
-  /** The controller's log applies a command. */
+  /** Applies a command to the controller. */
   command(row: Uint32Array, command: number): void {
     const { layout, controller } = this;
     const before = row[layout.config] as number;
@@ -144,15 +143,15 @@ export class MoveModel {
       }
     }
     if (!isKnown) {
-      assert(count < layout.moves, 'the row has room for every move that the bounds allow');
+      assert(count < layout.moves, 'the row must hold every move that the bounds allow');
       row[layout.move(count)] = this.moves.number(must(open, 'a new move is open'));
     }
     for (let place = 0; place < layout.groups; place++) this.#findDue(row, place);
   }
 
   /**
-   * What the driver of a group finds due by the state of the group. It may go by any config that there ever was: by
-   * the newest, or by one that is older than all moves that people ordered.
+   * Flags the cleanup that a group's driver would propose. The driver's config may be arbitrarily stale, so
+   * both the latest and the bootstrap config are tried.
    */
   #findDue(row: Uint32Array, place: number): void {
     const state = row[this.layout.group(place)] as number;
@@ -166,7 +165,7 @@ export class MoveModel {
     }
   }
 
-  /** What a driver owes a group in this state by a config: `dutyOf` of the store itself. */
+  /** Returns the cleanup step for a state and config, using the store's own `dutyOf`. */
   duty(state: number, config: number): MoveEntry | undefined {
     const known = this.#duties.get(state, config);
     if (known !== undefined) return this.#dutyList[known];
@@ -180,7 +179,7 @@ export class MoveModel {
     return duty;
   }
 
-  /** The move that a step in a group is about, unless the group is another one than the move knows. */
+  /** Returns the index of the step's move, unless the group was recreated after that move began. */
   concerned(row: Uint32Array, place: number, { step, moveId }: MoveEntry): number | undefined {
     for (let at = this.moveCount(row) - 1; at >= 0; at--) {
       const move = this.move(row, at);
@@ -192,7 +191,7 @@ export class MoveModel {
     return undefined;
   }
 
-  /** A group that was not there before is another one than the one that had its place. */
+  /** Resets each group that the config adds, as a new incarnation. */
   #foundAnew(row: Uint32Array, before: ClusterConfig, after: ClusterConfig): void {
     for (const { gid } of after.groups) {
       if (before.groups.some((group) => group.gid === gid)) continue;
@@ -206,13 +205,13 @@ export class MoveModel {
     }
   }
 
-  /** The config names the group of a place no more, and its stores have not dropped it yet. */
+  /** True if the group has left the config but has not been deleted yet. */
   isLeftOver(row: Uint32Array, place: number): boolean {
     if (row[this.layout.group(place)] === this.gone) return false;
     return !this.config(row).groups.some(({ gid }) => placeOf(gid) === place);
   }
 
-  /** A group's log applies a step of a move. */
+  /** Applies a move step to a group. */
   step(row: Uint32Array, place: number, entry: number): Fault | undefined {
     const { layout, groups } = this;
     const before = row[layout.group(place)] as number;
@@ -223,7 +222,7 @@ export class MoveModel {
     return asFault(fault);
   }
 
-  /** The same for a step of the kinds whose answers others wait for. */
+  /** Applies a move step and records what its result enables. */
   ask(row: Uint32Array, place: number, at: number, entry: number): Fault | undefined {
     const fault = this.step(row, place, entry);
     if (this.groups.isFailed) return fault;
@@ -235,7 +234,7 @@ export class MoveModel {
     if (activate === 0) return fault;
     const word = this.layout.activate(at);
     if (row[word] === 0) row[word] = activate;
-    return fault ?? (row[word] === activate ? undefined : asFault('a freeze is answered with other facts'));
+    return fault ?? (row[word] === activate ? undefined : asFault('a repeated Freeze returned a different result'));
   }
 
   #hear(answer: number, number: number): Heard {
@@ -273,7 +272,7 @@ export class MoveModel {
     }
   }
 
-  /** What the new state of a group lets others know, from now on and for ever. */
+  /** Records, permanently, the steps that a group's new state enables. */
   learn(row: Uint32Array, place: number): void {
     const { layout, groups } = this;
     const state = row[layout.group(place)] as number;
@@ -297,7 +296,7 @@ export class MoveModel {
   }
 }
 
-/** Of what shows only that something is not as it was meant. */
+/** Wraps an internal invariant violation that has no user-visible classification. */
 export function asFault(what: string | undefined): Fault | undefined {
   return what === undefined ? undefined : { what, harm: undefined };
 }

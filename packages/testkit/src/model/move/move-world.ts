@@ -6,7 +6,7 @@ import { MoveModel } from './move-model.ts';
 import { Schedule } from './schedule.ts';
 import { eventWords, rowWords } from './words.ts';
 
-/** The model of moves as a search sees it. */
+/** Adapts the move model to the search interface. */
 export class MoveWorld implements World, Home {
   readonly width: number;
   readonly home: Home = this;

@@ -1,12 +1,12 @@
 import { assert } from '@flotilla/base';
 import { type ClusterConfig, MovePhase } from '@flotilla/wire';
 
-/** What never changes about a move: it follows from the config that ordered it. */
+/** The immutable properties of a move, taken from the config that started it. */
 export interface Move {
   readonly moveId: number;
-  /** Epoch that it leads to. */
+  /** The shard's epoch after the move. */
   readonly epoch: number;
-  /** Place of source and target among the groups of the model; no source: a first assignment. */
+  /** Group indexes of the source and target. A first assignment has no source. */
   readonly source: number | undefined;
   readonly target: number;
   readonly sourceGid: number;
@@ -14,23 +14,26 @@ export interface Move {
   readonly targetGid: number;
 }
 
-/** What has once been true of a move. Nothing of it is ever taken back, so whoever heard of it may say it for ever. */
+/**
+ * Conditions that have held for a move at some point. Flags are never cleared, because a store may act on
+ * stale information.
+ */
 export const Flag = {
   /** Some config had it in the phase `cancelling`. */
   cancelAsked: 1,
   /** Some config newer than it had no intent for it. */
   removed: 2,
-  /** Its source was frozen, and a driver found that this copy may go. */
+  /** A driver decided to delete the source's frozen copy. */
   forgetDue: 4,
-  /** Its target staged a copy, and a driver found that it may go. */
+  /** A driver decided to delete the target's staged copy. */
   abortDue: 8,
-  /** Its source (of a first assignment: its target) answered `cancelled`. */
+  /** The source (for a first assignment, the target) returned `cancelled`. */
   saidCancelled: 16,
-  /** The same, `tooLate`. */
+  /** The source (for a first assignment, the target) returned `tooLate`. */
   saidTooLate: 32,
-  /** Its target served by it. */
+  /** The target activated the shard. */
   served: 64,
-  /** Its source, or its target, was dismantled and founded anew: nothing of this move reaches the new group. */
+  /** The source or target group was removed and recreated, so it receives no steps of this move. */
   sourceGone: 128,
   targetGone: 256,
 } as const;
@@ -38,13 +41,12 @@ export const Flag = {
 /** Bits of a word: the move's number, its flags, revisions. */
 const FLAGS_AT = 8;
 const BASES_AT = 18;
-/** Revisions of the shard that a row has room for. */
+/** The number of shard revisions that a row can represent. */
 export const REVISIONS: number = 32 - BASES_AT;
 
 /**
- * The moves of a model, numbered from 1, and how a move stands in a row: a word with number, flags and every r0
- * that its source ever answered; a word for the pages and changes that were ever readable; and a word for the
- * facts of its freeze.
+ * Interns moves, numbered from 1. A move takes three words of a row: its number, flags and every r0 that its
+ * source returned; the pool of pages and deltas that were ever readable; and its Activate entry.
  */
 export class MoveList {
   readonly #moves: Move[] = [];
@@ -65,7 +67,7 @@ export class MoveList {
   }
 }
 
-/** The move that a word is about. */
+/** Extracts the move's number. */
 export function numberOf(word: number): number {
   return word & 0xff;
 }
@@ -78,7 +80,7 @@ export function withFlag(word: number, flag: number): number {
   return (word | (flag << FLAGS_AT)) >>> 0;
 }
 
-/** Adds a revision that the source named as r0, or froze at. */
+/** Adds a revision that the source returned as r0 or froze at. */
 export function withBase(word: number, revision: number): number {
   assert(revision < REVISIONS, 'the model has few revisions');
   return (word | (1 << (BASES_AT + revision))) >>> 0;
@@ -88,7 +90,7 @@ export function hasBase(word: number, revision: number): boolean {
   return revision < REVISIONS && ((word >>> (BASES_AT + revision)) & 1) !== 0;
 }
 
-/** The open move of the shard as the config tells it. */
+/** Returns the shard's current move in the config, if any. */
 export function openMove(config: ClusterConfig, placeOf: (gid: number) => number): Move | undefined {
   const record = config.shards[0];
   const intent = record?.intent;

@@ -1,8 +1,8 @@
 import { PairTable } from '../pair-table.ts';
 
 /**
- * Sets of entries as numbers: the pages and changes of a move that were readable at any time. Sets only grow, by
- * what one state of a source shows, so each growth is worked out once. The empty set is 0.
+ * Interned sets of entries: the pages and deltas of a move that were ever readable. Sets only grow, and
+ * unions are memoized. The empty set is 0.
  */
 export class Pools {
   readonly #sets: (readonly number[])[] = [[]];
@@ -22,7 +22,7 @@ export class Pools {
     return this.#sets.length - 1;
   }
 
-  /** The number of a set of entries, in any order. */
+  /** Returns the ID of a set of entries, given in any order. */
   of(entries: readonly number[]): number {
     return this.#number([...new Set(entries)].sort((left, right) => left - right));
   }

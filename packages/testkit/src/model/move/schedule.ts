@@ -8,11 +8,11 @@ import { asFault, gidOf, type MoveModel } from './move-model.ts';
 import { Flag, type Move } from './moves.ts';
 
 export type Progress =
-  /** Nothing is open and nothing is left over. */
+  /** The goal: no move is in progress and cleanup is complete. */
   | 'home'
-  /** The row is what the next step made of it. */
+  /** The row advanced by one step. */
   | 'went'
-  /** No driver has anything to do, and not everything is in order. */
+  /** No driver has work, but the goal is not reached. */
   | 'stuck';
 
 const said = [
@@ -21,8 +21,8 @@ const said = [
 ] as const;
 
 /**
- * What live drivers do when nothing fails any more, one step after the other, each by what it can see now: the
- * duties of a real driver, in a fixed order. From every state of a model this must lead to rest.
+ * The fault-free schedule for the liveness check: drivers act on current information in a fixed order. It
+ * must reach the goal from every state.
  */
 export class Schedule {
   readonly #model: MoveModel;
@@ -32,7 +32,7 @@ export class Schedule {
   kind: EventKind = EventKind.entry;
   left = 0;
   right = 0;
-  /** What was wrong about it. */
+  /** The violation caused by the last step, if any. */
   fault: Fault | undefined;
 
   constructor(model: MoveModel) {
@@ -89,7 +89,7 @@ export class Schedule {
     return this.#went(EventKind.command, command, 0);
   }
 
-  /** The move that the config shows, if there is one. */
+  /** Advances the move in the config, if any. */
   #openMove(): boolean {
     const model = this.#model;
     const intent = model.config(this.#row).shards[SHARD]?.intent;
@@ -114,7 +114,7 @@ export class Schedule {
     return this.#ask(move.source ?? move.target, at, model.entry(this.#row, at, step));
   }
 
-  /** One step of the copy, as `nextStep` of the store itself has it for a leader to whom everything was just said. */
+  /** Runs the copy step that the store's own `nextStep` chooses for a leader with current information. */
   #copy(at: number, move: Move, source: number): boolean {
     const model = this.#model;
     const { groups, layout } = model;
@@ -156,7 +156,7 @@ export class Schedule {
     }
   }
 
-  /** The first page, or changes, that the source has for the copy as it stands. */
+  /** Applies the source's first page or delta that advances the copy. */
   #piece(target: number, pool: number | undefined, kind: MoveStep): boolean {
     const { groups } = this.#model;
     if (pool === undefined) return false;
@@ -166,7 +166,7 @@ export class Schedule {
     return false;
   }
 
-  /** What groups owe by their state. */
+  /** Runs a pending Forget or Abort. */
   #cleanUp(): boolean {
     const model = this.#model;
     const { layout } = model;

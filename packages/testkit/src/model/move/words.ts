@@ -6,7 +6,7 @@ import { resultText } from './ledger.ts';
 import { gidOf, type MoveModel } from './move-model.ts';
 import { writeWords } from './writes.ts';
 
-/** Events and states in words, for the trace of whoever has to understand one. */
+/** Formats events and states for counterexample traces. */
 
 const hasher = new Xxh64();
 
@@ -35,13 +35,13 @@ function stepWords(step: MoveEntry): string {
       return `${name}, epoch ${step.epoch}, base ${step.base})`;
     case MoveStep.importChunk: {
       const page = openPage(step.page, hasher);
-      if (page === undefined) return `${name}, a damaged page)`;
+      if (page === undefined) return `${name}, a corrupt page)`;
       const to = page.isLast ? 'end' : cursorWords(page.next);
       return `${name}, page of m${page.moveId} from ${cursorWords(page.cursor)} to ${to}, view ${page.view})`;
     }
     case MoveStep.importDelta: {
       const delta = openDelta(step.delta, hasher);
-      if (delta === undefined) return `${name}, a damaged delta)`;
+      if (delta === undefined) return `${name}, a corrupt delta)`;
       return `${name}, changes of m${delta.moveId} from ${delta.from} to ${delta.to})`;
     }
     case MoveStep.activate:
@@ -68,7 +68,7 @@ function outcomeWords(outcome: MoveOutcome): string {
   }
 }
 
-/** One event in the state of `row`, with what came of it. */
+/** Describes an event and its result in the state `row`. */
 export function eventWords(
   model: MoveModel,
   row: Uint32Array,
@@ -84,8 +84,8 @@ export function eventWords(
       const step = groups.stepOf(right);
       groups.apply(state(), right);
       if (step === undefined)
-        return `group ${gidOf(left)}: removal of what is due${stampWords(model, right)}`;
-      const damage = kind === EventKind.damage ? ' with a bit changed' : '';
+        return `group ${gidOf(left)}: deletion of expired items${stampWords(model, right)}`;
+      const damage = kind === EventKind.damage ? ' with a bit flipped' : '';
       const answer = outcomeWords(groups.outcome(groups.answer));
       return `group ${gidOf(left)}: ${stepWords(step)}${damage}${stampWords(model, right)} -> ${answer}`;
     }
@@ -100,13 +100,13 @@ export function eventWords(
       return `controller: ${controller.words(left)} -> ${controller.answer(row[config] as number, left)}`;
     }
     case EventKind.hear:
-      return `client ${clientWords(left)} hears its answer and goes on`;
+      return `client ${clientWords(left)} receives its response and continues`;
     case EventKind.giveUp:
-      return `client ${clientWords(left)} gives up and goes on`;
+      return `client ${clientWords(left)} gives up and continues`;
     case EventKind.drop:
-      return `the stores of group ${gidOf(left)}, which the config names no more, drop it`;
+      return `group ${gidOf(left)} is deleted after leaving the config`;
     case EventKind.remove:
-      return `group ${gidOf(left)}: what was dropped is removed from the disk`;
+      return `group ${gidOf(left)}: a released range is deleted from disk`;
   }
 }
 
@@ -120,7 +120,7 @@ function clientWords(client: number): string {
   return String.fromCharCode(97 + client);
 }
 
-/** A state in one line for each group, and one for the config. */
+/** Describes a state, with one line for the config and one per group. */
 export function rowWords(model: MoveModel, row: Uint32Array): readonly string[] {
   const lines: string[] = [];
   const config = model.config(row);

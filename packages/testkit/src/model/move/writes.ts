@@ -17,7 +17,7 @@ import {
 import { SHARD } from './group-facts.ts';
 import { STAMP } from './group-machine.ts';
 
-/** What a client of the model writes. */
+/** A client write in the model. */
 export type Write =
   | { readonly op: 'append' | 'appendIfAbsent'; readonly key: string; readonly value: string }
   /** Replaces the value; `ttl` in units of the model's time. */
@@ -26,12 +26,12 @@ export type Write =
   /** Both keys at once, under one revision. */
   | { readonly op: 'deleteAll' };
 
-/** A write as one client sends it, every time with the same session, number and floor. */
+/** A write as sent by a client. Retries use the same session, sequence number and floor. */
 export interface SentWrite {
-  /** Among all writes of the model. */
+  /** Index among all writes of the model. */
   readonly number: number;
   readonly client: number;
-  /** Place among the writes of its client. */
+  /** Index among its client's writes. */
   readonly place: number;
   readonly write: Write;
   /** `a1`: the first write of client a. */
@@ -40,7 +40,7 @@ export interface SentWrite {
 
 export const KEYS: readonly string[] = ['x', 'y'];
 
-/** Every place in the order of a copy at which a page can begin: the start, and each item that may ever be. */
+/** Returns every possible page cursor: the start, and each item that can exist. */
 export function cursorsOf(writes: readonly SentWrite[]): readonly Uint8Array[] {
   const names = KEYS.map((key) => concatBytes(Uint8Array.of(ItemKind.record), utf8Encode(key)));
   const clients = [...new Set(writes.map(({ client }) => client))];
@@ -55,7 +55,7 @@ export const contentReads: readonly Read[] = KEYS.map((key) => ({
   key: utf8Encode(key),
 }));
 
-/** Sent in the order of the clients' programs; a client goes on when it was answered or gives up. */
+/** Numbers the writes in program order. A client sends the next one after a response or after giving up. */
 export function sentWrites(programs: readonly (readonly Write[])[]): readonly SentWrite[] {
   const sent: SentWrite[] = [];
   for (const [client, program] of programs.entries()) {
@@ -106,7 +106,7 @@ function commandOf(write: Write, epoch: number, unitMs: number): Command {
   }
 }
 
-/** Session id of a client, opened at a log time. The last byte names it. */
+/** Returns the ID of a session opened at a log time. The last byte identifies the client. */
 export function sessionOf(client: number, openedAt: number): Uint8Array {
   const session = new Uint8Array(16);
   let rest = openedAt;
@@ -119,8 +119,8 @@ export function sessionOf(client: number, openedAt: number): Uint8Array {
 }
 
 /**
- * The entry of an attempt, stamped with a log time. A client has one write open at a time, so the floor of a write
- * is its own number.
+ * Builds the timestamped entry for an attempt. A client has one pending write, so the floor equals its
+ * sequence number.
  */
 export function attemptEntry(sent: SentWrite, epoch: number, time: number, unitMs: number): Uint8Array {
   const out = new Writer(128);

@@ -3,36 +3,36 @@ import type { ConfChange } from '@flotilla/raft';
 import type { Patch } from '../patches.ts';
 import type { Settings } from './replica.ts';
 
-// Only types are imported here: the code itself is loaded behind its patches.
+// Import only types here: the core must load after the patches are installed.
 
-/** How large one search is. */
+/** The limits of one search. */
 export interface Bounds extends Settings {
   readonly name: string;
   /** What this search is for. */
   readonly about: string;
   readonly voters: readonly number[];
   readonly learners: readonly number[];
-  /** The highest term in which anybody campaigns. */
+  /** The highest term in which a node may campaign. */
   readonly terms: number;
-  /** Entries that are proposed, beside the empty one with which each leader begins. */
+  /** The number of proposals, excluding each leader's initial empty entry. */
   readonly proposals: number;
   readonly changes: number;
-  /** What may be proposed, as far as it fits a configuration. */
+  /** The conf changes that may be proposed where applicable. */
   readonly offered: readonly ConfChange[];
   readonly crashes: number;
-  /** Elections that begin, of all nodes. */
+  /** The total number of elections started. */
   readonly campaigns: number;
-  /** After the first election nobody campaigns before all changes are proposed. */
+  /** After the first election, no node campaigns until all conf changes are proposed. */
   readonly changesFirst: boolean;
   /** Rounds of heartbeats. */
   readonly beats: number;
-  /** Writes that a disk is behind at most. */
+  /** The maximum number of pending writes per node. */
   readonly writesMax: number;
   /** A follower may forget its leader. */
   readonly forgets: boolean;
-  /** Messages of terms that their receiver's disk has left behind are taken away: without pre-vote the core ignores them. */
+  /** Discards messages below the receiver's durable term, which the core ignores without pre-vote. */
   readonly dropsOld: boolean;
-  /** Events are explored in every order; else one that tells nobody anything comes right before the next one of its node. */
+  /** Disables partial-order reduction, which follows a purely local event with another of the same node. */
   readonly allOrders: boolean;
   /** Takes minutes. */
   readonly isLarge: boolean;
@@ -40,14 +40,14 @@ export interface Bounds extends Settings {
   readonly patches: readonly Patch[];
 }
 
-/** Not counted at all. */
+/** Disables a counter's limit. */
 const UNCOUNTED = 15;
 
 export function foundedConf({ voters, learners }: Bounds): ConfState {
   return { voters, votersOutgoing: [], learners, learnersNext: [], autoLeave: false };
 }
 
-/** The least of everything. What disks are behind, refused votes and old messages are left out where that halves the work. */
+/** Minimal bounds. Multiple pending writes, vote rejections and stale messages are off to save states. */
 const least = {
   preVote: false,
   checkQuorum: false,
@@ -95,14 +95,14 @@ const shrinks: readonly ConfChange[] = pairs
   .map(([id, other]) => change('joint-implicit', { kind: 'remove', id }, { kind: 'remove', id: other }));
 
 /**
- * In the order in which they run; those at even places in one process, the others in a second one. The last two, one in
- * each, have no end.
+ * In execution order, alternating between two processes. The last two, one per process, run until the time
+ * limit.
  */
 export const allBounds: readonly Bounds[] = [
   {
     ...least,
     name: 'elections',
-    about: 'two terms, refused votes that tell the commit index',
+    about: 'two terms, vote rejections that carry the commit index',
     refusals: true,
   },
   {
@@ -118,7 +118,7 @@ export const allBounds: readonly Bounds[] = [
   {
     ...least,
     name: 'check-quorum',
-    about: 'one term, leaders that step down for want of answers, followers that forget their leader',
+    about: 'one term, leaders that fail the quorum check, followers that forget their leader',
     terms: 1,
     checkQuorum: true,
     forgets: true,
@@ -196,14 +196,14 @@ export const allBounds: readonly Bounds[] = [
   {
     ...least,
     name: 'late',
-    about: 'two terms, messages of a term that was left arrive',
+    about: 'two terms, delayed messages from an earlier term',
     dropsOld: false,
     isLarge: true,
   },
   {
     ...least,
     name: 'crash-late',
-    about: 'two terms, one crash, messages of a term that was left arrive',
+    about: 'two terms, one crash, delayed messages from an earlier term',
     dropsOld: false,
     crashes: 1,
     isLarge: true,
@@ -238,7 +238,7 @@ export const allBounds: readonly Bounds[] = [
   {
     ...least,
     name: 'unapplied-change',
-    about: 'two campaigns, the second one after two of three voters were to be removed one after the other',
+    about: 'two campaigns, the second after proposals to remove two of three voters in turn',
     campaigns: 2,
     changes: 2,
     offered: removals,
@@ -275,7 +275,7 @@ export const allBounds: readonly Bounds[] = [
     ...least,
     name: 'walks',
     about:
-      'random walks: four terms, three proposals, two changes, two crashes, pre-vote and check of the quorum',
+      'random walks: four terms, three proposals, two changes, two crashes, pre-vote, check-quorum',
     preVote: true,
     checkQuorum: true,
     entriesOneByOne: true,
@@ -289,7 +289,7 @@ export const allBounds: readonly Bounds[] = [
     writesMax: 3,
     refusals: true,
     forgets: true,
-    // A walk is no search: whoever may only go on with one node comes to an end there.
+    // A walk cannot backtrack, so restricting it to one node could end it early.
     allOrders: true,
     dropsOld: false,
     walks: true,

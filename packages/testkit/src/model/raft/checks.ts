@@ -8,14 +8,14 @@ import { isPrefix, isSameEntry, type NodeMachine } from './node-machine.ts';
 import { decideAlike, decides, quorumsMeet } from './quorums.ts';
 
 const NODES = 3;
-/** In place of the number of a fault: there is none. */
+/** The fault ID that means no fault. */
 const NONE = 0;
 
 function fault(what: string, harm: Harm): Fault {
   return { what, harm };
 }
 
-/** What must hold between nodes, and between what is and what ever was. */
+/** Invariants across nodes and against the recorded history. */
 export class Checks {
   readonly #machine: NodeMachine;
   readonly #histories: Histories;
@@ -27,7 +27,7 @@ export class Checks {
     this.#histories = histories;
   }
 
-  /** One step of the node at `at`: what it adds to the history, which is put into `next`, and what is wrong there. */
+  /** Checks one step of the node at `at` and stores the updated history in `next`. */
   step(row: Uint32Array, next: Uint32Array, at: number, historyWord: number): Fault | undefined {
     const before = this.#machine.facts(row[at] as number);
     const after = this.#machine.facts(next[at] as number);
@@ -44,23 +44,23 @@ export class Checks {
     history = taken ?? history;
     next[historyWord] = this.#histories.number(history);
     if (wasLed)
-      return fault(`node ${after.id} leads term ${after.term}, which was led before`, 'two leaders');
+      return fault(`node ${after.id} leads term ${after.term}, which already had a leader`, 'two leaders');
     if (taken === undefined)
-      return fault(`node ${after.id} commits what is committed differently`, 'commit lost');
+      return fault(`node ${after.id} commits entries that conflict with the committed log`, 'commit lost');
     const lost = this.#missingFrom(next, history, after.term);
     if (lost !== undefined) return lost;
-    // Whoever is late in winning an older term cannot decide anything there any more.
+    // A node that wins an older term late can no longer commit anything.
     const isLater = after.term > (known.terms[known.confIndex - 1] ?? 0);
     if (isNew && isLater && !quorumsMeet(after.conf, known.conf)) {
       return fault(
-        `node ${after.id} leads by a configuration that can decide without the newest`,
+        `node ${after.id} leads with a quorum disjoint from one of the latest configuration`,
         'quorums apart',
       );
     }
     return commits ? this.#unfounded(next, after) : undefined;
   }
 
-  /** All who lead this term or a later one have what was committed before theirs. */
+  /** Checks leader completeness for the leaders of this term and later ones. */
   #missingFrom(row: Uint32Array, history: History, term: number): Fault | undefined {
     for (let at = 0; at < NODES; at++) {
       const facts = this.#machine.facts(row[at] as number);
@@ -71,7 +71,7 @@ export class Checks {
     return undefined;
   }
 
-  /** A leader commits only what a majority has on disk, its own included if it counts. */
+  /** A leader may commit only entries that are durable on a quorum. */
   #unfounded(row: Uint32Array, leader: Facts): Fault | undefined {
     const wanted = leader.log.slice(0, leader.committed);
     let holders = 0;
@@ -81,7 +81,7 @@ export class Checks {
     }
     if (decides(holders, leader.conf)) return undefined;
     const { id, committed } = leader;
-    return fault(`node ${id} commits index ${committed}, which no majority has on disk`, 'commit unfounded');
+    return fault(`node ${id} commits index ${committed}, which is not durable on a quorum`, 'commit unfounded');
   }
 
   state(row: Uint32Array): Fault | undefined {
@@ -110,18 +110,18 @@ export class Checks {
   }
 
   /**
-   * True if a message can never again mean anything to the node, whatever comes. A term that is on its disk is never
-   * left again; one that only the core knows may be lost in a crash.
+   * True if the message can never affect the node again. The durable term never decreases, but a term held
+   * only in memory may be lost in a crash.
    */
   isOver(facts: Facts, { kind, term, from, index }: Message, mayCrash: boolean): boolean {
     const { refusals, forgets, changes, checkQuorum } = this.#machine.bounds;
     const safeTerm = mayCrash ? facts.diskTerm : facts.term;
     if (term < safeTerm) return true;
     if (term > safeTerm || safeTerm !== facts.term) return false;
-    // Answers are for a candidate or a leader of their term, and a term is campaigned in once.
+    // Responses matter only to a candidate or leader of their term, and a node campaigns once per term.
     if (kind === MessageKind.voteResp) return facts.role !== 'candidate';
     if (kind === MessageKind.appResp) {
-      // About what is known to match, where nobody comes back as another member and nobody counts who is awake.
+      // A response below the match index is irrelevant without conf changes and check-quorum.
       if (changes === 0 && !checkQuorum && index < (facts.matches[from - 1] as number)) return true;
     }
     if (kind === MessageKind.appResp || kind === MessageKind.heartbeatResp) {
@@ -129,20 +129,22 @@ export class Checks {
     }
     if (kind !== MessageKind.vote || refusals) return false;
     const vote = mayCrash ? facts.diskVote : facts.vote;
-    // The same vote again is news if the candidate asks again after a crash, for a shorter log; not if it has led.
+    // A repeated vote matters if the candidate retries with a shorter log after a crash, unless it has led.
     if (vote === from) return facts.leaderId === from;
-    // Only a refusal can come of it, and that is lost.
+    // The request can only produce a rejection, which this search drops.
     if (vote !== 0) return true;
     return facts.leaderId !== 0 && !mayCrash && !forgets;
   }
 
-  /** An append of this term that begins before what is committed is answered with the commit index, whatever it says. */
+  /**
+   * True for a current-term append below the commit index, whose response does not depend on its contents.
+   */
   isSettled(facts: Facts, { kind, term, index }: Message, mayCrash: boolean): boolean {
     return kind === MessageKind.app && !mayCrash && term === facts.term && index < facts.committed;
   }
 }
 
-/** Whoever leads a later term has what was committed in earlier ones. */
+/** Leader completeness: a leader has every entry committed in earlier terms. */
 function missing(history: History, leader: Facts): Fault | undefined {
   const { id, term, log } = leader;
   for (const [at, entry] of history.committed.entries()) {
@@ -157,7 +159,7 @@ function missing(history: History, leader: Facts): Fault | undefined {
   return undefined;
 }
 
-/** The history with what a leader commits; undefined if that contradicts it. */
+/** Returns the history extended by the leader's commits, or undefined if they conflict with it. */
 function extended(history: History, leader: Facts): History | undefined {
   const now = leader.log.slice(0, leader.committed);
   const { committed, terms } = history;
@@ -167,21 +169,21 @@ function extended(history: History, leader: Facts): History | undefined {
   return { ...history, committed: now, terms: [...terms, ...added.map(() => leader.term)] };
 }
 
-/** A node commits, and so applies, what a leader committed. */
+/** A node may commit, and so apply, only entries that a leader committed. */
 function againstHistory(facts: Facts, history: History): Fault | undefined {
   const now = facts.log.slice(0, facts.committed);
   if (now.length === facts.committed && isPrefix(now, history.committed)) return undefined;
   const { id, committed } = facts;
   if (isPrefix(history.committed, now)) {
     return fault(
-      `node ${id} takes index ${committed} for committed, and no leader committed it`,
+      `node ${id} has commit index ${committed}, which no leader committed`,
       'commit unfounded',
     );
   }
-  return fault(`node ${id} takes something else for committed than was committed`, 'commit lost');
+  return fault(`the committed entries of node ${id} conflict with the committed log`, 'commit lost');
 }
 
-/** What a log has of a term is what the leader of that term had, and so is all before it. */
+/** Log matching: up to its last entry of a term, a log is a prefix of the log of that term's leader. */
 function strange(facts: Facts, { led }: History): Fault | undefined {
   for (const log of [facts.log, facts.disk]) {
     for (const [at, { term }] of log.entries()) {
@@ -197,13 +199,13 @@ function strange(facts: Facts, { led }: History): Fault | undefined {
   return undefined;
 }
 
-/** The history with the configuration that a node applied, if nobody was as far yet; undefined if it stays as it is. */
+/** Returns the history updated with a newly applied configuration, or undefined if it is unchanged. */
 function withConf(history: History, before: Facts, { applied, appliedIndex }: Facts): History | undefined {
   if (appliedIndex <= history.confIndex || decideAlike(applied, before.applied)) return undefined;
   return { ...history, conf: applied, confIndex: appliedIndex };
 }
 
-/** The history with all that a leader has in its log. */
+/** Returns the history updated with the leader's current log. */
 function withLeader(history: History, { term, log }: Facts): History {
   const others = history.led.filter((each) => each.term !== term);
   const led = [...others, { term, log }].sort((left, right) => left.term - right.term);

@@ -12,15 +12,15 @@ import {
 import { type ConfChange, decodeConfChange, encodeConfChange } from '@flotilla/raft';
 
 /**
- * Values of the core as bytes, and back: one number, one byte, since everything in a small world is small. Equal
- * bytes mean equal values, and ids pass through a renaming on the way out.
+ * A canonical encoding of the core's values. Every number in the model fits in one byte. Node IDs are
+ * permuted during encoding for symmetry reduction.
  */
 
-/** Numbers of the threads in bytes. */
+/** The encoded IDs of the storage threads. */
 const APPEND_BYTE = 255;
 const APPLY_BYTE = 254;
 
-/** Where each of the three nodes goes: the new id of `id` stands at `id - 1`. */
+/** A permutation of the three node IDs. Element `id - 1` is the new ID of `id`. */
 export type Renaming = readonly RaftId[];
 
 export const IDENTITY: Renaming = [1, 2, 3];
@@ -42,7 +42,7 @@ export class Out {
   }
 
   byte(value: number): void {
-    assert(value >= 0 && value < 256, () => `${value} is too large for a small world`);
+    assert(value >= 0 && value < 256, () => `${value} does not fit in one byte`);
     this.#bytes.push(value);
   }
 
@@ -88,7 +88,7 @@ export class Out {
   message(message: Message): void {
     assert(
       message.snapshot === undefined && message.vote === 0 && message.responses.length === 0,
-      'a message of the small world has no snapshot and no work in it',
+      'a modelled message must have no snapshot, vote or responses',
     );
     this.byte(message.kind);
     this.id(message.from);
@@ -108,7 +108,7 @@ export class Out {
   }
 }
 
-/** The change of membership in the data of an entry, for other ids. */
+/** Permutes the node IDs in an encoded conf change. */
 function renamedChange(data: Uint8Array, renaming: Renaming): Uint8Array {
   if (data.length === 0 || renaming === IDENTITY) return data;
   const { transition, changes, context }: ConfChange = decodeConfChange(data);
@@ -125,7 +125,7 @@ export class In {
   }
 
   expectEnd(): void {
-    assert(this.#at === this.#from.length, 'a value ends where its bytes end');
+    assert(this.#at === this.#from.length, 'decoding must consume all bytes');
   }
 
   byte(): number {

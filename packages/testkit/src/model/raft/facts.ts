@@ -2,7 +2,7 @@ import type { ConfState, Entry, RaftId } from '@flotilla/base';
 import type { Role } from '@flotilla/raft';
 import type { Replica } from './replica.ts';
 
-/** What the checks look at in a node. */
+/** The node state that the checks inspect. */
 export interface Facts {
   readonly id: RaftId;
   readonly role: Role;
@@ -15,11 +15,11 @@ export interface Facts {
   /** The log as the core sees it, and as the disk holds it. */
   readonly log: readonly Entry[];
   readonly disk: readonly Entry[];
-  /** Configuration that the core goes by, and the one of what is applied. */
+  /** The core's active configuration, and the configuration of the applied state. */
   readonly conf: ConfState;
   readonly applied: ConfState;
   readonly appliedIndex: number;
-  /** What a leader knows each node to have, by id. */
+  /** Leader only: the match indexes in ID order. */
   readonly matches: readonly number[];
   readonly writes: number;
   readonly applies: number;

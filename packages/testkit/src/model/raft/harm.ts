@@ -1,18 +1,18 @@
-/** What a wrong core does, as the checks call it. */
+/** The kinds of safety violation in the Raft model. */
 export type Harm =
-  /** A term has two leaders, or one twice. */
+  /** A term has two leaders, or one node wins it twice. */
   | 'two leaders'
   /** Two logs differ at an index and term that they share, or before it. */
   | 'logs differ'
-  /** What was committed is not in the log of a later leader, or is committed differently elsewhere. */
+  /** A committed entry is missing from a later leader or conflicts with another node's committed entry. */
   | 'commit lost'
-  /** Committed without being on the disks of a majority, or by nobody who leads. */
+  /** An entry is committed without being durable on a quorum, or without a leader committing it. */
   | 'commit unfounded'
-  /** A vote or an acknowledgement left before its disk knew of it, or somebody leads a term that its disk does not know. */
+  /** A node voted, acknowledged or acted as leader before the supporting state was durable. */
   | 'ahead of the disk'
-  /** A term, a vote, a commit index or the log of a leader went back. */
+  /** A term, vote, commit index or leader's log regressed. */
   | 'went back'
-  /** Two configurations, one after the other, that could each decide without the other. */
+  /** Two consecutive configurations have disjoint quorums. */
   | 'quorums apart'
-  /** The core met a state that it takes for impossible. */
+  /** The core threw, or reported a message as malformed or inconsistent. */
   | 'core stops';

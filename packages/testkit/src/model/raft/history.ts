@@ -2,30 +2,30 @@ import { type ConfState, type Entry, must } from '@flotilla/base';
 import { Interner } from '../interner.ts';
 import { IDENTITY, In, Out, type Renaming } from './codec.ts';
 
-/** A term that was led, and the log of who led it at its longest. */
+/** A term that had a leader, and that leader's longest log. */
 export interface Led {
   readonly term: number;
   readonly log: readonly Entry[];
 }
 
-/** What there ever was, as far as checks need it. */
+/** The history variables that the checks need. */
 export interface History {
   /** By term. */
   readonly led: readonly Led[];
   readonly committed: readonly Entry[];
-  /** In which term each of them was. */
+  /** The term in which each entry was committed. */
   readonly terms: readonly number[];
-  /** The newest configuration that anybody applied, and the index of its entry; 0 for that of the beginning. */
+  /** The latest configuration applied by any node, and its index; 0 for the initial one. */
   readonly confIndex: number;
   readonly conf: ConfState;
 }
 
-/** Before anything happens in a group of this configuration. */
+/** Returns the initial history for a configuration. */
 export function beginning(conf: ConfState): History {
   return { led: [], committed: [], terms: [], confIndex: 0, conf };
 }
 
-/** Histories as numbers. */
+/** Interns histories. */
 export class Histories {
   readonly #interner = new Interner();
   readonly #items: History[] = [];

@@ -1,4 +1,4 @@
-/** What can happen to a node. From `message` on it is the arrival of a message, and `change` stands for eight. */
+/** Inputs to a node. `change + n` proposes the nth offered conf change; `message + n` delivers message n. */
 export const InputKind = {
   campaign: 0,
   propose: 1,

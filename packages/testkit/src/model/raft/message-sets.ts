@@ -3,13 +3,13 @@ import { Interner } from '../interner.ts';
 import { PairTable } from '../pair-table.ts';
 import { bytesOf, IDENTITY, In, type Renaming } from './codec.ts';
 
-/** Messages, and sets of them, as numbers. The empty set is 0. */
+/** Interns messages and sets of messages. The empty set is 0. */
 export class MessageSets {
   readonly #messages = new Interner();
   readonly #decoded: Message[] = [];
   readonly #sets = new Interner();
   readonly #members: Uint32Array[] = [];
-  /** By set: a bit for each of its messages, which share 32. */
+  /** By set: a 32-bit signature of its messages, to reject subset tests quickly. */
   readonly #signatures: number[] = [];
   readonly #unions = new PairTable();
 
@@ -37,7 +37,7 @@ export class MessageSets {
     return message;
   }
 
-  /** The append that says no more than who leads. */
+  /** Returns the append without its entries, log position and commit index. */
   emptied(message: number): number {
     const empty = { ...this.message(message), index: 0, logTerm: 0, commit: 0, entries: [] };
     return this.number(bytesOf(empty, IDENTITY));

@@ -12,13 +12,13 @@ import { MessageSets } from './message-sets.ts';
 import { quorumsMeet } from './quorums.ts';
 import { Replica } from './replica.ts';
 
-/** What an input makes of a node. */
+/** The result of applying an input to a node. */
 export interface Outcome {
-  /** The same cell if nothing happened, or the bounds do not let it. */
+  /** The next cell; unchanged if the input has no effect or exceeds the bounds. */
   readonly cell: number;
   /** Sets of messages, by receiver. */
   readonly sent: readonly number[];
-  /** Something that was on disk is not there any more. */
+  /** True if durable entries were truncated. */
   readonly cutsDisk: boolean;
   readonly fault: Fault | undefined;
 }
@@ -28,7 +28,7 @@ const ROLE_RANK = 5;
 const FOLLOWING_RANK = 3;
 const ROLE_RANKS = { follower: 0, 'pre-candidate': 1, candidate: 1, leader: 2 } as const;
 
-/** Every so many runs of the core one is repeated with the nodes renamed. */
+/** One in this many runs of the core is repeated with permuted node IDs. */
 const RENAMED_EACH = 64;
 const RENAMED: Renaming = [2, 3, 1];
 
@@ -39,8 +39,8 @@ function fault(what: string, harm: Harm): Fault {
 }
 
 /**
- * Nodes and what they do, as numbers: a cell is one node with its disk and its queues. The real core is run once
- * for each cell and input; from then on the outcome is known.
+ * The production core as a memoized transition table. A *cell* is the interned state of one node, including
+ * its disk and queues. The core runs once per cell and input.
  */
 export class NodeMachine {
   readonly bounds: Bounds;
@@ -80,7 +80,7 @@ export class NodeMachine {
     return facts;
   }
 
-  /** How far a node has come: grows with almost everything that happens to it. */
+  /** A progress heuristic that increases with almost every input. */
   rank(cell: number): number {
     const { core, disk, writes } = this.replica(cell);
     const { log, tracker } = core;
@@ -107,7 +107,9 @@ export class NodeMachine {
     return outcome;
   }
 
-  /** Nodes differ only by name: with other names the same comes of it. A field that is not renamed is found here. */
+  /**
+   * Checks that the outcome is symmetric in node IDs, which detects a field that the codec fails to permute.
+   */
   #checkRenaming(cell: number, input: number, { cell: next, fault: wrong }: Outcome): void {
     const isChange = input >= InputKind.change && input < InputKind.message;
     if (isChange || wrong !== undefined) return;
@@ -116,7 +118,7 @@ export class NodeMachine {
       ? InputKind.message + this.sets.renamed(input - InputKind.message, RENAMED)
       : input;
     const outcome = this.#run(this.rename(cell, RENAMED), other);
-    assert(outcome.cell === this.rename(next, RENAMED), 'a node does not depend on its name');
+    assert(outcome.cell === this.rename(next, RENAMED), 'the outcome must not depend on node IDs');
   }
 
   #run(cell: number, input: number): Outcome {
@@ -132,7 +134,7 @@ export class NodeMachine {
       return { ...stays, fault: fault(`node ${replica.id}: ${(error as Error).message}`, 'core stops') };
     }
     if (result === 'inconsistent' || result === 'malformed') {
-      return { ...stays, fault: fault(`node ${replica.id} calls a message ${result}`, 'core stops') };
+      return { ...stays, fault: fault(`node ${replica.id} rejects a message as ${result}`, 'core stops') };
     }
     if (replica.writes.length > this.bounds.writesMax) return stays;
     const next = this.#cells.number(replica.freeze(IDENTITY));
@@ -154,7 +156,7 @@ export class NodeMachine {
     );
   }
 
-  /** What makes sense in this state, and is within the bounds. */
+  /** True if the input is enabled in this state and within the bounds. */
   #may(replica: Replica, input: number): boolean {
     const { role, term, leaderId } = replica.core;
     const isLeader = role === 'leader';
@@ -185,7 +187,7 @@ export class NodeMachine {
     return this.bounds.offered[input - InputKind.change] as ConfChange;
   }
 
-  /** The change would make a difference. */
+  /** True if every operation would alter the configuration. */
   #isUseful(replica: Replica, input: number): boolean {
     const { voters, learners } = replica.core.tracker.conf;
     return this.change(input).changes.every(({ kind, id }) => {
@@ -230,7 +232,7 @@ export class NodeMachine {
   }
 }
 
-/** A vote, an acknowledgement or an order of a leader that claims more than the disk below it holds. */
+/** Detects a vote, acknowledgement, append or heartbeat sent before its supporting state is durable. */
 function promiseFault(replica: Replica): Fault | undefined {
   const { term, vote, entries } = replica.disk;
   for (const message of replica.sent) {
@@ -247,19 +249,19 @@ function promiseFault(replica: Replica): Fault | undefined {
         ? 'a vote'
         : kind === MessageKind.appResp
           ? 'an acknowledgement'
-          : 'an order';
+          : 'an append or heartbeat';
     return fault(
-      `node ${replica.id} sends ${what} of term ${message.term} that its disk does not know`,
+      `node ${replica.id} sends ${what} of term ${message.term} before its state is durable`,
       'ahead of the disk',
     );
   }
   return undefined;
 }
 
-/** What must not be so about one step of one node. */
+/** Checks that a step does not regress the term, vote, commit index or leader's log. */
 function stepFault(before: Facts, after: Facts, isCrash: boolean): Fault | undefined {
   const who = `node ${after.id}`;
-  const back = (what: string): Fault => fault(`${who}: ${what} goes back`, 'went back');
+  const back = (what: string): Fault => fault(`${who}: ${what} regressed`, 'went back');
   if (after.diskTerm < before.diskTerm) return back('the term on disk');
   if (after.diskTerm === before.diskTerm && before.diskVote !== 0 && after.diskVote !== before.diskVote) {
     return back('the vote on disk');
@@ -276,12 +278,12 @@ function stepFault(before: Facts, after: Facts, isCrash: boolean): Fault | undef
   return undefined;
 }
 
-/** Each configuration shares a node with every majority of the one before. */
+/** Checks that the quorums of consecutive configurations intersect. */
 function applyFault({ id, applied, disk }: Replica): Fault | undefined {
   for (const [at, conf] of applied.entries()) {
     if (quorumsMeet(conf, applied[at + 1] ?? disk.conf)) continue;
     return fault(
-      `node ${id} applies a configuration that can decide without the one before`,
+      `node ${id} applies a configuration with a quorum disjoint from a previous one`,
       'quorums apart',
     );
   }

@@ -2,8 +2,8 @@ import { assert, type ConfState, type Entry, type RaftId } from '@flotilla/base'
 import type { ProgressState, Role } from '@flotilla/raft';
 
 /**
- * The fields of the core as the model reads and restores them. The sources keep most of them private; the process
- * that searches loads them with every `#name` turned into `$name` (`opened-source.ts`), and nothing else changed.
+ * The core's fields as the model reads and restores them. Most are private, so the search process rewrites
+ * every `#name` to `$name` on load (`opened-source.ts`).
  */
 
 export interface OpenProgress {
@@ -79,7 +79,7 @@ export interface OpenNode {
   readonly $ready: OpenReady;
 }
 
-/** All fields there are. One more would be part of the state of a node without the model knowing it. */
+/** The complete field list of each class. */
 const SHAPES: readonly (readonly [string, (node: OpenNode) => object, string])[] = [
   ['RaftNode', (node) => node, '$core $ready'],
   [
@@ -116,14 +116,14 @@ const SHAPES: readonly (readonly [string, (node: OpenNode) => object, string])[]
   ],
 ];
 
-/** A field that nobody told the model of would let states pass for equal that are not. */
+/** Fails on an unknown field, which could make the model treat different states as equal. */
 export function checkShape(node: OpenNode): void {
   for (const [name, part, fields] of SHAPES) {
     const found = Object.keys(part(node)).sort().join(' ');
     assert(
       found === fields,
       () =>
-        `the model of the core does not know all fields of ${name}: it expects\n${fields}\nand there are\n${found}`,
+        `the fields of ${name} changed; update the Raft model. Expected:\n${fields}\nFound:\n${found}`,
     );
   }
 }

@@ -1,6 +1,6 @@
 import type { Rewriting } from '../patches.ts';
 
-/** The core with its private names made plain ones, so that the model can read and restore what a node knows. */
+/** Makes the core's private fields public, so that the model can save and restore a node. */
 export const opened: Rewriting = {
   folder: 'packages/raft/src/',
   rewritten: (text) => text.replaceAll(/#(?=[a-z])/g, '$'),

@@ -4,9 +4,9 @@ import { allBounds, type Bounds } from './bounds.ts';
 import { opened } from './opened-source.ts';
 
 /**
- * Explores a search twice: in every order of events and with all messages ever sent, and with as few of both as it makes
- * do with. Prints how many states each
- * took, how many different nodes were in them, and how many nodes only one of the two met.
+ * Validates the reductions by running a search with and without partial-order reduction and stale-message
+ * pruning. Prints both state counts, the number of distinct node states, and how many of those only one run
+ * reached.
  */
 
 function found<T>(what: T | undefined): T {
@@ -16,7 +16,7 @@ function found<T>(what: T | undefined): T {
 
 const bounds: Bounds = found(allBounds.find(({ name }) => name === process.argv[2]));
 loadWith([], opened);
-// Behind the patches, since a module that is loaded already would stay as it is.
+// Import after installing the patches, which cannot affect a module that is already loaded.
 const [{ CoveringSearch }, { RaftWorld }, { RENAMINGS, NODES }] = await Promise.all([
   import('../covering-search.ts'),
   import('./raft-world.ts'),
@@ -32,8 +32,8 @@ class WatchedWorld extends RaftWorld {
   }
 
   /**
-   * Nodes under the names that make their bytes least: names differ with the order in which states were found. Without
-   * the answers that wait for a write: where messages come again and again, some of them were given before.
+   * Returns the node states under their lexicographically smallest permutation, since IDs depend on discovery
+   * order. Responses waiting for a write are omitted, because redelivered messages add duplicates of them.
    */
   nodes(): ReadonlySet<string> {
     const { machine } = this.model;
@@ -53,7 +53,7 @@ function explore(
   const world = new WatchedWorld({ ...bounds, allOrders, dropsOld });
   const limits = { seconds: 600, states: 10_000_000, sought: undefined, followsWaysHome: false };
   const { states, isWhole } = new CoveringSearch(world, limits).run();
-  if (!isWhole) throw new Error(`${bounds.name} has no end`);
+  if (!isWhole) throw new Error(`search ${bounds.name} did not finish`);
   return { states, nodes: world.nodes() };
 }
 

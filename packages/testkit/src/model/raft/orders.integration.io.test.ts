@@ -15,7 +15,7 @@ test.each([
   ['one-term', 46],
   ['learner', 319],
 ])(
-  '%s meets the same nodes in fewer orders and with fewer messages as with all of them',
+  '%s reaches the same node states with and without the reductions',
   {
     timeout: 120_000,
   },

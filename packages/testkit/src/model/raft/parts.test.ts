@@ -29,8 +29,8 @@ function vote(from: number, to: number): Message {
   };
 }
 
-describe('the model of the core', () => {
-  test('tells which configurations can decide without each other', () => {
+describe('the Raft model', () => {
+  test('detects disjoint quorums', () => {
     expect(quorumsMeet(conf([1, 2, 3]), conf([1, 2]))).toBe(true);
     expect(quorumsMeet(conf([1, 2, 3]), conf([1]))).toBe(false);
     expect(quorumsMeet(conf([1, 2, 3]), conf([1], [1, 2, 3]))).toBe(true);
@@ -38,14 +38,14 @@ describe('the model of the core', () => {
     expect(decides(0b011, conf([1], [1, 2, 3]))).toBe(true);
   });
 
-  test('reads messages as it wrote them, also under other names', () => {
+  test('round-trips messages, with and without permuted IDs', () => {
     const message = vote(1, 3);
     expect(new In(bytesOf(message, IDENTITY)).message()).toEqual(message);
     expect(new In(bytesOf(message, [3, 1, 2])).message()).toMatchObject({ from: 3, to: 2 });
     expect(renamed([3, 1, 2], 0)).toBe(0);
   });
 
-  test('has one number for a set of messages, in whatever order they came', () => {
+  test('interns a message set regardless of order', () => {
     const sets = new MessageSets();
     const [one, other] = [vote(1, 2), vote(1, 3)].map((message) => sets.number(bytesOf(message, IDENTITY)));
     const both = sets.of([other as number, one as number, one as number]);
@@ -55,7 +55,7 @@ describe('the model of the core', () => {
     expect(sets.rename(both, [1, 3, 2])).toBe(both);
   });
 
-  test('keeps what was led and committed', () => {
+  test('round-trips a history', () => {
     const histories = new Histories();
     const history = {
       led: [{ term: 1, log: [...vote(1, 2).entries] }],
@@ -67,7 +67,7 @@ describe('the model of the core', () => {
     expect(histories.get(histories.number(history))).toEqual(history);
   });
 
-  test('makes private names plain and changes nothing else', () => {
+  test('makes private fields public and changes nothing else', () => {
     expect(opened.rewritten('  #term = 1; // issue #4\n  get term() { return this.#term; }')).toBe(
       '  $term = 1; // issue #4\n  get term() { return this.$term; }',
     );

@@ -9,14 +9,14 @@ import { InputKind } from './input.ts';
 import { NodeMachine, type Outcome } from './node-machine.ts';
 
 export const NODES: number = 3;
-/** A row: three cells, the history, three sets of messages, and what of the bounds is used up. */
+/** Row layout: three cells, the history, three inboxes and the used budget. */
 export const HISTORY: number = NODES;
 export const KEY_WORDS: number = HISTORY + 1;
 export const INBOX: number = KEY_WORDS;
 export const BUDGET: number = INBOX + NODES;
 export const WIDTH: number = BUDGET + 1;
 
-/** Every way to give the three nodes other ids. */
+/** All permutations of the three node IDs. */
 export const RENAMINGS: readonly Renaming[] = [
   IDENTITY,
   [1, 3, 2],
@@ -26,10 +26,10 @@ export const RENAMINGS: readonly Renaming[] = [
   [3, 2, 1],
 ];
 
-/** Counters in the last word, each of so many bits. */
+/** The width of each counter in the budget word. */
 const COUNTER_BITS = 4;
 const COUNTER_MASK = (1 << COUNTER_BITS) - 1;
-/** Above the counters: whose turn it is, 0 for anybody's. */
+/** The bits above the counters hold the node that must step next, or 0 for any node. */
 const TURN_SHIFT = 20;
 const COUNTERS = (1 << TURN_SHIFT) - 1;
 const Counter = { proposals: 0, changes: 1, crashes: 2, beats: 3, campaigns: 4 } as const;
@@ -91,7 +91,7 @@ export class RaftModel {
     }
   }
 
-  /** What can happen to a node that was sent these messages, and changes anything. */
+  /** Returns the inputs that have an effect on a node with this inbox. */
   #stepsOf(cell: number, inbox: number): readonly Step[] {
     const known = this.#stepsFound.get(cell, inbox);
     if (known !== undefined) return this.#steps[known] as readonly Step[];
@@ -107,7 +107,7 @@ export class RaftModel {
     return steps;
   }
 
-  /** One input of one node, if it changes anything. */
+  /** Applies one input to one node and visits the successor, if the state changes. */
   #give(
     row: Uint32Array,
     at: number,
@@ -149,7 +149,7 @@ export class RaftModel {
     return usedOf(budget, Counter.campaigns) > 0 && usedOf(budget, Counter.changes) < changes;
   }
 
-  /** Adds what was sent; true if somebody can be told something new by it. */
+  /** Adds the sent messages to the inboxes. Returns true if any is new and can affect its receiver. */
   #deliver(row: Uint32Array, next: Uint32Array, at: number, { sent }: Outcome): boolean {
     let isNews = false;
     const { crashes, dropsOld } = this.bounds;
@@ -166,7 +166,7 @@ export class RaftModel {
     return isNews;
   }
 
-  /** The messages that the node can still be told something by. */
+  /** Returns the inbox without the messages that can no longer affect the node. */
   #keep(cell: number, inbox: number, mayCrash: boolean): number {
     const table = mayCrash ? this.#keptBeforeCrash : this.#kept;
     const known = table.get(cell, inbox);
@@ -185,7 +185,7 @@ export class RaftModel {
     return kept;
   }
 
-  /** An append without what does not matter any more, if indeed the same comes of it. */
+  /** Strips the irrelevant fields from an append, provided that the outcome stays the same. */
   #inShort(cell: number, message: number): number {
     const short = this.machine.sets.emptied(message);
     const [long, brief] = [message, short].map((each) =>
@@ -196,8 +196,8 @@ export class RaftModel {
   }
 
   /**
-   * Makes the row the least of those that only name the nodes differently. Answers which renaming led there, and how
-   * many different rows there are.
+   * Replaces the row with its smallest permutation. Returns that permutation and the number of distinct
+   * permuted rows.
    */
   canonical(row: Uint32Array): { readonly renaming: number; readonly orbit: number } {
     const least = this.#least;
@@ -219,7 +219,7 @@ export class RaftModel {
     return found;
   }
 
-  /** How the renamed row compares to the least one until now. */
+  /** Compares the permuted row with the smallest so far. */
   #compare(row: Uint32Array, by: number): number {
     const least = this.#least;
     const back = INVERSE[by] as Renaming;
@@ -270,7 +270,7 @@ export function usedCrashes(budget: number): number {
   return usedOf(budget, Counter.crashes);
 }
 
-/** The left state has used up no more of any bound than the right one, and it is anybody's turn, or the same one's. */
+/** True if `left` has used no more of any budget than `right` and lets at least the same nodes step. */
 export function coversBudget(left: number, right: number): boolean {
   if (turnOf(left) !== 0 && turnOf(left) !== turnOf(right)) return false;
   for (let shift = 0; shift < TURN_SHIFT; shift += COUNTER_BITS) {
@@ -279,7 +279,7 @@ export function coversBudget(left: number, right: number): boolean {
   return true;
 }
 
-/** What can happen to a node within the bounds beside messages that arrive. */
+/** Returns the inputs other than messages that the bounds allow. */
 function inputsOf(bounds: Bounds): readonly number[] {
   const inputs: number[] = [InputKind.campaign, InputKind.write, InputKind.apply];
   if (bounds.proposals > 0) inputs.push(InputKind.propose);
@@ -305,10 +305,10 @@ function counterOf(input: number): Counter | undefined {
   return input >= InputKind.change && input < InputKind.message ? Counter.changes : undefined;
 }
 
-/** A function of a number and a renaming, worked out once. */
+/** Memoizes a function of an interned ID and a permutation. */
 class Numbering {
   readonly #make: (number: number, by: number) => number;
-  /** One higher; 0 while not known. */
+  /** Result + 1; 0 if not yet computed. */
   #known = new Uint32Array(1 << 12);
 
   constructor(make: (number: number, by: number) => number) {

@@ -17,11 +17,11 @@ import { RaftStory } from './words.ts';
 /** Above the rank of any state before a crash. */
 const RANK_OF_CRASH = 300;
 
-/** The model of the core as a search sees it. */
+/** Adapts the Raft model to the search interface. */
 export class RaftWorld implements CoveringWorld {
   readonly width: number = WIDTH;
   readonly keyWords: number = KEY_WORDS;
-  /** What becomes of a group in which nothing fails any more is not looked at. */
+  /** Liveness is not checked. */
   readonly home: undefined = undefined;
   readonly model: RaftModel;
   readonly #ranks: number[] = [];
@@ -50,7 +50,9 @@ export class RaftWorld implements CoveringWorld {
     return this.#unfolded / this.#states;
   }
 
-  /** With the same nodes and the same history: who was sent more, and has more of the bounds left, can do more. */
+  /**
+   * Given equal nodes and history, a state covers one with a subset of its messages and no more budget left.
+   */
   covers(left: Uint32Array, right: Uint32Array): boolean {
     const { sets } = this.model.machine;
     for (let at = INBOX; at < BUDGET; at++) {

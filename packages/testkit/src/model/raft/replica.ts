@@ -33,20 +33,20 @@ const ELECTION_TICKS = 10;
 /** Settings of the core that differ between searches. */
 export interface Settings {
   readonly preVote: boolean;
-  /** Time counts in so far as promises to a leader run out, and a leader counts who answered. */
+  /** Models election timeouts: follower leases expire and the leader checks its quorum. */
   readonly checkQuorum: boolean;
-  /** Entries travel one by one, else as many as there are. */
+  /** Limits each append to one entry. */
   readonly entriesOneByOne: boolean;
-  /** Refused votes are told; else they are lost. */
+  /** Delivers vote rejections instead of dropping them. */
   readonly refusals: boolean;
   /**
-   * A write takes the commit index along. It is one of the rules of the core for its host, and matters only where a
-   * crash follows a second change of membership; elsewhere a crash forgets the commit index.
+   * Persists the commit index with each write, as the core requires of its host. This matters only when a
+   * crash follows a second conf change. If false, a crash loses the commit index.
    */
   readonly keepsCommit: boolean;
 }
 
-/** One order to the thread that writes the log. Term 0: neither term nor vote changed. */
+/** A request to the append thread. Term 0 means that term and vote are unchanged. */
 export interface Write {
   readonly term: number;
   readonly vote: RaftId;
@@ -56,36 +56,36 @@ export interface Write {
   readonly toOthers: readonly Message[];
 }
 
-/** What a disk holds. */
+/** A node's durable state. */
 export interface Disk {
   readonly term: number;
   readonly vote: RaftId;
-  /** 0 where it is not kept: a crash chooses one then (see `crash`). */
+  /** 0 unless `keepsCommit` is set; see `crash`. */
   readonly commit: number;
   readonly entries: readonly Entry[];
-  /** Configuration as of what is applied. */
+  /** The configuration at the applied index. */
   readonly conf: ConfState;
 }
 
 let isChecked = false;
 
 /**
- * One node: the real core, the disk below it, and what its two storage threads have not done yet. `freeze` makes
- * bytes of all that can influence what comes; `thaw` brings them back to life.
+ * One node: the production core, its disk and the queues of its two storage threads. `freeze` serializes all
+ * state that affects future behaviour, and `thaw` restores it.
  */
 export class Replica {
   readonly id: RaftId;
   readonly settings: Settings;
-  /** Configuration with which the group began. */
+  /** The group's initial configuration. */
   readonly founded: ConfState;
   storage: MemoryStorage = new MemoryStorage();
   node: RaftNode;
   writes: Write[] = [];
-  /** Orders to apply. Those before a change of membership are done at once. */
+  /** Pending apply requests. Requests that precede a conf change run immediately. */
   applies: (readonly Entry[])[] = [];
-  /** Configurations that the event replaced: one order to apply may hold several changes. */
+  /** The configurations that this event replaced. One apply request may contain several changes. */
   applied: ConfState[] = [];
-  /** What leaves for other nodes. */
+  /** Outgoing messages to other nodes. */
   sent: Message[] = [];
 
   constructor(id: RaftId, settings: Settings, founded: ConfState) {
@@ -163,7 +163,7 @@ export class Replica {
     this.node.tick();
   }
 
-  /** The leader has not been heard of for as long as followers stand by it; one that leads counts who answered. */
+  /** Lets an election timeout pass: a follower's lease expires, and a leader checks its quorum. */
   electionTimePasses(): void {
     this.core.electionElapsed = ELECTION_TICKS;
     if (this.core.role !== 'leader') return;
@@ -171,7 +171,7 @@ export class Replica {
     this.node.tick();
   }
 
-  /** The oldest write becomes durable, and what waited for it goes out. */
+  /** Completes the oldest write and delivers its responses. */
   write(): StepResult {
     const order = this.writes.shift();
     assert(order !== undefined, 'there is a write to do');
@@ -188,7 +188,7 @@ export class Replica {
     return result;
   }
 
-  /** The oldest order to apply is done. */
+  /** Completes the oldest apply request. */
   apply(): void {
     const entries = this.applies.shift();
     assert(entries !== undefined, 'there is something to apply');
@@ -220,8 +220,8 @@ export class Replica {
   }
 
   /**
-   * Power goes, and comes back. What was not written is gone. The state machine and the commit index are written
-   * now and then: either all that was applied is still there, or nothing, and no commit is known.
+   * Simulates a power loss and restart. Pending writes are lost. The state machine is persisted only
+   * periodically, so the model keeps either all applied state or none.
    */
   crash(keepsState: boolean): void {
     const applied = keepsState ? this.core.log.$applied : 0;
@@ -231,7 +231,7 @@ export class Replica {
     this.node = this.#start(applied);
   }
 
-  /** Takes what the core wants done, until it wants nothing more. */
+  /** Processes every pending Ready. */
   settle(): void {
     while (this.node.hasReady()) {
       const ready: Ready = this.node.ready();
@@ -250,8 +250,8 @@ export class Replica {
   }
 
   /**
-   * Takes a work order. One that writes nothing waits for what was ordered before it, and then says something: to
-   * others at once, since what is sent may arrive at any time later anyway, and what it repeats it need not say.
+   * Queues an append request. If it writes nothing, its messages to peers are merged into the previous write
+   * or sent immediately, since the network can delay them anyway. Duplicate responses are dropped.
    */
   #order({ term, vote, entries, responses }: Message): void {
     const known = this.#promised();
@@ -287,12 +287,12 @@ export class Replica {
     return kind === MessageKind.voteResp && reject && !this.settings.refusals;
   }
 
-  /** Term and vote as they will be on disk when all writes are done. */
+  /** Returns the term and vote that will be durable once all pending writes complete. */
   #promised(): { readonly term: number; readonly vote: RaftId } {
     return this.writes.findLast((write) => write.term !== 0) ?? this.disk;
   }
 
-  // ---- bytes
+  // ---- serialization
 
   freeze(renaming: Renaming): Uint8Array {
     const { core } = this;
@@ -300,7 +300,7 @@ export class Replica {
     const { unstable } = log;
     assert(
       unstable.$snapshot === undefined && core.confBeforeSnapshot === undefined,
-      'nobody makes snapshots in a small world',
+      'the model does not support snapshots',
     );
     assert(
       core.readStates.length +
@@ -308,9 +308,9 @@ export class Replica {
         core.outbox.length +
         core.outboxAfterAppend.length ===
         0,
-      'a node that is at rest owes nothing',
+      'a settled node must have no pending output',
     );
-    assert(unstable.$offsetInProgress === log.lastIndex + 1, 'all entries were handed out for writing');
+    assert(unstable.$offsetInProgress === log.lastIndex + 1, 'all entries must have been submitted to storage');
     const out = new Out(renaming);
     out.id(this.id);
     out.conf(this.founded);
@@ -336,14 +336,14 @@ export class Replica {
       out.byte(write.commit);
       out.entries(write.entries);
       out.messages(write.toSelf);
-      // All leave at the same time.
+      // They are sent together, so their order is irrelevant.
       out.list(sortedBytes(write.toOthers, renaming), (bytes) => out.bytes(bytes));
     });
     out.list(this.applies, (entries) => out.entries(entries));
     return out.finish();
   }
 
-  /** Of members only a leader knows something, and only a candidate counts votes. */
+  /** Only a leader has meaningful progress, and only a candidate has votes. */
   #freezeMembers(out: Out, renaming: Renaming): void {
     const { core } = this;
     const { members, $votes } = core.tracker;
@@ -352,7 +352,7 @@ export class Replica {
     if (core.role === 'leader') {
       for (const { id } of [...members].sort((left, right) => byNewId(left.id, right.id))) {
         const progress = members.find((each) => each.id === id);
-        assert(progress?.pendingSnapshot === 0, 'nobody is sent a snapshot');
+        assert(progress?.pendingSnapshot === 0, 'no snapshot may be in flight');
         out.byte(STATES.indexOf(progress.state));
         for (const index of [progress.match, progress.next, progress.sentCommit]) out.byte(index);
         out.flag(progress.flowPaused);
@@ -391,7 +391,7 @@ export class Replica {
     unstable.$offset = from.byte();
     unstable.$entries = from.entries();
     unstable.$offsetInProgress = unstable.$offset + unstable.$entries.length;
-    // This and `scannedIndex` only save reading, so they are no part of the state: both stand as after a start.
+    // This and `scannedIndex` are only caches, so they are reset to their startup values.
     log.$confIndexMax = log.lastIndex;
     tracker.configure(conf, [1, 2, 3], log.lastIndex);
     replica.#thawMembers(from);

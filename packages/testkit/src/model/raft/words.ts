@@ -14,16 +14,16 @@ import { InputKind } from './input.ts';
 import { NODES, type RaftModel, RENAMINGS } from './raft-model.ts';
 
 const KINDS = new Map<MessageKind, string>(
-  Object.entries(MessageKind).map(([name, kind]) => [kind, name.replace('Resp', ' answer')]),
+  Object.entries(MessageKind).map(([name, kind]) => [kind, name.replace('Resp', ' response')]),
 );
 
 /**
- * Tells a way in the names that nodes had at its beginning. States are stored under the names that make them least,
- * so every event may give the nodes other ones.
+ * Formats a trace using the initial node IDs. States are stored in canonical form, so each event may permute
+ * the IDs.
  */
 export class RaftStory implements Story {
   readonly #model: RaftModel;
-  /** First name of each node of now. */
+  /** Maps each current ID to the initial one. */
   #names: Renaming = IDENTITY;
 
   constructor(model: RaftModel) {
@@ -56,17 +56,17 @@ export class RaftStory implements Story {
       case InputKind.campaign:
         return `${who} campaigns in term ${machine.facts(row[at] as number).term + 1}`;
       case InputKind.propose:
-        return `${who} takes a proposal`;
+        return `${who} receives a proposal`;
       case InputKind.write:
         return `${who}: its oldest write is durable`;
       case InputKind.apply:
-        return `${who} applies what it was handed`;
+        return `${who} applies committed entries`;
       case InputKind.beat:
         return `${who} sends heartbeats`;
       case InputKind.crashKeeping:
-        return `${who} loses power, and comes back with what it applied`;
+        return `${who} loses power and restarts with its applied state`;
       case InputKind.crashLosing:
-        return `${who} loses power, and comes back with its log and an empty state`;
+        return `${who} loses power and restarts with its log and an empty state`;
       case InputKind.forget:
         return `${who} forgets its leader`;
       case InputKind.electionTime:
@@ -76,7 +76,7 @@ export class RaftStory implements Story {
       return `${who} receives ${this.#messageWords(machine.sets.message(input - InputKind.message))}`;
     }
     const changes = machine.change(input).changes.map(({ kind, id }) => `${kind} ${this.#name(id)}`);
-    return `${who} takes the change ${changes.join(', ')}`;
+    return `${who} proposes the change ${changes.join(', ')}`;
   }
 
   #messageWords(message: Message): string {
@@ -95,7 +95,7 @@ export class RaftStory implements Story {
         parts.push(`after ${index} of term ${logTerm}: [${this.#entriesWords(entries)}], commit ${commit}`);
         break;
       case MessageKind.appResp:
-        parts.push(reject ? `no to ${index}, rather ${rejectHint} of term ${logTerm}` : `up to ${index}`);
+        parts.push(reject ? `rejected ${index}, hint ${rejectHint} of term ${logTerm}` : `up to ${index}`);
         break;
       case MessageKind.heartbeat:
         parts.push(`commit ${commit}`);
@@ -142,8 +142,8 @@ export class RaftStory implements Story {
       `disk: term ${diskTerm}, vote ${this.#name(diskVote)}, log [${this.#entriesWords(disk)}]`,
       this.#confWords(conf),
     ];
-    if (writes > 0) parts.push(`writes to do: ${writes}`);
-    if (applies > 0) parts.push(`orders to apply: ${applies}`);
+    if (writes > 0) parts.push(`pending writes: ${writes}`);
+    if (applies > 0) parts.push(`pending applies: ${applies}`);
     return parts.join('; ');
   }
 }

@@ -15,11 +15,11 @@ import {
   type Variant,
 } from './variant.ts';
 
-/** What a copy is made of, and when it is whole. */
+/** Variants that make a copy incomplete or incorrect. */
 export const copies: readonly Variant[] = [
   {
     name: 'serve-after-freeze',
-    rule: 'a frozen shard executes nothing, and that is judged as the command is applied',
+    rule: 'a frozen shard rejects commands at apply time',
     harm: 'wrong content',
     bounds: 'one-write',
     patches: [
@@ -45,14 +45,14 @@ export const copies: readonly Variant[] = [
   },
   {
     name: 'page-anywhere',
-    rule: 'a page begins where the copy stands',
+    rule: 'a page starts at the staging cursor',
     harm: 'wrong content',
     bounds: 'early-changes',
     patches: [patch(target, fitsPage, 'if (page.view < staging.pos) return;'), noDigest],
   },
   {
     name: 'not-all-pages',
-    rule: 'a copy is activated when its last page is there',
+    rule: 'a copy is activated only after its last page',
     harm: 'wrong content',
     bounds: 'one-write',
     patches: [patch(target, isReady, 'if (pos !== revision) return'), noDigest],
@@ -66,7 +66,7 @@ export const copies: readonly Variant[] = [
   },
   {
     name: 'replayed-commands',
-    rule: 'changes are final states, not commands that a known session makes repeats of',
+    rule: 'deltas carry final states and are not deduplicated by session',
     harm: 'wrong content',
     bounds: 'early-changes',
     patches: [
@@ -90,14 +90,14 @@ export const copies: readonly Variant[] = [
   },
   {
     name: 'gap-in-the-changes',
-    rule: 'changes begin at or before the place that the copy has reached',
+    rule: 'a delta starts at or before the staging position',
     harm: 'wrong content',
     bounds: 'two-writes',
     patches: [patch(target, fitsDelta, 'if (delta.to <= staging.pos) return;'), noDigest],
   },
   {
     name: 'changes-below-the-trim',
-    rule: 'a source does not answer for changes whose names it has dropped',
+    rule: 'a source does not serve changes that it has trimmed',
     harm: 'wrong content',
     bounds: 'trimmed',
     patches: [patch(source, 'if (question.from < open.r0) return', 'if (false) return'), noDigest],
@@ -114,7 +114,7 @@ export const copies: readonly Variant[] = [
   },
   {
     name: 'changes-beyond-the-applied',
-    rule: 'a replica speaks only of revisions that it has applied',
+    rule: 'a replica reports only revisions that it has applied',
     harm: 'wrong content',
     bounds: 'two-writes',
     patches: [
@@ -128,7 +128,7 @@ export const copies: readonly Variant[] = [
   },
   {
     name: 'no-tombstones',
-    rule: 'what was removed is named in the change index',
+    rule: 'the change index records deletions',
     harm: 'wrong content',
     bounds: 'deletes',
     patches: [
@@ -142,7 +142,7 @@ export const copies: readonly Variant[] = [
   },
   {
     name: 'cut-inside-a-revision',
-    rule: 'changes are cut between revisions only',
+    rule: 'deltas are split only between revisions',
     harm: 'wrong content',
     bounds: 'range-deletes',
     patches: [
@@ -152,7 +152,7 @@ export const copies: readonly Variant[] = [
   },
   {
     name: 'damaged-record',
-    rule: 'a page with an item that does not fit its hash is refused, and so is a copy that differs',
+    rule: 'a page with a mismatched item hash is rejected, as is a copy with a mismatched digest',
     harm: 'wrong content',
     bounds: 'damage',
     patches: [noDigest],
@@ -179,7 +179,7 @@ export const copies: readonly Variant[] = [
   },
   {
     name: 'page-from-before-the-trim',
-    rule: 'a page is not older than the place at which a copy began again',
+    rule: 'a page is not older than the base of a restarted copy',
     harm: 'wrong content',
     bounds: 'trimmed',
     patches: [patch(target, fitsPage, 'if (!equalBytes(page.cursor, staging.cursor)) return;'), noDigest],

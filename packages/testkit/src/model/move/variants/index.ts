@@ -5,5 +5,5 @@ import type { Variant } from './variant.ts';
 
 export type { Variant } from './variant.ts';
 
-/** All protocols that are wrong by one rule. */
+/** All faulty variants of the move protocol. */
 export const variants: readonly Variant[] = [...ownership, ...copies, ...sessions];

@@ -1,6 +1,6 @@
 import { duties, patch, shard, source, target, type Variant } from './variant.ts';
 
-/** Who serves, who has the content, and what is left over. */
+/** Variants that break ownership, data retention or cleanup. */
 export const ownership: readonly Variant[] = [
   {
     name: 'late-first-assignment',
@@ -30,7 +30,7 @@ export const ownership: readonly Variant[] = [
   },
   {
     name: 'no-fence',
-    rule: 'a group takes no copy for a move that is closed there',
+    rule: 'a group does not import for a fenced move',
     harm: 'two groups serve',
     bounds: 'no-writes',
     patches: [
@@ -39,7 +39,7 @@ export const ownership: readonly Variant[] = [
   },
   {
     name: 'fence-goes-with-the-copy',
-    rule: 'the fence outlives everything else of a shard',
+    rule: 'the fence survives deletion of the shard',
     harm: 'two groups serve',
     bounds: 'no-writes',
     patches: [
@@ -65,7 +65,7 @@ export const ownership: readonly Variant[] = [
   },
   {
     name: 'staging-of-any-move',
-    rule: 'pages, changes and activations fit only the copy of their own move',
+    rule: 'pages, deltas and activations apply only to the copy of their own move',
     harm: 'two groups serve',
     bounds: 'no-writes',
     patches: [
@@ -74,7 +74,7 @@ export const ownership: readonly Variant[] = [
   },
   {
     name: 'forget-names-no-move',
-    rule: 'a late Forget takes no copy that a later move froze',
+    rule: 'a late Forget does not delete a copy that a later move froze',
     harm: 'content lost',
     bounds: 'no-writes',
     patches: [
@@ -145,7 +145,7 @@ export const ownership: readonly Variant[] = [
   },
   {
     name: 'abort-when-a-cancel-is-asked',
-    rule: 'the target gives its copy up only when the move has ended in the source',
+    rule: 'the target discards its copy only after the move has ended in the source',
     harm: 'nobody serves',
     bounds: 'no-writes',
     patches: [
@@ -185,7 +185,7 @@ export const ownership: readonly Variant[] = [
   },
   {
     name: 'driver-that-never-begins-again',
-    rule: 'a driver begins a copy again when its source has dropped the names of what it has not seen',
+    rule: 'a driver restarts a copy when the source has trimmed unread changes',
     harm: 'nobody serves',
     bounds: 'trimmed',
     patches: [

@@ -11,18 +11,18 @@ import {
   type Variant,
 } from './variant.ts';
 
-/** What makes a write happen once, and time go on. */
+/** Variants that break exactly-once execution or monotonic log time. */
 export const sessions: readonly Variant[] = [
   {
     name: 'old-page',
-    rule: 'a page is not older than the changes that were taken already',
+    rule: 'a page is not older than the deltas already applied',
     harm: 'executed twice',
     bounds: 'early-changes',
     patches: [patch(target, fitsPage, 'if (!equalBytes(page.cursor, staging.cursor)) return;'), noDigest],
   },
   {
     name: 'failed-condition-not-stamped',
-    rule: 'a failed condition stamps the session row that keeps its result',
+    rule: 'a failed condition updates the revision of its session row',
     harm: 'executed twice',
     bounds: 'conditions',
     patches: [
@@ -36,7 +36,7 @@ export const sessions: readonly Variant[] = [
   },
   {
     name: 'row-not-stamped',
-    rule: 'every write stamps its session row',
+    rule: 'every write updates the revision of its session row',
     harm: 'executed twice',
     bounds: 'one-write',
     patches: [
@@ -46,7 +46,7 @@ export const sessions: readonly Variant[] = [
   },
   {
     name: 'rows-not-among-the-changes',
-    rule: 'changes bring session rows, too',
+    rule: 'deltas include session rows',
     harm: 'executed twice',
     bounds: 'one-write',
     patches: [
@@ -60,7 +60,7 @@ export const sessions: readonly Variant[] = [
   },
   {
     name: 'rows-left-behind',
-    rule: 'session rows travel with the records',
+    rule: 'pages include session rows',
     harm: 'executed twice',
     bounds: 'one-write',
     patches: [
@@ -90,7 +90,7 @@ export const sessions: readonly Variant[] = [
   },
   {
     name: 'row-removed-early',
-    rule: 'a session row stays until nobody can use the session any more',
+    rule: 'a session row is kept until the session has expired',
     harm: 'executed twice',
     bounds: 'sessions',
     patches: [
@@ -103,7 +103,7 @@ export const sessions: readonly Variant[] = [
   },
   {
     name: 'session-young-again',
-    rule: 'the time of a shard travels with it, so that no session is younger there than its rows were',
+    rule: 'log time moves with the shard, so an expired session stays expired',
     harm: 'executed twice',
     bounds: 'sessions',
     patches: [
@@ -116,7 +116,7 @@ export const sessions: readonly Variant[] = [
   },
   {
     name: 'time-stays-behind',
-    rule: 'the time of a shard travels with it',
+    rule: 'log time moves with the shard',
     harm: 'time goes back',
     bounds: 'ttl',
     patches: [

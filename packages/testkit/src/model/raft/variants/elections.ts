@@ -9,7 +9,7 @@ const isLower = '} else if (term < core.term && term !== 0) {';
 export const elections: readonly Variant[] = [
   {
     name: 'votes-twice',
-    rule: 'a node gives one vote in a term',
+    rule: 'a node votes once per term',
     harm: 'two leaders',
     bounds: 'elections',
     patches: [patch(election, '(core.vote === 0 && core.leaderId === 0) ||', 'true ||')],
@@ -41,7 +41,7 @@ export const elections: readonly Variant[] = [
   },
   {
     name: 'votes-for-a-shorter-log',
-    rule: 'nobody votes for a log that is behind its own',
+    rule: 'a node does not vote for a log that is behind its own',
     harm: 'commit lost',
     bounds: 'elections',
     patches: [
@@ -76,7 +76,7 @@ export const elections: readonly Variant[] = [
   },
   {
     name: 'vote-leaves-early',
-    rule: 'a vote leaves when it is durable',
+    rule: 'a vote is sent only once it is durable',
     harm: 'two leaders',
     bounds: 'one-term',
     patches: [
@@ -89,7 +89,7 @@ export const elections: readonly Variant[] = [
   },
   {
     name: 'vote-not-written',
-    rule: 'the vote is part of what is written',
+    rule: 'the vote is persisted',
     harm: 'ahead of the disk',
     bounds: 'elections',
     patches: [
@@ -102,7 +102,7 @@ export const elections: readonly Variant[] = [
   },
   {
     name: 'leads-a-term-that-its-disk-forgets',
-    rule: 'nobody leads a term that its own disk does not know',
+    rule: 'a node leads only once its term and vote are durable',
     harm: 'two leaders',
     bounds: 'one-term',
     patches: [patch(election, 'else if (core.tracker.hasAnswered(core.id)) {', 'else {')],
@@ -119,7 +119,7 @@ export const elections: readonly Variant[] = [
   },
   {
     name: 'commit-of-a-refusal-unchecked',
-    rule: 'the commit index of a refusal counts for a log that has that entry',
+    rule: 'the commit index in a vote rejection applies only to a log that has that entry',
     harm: 'commit lost',
     bounds: 'three-terms',
     isDeep: true,

@@ -5,5 +5,5 @@ import type { Variant } from './variant.ts';
 
 export type { Variant } from './variant.ts';
 
-/** All cores that are wrong by one rule. */
+/** All faulty variants of the Raft core. */
 export const variants: readonly Variant[] = [...elections, ...logs, ...membership];

@@ -10,7 +10,7 @@ const isLower = '} else if (term < core.term && term !== 0) {';
 export const logs: readonly Variant[] = [
   {
     name: 'old-terms-committed-by-counting',
-    rule: 'a leader counts for entries of its own term only',
+    rule: 'a leader commits by counting replicas only for entries of its own term',
     harm: 'commit lost',
     bounds: 'figure-8',
     isDeep: true,
@@ -24,7 +24,7 @@ export const logs: readonly Variant[] = [
   },
   {
     name: 'late-append-truncates',
-    rule: 'an append cuts off only what differs from it',
+    rule: 'an append truncates only conflicting entries',
     harm: 'commit unfounded',
     bounds: 'proposal',
     isDeep: true,
@@ -38,7 +38,7 @@ export const logs: readonly Variant[] = [
   },
   {
     name: 'append-fits-anywhere',
-    rule: 'an append is taken where the entry before it agrees',
+    rule: 'an append is accepted only if the preceding entry matches',
     harm: 'commit unfounded',
     bounds: 'three-terms',
     isDeep: true,
@@ -66,7 +66,7 @@ export const logs: readonly Variant[] = [
   },
   {
     name: 'heartbeat-commits-beyond-the-match',
-    rule: 'a heartbeat tells no commit beyond what is known to agree',
+    rule: 'the commit index in a heartbeat does not exceed the match index',
     harm: 'commit lost',
     bounds: 'heartbeats',
     patches: [
@@ -79,7 +79,7 @@ export const logs: readonly Variant[] = [
   },
   {
     name: 'acknowledgement-leaves-early',
-    rule: 'an acknowledgement leaves when what it says is durable',
+    rule: 'an acknowledgement is sent only once its entries are durable',
     harm: 'commit unfounded',
     bounds: 'elections',
     patches: [
@@ -114,7 +114,7 @@ export const logs: readonly Variant[] = [
   },
   {
     name: 'leader-of-an-older-term',
-    rule: 'nobody takes appends of a term that it has left',
+    rule: 'a node does not accept appends from an earlier term',
     harm: 'commit unfounded',
     bounds: 'late',
     isDeep: true,
@@ -124,14 +124,14 @@ export const logs: readonly Variant[] = [
   },
   {
     name: 'commit-goes-back',
-    rule: 'the commit index never goes back',
+    rule: 'the commit index never decreases',
     harm: 'went back',
     bounds: 'elections',
     patches: [patch(log, 'if (index <= this.#committed) return; // Never goes back.', '')],
   },
   {
     name: 'applied-before-it-is-durable',
-    rule: 'an entry is applied when it is durable here',
+    rule: 'an entry is applied only once it is durable locally',
     harm: 'core stops',
     bounds: 'crash-late',
     patches: [

@@ -4,7 +4,7 @@ const tracker = 'tracker.ts';
 const vote = 'return jointVote(this.#conf.voters, this.#conf.votersOutgoing, this.#voteOf);';
 const match = 'return jointIndex(this.#conf.voters, this.#conf.votersOutgoing, this.#matchOf);';
 
-/** Rules of changes of membership. */
+/** Rules of membership change. */
 export const membership: readonly Variant[] = [
   {
     name: 'incoming-majority-does-not-vote',
@@ -42,7 +42,7 @@ export const membership: readonly Variant[] = [
   },
   {
     name: 'learner-counts-for-the-commit',
-    rule: 'learners count for no majority',
+    rule: 'learners do not count toward a quorum',
     harm: 'commit unfounded',
     bounds: 'learner',
     patches: [
@@ -85,7 +85,7 @@ export const membership: readonly Variant[] = [
   },
   {
     name: 'campaign-over-an-unapplied-change',
-    rule: 'nobody campaigns before it has applied the changes that it knows to be committed',
+    rule: 'a node does not campaign with a committed but unapplied conf change',
     harm: 'quorums apart',
     bounds: 'unapplied-change',
     isDeep: true,

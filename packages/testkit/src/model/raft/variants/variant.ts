@@ -1,21 +1,21 @@
 import type { Patch } from '../../patches.ts';
 import type { Harm } from '../harm.ts';
 
-/** A core that is wrong by one rule: the real code with that rule left out, assertions off. */
+/** The production core with one rule removed and assertions disabled. */
 export interface Variant {
   readonly name: string;
   /** The rule that is left out. */
   readonly rule: string;
-  /** What comes of it. */
+  /** The expected violation. */
   readonly harm: Harm;
   /** The search that finds it. */
   readonly bounds: string;
-  /** Too far from the beginning to be looked for breadth first: what is told is a way, and not the shortest one. */
+  /** Too deep for breadth-first search, so the counterexample may not be the shortest. */
   readonly isDeep?: true;
   readonly patches: readonly Patch[];
 }
 
-/** Paths are short: `election.ts`. */
+/** `file` is relative to `packages/raft/src/`. */
 export function patch(file: string, find: string, replace: string): Patch {
   return { file: `packages/raft/src/${file}`, find, replace };
 }
