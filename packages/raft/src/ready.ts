@@ -116,7 +116,7 @@ export class ReadyMaker {
     const entries = unstable.nextEntries();
     const snapshot = unstable.nextSnapshot();
     // In synchronous mode entries may be applied in the Ready that persists them. In asynchronous mode the
-    // write may still be under way while they are applied, so they wait until it is durable.
+    // write may still be in progress while they are applied, so they wait until it is durable.
     const committedEntries = core.log.nextCommitted(!this.#async);
     const mustSync = entries.length > 0 || core.term !== this.#term || core.vote !== this.#vote;
     const readStates = core.readStates.length === 0 ? NO_READ_STATES : core.readStates;

@@ -161,7 +161,7 @@ function isAlive(cell: Cell, now: number): boolean {
 export function readsText(keys: readonly string[], results: readonly Result[]): string {
   return keys
     .map((key, at) => {
-      const result = must(results[at], 'an answer for each key');
+      const result = must(results[at], 'a result for each key');
       if (result.status === Status.absent) return `no ${key}`;
       if (result.status !== Status.record) return `${key} refused`;
       return `${key}=${utf8Decode(result.value)} @${result.version} since ${result.createVersion}`;
