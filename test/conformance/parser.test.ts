@@ -87,7 +87,11 @@ test.each([
     'a\n----\n----\nok\n',
     'line 3: the double separator is not closed',
   ],
-  ['text immediately after a double separator', 'a\n----\n----\nx\n----\n----\nb\n', 'a blank line has to follow'],
+  [
+    'text immediately after a double separator',
+    'a\n----\n----\nx\n----\n----\nb\n',
+    'a blank line has to follow',
+  ],
   ['an unclosed list', 'a b=(1,2\n----\nok\n', 'unbalanced parentheses'],
 ])('%s is an error', (_, text, problem) => {
   expect(() => parseFile(text)).toThrow(problem);

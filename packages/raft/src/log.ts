@@ -111,7 +111,10 @@ export class RaftLog {
       stable.length > 0 && stable.length <= cut - lo,
       'storage must return at least one entry and no more than requested',
     );
-    assert((stable[0] as Entry).index === lo, () => `storage returned entry ${stable[0]?.index} for index ${lo}`);
+    assert(
+      (stable[0] as Entry).index === lo,
+      () => `storage returned entry ${stable[0]?.index} for index ${lo}`,
+    );
     const fitting = countWithin(stable, 0, stable.length, bytesMax);
     if (fitting < stable.length) stable = stable.slice(0, fitting);
     // A short result means that the byte limit or a storage limit was reached.

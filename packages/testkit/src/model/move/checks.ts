@@ -59,9 +59,7 @@ export class Checks {
       if (shown !== undefined) return { harm: 'wrong content', what: shown };
       this.#contents[history] ??= groups.content(state);
       if (this.#contents[history] === groups.content(state)) return undefined;
-      return asFault(
-        `group ${gidOf(server)} serves records or session rows that differ from those written`,
-      );
+      return asFault(`group ${gidOf(server)} serves records or session rows that differ from those written`);
     }
     if (events.length === 0 && !this.#hasBegun(row)) return undefined;
     for (let place = 0; place < layout.groups; place++) {

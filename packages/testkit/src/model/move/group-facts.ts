@@ -169,7 +169,8 @@ function faultOf(status: ShardStatus | undefined, found: Found, group: DataGroup
     const isOwn = state === ShardState.frozen && openExport.moveId === moveId;
     if (openExport.moveId <= fence && !isOwn)
       return `export of move ${openExport.moveId} below fence ${fence}`;
-    if (state !== ShardState.serving && state !== ShardState.frozen) return 'an export is open on a shard that is neither Serving nor Frozen';
+    if (state !== ShardState.serving && state !== ShardState.frozen)
+      return 'an export is open on a shard that is neither Serving nor Frozen';
     for (const item of found.items.values()) {
       if (item.revision > openExport.r0 && found.indexed.get(item.id) !== item.revision) {
         return `the change index lacks the change to ${item.words} at revision ${item.revision}`;

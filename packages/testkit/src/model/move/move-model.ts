@@ -234,7 +234,9 @@ export class MoveModel {
     if (activate === 0) return fault;
     const word = this.layout.activate(at);
     if (row[word] === 0) row[word] = activate;
-    return fault ?? (row[word] === activate ? undefined : asFault('a repeated Freeze returned a different result'));
+    return (
+      fault ?? (row[word] === activate ? undefined : asFault('a repeated Freeze returned a different result'))
+    );
   }
 
   #hear(answer: number, number: number): Heard {

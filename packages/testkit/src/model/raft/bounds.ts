@@ -274,8 +274,7 @@ export const allBounds: readonly Bounds[] = [
   {
     ...least,
     name: 'walks',
-    about:
-      'random walks: four terms, three proposals, two changes, two crashes, pre-vote, check-quorum',
+    about: 'random walks: four terms, three proposals, two changes, two crashes, pre-vote, check-quorum',
     preVote: true,
     checkQuorum: true,
     entriesOneByOne: true,

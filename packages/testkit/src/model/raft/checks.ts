@@ -81,7 +81,10 @@ export class Checks {
     }
     if (decides(holders, leader.conf)) return undefined;
     const { id, committed } = leader;
-    return fault(`node ${id} commits index ${committed}, which is not durable on a quorum`, 'commit unfounded');
+    return fault(
+      `node ${id} commits index ${committed}, which is not durable on a quorum`,
+      'commit unfounded',
+    );
   }
 
   state(row: Uint32Array): Fault | undefined {
@@ -175,10 +178,7 @@ function againstHistory(facts: Facts, history: History): Fault | undefined {
   if (now.length === facts.committed && isPrefix(now, history.committed)) return undefined;
   const { id, committed } = facts;
   if (isPrefix(history.committed, now)) {
-    return fault(
-      `node ${id} has commit index ${committed}, which no leader committed`,
-      'commit unfounded',
-    );
+    return fault(`node ${id} has commit index ${committed}, which no leader committed`, 'commit unfounded');
   }
   return fault(`the committed entries of node ${id} conflict with the committed log`, 'commit lost');
 }

@@ -122,8 +122,7 @@ export function checkShape(node: OpenNode): void {
     const found = Object.keys(part(node)).sort().join(' ');
     assert(
       found === fields,
-      () =>
-        `the fields of ${name} changed; update the Raft model. Expected:\n${fields}\nFound:\n${found}`,
+      () => `the fields of ${name} changed; update the Raft model. Expected:\n${fields}\nFound:\n${found}`,
     );
   }
 }

@@ -310,7 +310,10 @@ export class Replica {
         0,
       'a settled node must have no pending output',
     );
-    assert(unstable.$offsetInProgress === log.lastIndex + 1, 'all entries must have been submitted to storage');
+    assert(
+      unstable.$offsetInProgress === log.lastIndex + 1,
+      'all entries must have been submitted to storage',
+    );
     const out = new Out(renaming);
     out.id(this.id);
     out.conf(this.founded);
