@@ -15,7 +15,7 @@ import { limits } from './limits.ts';
 import type { StatusPage } from './status.ts';
 import { TRANSITION_REPLICAS_PER_PAGE, TRANSITIONS_MAX, type TransitionsPage } from './transitions.ts';
 
-test('requests of every method come through as they were sent', () => {
+test('valid requests are parsed unchanged', () => {
   const requests: ColdValue[] = [
     { method: 'join', params: { requestId: 'r', plan: false, groups: [{ gid: 1, stores: ['s1', 's2'] }] } },
     { method: 'leave', params: { requestId: 'r', plan: true, gids: [1, 2] } },
@@ -49,7 +49,7 @@ test('requests of every method come through as they were sent', () => {
   for (const request of requests) expect(parseAdminRequest(request)).toEqual(request);
 });
 
-test('a client that knows no plans asks for the change itself', () => {
+test('a request without a plan field is not a dry run', () => {
   for (const [method, params] of [
     ['join', { requestId: 'r', groups: [] }],
     ['leave', { requestId: 'r', gids: [1] }],
@@ -60,7 +60,7 @@ test('a client that knows no plans asks for the change itself', () => {
   }
 });
 
-test('what does not fit is named by its path', () => {
+test('errors name the path of the invalid field', () => {
   const bad: [ColdValue, string][] = [
     ['join', 'request is not an object'],
     [{ method: 'fly', params: {} }, 'method is not'],
@@ -103,7 +103,7 @@ test('replies are either a result or a failure with a known kind of retry', () =
   expect(() => parseAdminReply({ ...failure, retry: 'soon' })).toThrow('retry');
 });
 
-test('a status page is taken apart to its last field', () => {
+test('a status page is parsed and validated', () => {
   const page: StatusPage = {
     health: 'degraded',
     headline: 'Degraded: store s3 is down; all 64 shards are served.',
@@ -163,7 +163,7 @@ test('a status page is taken apart to its last field', () => {
   expect(() => parseAdminResult('status', { ...page, health: 'fine' })).toThrow('result.health');
 });
 
-test('a page of transitions is taken apart to its last field, up to the most of one page', () => {
+test('a page of transitions is parsed up to its limits', () => {
   const one = {
     atMs: 1.5,
     role: 'pre-candidate',
@@ -185,7 +185,7 @@ test('a page of transitions is taken apart to its last field, up to the most of 
   expect(() => parseAdminResult('transitions', tooLong)).toThrow('result.replicas[0].transitions');
 });
 
-test('a change tells its plan up to the most moves of one plan, and goes without where nothing moves', () => {
+test('a change result has an optional plan of bounded size', () => {
   const shard = { shard: 4, from: 0, to: 3, bytes: 9 };
   const planned = (count: number): ChangeResult => ({
     configNumber: 5,
@@ -212,7 +212,7 @@ test('a change tells its plan up to the most moves of one plan, and goes without
   }
 });
 
-test('a page of moves is taken apart to its last field, up to the most of one page', () => {
+test('a page of moves is parsed and validated up to its limit', () => {
   const move = (state: MoveProgress['state']): MoveProgress => ({
     moveId: 7,
     shard: 3,

@@ -38,7 +38,7 @@ describe('a command', () => {
     [Flag.ttl]: { ttl: 86_400_000 },
   };
 
-  test('comes back as it was, with every operation and every set of flags', () => {
+  test('round-trips with every operation and every set of flags', () => {
     for (const op of Object.values(Op)) {
       for (let flags = 0; flags < 32; flags++) {
         const one = command({ op, flags, shard: 4095, epoch: 0xffff_ffff, seqOffset: 4095 });
@@ -53,7 +53,7 @@ describe('a command', () => {
     }
   });
 
-  test('that was read into keeps nothing of the one before', () => {
+  test('keeps no stale fields when it is reused', () => {
     const into = blankCommand();
     const all = Flag.ifVersion | Flag.ifValue | Flag.ttl;
     const rich = command({ flags: all, version: 7, expected: utf8Encode('old'), ttl: 9 });
@@ -62,14 +62,14 @@ describe('a command', () => {
     expect(into).toEqual(command({}));
   });
 
-  test('cut off anywhere cannot be read', () => {
+  test('is rejected if truncated at any point', () => {
     const bytes = written(command({ flags: 31, value: utf8Encode('v') }));
     for (let length = 0; length < bytes.length; length++) {
       expect(() => readBack(bytes.slice(0, length))).toThrow(DecodeError);
     }
   });
 
-  test('that claims more bytes than a batch may have cannot be read', () => {
+  test('is rejected if it declares more bytes than the batch limit', () => {
     const bytes = written(command({}));
     bytes.fill(0xff, bytes.length - 4);
     expect(() => readBack(bytes)).toThrow(/4294967295 bytes where at most/);
@@ -83,9 +83,9 @@ describe('the limits of a command', () => {
     ['the longest value', { value: new Uint8Array(limits.valueBytes) }],
     ['the longest expected value', { flags: Flag.ifValue, expected: new Uint8Array(limits.valueBytes) }],
     ['the longest number', { op: Op.increment, value: new Uint8Array(20) }],
-    ['a range without ends', { op: Op.deleteRange, key: EMPTY_BYTES }],
+    ['an unbounded range', { op: Op.deleteRange, key: EMPTY_BYTES }],
     [
-      'a range that ends behind the longest key',
+      'a range that ends just after the longest key',
       { op: Op.deleteRange, value: new Uint8Array(limits.keyBytes + 1) },
     ],
     ['a range with a count', { op: Op.deleteRange, flags: Flag.ttl, ttl: 5 }],
@@ -93,14 +93,14 @@ describe('the limits of a command', () => {
   ];
   const bad: readonly [string, Partial<Command>, RegExp][] = [
     [
-      'a key of one byte more',
+      'a key one byte over the limit',
       { key: new Uint8Array(limits.keyBytes + 1) },
       /key of 1025 bytes \(limit 1024\)/,
     ],
     ['an empty key', { key: EMPTY_BYTES }, /empty key/],
-    ['a value of one byte more', { value: new Uint8Array(limits.valueBytes + 1) }, /value of 1048577 bytes/],
+    ['a value one byte over the limit', { value: new Uint8Array(limits.valueBytes + 1) }, /value of 1048577 bytes/],
     [
-      'an expected value of one byte more',
+      'an expected value one byte over the limit',
       { flags: Flag.ifValue, expected: new Uint8Array(limits.valueBytes + 1) },
       /expected value of 1048577 bytes/,
     ],
@@ -115,17 +115,17 @@ describe('the limits of a command', () => {
     ['a delete with a value', { op: Op.delete, value: new Uint8Array(1) }, /delete with a value/],
     ['a range delete with a condition', { op: Op.deleteRange, flags: Flag.ifAbsent }, /with conditions/],
     [
-      'a range that ends further behind',
+      'a range end one byte over the limit',
       { op: Op.deleteRange, value: new Uint8Array(limits.keyBytes + 2) },
       /value of 1026 bytes/,
     ],
   ];
 
-  test.each(good)('%s may be executed', (_, part) => {
+  test.each(good)('%s is valid', (_, part) => {
     expect(commandFault(command(part))).toBeUndefined();
   });
 
-  test.each(bad)('%s may not', (_, part, why) => {
+  test.each(bad)('%s is invalid', (_, part, why) => {
     expect(commandFault(command(part))).toMatch(why);
   });
 });

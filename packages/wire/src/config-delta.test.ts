@@ -91,7 +91,7 @@ function randomPolicy(random: Prng): ClusterPolicy {
   };
 }
 
-/** Not only what a controller would make: any map that may follow the old one. */
+/** Returns any valid successor config, not only one that the controller would produce. */
 function randomNext(random: Prng, old: ClusterConfig): ClusterConfig {
   const shards = Array.from({ length: shardCount }, (_, shard) =>
     randomShard(random, old.shards[shard] ?? blank),
@@ -161,7 +161,7 @@ test('a delta of one shard in a large map is small, and the rest of the map is s
   expect(made?.groups).toBe(from.groups);
 });
 
-test('a delta names a shard whose pin or next goal alone changed, and the policy only where it differs', () => {
+test('a delta includes changes to only the pin or next target, and omits an unchanged policy', () => {
   const intent = { moveId: 4, target: 2, phase: MovePhase.cancelling, paused: false, next: 0 };
   const shard: ShardRecord = { owner: 1, epoch: 1, intent, pinned: false };
   const from: ClusterConfig = { ...empty, number: 5, shards: [shard, shard, shard] };
@@ -197,7 +197,7 @@ test('a delta never lowers an epoch', () => {
   expect(() => applyConfigDelta(high, forged)).toThrow(DecodeError);
 });
 
-test('a delta that names a shard or a shard count that the map does not have is refused', () => {
+test('a delta with an unknown shard or a different shard count is rejected', () => {
   const map: ClusterConfig = { ...empty, number: 1, shards: [{ ...blank, owner: 1, epoch: 1 }] };
   const delta = diffConfig(map, { ...map, number: 2 });
   const beyond = { ...delta, shards: [{ shard: 1, ...blank, owner: 1, epoch: 1 }] };
@@ -205,13 +205,13 @@ test('a delta that names a shard or a shard count that the map does not have is 
   expect(() => applyConfigDelta(map, { ...delta, shardCount: 2 })).toThrow(DecodeError);
 });
 
-test('a delta does not go back in numbers', () => {
+test('a delta must increase the config number', () => {
   const delta = diffConfig(empty, { ...empty, number: 2 });
   expect(() => readConfigDelta(encoded({ ...delta, from: 2 }))).toThrow(DecodeError);
   expect(() => diffConfig({ ...empty, number: 2 }, { ...empty, number: 2 })).toThrow(InvariantError);
 });
 
-test('no cut or damaged delta is read as another error than a decoding error', () => {
+test('a truncated or corrupt delta throws only DecodeError', () => {
   const random = new Prng(3);
   const bytes = encoded(diffConfig(empty, randomNext(random, empty)));
   for (let length = 0; length < bytes.length; length++) {

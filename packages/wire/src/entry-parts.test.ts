@@ -23,13 +23,13 @@ const batch = entryOf(EntryBody.clientBatch, operations.length, (out) => {
   });
 });
 
-test('a batch has a part for each command, by its name', () => {
+test('a batch has one named part per command', () => {
   expect(entryParts(batch)).toEqual(
     operations.map(([name], shard) => ({ name, shard, key: utf8Encode(name) })),
   );
 });
 
-test('a step of a move and a removal of what expired name their shards', () => {
+test('move steps and expiry entries are decoded into parts', () => {
   const names = steps.map(
     (step) => entryParts(entryOf(EntryBody.move, 0, (out) => writeMoveEntry(out, step)))[0]?.name,
   );
@@ -41,7 +41,7 @@ test('a step of a move and a removal of what expired name their shards', () => {
   ]);
 });
 
-test('what brings data needs room, and all else goes on while a disk is nearly full', () => {
+test('only entries that add data are rejected while a disk is nearly full', () => {
   const needing = steps
     .map((step) => entryOf(EntryBody.move, 0, (out) => writeMoveEntry(out, step)))
     .filter((entry) => !sparesRoom(entry));
@@ -50,13 +50,13 @@ test('what brings data needs room, and all else goes on while a disk is nearly f
   expect(sparesRoom(new Uint8Array(0))).toBe(true);
 });
 
-test('an entry without data has no parts, and one that nobody would execute cannot be read', () => {
+test('an empty entry has no parts, and an invalid entry throws', () => {
   expect(entryParts(new Uint8Array(0))).toEqual([]);
   expect(() => entryParts(batch.subarray(0, 40))).toThrow(DecodeError);
   expect(() => entryParts(Uint8Array.of(9, ...batch.subarray(1)))).toThrow('entry format 9 is not known');
 });
 
-test('an entry that cannot be read counts as one that needs room', () => {
+test('an invalid entry is treated as needing disk space', () => {
   const withUnknownOp = entryOf(EntryBody.clientBatch, 2, (out) => {
     writeBatchHead(out, { session: new Uint8Array(16), floor: 1 });
     for (const op of [Op.delete, 9 as Op]) writeCommand(out, { ...blankCommand(), op, key: utf8Encode('k') });

@@ -29,7 +29,7 @@ function entryOf(count: number, kind: EntryBody = EntryBody.clientBatch): Uint8A
   return out.finish().slice(at);
 }
 
-describe('the head of an entry', () => {
+describe('an entry header', () => {
   test.each([0, 1, 7, 8, 9, 4096, 0xffff])('leaves one bit for each of %i commands', (count) => {
     const entry = entryOf(count);
     const head = readEntryHead(entry);
@@ -44,7 +44,7 @@ describe('the head of an entry', () => {
     expect(entry[head.bodyAt]).toBe(0x77);
   });
 
-  test('begins without refusals, whatever the writer held before', () => {
+  test('starts without refusals, even in a reused writer', () => {
     const out = new Writer(64);
     out.raw(new Uint8Array(64).fill(0xff));
     out.reset();
@@ -54,7 +54,7 @@ describe('the head of an entry', () => {
     for (let at = 0; at < 20; at++) expect(isRefused(entry, head, at)).toBe(false);
   });
 
-  test('takes a stamp in place, also inside a larger frame', () => {
+  test('is timestamped in place, including inside a larger frame', () => {
     const frame = new Uint8Array(100);
     const entry = frame.subarray(13, 13 + 20);
     entry.set(entryOf(3).subarray(0, 14));
@@ -74,7 +74,7 @@ describe('the head of an entry', () => {
     expect(entry[head.bodyAt]).toBe(0x77);
   });
 
-  test('is cleared of what only a leader may say', () => {
+  test('can be cleared of the leader-only fields', () => {
     const entry = entryOf(9);
     const clean = entry.slice();
     stampEntry(entry, 12345);
@@ -83,7 +83,7 @@ describe('the head of an entry', () => {
     expect(entry).toEqual(clean);
   });
 
-  test('that is cut off cannot be read', () => {
+  test('is rejected if truncated', () => {
     const entry = entryOf(9).slice(0, 14);
     for (let length = 0; length < entry.length; length++) {
       expect(() => readEntryHead(entry.slice(0, length))).toThrow(DecodeError);
@@ -92,7 +92,7 @@ describe('the head of an entry', () => {
 });
 
 describe('a session id', () => {
-  test('says when it was opened', () => {
+  test('encodes its creation time', () => {
     const random = new Prng(1);
     for (const openedAt of [0, 255, 256, 1_790_000_000_123, 2 ** 48 - 1]) {
       const session = makeSession(openedAt, random);
@@ -114,11 +114,11 @@ describe('a session id', () => {
     expect(makeSession(5, random)).not.toEqual(makeSession(5, random));
   });
 
-  test('of another length is not one', () => {
+  test('is rejected if it has the wrong length', () => {
     expect(() => sessionOpenedAt(new Uint8Array(15))).toThrow(DecodeError);
   });
 
-  test('stands at the head of a batch with its floor', () => {
+  test('round-trips in a batch header with its floor', () => {
     const out = new Writer(8);
     const head = { session: makeSession(99, new Prng(4)), floor: 2 ** 53 - 1 };
     writeBatchHead(out, head);
@@ -133,13 +133,13 @@ describe('a time entry', () => {
     return readTimeBody(new Reader(out.finish()));
   }
 
-  test('comes back as it was, up to 1,000 items', () => {
+  test('round-trips with up to 1,000 items', () => {
     for (const shares of [[], [{ shard: 4095, items: 1000 }], Array(1000).fill({ shard: 1, items: 1 })]) {
       expect(roundTrip(shares)).toEqual(shares);
     }
   });
 
-  test('of one item or shard more cannot be read', () => {
+  test('is rejected above the item or shard limit', () => {
     expect(() => roundTrip([{ shard: 1, items: limits.timeEntryItems + 1 }])).toThrow(/1001 items/);
     expect(() => roundTrip(Array(limits.timeEntryItems + 1).fill({ shard: 1, items: 0 }))).toThrow(
       /1001 shards/,
@@ -155,13 +155,13 @@ describe('a move entry', () => {
     epoch: 0xffff_ffff,
   } as const;
 
-  test('comes back as it was', () => {
+  test('round-trips', () => {
     const out = new Writer(8);
     writeMoveEntry(out, step);
     expect(readMoveEntry(new Reader(out.finish()))).toEqual(step);
   });
 
-  test('of an unknown step cannot be read', () => {
+  test('is rejected if its step is unknown', () => {
     const out = new Writer(8);
     writeMoveEntry(out, step);
     out.patchU8(0, 99);

@@ -13,7 +13,7 @@ function frameOf(body: Uint8Array, kind: number = FrameKind.raft): Uint8Array {
 }
 
 describe('a frame', () => {
-  test('gives back kind and body, empty ones too', () => {
+  test('round-trips its kind and body, including an empty body', () => {
     for (const body of [new Uint8Array(0), utf8Encode('body')]) {
       for (const kind of Object.values(FrameKind)) {
         expect(openFrame(frameOf(body, kind), hasher, limits.peerFrameBytes)).toEqual({ kind, body });
@@ -30,7 +30,7 @@ describe('a frame', () => {
     expect(out.length).toBe(0);
   });
 
-  test('is refused when any single bit of it is another', () => {
+  test('is rejected after any single bit flip', () => {
     const frame = frameOf(utf8Encode('some body'));
     for (let bit = 0; bit < frame.length * 8; bit++) {
       const bad = frame.slice();
@@ -39,7 +39,7 @@ describe('a frame', () => {
     }
   });
 
-  test('is refused when bytes are missing or too many', () => {
+  test('is rejected if truncated or extended', () => {
     const frame = frameOf(utf8Encode('some body'));
     for (let length = 0; length < frame.length; length++) {
       expect(() => openFrame(frame.slice(0, length), hasher, limits.peerFrameBytes)).toThrow(DecodeError);
@@ -49,7 +49,7 @@ describe('a frame', () => {
     expect(() => openFrame(long, hasher, limits.peerFrameBytes)).toThrow(DecodeError);
   });
 
-  test('says what does not fit: length, magic, version, checksum', () => {
+  test('reports an invalid length, magic, version or checksum', () => {
     const open = (change: (frame: Uint8Array) => void): (() => unknown) => {
       const frame = frameOf(utf8Encode('body'));
       change(frame);
@@ -60,7 +60,7 @@ describe('a frame', () => {
     };
     expect(open(set(8, 0))).toThrow(/not a Flotilla frame/);
     expect(open(set(10, 9))).toThrow(/frame version 9/);
-    expect(open(set(12, 5))).toThrow(/says 5 bytes and has 4/);
+    expect(open(set(12, 5))).toThrow(/declares 5 bytes but has 4/);
     expect(open(set(FRAME_HEADER_BYTES, 0))).toThrow(/checksum/);
   });
 

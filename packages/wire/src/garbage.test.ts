@@ -2,8 +2,8 @@ import { DecodeError, Prng } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
 import { decoders } from './testing/decoders.ts';
 
-// Bytes from outside may be anything. Whatever they are, reading them ends in a value or in a DecodeError: no
-// other error, no endless loop, no allocation that the bytes do not pay for.
+// Decoding arbitrary input must yield a value or a DecodeError: no other error, no endless loop, and no
+// allocation out of proportion to the input.
 
 function survives(decode: (bytes: Uint8Array) => unknown, bytes: Uint8Array): void {
   try {
@@ -14,7 +14,7 @@ function survives(decode: (bytes: Uint8Array) => unknown, bytes: Uint8Array): vo
 }
 
 describe('garbage', () => {
-  test.each(decoders)('of any bytes at all, read as a %s, gives a value or a DecodeError', (name, decode) => {
+  test.each(decoders)('decoded as a %s yields a value or a DecodeError', (name, decode) => {
     const random = new Prng(101).fork(name);
     for (let round = 0; round < 1500; round++) {
       const bytes = Uint8Array.from({ length: random.below(120) }, () =>
@@ -25,7 +25,7 @@ describe('garbage', () => {
   });
 
   test.each(decoders)(
-    'made of a good %s by a few changes gives a value or a DecodeError',
+    'made by mutating a valid %s yields a value or a DecodeError',
     (name, decode, good) => {
       expect(() => decode(good)).not.toThrow();
       const random = new Prng(102).fork(name);

@@ -116,7 +116,7 @@ function configOf(shardCount: number): ClusterConfig {
 }
 
 describe('a config', () => {
-  test.each([0, 1, 256, limits.shardCountMax])('of %i shards comes back as it was', (shardCount) => {
+  test.each([0, 1, 256, limits.shardCountMax])('with %i shards round-trips', (shardCount) => {
     const config = configOf(shardCount);
     expect(readConfig(written((out) => writeConfig(out, config)))).toEqual(config);
   });
@@ -127,14 +127,14 @@ describe('a config', () => {
     expect(written((out) => writeConfig(out, calm)).length).toBeLessThan(48 * 1024);
   });
 
-  test('carries the policy of the cluster, whatever it is', () => {
+  test('carries the cluster policy', () => {
     for (const policy of [defaultPolicy, { auto: true, moveBytesPerSecond: 0, movesPerStore: 1 }]) {
       const config = { ...configOf(3), policy };
       expect(readConfig(written((out) => writeConfig(out, config))).policy).toEqual(policy);
     }
   });
 
-  test('over a limit, of another format, or with bytes too many cannot be read', () => {
+  test('is rejected if it exceeds a limit, has an unknown format or has trailing bytes', () => {
     const many = configOf(limits.shardCountMax + 1);
     expect(() => readConfig(written((out) => writeConfig(out, many)))).toThrow(DecodeError);
     const bytes = written((out) => writeConfig(out, configOf(4)));
@@ -163,24 +163,24 @@ describe('a handshake', () => {
     addressBook: [{ storeId: 's2', incarnation: 'i', address: '', version: top }],
   };
 
-  test('comes back as it was', () => {
+  test('round-trips', () => {
     for (const one of [hello, { ...hello, role: Role.client, clusterId: '', addressBook: [] }]) {
       expect(readHello(written((out) => writeHello(out, one)))).toEqual(one);
     }
   });
 
-  test('of a later protocol may have more behind it', () => {
+  test('tolerates trailing bytes from a later protocol', () => {
     const bytes = written((out) => writeHello(out, hello));
     expect(readHello(new Uint8Array([...bytes, 1, 2, 3]))).toEqual(hello);
   });
 
-  test('of an unknown role cannot be read', () => {
+  test('is rejected if its role is unknown', () => {
     const bytes = written((out) => writeHello(out, hello));
     bytes[0] = 9;
     expect(() => readHello(bytes)).toThrow(/unknown role 9/);
   });
 
-  test('carries an address book of as many stores as a cluster may have, and no more', () => {
+  test('carries an address book up to the store limit', () => {
     const book = (count: number) =>
       Array.from({ length: count }, (_, at) => ({
         storeId: `s${at}`,
@@ -194,7 +194,7 @@ describe('a handshake', () => {
     expect(() => read(limits.storesMax + 1)).toThrow(DecodeError);
   });
 
-  test('is answered to a client with session and config', () => {
+  test('gives a client its session and config', () => {
     const welcome = {
       protocol: 1,
       clusterId: 'c',
@@ -242,7 +242,7 @@ describe('consensus traffic', () => {
   };
   const snapshot = { index: 9, term: 8, confState, data: utf8Encode('where') };
 
-  test('comes back as it was, for every kind that travels', () => {
+  test('round-trips for every non-local message kind', () => {
     for (let kind = MessageKind.app; kind <= MessageKind.timeoutNow; kind = (kind + 1) as typeof kind) {
       for (const one of [
         message,
@@ -258,14 +258,14 @@ describe('consensus traffic', () => {
     }
   });
 
-  test('of a kind that stays inside a process cannot be read', () => {
+  test('is rejected if its message kind is local or unknown', () => {
     for (const kind of [0, MessageKind.timeoutNow + 1, MessageKind.storageAppend]) {
       const bytes = written((out) => writeRaftMessage(out, group, { ...message, kind: kind as MessageKind }));
-      expect(() => readRaftMessage(new Reader(bytes))).toThrow(/does not travel/);
+      expect(() => readRaftMessage(new Reader(bytes))).toThrow(/is not valid between stores/);
     }
   });
 
-  test('heartbeats and their answers come back as they were, for as many groups as a store may have', () => {
+  test('round-trips heartbeats and acknowledgements up to the group limit', () => {
     const beat = {
       group,
       from: 1,
@@ -288,7 +288,7 @@ describe('consensus traffic', () => {
     expect(() => readBeats(written((out) => writeBeats(out, 77, many)))).toThrow(DecodeError);
   });
 
-  test('a refused vote says how long the refusal lasts', () => {
+  test('round-trips a vote refusal with its remaining time', () => {
     const refusal = { group, to: 3, remainingMs: 12.5 };
     expect(readVoteRefusal(written((out) => writeVoteRefusal(out, refusal)))).toEqual(refusal);
   });
@@ -297,7 +297,7 @@ describe('consensus traffic', () => {
 describe('a snapshot stream', () => {
   const group = { gid: 1, incarnation: 2 };
 
-  test('its offer, chunks and acknowledgements come back as they were', () => {
+  test('round-trips its offer, chunks and acknowledgements', () => {
     const offer = { group, from: 1, to: 2, stream: top, term: 4, meta: utf8Encode('meta') };
     expect(readSnapshotOffer(written((out) => writeSnapshotOffer(out, offer)))).toEqual(offer);
     for (const last of [true, false]) {

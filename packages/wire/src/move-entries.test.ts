@@ -26,7 +26,7 @@ function encodedOutcome(outcome: MoveOutcome): Uint8Array {
   return out.finish();
 }
 
-test('every step comes back as it was, and ends where its bytes end', () => {
+test('every step round-trips without trailing bytes', () => {
   expect(new Set(steps.map((step) => step.step))).toEqual(new Set(Object.values(MoveStep)));
   for (const step of steps) {
     const from = new Reader(encodedStep(step));
@@ -35,7 +35,7 @@ test('every step comes back as it was, and ends where its bytes end', () => {
   }
 });
 
-test('every answer comes back as it was, and ends where its bytes end', () => {
+test('every outcome round-trips without trailing bytes', () => {
   expect(new Set(outcomes.map((outcome) => outcome.answer))).toEqual(new Set(Object.values(MoveAnswer)));
   for (const outcome of outcomes) {
     const from = new Reader(encodedOutcome(outcome));
@@ -44,7 +44,7 @@ test('every answer comes back as it was, and ends where its bytes end', () => {
   }
 });
 
-test('steps and answers that are cut short cannot be read', () => {
+test('truncated steps and outcomes are rejected', () => {
   for (const step of steps) {
     const bytes = encodedStep(step);
     for (let length = 0; length < bytes.length; length++)
@@ -57,7 +57,7 @@ test('steps and answers that are cut short cannot be read', () => {
   }
 });
 
-test('steps and answers of later versions are not guessed at', () => {
+test('unknown steps and outcomes are rejected', () => {
   const step = encodedStep({ step: MoveStep.abort, moveId: 1, shard: 2 });
   for (const unknown of [0, MoveStep.abort + 1, 255]) {
     step[0] = unknown;
@@ -70,7 +70,7 @@ test('steps and answers of later versions are not guessed at', () => {
   }
 });
 
-test('pages and deltas are read up to the largest that a move may have, and not beyond', () => {
+test('pages and deltas are accepted up to the size limit', () => {
   const of = { moveId: 1, shard: 2 };
   const carriers = [
     (page: Uint8Array) => {
@@ -93,7 +93,7 @@ test('pages and deltas are read up to the largest that a move may have, and not 
   }
 });
 
-test('a cursor is read up to the longest key that it may name, and not beyond', () => {
+test('a cursor is accepted up to the length limit', () => {
   const staged = (length: number): MoveOutcome => ({
     answer: MoveAnswer.staged,
     cursor: new Uint8Array(length),

@@ -38,8 +38,8 @@ const page: Page = {
 };
 const delta: Delta = { moveId: 3, shard: 4, from: 0, to: top, items: utf8Encode('items') };
 
-describe('a sealed piece', () => {
-  test('opens as it was sealed', () => {
+describe('a sealed page or delta', () => {
+  test('round-trips', () => {
     for (const one of [page, { ...page, cursor: longestCursor, next: EMPTY_BYTES, isLast: true }]) {
       expect(openPage(sealPage(one, hasher), hasher)).toEqual(one);
     }
@@ -48,7 +48,7 @@ describe('a sealed piece', () => {
     }
   });
 
-  test('with any byte changed, cut off or added does not open', () => {
+  test('fails its checksum if any byte is changed, removed or added', () => {
     const pieces = [
       { sealed: sealPage({ ...page, next: utf8Encode('b') }, hasher), open: openPage },
       { sealed: sealDelta(delta, hasher), open: openDelta },
@@ -66,12 +66,12 @@ describe('a sealed piece', () => {
     }
   });
 
-  test('of another kind with a right checksum is a decode error, not a wrong piece', () => {
+  test('is a decode error when opened as the other kind', () => {
     expect(() => openPage(sealDelta(delta, hasher), hasher)).toThrow(DecodeError);
     expect(() => openDelta(sealPage(page, hasher), hasher)).toThrow(DecodeError);
   });
 
-  test('holds as many items as an entry may carry, and not one byte more', () => {
+  test('holds items up to the size limit', () => {
     const fits = new Uint8Array(limits.importBytes);
     const tooMany = new Uint8Array(limits.importBytes + 1);
     expect(openPage(sealPage({ ...page, items: fits }, hasher), hasher)?.items.length).toBe(fits.length);
@@ -80,15 +80,15 @@ describe('a sealed piece', () => {
     expect(() => openDelta(sealDelta({ ...delta, items: tooMany }, hasher), hasher)).toThrow(DecodeError);
   });
 
-  test('names cursors up to the longest, and not beyond', () => {
+  test('holds cursors up to the length limit', () => {
     const long = new Uint8Array(longestCursor.length + 1);
     expect(() => openPage(sealPage({ ...page, cursor: long }, hasher), hasher)).toThrow(DecodeError);
     expect(() => openPage(sealPage({ ...page, next: long }, hasher), hasher)).toThrow(DecodeError);
   });
 });
 
-describe('stores say to each other', () => {
-  test('every question about a copy, as it was asked', () => {
+describe('move messages', () => {
+  test('every copy request round-trips', () => {
     expect(new Set(questions.map((question) => question.kind))).toEqual(new Set(Object.values(AskKind)));
     for (const question of questions) {
       const ask = { id: top, group, question };
@@ -96,14 +96,14 @@ describe('stores say to each other', () => {
     }
   });
 
-  test('every verdict about a copy, as it was given', () => {
+  test('every copy reply round-trips', () => {
     expect(new Set(replies.map((reply) => reply.verdict))).toEqual(new Set(Object.values(Verdict)));
     for (const reply of replies) {
       expect(decodeMoveReply(encodeMoveReply(top, reply))).toEqual({ id: top, reply });
     }
   });
 
-  test('every step for another log and every fate of it', () => {
+  test('every step request and reply round-trips', () => {
     for (const step of steps) {
       const ask = { id: 7, group, step };
       expect(decodeMoveStepAsk(encodeMoveStepAsk(ask))).toEqual(ask);
@@ -114,7 +114,7 @@ describe('stores say to each other', () => {
     }
   });
 
-  test('nothing that is cut short, has bytes too many, or is of a kind that is not known', () => {
+  test('truncated, extended and unknown messages are rejected', () => {
     const messages: readonly (readonly [(bytes: Uint8Array) => unknown, Uint8Array, number])[] = [
       ...questions.map((question) => [decodeMoveAsk, encodeMoveAsk({ id: 1, group, question }), 20] as const),
       ...replies.map((reply) => [decodeMoveReply, encodeMoveReply(1, reply), 8] as const),
@@ -133,7 +133,7 @@ describe('stores say to each other', () => {
     }
   });
 
-  test('pieces up to the largest that a move may have, and not beyond', () => {
+  test('pages and deltas are accepted up to the size limit', () => {
     const carried = (length: number): readonly MoveReply[] => [
       { verdict: Verdict.page, openBytes: 0, totalBytes: 0, page: new Uint8Array(length) },
       { verdict: Verdict.changes, openBytes: 0, frozen: facts, delta: new Uint8Array(length) },
@@ -147,7 +147,7 @@ describe('stores say to each other', () => {
       expect(() => decodeMoveReply(encodeMoveReply(1, reply))).toThrow(DecodeError);
   });
 
-  test('questions whose cursor outlives the frame that it came in', () => {
+  test('a decoded cursor does not share memory with its frame', () => {
     const random = new Prng(5);
     const cursor = Uint8Array.from({ length: 20 }, () => random.below(256));
     const bytes = encodeMoveAsk({
@@ -160,7 +160,7 @@ describe('stores say to each other', () => {
     expect(question).toMatchObject({ cursor });
   });
 
-  test('the name of a leader up to its longest', () => {
+  test('an overlong leader id is rejected', () => {
     const reply = { fate: StepFate.notLeader, leader: 's'.repeat(65) };
     expect(() => decodeMoveStepReply(encodeMoveStepReply(1, reply))).toThrow(DecodeError);
   });

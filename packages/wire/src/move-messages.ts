@@ -15,32 +15,34 @@ import {
 } from './move-entries.ts';
 
 /**
- * What stores say to each other about a copy. Questions about content go to any replica of the source, on the
- * bulk lane; steps for the source's log go to its leader, on the consensus lane. Nothing here is trusted for
- * being fresh: each answer states a fact about a committed log, and the target's log takes it only where it fits.
+ * Peer messages for shard moves. Copy requests go to any replica of the source, on the bulk lane. Steps for
+ * the source's log go to its leader, on the consensus lane. Responses may be stale: each describes committed
+ * state, and the target applies it only if it matches the target's own state.
  *
- *   moveAsk:        id u53 · gid u32 · incarnation u53 · kind u8 · moveId u53 · shard u16 · fields of the kind
- *   moveReply:      id u53 · verdict u8 · fields of the verdict
+ *   moveAsk:        id u53 · gid u32 · incarnation u53 · kind u8 · moveId u53 · shard u16 · fields by kind
+ *   moveReply:      id u53 · `Verdict` u8 · fields by status
  *   moveStep:       id u53 · gid u32 · incarnation u53 · step (see `move-entries.ts`)
- *   moveStepReply:  id u53 · fate u8 · fields of the fate
+ *   moveStepReply:  id u53 · `StepFate` u8 · fields by status
  */
 
 /**
- * Items of a page or delta. What is there: kind u8 · length of the name u16 · length of the stored bytes u32 ·
- * name · stored bytes, item hash included. What is gone: kind u8 · name bytes16 · revision u53 of its removal.
+ * Items of a page or delta.
+ *
+ *   live:     kind u8 · name length u16 · stored length u32 · name · stored bytes, including the item hash
+ *   deleted:  kind u8 · name bytes16 · revision of the deletion u53
  */
 export const ItemKind = { record: 1, row: 2, recordGone: 3, rowGone: 4 } as const;
 export type ItemKind = (typeof ItemKind)[keyof typeof ItemKind];
 
 /**
- * Cursors: empty at the start, else kind u8 (1 record, 2 row) · name: the first item of the next page. Byte order
- * of cursors is the order of the copy.
+ * A cursor names the first item of a page: kind u8 (1 record, 2 row) · name, or empty at the start. The copy
+ * proceeds in the byte order of cursors.
  */
 export interface PageHead {
   readonly moveId: number;
   readonly shard: number;
   readonly cursor: Uint8Array;
-  /** Revision of the source as the page was read. */
+  /** The source's revision when the page was read. */
   readonly view: number;
   /** Where the next page begins; empty on the last one. */
   readonly next: Uint8Array;
@@ -54,7 +56,7 @@ export interface Page extends PageHead {
 export interface DeltaHead {
   readonly moveId: number;
   readonly shard: number;
-  /** The items are all whose present revision lies in (from, to], as they are now. */
+  /** The delta holds the current state of every item whose latest revision is in (from, to]. */
   readonly from: number;
   readonly to: number;
 }
@@ -73,7 +75,7 @@ function seal(out: Writer, hasher: Hasher): Uint8Array {
   return out.take();
 }
 
-/** The sealed bytes without their checksum, or undefined where it does not fit. */
+/** Verifies and strips the checksum. Returns undefined on a mismatch. */
 function unseal(bytes: Uint8Array, hasher: Hasher): Uint8Array | undefined {
   if (bytes.length < CHECKSUM_BYTES) return undefined;
   const end = bytes.length - CHECKSUM_BYTES;
@@ -82,7 +84,7 @@ function unseal(bytes: Uint8Array, hasher: Hasher): Uint8Array | undefined {
   return hasher.low === from.u32() && hasher.high === from.u32() ? bytes.subarray(0, end) : undefined;
 }
 
-/** One item that is there, with its name beside its stored bytes, as they are hashed. */
+/** Writes a live item. Name and stored bytes are adjacent because they are hashed together. */
 export function writeItem(
   out: Writer,
   kind: typeof ItemKind.record | typeof ItemKind.row,
@@ -96,7 +98,7 @@ export function writeItem(
   out.raw(stored);
 }
 
-/** The name of an item that was removed, and the revision of its removal. */
+/** Writes the name of a deleted item and the revision of its deletion. */
 export function writeGoneItem(
   out: Writer,
   kind: typeof ItemKind.recordGone | typeof ItemKind.rowGone,
@@ -108,7 +110,7 @@ export function writeGoneItem(
   out.u53(revision);
 }
 
-/** One piece of bytes, checksum included, that travels and is logged as it is. */
+/** Encodes a page with its checksum. The result is sent and logged unchanged. */
 export function sealPage(page: Page, hasher: Hasher): Uint8Array {
   const write = (items: Writer): Page => {
     items.raw(page.items);
@@ -117,7 +119,9 @@ export function sealPage(page: Page, hasher: Hasher): Uint8Array {
   return writePage(page, page.items.length, write, hasher);
 }
 
-/** The same without a copy: `write` puts items, about so many bytes, where they belong, and tells what follows. */
+/**
+ * Like {@link sealPage} without a copy: `write` appends about `bytes` of items and returns the next cursor.
+ */
 export function writePage(
   head: Pick<PageHead, 'moveId' | 'shard' | 'cursor' | 'view'>,
   bytes: number,
@@ -138,7 +142,10 @@ export function writePage(
   return seal(out, hasher);
 }
 
-/** Undefined where the checksum does not fit; throws `DecodeError` where it does and the rest does not. Views. */
+/**
+ * Decodes a page into views of `bytes`. Returns undefined on a checksum mismatch, and throws `DecodeError` if
+ * the checksum matches but the page is malformed.
+ */
 export function openPage(bytes: Uint8Array, hasher: Hasher): Page | undefined {
   const body = unseal(bytes, hasher);
   if (body === undefined) return undefined;
@@ -181,7 +188,7 @@ export function openDelta(bytes: Uint8Array, hasher: Hasher): Delta | undefined 
   return delta;
 }
 
-// Questions about content
+// Copy requests
 
 export const AskKind = { page: 1, changes: 2, throttle: 3 } as const;
 export type AskKind = (typeof AskKind)[keyof typeof AskKind];
@@ -197,11 +204,13 @@ export type MoveQuestion = OfMove &
         readonly kind: typeof AskKind.page;
         readonly cursor: Uint8Array;
         readonly minView: number;
-        /** Smaller pages disturb others less, larger ones cost less; a source may have a lower limit. */
+        /**
+         * Small pages delay other work less; large ones are more efficient. The source may use a lower limit.
+         */
         readonly bytesMax: number;
       }
     | { readonly kind: typeof AskKind.changes; readonly from: number; readonly bytesMax: number }
-    /** To the source's leader: keep the writers of the shard below this for the next seconds. */
+    /** Asks the source's leader to limit writes to the shard to this rate for the next few seconds. */
     | { readonly kind: typeof AskKind.throttle; readonly bytesPerSecond: number }
   );
 
@@ -215,15 +224,15 @@ export const Verdict = {
   page: 1,
   changes: 2,
   noted: 3,
-  /** No export of the move here: not yet, or no more. */
+  /** This replica has no open export for the move. */
   notSource: 4,
-  /** This replica has not applied as much as was asked for. */
+  /** This replica has not applied the requested revision yet. */
   behind: 5,
-  /** The change index begins later. */
+  /** The requested changes have been trimmed from the change index. */
   gone: 6,
-  /** Enough moves read here already. */
+  /** The store is at its limit of concurrent copies. */
   busy: 7,
-  /** No sound replica of that group here. */
+  /** The store has no healthy replica of the group. */
   noReplica: 8,
 } as const;
 export type Verdict = (typeof Verdict)[keyof typeof Verdict];
@@ -232,16 +241,16 @@ export type MoveReply =
   | {
       readonly verdict: typeof Verdict.page;
       readonly openBytes: number;
-      /** Bytes of records of the whole shard, for progress. */
+      /** Total size of the shard's records, for progress reporting. */
       readonly totalBytes: number;
-      /** Sealed: an `importChunk` takes it as it is. */
+      /** Sealed; used unchanged in an `importChunk`. */
       readonly page: Uint8Array;
     }
   | {
       readonly verdict: typeof Verdict.changes;
       readonly openBytes: number;
       readonly frozen: FrozenFacts | undefined;
-      /** Sealed: an `importDelta` takes it as it is; empty when nothing changed. */
+      /** Sealed; used unchanged in an `importDelta`. Empty if nothing changed. */
       readonly delta: Uint8Array;
     }
   | { readonly verdict: typeof Verdict.behind; readonly revision: number }
@@ -310,7 +319,7 @@ function readQuestion(from: Reader): MoveQuestion {
     case AskKind.throttle:
       return { kind, moveId, shard, bytesPerSecond: from.u53() };
     default:
-      throw new DecodeError(`a question of kind ${kind} about a move`, { kind });
+      throw new DecodeError(`unknown move request kind ${kind}`, { kind });
   }
 }
 
@@ -382,7 +391,7 @@ function readReply(from: Reader): MoveReply {
     case Verdict.noReplica:
       return { verdict };
     default:
-      throw new DecodeError(`a verdict ${verdict} about a move`, { verdict });
+      throw new DecodeError(`unknown move reply status ${verdict}`, { verdict });
   }
 }
 
@@ -397,9 +406,9 @@ export interface MoveStepAsk {
 export const StepFate = {
   /** Committed and applied. */
   answered: 1,
-  /** Not proposed: somebody else leads. */
+  /** Not proposed: this replica is not the leader. */
   notLeader: 2,
-  /** Not proposed: too much waits. */
+  /** Not proposed: the leader is overloaded. */
   overloaded: 3,
   /** Proposed, and leadership ended: it may or may not be applied. */
   unknown: 4,
@@ -408,7 +417,7 @@ export type StepFate = (typeof StepFate)[keyof typeof StepFate];
 
 export type MoveStepReply =
   | { readonly fate: typeof StepFate.answered; readonly outcome: MoveOutcome }
-  /** Store that leads, as far as known; empty if not. */
+  /** `leader` is the last known leader's store, or empty. */
   | { readonly fate: typeof StepFate.notLeader; readonly leader: string }
   | { readonly fate: typeof StepFate.overloaded; readonly retryAfterMs: number }
   | { readonly fate: typeof StepFate.unknown };
@@ -470,6 +479,6 @@ function readStepReply(from: Reader): MoveStepReply {
     case StepFate.unknown:
       return { fate };
     default:
-      throw new DecodeError(`a step of a move came to ${fate}`, { fate });
+      throw new DecodeError(`unknown move step status ${fate}`, { fate });
   }
 }

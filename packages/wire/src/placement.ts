@@ -4,8 +4,8 @@ const OPEN = 0x7b;
 const CLOSE = 0x7d;
 
 /**
- * The part of a key that decides its shard: what stands between the first `{` and the next `}` if that is
- * not empty, else the whole key (the rule of Redis Cluster).
+ * Returns the part of a key that determines its shard: the bytes between the first `{` and the next `}` if
+ * there are any, otherwise the whole key (as in Redis Cluster).
  */
 export function hashTag(key: Uint8Array): Uint8Array {
   const open = key.indexOf(OPEN);

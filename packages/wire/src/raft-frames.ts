@@ -15,8 +15,8 @@ import {
 import { limits } from './limits.ts';
 
 /**
- * Consensus traffic between two stores. A `raft` frame carries the messages of many groups, one after the
- * other to its end; a `beat` frame the heartbeats of all groups whose leader runs on the sender.
+ * Consensus traffic between two stores. A `raft` frame is a sequence of messages for any number of groups. A
+ * `beat` frame carries the heartbeats of all groups that the sender leads.
  */
 
 const CONTEXT_BYTES_MAX = 256;
@@ -71,7 +71,7 @@ export function readSnapshotMeta(from: Reader): SnapshotMeta {
   };
 }
 
-/** Terms and indexes of one message are nearly equal, but a fixed layout is read faster than a short one. */
+/** The layout is fixed-width: delta encoding would be smaller, but slower to decode. */
 export function writeRaftMessage(out: Writer, group: GroupName, message: Message): void {
   out.u32(group.gid);
   out.u53(group.incarnation);
@@ -96,7 +96,7 @@ export function writeRaftMessage(out: Writer, group: GroupName, message: Message
   if (message.snapshot !== undefined) writeSnapshotMeta(out, message.snapshot);
 }
 
-/** About what {@link writeRaftMessage} writes, for splitting frames. */
+/** Estimates the encoded size of a message, for splitting frames. */
 export function raftMessageBytes(message: Message): number {
   let bytes = 128 + message.context.length;
   for (const entry of message.entries) bytes += ENTRY_BYTES_MIN + entry.data.length;
@@ -113,7 +113,7 @@ export function readRaftMessage(from: Reader): RaftEnvelope {
   const group = { gid: from.u32(), incarnation: from.u53() };
   const kind = from.u8();
   if (kind === 0 || kind > LAST_TRAVELLING)
-    throw new DecodeError(`message kind ${kind} does not travel`, { kind });
+    throw new DecodeError(`message kind ${kind} is not valid between stores`, { kind });
   const reject = from.bool();
   const sender = from.u53();
   const to = from.u53();
@@ -152,7 +152,7 @@ function readEntry(from: Reader): Entry {
   const index = from.u53();
   const term = from.u53();
   const kind = from.u8();
-  if (kind > EntryKind.confChangeV2) throw new DecodeError(`entry kind ${kind} is not known here`, { kind });
+  if (kind > EntryKind.confChangeV2) throw new DecodeError(`unknown entry kind ${kind}`, { kind });
   return { index, term, kind: kind as EntryKind, data: from.bytes32(limits.peerFrameBytes) };
 }
 
@@ -162,19 +162,19 @@ export interface Beat {
   readonly from: RaftId;
   readonly to: RaftId;
   readonly term: number;
-  /** What the follower may commit: never above what it has. */
+  /** The index that the follower may commit; never beyond its matching log. */
   readonly commit: number;
-  /** Covers all that was committed as the follower answered round `answered`; 0 if the leader cannot tell. */
+  /** At least the commit index when the follower acknowledged round `answered`; 0 if unknown. */
   readonly leaderCommit: number;
-  /** A recent round that this follower has answered, 0 for none: so it knows how old the beat may be. */
+  /** A recent round that this follower acknowledged, or 0. It bounds the age of the heartbeat. */
   readonly answered: number;
-  /** A follower whose log ends here, all of it applied, may do without heartbeats from now on; 0: it may not. */
+  /** The follower may quiesce if its log ends at this index and is fully applied; 0 if it may not. */
   readonly quiesceAt: number;
   /** ReadIndex context that the heartbeat confirms; empty for none. */
   readonly context: Uint8Array;
 }
 
-/** `round` is stamped by the sender's monotonic clock before the frame is built; acks echo it. */
+/** `round` is timestamped on the sender's monotonic clock before the frame is built; acks echo it. */
 export function writeBeats(out: Writer, round: number, beats: readonly Beat[]): void {
   out.u53(round);
   out.u32(beats.length);
@@ -219,14 +219,14 @@ export function readBeats(body: Uint8Array): Beats {
   return { round, beats };
 }
 
-/** Answer to one beat. A round of 0 says that no promise was taken: it renews no lease. */
+/** The response to a heartbeat. Round 0 means that no promise was made, so it does not renew the lease. */
 export interface BeatAck {
   readonly group: GroupName;
   readonly from: RaftId;
   readonly to: RaftId;
   readonly term: number;
   readonly round: number;
-  /** The index at which this follower does without heartbeats; 0 if it wants them. */
+  /** The index at which this follower quiesced; 0 if it still needs heartbeats. */
   readonly quiescedAt: number;
   readonly context: Uint8Array;
 }
@@ -264,7 +264,7 @@ export function readBeatAcks(body: Uint8Array): BeatAck[] {
   return acks;
 }
 
-/** How long a refused candidate should wait before it asks again. */
+/** Tells a rejected candidate how long to wait before it retries. */
 export interface VoteRefusal {
   readonly group: GroupName;
   readonly to: RaftId;

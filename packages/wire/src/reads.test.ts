@@ -34,7 +34,7 @@ const scan: Read = {
 };
 
 describe('reads', () => {
-  test('come back as they were', () => {
+  test('round-trip', () => {
     for (const read of [
       get,
       scan,
@@ -44,7 +44,7 @@ describe('reads', () => {
     }
   });
 
-  test('take keys of one byte over the limit, which a cursor may have, and no more', () => {
+  test('allow keys one byte over the limit, for scan cursors', () => {
     const cursor = new Uint8Array(limits.keyBytes + 1);
     expect(readBack({ ...scan, key: cursor, to: cursor }).key).toHaveLength(limits.keyBytes + 1);
     const long = new Uint8Array(limits.keyBytes + 2);
@@ -53,12 +53,12 @@ describe('reads', () => {
     expect(() => readBack({ ...get, key: long })).toThrow(DecodeError);
   });
 
-  test('of an unknown kind cannot be read, since nobody knows where they end', () => {
+  test('are rejected if their kind is unknown', () => {
     expect(() => readBack({ ...scan, kind: 3 as ReadKind })).toThrow(/read kind 3/);
     expect(() => readBack({ ...scan, kind: 0 as ReadKind })).toThrow(DecodeError);
   });
 
-  test('begin with a head', () => {
+  test('have a header that round-trips', () => {
     const head = {
       request: 0xffff_ffff,
       gid: 12,

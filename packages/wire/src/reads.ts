@@ -87,15 +87,15 @@ export function writeRead(out: Writer, read: Read): void {
   out.u32(read.bytesMax);
 }
 
-/** Reads the next read into `read`; throws `DecodeError` for what cannot be walked or is over a limit. */
+/** Decodes the next read into `read`. Throws `DecodeError` if it is malformed or exceeds a limit. */
 export function readRead(from: Reader, read: Read): void {
   read.kind = from.u8() as ReadKind;
   read.shard = from.u16();
   read.epoch = from.u32();
   read.key = from.bytes16(limits.keyBytes + 1);
   if (read.kind === ReadKind.get) return;
-  // Where the next read of the batch begins is not known.
-  if (read.kind !== ReadKind.scan) throw new DecodeError(`read kind ${read.kind} is not known here`);
+  // An unknown kind has an unknown length, so it cannot be skipped.
+  if (read.kind !== ReadKind.scan) throw new DecodeError(`unknown read kind ${read.kind}`);
   read.hasEnd = from.bool();
   read.to = from.bytes16(limits.keyBytes + 1);
   read.reverse = from.bool();

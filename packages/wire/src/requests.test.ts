@@ -63,14 +63,14 @@ describe('a reply frame', () => {
     from.expectEnd();
   });
 
-  test('with an unknown status cannot be read on', () => {
+  test('is rejected if a status is unknown', () => {
     const out = new Writer(8);
     out.u32(1);
     out.u8(200);
     expect(() => readBatchReply(new Reader(out.finish()), makeReader)).toThrow(/batch status 200/);
   });
 
-  test('whose results claim more bytes than there are cannot be read', () => {
+  test('is rejected if its results declare more bytes than remain', () => {
     const out = new Writer(8);
     const at = beginResults(out, 1);
     endResults(out, at);
@@ -79,7 +79,7 @@ describe('a reply frame', () => {
   });
 });
 
-test('a write begins with a head of fixed size', () => {
+test('a write begins with a fixed-size header', () => {
   const out = new Writer(8);
   const head = { request: 0xffff_ffff, gid: 0xffff_fffe, timeLeftMs: 9 };
   writeWriteHead(out, head);

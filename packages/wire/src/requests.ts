@@ -2,11 +2,12 @@ import { DecodeError, type Reader, utf8Decode, utf8Encode, type Writer } from '@
 import { limits } from './limits.ts';
 
 /**
- * Frames between a client and a store besides reads.
+ * Write and reply frames between a client and a store.
  *
- * `write`: request u32 · gid u32 · time left ms u32 · entry (to the end of the frame).
- * `reply`: batch replies, one after the other to the end of the frame: request u32 · status u8 · what it
- * carries. One reply frame per connection and turn.
+ *   write:  request u32 · gid u32 · time left ms u32 · entry (to the end of the frame)
+ *   reply:  (request u32 · status u8 · fields by status)…
+ *
+ * A store sends one reply frame per connection and turn.
  */
 
 export const WRITE_HEAD_BYTES = 12;
@@ -34,15 +35,15 @@ export const BatchStatus = {
   notLeader: 1,
   /** No replica of that group runs here; nothing was proposed. */
   noGroup: 2,
-  /** Refused before it was proposed: retry after ms u32 · which limit text. */
+  /** Rejected before it was proposed: retry after ms u32 · reason text. */
   overloaded: 3,
-  /** It was proposed, and leadership was lost before its fate was known. */
+  /** Proposed, but leadership was lost before the outcome was known. */
   unknown: 4,
-  /** Its time ran out before it was proposed. */
+  /** The deadline passed before it was proposed. */
   expired: 5,
-  /** The batch cannot be decoded or breaks a limit as a whole; nothing was proposed: why text. */
+  /** The batch is malformed or exceeds a limit; nothing was proposed: reason text. */
   malformed: 6,
-  /** A read that this replica cannot answer at the wanted level now: retry after ms u32 · why text. */
+  /** The replica cannot serve the requested read level now: retry after ms u32 · reason text. */
   notNow: 7,
 } as const;
 export type BatchStatus = (typeof BatchStatus)[keyof typeof BatchStatus];
@@ -67,7 +68,7 @@ export type BatchReply =
       readonly status: typeof BatchStatus.noGroup | typeof BatchStatus.unknown | typeof BatchStatus.expired;
     };
 
-/** Begins a reply with results; returns the place for {@link endResults}. */
+/** Begins a reply with results. Returns the offset to pass to {@link endResults}. */
 export function beginResults(out: Writer, request: number): number {
   out.u32(request);
   out.u8(BatchStatus.results);
@@ -137,7 +138,7 @@ export function readBatchReply(from: Reader, makeReader: (bytes: Uint8Array) => 
     case BatchStatus.expired:
       return { request, status };
     default:
-      // What it carries is not known, so nothing behind it could be read either.
-      throw new DecodeError(`batch status ${status} is not known here`, { status });
+      // An unknown status has an unknown length, so it cannot be skipped.
+      throw new DecodeError(`unknown batch status ${status}`, { status });
   }
 }

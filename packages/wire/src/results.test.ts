@@ -92,11 +92,11 @@ describe('a result', () => {
     ),
   ];
 
-  test.each(cases)('%s comes back as it was', (_, write, result) => {
+  test.each(cases)('%s round-trips', (_, write, result) => {
     expect(readBack(write)).toEqual(result);
   });
 
-  test('page comes back with its records', () => {
+  test('page round-trips with its records', () => {
     const records = ['a', 'b'].map((key, at) => {
       return { key: utf8Encode(key), version: at + 5, createVersion: at, value };
     });
@@ -113,7 +113,7 @@ describe('a result', () => {
     }
   });
 
-  test('page of one record too many cannot be read', () => {
+  test('page is rejected above the record limit', () => {
     const write = (count: number) => (out: Writer) => {
       const at = beginPage(out);
       for (let left = count; left > 0; left--) writePageRecord(out, EMPTY_BYTES, 1, 1, EMPTY_BYTES);
@@ -123,7 +123,7 @@ describe('a result', () => {
     expect(() => readBack(write(limits.scanPageRecords + 1))).toThrow(DecodeError);
   });
 
-  test('of an unknown status cannot be read, since nobody knows where it ends', () => {
+  test('is rejected if its status is unknown', () => {
     expect(() => readBack((out) => out.u8(Status.gap + 1))).toThrow(/status 19 is not known/);
     expect(() => readBack((out) => out.u8(255))).toThrow(DecodeError);
   });

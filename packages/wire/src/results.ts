@@ -2,8 +2,8 @@ import { DecodeError, EMPTY_BYTES, type Reader, type Writer } from '@flotilla/ba
 import { limits } from './limits.ts';
 
 /**
- * What became of one command or read: status u8 and what that status carries. Both are written straight into
- * the reply frame. The same bytes are kept in session rows, so a repeat is answered by a copy.
+ * The result of one command or read: status u8 · fields by status. Results are written directly into the
+ * reply frame. Session rows store the same bytes, so a retry is answered by copying them.
  */
 
 export const Status = {
@@ -15,20 +15,20 @@ export const Status = {
   wrongGroup: 2,
   /** The shard moved: gid u32 · epoch u32. */
   moved: 3,
-  /** The shard is arriving here: retry after ms u16. */
+  /** The shard is moving here and is not active yet: retry after ms u16. */
   notReady: 4,
   sessionExpired: 5,
   belowFloor: 6,
-  /** The session was opened in this shard's future, or seq and floor do not fit. */
+  /** The session is ahead of the shard's log time, or the sequence number and floor are inconsistent. */
   badSession: 7,
-  /** The shard holds as many sessions as it may: retry after ms u16. */
+  /** The shard has reached its session limit: retry after ms u16. */
   tooManySessions: 8,
   /** The stored value is not a decimal int64, or the increment is not: nothing changed. */
   notANumber: 9,
   overflow: 10,
-  /** The result would be longer than a value may be. */
+  /** The result would exceed the value size limit. */
   tooLarge: 11,
-  /** Refused by the leader or by the limits of the format: why text. */
+  /** Rejected by the leader or by the limits of the format: reason text. */
   refused: 12,
   /** Range delete: version u53 · count u32 · next key bytes16 (empty: done). */
   rangeDeleted: 13,
@@ -37,9 +37,9 @@ export const Status = {
   absent: 15,
   /** Read: count u32 · (key bytes16 · version u53 · createVersion u53 · value bytes32)… · more u8. */
   page: 16,
-  /** The leader slows down the writers of this shard: retry after ms u16. */
+  /** The leader is throttling writes to this shard: retry after ms u16. */
   throttled: 17,
-  /** Read: no record is visible up to this key, and there may be some beyond: next key bytes16. Ask on from there. */
+  /** Read: no visible record up to this key; resume the scan there: next key bytes16. */
   gap: 18,
 } as const;
 export type Status = (typeof Status)[keyof typeof Status];
@@ -121,7 +121,7 @@ export function writeRefused(out: Writer, why: string): void {
   out.text(why);
 }
 
-/** A status that carries nothing. */
+/** Writes a status that has no fields. */
 export function writeStatus(
   out: Writer,
   status:
@@ -155,7 +155,7 @@ export function writeGap(out: Writer, next: Uint8Array): void {
   out.bytes16(next);
 }
 
-/** Begins a page; returns the place for {@link endPage}. */
+/** Begins a page. Returns the offset to pass to {@link endPage}. */
 export function beginPage(out: Writer): number {
   out.u8(Status.page);
   return out.reserve(4);
@@ -229,7 +229,7 @@ export function readResult(from: Reader): Result {
     case Status.absent:
       return { status };
     default:
-      // What it carries is not known, so nothing behind it could be read either.
+      // An unknown status has an unknown length, so it cannot be skipped.
       throw new DecodeError(`result status ${status} is not known here`, { status });
   }
 }

@@ -3,21 +3,21 @@ import type { ColdValue } from '@flotilla/ports';
 import { count, fields, flag, list, measure, oneOf, optional, storeId, text } from './cold-fields.ts';
 import { limits } from './limits.ts';
 
-/** What a cluster says of itself: its state in a sentence, what is out of order, its stores, groups and moves. */
+/** Cluster status: a summary, problems, stores, groups and moves. */
 
-/** Critical: something is out of reach now. Advice: nothing is out of order yet. */
+/** `critical`: something is unavailable now. `advice`: nothing has failed yet. */
 export const severities = ['critical', 'warning', 'advice'] as const;
 export type Severity = (typeof severities)[number];
 
-/** What is out of order, how that is known, and how to mend it. */
+/** A problem, the evidence for it, and the suggested fix. */
 export type StatusProblem = {
   readonly severity: Severity;
   readonly what: string;
-  /** Empty where the finding says it all. */
+  /** Empty if `what` needs no evidence. */
   readonly evidence: string;
-  /** What to do about it, in words … */
+  /** The suggested action. */
   readonly next: string;
-  /** … and as a line to type, with names in capitals where only a person knows; empty if none does it. */
+  /** A command for that action, with placeholders in capitals; empty if there is none. */
   readonly command: string;
 };
 
@@ -29,7 +29,7 @@ export type StoreStatus = {
   readonly incarnation: string;
   readonly address: string;
   readonly zone: string;
-  /** It answered, if need be through another store. What follows below is empty or 0 if it did not. */
+  /** The store responded, possibly through another store. Otherwise the fields below are empty or 0. */
   readonly up: boolean;
   readonly replicas: number;
   readonly leaders: number;
@@ -38,11 +38,11 @@ export type StoreStatus = {
   readonly clockAheadMs: number;
   /** The slowest round trip to another store; 0 where none was measured. */
   readonly roundTripMs: number;
-  /** How long its disk takes for a commit of the log, lately; 0 if there was none. */
+  /** Recent log commit latency; 0 if there was no commit. */
   readonly syncMs: number;
-  /** From the log of a leader there to the commit by a majority, lately, for 99 of 100 writes; 0 if there was none. */
+  /** Recent p99 latency from a leader's append to the quorum commit; 0 if there was no write. */
   readonly writeMs: number;
-  /** From the arrival of reads there to their answer, likewise. */
+  /** Recent p99 latency from the arrival of a read to its response; 0 if there was no read. */
   readonly readMs: number;
   readonly diskFreeBytes: number;
   readonly diskTotalBytes: number;
@@ -66,15 +66,15 @@ export type GroupStatus = {
   readonly leader: StoreId;
   readonly term: number;
   readonly replicas: readonly ReplicaStatus[];
-  /** The replica that is to take the place of one of them. */
+  /** The new replica of a pending replacement. */
   readonly incoming?: ReplicaStatus | undefined;
-  /** How many shards the newest config gives to the group. */
+  /** The number of shards that the latest config assigns to the group. */
   readonly shards: number;
-  /** Reads and writes a second, in the last few. */
+  /** Recent reads and writes per second. */
   readonly operations: number;
   readonly commitIndex: number;
   readonly appliedIndex: number;
-  /** Shards of the config that the group does not serve, but for those that are on their way to another one. */
+  /** Assigned shards that the group does not serve, excluding those moving to another group. */
   readonly shardsNotServing: readonly number[];
 };
 
@@ -88,20 +88,20 @@ export type MoveStatus = {
   readonly paused: boolean;
 };
 
-/** A shard that is among those with the most to do. */
+/** One of the busiest shards. */
 export type HotShard = {
   readonly shard: number;
   readonly gid: number;
-  /** Reads and writes a second, in the last few. */
+  /** Recent reads and writes per second. */
   readonly operations: number;
-  /** Processor time that its leader spends on it, ms a second. */
+  /** CPU time that the leader spends on it, in ms per second. */
   readonly cpuMs: number;
   readonly bytes: number;
 };
 
 export const HOT_SHARDS_MAX = 20;
 
-/** One page of the status; the client asks again with `after: next` and joins the lists. */
+/** One page of the status. The client requests the next with `after: next` and concatenates the lists. */
 export type StatusPage = {
   readonly health: ClusterHealth;
   /** The state of the cluster in one sentence. */
@@ -113,9 +113,9 @@ export type StatusPage = {
   readonly stores: readonly StoreStatus[];
   readonly groups: readonly GroupStatus[];
   readonly moves: readonly MoveStatus[];
-  /** Those with the most operations first. */
+  /** Sorted by descending operation rate. */
   readonly hottest: readonly HotShard[];
-  /** Where the next page begins; empty on the last one. Meaningful to the store only. */
+  /** Opaque cursor of the next page; empty on the last one. */
   readonly next: string;
 };
 

@@ -4,12 +4,12 @@ import { limits } from './limits.ts';
 /**
  * Body of a time entry: count u16 · (shard u16 · items u16)…
  *
- * The leader names shards and how many due items each may lose; which items those are follows from state and
- * stamp, in a fixed order. So the entry stays small, and every replica removes the same.
+ * The leader lists shards and how many expired items to remove from each. The state and the timestamp
+ * determine which items, so the entry stays small and every replica removes the same ones.
  */
 export interface TimeShare {
   readonly shard: number;
-  /** At most so many records and session rows. */
+  /** Maximum number of records and session rows to remove. */
   readonly items: number;
 }
 
@@ -21,7 +21,7 @@ export function writeTimeBody(out: Writer, shares: readonly TimeShare[]): void {
   }
 }
 
-/** Throws `DecodeError` too when the shares together are over the limit of one entry. */
+/** Throws `DecodeError` if the body is malformed or its total exceeds the per-entry limit. */
 export function readTimeBody(from: Reader): TimeShare[] {
   const count = from.u16();
   if (count > limits.timeEntryItems) {

@@ -2,12 +2,12 @@ import { GID_MAX, type StoreId } from '@flotilla/base';
 import type { ColdValue } from '@flotilla/ports';
 import { count, fields, list, measure, oneOf, text } from './cold-fields.ts';
 
-/** What became of the replicas of one store in Raft, for whoever has to find out what went wrong. */
+/** The recent Raft role transitions of a store's replicas, for troubleshooting. */
 
 export const raftRoles = ['follower', 'pre-candidate', 'candidate', 'leader'] as const;
 
 export type Transition = {
-  /** By the clock of the store, ms since 1970. */
+  /** The store's wall clock, in ms since the Unix epoch. */
   readonly atMs: number;
   readonly role: (typeof raftRoles)[number];
   readonly term: number;
@@ -27,12 +27,12 @@ export type ReplicaTransitions = {
 
 export type TransitionsParams = { readonly store: StoreId; readonly after: string };
 
-/** One page of a store's replicas; the client asks again with `after: next`. */
+/** One page of a store's replicas. Request the next with `after: next`. */
 export type TransitionsPage = { readonly replicas: readonly ReplicaTransitions[]; readonly next: string };
 
-/** Of each replica: enough for the story of several elections. */
+/** Transitions retained per replica; enough for several elections. */
 export const TRANSITIONS_MAX = 32;
-/** Some four hundred values each must stay below the element limit of cold values. */
+/** At about 400 values per replica, a page stays below the element limit of control values. */
 export const TRANSITION_REPLICAS_PER_PAGE = 8;
 
 function transition(value: ColdValue, where: string): Transition {

@@ -52,7 +52,7 @@ import {
 import { readTimeBody, writeTimeBody } from '../time-entries.ts';
 import { outcomes, questions, replies, stepReplies, steps } from './move-samples.ts';
 
-/** Every reader of bytes from outside in this package, with something good for it to read. For tests. */
+/** This package's decoders of external input, each with a valid sample, for fuzz tests. */
 
 function written(write: (out: Writer) => void): Uint8Array {
   const out = new Writer(8);
@@ -112,7 +112,7 @@ const config: ClusterConfig = {
   format: 2,
 };
 
-/** With a checksum that fits whatever stands before it: damage that a checksum lets through must not do harm. */
+/** Recomputes the trailing checksum, to test corruption that the checksum does not detect. */
 function resealed(bytes: Uint8Array): Uint8Array {
   if (bytes.length < 8) return bytes;
   const sealed = bytes.slice();

@@ -16,7 +16,7 @@ import {
   Verdict,
 } from '../move-messages.ts';
 
-/** One of everything that moves say, with the largest numbers and the longest names that they may have. */
+/** One sample of each move message, with maximum numbers and lengths. */
 
 const top = Number.MAX_SAFE_INTEGER;
 const of = { moveId: top, shard: 0xffff };
