@@ -118,8 +118,12 @@ test('moves from all pages are deduplicated and sorted', async () => {
   expect(moves[3]?.pauseMs).toBe(38);
   await bench.run(db.admin.moves({ all: true }));
   expect(seen.map(({ params }) => 'all' in params && params.all)).toEqual([
-    ...[false, false, false],
-    ...[true, true, true],
+    false,
+    false,
+    false,
+    true,
+    true,
+    true,
   ]);
 });
 

@@ -276,16 +276,19 @@ test.each([
   [47, [47]],
   [97, [48, 48, 1]],
   [1_000, [48, 48, 48, 48, 808]],
-])('%i gets for one group are sent in early batches, and the rest at the end of the turn', async (count, batches) => {
-  const { bench, db } = await start();
-  await bench.run(db.put('alice', 'hello'));
-  const calls = Array.from({ length: count }, () => db.get('alice'));
-  expect(bench.network.flushes).toBe(batches.length - 1);
-  await bench.run(Promise.race(calls));
-  expect(bench.cluster.reads.map(({ head }) => head.count)).toEqual(batches);
-  const found = await bench.run(Promise.all(calls));
-  expect(found.map((record) => record?.text())).toEqual(calls.map(() => 'hello'));
-});
+])(
+  '%i gets for one group are sent in early batches, and the rest at the end of the turn',
+  async (count, batches) => {
+    const { bench, db } = await start();
+    await bench.run(db.put('alice', 'hello'));
+    const calls = Array.from({ length: count }, () => db.get('alice'));
+    expect(bench.network.flushes).toBe(batches.length - 1);
+    await bench.run(Promise.race(calls));
+    expect(bench.cluster.reads.map(({ head }) => head.count)).toEqual(batches);
+    const found = await bench.run(Promise.all(calls));
+    expect(found.map((record) => record?.text())).toEqual(calls.map(() => 'hello'));
+  },
+);
 
 test('gets sent early to a former leader are served by the new leader', async () => {
   const { bench, db } = await start();

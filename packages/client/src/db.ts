@@ -207,22 +207,24 @@ export class Db implements AsyncDisposable {
 }
 
 const writeOptions: ReadonlySet<string> = new Set<keyof WriteOptions>([
-  ...(['timeout', 'signal', 'ttl', 'ifVersion', 'ifAbsent', 'ifPresent', 'ifValue'] as const),
+  'timeout',
+  'signal',
+  'ttl',
+  'ifVersion',
+  'ifAbsent',
+  'ifPresent',
+  'ifValue',
 ]);
 
 /** A misspelled or undefined condition must not turn into an unconditional write. */
 function checkNames(options: WriteOptions): void {
   for (const name in options) {
     if (!writeOptions.has(name)) {
-      throw new InvalidArgumentError(
-        `"${name}" is not a write option: use ${[...writeOptions].join(', ')}`,
-      );
+      throw new InvalidArgumentError(`"${name}" is not a write option: use ${[...writeOptions].join(', ')}`);
     }
     if (name.startsWith('if') && options[name as keyof WriteOptions] === undefined) {
       const advice = name === 'ifVersion' ? '; use 0 for a key that must be absent' : '';
-      throw new InvalidArgumentError(
-        `${name} is undefined: omit it for an unconditional write${advice}`,
-      );
+      throw new InvalidArgumentError(`${name} is undefined: omit it for an unconditional write${advice}`);
     }
   }
 }

@@ -98,7 +98,11 @@ describe('the limits of a command', () => {
       /key of 1025 bytes \(limit 1024\)/,
     ],
     ['an empty key', { key: EMPTY_BYTES }, /empty key/],
-    ['a value one byte over the limit', { value: new Uint8Array(limits.valueBytes + 1) }, /value of 1048577 bytes/],
+    [
+      'a value one byte over the limit',
+      { value: new Uint8Array(limits.valueBytes + 1) },
+      /value of 1048577 bytes/,
+    ],
     [
       'an expected value one byte over the limit',
       { flags: Flag.ifValue, expected: new Uint8Array(limits.valueBytes + 1) },

@@ -24,20 +24,17 @@ describe('garbage', () => {
     }
   });
 
-  test.each(decoders)(
-    'made by mutating a valid %s yields a value or a DecodeError',
-    (name, decode, good) => {
-      expect(() => decode(good)).not.toThrow();
-      const random = new Prng(102).fork(name);
-      for (let round = 0; round < 1500; round++) {
-        let bytes = good.slice();
-        for (let left = 1 + random.below(3); left > 0; left--) {
-          const at = random.below(bytes.length);
-          bytes[at] = random.chance(0.3) ? 0xff : random.below(256);
-        }
-        if (random.chance(0.3)) bytes = bytes.slice(0, random.below(bytes.length + 1));
-        survives(decode, bytes);
+  test.each(decoders)('made by mutating a valid %s yields a value or a DecodeError', (name, decode, good) => {
+    expect(() => decode(good)).not.toThrow();
+    const random = new Prng(102).fork(name);
+    for (let round = 0; round < 1500; round++) {
+      let bytes = good.slice();
+      for (let left = 1 + random.below(3); left > 0; left--) {
+        const at = random.below(bytes.length);
+        bytes[at] = random.chance(0.3) ? 0xff : random.below(256);
       }
-    },
-  );
+      if (random.chance(0.3)) bytes = bytes.slice(0, random.below(bytes.length + 1));
+      survives(decode, bytes);
+    }
+  });
 });

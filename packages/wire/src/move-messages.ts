@@ -309,7 +309,9 @@ function readQuestion(from: Reader): MoveQuestion {
   switch (kind) {
     case AskKind.page:
       return {
-        ...{ kind, moveId, shard },
+        kind,
+        moveId,
+        shard,
         cursor: from.bytes16(CURSOR_BYTES_MAX).slice(),
         minView: from.u53(),
         bytesMax: from.u32(),

@@ -67,10 +67,16 @@ export function settingsOf(options: ClientOptions): Settings {
     operationBytesMax: options.operationBytesMax ?? 268_435_456,
   };
   assert(settings.endpoints.length > 0, 'a client needs an endpoint');
-  assert(settings.batchBytesMax <= limits.batchBytes - BATCH_HEAD_BYTES, 'batchBytesMax exceeds the entry size limit');
+  assert(
+    settings.batchBytesMax <= limits.batchBytes - BATCH_HEAD_BYTES,
+    'batchBytesMax exceeds the entry size limit',
+  );
   assert(settings.batchCommandsMax <= limits.batchCommands, 'batchCommandsMax exceeds the command limit');
   assert(settings.inFlightMax <= limits.inFlightRequests, 'inFlightMax exceeds the connection limit');
-  assert(settings.batchesInFlightMax >= 1 && settings.batchesInFlightMax <= 16, 'batchesInFlightMax must be between 1 and 16');
+  assert(
+    settings.batchesInFlightMax >= 1 && settings.batchesInFlightMax <= 16,
+    'batchesInFlightMax must be between 1 and 16',
+  );
   return settings;
 }
 

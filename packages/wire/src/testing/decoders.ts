@@ -244,7 +244,14 @@ export const decoders: readonly Decoder[] = [
     written((out) =>
       writeBeats(out, 1, [
         {
-          ...{ group, from: 1, to: 2, term: 3, commit: 4, leaderCommit: 5, answered: 0, quiesceAt: 0 },
+          group,
+          from: 1,
+          to: 2,
+          term: 3,
+          commit: 4,
+          leaderCommit: 5,
+          answered: 0,
+          quiesceAt: 0,
           context: EMPTY_BYTES,
         },
       ]),
