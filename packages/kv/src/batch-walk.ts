@@ -4,9 +4,9 @@ import { getU16, getU32, isU53 } from './fields.ts';
 const COMMAND_HEAD_BYTES = 12;
 
 /**
- * True if session, floor and `count` commands stand between `bodyAt` and the end of the entry, exactly. An
- * entry that cannot be decoded changes nothing, so this is known before its first command is executed. It
- * accepts what `readBatchHead` and `readCommand` accept, without a view per field.
+ * Returns whether the bytes from `bodyAt` to the end of the entry are exactly a session, a floor and `count`
+ * commands. An undecodable entry must change nothing, so this runs before the first command executes. It
+ * accepts the same input as `readBatchHead` and `readCommand`, without allocating a view per field.
  */
 export function isWalkable(entry: Uint8Array, bodyAt: number, count: number): boolean {
   if (count === 0 || count > limits.batchCommands || entry.length > ENTRY_BYTES_MAX) return false;

@@ -30,7 +30,7 @@ const NOT_READY_RETRY_MS = 10;
 const THROTTLED_RETRY_MS = 100;
 const TOO_MANY_SESSIONS_RETRY_MS = 1000;
 
-/** Answers for a shard that is not served here at the epoch that the client believes in. */
+/** Writes the result for a shard that this group does not serve at the client's epoch. */
 export function writeNotHere(out: Writer, gid: number, shard: Shard | undefined): void {
   if (shard === undefined) {
     writeElsewhere(out, Status.wrongGroup, 0, 0);
@@ -38,7 +38,7 @@ export function writeNotHere(out: Writer, gid: number, shard: Shard | undefined)
   }
   switch (shard.state) {
     case ShardState.importing:
-      // No redirect back: the source will refuse, or has already.
+      // Do not redirect to the source, which will reject the request or already has.
       writeWait(out, Status.notReady, NOT_READY_RETRY_MS);
       return;
     case ShardState.frozen:
@@ -60,9 +60,8 @@ export function noSuchShard(number: number, shardCount: number): string {
 }
 
 /**
- * Applies the commands of one client batch, one by one, each on the state that the one before it left:
- * ownership, then limits, then the session's checks, then conditions and change. Everything up to the
- * execution changes nothing and speaks of this attempt only.
+ * Applies the commands of a client batch in order. Each command passes ownership, limit and session checks
+ * before it executes. A failed check changes no state, and its result applies only to this attempt.
  */
 export class BatchApplier {
   readonly #gid: number;
@@ -71,7 +70,7 @@ export class BatchApplier {
   readonly #executor: Executor;
   readonly #hasher: Hasher;
   readonly #command: Command = blankCommand();
-  /** Of the batch that is being applied. */
+  /** Session fields of the batch being applied. */
   #session: Uint8Array = new Uint8Array(0);
   #sessionMix = 0;
   #openedAt = 0;
@@ -85,7 +84,7 @@ export class BatchApplier {
     this.#executor = executor;
   }
 
-  /** The entry must be walkable. `stamp`: the highest applied, this entry's included. */
+  /** The entry must be well formed. `stamp` is the highest log time applied, including this entry's. */
   apply(entry: Uint8Array, head: EntryHead, stamp: number, out: Writer | undefined): void {
     const from = new Reader(entry, head.bodyAt);
     const { session, floor } = readBatchHead(from);
@@ -117,7 +116,8 @@ export class BatchApplier {
       if (out !== undefined) this.#writeRefusal(fault, out);
       return;
     }
-    // A few bytes can make much work, such as appends to large values, and nobody else has a turn until the entry is done.
+    // Small commands can be expensive (appends to large values), and an entry blocks the event loop until it
+    // is applied.
     if (this.#executor.work >= limits.entryWorkBytes) {
       if (out !== undefined) writeWait(out, Status.notReady, 0);
       return;
@@ -126,13 +126,13 @@ export class BatchApplier {
     const now = Math.max(stamp, shard.timeFloor);
     const { work } = this.#executor;
     this.#applyInSession(shard, now, out);
-    // An append of a few bytes touches all that was there.
+    // Count the work rather than the command size: even a short append rewrites the whole value.
     shard.trafficBytes += command.key.length + this.#executor.work - work;
   }
 
   /**
-   * The leader marks what it must not propose in one bit. Why follows from the command: what has no fault and
-   * is at its place here was marked because the shard's writers are to slow down, or range deletes to wait.
+   * The leader rejects a command by setting one bit, so the reason is derived from the command. A valid
+   * command on the correct shard was rejected by write throttling or range delete throttling.
    */
   #writeRefusal(fault: string | undefined, out: Writer): void {
     const { shard, op, key } = this.#command;
@@ -145,7 +145,7 @@ export class BatchApplier {
     }
   }
 
-  /** The checks of the session protocol, in its order; only an execution changes anything. */
+  /** Runs the session checks, whose order is part of the protocol, and executes the command if they pass. */
   #applyInSession(shard: Shard, now: number, out: Writer | undefined): void {
     const command = this.#command;
     const openedAt = this.#openedAt;

@@ -5,7 +5,7 @@ import { changeIndexOf, deltaIn, type IndexEntry } from './testing/contents.ts';
 import { Move } from './testing/move.ts';
 import { bytes, command, Rig, sessionOf } from './testing/rig.ts';
 
-/** A put of the rig touches its record and the rig's own row. */
+/** Stored size of a record, excluding its value. Each rig put also changes the rig's session row. */
 const RECORD_OVERHEAD = 25;
 const ENTRY = 64;
 
@@ -14,7 +14,7 @@ interface Exporting {
   entries(): IndexEntry[];
 }
 
-/** A rig that exports shard 0, after some content. */
+/** Starts exporting shard 0 after `prepare` has populated it. */
 function exporting(prepare: (rig: Rig) => void = () => undefined): Exporting {
   const source = Rig.serving([0], { gid: 7 });
   prepare(source);
@@ -34,7 +34,7 @@ function openAfter(entries: readonly IndexEntry[], pos: number): number {
 }
 
 describe('the change index', () => {
-  test('does not exist while nobody moves the shard', () => {
+  test('does not exist unless the shard is being exported', () => {
     const rig = Rig.serving();
     rig.put('a', 'x');
     rig.put('a', 'y');
@@ -43,7 +43,7 @@ describe('the change index', () => {
     expect(dump.length).toBe(1 + 1 + 1 + 1);
   });
 
-  test('weighs a tombstone by what it removes, which the target has to read', () => {
+  test('weights a tombstone by the size of the deleted record, which the target must read', () => {
     const { move, entries } = exporting((rig) => rig.put('a', 'x'.repeat(64_000 - RECORD_OVERHEAD)));
     move.source.run({ op: Op.delete, key: bytes('a') });
     expect(entries().map(({ weight }) => weight)).toContain(ENTRY + 1 + 1_000);
@@ -59,7 +59,7 @@ describe('the change index', () => {
     expect(entries()[0]?.weight).toBe(ENTRY + 1 + RECORD_OVERHEAD + 1);
   });
 
-  test('keeps what changed before it began to itself', () => {
+  test('omits changes made before the export', () => {
     const { entries } = exporting((rig) => {
       rig.put('a', 'x');
       rig.put('b', 'x');
@@ -67,7 +67,7 @@ describe('the change index', () => {
     expect(entries()).toEqual([]);
   });
 
-  test('weighs what is stored in it, whatever comes and goes', () => {
+  test('tracks its total weight across writes, deletes, trims and restarts', () => {
     const random = new Prng(3);
     const { move, entries } = exporting();
     for (let at = 0; at < 300; at++) {
@@ -83,7 +83,7 @@ describe('the change index', () => {
     expect(entries().length).toBeGreaterThan(5);
   });
 
-  test('goes with its export, and the next one begins empty', () => {
+  test('is dropped with its export, and the next export starts empty', () => {
     const { move } = exporting();
     move.source.put('a', 'x');
     move.cancel();
@@ -97,8 +97,8 @@ describe('the change index', () => {
   });
 });
 
-describe('what is open', () => {
-  test('leaves the largest item out, and lets a freeze happen up to the limit and not one byte further', () => {
+describe('the pending byte count', () => {
+  test('excludes the largest item, and allows a freeze exactly up to the limit', () => {
     for (const more of [0, 1]) {
       const { move, entries } = exporting();
       move.beginImport(0);
@@ -115,7 +115,7 @@ describe('what is open', () => {
     }
   });
 
-  test('is told exactly while it is little, else never too low, also after a restart', () => {
+  test('is exact within the freeze limit and otherwise an upper bound, also after a restart', () => {
     const { move, entries } = exporting();
     for (let at = 0; at < 3000; at++) move.source.put(`k${at}`, 'x'.repeat(200));
     const { revision } = move.given;
@@ -135,13 +135,13 @@ describe('what is open', () => {
       else expect(openBytes - exact).toBeLessThan(400);
       expect(openBytes).toBeGreaterThanOrEqual(exact);
     }
-    // Nothing goes on with what a target that comes from further behind asks.
+    // The upper bound also holds for a request from an earlier revision.
     expect(move.changes(0).openBytes).toBeGreaterThanOrEqual(
       openAfter(all, deltaIn(move.changes(0).delta).to),
     );
   });
 
-  test('is told with each page, the largest item included', () => {
+  test('is reported with each page, including the largest item', () => {
     const { move, entries } = exporting();
     move.beginImport(0);
     for (let at = 0; at < 20; at++) move.source.put(`k${at % 7}`, 'x'.repeat(at * 100));
@@ -155,7 +155,7 @@ describe('what is open', () => {
     expect(move.page(new Uint8Array(0), 0)).toMatchObject({ openBytes: total(19) });
   });
 
-  test('is caught up with after a restart, a step at a time', () => {
+  test('converges in steps after a restart', () => {
     const { move, entries } = exporting();
     fill(move.source, 3 * limits.trimEntries);
     move.source.restart();
@@ -167,7 +167,7 @@ describe('what is open', () => {
   });
 });
 
-/** So many records of their own, in few batches of one session. */
+/** Writes `count` distinct records in full batches of one session. */
 function fill(rig: Rig, count: number): void {
   for (let at = 0; at < count; at += limits.batchCommands) {
     const length = Math.min(limits.batchCommands, count - at);
@@ -179,13 +179,13 @@ function fill(rig: Rig, count: number): void {
 }
 
 describe('a trim', () => {
-  test('drops what lies at or below its revision, and answers below it no more', () => {
+  test('drops the entries at or below its revision', () => {
     const { move, entries } = exporting();
     for (let at = 0; at < 10; at++) move.source.put(`k${at}`, 'x');
     expect(move.trim(4)).toEqual({ answer: MoveAnswer.trimmed, r0: 4 });
     expect(Math.min(...entries().map(({ revision }) => revision))).toBe(5);
     expect(move.given.openExport).toEqual({ moveId: 10, r0: 4, bytes: sumOf(entries()) });
-    // What changes again has no former entry any more.
+    // A trimmed item that changes again has no previous entry to remove.
     move.source.put('k1', 'y');
     move.source.put('k9', 'y');
     move.source.group.flush();
@@ -195,7 +195,7 @@ describe('a trim', () => {
     expect(move.given.openExport).toEqual({ moveId: 10, r0: 12, bytes: 0 });
   });
 
-  test('goes over a bounded number of entries at once, and says how far it came', () => {
+  test('drops a bounded number of entries and reports the revision reached', () => {
     const { move, entries } = exporting();
     fill(move.source, limits.trimEntries + 1000);
     const { revision } = move.given;
@@ -206,7 +206,7 @@ describe('a trim', () => {
     expect(entries()).toEqual([]);
   });
 
-  test('takes the last revision whole', () => {
+  test('never splits a revision', () => {
     const { move, entries } = exporting((rig) => fill(rig, limits.rangeDeleteKeys));
     for (let at = 0; at < limits.trimEntries - 1; at++) move.source.put(`a${at}`, 'x');
     move.source.run({ op: Op.deleteRange, key: bytes('n'), value: bytes('o') });
@@ -216,7 +216,7 @@ describe('a trim', () => {
     expect(entries().map((entry) => entry.revision)).toEqual([revision, revision]);
   });
 
-  test('of a freeze that came first does nothing', () => {
+  test('has no effect after a freeze', () => {
     const { move } = exporting();
     move.beginImport(0);
     move.source.put('a', 'x');

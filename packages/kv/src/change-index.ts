@@ -6,44 +6,44 @@ import { headEnd } from './keys.ts';
 import type { OpenExport } from './shard.ts';
 
 /**
- * The change index of an export: for every item that changed or went after `r0` an entry at the revision of
- * its last change, so that a target can be told what it has not seen yet. It holds names, never values; an
- * entry whose item is gone is its tombstone.
+ * The change index of an export tells the target which items it must fetch again. Every item changed or
+ * deleted after revision `r0` has an entry at the revision of its last change. Entries hold names, never
+ * values; an entry whose item no longer exists is a tombstone.
  *
- *   key: revision u64, ordered · kind u8 · name      value: bytes of name and stored item, u32
+ *   key: revision u64, big-endian · kind u8 · name      value: size of name and stored item, u32
  *
- * An item's former entry goes as the item changes again. What was removed and then written again leaves its
- * tombstone behind; it is outdated, and whoever reads the index skips it. Session rows are written back late,
- * so their entries come late, too: at the latest with the transaction, and as if only the last change since
- * the row was stored had happened. That is what the index of a replica that wrote each of them holds as well.
+ * Changing an item removes its previous entry. Recreating a deleted item leaves a stale tombstone, which
+ * readers skip. Session rows are indexed when they are flushed, at the latest when the transaction ends, and
+ * only with their last change. The resulting index is the same as on a replica that flushed after every
+ * change.
  */
 
-/** What an entry weighs besides its item. */
+/** Fixed overhead per entry. An entry's weight is this plus the size of its item. */
 const CHANGE_BYTES = 64;
 const KIND_AT = 8;
 const NAME_AT = 9;
 const VALUE_BYTES = 4;
-/** Entries by which the tally of a replica moves on at once: what comes later weighs a little too much. */
+/** Maximum entries that the tally advances over per call. It overestimates until it has caught up. */
 const TALLY_STEP = 4096;
 
 export interface Change {
   readonly revision: number;
-  /** Of the item as it was noted, there or gone. */
+  /** Record or row, whether or not the item still exists. */
   readonly kind: ItemKind;
   readonly name: Uint8Array;
 }
 
 export interface ChangeList {
-  /** By rising revision. */
+  /** In ascending revision order. */
   readonly changes: readonly Change[];
-  /** All changes up to here are in the list; undefined: all there are. */
+  /** The list is complete up to this revision. Undefined if it contains all changes. */
   readonly to: number | undefined;
 }
 
 export interface Cut {
-  /** What the list may weigh, unless one revision weighs more. */
+  /** Maximum weight of the list. A single revision may exceed it. */
   readonly bytesMax: number;
-  /** The largest item does not count. */
+  /** Whether the largest item is excluded from the weight. */
   readonly leavesLargest: boolean;
 }
 
@@ -63,8 +63,8 @@ export class ChangeIndex {
   }
 
   /**
-   * The item came to `revision`, there or gone; before, it stood at `former` (0: was not there). Bytes are
-   * those of name and stored item.
+   * Records that an item was written or deleted at `revision`. `former` is its previous revision, or 0 if it
+   * did not exist. Byte counts include the name and the stored item.
    */
   note(
     open: OpenExport,
@@ -75,7 +75,7 @@ export class ChangeIndex {
     revision: number,
     bytes: number,
   ): void {
-    assert(revision > open.r0, () => `a change at revision ${revision} of an export from ${open.r0}`);
+    assert(revision > open.r0, () => `change at revision ${revision} is not after export start ${open.r0}`);
     const length = open.head.length + NAME_AT + name.length;
     if (former > open.r0) {
       const key = this.#scratch.take(length);
@@ -105,12 +105,12 @@ export class ChangeIndex {
     );
   }
 
-  /** Changes after a revision, cut between revisions only; at least one revision if there is any. */
+  /** Lists the changes after a revision. Never splits a revision, and returns at least one if any exists. */
   list(open: OpenExport, after: number, cut: Cut): ChangeList {
     const changes: Change[] = [];
     const nameAt = open.head.length + NAME_AT;
     const sum = new Sum();
-    /** How many of them belong to revisions that are in the list as a whole. */
+    /** Number of changes that belong to fully listed revisions. */
     let whole = 0;
     let to: number | undefined;
     this.#scan(open, after, (revision, weight, key) => {
@@ -130,8 +130,9 @@ export class ChangeIndex {
   }
 
   /**
-   * Exactly what is open after a revision, the largest item left out; undefined if that is more than freezing
-   * allows. The walk ends there, so it is bounded by the limit and the least that an entry weighs.
+   * Returns the exact weight of the changes after a revision, excluding the largest item, or undefined if it
+   * exceeds the freeze limit. The scan stops at the limit, and entries have a minimum weight, so its cost is
+   * bounded.
    */
   exactOpenBytes(open: OpenExport, after: number): number | undefined {
     const sum = new Sum();
@@ -142,22 +143,24 @@ export class ChangeIndex {
     return sum.withoutLargest <= limits.freezeBytes ? sum.withoutLargest : undefined;
   }
 
-  /** What is open after a revision: exact while that is little, else what the tally says. */
+  /**
+   * Returns the weight of the changes after a revision: exact within the freeze limit, otherwise estimated.
+   */
   openBytes(open: OpenExport, after: number): number {
     return this.exactOpenBytes(open, after) ?? this.talliedBytes(open, after);
   }
 
   /**
-   * What is open after a revision, or somewhat more, without a walk over all of it. The tally stands at a
-   * revision and is kept exact as entries come and go; it moves on over what a target has just taken. After a
-   * restart it catches up from `r0` in steps.
+   * Returns an upper bound on the weight of the changes after a revision, without scanning them all. The
+   * tally is a running total of the entries after `talliedTo`, which advances as the target consumes changes.
+   * After a restart it catches up from `r0` in steps.
    */
   talliedBytes(open: OpenExport, after: number): number {
     if (after < open.talliedTo || open.talliedTo < open.r0) {
       open.talliedTo = open.r0;
       open.tallied = open.bytes;
     }
-    // So it is with every page. Even a scan that finds nothing costs a search of the store.
+    // The common case for page requests. Even an empty scan would cost a seek.
     if (after === open.talliedTo) return open.tallied;
     let count = 0;
     let walked = 0;
@@ -179,7 +182,7 @@ export class ChangeIndex {
     return open.tallied;
   }
 
-  /** Moves `r0` up towards `to`, over a bounded number of entries in one go, and drops those below. */
+  /** Advances `r0` towards `to` over a bounded number of entries, and deletes those entries. */
   trim(open: OpenExport, to: number): void {
     let count = 0;
     let dropped = 0;
@@ -202,7 +205,7 @@ export class ChangeIndex {
   }
 }
 
-/** Weights of some entries, and the largest among them. */
+/** Total and maximum of a set of entry weights. */
 class Sum {
   #total = 0;
   #largest = 0;
@@ -226,7 +229,7 @@ function weigh(open: OpenExport, revision: number, bytes: number): void {
   if (revision > open.talliedTo) open.tallied += bytes;
 }
 
-/** The first key of the index at a revision or later. */
+/** Returns the lower bound of the index keys at or after `revision`. */
 function beginningAt(open: OpenExport, revision: number): Uint8Array {
   const key = new Uint8Array(open.head.length + KIND_AT);
   key.set(open.head, 0);

@@ -5,7 +5,7 @@ import { contentOf, deltaIn, digestsOf, itemsIn, pageIn, type SeenItem } from '.
 import { answered, Move, replied } from './testing/move.ts';
 import { bytes, command, Rig, sessionOf } from './testing/rig.ts';
 
-/** A page or delta holds this for each item besides name and stored bytes. */
+/** Per-item overhead in a page or delta. */
 const ITEM_HEAD_BYTES = 7;
 
 function rigs(): Move {
@@ -42,7 +42,7 @@ function remove(rig: Rig, name: string): void {
 }
 
 describe('a page', () => {
-  test('tells the store the range that its records fill, which begins where that of the last one ends', () => {
+  test('reports its record range to the store, contiguous with the previous page', () => {
     const move = begun();
     for (let at = 0; at < 5; at++) move.source.put(key(at), 'x'.repeat(100_000));
     const { store } = move.target;
@@ -66,13 +66,13 @@ describe('a page', () => {
     expect(page).toMatchObject({ moveId: 10, shard: 0, view: 3, isLast: true, next: EMPTY_BYTES });
   });
 
-  test('of an empty shard is empty, and the last', () => {
+  test('of an empty shard is empty and final', () => {
     const move = begun();
     expect(pageIn(move.page().page)).toMatchObject({ view: 0, isLast: true, items: EMPTY_BYTES });
     expect(move.takePage()).toMatchObject({ answer: MoveAnswer.staged, isComplete: true, pos: 0 });
   });
 
-  test('is as small as it is asked for, and has one item at least', () => {
+  test('respects the requested size but holds at least one item', () => {
     const move = begun();
     for (const key of ['a', 'b', 'c']) move.source.put(key, 'x'.repeat(100));
     const pageOf = (bytesMax: number): ReturnType<typeof pageIn> => {
@@ -92,7 +92,7 @@ describe('a page', () => {
 
   test('ends before the item that would not fit, where the next one begins', () => {
     const move = begun();
-    // Together they take the limit exactly; one more byte, and the second goes into the next page.
+    // The two items fill the page exactly. One more byte moves the second to the next page.
     const each = limits.importPieceBytes / 2 - ITEM_HEAD_BYTES - 1 - 25;
     move.source.put('a', 'x'.repeat(each));
     move.source.put('b', 'x'.repeat(each));
@@ -109,7 +109,7 @@ describe('a page', () => {
     expect(rest.isLast).toBe(true);
   });
 
-  test('takes one item of any size', () => {
+  test('holds a single item of any size', () => {
     const move = begun();
     move.source.put('a', 'x');
     move.source.put('b', 'x'.repeat(limits.valueBytes));
@@ -119,7 +119,7 @@ describe('a page', () => {
     expect(contentOf(move.target, 0)).toEqual(contentOf(move.source, 0));
   });
 
-  test('covers the range from its cursor, wherever that stands', () => {
+  test('starts at any cursor', () => {
     const move = begun();
     for (const name of ['a', 'b', 'c']) move.source.put(name, 'x');
     const at = (...cursor: number[]): string[] =>
@@ -127,7 +127,7 @@ describe('a page', () => {
     expect(at(ItemKind.record, 0x62)).toEqual(['b@2', 'c@3', 'row@3']);
     expect(at(ItemKind.record, 0x61, 0)).toEqual(['b@2', 'c@3', 'row@3']);
     expect(at(ItemKind.row)).toEqual(['row@3']);
-    // Nobody gives these out; they are places in the order like all others.
+    // The source never issues these cursors, but they are valid positions.
     expect(at(0, 0xff)).toEqual(['a@1', 'b@2', 'c@3', 'row@3']);
     expect(at(ItemKind.row, 0xff)).toEqual([]);
     expect(at(ItemKind.recordGone)).toEqual([]);
@@ -135,7 +135,7 @@ describe('a page', () => {
     expect(at(ItemKind.record, ...new Array<number>(limits.keyBytes).fill(0xff))).toEqual(['row@3']);
   });
 
-  test('carries what has expired', () => {
+  test('includes expired records', () => {
     const move = begun();
     move.source.put('t', 'x', { flags: Flag.ttl, ttl: 5 });
     move.source.now += 1000;
@@ -149,7 +149,7 @@ describe('a page', () => {
 });
 
 describe('changes', () => {
-  test('are items as they are now, each once', () => {
+  test('contain the current state of each item once', () => {
     const move = begun();
     for (let at = 0; at < 50; at++) move.source.put('hot', `${at}`);
     move.source.put('cold', 'x');
@@ -158,7 +158,7 @@ describe('changes', () => {
     expect(deltaIn(move.changes().delta)).toMatchObject({ from: 0, to: 51 });
   });
 
-  test('name what is gone, under the revision of its removal', () => {
+  test('contain tombstones with the revision of the deletion', () => {
     const move = rigs();
     move.source.put('old', 'x');
     move.begin();
@@ -168,7 +168,7 @@ describe('changes', () => {
     expect(changed(move)).toEqual(['new@4 gone', 'old@2 gone']);
   });
 
-  test('name an item that went twice once, and one that came back as it is', () => {
+  test('list a twice-deleted item once, and a recreated item as present', () => {
     const move = begun();
     for (const name of ['a', 'b']) {
       move.source.put(name, 'x');
@@ -177,12 +177,12 @@ describe('changes', () => {
     }
     remove(move.source, 'a');
     expect(changed(move)).toEqual(['a@7 gone', 'b@6']);
-    // Only the removal lies behind this one, and it is outdated.
+    // The stale tombstone of `b` is in this range and must be skipped.
     expect(changed(move, 4)).toEqual(['a@7 gone', 'b@6']);
     expect(changed(move, 6)).toEqual(['a@7 gone']);
   });
 
-  test('say nothing of what a failed command left alone but its row', () => {
+  test('contain only the session row of a failed command', () => {
     const move = rigs();
     move.source.put('a', 'x');
     move.begin();
@@ -190,7 +190,7 @@ describe('changes', () => {
     expect(words(itemsIn(deltaIn(move.changes().delta).items))).toEqual(['row@2']);
   });
 
-  test('bring a range delete whole, however much that is', () => {
+  test('never split a range delete, whatever its size', () => {
     const move = rigs();
     const long = 'x'.repeat(limits.keyBytes - 10);
     for (let at = 0; at < limits.rangeDeleteKeys; at += 100) {
@@ -211,12 +211,12 @@ describe('changes', () => {
     expect(itemsIn(second.items).length).toBe(limits.rangeDeleteKeys);
     expect(second.items.length).toBeGreaterThan(limits.importPieceBytes);
     expect(changed(move, second.to)).toEqual([`after@${revision}`]);
-    // Alone it is more than a freeze allows, and the largest item is a small part of it.
+    // This revision alone exceeds the freeze limit, even without its largest item.
     expect(move.freeze(first.to)).toMatchObject({ answer: MoveAnswer.notYet });
     expect(move.freeze(second.to)).toMatchObject({ answer: MoveAnswer.frozen });
   });
 
-  test('are cut between revisions', () => {
+  test('are split between revisions', () => {
     const move = begun();
     for (let at = 0; at < 30; at++) move.source.put(key(at), 'x'.repeat(20_000));
     let from = 0;
@@ -236,7 +236,7 @@ describe('changes', () => {
     expect(seen.length).toBe(30);
   });
 
-  test('bring what a time entry removed, rows too', () => {
+  test('include records and session rows removed by a time entry', () => {
     const move = begun();
     for (let at = 0; at < 5; at++) move.source.put(key(at), 'x', { flags: Flag.ttl, ttl: 10 });
     move.source.batch([command({ key: bytes('a') })], { session: sessionOf(move.source.now, 9) });
@@ -257,7 +257,7 @@ describe('changes', () => {
     expect(move.taken).toMatchObject({ recordCount: 1, rowCount: 0, recordBytes: 1 });
   });
 
-  test('are nothing where nothing changed', () => {
+  test('are empty if nothing changed', () => {
     const move = rigs();
     move.source.put('a', 'x');
     move.begin();
@@ -270,7 +270,7 @@ describe('changes', () => {
   });
 });
 
-describe('who may answer', () => {
+describe('a source replica', () => {
   const of = { moveId: 10, shard: 0 };
   const page = {
     kind: AskKind.page,
@@ -282,7 +282,7 @@ describe('who may answer', () => {
   const changes = { kind: AskKind.changes, ...of, from: 0, bytesMax: limits.importPieceBytes };
   const throttle = { kind: AskKind.throttle, ...of, bytesPerSecond: 1 };
 
-  test('changes are cut at the size that is asked for, and hold one revision at least', () => {
+  test('limits changes to the requested size but returns at least one revision', () => {
     const move = rigs();
     move.begin();
     for (const key of 'abcd') move.source.put(key, 'x'.repeat(1_000));
@@ -293,7 +293,7 @@ describe('who may answer', () => {
     expect(thousands).toEqual([1, 2, 4]);
   });
 
-  test('nobody without an export of just this move', () => {
+  test('rejects requests unless it has an export for that move', () => {
     const none = { verdict: Verdict.notSource };
     const move = rigs();
     move.source.put('a', 'x');
@@ -305,7 +305,7 @@ describe('who may answer', () => {
     move.begin();
     for (const question of [page, changes, throttle]) {
       expect(move.source.group.answer({ ...question, moveId: 11 })).toEqual(none);
-      // An importing shard is nobody's source.
+      // An importing shard cannot act as a source.
       expect(move.target.group.answer(question)).toEqual(none);
     }
     expect(move.source.group.answer(throttle)).toEqual({ verdict: Verdict.noted });
@@ -314,7 +314,7 @@ describe('who may answer', () => {
       expect(move.source.group.answer(question)).toEqual(none);
   });
 
-  test('a frozen source, until it is forgotten', () => {
+  test('responds while frozen, until Forget', () => {
     const move = begun();
     move.source.put('a', 'x');
     move.copy();
@@ -326,7 +326,7 @@ describe('who may answer', () => {
     expect(move.source.group.answer(page)).toEqual({ verdict: Verdict.notSource });
   });
 
-  test('not a replica that has applied too little', () => {
+  test('reports that it is behind the requested revision', () => {
     const move = begun();
     move.source.put('a', 'x');
     expect(move.source.group.answer({ ...page, minView: 1 })).toMatchObject({ verdict: Verdict.page });
@@ -340,19 +340,19 @@ describe('who may answer', () => {
     });
   });
 
-  test('not one whose index begins later', () => {
+  test('rejects a request for changes from before its index starts', () => {
     const move = rigs();
     move.source.put('a', 'x');
     move.source.put('a', 'x');
     move.begin();
     expect(move.source.group.answer({ ...changes, from: 1 })).toEqual({ verdict: Verdict.gone, r0: 2 });
-    // A page is as good as its view, whatever the index knows.
+    // Pages do not depend on the change index.
     expect(move.source.group.answer({ ...page, minView: 1 })).toMatchObject({ verdict: Verdict.page });
   });
 });
 
 describe('the largest items', () => {
-  /** A session row with as many and as long results of range deletes as there can be. */
+  /** Builds the largest possible session row, full of range delete results. */
   function fillRow(rig: Rig, tag: number): void {
     const commands = Array.from({ length: limits.batchCommands }, (_, at) =>
       command({ op: Op.deleteRange, key: bytes('z'), flags: Flag.ttl, ttl: 0, seqOffset: at }),
@@ -360,11 +360,11 @@ describe('the largest items', () => {
     rig.batch(commands, { session: sessionOf(rig.now, tag), floor: 0 });
   }
 
-  /** Where those range deletes stop at once. */
+  /** Those range deletes stop at this key and return it as their cursor. */
   const stop = 'z'.repeat(limits.keyBytes);
   const longKey = 'a'.repeat(limits.keyBytes);
 
-  test('go through a move as pages and as changes', () => {
+  test('are copied in both pages and deltas', () => {
     const move = rigs();
     move.source.put(stop, '');
     move.source.put(longKey, 'x'.repeat(limits.valueBytes));
@@ -388,7 +388,7 @@ describe('the largest items', () => {
     expect(digestsOf(move.target, 0)).toEqual(digestsOf(move.source, 0));
   });
 
-  test('may be all that is open as a shard freezes', () => {
+  test('may still be pending at the freeze', () => {
     const move = begun();
     move.copy();
     move.source.put(stop, 'x'.repeat(1000));
@@ -399,7 +399,7 @@ describe('the largest items', () => {
     expect(move.activate()).toEqual({ answer: MoveAnswer.active });
   });
 
-  test('may lie in one revision, the record and the row that one command touched', () => {
+  test('fit in one delta when a record and a row share a revision', () => {
     const move = begun();
     const session = sessionOf(move.source.now, 5);
     move.source.put(stop, '');

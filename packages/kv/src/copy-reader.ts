@@ -9,18 +9,18 @@ import { storedRowRevision } from './session-row.ts';
 import type { OpenExport, Shard } from './shard.ts';
 
 /**
- * Pages and changes of a shard that moves away, read from the present state: no view is held from one page to
- * the next, and nothing is replayed. Session rows must have been written back.
+ * Reads pages and deltas of an exported shard from the current state. No read view is held between pages, and
+ * no log is replayed. Session rows must be flushed first.
  */
 
 const ITEM_HEAD_BYTES = 7;
 
-/** Everything that may be open as a shard freezes goes into one piece: writers are waiting. */
+/** All changes pending at the freeze go into one delta, because writers are blocked until it is applied. */
 const LAST_PIECE: Cut = { bytesMax: limits.freezeBytes, leavesLargest: true };
 
 export interface Changes {
   readonly to: number;
-  /** Sealed; empty when nothing changed. */
+  /** Encoded with its checksum; empty if nothing changed. */
   readonly delta: Uint8Array;
 }
 
@@ -37,7 +37,10 @@ export class CopyReader {
     this.#index = index;
   }
 
-  /** The sealed page that begins at `cursor`. A cursor that nobody was given is a place in the order, too. */
+  /**
+   * Returns the checksummed page that starts at `cursor`. Any cursor is a valid position, even one never
+   * issued.
+   */
   page(
     shard: Shard,
     moveId: number,
@@ -63,7 +66,7 @@ export class CopyReader {
     return writePage(head, pageBytesMax, write, this.#hasher);
   }
 
-  /** Adds items from `name` on; returns the cursor of the first that has no room, if there is one. */
+  /** Appends items starting at `name`. Returns the cursor of the first item that does not fit, if any. */
   #fill(
     items: Writer,
     room: { readonly begin: number; readonly end: number },
@@ -85,20 +88,20 @@ export class CopyReader {
     return next;
   }
 
-  /** What changed after `from`, in pieces. */
+  /** Returns the next chunk of changes after revision `from`. */
   changes(shard: Shard, open: OpenExport, from: number, bytesMax: number): Changes {
     const cut = { bytesMax: Math.min(bytesMax, this.#pieceBytes), leavesLargest: false };
     return this.#changes(shard, open, from, cut);
   }
 
-  /** The same, and in one piece whatever may be open as a shard freezes. */
+  /** Like `changes`, but sized to hold everything that may be pending at a freeze. */
   lastChanges(shard: Shard, open: OpenExport, from: number): Changes {
     return this.#changes(shard, open, from, LAST_PIECE);
   }
 
   /**
-   * Items as they are now. The last entry of a name decides: an item that was changed again, later than its
-   * entry says, has an entry of its own there. So they are read from the last entry to the first.
+   * Reads the current state of each changed item. Only the last index entry for a name counts, so entries are
+   * visited in reverse order. An item newer than its entry is skipped, because it has a later entry.
    */
   #changes(shard: Shard, open: OpenExport, from: number, cut: Cut): Changes {
     if (from === shard.revision) return { to: from, delta: EMPTY_BYTES };
@@ -117,7 +120,7 @@ export class CopyReader {
         continue;
       }
       const present = isRecord ? recordVersion(stored) : storedRowRevision(stored);
-      assert(present >= revision, () => `an item at revision ${present} was changed at ${revision}`);
+      assert(present >= revision, () => `item revision ${present} is below its change index entry ${revision}`);
       if (present !== revision) continue;
       writeItem(items, isRecord ? ItemKind.record : ItemKind.row, name, stored);
     }

@@ -2,11 +2,10 @@ import { compareBytes } from '@flotilla/base';
 import { ItemKind } from '@flotilla/wire';
 
 /**
- * Where a copy stands: kind u8 · name of the first item that is still to come. Records go first, in key order,
- * then session rows, so the byte order of cursors is the order of the copy. Empty at the start; a copy that is
- * whole stands behind all kinds, where no page begins.
+ * A cursor identifies the next item to copy: kind u8 · name. Records come first in key order, then session
+ * rows, so cursors sort in copy order. The initial cursor is empty. The end cursor sorts after all kinds.
  *
- * The end is stored, so it depends on the group's format. From format 2 on it leaves room for more item kinds.
+ * The end cursor is stored, so it depends on the group's format. Format 2 reserves space for more item kinds.
  */
 export function cursorEnd(format: number): Uint8Array {
   return Uint8Array.of(format > 1 ? 0xff : ItemKind.row + 1);
@@ -19,7 +18,7 @@ export function cursorAt(kind: ItemKind, name: Uint8Array): Uint8Array {
   return cursor;
 }
 
-/** Below 0 for an item before the cursor. `kind` is that of an item which is there. */
+/** Returns a negative number if the item precedes the cursor. `kind` must not be a tombstone kind. */
 export function compareToCursor(kind: ItemKind, name: Uint8Array, cursor: Uint8Array): number {
   const at = cursor[0];
   if (at === undefined) return 1;

@@ -7,12 +7,12 @@ import { latin1, type PlainItem } from './testing/move-reference.ts';
 import { itemsOf, raw, recordName, rowName, storedOf } from './testing/plain-items.ts';
 import { bytes, command, Rig, sessionOf } from './testing/rig.ts';
 
-// What a target is handed comes from another group's disks and over a network, and then stands in its log for
-// good. A piece that is not sound to the last byte changes nothing, and the answer says where the copy stands.
+// Chunks come from another group's disk over the network and are then committed to the target's log. An
+// invalid chunk must change nothing, and the outcome must report the import progress.
 
 const M = 10;
 
-/** A move with some items behind its cursor, which stands at the key `m`. */
+/** Returns a move with some items staged and its cursor at key `m`. */
 function halfway(): Move {
   const move = new Move(Rig.serving([0], { gid: 7 }), new Rig({ gid: 8 }));
   move.source.put('a', 'x');
@@ -35,7 +35,7 @@ function item(name: string, revision: number, body = 'x'): PlainItem {
   return { name, revision, body };
 }
 
-/** One item with any bytes as what is stored. */
+/** Encodes an item with arbitrary stored bytes. */
 function itemWith(kind: number, name: string, stored: Uint8Array = new Uint8Array(0)): Uint8Array {
   const out = new Writer(64);
   out.u8(kind);
@@ -46,7 +46,7 @@ function itemWith(kind: number, name: string, stored: Uint8Array = new Uint8Arra
   return out.finish();
 }
 
-/** The same with a hash that fits, over bytes that no group stores. */
+/** Encodes an item with a malformed body but a matching hash. */
 function hashed(kind: number, name: string, body: readonly number[]): Uint8Array {
   const hasher = new Xxh64();
   hasher.hash(concatBytes(raw(name), Uint8Array.from(body)));
@@ -74,7 +74,7 @@ const soundRecord = storedOf(item(recordName('n'), 2));
 const soundRow = storedOf(item(rowName(1), 2));
 const TOO_LARGE = [255, 255, 255, 255, 255, 255, 255, 255];
 
-/** Items that are not sound, each in a piece whose own checksum fits. */
+/** Invalid items. The tests put each in a chunk with a valid checksum. */
 const UNSOUND: Readonly<Record<string, Uint8Array>> = {
   'a record with a flipped bit': itemWith(ItemKind.record, 'n', flipped(soundRecord, 17)),
   'a record with a flipped version': itemWith(ItemKind.record, 'n', flipped(soundRecord, 1)),
@@ -89,17 +89,17 @@ const UNSOUND: Readonly<Record<string, Uint8Array>> = {
   'a record with too long a name': itemWith(ItemKind.record, 'n'.repeat(1025), soundRecord),
   'a row with a short name': itemWith(ItemKind.row, SESSION.slice(1), soundRow),
   'an item of an unknown kind': itemWith(9, 'n', soundRecord),
-  'an item that ends early': itemWith(ItemKind.record, 'n', soundRecord).slice(0, -1),
-  'a record of no bytes': itemWith(ItemKind.record, 'n', new Uint8Array(0)),
+  'a truncated item': itemWith(ItemKind.record, 'n', soundRecord).slice(0, -1),
+  'a zero-length record': itemWith(ItemKind.record, 'n', new Uint8Array(0)),
   'a record with unknown flags': hashed(ItemKind.record, 'n', [2, ...u53(2), ...u53(1)]),
-  'a record whose expiry is cut off': hashed(ItemKind.record, 'n', [1, ...u53(2), ...u53(1), 0]),
-  'a record that expires beyond all numbers': hashed(ItemKind.record, 'n', [
+  'a record with a truncated expiry': hashed(ItemKind.record, 'n', [1, ...u53(2), ...u53(1), 0]),
+  'a record whose expiry is not a safe integer': hashed(ItemKind.record, 'n', [
     1,
     ...u53(2),
     ...u53(1),
     ...TOO_LARGE,
   ]),
-  'a record of a version beyond all numbers': hashed(ItemKind.record, 'n', [0, ...TOO_LARGE, ...u53(1)]),
+  'a record whose version is not a safe integer': hashed(ItemKind.record, 'n', [0, ...TOO_LARGE, ...u53(1)]),
   'a record of version 0': hashed(ItemKind.record, 'n', [0, ...u53(0), ...u53(0)]),
   'a record older than its creation': hashed(ItemKind.record, 'n', [0, ...u53(2), ...u53(3)]),
   'a record whose value is over the limit': hashed(
@@ -109,16 +109,16 @@ const UNSOUND: Readonly<Record<string, Uint8Array>> = {
       .fill(1, 1, 2)
       .fill(1, 9, 10),
   ),
-  'a row of no bytes': itemWith(ItemKind.row, SESSION, new Uint8Array(0)),
+  'a zero-length row': itemWith(ItemKind.row, SESSION, new Uint8Array(0)),
   'a row of revision 0': hashed(ItemKind.row, SESSION, [...u53(0), ...u53(0)]),
-  'a row whose floor is beyond all numbers': hashed(ItemKind.row, SESSION, [...TOO_LARGE, ...u53(1)]),
+  'a row whose floor is not a safe integer': hashed(ItemKind.row, SESSION, [...TOO_LARGE, ...u53(1)]),
   'a row that ends inside a result': hashed(ItemKind.row, SESSION, [...u53(0), ...u53(1), 0, 0, 0]),
   'a row that ends inside an extra': hashed(ItemKind.row, SESSION, [
     ...u53(0),
     ...u53(1),
     ...[0, 0, 0x80, ...u53(1), 9, 0, 1],
   ]),
-  'a row with a result of no kept status': hashed(ItemKind.row, SESSION, [
+  'a row with an invalid result status': hashed(ItemKind.row, SESSION, [
     ...u53(0),
     ...u53(1),
     ...[0, 0, 14, ...u53(1)],
@@ -135,7 +135,7 @@ const UNSOUND: Readonly<Record<string, Uint8Array>> = {
   ]),
 };
 
-/** Expects that the piece changes nothing, and that sound ones are still taken. */
+/** Asserts that the chunk changes nothing and that valid chunks are still accepted. */
 function expectRefused(move: Move, take: () => unknown): void {
   const before = contentOf(move.target, 0);
   const { staging } = move;
@@ -158,14 +158,14 @@ function pageOf(move: Move, part: Partial<Page>): Uint8Array {
   return sealPage({ ...whole, items: new Uint8Array(0), ...part }, new Xxh64());
 }
 
-describe('an item that is not sound', () => {
-  test.each(Object.entries(UNSOUND))('spoils its page: %s', (_, wrong) => {
+describe('an invalid item', () => {
+  test.each(Object.entries(UNSOUND))('invalidates its page: %s', (_, wrong) => {
     const move = halfway();
     const good = itemsOf([item(recordName('mm'), 2)]);
     expectRefused(move, () => move.takePage(pageOf(move, { items: concatBytes(good, wrong) })));
   });
 
-  test.each(Object.entries(UNSOUND))('spoils its changes, also beyond the cursor: %s', (_, wrong) => {
+  test.each(Object.entries(UNSOUND))('invalidates its delta, even beyond the cursor: %s', (_, wrong) => {
     const move = halfway();
     move.source.put('c', 'x');
     const { pos } = move.staging;
@@ -175,7 +175,7 @@ describe('an item that is not sound', () => {
   });
 });
 
-describe('a page that is not the range it says', () => {
+describe('a page', () => {
   const n = item(recordName('n'), 2);
   const o = item(recordName('o'), 2);
   const row = item(rowName(1), 2);
@@ -184,13 +184,13 @@ describe('a page that is not the range it says', () => {
     ['with items out of order', [o, n], {}],
     ['with one item twice', [n, n], {}],
     ['with a row before a record', [row, n], {}],
-    ['with something that is gone', [gone(recordName('n'), 2)], {}],
-    ['whose next one begins before its last item', [n, o], { isLast: false, next: raw(recordName('n')) }],
-    ['whose next one begins at its last item', [n], { isLast: false, next: raw(recordName('n')) }],
-    ['without items, whose next one begins at its cursor', [], { isLast: false, next: raw(recordName('m')) }],
-    ['which is not the last and has no next one', [], { isLast: false }],
-    ['whose next one begins behind everything', [], { isLast: false, next: Uint8Array.of(3) }],
-    ['whose next one begins behind the end', [], { isLast: false, next: Uint8Array.of(9, 9) }],
+    ['with a tombstone', [gone(recordName('n'), 2)], {}],
+    ['whose next cursor precedes its last item', [n, o], { isLast: false, next: raw(recordName('n')) }],
+    ['whose next cursor equals its last item', [n], { isLast: false, next: raw(recordName('n')) }],
+    ['with no items and a cursor that does not advance', [], { isLast: false, next: raw(recordName('m')) }],
+    ['that is not the last but has no next cursor', [], { isLast: false }],
+    ['whose next cursor is the end cursor', [], { isLast: false, next: Uint8Array.of(3) }],
+    ['whose next cursor is past the end cursor', [], { isLast: false, next: Uint8Array.of(9, 9) }],
   ];
 
   test.each(cases)('%s is refused', (_, items, part) => {
@@ -198,15 +198,15 @@ describe('a page that is not the range it says', () => {
     expectRefused(move, () => move.takePage(pageOf(move, { items: itemsOf(items), ...part })));
   });
 
-  test('without items may still move the cursor on', () => {
+  test('without items may still advance the cursor', () => {
     const move = halfway();
     const next = raw(recordName('n'));
     expect(move.takePage(pageOf(move, { isLast: false, next }))).toMatchObject({ cursor: next });
   });
 });
 
-describe('bytes that are no piece', () => {
-  test('change nothing, wherever a bit flips or the end is', () => {
+describe('invalid chunks', () => {
+  test('with flipped bits or truncation have no effect', () => {
     const random = new Prng(5);
     const move = halfway();
     move.source.put('c', 'x');
@@ -230,7 +230,7 @@ describe('bytes that are no piece', () => {
     expect(move.takeDelta(delta)).toMatchObject({ pos: move.given.revision });
   });
 
-  test('whose checksum fits and which cannot be read change nothing either', () => {
+  test('that are undecodable despite a valid checksum have no effect', () => {
     const move = halfway();
     const seal = (body: Uint8Array): Uint8Array => {
       const hasher = new Xxh64();
@@ -250,14 +250,14 @@ describe('bytes that are no piece', () => {
     expectUnmoved(move, () => move.takePage(seal(Uint8Array.of(...page.slice(0, -8), 0))));
   });
 
-  test('of another kind change nothing', () => {
+  test('of the wrong kind have no effect', () => {
     const move = halfway();
     move.source.put('c', 'x');
     expectUnmoved(move, () => move.takePage(move.changes().delta));
     expectUnmoved(move, () => move.takeDelta(move.page().page));
   });
 
-  test('for another shard or move change nothing, whatever the entry says', () => {
+  test('for a different shard or move than their entry have no effect', () => {
     const move = halfway();
     for (const part of [{ moveId: M + 1 }, { moveId: M - 1 }, { shard: 1 }]) {
       expectUnmoved(move, () => move.takePage(pageOf(move, part)));
@@ -273,8 +273,8 @@ function expectUnmoved(move: Move, take: () => unknown): void {
   expect(move.staging).toEqual(staging);
 }
 
-describe('what was damaged in the source before it was read', () => {
-  test('is not taken, and the move does not go on', () => {
+describe('corruption on the source', () => {
+  test('is rejected, and the move does not advance', () => {
     const move = new Move(Rig.serving([0], { gid: 7 }), new Rig({ gid: 8 }));
     move.source.put('a', 'something');
     move.begin();
@@ -288,7 +288,7 @@ describe('what was damaged in the source before it was read', () => {
     expect(move.takePage()).toMatchObject({ isComplete: false });
   });
 
-  test('and slipped through is found as the copy is activated: the staging goes, the fence stays', () => {
+  test('that passes the checksums fails activation, dropping the copy without raising the fence', () => {
     const move = new Move(Rig.serving([0], { gid: 7 }), new Rig({ gid: 8 }));
     move.source.put('a', 'x');
     move.begin();
@@ -296,7 +296,7 @@ describe('what was damaged in the source before it was read', () => {
     move.finish();
     const again = new Move(move.source, new Rig({ gid: 8 }));
     again.beginImport(0);
-    // A record too few: as if a disk had lost it without a trace.
+    // Omit the items, as if the source's disk had silently lost them.
     const { view } = pageIn(again.page().page);
     again.takePage(sealPage({ ...pageIn(again.page().page), items: new Uint8Array(0), view }, new Xxh64()));
     again.takeDelta(
@@ -307,7 +307,7 @@ describe('what was damaged in the source before it was read', () => {
     expect(again.target.step({ step: MoveStep.activate, moveId: M, shard: 0, ...facts(move) })).toEqual({
       answer: MoveAnswer.stale,
     });
-    // The move begins again from the frozen copy, and only pages of the very end fit.
+    // The import restarts from the frozen copy and accepts only pages at its final revision.
     again.beginImport(facts(move).revision);
     again.copy();
     expect(again.activate(move.facts)).toEqual({ answer: MoveAnswer.active });
@@ -320,7 +320,7 @@ function facts(move: Move): NonNullable<Move['facts']> {
   return move.facts;
 }
 
-test('changes are taken whatever their order and however often one item is named', () => {
+test('a delta may list items in any order and more than once', () => {
   const move = halfway();
   move.source.batch([command({ key: bytes('c') })], { session: sessionOf(move.source.now, 4) });
   const { delta } = move.changes();

@@ -46,42 +46,45 @@ import { ShardTable } from './shard-table.ts';
 import { countDue, findNextDue, removeDue } from './upkeep.ts';
 
 /**
- * The deterministic state machine of a data group. Everything that decides stands in the entry, the stored
- * state and the constants of the entry format; there is no clock, no setting and no chance, so replicas that
- * applied the same log hold the same bytes, also when one of them was restarted in between.
+ * The deterministic state machine of a data group. Results depend only on the entry, the stored state and the
+ * constants of the entry format, never on a clock, a setting or randomness. Replicas that applied the same
+ * log therefore hold identical bytes, even across restarts.
  *
- * `apply` never fails for what an entry says. What cannot be decoded, or is not allowed, is refused alike by
- * all. Two things stop the replica: an entry or stored state of a newer format, and a store that fails.
+ * `apply` does not throw on an undecodable or invalid entry; all replicas reject it in the same way. Only a
+ * newer format, in an entry or in the stored state, or a storage failure stops the replica.
  */
 
 export interface DataGroupOptions {
   readonly gid: number;
   readonly store: StateStore;
-  /** Names group, group incarnation and replica generation; begins all keys and stands in no value. */
+  /**
+   * Prefix of all keys. Identifies the group, its incarnation and the replica generation. Never appears in
+   * values.
+   */
   readonly prefix: Uint8Array;
   readonly hasher: Hasher;
-  /** Of the cluster; the same for all replicas, for ever. */
+  /** The cluster's shard count, which never changes. */
   readonly shardCount: number;
-  /** Bound of the cache of session rows. */
+  /** Size limit of the session row cache. */
   readonly rowCacheBytes?: number;
-  /** Items of one page or delta for a move, unless a single item or revision is larger. */
+  /** Size limit for the items of one page or delta. A single item or revision may exceed it. */
   readonly pieceBytes?: number;
 }
 
-/** The group record: format u8 · last stamp u53. */
+/** The group record: format u8 · last timestamp u53. */
 const GROUP_BYTES = 9;
 const ROW_CACHE_BYTES = 8 * 1024 * 1024;
 
-/** Room for an entry of a move without the piece of a copy. */
+/** Buffer size for a move entry, excluding its page or delta. */
 const MOVE_HEAD_BYTES = 128;
 
-/** A copied piece is large: its entry is built in one go, in memory of the right size. */
+/** Returns the size of the step's page or delta, so that the entry buffer is allocated only once. */
 function pieceBytes(step: MoveEntry): number {
   if (step.step === MoveStep.importChunk) return step.page.length;
   return step.step === MoveStep.importDelta ? step.delta.length : 0;
 }
 
-/** A whole entry with one move step, ready to be proposed. */
+/** Encodes a log entry for one move step. */
 export function moveEntry(step: MoveEntry, stamp: number): Uint8Array {
   const out = new Writer(MOVE_HEAD_BYTES + pieceBytes(step));
   beginEntry(out, EntryBody.move, 0);
@@ -91,7 +94,7 @@ export function moveEntry(step: MoveEntry, stamp: number): Uint8Array {
   return entry;
 }
 
-/** A whole entry that removes what is due in the named shards, ready to be proposed. */
+/** Encodes a log entry that removes expired items from the given shards. */
 export function timeEntry(shares: readonly TimeShare[], stamp: number): Uint8Array {
   const out = new Writer(64);
   beginEntry(out, EntryBody.time, 0);
@@ -101,7 +104,7 @@ export function timeEntry(shares: readonly TimeShare[], stamp: number): Uint8Arr
   return entry;
 }
 
-/** An entry that switches a group to `format`. */
+/** Encodes a log entry that switches a group to `format`. */
 export function upgradeEntry(format: number): Uint8Array {
   const out = new Writer(16);
   beginEntry(out, EntryBody.upgrade, 0, format);
@@ -125,7 +128,7 @@ export class DataGroup {
   #storedStamp = 0;
   #format: number = ENTRY_FORMAT;
   #storedFormat: number = ENTRY_FORMAT;
-  /** Shard with which the next time entry begins, so that none waits for ever behind busy ones. */
+  /** First shard of the next time entry. Rotates so that busy shards cannot starve the others. */
   #upkeepAt = 0;
 
   constructor(options: DataGroupOptions) {
@@ -153,7 +156,7 @@ export class DataGroup {
     this.#moves = new MoveApplier(this.#shards, this.#sessions, this.#purge, source, target);
   }
 
-  /** Rebuilds memory from the stored state; called before anything else. What was not flushed is forgotten. */
+  /** Rebuilds in-memory state from storage, discarding unflushed changes. Must be called first. */
   load(): void {
     this.#shards.clear();
     this.#sessions.clear();
@@ -180,7 +183,7 @@ export class DataGroup {
       const number = (key[head.length] as number) * 256 + (key[head.length + 1] as number);
       assert(
         number < this.#shards.shardCount,
-        () => `shard ${number} is stored, of ${this.#shards.shardCount}`,
+        () => `stored shard ${number} is out of range for ${this.#shards.shardCount} shards`,
       );
       readShard(value, this.#shards.make(number));
       return true;
@@ -201,7 +204,7 @@ export class DataGroup {
     return this.#lastStamp;
   }
 
-  /** The newest log time that anything here has seen: a shard may come from a group whose time is ahead. */
+  /** Highest log time of the group or any shard. A shard may come from a group whose log time is ahead. */
   get newestTime(): number {
     let newest = this.#lastStamp;
     for (const { timeFloor } of this.#shards.known) if (timeFloor > newest) newest = timeFloor;
@@ -209,8 +212,8 @@ export class DataGroup {
   }
 
   /**
-   * Applies the entry at a log index. With `out`, writes the answer: one result per command of a batch, or
-   * the `MoveOutcome` of a move step. Throws `NewerFormatError` before it changes anything.
+   * Applies the entry at a log index. If `out` is given, writes one result per command of a batch, or the
+   * `MoveOutcome` of a move step. Throws `NewerFormatError` before changing any state.
    */
   apply(index: number, entry: Uint8Array, out: Writer | undefined): void {
     // Raft's own entries are empty.
@@ -293,12 +296,16 @@ export class DataGroup {
     if (out !== undefined) writeMoveOutcome(out, outcome);
   }
 
-  /** Time of a shard: it goes with the shard into groups whose own time is behind, and never back. */
+  /**
+   * Returns the shard's log time, which never decreases, even after a move to a group whose time is behind.
+   */
   #now(shard: Shard): number {
     return Math.max(shard.timeFloor, this.#lastStamp);
   }
 
-  /** Everything applied up to `index` survives a crash: what it gave up is deleted. */
+  /**
+   * Reports that the state is durable up to `index`, and deletes the generations that those entries dropped.
+   */
   durable(index: number): void {
     this.#purge.durable(index);
   }
@@ -307,13 +314,13 @@ export class DataGroup {
     return this.#purge.isWaiting;
   }
 
-  /** Answers a question about a shard that moves away, on the applied state of this replica. */
+  /** Handles a request from a move's target, using this replica's applied state. */
   answer(question: MoveQuestion): MoveReply {
     this.#sessions.flush();
     return this.#moves.answer(question);
   }
 
-  /** Writes back what `apply` kept in memory; called before the store's transaction ends. */
+  /** Writes the state that `apply` buffered in memory. Called before the storage transaction ends. */
   flush(): void {
     this.#sessions.flush();
     const writer = this.#writer;
@@ -333,12 +340,12 @@ export class DataGroup {
     this.#storedStamp = this.#lastStamp;
   }
 
-  /** Grows by the size of each expired record that is looked up: work of which the answer to a get shows nothing. */
+  /** Total size of the expired records looked up. The size of a get response does not reflect this work. */
   get expiredBytesRead(): number {
     return this.#records.expiredBytes;
   }
 
-  /** Answers one read on the applied state with one result. */
+  /** Executes one read on the applied state and writes one result. */
   read(read: Read, out: Writer): void {
     const shard = this.#shards.get(read.shard);
     if (read.shard >= this.#shards.shardCount) {
@@ -353,19 +360,19 @@ export class DataGroup {
     }
   }
 
-  /** Log time from which on something may be removed; undefined while nothing ever will. */
+  /** Returns the earliest log time at which an item may expire, or undefined if none will. */
   dueAt(): number | undefined {
     let dueAt = Number.POSITIVE_INFINITY;
     for (const shard of this.#shards.known) {
       if (shard.state !== ShardState.serving) continue;
-      // A shard whose own time is ahead of the group's is judged by its own.
+      // Expiry uses the shard's own time if that is ahead of the group's.
       const due = shard.nextDue <= shard.timeFloor ? 0 : shard.nextDue;
       if (due < dueAt) dueAt = due;
     }
     return dueAt === Number.POSITIVE_INFINITY ? undefined : dueAt;
   }
 
-  /** What a leader proposes when something is due at this log time; undefined if nothing is. */
+  /** Returns the time entry for the leader to propose, or undefined if nothing has expired by `stamp`. */
   timeEntry(stamp: number): Uint8Array | undefined {
     this.#sessions.flush();
     const shares: TimeShare[] = [];
@@ -377,29 +384,32 @@ export class DataGroup {
       const now = Math.max(stamp, this.#now(shard));
       if (shard.state !== ShardState.serving || shard.nextDue > now) continue;
       const items = countDue(this.#store, shard, now, left);
-      // Nothing there after all: a record lost its expiry or was deleted since.
+      // `nextDue` was stale: the record has since been deleted or lost its expiry.
       if (items === 0) findNextDue(this.#store, shard, shard.nextDue);
       else shares.push({ shard: shard.number, items });
       left -= items;
     }
     if (shares[0] === undefined) return undefined;
-    // Only the first is sure to be served: large records may use up the entry before it comes to the others.
+    // Only the first shard is guaranteed progress: large records may exhaust the entry's byte budget.
     this.#upkeepAt = shares[0].shard + 1;
     return timeEntry(shares, stamp);
   }
 
-  /** Undefined for a shard that never was here: Absent, with fence 0. */
+  /** Returns undefined for a shard that this group has never seen (Absent with fence 0). */
   shard(number: number): ShardStatus | undefined {
     const shard = this.#shards.get(number);
     return shard !== undefined && isKnown(shard) ? statusOf(shard) : undefined;
   }
 
-  /** All shards of which this group knows anything, by number. */
+  /** Yields all known shards in ascending order. */
   *shards(): Generator<ShardStatus> {
     for (const shard of this.#shards.known) if (isKnown(shard)) yield statusOf(shard);
   }
 
-  /** What each shard that is served had to do on this replica since it was loaded: a hint for whoever balances. */
+  /**
+   * Yields this replica's load counters for each serving shard, counted since `load`. Used for load
+   * balancing.
+   */
   *loads(): Generator<ShardLoad> {
     for (const { number, state, epoch, operations, trafficBytes } of this.#shards.known) {
       if (state === ShardState.serving) yield { shard: number, epoch, operations, bytes: trafficBytes };
@@ -417,7 +427,7 @@ export class DataGroup {
     }
   }
 
-  /** Sums over a shard's records and session rows; undefined unless it has a copy here. */
+  /** Returns the digests of a shard's records and session rows, or undefined if this group has no copy. */
   digest(number: number): ShardDigests | undefined {
     const shard = this.#shards.get(number);
     if (shard === undefined || shard.state === ShardState.absent) return undefined;
@@ -426,7 +436,7 @@ export class DataGroup {
   }
 }
 
-/** What the reader returns; undefined if the bytes cannot be decoded. */
+/** Returns the result of `read`, or undefined on a decode error. */
 function decoded<T>(read: () => T): T | undefined {
   try {
     return read();

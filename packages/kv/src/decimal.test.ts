@@ -9,7 +9,7 @@ function add(left: string, right: string): string | number {
   return typeof sum === 'number' ? sum : utf8Decode(sum);
 }
 
-describe('sums of decimal texts', () => {
+describe('decimal addition', () => {
   test.each([
     ['0', '0', '0'],
     ['5', '-7', '-2'],
@@ -19,7 +19,7 @@ describe('sums of decimal texts', () => {
     ['9223372036854775806', '1', '9223372036854775807'],
     ['-9223372036854775807', '-1', '-9223372036854775808'],
     ['-9223372036854775808', '9223372036854775807', '-1'],
-  ])('%s and %s give %s', (left, right, sum) => {
+  ])('%s + %s = %s', (left, right, sum) => {
     expect(add(left, right)).toBe(sum);
     expect(add(right, left)).toBe(sum);
   });

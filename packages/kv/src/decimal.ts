@@ -1,13 +1,13 @@
 import { Status } from '@flotilla/wire';
 
 /**
- * Sums of decimal int64 texts. Accepted is the canonical form only: `0`, or digits that do not begin with 0,
- * with `-` before them if negative. What another program would print for the number is what is stored.
+ * Addition of int64 values stored as decimal text. Only the canonical form is accepted and stored: `0`, or
+ * digits without a leading zero, preceded by `-` if negative.
  */
 
 const ZERO = 0x30;
 const MINUS = 0x2d;
-/** Two numbers of so many digits, and their sum, are safe integers. */
+/** Two numbers with this many digits, and their sum, are safe integers. */
 const SAFE_DIGITS = 15;
 const TEXT_BYTES_MAX = 20;
 const INT64_MIN = -(2n ** 63n);
@@ -26,7 +26,7 @@ function isCanonical(text: Uint8Array): boolean {
   return true;
 }
 
-/** The number; undefined if the text is not a canonical int64. */
+/** Returns undefined if the text is not a canonical int64. */
 function parse(text: Uint8Array): Decimal | undefined {
   if (!isCanonical(text)) return undefined;
   const isNegative = text[0] === MINUS;
@@ -47,7 +47,7 @@ function format(value: Decimal): Uint8Array {
   return text;
 }
 
-/** Text of the sum, or the status that says why there is none. */
+/** Returns the sum as text, or an error status. */
 export function addDecimals(
   left: Uint8Array,
   right: Uint8Array,

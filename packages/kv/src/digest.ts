@@ -3,8 +3,8 @@ import type { Digest } from '@flotilla/wire';
 const TWO_32 = 0x1_0000_0000;
 
 /**
- * Sum of item hashes modulo 2^64. It does not depend on order, so it is kept by adding what comes and
- * subtracting what goes, and two replicas, or two ends of a move, compare content by comparing sums.
+ * Sum of item hashes modulo 2^64. The sum is order-independent, so it is maintained incrementally. Replicas,
+ * and the source and target of a move, use it to compare their contents.
  */
 export class DigestSum {
   hi = 0;

@@ -9,7 +9,8 @@ import { MemoryStore } from './testing/memory-store.ts';
 import { bytes, Rig } from './testing/rig.ts';
 import { encode, Workload } from './testing/workload.ts';
 
-// Replicas that applied the same log hold the same bytes, however each of them came there.
+// Replicas that applied the same log hold identical bytes, regardless of restarts, snapshots and flush
+// timing.
 
 const SHARDS = [0, 1, 3];
 const SHARD_COUNT = 4;
@@ -47,7 +48,7 @@ function restart(one: Replica): void {
   one.group = open(one.store, one.prefix, one.rowCacheBytes);
 }
 
-/** What a group snapshot does: raw items go under another prefix, in another store. */
+/** Simulates a snapshot by copying the raw items to another store under another prefix. */
 function reinstall(one: Replica, prefix: Uint8Array): void {
   one.group.flush();
   const store = new MemoryStore();
@@ -71,7 +72,7 @@ function digests(one: Replica): unknown {
   return SHARDS.map((shard) => one.group.digest(shard));
 }
 
-/** Digests computed from nothing but the stored items. */
+/** Recomputes the digests from the stored items. */
 function digestsFromScratch(one: Replica): unknown {
   one.group.flush();
   const hasher = new Xxh64();
@@ -93,7 +94,7 @@ function digestsFromScratch(one: Replica): unknown {
   });
 }
 
-/** A log: first assignments, batches with repeats, and the time entries that a leader would propose. */
+/** Generates a log of first assignments, batches with retries, and time entries. */
 function* logOf(seed: number, leader: Replica): Generator<Uint8Array> {
   const random = new Prng(seed);
   const workload = new Workload(random.fork('workload'), SHARDS);
@@ -123,7 +124,7 @@ describe('replicas of one group', () => {
       const steady = replica('steady');
       const restarted = replica('restarted');
       const moved = replica('moved');
-      // Its cache holds next to nothing, so rows are written and read again all the time.
+      // A tiny cache forces rows to be written and reread constantly.
       const small = replica('small', 1);
       const all = [steady, restarted, moved, small];
       const answers = new Map(all.map((one) => [one, new Writer(1024)]));
@@ -133,7 +134,7 @@ describe('replicas of one group', () => {
         for (const one of all) {
           const out = answers.get(one) as Writer;
           out.reset();
-          // Only some replica has a client that waits.
+          // Only some replicas have a waiting client.
           one.group.apply(index, entry.slice(), one === steady || random.chance(0.5) ? out : undefined);
         }
         if (random.chance(0.1)) steady.group.flush();
@@ -159,19 +160,19 @@ describe('replicas of one group', () => {
     },
   );
 
-  test('replay from the last flush gives the same as never having stopped', () => {
-    // A crash takes what was not committed; the log is applied again from there.
+  test('reach the same state when they replay the log from the last flush', () => {
+    // A crash loses uncommitted state, and the replica replays the log from there.
     const steady = replica('steady');
     const crashed = replica('crashed');
     const log = [...logOf(31, steady)];
-    // Applied by the leader's own replica only now: the log above was made by looking at an empty one.
+    // The log was generated while this replica was still empty, so apply it now.
     let index = 0;
     for (const entry of log) steady.group.apply(++index, entry.slice(), undefined);
     const random = new Prng(31);
     let at = 0;
     while (at < log.length) {
       const slice = 1 + random.below(40);
-      // What this group applies is lost with it, since the store it writes to is a copy.
+      // This group writes to a copy of the store, so everything that it applies is lost.
       const doomed: Replica = { ...crashed, store: new MemoryStore() };
       for (const [key, value] of crashed.store.dump(new Uint8Array(0))) doomed.store.put(key, value);
       doomed.group = open(doomed.store, doomed.prefix, 1 << 20);
@@ -189,7 +190,7 @@ describe('replicas of one group', () => {
 });
 
 describe('stored state', () => {
-  test('names the replica in keys and nowhere else', () => {
+  test('contains the replica prefix only in keys', () => {
     const prefix = bytes('a-prefix-to-be-found');
     const rig = Rig.serving([0], { prefix });
     rig.put('k', 'v', { flags: 16, ttl: 100 });
@@ -204,11 +205,11 @@ describe('stored state', () => {
     }
   });
 
-  test('is not touched between flushes by shard records and rows, and is written once by each flush', () => {
+  test('receives shard records and session rows only on flush', () => {
     const rig = Rig.serving();
     rig.group.flush();
     for (let at = 0; at < 20; at++) rig.put(`k${at}`, 'v');
-    // Records go at once; the row and the shard record wait.
+    // Records are written immediately; the row and the shard record are buffered.
     expect(rig.store.dump(new Uint8Array(0)).filter(([key]) => key.at(-17) === Kind.row)).toEqual([]);
     rig.group.flush();
     expect(rig.dump().length).toBe(20 + 1 + 1 + 1);

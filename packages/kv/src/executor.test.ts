@@ -23,13 +23,13 @@ describe('versions', () => {
     expect(rig.get('a')).toEqual({ status: Status.record, version: 3, createVersion: 1, value });
   });
 
-  test('shards count their revisions apart', () => {
+  test('each shard has its own revision counter', () => {
     const rig = Rig.serving([0, 1]);
     rig.put('a', 'x');
     expect(rig.put('b', 'y', { shard: 1 })).toMatchObject({ version: 1 });
   });
 
-  test('a record that was deleted and put again is a new one', () => {
+  test('a deleted and recreated record gets a new create version', () => {
     const rig = Rig.serving();
     rig.put('a', 'x');
     expect(rig.run({ op: Op.delete, key: bytes('a') })).toMatchObject({ status: Status.ok, version: 2 });
@@ -38,7 +38,7 @@ describe('versions', () => {
     expect(rig.get('a')).toMatchObject({ version: 3, createVersion: 3 });
   });
 
-  test('deleting what is not there says version 0, and still counts', () => {
+  test('deleting an absent key returns version 0 but increments the revision', () => {
     const rig = Rig.serving();
     expect(rig.run({ op: Op.delete })).toEqual({ status: Status.ok, version: 0, value: EMPTY_BYTES });
     expect(revisionOf(rig)).toBe(1);
@@ -47,17 +47,17 @@ describe('versions', () => {
 });
 
 describe('conditions', () => {
-  // Each on a key with value `v` at version 1, and on one that is absent.
+  // Each case runs on a key with value `v` at version 1, and on an absent key.
   const cases: readonly [string, Partial<Command>, boolean, boolean][] = [
     ['none', {}, true, true],
     ['ifAbsent', { flags: Flag.ifAbsent }, false, true],
     ['ifPresent', { flags: Flag.ifPresent }, true, false],
-    ['ifVersion of the record', { flags: Flag.ifVersion, version: 1 }, true, false],
-    ['ifVersion of another', { flags: Flag.ifVersion, version: 2 }, false, false],
+    ['ifVersion, matching', { flags: Flag.ifVersion, version: 1 }, true, false],
+    ['ifVersion, different', { flags: Flag.ifVersion, version: 2 }, false, false],
     ['ifVersion 0', { flags: Flag.ifVersion, version: 0 }, false, true],
-    ['ifValue of the record', { flags: Flag.ifValue, expected: bytes('v') }, true, false],
-    ['ifValue of another', { flags: Flag.ifValue, expected: bytes('w') }, false, false],
-    ['ifValue of a longer one', { flags: Flag.ifValue, expected: bytes('v2') }, false, false],
+    ['ifValue, matching', { flags: Flag.ifValue, expected: bytes('v') }, true, false],
+    ['ifValue, different', { flags: Flag.ifValue, expected: bytes('w') }, false, false],
+    ['ifValue, longer', { flags: Flag.ifValue, expected: bytes('v2') }, false, false],
     ['ifValue empty', { flags: Flag.ifValue, expected: EMPTY_BYTES }, false, false],
     ['ifPresent and ifValue', { flags: Flag.ifPresent | Flag.ifValue, expected: bytes('v') }, true, false],
     ['ifAbsent and ifVersion 0', { flags: Flag.ifAbsent | Flag.ifVersion, version: 0 }, false, true],
@@ -85,7 +85,7 @@ describe('conditions', () => {
         const absent = rig.run({ op, key: bytes('absent'), value: bytes(value), ...part });
         if (onAbsent) expect(absent).toMatchObject({ status: Status.ok, version: op === Op.delete ? 0 : 3 });
         else expect(absent).toEqual({ status: Status.conflict, version: 0 });
-        // A failed condition takes a revision like everything that is kept in a session row.
+        // A failed condition increments the revision, because it changes the session row.
         expect(revisionOf(rig)).toBe(3);
       });
     }
@@ -99,7 +99,7 @@ describe('conditions', () => {
     expect(textOf(rig.get('n'))).toBe('1');
   });
 
-  test('an empty value is a value', () => {
+  test('an empty value differs from an absent key', () => {
     const rig = Rig.serving();
     rig.put('e', '');
     expect(rig.get('e')).toMatchObject({ status: Status.record, value: EMPTY_BYTES });
@@ -109,7 +109,7 @@ describe('conditions', () => {
 });
 
 describe('append and increment', () => {
-  test('append makes a record and then lengthens it', () => {
+  test('append creates a record and then extends it', () => {
     const rig = Rig.serving();
     const append = (text: string): Result => rig.run({ op: Op.append, value: bytes(text) });
     expect(append('a')).toMatchObject({ status: Status.ok, version: 1 });
@@ -117,7 +117,7 @@ describe('append and increment', () => {
     expect(rig.get('k')).toMatchObject({ value: bytes('abc'), createVersion: 1 });
   });
 
-  test('a value may grow to its limit and not one byte further', () => {
+  test('a value may grow exactly to the size limit', () => {
     const rig = Rig.serving();
     rig.run({ op: Op.put, value: new Uint8Array(limits.valueBytes - 1).fill(1) });
     expect(rig.run({ op: Op.append, value: bytes('x') })).toMatchObject({ status: Status.ok, version: 2 });
@@ -128,7 +128,7 @@ describe('append and increment', () => {
     expect(revisionOf(rig)).toBe(3);
   });
 
-  test('increment begins at 0 and answers the new number', () => {
+  test('increment starts at 0 and returns the new value', () => {
     const rig = Rig.serving();
     const add = (text: string): Result => rig.run({ op: Op.increment, value: bytes(text) });
     expect(add('5')).toEqual({ status: Status.ok, version: 1, value: bytes('5') });
@@ -136,7 +136,7 @@ describe('append and increment', () => {
     expect(textOf(rig.get('k'))).toBe('-2');
   });
 
-  test('what is not a number, and what would be too large a one, changes nothing and is remembered', () => {
+  test('a non-numeric or overflowing increment keeps the value but increments the revision', () => {
     const rig = Rig.serving();
     rig.put('k', 'text');
     expect(rig.run({ op: Op.increment, value: bytes('1') })).toEqual({ status: Status.notANumber });
@@ -151,7 +151,7 @@ describe('append and increment', () => {
 describe('time to live', () => {
   const ttl = (ms: number): Partial<Command> => ({ flags: Flag.ttl, ttl: ms });
 
-  test('a record is there until its time, and not at it', () => {
+  test('a record expires exactly at its expiry time', () => {
     const rig = Rig.serving();
     rig.put('k', 'v', ttl(10));
     rig.now += 9;
@@ -162,7 +162,7 @@ describe('time to live', () => {
     expect(rig.get('k')).toEqual({ status: Status.absent });
   });
 
-  test('time that has passed outside the log does not count', () => {
+  test('expiry follows log time, not the clock', () => {
     const rig = Rig.serving();
     rig.put('k', 'v', ttl(10));
     rig.now += 1000;
@@ -182,13 +182,13 @@ describe('time to live', () => {
     });
     rig.run({ op: Op.append, key: bytes('d'), value: bytes('x') });
     expect(textOf(rig.get('d'))).toBe('x');
-    // What was made anew has none of the old record's time.
+    // A recreated record does not inherit the old TTL.
     rig.now += 100;
     rig.put('other', 'x');
     expect(['b', 'c', 'd'].map((key) => rig.get(key).status)).toEqual(Array(3).fill(Status.record));
   });
 
-  test('deleting an expired record says that there was none', () => {
+  test('deleting an expired record reports it as absent', () => {
     const rig = Rig.serving();
     rig.put('k', 'v', ttl(10));
     rig.now += 10;
@@ -196,7 +196,7 @@ describe('time to live', () => {
     expect([...rig.group.shards()][0]).toMatchObject({ recordCount: 0, recordBytes: 0 });
   });
 
-  test('a put without a time clears it; append and increment keep it; each may set a new one', () => {
+  test('a put without a TTL clears it, append and increment keep it, and a new TTL replaces it', () => {
     const rig = Rig.serving();
     const expiries = (): boolean[] =>
       ['p', 'a', 'i', 'n'].map((key) => rig.get(key).status === Status.absent);
@@ -213,7 +213,7 @@ describe('time to live', () => {
     expect(expiries()).toEqual([false, true, true, true]);
   });
 
-  test('a time beyond all numbers never comes', () => {
+  test('an overflowing expiry time is clamped', () => {
     const rig = Rig.serving();
     expect(rig.put('k', 'v', ttl(Number.MAX_SAFE_INTEGER))).toMatchObject({ status: Status.ok });
     expect(rig.get('k')).toMatchObject({ status: Status.record });
@@ -223,14 +223,14 @@ describe('time to live', () => {
     expect(recordExpiresAt(stored as Uint8Array)).toBe(Number.MAX_SAFE_INTEGER);
   });
 
-  test('a time of 0 is over at once', () => {
+  test('a TTL of 0 expires immediately', () => {
     const rig = Rig.serving();
     expect(rig.put('k', 'v', ttl(0))).toMatchObject({ status: Status.ok, version: 1 });
     expect(rig.get('k')).toEqual({ status: Status.absent });
   });
 });
 
-test('what comes in one entry behind much work is told to come again, and is not executed', () => {
+test('commands beyond the work limit of an entry return notReady without executing', () => {
   const rig = Rig.serving();
   const value = new Uint8Array(limits.valueBytes - 100);
   rig.run({ op: Op.put, key: bytes('log'), value });
@@ -244,12 +244,12 @@ test('what comes in one entry behind much work is told to come again, and is not
   expect(rig.get('log')).toMatchObject({ value: { length: value.length + done } });
 });
 
-describe('range deletes', () => {
+describe('a range delete', () => {
   const range = (from: string, to: string, part: Partial<Command> = {}): Partial<Command> => {
     return { op: Op.deleteRange, key: bytes(from), value: bytes(to), ...part };
   };
 
-  test('takes [start, end) under one revision', () => {
+  test('removes [start, end) in one revision', () => {
     const rig = Rig.serving();
     for (const key of ['a', 'b', 'c', 'd']) rig.put(key, 'x');
     const next = EMPTY_BYTES;
@@ -263,7 +263,7 @@ describe('range deletes', () => {
     expect(revisionOf(rig)).toBe(5);
   });
 
-  test('with empty ends takes the whole shard, and no other', () => {
+  test('with empty bounds clears its shard only', () => {
     const rig = Rig.serving([0, 1]);
     rig.put('a', 'x');
     rig.put('\u{10ffff}', 'x');
@@ -272,7 +272,7 @@ describe('range deletes', () => {
     expect(rig.get('a', 1)).toMatchObject({ status: Status.record });
   });
 
-  test('stops after its count and says where to go on', () => {
+  test('stops at its limit and returns a cursor', () => {
     const rig = Rig.serving();
     for (const key of ['a', 'b', 'c']) rig.put(key, 'x');
     const limited = { flags: Flag.ttl, ttl: 2 };
@@ -284,7 +284,7 @@ describe('range deletes', () => {
     });
   });
 
-  test('and reads find what was put among the keys that others removed', () => {
+  test('does not hide keys written later in the same range', () => {
     const rig = Rig.serving();
     const found = (): unknown => rig.read({ kind: ReadKind.scan });
     for (const key of ['a', 'b', 'c', 'd']) rig.put(key, 'x');
@@ -298,7 +298,7 @@ describe('range deletes', () => {
     expect(rig.run(range('a', ''))).toMatchObject({ count: 2 });
   });
 
-  test('takes 1,000 keys at most, whatever it was asked for', () => {
+  test('removes at most 1,000 keys, whatever limit is requested', () => {
     const rig = Rig.serving();
     const key = (at: number): string => `k${String(at).padStart(4, '0')}`;
     const puts = Array.from({ length: 1001 }, (_, at) => command({ key: bytes(key(at)), seqOffset: at }));
@@ -308,7 +308,7 @@ describe('range deletes', () => {
     expect(rig.run(range(key(1000), '', asked))).toMatchObject({ count: 1, next: EMPTY_BYTES });
   });
 
-  test('an empty or inverted range deletes nothing', () => {
+  test('with an empty or inverted range removes nothing', () => {
     const rig = Rig.serving();
     rig.put('b', 'x');
     for (const [from, to] of [
@@ -320,7 +320,7 @@ describe('range deletes', () => {
     expect(rig.get('b')).toMatchObject({ status: Status.record });
   });
 
-  test('ends early among large records', () => {
+  test('stops early on large records', () => {
     const rig = Rig.serving();
     const value = new Uint8Array(limits.valueBytes);
     for (const key of ['a', 'b', 'c', 'd', 'e', 'f']) rig.run({ op: Op.put, key: bytes(key), value });
@@ -328,7 +328,7 @@ describe('range deletes', () => {
     expect(rig.run(range('e', ''))).toMatchObject({ count: 2, next: EMPTY_BYTES });
   });
 
-  test('removes what has expired with the rest and does not count it', () => {
+  test('removes expired records without counting them', () => {
     const rig = Rig.serving();
     rig.put('a', 'x', { flags: Flag.ttl, ttl: 5 });
     rig.put('b', 'x');
@@ -337,7 +337,7 @@ describe('range deletes', () => {
     expect([...rig.group.shards()][0]).toMatchObject({ recordCount: 0, recordBytes: 0 });
   });
 
-  test('a repeat gets the first answer with its cursor', () => {
+  test('returns the original result and cursor on a retry', () => {
     const rig = Rig.serving();
     for (const key of ['a', 'b', 'c']) rig.put(key, 'x');
     const session = sessionOf(rig.now, 9);
@@ -364,7 +364,7 @@ describe('limits', () => {
     expect('value' in found && found.value.length).toBe(limits.valueBytes);
   });
 
-  test('one byte more, an empty key and unknown commands are refused and take no revision', () => {
+  test('oversized and invalid commands are rejected without incrementing the revision', () => {
     const rig = Rig.serving();
     const bad: Partial<Command>[] = [
       { key: new Uint8Array(limits.keyBytes + 1) },
@@ -381,7 +381,7 @@ describe('limits', () => {
     expect([...rig.group.shards()][0]).toMatchObject({ rowCount: 0, recordCount: 0 });
   });
 
-  test('a bad command among good ones is refused alone', () => {
+  test('an invalid command does not affect the rest of its batch', () => {
     const rig = Rig.serving();
     const results = rig.batch([
       command({ key: bytes('a'), seqOffset: 0 }),
@@ -392,7 +392,7 @@ describe('limits', () => {
     expect(results[2]).toMatchObject({ version: 2 });
   });
 
-  test('binary keys are kept apart byte by byte', () => {
+  test('binary keys are compared bytewise', () => {
     const rig = Rig.serving();
     const keys = [[0], [0, 0], [0xff], [0xff, 0xff], [0x80], [1, 0, 2]].map((key) => new Uint8Array(key));
     keys.forEach((key, at) => {

@@ -11,20 +11,20 @@ import type { Shard } from './shard.ts';
 const CONDITIONS = Flag.ifAbsent | Flag.ifPresent | Flag.ifVersion | Flag.ifValue;
 const ZERO_TEXT = new Uint8Array([0x30]);
 
-/** How many keys a range delete removes at most. */
+/** Returns the maximum number of keys that a range delete removes. */
 export function rangeDeleteKeys({ flags, ttl }: Command): number {
   return (flags & Flag.ttl) === 0 ? limits.rangeDeleteKeys : Math.min(ttl, limits.rangeDeleteKeys);
 }
 
 /**
- * Executes one command that ownership, limits and session checks let through. Each takes the next revision of
- * the shard, also where only the session row changes: a failed condition must reach a move's target as surely
- * as a change does, or its retry there would be executed.
+ * Executes a command that passed the ownership, limit and session checks. Every command increments the
+ * shard's revision, even if only the session row changes: a move must also copy the result of a failed
+ * condition, or the target would execute the retry.
  */
 export class Executor {
-  /** What the last command came to. */
+  /** Result of the last command. */
   readonly outcome: Outcome = blankOutcome();
-  /** Stored bytes that were read and written since somebody set it to 0. The same on all replicas. */
+  /** Stored bytes read and written since the caller last reset it. Identical on all replicas. */
   work = 0;
   readonly #store: StateStore;
   readonly #records: RecordTable;
@@ -72,7 +72,7 @@ export class Executor {
     this.outcome.extra = extra;
   }
 
-  /** All conditions of the command, on the record as it is now: what has expired is absent. */
+  /** Evaluates all conditions against the current record. An expired record counts as absent. */
   #holds(command: Command): boolean {
     const { version } = this.#records;
     const { flags } = command;
@@ -83,7 +83,7 @@ export class Executor {
     return version !== 0 && equalBytes(this.#records.value(), command.expected);
   }
 
-  /** `kept` is the expiry that stays if the command brings none. */
+  /** `kept` is the expiry time to use if the command has no TTL. */
   #write(
     shard: Shard,
     command: Command,
@@ -95,14 +95,16 @@ export class Executor {
   ): void {
     const records = this.#records;
     const createVersion = records.version === 0 ? shard.revision : records.createVersion;
-    // A time to live beyond all numbers is one that never ends in practice, and must not fail here.
+    // Clamp an overflowing expiry time, because apply must not fail.
     const expiresAt =
       (command.flags & Flag.ttl) === 0 ? kept : Math.min(now + command.ttl, Number.MAX_SAFE_INTEGER);
     records.write(shard.revision, createVersion, expiresAt, head, tail);
     this.#end(Status.ok, shard.revision, extra);
   }
 
-  /** The version says whether there was anything: 0 if not. What has expired goes too, as if it were gone. */
+  /**
+   * The result has version 0 if the key did not exist. An expired record is removed but reported as absent.
+   */
   #delete(shard: Shard): void {
     const existed = this.#records.version !== 0;
     this.#records.remove();
@@ -130,8 +132,8 @@ export class Executor {
   }
 
   /**
-   * Removes what lies in [key, value) up to the command's count, and less if the records are large. What has expired but
-   * is still stored counts towards that limit, so that one command never walks an unbounded range, and not in the result.
+   * Deletes keys in [key, value) up to the command's limit, or fewer if the records are large. Expired
+   * records count towards the limit, which bounds the scan, but not towards the reported count.
    */
   #deleteRange(shard: Shard, command: Command, now: number): void {
     const countMax = rangeDeleteKeys(command);

@@ -1,6 +1,6 @@
 /**
- * Little-endian numbers in byte arrays, for stored items. A `DataView` per item would cost more than the
- * item's own work, hence plain arithmetic on bytes.
+ * Integer fields of stored items, little-endian unless noted. Uses byte arithmetic, because creating a
+ * `DataView` per item would cost more than processing the item.
  */
 
 const TWO_32 = 0x1_0000_0000;
@@ -31,14 +31,14 @@ export function setU32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at + 3] = value >>> 24;
 }
 
-/** A safe count in eight bytes. */
+/** Reads a non-negative safe integer from eight bytes. */
 export function getU53(bytes: Uint8Array, at: number): number {
   return getU32(bytes, at + 4) * TWO_32 + getU32(bytes, at);
 }
 
 const TOP_OF_U53 = 0x1f_ffff;
 
-/** True if a safe count stands here, whole. */
+/** Returns whether eight bytes are available at `at` and hold a safe integer. */
 export function isU53(bytes: Uint8Array, at: number): boolean {
   return at + 8 <= bytes.length && getU32(bytes, at + 4) <= TOP_OF_U53;
 }
@@ -48,7 +48,7 @@ export function setU53(bytes: Uint8Array, at: number, value: number): void {
   setU32(bytes, at + 4, Math.floor(value / TWO_32));
 }
 
-/** A safe count in eight bytes, highest first, so that byte order is numeric order. */
+/** Reads an eight-byte big-endian integer, whose byte order matches its numeric order. */
 export function getOrdered(bytes: Uint8Array, at: number): number {
   let value = 0;
   for (let offset = 0; offset < 8; offset++) value = value * 256 + (bytes[at + offset] as number);

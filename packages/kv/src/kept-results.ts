@@ -1,24 +1,24 @@
 import { EMPTY_BYTES } from '@flotilla/base';
 import type { Outcome } from './outcome.ts';
 
-/** What stands in the numbers for each result. */
+/** Field offsets of a result in the flat array. */
 const Field = { seq: 0, status: 1, version: 2 } as const;
 const FIELD_COUNT = 3;
-/** Room for so many results is kept when they go. */
+/** Maximum spare capacity, in results, retained after results are dropped. */
 const SPARE_MAX = 64;
-/** Rough sizes: a number in an array that grows by half, and the objects behind an extra. */
+/** Approximate memory per array element (including growth headroom) and per extra payload. */
 const NUMBER_MEMORY_BYTES = 12;
 const EXTRA_MEMORY_BYTES = 128;
 
 /**
- * The results of one session row by rising seq. They are plain numbers in room that is used again: an object for each
- * would live just long enough to be work for the collector.
+ * The results of one session row, ordered by sequence number. They are stored in a reused flat array, because
+ * one object per result would live long enough to make garbage collection expensive.
  */
 export class KeptResults {
   readonly #numbers: number[] = [];
   #first = 0;
   #end = 0;
-  /** By seq; only increments and range deletes have one. */
+  /** Extra payloads by sequence number. Only increments and range deletes have one. */
   #extras: Map<number, Uint8Array> | undefined;
   #extraBytes = 0;
 
@@ -40,7 +40,7 @@ export class KeptResults {
     );
   }
 
-  /** Of the result at a place below `count`. */
+  /** Returns the sequence number at an index below `count`. */
   seqAt(place: number): number {
     return this.#field(place, Field.seq);
   }
@@ -58,7 +58,7 @@ export class KeptResults {
     return place < this.count && this.seqAt(place) === seq ? this.outcomeAt(place) : undefined;
   }
 
-  /** No result of this seq is here. */
+  /** `seq` must not have a result yet. */
   add(seq: number, { status, version, extra }: Readonly<Outcome>): void {
     const numbers = this.#numbers;
     const at = this.#first + FIELD_COUNT * this.#placeOf(seq);
@@ -79,7 +79,7 @@ export class KeptResults {
       this.#extraBytes -= this.#extras?.get(this.seqAt(0))?.length ?? 0;
       this.#extras?.delete(this.seqAt(0));
     }
-    // The rest moves up when it is the smaller part: to move it for each would make long rows quadratic.
+    // Compact only once half of the results are dropped. Compacting on every call would be quadratic.
     const rest = this.#end - this.#first;
     if (rest > this.#first) return;
     const numbers = this.#numbers;
@@ -89,10 +89,10 @@ export class KeptResults {
     if (numbers.length > rest + FIELD_COUNT * SPARE_MAX) numbers.length = rest;
   }
 
-  /** Of the first result that is not below `seq`. */
+  /** Returns the index of the first result at or above `seq`. */
   #placeOf(seq: number): number {
     let high = this.count;
-    // Most commands are newer than everything that is kept.
+    // Fast path: most commands are newer than all stored results.
     if (high === 0 || this.seqAt(high - 1) < seq) return high;
     let low = 0;
     while (low < high) {

@@ -3,34 +3,34 @@ import { limits } from '@flotilla/wire';
 import { setOrdered } from './fields.ts';
 
 /**
- * Key = prefix · shard u16 · generation u64 · kind u8 · name, big endian throughout. The prefix names group
- * and replica; it stands in keys only, never in values, so a group's state is copied by renaming its keys.
- * A generation is one copy of one shard: two copies never share a key, and a copy goes by dropping its range.
+ * Key = prefix · shard u16 · generation u64 · kind u8 · name, all big-endian. The prefix identifies the group
+ * and replica. It never appears in values, so a group's state can be copied by replacing the prefix. A
+ * generation is one copy of one shard. Copies never share keys, so deleting a copy is a range delete.
  */
 
 export const Kind = {
   /** name = the record's key. */
   record: 1,
-  /** name = session id, which begins with the time of its opening: the first row is the first to fall due. */
+  /** name = session ID, which starts with the session's open time, so rows sort by expiry. */
   row: 2,
   /** name = expiresAt u64 · the record's key; empty value. */
   expiry: 3,
-  /** Change index of an export, under the index of its `BeginExport` entry as generation: see `change-index`. */
+  /** Change index of an export (see `change-index`). The generation is the log index of `BeginExport`. */
   change: 4,
 } as const;
 export type Kind = (typeof Kind)[keyof typeof Kind];
 
-/** What belongs to the whole group lies under this shard number and generation 0. */
+/** Group-wide records use this shard number and generation 0. */
 export const GROUP_SHARD = 0xffff;
 
 export const GroupKind = {
-  /** No name: what is known of the group as a whole. */
+  /** The group record; empty name. */
   group: 1,
   /** name = shard u16. */
   shard: 2,
 } as const;
 
-assert(limits.shardCountMax <= 0xff00, 'shard numbers leave room for what belongs to the group');
+assert(limits.shardCountMax <= 0xff00, 'shard numbers must not overlap the range reserved for the group');
 
 export const EXPIRY_NAME_AT = 8;
 
@@ -44,12 +44,12 @@ export class KeySpace {
     this.nameAt = prefix.length + 11;
   }
 
-  /** Everything before the kind: where the keys of a generation begin. */
+  /** Returns the key prefix of a generation. */
   copyHead(shard: number, generation: number): Uint8Array {
     return this.#head(this.nameAt - 1, shard, generation);
   }
 
-  /** Everything before the name. */
+  /** Returns the key prefix of one kind within a generation. */
   head(shard: number, generation: number, kind: number): Uint8Array {
     const head = this.#head(this.nameAt, shard, generation);
     head[this.nameAt - 1] = kind;
@@ -67,7 +67,7 @@ export class KeySpace {
   }
 }
 
-/** The first key after all names under `head`, whose last byte is a kind. */
+/** Returns the exclusive upper bound of the keys under `head`, whose last byte is a kind. */
 export function headEnd(head: Uint8Array): Uint8Array {
   const end = head.slice();
   const last = end.length - 1;

@@ -59,7 +59,7 @@ class Comparison {
         recordBytes: [...shard.records].reduce((sum, [key, { value }]) => sum + key.length + value.length, 0),
         rowCount: shard.rows.size,
       });
-      // The group's reads are as old as its log.
+      // Reads use the group's log time.
       const page = this.rig.read({ kind: ReadKind.scan, shard: number });
       expect(page).toEqual({
         status: Status.page,
@@ -75,7 +75,7 @@ class Comparison {
   }
 }
 
-test.each([1, 2, 3, 4, 5, 6])('a group does what the reference does (seed %i)', (seed) => {
+test.each([1, 2, 3, 4, 5, 6])('a group matches the reference model (seed %i)', (seed) => {
   const random = new Prng(seed);
   const workload = new Workload(random.fork('workload'), SHARDS);
   const comparison = new Comparison();
@@ -93,8 +93,9 @@ test.each([1, 2, 3, 4, 5, 6])('a group does what the reference does (seed %i)', 
   }
 });
 
-test.each([11, 12, 13])('acknowledged appends are there exactly once and in order (seed %i)', (seed) => {
-  // Clients retry until they have an answer; copies arrive late and twice; the group restarts. No reference.
+test.each([11, 12, 13])('acknowledged appends are applied exactly once and in order (seed %i)', (seed) => {
+  // Clients retry, requests are delayed and duplicated, and the group restarts. The reference model is not
+  // used.
   const random = new Prng(seed);
   const rig = Rig.serving(SHARDS);
   const writers = Array.from({ length: 6 }, (_, number) => {

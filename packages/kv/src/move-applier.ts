@@ -14,8 +14,8 @@ import type { Shard } from './shard.ts';
 import type { ShardTable } from './shard-table.ts';
 
 /**
- * Applies steps of moves. What a step leaves unnamed, a copy or a change index, is handed to the purge here and
- * nowhere else: it is whatever the shard named before and does not name any more.
+ * Applies move steps. This is the only place that schedules a copy or change index for purging: any
+ * generation that the shard referenced before the step and no longer references after it.
  */
 export class MoveApplier {
   readonly #shards: ShardTable;
@@ -38,7 +38,10 @@ export class MoveApplier {
     this.#target = target;
   }
 
-  /** `stamp`: the highest applied, this entry's included. `isAsked`: somebody waits for the outcome. */
+  /**
+   * `stamp` is the highest log time applied, including this entry's. `isAsked` is true if a caller awaits the
+   * outcome.
+   */
   apply(index: number, step: MoveEntry, stamp: number, isAsked: boolean): MoveOutcome {
     if (step.shard >= this.#shards.shardCount) return { answer: answerNowhere(step.step) };
     const shard = this.#shards.make(step.shard);
@@ -54,7 +57,7 @@ export class MoveApplier {
 
   #decide(shard: Shard, index: number, step: MoveEntry, stamp: number, isAsked: boolean): MoveOutcome {
     switch (step.step) {
-      // Rows touched before belong to the time before: the change index and the frozen copy begin without them.
+      // Flush first, so that earlier session row changes are not recorded as if they followed this step.
       case MoveStep.beginExport:
         this.#sessions.flush();
         return this.#source.beginExport(shard, step, index);
@@ -88,7 +91,7 @@ export class MoveApplier {
   }
 }
 
-/** For a shard that the cluster does not have. */
+/** Returns the outcome of a step whose shard number is out of range. */
 function answerNowhere(
   step: MoveStep,
 ): typeof MoveAnswer.refused | typeof MoveAnswer.done | typeof MoveAnswer.stale {

@@ -10,8 +10,8 @@ import { Move } from './testing/move.ts';
 import { bytes, PREFIX, Rig } from './testing/rig.ts';
 import { encode, Workload } from './testing/workload.ts';
 
-// Logs of two groups between which shards move, applied by replicas that are restarted, brought by snapshots
-// or crash at any point: all of them answer alike and hold the same bytes.
+// Replays the logs of a move's source and target on replicas that restart, install snapshots or crash at any
+// point. All replicas must return the same results and hold identical bytes.
 
 const SHARDS = [0, 1];
 
@@ -24,7 +24,10 @@ class RecordingRig extends Rig {
   }
 }
 
-/** Two groups, and moves of shard 0 there and back: one cancelled, one begun anew, one to the end. */
+/**
+ * Records the logs of three moves of shard 0: one cancelled, one whose import restarts, and one back to the
+ * source.
+ */
 function record(seed: number): readonly RecordingRig[] {
   const random = new Prng(seed);
   const a = new RecordingRig({ gid: 7 });
@@ -105,7 +108,7 @@ class Replica {
     this.group = this.open();
   }
 
-  /** What a group snapshot does: raw items go under another prefix, in another store. */
+  /** Simulates a snapshot by copying the raw items to another store under another prefix. */
   reinstall(name: string): void {
     this.group.flush();
     const prefix = bytes(`replica-${name}-`);
@@ -141,7 +144,7 @@ describe.each([1, 2, 3, 4, 5, 6])('replicas of groups between which a shard move
         one.group.apply(at + 1, entry.slice(), out);
         if (out !== undefined) answers.push(hexEncode(out.finish()));
       }
-      expect(new Set(answers).size, `answers to entry ${at + 1}`).toBe(1);
+      expect(new Set(answers).size, `results of entry ${at + 1}`).toBe(1);
       restless.restart();
       if (random.chance(0.1)) restarted.restart();
       if (random.chance(0.1)) moved.reinstall(String(1000 + at));
@@ -169,14 +172,14 @@ describe.each([1, 2, 3, 4, 5, 6])('replicas of groups between which a shard move
     }
   });
 
-  test.each([0, 1])('hold the same bytes when a crash takes what was not durable (group %i)', (which) => {
+  test.each([0, 1])('hold the same bytes after crashes that lose non-durable state (group %i)', (which) => {
     const recorded = record(seed)[which] as RecordingRig;
     const random = new Prng(seed).fork('crashes');
     const { log, gid } = recorded;
     const survivor = new Replica('survivor', gid);
     for (let at = 0; at < log.length; ) {
       const slice = 1 + random.below(15);
-      // What this one applies, and deletes, is lost with it, since the store it writes to is a copy.
+      // This replica writes to a copy of the store, so its writes and deletes are lost.
       const doomed = new Replica('doomed', gid);
       for (const [key, value] of survivor.store.dump(new Uint8Array(0))) doomed.store.put(key, value);
       doomed.group = doomed.open();
@@ -201,8 +204,8 @@ function recordedDump(recorded: RecordingRig): string[] {
   return recorded.dump();
 }
 
-describe('what a shard record names', () => {
-  test('can be told from outside: copies that are kept, and the one that is whole', () => {
+describe('a shard record', () => {
+  test('exposes its referenced generations and its complete copy', () => {
     const move = new Move(Rig.serving([0], { gid: 7 }), new Rig({ gid: 8 }));
     const namesOf = (rig: Rig): unknown => {
       rig.group.flush();

@@ -7,11 +7,11 @@ import { END, type MoveReference, type PlainItem, type PlainStep } from './testi
 import { recordName, rowName, sumOf } from './testing/plain-items.ts';
 import { PREFIX } from './testing/rig.ts';
 
-// Every step in every state, with ids below, equal to and above those that are there: what the group does is
-// compared with a reference that was written from the tables of the protocol alone.
+// Applies every step in every state, with move IDs below, at and above the current one, and compares the
+// group with the reference model.
 
 const TARGET = 9;
-/** The move that the states below are about; another one came before. */
+/** The move under test. `EARLIER` precedes it. */
 const M = 20;
 const EARLIER = 10;
 
@@ -76,18 +76,18 @@ const LAST = page(M, M_KEY, 6, undefined, [item(M_KEY, 4), item(Z, 6), item(ROW,
 
 type Act = PlainStep | 'write' | 'big write';
 
-/** How each state comes about. */
+/** The actions that lead to each state. */
 const STATES: Readonly<Record<string, readonly Act[]>> = {
-  'never here': [],
+  'unknown to the group': [],
   'absent, its fence raised by an abort': [simply(MoveStep.abort, M)],
-  'absent, after all was forgotten': [
+  'absent, after Forget': [
     emptyTo(EARLIER),
     'write',
     exportTo(M),
     freezeBy(M, 1),
     simply(MoveStep.forget, M),
   ],
-  'absent, after digests that differ': [
+  'absent, after a digest mismatch': [
     importBy(M, 5),
     FIRST,
     LAST,
@@ -97,7 +97,7 @@ const STATES: Readonly<Record<string, readonly Act[]>> = {
   'serving, after a cancel': [emptyTo(EARLIER), 'write', exportTo(M), 'write', simply(MoveStep.cancel, M)],
   'serving, with an export and no change': [emptyTo(EARLIER), 'write', 'write', exportTo(M)],
   'serving, with an export and changes': [emptyTo(EARLIER), 'write', 'write', exportTo(M), 'write', 'write'],
-  'serving, with much open': [
+  'serving, with changes above the freeze limit': [
     emptyTo(EARLIER),
     'write',
     exportTo(M),
@@ -132,13 +132,13 @@ const STATES: Readonly<Record<string, readonly Act[]>> = {
   ],
   'importing, at the start': [importBy(M, 5)],
   'importing, half copied': [importBy(M, 5), FIRST],
-  'importing, half copied, changes taken': [
+  'importing, half copied, with a delta applied': [
     importBy(M, 5),
     FIRST,
     delta(M, 5, 6, [item(A, 6), item(Z, 6), item(ROW, 6)]),
   ],
-  'importing, whole': [importBy(M, 5), FIRST, LAST],
-  'importing, whole, changes taken': [
+  'importing, fully copied': [importBy(M, 5), FIRST, LAST],
+  'importing, fully copied, with a delta applied': [
     importBy(M, 5),
     FIRST,
     LAST,
@@ -154,7 +154,7 @@ const STATES: Readonly<Record<string, readonly Act[]>> = {
     page(M, '', 2, M_KEY, [item(A, 2)]),
   ],
   'importing, an earlier move aborted late': [importBy(M, 5), simply(MoveStep.abort, M - 1)],
-  'serving what was imported': [
+  'serving an imported copy': [
     importBy(M, 6),
     FIRST,
     page(M, '', 6, undefined, [item(A, 3)]),
@@ -169,7 +169,7 @@ const STATES: Readonly<Record<string, readonly Act[]>> = {
   ],
 };
 
-/** Every step that could matter to a shard as the reference sees it. */
+/** Yields every step variant that is relevant to the model's current state. */
 function* variants(reference: MoveReference, moveId: number): Generator<PlainStep> {
   const { revision, exported, staged } = reference;
   const r0 = exported?.r0 ?? 0;
@@ -228,7 +228,7 @@ function* variants(reference: MoveReference, moveId: number): Generator<PlainSte
   }
 }
 
-/** Pieces that fit but for one thing. */
+/** Yields chunks that each have exactly one defect. */
 function* amiss(moveId: number, cursor: string, pos: number): Generator<PlainStep> {
   const fitting = { moveId, shard: 0, isDamaged: false };
   const pages = { cursor, view: pos, next: '', isLast: true, items: [item(recordName('zz'), pos)] };
@@ -259,7 +259,7 @@ function stepAndCompare(pair: MovePair, step: PlainStep, why: string): void {
   compare(pair, why);
 }
 
-/** Hash of all stored bytes but the group's own record, which holds the highest stamp and may go on. */
+/** Hashes all stored bytes except the group record, whose timestamp may advance. */
 function fingerprint(pair: MovePair): string {
   const { rig } = pair;
   rig.group.flush();
@@ -274,11 +274,11 @@ function fingerprint(pair: MovePair): string {
 }
 
 describe.each(Object.entries(STATES))('a shard that is %s', (name, acts) => {
-  test('came to be as the reference says', () => {
+  test('matches the reference model', () => {
     compare(arrange(acts), name);
   });
 
-  test.each([EARLIER, 15, M - 1, M, M + 1])('takes each step of move %i as the tables say', (moveId) => {
+  test.each([EARLIER, 15, M - 1, M, M + 1])('applies each step of move %i as the model does', (moveId) => {
     const steps = [...variants(arrange(acts).reference, moveId)];
     expect(steps.length).toBeGreaterThan(45);
     let pair = arrange(acts);
@@ -288,7 +288,7 @@ describe.each(Object.entries(STATES))('a shard that is %s', (name, acts) => {
       const why = `${name}: ${JSON.stringify(step, plain)}`;
       stepAndCompare(pair, step, why);
       if (stateText(pair) === before) {
-        // What does not fit changes not one byte.
+        // A step that does not match the state must not change any stored byte.
         expect(fingerprint(pair), why).toEqual(bytes);
         continue;
       }
@@ -314,7 +314,7 @@ function plain(_: string, value: unknown): unknown {
 
 describe('steps in any order', () => {
   test.each(Array.from({ length: 40 }, (_, seed) => seed + 1))(
-    'are taken as the tables say (seed %i)',
+    'match the reference model (seed %i)',
     (seed) => {
       const random = new Prng(seed);
       const pair = new MovePair();

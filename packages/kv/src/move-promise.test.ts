@@ -32,17 +32,16 @@ import { LoggedGroup } from './testing/logged-group.ts';
 import type { Rig } from './testing/rig.ts';
 import { encode, Workload } from './testing/workload.ts';
 
-// The promise of `pos`: every item staged so far equals the source's present item, or the source's present
-// revision of it is above `pos`. Here under random writes, with pages and changes from replicas that lag
-// behind, cut wherever they may be cut, lost, doubled and late; with trimmed indexes, copies that begin anew,
-// and restarts.
+// Checks the `pos` invariant: every staged item either equals the source's current item or has a source
+// revision above `pos`. The workload has random writes, lagging source replicas, index trims, restarted
+// imports, replica restarts, and chunks that are split, lost, duplicated and delayed.
 
 const M = 10;
 const OF = { moveId: M, shard: 0 };
 
 interface Known {
   readonly revision: number;
-  /** Undefined: gone. */
+  /** Undefined if the item was deleted. */
   readonly stored: string | undefined;
 }
 
@@ -52,11 +51,11 @@ class World {
   readonly target: LoggedGroup = new LoggedGroup(8, [1 << 20, 1]);
   readonly workload: Workload;
   now = 1_000_000;
-  /** Index of the `BeginExport` entry, under which the change index lies. */
+  /** Log index of the `BeginExport` entry, which is the generation of the change index. */
   exportedAt = 0;
-  /** Every item that the source ever had, by its last change. */
+  /** The last state of every item that the source ever had. */
   readonly history: Map<string, Known> = new Map();
-  /** Steps that were sent and may come again. */
+  /** Steps that were sent and may be redelivered. */
   readonly sent: MoveEntry[] = [];
   restartsOfCopy = 0;
 
@@ -89,7 +88,7 @@ class World {
     const upkeep = random.chance(0.2) ? this.source.newest.group.timeEntry(this.now) : undefined;
     if (upkeep !== undefined) this.#propose(upkeep);
     const sent = this.workload.batch(this.now);
-    // One command in an entry, so that each revision can be told from the next.
+    // One command per entry, so that the history observes every revision.
     for (const command of sent.commands) {
       const entry = encode({ ...sent, commands: [command] });
       expect(prepareBatch(entry, this.now)).toBeUndefined();
@@ -102,7 +101,7 @@ class World {
     this.#remember();
   }
 
-  /** Notes what became of each item, as only somebody who watches every entry can know it. */
+  /** Updates the history after an entry. */
   #remember(): void {
     const { revision } = this;
     const present = presentIn(this.source.newest);
@@ -113,7 +112,7 @@ class World {
     }
   }
 
-  /** Any replica, brought on a little, restarted now and then. */
+  /** Picks a random replica and may advance, restart or flush it. */
   someReplica(group: LoggedGroup): Rig {
     const { random } = this;
     const replica = group.replicas[random.below(group.replicas.length)] as Rig;
@@ -123,7 +122,7 @@ class World {
     return replica;
   }
 
-  /** A page of the range at a cursor, as long as chance has it. */
+  /** Fetches the page at a cursor and truncates it at random. */
   page(replica: Rig, cursor: Uint8Array, minView: number): MoveEntry | undefined {
     const reply = replica.group.answer({
       kind: AskKind.page,
@@ -147,7 +146,7 @@ class World {
     return { step: MoveStep.importChunk, ...OF, page: sealPage(cut, new Xxh64()) };
   }
 
-  /** Changes after a revision, cut at any one that they pass. */
+  /** Fetches the changes after a revision and truncates them at a random revision. */
   delta(replica: Rig, from: number): MoveEntry | 'gone' | undefined {
     const reply = replica.group.answer({
       kind: AskKind.changes,
@@ -161,7 +160,7 @@ class World {
     expect(delta.to).toBeLessThanOrEqual(replica.group.shard(0)?.revision ?? 0);
     if (this.random.chance(0.5)) return { step: MoveStep.importDelta, ...OF, delta: reply.delta };
     const to = from + 1 + this.random.below(delta.to - from);
-    // What was changed again later may be left out, and may as well be there.
+    // Items changed after `to` may be either included or omitted.
     const items = itemsIn(delta.items).filter(({ revision }) => revision <= to || this.random.chance(0.5));
     const cut = sealDelta({ ...delta, to, items: encodeItems(items) }, new Xxh64());
     return { step: MoveStep.importDelta, ...OF, delta: cut };
@@ -178,7 +177,7 @@ class World {
     });
   }
 
-  /** What a leader of the target would do next, more or less. */
+  /** Approximates the next action of the target's leader. */
   pull(): void {
     const { staging, random } = this;
     if (staging === undefined) return;
@@ -186,7 +185,7 @@ class World {
     const isCareless = random.chance(0.1);
     let step: MoveEntry | 'gone' | undefined;
     if (!staging.isComplete && random.chance(0.6)) {
-      // A careless driver asks for less than it needs, and the group has to notice.
+      // A faulty driver accepts a page that is too old, which the target must reject.
       step = this.page(replica, staging.cursor, isCareless ? 0 : staging.pos);
     } else {
       const from = isCareless ? random.below(staging.pos + 1) : staging.pos;
@@ -222,7 +221,7 @@ class World {
     expect(this.target.newest.group.digest(0)).toEqual(digestsOf(this.target.newest, 0));
   }
 
-  /** Every change after r0 is in the index of every replica, and the index weighs what it says. */
+  /** Checks that the replica's index has every change after r0 and that its recorded weight is correct. */
   checkIndex(replica: Rig): void {
     const status = replica.group.shard(0);
     if (status?.openExport === undefined || replica.index < this.exportedAt) return;
@@ -273,7 +272,7 @@ function encodeItems(items: readonly SeenItem[]): Uint8Array {
 const restarts: number[] = [];
 
 test.each(Array.from({ length: 60 }, (_, seed) => seed + 1))(
-  'what is staged is the present state, or will be told (seed %i)',
+  'every staged item is current or has a pending change (seed %i)',
   (seed) => {
     const world = new World(seed);
     const { random, source, target } = world;
@@ -296,9 +295,9 @@ test.each(Array.from({ length: 60 }, (_, seed) => seed + 1))(
     }
     restarts.push(world.restartsOfCopy);
 
-    // Writers go on until the very end; the copy has to come through all the same.
+    // The move must complete even though writes continue.
     for (let turn = 0; !isDone(world); turn++) {
-      expect(turn, 'the move does not end').toBeLessThan(500);
+      expect(turn, 'the move did not complete').toBeLessThan(500);
       if (turn < 20 && source.newest.group.shard(0)?.state === ShardState.serving) world.write();
       if (turn > 50) source.catchUp();
       world.pull();
@@ -312,7 +311,7 @@ test.each(Array.from({ length: 60 }, (_, seed) => seed + 1))(
     expect(contentOf(target.newest, 0)).toEqual(contentOf(source.newest, 0));
     expect(target.newest.group.digest(0)).toEqual(digestsOf(target.newest, 0));
     expect(target.newest.group.shard(0)).toMatchObject(counts(source.newest));
-    // All replicas of both groups hold the same bytes, whatever they wrote back when.
+    // Within each group, replicas hold identical bytes regardless of flush timing.
     for (const group of [source, target]) {
       group.catchUp();
       for (const replica of group.replicas) {
@@ -324,7 +323,7 @@ test.each(Array.from({ length: 60 }, (_, seed) => seed + 1))(
   },
 );
 
-test('copies had to begin anew in some of them', () => {
+test('some seeds restarted the import', () => {
   expect(restarts.filter((count) => count > 0).length).toBeGreaterThan(5);
 });
 
@@ -333,7 +332,7 @@ function counts(rig: Rig): object {
   return { recordCount, recordBytes, rowCount };
 }
 
-/** Freezes as soon as the copy is whole, and activates as soon as it is at the end. */
+/** Tries to freeze and activate once the copy is complete. Returns whether the target is serving. */
 function isDone(world: World): boolean {
   const { staging } = world;
   if (staging === undefined) return world.target.newest.group.shard(0)?.state === ShardState.serving;

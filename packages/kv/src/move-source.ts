@@ -18,11 +18,10 @@ import type { CopyReader } from './copy-reader.ts';
 import { type OpenExport, type Shard, ShardState } from './shard.ts';
 
 /**
- * The steps of a move in the group that gives the shard away. Until `Freeze` is applied the shard is served as
- * if nothing happened; with it the group never answers for the shard again, and only keeps the copy until the
- * target has taken it. `Freeze` or `Cancel`, whichever is applied first, closes the move here.
+ * Move steps in the source group. The source serves the shard normally until it applies `Freeze`, and then
+ * only retains the copy until the target has it. The first `Freeze` or `Cancel` applied closes the move here.
  *
- * Steps come late, twice and in any order. What does not fit changes nothing.
+ * Steps may be delayed, duplicated or reordered. A step that does not match the state has no effect.
  */
 export class MoveSource {
   readonly #index: ChangeIndex;
@@ -57,7 +56,10 @@ export class MoveSource {
     return { answer: MoveAnswer.trimmed, r0: open.r0 };
   }
 
-  /** `time`: the shard's, as of this entry. `isAsked`: somebody waits for the last changes. */
+  /**
+   * `time` is the shard's log time at this entry. The final delta is built only if a caller awaits the
+   * outcome.
+   */
   freeze(shard: Shard, step: Freeze, time: number, isAsked: boolean): MoveOutcome {
     const { moveId, pos } = step;
     const open = exportOf(shard, moveId);
@@ -79,7 +81,7 @@ export class MoveSource {
   cancel(shard: Shard, step: Cancel): MoveOutcome {
     const { moveId } = step;
     if (shard.state === ShardState.serving) {
-      // Below the fence only an earlier cancel can have closed it.
+      // A move at or below the fence can only have been closed by an earlier cancel.
       if (moveId > shard.fence) shard.raiseFence(moveId);
       return { answer: MoveAnswer.cancelled };
     }
@@ -87,13 +89,13 @@ export class MoveSource {
     return { answer: isFrozen ? MoveAnswer.tooLate : MoveAnswer.stale };
   }
 
-  /** Names the move that froze the copy: a late one must not take what a later move brought back. */
+  /** Checks the move ID, so that a delayed step cannot delete a copy that a later move brought back. */
   forget(shard: Shard, step: Forget): MoveOutcome {
     if (shard.state === ShardState.frozen && shard.moveId === step.moveId) shard.becomeAbsent();
     return { answer: MoveAnswer.done };
   }
 
-  /** Any replica answers, however far it has come, as long as what it says is enough for who asks. */
+  /** Any replica may respond, even a lagging one, provided that it has reached the requested revision. */
   answer(shard: Shard | undefined, question: MoveQuestion): MoveReply {
     const open = shard && exportOf(shard, question.moveId);
     if (shard === undefined || open === undefined) return { verdict: Verdict.notSource };
@@ -123,7 +125,7 @@ export class MoveSource {
   }
 }
 
-/** The export of this move, open or kept with the frozen copy. */
+/** Returns this move's export, whether open or retained with the frozen copy. */
 function exportOf(shard: Shard, moveId: number): OpenExport | undefined {
   return shard.openExport?.moveId === moveId ? shard.openExport : undefined;
 }

@@ -23,12 +23,13 @@ import { type PresentItem, readItems, type StagedItem } from './staged-items.ts'
 import { findNextDue } from './upkeep.ts';
 
 /**
- * The steps of a move in the group that takes the shard: a copy grows beside everything else, under a
- * generation of its own that nobody reads, until it is proved equal to the frozen source.
+ * Move steps in the target group. The target stages the copy under a new generation, which clients cannot
+ * read until it is verified against the frozen source.
  *
- * What a source said, whichever of its replicas and however long ago, is taken only where it fits: a page at
- * the cursor and not older than `pos`, changes that begin at or before `pos` and end after it. Then each
- * staged item equals the source's, or the source's revision of it is above `pos`.
+ * Data may come from any source replica and be arbitrarily old. A page is accepted only if it starts at the
+ * cursor and is not older than `pos`; a delta only if it starts at or before `pos` and ends after it. This
+ * maintains the invariant that each staged item either equals the source's or has a source revision above
+ * `pos`.
  */
 export class MoveTarget {
   readonly #store: StateStore;
@@ -72,7 +73,7 @@ export class MoveTarget {
     if (!equalBytes(page.cursor, staging.cursor) || page.view < staging.pos) return;
     const items = readItems(page.items, this.#hasher);
     if (items === undefined || !isRange(items, page)) return;
-    // Nothing is staged at the cursor or beyond, so nothing is looked for.
+    // Nothing is staged at or beyond the cursor, so no lookup is needed.
     for (const item of items) {
       if (item.kind === ItemKind.record) this.#records.add(shard, item);
       else this.#addRow(shard, item);
@@ -98,7 +99,7 @@ export class MoveTarget {
     for (const item of items) {
       const isRecord = item.kind === ItemKind.record || item.kind === ItemKind.recordGone;
       const kind = isRecord ? ItemKind.record : ItemKind.row;
-      // The page that brings it is still to come, and will not be older than this.
+      // A later page covers this item and will be at least as recent as this delta.
       if (compareToCursor(kind, item.name, staging.cursor) >= 0) continue;
       if (isRecord) this.#takeRecord(shard, item);
       else this.#takeRow(shard, item);
@@ -106,7 +107,7 @@ export class MoveTarget {
     shard.movePos(delta.to);
   }
 
-  /** Of two states of an item the one of the higher revision stays. */
+  /** The higher revision wins. */
   #takeRecord(shard: Shard, item: StagedItem): void {
     this.#records.find(shard, item.name, 0);
     if (this.#records.storedRevision >= item.revision) return;
@@ -132,7 +133,7 @@ export class MoveTarget {
     const { cursor, isComplete, pos } = staging;
     if (!isComplete || pos !== revision) return { answer: MoveAnswer.gap, cursor, isComplete, pos };
     if (!shard.records.equals(digests.records) || !shard.rows.equals(digests.rows)) {
-      // The fence stays: the only way to serve the shard is to copy it again.
+      // Do not raise the fence: the same move must be able to copy the shard again.
       shard.becomeAbsent();
       return { answer: MoveAnswer.digest };
     }
@@ -156,7 +157,7 @@ export class MoveTarget {
   }
 }
 
-/** The stored key at which the records begin that are not before the cursor. */
+/** Returns the lower bound of the record keys at or after the cursor. */
 function recordKeyAt({ recordHead }: Shard, cursor: Uint8Array): Uint8Array {
   const isPastRecords = (cursor[0] ?? ItemKind.record) > ItemKind.record;
   return isPastRecords ? headEnd(recordHead) : keyUnder(recordHead, cursor.subarray(1));
@@ -167,18 +168,20 @@ function mayBegin(shard: Shard, step: BeginImport): boolean {
     case ShardState.absent:
       return true;
     case ShardState.frozen:
-      // By an older move, since this one is above the fence.
+      // An older move froze the copy, since this move is above the fence.
       return true;
     case ShardState.serving:
       return false;
     case ShardState.importing:
-      // A late one of the same move must not throw the copy away.
+      // A delayed step of the same move must not discard the staged copy.
       if (shard.moveId === step.moveId) return step.base > (shard.staging?.pos ?? 0);
       return shard.moveId < step.moveId;
   }
 }
 
-/** Records and rows that rise from the page's cursor to the next one. */
+/**
+ * Returns whether the items are records and rows in ascending order between the page's cursor and the next.
+ */
 function isRange(items: readonly StagedItem[], page: Page): items is readonly PresentItem[] {
   let last: StagedItem | undefined;
   for (const item of items) {
@@ -191,7 +194,7 @@ function isRange(items: readonly StagedItem[], page: Page): items is readonly Pr
     last = item;
   }
   if (page.isLast) return true;
-  // Beyond all kinds there is nothing, and a copy that went there could not come to its end.
+  // A copy whose cursor has an unknown kind could never complete.
   if (page.next[0] !== ItemKind.record && page.next[0] !== ItemKind.row) return false;
   return last === undefined
     ? compareBytes(page.next, page.cursor) > 0
@@ -217,7 +220,7 @@ function whereItStands(shard: Shard, moveId: number): MoveOutcome {
   return { answer: MoveAnswer.staged, cursor, isComplete, pos };
 }
 
-/** What the reader returns; undefined too for bytes that cannot be decoded. */
+/** Returns the result of `read`, or undefined on a decode error. */
 function opened<T>(read: () => T | undefined): T | undefined {
   try {
     return read();

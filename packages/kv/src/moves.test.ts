@@ -16,7 +16,7 @@ import { contentOf, digestsOf } from './testing/contents.ts';
 import { answered, Move } from './testing/move.ts';
 import { bytes, command, Rig, sessionOf } from './testing/rig.ts';
 
-// What clients see of a shard that goes from group to group.
+// Shard moves as clients observe them.
 
 const AFTER = { epoch: 2 };
 
@@ -24,7 +24,7 @@ function rigs(): Move {
   return new Move(Rig.serving([0], { gid: 7 }), new Rig({ gid: 8 }));
 }
 
-/** Begun and copied: only changes are still to come. */
+/** Returns a move whose pages are all imported. */
 function copied(prepare: (rig: Rig) => void = () => undefined): Move {
   const move = rigs();
   prepare(move.source);
@@ -42,7 +42,7 @@ function textOf(result: Result): string {
 }
 
 describe('a move', () => {
-  test('takes everything along that was written before, meanwhile and last', () => {
+  test('carries writes made before, during and after the copy', () => {
     const move = rigs();
     for (let at = 0; at < 60; at++) move.source.put(`k${at}`, 'x'.repeat(10_000));
     move.begin();
@@ -68,13 +68,13 @@ describe('a move', () => {
       recordCount: 59,
       rowCount: 1,
     });
-    // Versions go on where they stopped.
+    // Versions continue from the source's revision.
     expect(move.target.put('k5', 'here', AFTER)).toMatchObject({ status: Status.ok, version: 66 });
     expect(get(move.target, 'k4', 2)).toMatchObject({ version: 65 });
     expect(move.target.group.digest(0)).toEqual(digestsOf(move.target, 0));
   });
 
-  test('lets the source serve until it freezes, and then never again', () => {
+  test('lets the source serve only until it freezes', () => {
     const move = copied((rig) => rig.put('a', 'x'));
     expect(textOf(move.source.get('a'))).toBe('x');
     move.freeze();
@@ -90,7 +90,7 @@ describe('a move', () => {
     expect(move.given).toMatchObject({ state: ShardState.absent, fence: 10, hintGid: 8, hintEpoch: 2 });
   });
 
-  test('lets the target serve only what it has whole', () => {
+  test('lets the target serve only after activation', () => {
     const move = copied((rig) => rig.put('a', 'x'));
     const wait = { status: Status.notReady, retryAfterMs: 10 };
     expect(get(move.target, 'a', 2)).toEqual(wait);
@@ -102,7 +102,7 @@ describe('a move', () => {
     expect(get(move.target, 'a', 1)).toEqual({ status: Status.wrongGroup, gid: 8, epoch: 2 });
   });
 
-  test('of one shard is nothing to the others of both groups', () => {
+  test('does not affect the other shards of either group', () => {
     const source = Rig.serving([0, 1], { gid: 7 });
     const target = Rig.serving([2, 3], { gid: 8 });
     for (const shard of [0, 1]) source.put('a', `s${shard}`, { shard });
@@ -115,7 +115,7 @@ describe('a move', () => {
     expect(target.put('b', 'x', { shard: 3 })).toMatchObject({ version: 2 });
   });
 
-  test('that is cancelled leaves the source as it was, and the target without it', () => {
+  test('that is cancelled leaves the source serving and the target without the shard', () => {
     const move = copied((rig) => rig.put('a', 'x'));
     expect(move.cancel()).toEqual({ answer: MoveAnswer.cancelled });
     expect(move.freeze()).toEqual({ answer: MoveAnswer.closed });
@@ -131,7 +131,7 @@ describe('a move', () => {
     expect(again.run()).toEqual({ answer: MoveAnswer.active });
   });
 
-  test('comes back: there, on to a third group, and home again, while late steps of the first go on', () => {
+  test('through a third group and back ignores delayed steps of earlier moves', () => {
     const a = Rig.serving([0], { gid: 7 });
     const b = new Rig({ gid: 8 });
     const c = new Rig({ gid: 9 });
@@ -146,7 +146,7 @@ describe('a move', () => {
     second.run();
     c.put('k', '3', { epoch: 3 });
     const third = new Move(c, a, { moveId: 12, epoch: 3 });
-    // The first source is still frozen: nobody told it to forget.
+    // The first source is still frozen, because it has not applied Forget.
     third.run();
     const late = (): void => {
       first.forget();
@@ -172,13 +172,13 @@ describe('a move', () => {
     expect(states).toEqual([ShardState.serving, ShardState.absent, ShardState.absent]);
   });
 
-  test('of a shard without anything in it works as well', () => {
+  test('of an empty shard completes', () => {
     const move = rigs();
     expect(move.run()).toEqual({ answer: MoveAnswer.active });
     expect(move.target.put('a', 'x', AFTER)).toMatchObject({ version: 1 });
   });
 
-  test('of a shard that the cluster does not have is refused', () => {
+  test('of an out-of-range shard is rejected', () => {
     const move = new Move(Rig.serving(), new Rig(), { shard: 4 });
     const none = { moveId: 10, shard: 4 };
     expect(move.beginExport()).toEqual({ answer: MoveAnswer.refused });
@@ -199,14 +199,14 @@ describe('a move', () => {
 });
 
 describe('the freeze', () => {
-  test('answers every repeat alike, with the changes after the position that is asked with', () => {
+  test('is idempotent and returns the changes after the requested position', () => {
     const move = copied((rig) => rig.put('a', 'x'));
     move.source.put('b', 'x');
     const first = answered(move.freeze(1), MoveAnswer.frozen);
     expect(first).toMatchObject({ r0: 1, facts: { revision: 2 } });
     expect(move.freeze(1)).toEqual(first);
     expect(answered(move.freeze(2), MoveAnswer.frozen).delta.length).toBe(0);
-    // A position that the index does not reach has no changes; the facts are the same.
+    // A position outside the index yields the same outcome without a delta.
     expect(move.freeze(0)).toEqual({ ...first, delta: new Uint8Array(0) });
     expect(move.freeze(3)).toEqual({ ...first, delta: new Uint8Array(0) });
     expect(move.beginExport()).toEqual({ ...first, delta: new Uint8Array(0) });
@@ -215,7 +215,7 @@ describe('the freeze', () => {
     expect(move.freeze(1)).toEqual(first);
   });
 
-  test('waits while much is open, and says how much', () => {
+  test('is deferred above the freeze limit and reports the pending bytes', () => {
     const move = copied();
     for (let at = 0; at < 40; at++) move.source.put(`k${at}`, 'x'.repeat(10_000));
     const outcome = answered(move.freeze(), MoveAnswer.notYet);
@@ -226,9 +226,9 @@ describe('the freeze', () => {
     expect(move.freeze()).toMatchObject({ answer: MoveAnswer.frozen });
   });
 
-  test('gives all that may be open in one piece', () => {
+  test('returns all pending changes in one delta', () => {
     const move = copied();
-    // Nearly as much as may be open, and a hot value on top: far more than a page.
+    // Just under the freeze limit, plus one maximum-size value: far more than a page.
     for (let at = 0; at < 24; at++) move.source.put(`k${at}`, 'x'.repeat(10_000));
     move.source.put('hot', 'x'.repeat(limits.valueBytes));
     const outcome = answered(move.freeze(), MoveAnswer.frozen);
@@ -237,7 +237,7 @@ describe('the freeze', () => {
     expect(move.activate()).toEqual({ answer: MoveAnswer.active });
   });
 
-  test('ends the due times of the shard here and begins them there', () => {
+  test('stops expiry on the source, and activation resumes it on the target', () => {
     const move = copied((rig) => {
       rig.put('t', 'x', { flags: Flag.ttl, ttl: 500 });
       rig.put('u', 'x', { flags: Flag.ttl, ttl: 900 });
@@ -253,7 +253,7 @@ describe('the freeze', () => {
     expect(move.target.group.dueAt()).toBe(due);
   });
 
-  test('takes the due times of sessions along, and none of records that went meanwhile', () => {
+  test('preserves the expiry of sessions but not of deleted records', () => {
     const move = copied((rig) => rig.put('t', 'x', { flags: Flag.ttl, ttl: 500 }));
     const { now } = move.source;
     move.source.run({ op: Op.delete, key: bytes('t') });
@@ -263,7 +263,7 @@ describe('the freeze', () => {
   });
 });
 
-describe('sessions over a move', () => {
+describe('sessions across a move', () => {
   const session = sessionOf(1_000_000, 9);
   const append = command({ op: Op.append, key: bytes('k'), value: bytes('x') });
 
@@ -271,7 +271,7 @@ describe('sessions over a move', () => {
     return rig.batch([command({ ...append, ...part })], { session, floor })[0] as Result;
   }
 
-  test('a retry in the new group gets the first answer, and executes nothing', () => {
+  test('a retry in the target returns the original result without executing', () => {
     const move = copied();
     const first = send(move.source, { seqOffset: 3 });
     move.finish();
@@ -280,7 +280,7 @@ describe('sessions over a move', () => {
     expect(send(move.target, { seqOffset: 4, ...AFTER })).toMatchObject({ version: 2 });
   });
 
-  test('a failed condition travels: its retry fails, though it would hold by now', () => {
+  test('a retry of a failed condition still fails, even if the condition now holds', () => {
     const move = copied();
     send(move.source, { seqOffset: 1 });
     move.catchUp();
@@ -292,7 +292,7 @@ describe('sessions over a move', () => {
     expect(textOf(get(move.target, 'k', 2))).toBe(`status ${Status.absent}`);
   });
 
-  test('a floor travels: what lies below it is never executed again', () => {
+  test('commands below the floor do not execute in the target', () => {
     const move = copied();
     send(move.source, { seqOffset: 0 }, 1);
     send(move.source, { seqOffset: 0 }, 2);
@@ -301,7 +301,7 @@ describe('sessions over a move', () => {
     expect(textOf(get(move.target, 'k', 2))).toBe('xx');
   });
 
-  test('a refusal by the frozen source leaves no trace: the write is new where the shard went', () => {
+  test('a write rejected by the frozen source executes in the target', () => {
     const move = copied();
     move.freeze();
     expect(send(move.source, { seqOffset: 1 })).toMatchObject({ status: Status.moved });
@@ -310,8 +310,8 @@ describe('sessions over a move', () => {
     expect(send(move.target, { seqOffset: 1, ...AFTER })).toMatchObject({ status: Status.ok, version: 1 });
   });
 
-  test('rows that nobody wrote back yet travel with the rest', () => {
-    // A cache that is never full keeps the row in memory until it is asked for.
+  test('unflushed session rows are copied', () => {
+    // The cache is not full, so the row stays in memory until the move flushes it.
     const move = copied();
     for (let at = 0; at < 20; at++) send(move.source, { seqOffset: at });
     const outcome = answered(move.freeze(), MoveAnswer.frozen);
@@ -322,7 +322,7 @@ describe('sessions over a move', () => {
     }
   });
 
-  test('a row of the copy before is not found in the one that came back', () => {
+  test('a shard that moves back does not use cached rows of its earlier copy', () => {
     const a = Rig.serving([0], { gid: 7 });
     const b = new Rig({ gid: 8 });
     send(a, { seqOffset: 0 });
@@ -337,8 +337,8 @@ describe('sessions over a move', () => {
   });
 });
 
-describe('time over a move', () => {
-  test('goes on from where the source stopped, in a group whose log is behind', () => {
+describe('log time across a move', () => {
+  test('continues from the source time in a group whose log time is behind', () => {
     const move = copied((rig) => rig.put('t', 'x', { flags: Flag.ttl, ttl: 1000 }));
     move.source.now += 1000;
     move.source.put('other', 'x');
@@ -346,7 +346,7 @@ describe('time over a move', () => {
     move.target.now -= 500_000;
     move.finish();
     expect(move.taken.timeFloor).toBe(move.source.now);
-    // What has expired once does not live again.
+    // An expired record must not reappear.
     expect(textOf(get(move.target, 't', 2))).toBe(`status ${Status.absent}`);
     expect(move.target.put('t', 'y', { ...AFTER, flags: Flag.ifPresent })).toMatchObject({
       status: Status.conflict,
@@ -366,7 +366,7 @@ describe('time over a move', () => {
     expect(answered(back.freeze(), MoveAnswer.frozen).facts.time).toBe(1_000_000);
   });
 
-  test('handed over twice never goes back', () => {
+  test('never decreases over two moves', () => {
     const a = Rig.serving([0], { gid: 7 });
     const b = new Rig({ gid: 8 });
     const c = new Rig({ gid: 9 });
@@ -391,7 +391,7 @@ describe('time over a move', () => {
     ]);
   });
 
-  test('entries for a shard that is not served are passed over, in both groups', () => {
+  test('does not expire items in a frozen or importing shard', () => {
     const move = copied((rig) => rig.put('t', 'x', { flags: Flag.ttl, ttl: 10 }));
     move.freeze();
     const states = (): unknown => [
@@ -408,7 +408,7 @@ describe('time over a move', () => {
 });
 
 describe('an importing shard', () => {
-  test('begins anew at a later base, and what it had goes', () => {
+  test('restarts at a later base and discards its staged items', () => {
     const move = copied((rig) => rig.put('a', 'x'));
     move.source.put('b', 'x');
     expect(move.beginImport(move.staging.pos)).toMatchObject({ isComplete: true });
@@ -440,7 +440,7 @@ describe('an importing shard', () => {
     expect(contentOf(move.target, 0)).toEqual(contentOf(move.source, 0));
   });
 
-  test('takes changes while pages are still to come', () => {
+  test('accepts deltas before all pages have arrived', () => {
     const move = rigs();
     for (let at = 0; at < 60; at++) move.source.put(`k${String(at).padStart(2, '0')}`, 'x'.repeat(10_000));
     move.begin();
@@ -451,7 +451,7 @@ describe('an importing shard', () => {
     move.source.put('k59', 'new');
     move.catchUp();
     expect(move.staging).toMatchObject({ pos: 63, isComplete: false });
-    // An older page would bring back what the changes have passed.
+    // A page older than `pos` would miss changes that the deltas have already passed.
     const old = move.page(move.staging.cursor, 0);
     move.source.put('k58', 'new');
     move.catchUp();

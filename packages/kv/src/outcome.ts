@@ -3,8 +3,8 @@ import { assert, EMPTY_BYTES, unreachable } from '@flotilla/base';
 import { Status, writeConflict, writeOk, writeStatus } from '@flotilla/wire';
 
 /**
- * What an executed command came to: the kinds of result that a session row keeps. `extra` is the new value of
- * an increment, or count u32 · next bytes16 of a range delete; empty otherwise.
+ * The results of executed commands, which session rows store. `extra` is the new value for an increment,
+ * count u32 · next bytes16 for a range delete, and otherwise empty.
  */
 export type KeptStatus =
   | typeof Status.ok
@@ -58,6 +58,6 @@ export function isKeptStatus(status: number): status is KeptStatus {
 }
 
 export function keptStatus(status: number): KeptStatus {
-  assert(isKeptStatus(status), () => `a session row keeps a result of status ${status}`);
+  assert(isKeptStatus(status), () => `invalid result status ${status} in a session row`);
   return status;
 }

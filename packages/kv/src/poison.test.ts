@@ -33,7 +33,7 @@ function stampedBatch(rig: Rig): Uint8Array {
   return batchOf(commands, sessionOf(rig.now), 5);
 }
 
-/** Steps that fit after one another, and others, for two shards. */
+/** Returns an entry for every kind of move step, for two shards. */
 function stepsOfMoves(stamp: number): Uint8Array[] {
   const zero = { hi: 0, lo: 0 };
   const digests = { records: zero, rows: zero };
@@ -60,7 +60,7 @@ function stepsOfMoves(stamp: number): Uint8Array[] {
   return steps.map((step) => moveEntry(step, stamp));
 }
 
-describe('an entry that nobody should have proposed', () => {
+describe('an unexpected entry', () => {
   test('in an unknown format stops the replica before anything changes', () => {
     const rig = Rig.serving();
     const before = rig.dump();
@@ -73,20 +73,20 @@ describe('an entry that nobody should have proposed', () => {
     expect(rig.dump()).toEqual(before);
   });
 
-  test('without any bytes is Raft’s own and changes nothing', () => {
+  test('that is empty is a Raft no-op', () => {
     const rig = Rig.serving();
     const before = rig.dump();
     expect(rig.apply(new Uint8Array(0)).remaining).toBe(0);
     expect(rig.dump()).toEqual(before);
   });
 
-  test('cut off anywhere is refused whole, command by command', () => {
+  test('that is truncated is rejected with one result per command', () => {
     const rig = Rig.serving();
     const before = rig.dump();
     const entry = stampedBatch(rig);
     for (let length = 1; length < entry.length; length++) {
       const answer = rig.apply(entry.slice(0, length));
-      // A head that is cut off says nothing about commands.
+      // A truncated header yields no command results.
       if (length < 13) {
         expect(answer.remaining).toBe(0);
         continue;
@@ -97,7 +97,7 @@ describe('an entry that nobody should have proposed', () => {
     expect(rig.dump()).toEqual(before);
   });
 
-  test('with bytes too many is refused whole', () => {
+  test('with trailing bytes is rejected', () => {
     const rig = Rig.serving();
     const before = rig.dump();
     for (const entry of [
@@ -123,7 +123,7 @@ describe('an entry that nobody should have proposed', () => {
     expect(rig.dump()).toEqual(before);
   });
 
-  test('with a stamp of the past does not turn time back', () => {
+  test('with an old timestamp does not decrease log time', () => {
     const rig = Rig.serving();
     rig.put('k', 'v', { flags: 16, ttl: 10 });
     rig.now += 10;
@@ -134,7 +134,7 @@ describe('an entry that nobody should have proposed', () => {
     expect(rig.get('k')).toEqual({ status: Status.absent });
   });
 
-  test('with a stamp at the end of all numbers is applied', () => {
+  test('with the maximum timestamp is applied', () => {
     const rig = Rig.serving();
     rig.put('k', 'v', { flags: 16, ttl: 10 });
     const late = Number.MAX_SAFE_INTEGER;
@@ -145,7 +145,7 @@ describe('an entry that nobody should have proposed', () => {
     expect(rig.group.lastStamp).toBe(late);
   });
 
-  test.each([41, 42, 43])('of any bytes at all neither throws nor divides two replicas (seed %i)', (seed) => {
+  test.each([41, 42, 43])('with random bytes neither throws nor makes replicas diverge (seed %i)', (seed) => {
     const random = new Prng(seed);
     const one = Rig.serving();
     const two = Rig.serving([0], { prefix: bytes('another-replica') });
@@ -159,7 +159,7 @@ describe('an entry that nobody should have proposed', () => {
         entry[1 + random.below(entry.length - 1)] = random.below(256);
       }
       if (entry.length > 0) entry[0] = 1;
-      // A stamp far ahead would expire every session for the rest of the run.
+      // A far-future timestamp would expire every session for the rest of the run.
       if (entry.length >= 12 && random.chance(0.9)) entry.fill(0, 4, 12);
       one.apply(entry);
       two.index++;
@@ -170,7 +170,7 @@ describe('an entry that nobody should have proposed', () => {
   });
 });
 
-test('a store that finds damage stops the replica', () => {
+test('storage corruption stops the replica', () => {
   const options = { gid: 7, store: new RottenStore(), prefix: PREFIX, shardCount: 4 };
   const rig = new Rig();
   expect(() => new DataGroup({ ...options, hasher: rig.hasher }).load()).toThrow(CorruptionError);

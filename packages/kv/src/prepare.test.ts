@@ -39,14 +39,14 @@ function keyInside(rig: Rig, shard: number, skip = 0): Uint8Array {
 }
 
 describe('preparing a batch', () => {
-  test('fills in the stamp and leaves good commands alone', () => {
+  test('sets the timestamp and leaves valid commands unmarked', () => {
     const entry = batchOf([command({}), command({ seqOffset: 1 })], session, 0);
     expect(prepareBatch(entry, 123_456_789_012)).toBeUndefined();
     expect(readEntryHead(entry).stamp).toBe(123_456_789_012);
     expect(refusals(entry)).toEqual([false, false]);
   });
 
-  test('marks what breaks a limit, whatever the client wrote there', () => {
+  test('marks invalid commands and clears marks set by the client', () => {
     const entry = batchOf(
       [command({}), command({ key: EMPTY_BYTES }), command({ op: 99 as Op }), command({ flags: 64 })],
       session,
@@ -70,14 +70,14 @@ describe('preparing a batch', () => {
     expect(refusals(entry)).toEqual([false, true, false, true]);
   });
 
-  test('takes a full batch and refuses one command more', () => {
+  test('accepts a full batch and rejects one more command', () => {
     const full = Array.from({ length: limits.batchCommands }, (_, at) => command({ seqOffset: at }));
     expect(prepareBatch(batchOf(full, session, 0), 5)).toBeUndefined();
     expect(prepareBatch(batchOf([...full, command({})], session, 0), 5)).toMatch(/4097 commands/);
     expect(prepareBatch(batchOf([], session, 0), 5)).toMatch(/0 commands/);
   });
 
-  test('takes the largest entry and refuses one byte more', () => {
+  test('accepts the largest entry and rejects one more byte', () => {
     const sized = (bytesOfLast: number): Uint8Array => {
       const value = new Uint8Array(limits.valueBytes);
       const parts = [0, 1, 2].map((seqOffset) => command({ value, seqOffset }));
@@ -88,7 +88,7 @@ describe('preparing a batch', () => {
     expect(prepareBatch(sized(rest + 1), 5)).toMatch(/4194305 bytes/);
   });
 
-  test('refuses whole what it cannot walk to the end', () => {
+  test('rejects a truncated batch or trailing bytes', () => {
     const good = batchOf([command({}), command({ seqOffset: 1 })], session, 0);
     for (let length = 0; length < good.length; length++) {
       expect(prepareBatch(good.slice(0, length), 5), `${length} bytes`).toBeTypeOf('string');
@@ -98,7 +98,7 @@ describe('preparing a batch', () => {
     expect(prepareBatch(long, 5)).toMatch(/too many/);
   });
 
-  test('refuses other formats and kinds, and a floor at the end of all numbers', () => {
+  test('rejects other formats and kinds, and a floor that would overflow', () => {
     const other = batchOf([command({})], session, 0);
     other[0] = 2;
     expect(prepareBatch(other, 5)).toMatch(/entry format 2/);
@@ -109,7 +109,7 @@ describe('preparing a batch', () => {
     expect(prepareBatch(batchOf([command({})], session, last + 1), 5)).toMatch(/floor/);
   });
 
-  test('what is marked is refused at apply, and nothing else', () => {
+  test('makes apply reject exactly the marked commands', () => {
     const rig = Rig.serving();
     const elsewhere = keyOutside(rig, 0);
     const entry = batchOf(
@@ -128,7 +128,7 @@ describe('preparing a batch', () => {
     expect(rig.read({ key: elsewhere })).toEqual({ status: Status.absent });
   });
 
-  test('whatever it takes can be applied to the end', () => {
+  test('accepts only batches that apply can complete', () => {
     const random = new Prng(3);
     const rig = Rig.serving();
     const good = batchOf(
@@ -150,7 +150,7 @@ describe('preparing a batch', () => {
     expect(taken).toBeGreaterThan(100);
   });
 
-  test('a head alone is not a batch', () => {
+  test('rejects a header without a body', () => {
     const out = new Writer(64);
     beginEntry(out, EntryBody.clientBatch, 1);
     expect(prepareBatch(out.finish(), 5)).toBeTypeOf('string');
@@ -158,8 +158,8 @@ describe('preparing a batch', () => {
   });
 });
 
-describe('a leader that slows writers down', () => {
-  test('asks once for each command that could be executed, with its shard and weight', () => {
+describe('write throttling', () => {
+  test('checks each valid command once, with its shard and size', () => {
     const rig = new Rig();
     const asked: [number, number][] = [];
     const placement = { shardCount: rig.shardCount, hasher: rig.hasher };
@@ -181,7 +181,7 @@ describe('a leader that slows writers down', () => {
     expect(refusals(entry)).toEqual([false, true, true, true]);
   });
 
-  test('refuses for a while, without a trace, and executes the same command afterwards', () => {
+  test('rejects a command without changing state, and executes its retry', () => {
     const rig = Rig.serving([0, 1]);
     const commands = [
       command({ key: keyInside(rig, 0), value: bytes('1') }),
@@ -205,11 +205,11 @@ describe('a leader that slows writers down', () => {
       { status: Status.rangeDeleted, version: 3 },
       { status: Status.refused },
     ]);
-    // What was executed meanwhile is held back as well: nothing says so sooner than a retry that is let in.
+    // Retries of executed commands are throttled too; only an admitted retry gets the stored result.
     expect(send(false)).toMatchObject([wait, wait, wait, { status: Status.refused }]);
   });
 
-  test('is overruled by where the shard is', () => {
+  test('comes after the ownership check', () => {
     const rig = new Rig();
     const entry = batchOf([command({ key: keyInside(rig, 0) })], session, 0);
     expect(prepareBatch(entry, rig.now, undefined, { admits: () => false })).toBeUndefined();
@@ -236,7 +236,7 @@ describe('the load of a shard', () => {
     expect([...rig.group.loads()].map(({ operations }) => operations)).toEqual([0, 0, 0]);
   });
 
-  test('counts all that an append touches, not only what it brings', () => {
+  test('counts the whole value that an append rewrites', () => {
     const rig = Rig.serving([0]);
     rig.put('abc', 'x'.repeat(10_000));
     const before = [...rig.group.loads()][0]?.bytes ?? 0;

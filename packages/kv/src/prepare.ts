@@ -22,29 +22,29 @@ import {
 } from '@flotilla/wire';
 import { rangeDeleteKeys } from './executor.ts';
 
-/** With it the leader refuses commands whose key does not belong to the shard that they name. */
+/** Lets the leader reject commands whose key does not hash to the shard that they name. */
 export interface Placement {
   readonly shardCount: number;
   readonly hasher: Hasher;
 }
 
-/** Asked of commands that may be executed; what they do not admit is told to come again. */
+/** Admission control for valid commands. A command that is not admitted gets a `throttled` result. */
 export interface Gates {
-  /** Of every command, with its weight. */
+  /** Called for every command, with its size. */
   readonly admits?: ((shard: number, bytes: number) => boolean) | undefined;
-  /** Of range deletes besides, with the most keys that each removes. */
+  /** Also called for range deletes, with the maximum number of keys removed. */
   readonly admitsRange?: (shard: number, keysMax: number) => boolean;
 }
 
 const scratch: Command = blankCommand();
 
 /**
- * The leader's walk over a client's batch before it is proposed, in place: clears what only a leader may set,
- * marks the commands that must not be executed, fills in the stamp. Returns why the batch as a whole cannot
- * be taken, with the entry unfit for use; undefined if it may be proposed.
+ * Prepares a client batch for proposal, in place: clears the leader-only fields, marks the commands that must
+ * not execute and sets the timestamp. Returns undefined on success. Otherwise returns why the whole batch is
+ * rejected, and the entry must not be used.
  *
- * A bad command among good ones is refused alone. A batch that cannot be walked to its end is refused whole,
- * because nobody can say where its next command begins.
+ * An invalid command is rejected individually. An undecodable batch is rejected as a whole, because its
+ * command boundaries are unknown.
  */
 export function prepareBatch(
   entry: Uint8Array,
@@ -55,7 +55,7 @@ export function prepareBatch(
   if (entry.length > ENTRY_BYTES_MAX) return `a batch of ${entry.length} bytes (limit ${ENTRY_BYTES_MAX})`;
   try {
     const head = readEntryHead(entry);
-    if (head.format !== ENTRY_FORMAT) return `entry format ${head.format} (this group takes ${ENTRY_FORMAT})`;
+    if (head.format !== ENTRY_FORMAT) return `entry format ${head.format} (this group accepts ${ENTRY_FORMAT})`;
     if (head.kind !== EntryBody.clientBatch) return `an entry of kind ${head.kind} from a client`;
     clearLeaderPart(entry, head);
     walk(entry, head, placement, gates);
@@ -76,7 +76,7 @@ function walk(
   const from = new Reader(entry, head.bodyAt);
   const batch = readBatchHead(from);
   if (batch.floor > Number.MAX_SAFE_INTEGER - sessionLimits.window) {
-    throw new DecodeError(`a session floor of ${batch.floor}`, { floor: batch.floor });
+    throw new DecodeError(`a session floor of ${batch.floor} is too large`, { floor: batch.floor });
   }
   checkCommandCount(head.count, from);
   for (let at = 0; at < head.count; at++) {

@@ -8,8 +8,8 @@ import { MemoryStore } from './testing/memory-store.ts';
 import { Move } from './testing/move.ts';
 import { PREFIX, Rig } from './testing/rig.ts';
 
-// What no shard record names any more is deleted by each replica for itself: all of it, nothing else, and not
-// before the entry that gave it up survives a crash.
+// Each replica deletes exactly the generations that no shard record references, and only after the entry that
+// dropped them is durable.
 
 class WatchedStore extends MemoryStore {
   readonly released: (readonly [Uint8Array, Uint8Array])[] = [];
@@ -43,7 +43,9 @@ function generationsOf(rig: Rig, shard: number): number[] {
   return found;
 }
 
-/** Expects that what the last entry gave up stays until that entry is durable, and then goes. */
+/**
+ * Asserts that the generations dropped by the last entry are deleted exactly when that entry becomes durable.
+ */
 function expectPurge(rig: Rig, before: readonly number[], after: readonly number[]): void {
   rig.group.flush();
   rig.group.durable(rig.index - 1);
@@ -55,8 +57,8 @@ function expectPurge(rig: Rig, before: readonly number[], after: readonly number
   expect(releasedBy(rig)).toBe(count);
 }
 
-describe('what a move leaves behind', () => {
-  test('is the copy and its index, once it is forgotten', () => {
+describe('the purge', () => {
+  test('deletes the copy and its change index after Forget', () => {
     const move = rigs();
     move.begin();
     const exportedAt = move.source.index;
@@ -75,7 +77,7 @@ describe('what a move leaves behind', () => {
     expect(move.given).toMatchObject({ state: ShardState.absent, fence: 10 });
   });
 
-  test('is the index alone, once it is cancelled', () => {
+  test('deletes only the change index after Cancel', () => {
     const move = rigs();
     move.beginExport();
     const exportedAt = move.source.index;
@@ -87,7 +89,7 @@ describe('what a move leaves behind', () => {
     expect(generationsOf(move.source, 0)).toEqual([generation]);
   });
 
-  test('is what was staged, once it is aborted', () => {
+  test('deletes the staged copy after Abort', () => {
     const move = rigs();
     move.begin();
     move.copy();
@@ -96,7 +98,7 @@ describe('what a move leaves behind', () => {
     expectPurge(move.target, [generation], []);
   });
 
-  test('is what was staged, once it begins anew', () => {
+  test('deletes the staged copy when the import restarts', () => {
     const move = rigs();
     move.begin();
     move.copy();
@@ -110,7 +112,7 @@ describe('what a move leaves behind', () => {
     expect(generationsOf(move.target, 0)).toEqual([second]);
   });
 
-  test('is what was staged, once its digests differ', () => {
+  test('deletes the staged copy after a digest mismatch', () => {
     const move = rigs();
     move.begin();
     move.copy();
@@ -121,7 +123,7 @@ describe('what a move leaves behind', () => {
     expectPurge(move.target, [generation], []);
   });
 
-  test('is the frozen copy, once a newer move brings the shard back', () => {
+  test('deletes the frozen copy when a newer move brings the shard back', () => {
     const move = rigs();
     move.begin();
     const { generation } = move.given;
@@ -138,8 +140,8 @@ describe('what a move leaves behind', () => {
   });
 });
 
-describe('a crash', () => {
-  test('before a drop is durable brings everything back', () => {
+describe('crash recovery', () => {
+  test('restores a copy whose drop was not durable', () => {
     const move = rigs();
     move.begin();
     move.copy();
@@ -156,7 +158,7 @@ describe('a crash', () => {
     expect(new Move(back, move.target).given).toMatchObject({ state: ShardState.frozen });
   });
 
-  test('of what was applied takes the drop with it, also in a group that is only loaded again', () => {
+  test('discards pending drops when the same group object is reloaded', () => {
     const move = rigs();
     move.begin();
     move.copy();
@@ -170,7 +172,7 @@ describe('a crash', () => {
     expect(contentOf(move.source, 0)).toEqual(before);
   });
 
-  test('after it leaves it to the next start, which finds every generation that nobody names', () => {
+  test('deletes every unreferenced generation', () => {
     const move = rigs();
     move.source.activate(2, 1);
     move.source.put('a', 'x', { shard: 2 });
@@ -209,7 +211,7 @@ describe('a crash', () => {
   });
 });
 
-test('only whole generations are given up, and none that is named', () => {
+test('only whole, unreferenced generations are released', () => {
   const move = rigs();
   move.begin();
   move.copy();
@@ -238,7 +240,7 @@ test('only whole generations are given up, and none that is named', () => {
   expect(releasedBy(move.target)).toBe(1);
 });
 
-test('a repeat gives nothing up again', () => {
+test('a repeated step releases nothing twice', () => {
   const move = rigs();
   move.begin();
   move.copy();

@@ -5,15 +5,15 @@ import { GROUP_SHARD, type KeySpace } from './keys.ts';
 import type { ShardTable } from './shard-table.ts';
 
 /**
- * Copies and change indexes that no shard record names any more. Each replica deletes them by itself, whole
- * generations only: no entry and no message says so, and as a generation is never used again nothing can be
- * written there later. But not before the entry that gave one up is durable: a crash would otherwise bring
- * back a shard record that names a copy of which half is gone.
+ * Deletes the copies and change indexes that no shard record references. Each replica deletes whole
+ * generations independently, which is safe because a generation is never reused. Deletion waits until the
+ * entry that dropped the generation is durable; otherwise a crash could restore a shard record that
+ * references a partly deleted copy.
  */
 export class Purge {
   readonly #store: StateStore;
   readonly #keys: KeySpace;
-  /** By rising index. */
+  /** In ascending log index order. */
   #dropped: { readonly shard: number; readonly generation: number; readonly index: number }[] = [];
 
   constructor(store: StateStore, keys: KeySpace) {
@@ -21,7 +21,7 @@ export class Purge {
     this.#keys = keys;
   }
 
-  /** The entry at `index` gave the generation up. */
+  /** Records that the entry at `index` dropped the generation. */
   drop(shard: number, generation: number, index: number): void {
     this.#dropped.push({ shard, generation, index });
   }
@@ -41,8 +41,8 @@ export class Purge {
   }
 
   /**
-   * Looks for generations that nobody names, as the state was just loaded: of before a restart, or brought by
-   * a group snapshot. Seeks from one generation to the next, so it costs as much as there are of them.
+   * Deletes unreferenced generations after a load. They remain from before a restart or arrive in a snapshot.
+   * Costs one seek per generation.
    */
   sweep(shards: ShardTable): void {
     this.#dropped = [];

@@ -41,7 +41,7 @@ describe('scan', () => {
     return rig;
   }
 
-  test('gives a whole shard in key order with versions and values', () => {
+  test('returns a whole shard in key order with versions and values', () => {
     const rig = filled();
     expect(scan(rig)).toEqual({ keys: ['a', 'b', 'c', 'ca', 'd'], more: false });
     const page = rig.read({ kind: ReadKind.scan, limit: 1 });
@@ -49,7 +49,7 @@ describe('scan', () => {
     expect(page).toEqual({ status: Status.page, records: [record], more: true });
   });
 
-  test('keeps to [from, to) in both directions', () => {
+  test('respects [from, to) in both directions', () => {
     const rig = filled();
     const range = { key: bytes('b'), hasEnd: true, to: bytes('d') };
     expect(scan(rig, range).keys).toEqual(['b', 'c', 'ca']);
@@ -58,18 +58,18 @@ describe('scan', () => {
     expect(scan(rig, { ...range, to: bytes('a') })).toEqual({ keys: [], more: false });
   });
 
-  test('an end that is empty is an end, not the lack of one', () => {
+  test('treats an empty end key as a bound', () => {
     expect(scan(filled(), { hasEnd: true }).keys).toEqual([]);
   });
 
-  test('says that there is more only if there is', () => {
+  test('sets more only if records remain', () => {
     const rig = filled();
     expect(scan(rig, { limit: 4 })).toEqual({ keys: ['a', 'b', 'c', 'ca'], more: true });
     expect(scan(rig, { limit: 5 }).more).toBe(false);
     expect(scan(rig, { limit: 4, hasEnd: true, to: bytes('d') }).more).toBe(false);
   });
 
-  test('does not see what has expired, and is not stopped by it', () => {
+  test('skips expired records', () => {
     const rig = Rig.serving();
     for (const key of ['a', 'b', 'c', 'd']) {
       const ends = key === 'b' || key === 'd';
@@ -82,7 +82,7 @@ describe('scan', () => {
     expect(scan(rig, { reverse: true, limit: 1 })).toEqual({ keys: ['c'], more: true });
   });
 
-  test('stops where long nothing but expired records comes, and says how far that is', () => {
+  test('stops in a long run of expired records and returns the position reached', () => {
     const rig = Rig.serving();
     const name = (at: number): string => `k${String(at).padStart(4, '0')}`;
     const expired = 4_200;
@@ -94,7 +94,7 @@ describe('scan', () => {
     rig.now += 5;
     for (const key of ['a', 'z']) rig.put(key, 'x');
     expect(rig.read({ kind: ReadKind.scan, limit: 1 })).toMatchObject({ status: Status.page, more: true });
-    // The first page has something to show, and ends early.
+    // The first page already has a record, so it ends early.
     expect(scan(rig)).toEqual({ keys: ['a'], more: true });
     const gap = { status: Status.gap, next: bytes(name(4096)) };
     expect(rig.read({ kind: ReadKind.scan, key: bytes('b') })).toEqual(gap);
@@ -105,7 +105,7 @@ describe('scan', () => {
     expect(scan(rig, { ...below, to: last.next })).toEqual({ keys: ['a'], more: false });
   });
 
-  test('goes past 4 MiB of expired records at most, and the next one goes on from there', () => {
+  test('skips at most 4 MiB of expired records, and the next scan resumes there', () => {
     const rig = Rig.serving();
     const value = new Uint8Array(limits.valueBytes);
     for (const key of 'bcdefgh') rig.run({ op: Op.put, key: bytes(key), value, flags: Flag.ttl, ttl: 5 });
@@ -122,7 +122,7 @@ describe('scan', () => {
     expect(scan(rig, { ...below, to: bytes('d') })).toEqual({ keys: ['a'], more: false });
   });
 
-  test('gives 1,000 records at most', () => {
+  test('returns at most 1,000 records', () => {
     const rig = Rig.serving();
     const puts = Array.from({ length: 1001 }, (_, at) =>
       command({ key: bytes(`k${String(at).padStart(4, '0')}`), seqOffset: at }),
@@ -136,7 +136,7 @@ describe('scan', () => {
     expect(scan(rig, { key: bytes('k1000') })).toEqual({ keys: ['k1000'], more: false });
   });
 
-  test('gives 1 MiB at most, but always one record', () => {
+  test('returns at most 1 MiB, but at least one record', () => {
     const rig = Rig.serving();
     for (const key of ['a', 'b', 'c']) {
       rig.run({ op: Op.put, key: bytes(key), value: new Uint8Array(limits.valueBytes) });
@@ -151,7 +151,7 @@ describe('scan', () => {
     expect(scan(small, { bytesMax: 1 }).keys).toEqual(['a']);
   });
 
-  test('pages joined by their cursors are the range, for any range, direction and limit', () => {
+  test('paginates correctly for any range, direction and limit', () => {
     const random = new Prng(5);
     const rig = Rig.serving();
     const draw = (): Uint8Array => {
@@ -201,7 +201,7 @@ describe('scan', () => {
   });
 });
 
-test('a group counts the bytes that gets read in vain because they had expired, and no others', () => {
+test('expiredBytesRead counts only gets of expired records', () => {
   const rig = Rig.serving();
   rig.run({ op: Op.put, key: bytes('old'), value: new Uint8Array(1_000), flags: Flag.ttl, ttl: 5 });
   rig.get('old');

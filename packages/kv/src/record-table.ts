@@ -9,16 +9,18 @@ import type { OpenExport, Shard } from './shard.ts';
 /**
  * Stored record: flags u8 · version u53 · createVersion u53 · [expiresAt u53] · value · item hash u64.
  *
- * The item hash covers key and record without the hash itself. It is stored so that a write can take the old
- * item out of the shard's digest without hashing the old value again. Key and record are built in one piece
- * of memory, which makes them one range to hash.
+ * The item hash covers the key and the rest of the record. Storing it lets a write subtract the old item from
+ * the shard's digest without rehashing the old value. Key and record are built in one buffer and hashed in
+ * one call.
  */
 const HAS_EXPIRY = 1;
 const EXPIRES_AT = 17;
 const HASH_BYTES = 8;
 const PLAIN_BYTES = 17 + HASH_BYTES;
 
-/** A target reads each record that a tombstone removes. By this weight one delta makes it read 16 MiB at most. */
+/**
+ * The target reads each record that a tombstone removes. This divisor limits those reads to 16 MiB per delta.
+ */
 const REMOVED_PER_WEIGHT = 64;
 
 const itemScratch = new Scratch();
@@ -44,7 +46,7 @@ export function recordValue(record: Uint8Array): Uint8Array {
   return record.subarray(valueAt(record), record.length - HASH_BYTES);
 }
 
-/** False for bytes that no version of this state machine stores as a record. */
+/** Returns whether the bytes are a well-formed stored record. */
 export function isSoundRecord(stored: Uint8Array): boolean {
   const flags = stored[0];
   if (flags !== 0 && flags !== HAS_EXPIRY) return false;
@@ -59,7 +61,7 @@ export function isExpired(expiresAt: number, now: number): boolean {
   return expiresAt !== 0 && now >= expiresAt;
 }
 
-/** A record as it is stored, and the hash in its last bytes. */
+/** A record in its stored encoding, with its trailing hash decoded. */
 export interface WholeRecord {
   readonly name: Uint8Array;
   readonly stored: Uint8Array;
@@ -68,8 +70,8 @@ export interface WholeRecord {
 }
 
 /**
- * Reads and writes the records of all shards of a group, one at a time: `find` fills the fields, and the
- * calls that change something refer to the record that was found last.
+ * Reads and writes the records of a group's shards, one at a time. `find` selects a record and fills the
+ * public fields; the mutating methods act on the selected record.
  */
 export class RecordTable {
   readonly #store: StateStore;
@@ -87,15 +89,15 @@ export class RecordTable {
   #storedHashLo = 0;
   #storedExpiresAt = 0;
   #key: Uint8Array = EMPTY_BYTES;
-  /** The same under the head of its shard. */
+  /** The key with its shard prefix. */
   #fullKey: Uint8Array = EMPTY_BYTES;
 
-  /** Version of the found record; 0 if there is none, or none any more. */
+  /** Version of the found record; 0 if it is absent or expired. */
   version = 0;
   createVersion = 0;
   /** 0 if it does not expire. */
   expiresAt = 0;
-  /** Of all records that were found expired so far. */
+  /** Total size of the expired records found so far. */
   expiredBytes = 0;
 
   constructor(store: StateStore, hasher: Hasher, changes: ChangeIndex, nameAt: number) {
@@ -133,7 +135,7 @@ export class RecordTable {
   }
 
   #remember(stored: Uint8Array): void {
-    assert(stored.length >= PLAIN_BYTES, () => `a stored record of ${stored.length} bytes`);
+    assert(stored.length >= PLAIN_BYTES, () => `stored record is too short: ${stored.length} bytes`);
     const hashAt = stored.length - HASH_BYTES;
     this.#storedRevision = recordVersion(stored);
     this.#storedBytes = stored.length;
@@ -176,12 +178,12 @@ export class RecordTable {
     this.#replace(item.subarray(keyLength), hasher.high, hasher.low);
   }
 
-  /** Takes a record as another group stored it, in the place of the found one. */
+  /** Replaces the found record with one copied from another group. */
   adopt(record: WholeRecord): void {
     this.#replace(record.stored, record.hashHi, record.hashLo);
   }
 
-  /** The same where no record is stored under this name, without looking for one. */
+  /** Like `adopt`, but skips the lookup. The key must not exist. */
   add(shard: Shard, record: WholeRecord): void {
     this.#turnTo(shard, record.name);
     this.#stored = undefined;

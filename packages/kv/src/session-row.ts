@@ -7,19 +7,19 @@ import { isKeptStatus, keptStatus, type Outcome } from './outcome.ts';
 import type { Shard } from './shard.ts';
 
 /**
- * What one shard remembers of one session: the results of commands that may come again, and the floor below
- * which none is executed any more.
+ * The state of one session in one shard: the results of commands that may be retried, and the floor below
+ * which no command executes.
  *
  * Stored: floor u53 · revision u53 · (seq - floor u16 · status u8 · version u53 · [extra])… · item hash u64,
- * results by rising seq. Bit 7 of the status says that there is an extra: length u16 · bytes. The item hash
- * covers session id and row without the hash. The bytes follow from the content alone, whenever they are
- * written, so replicas that write rows at different times still hold the same.
+ * with results in ascending seq order. Bit 7 of the status indicates an extra: length u16 · bytes. The item
+ * hash covers the session ID and the rest of the row. The encoding depends only on the content, so replicas
+ * that flush at different times store identical bytes.
  */
 const HEAD_BYTES = 16;
 const RESULT_BYTES = 11;
 const HASH_BYTES = 8;
 const HAS_EXTRA = 0x80;
-/** Rough size of the objects behind a row, for the bound of the cache. */
+/** Approximate memory overhead of a row, for cache accounting. */
 const ROW_MEMORY_BYTES = 400;
 
 export function rowDueAt(session: Uint8Array): number {
@@ -35,10 +35,10 @@ export class SessionRow {
   /** Revision of the last command that touched the row. */
   revision = 0;
   dirty = false;
-  /** What the cache counts for this row. */
+  /** Bytes charged to the cache for this row. */
   countedBytes = 0;
   readonly #results = new KeptResults();
-  /** Of the stored row, as it stands in the shard's digest and change index; 0 before it is stored. */
+  /** The stored row as reflected in the shard's digest and change index; 0 until the row is first stored. */
   storedRevision = 0;
   storedBytes = 0;
   #hashHi = 0;
@@ -59,20 +59,20 @@ export class SessionRow {
     return this.#results.find(seq);
   }
 
-  /** Keeps the outcome of `seq`, raises the floor and drops the results below it. */
+  /** Stores the outcome of `seq`, raises the floor and drops the results below it. */
   keep(seq: number, floor: number, revision: number, outcome: Readonly<Outcome>): void {
     if (floor > this.floor) {
       this.floor = floor;
       this.#results.dropBelow(floor);
     }
     assert(seq >= this.floor && seq < this.floor + sessionLimits.window, () => {
-      return `seq ${seq} does not fit above floor ${this.floor}`;
+      return `seq ${seq} is outside the window at floor ${this.floor}`;
     });
     this.#results.add(seq, outcome);
     this.revision = revision;
   }
 
-  /** The row's bytes to store, in `scratch`; brings the shard's digest and count up to date with them. */
+  /** Encodes the row into `scratch` and updates the shard's row digest. */
   encode(hasher: Hasher, scratch: Scratch): Uint8Array {
     const { count, extraCount, extraBytes } = this.#results;
     const length =
@@ -107,10 +107,10 @@ export class SessionRow {
     return at + RESULT_BYTES + 2 + extra.length;
   }
 
-  /** Fills the row from its stored bytes, of which nothing is kept. */
+  /** Fills the row from its stored bytes, without retaining a reference to them. */
   decode(stored: Uint8Array): void {
     const end = stored.length - HASH_BYTES;
-    assert(end >= HEAD_BYTES, () => `a stored session row of ${stored.length} bytes`);
+    assert(end >= HEAD_BYTES, () => `stored session row is too short: ${stored.length} bytes`);
     this.floor = getU53(stored, 0);
     this.revision = storedRowRevision(stored);
     let at = HEAD_BYTES;
@@ -139,7 +139,7 @@ export function storedRowRevision(stored: Uint8Array): number {
   return getU53(stored, 8);
 }
 
-/** False for bytes that no version of this state machine stores as a session row. */
+/** Returns whether the bytes are a well-formed stored session row. */
 export function isSoundRow(stored: Uint8Array): boolean {
   const end = stored.length - HASH_BYTES;
   if (end < HEAD_BYTES || !isU53(stored, 0) || !isU53(stored, 8) || storedRowRevision(stored) === 0)
@@ -159,7 +159,7 @@ export function isSoundRow(stored: Uint8Array): boolean {
   return at === end;
 }
 
-/** Takes the item hash of a stored row out of the shard's digest. */
+/** Subtracts a stored row from the shard's digest and row count. */
 export function forgetStoredRow(shard: Shard, stored: Uint8Array): void {
   const at = stored.length - HASH_BYTES;
   shard.rows.subtract(getU32(stored, at + 4), getU32(stored, at));

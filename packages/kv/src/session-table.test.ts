@@ -62,7 +62,7 @@ class Table {
 }
 
 describe('the cache of session rows', () => {
-  test('two sessions in one slot push each other out and lose nothing', () => {
+  test('two sessions in one slot evict each other without losing results', () => {
     const [one, two] = colliding();
     const rows = new Table();
     for (let seq = 0; seq < 5; seq++) {
@@ -74,14 +74,14 @@ describe('the cache of session rows', () => {
     expect(rows.shard.rowCount).toBe(2);
   });
 
-  test('a row that was pushed out is not found again in the older half of the cache', () => {
+  test('a stale copy of an evicted row is not read from the old generation', () => {
     const [one, two] = colliding();
-    // So small that each flush turns the halves.
+    // Small enough that every flush rotates the generations.
     const rows = new Table(1);
     rows.write(one, 0, 1);
     rows.table.flush();
     expect(rows.versions(one)).toEqual([1]);
-    // Now `one` stands in both halves. It is pushed out, read again and changed, and pushed out again.
+    // `one` is now in both generations. Evict it, reread and change it, and evict it again.
     rows.versions(two);
     rows.write(two, 0, 2);
     rows.write(one, 1, 3);
@@ -92,7 +92,7 @@ describe('the cache of session rows', () => {
     expect(rows.versions(one)).toEqual([1, 3]);
   });
 
-  test('a row that was removed is gone from the cache too', () => {
+  test('a deleted row is also evicted', () => {
     const rows = new Table();
     const session = sessionOf(1000);
     rows.write(session, 0, 1);
@@ -125,7 +125,7 @@ describe('the cache of session rows', () => {
     expect(puts).toBe(1);
   });
 
-  test('asks for a flush before it holds too much', () => {
+  test('reports that it is full until it is flushed', () => {
     const rows = new Table(50_000);
     for (let tag = 0; tag < 50; tag++) rows.write(sessionOf(1000, tag), 0, tag);
     expect(rows.table.isFull).toBe(false);
@@ -143,7 +143,7 @@ describe('a session row', () => {
     return new SessionRow(shard, session, keyUnder(shard.rowHead, session));
   }
 
-  test('its bytes follow from what it holds, not from how it came there', () => {
+  test('has an encoding that depends only on its content', () => {
     const shard = serving();
     const hasher = new Xxh64();
     const straight = row(shard);
@@ -162,7 +162,7 @@ describe('a session row', () => {
     expect(read.find(24)).toBeUndefined();
   });
 
-  test('is stamped with the revision of the last command that touched it', () => {
+  test('stores the revision of the last command that changed it', () => {
     const shard = serving();
     const one = row(shard);
     one.keep(5, 0, 17, ok(17));
@@ -174,7 +174,7 @@ describe('a session row', () => {
     expect(read.revision).toBe(23);
   });
 
-  test('leaves the digest as if only its last bytes had ever been there', () => {
+  test('contributes only its latest encoding to the digest', () => {
     const hasher = new Xxh64();
     const often = serving();
     const once = serving();
@@ -189,7 +189,7 @@ describe('a session row', () => {
     expect(often.rows.value()).toEqual(once.rows.value());
   });
 
-  test('stays small while seqs pass through it', () => {
+  test('stays small as its floor advances', () => {
     const one = row(serving());
     for (let seq = 0; seq < 100_000; seq++) one.keep(seq, Math.max(0, seq - 10), seq, ok(seq));
     expect(one.memoryBytes).toBeLessThan(10_000);

@@ -12,13 +12,12 @@ const DIRTY_ROWS_MAX = 4096;
 const rowScratch = new Scratch();
 
 /**
- * Session rows of all shards, decoded and cached. Rows that changed are written once per flush, however many
- * commands touched them.
+ * A write-back cache of the decoded session rows of all shards. A dirty row is written once per flush.
  *
- * The cache is two maps of slots: what is used moves to the young one; when that is full after a flush it
- * becomes the old one, and the former old one goes. Two rows that meet in a slot push each other out, so no
- * choice of session ids makes a lookup slow. A young slot always decides: the old map may still hold an
- * outdated object of a row that was pushed out and read again.
+ * The cache has two generations. An accessed row moves to the young map. When that map is full after a flush,
+ * it replaces the old map. Rows that collide in a slot evict each other, so no choice of session IDs can slow
+ * down lookups. An occupied young slot takes precedence, because the old map may hold a stale object for a
+ * row that was evicted and read again.
  */
 export class SessionTable {
   readonly #store: StateStore;
@@ -90,7 +89,7 @@ export class SessionTable {
 
   #write(row: SessionRow): void {
     const { shard, session, storedRevision, storedBytes } = row;
-    assert(row.generation === shard.generation, () => `a late row of generation ${row.generation}`);
+    assert(row.generation === shard.generation, () => `dirty session row belongs to stale generation ${row.generation}`);
     const stored = row.encode(this.#hasher, rowScratch);
     this.#store.put(row.key, stored);
     row.dirty = false;
@@ -102,7 +101,7 @@ export class SessionTable {
     this.#count(row);
   }
 
-  /** There is so much in memory that it should be written back before the slice ends. */
+  /** Whether the cache should be flushed before the current apply batch ends. */
   get isFull(): boolean {
     return this.#dirty.length >= DIRTY_ROWS_MAX || this.#youngBytes * 2 > this.#bytesMax;
   }
@@ -118,7 +117,7 @@ export class SessionTable {
     this.#youngBytes = 0;
   }
 
-  /** Forgets a row that was removed from the store. Nothing may be dirty. */
+  /** Evicts a row that was deleted from the store. No row may be dirty. */
   forget(shard: Shard, session: Uint8Array): void {
     const slot = slotOf(shard, mixSession(session));
     this.#youngBytes -= this.#young.get(slot)?.countedBytes ?? 0;
@@ -138,7 +137,7 @@ function isRowOf(row: SessionRow, shard: Shard, session: Uint8Array): boolean {
   return row.shard === shard && row.generation === shard.generation && equalBytes(row.session, session);
 }
 
-/** A number that stands for the session in slots; computed once per entry. */
+/** Hashes a session ID for slot selection. Computed once per entry. */
 export function mixSession(session: Uint8Array): number {
   let mix = getU32(session, 0);
   for (let at = 4; at < 16; at += 4) mix = Math.imul(mix ^ (mix >>> 15), 0x2c1b3c6d) ^ getU32(session, at);

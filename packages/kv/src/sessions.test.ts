@@ -3,7 +3,6 @@ import { type Command, Flag, Op, type Result, Status, sessionLimits } from '@flo
 import { describe, expect, test } from 'vitest';
 import { bytes, command, Rig, sessionOf } from './testing/rig.ts';
 
-// Sessions and time as specified in section 7 of the move protocol. `a1` is seq 1 of session `a`.
 
 const { life, use, retry, skewMax, window } = sessionLimits;
 
@@ -26,7 +25,7 @@ function shardOf(rig: Rig): unknown {
 }
 
 describe('exactly once', () => {
-  test('a repeat gets the first answer and changes nothing', () => {
+  test('a retry returns the original result and changes nothing', () => {
     const rig = Rig.serving();
     const session = sessionOf(rig.now);
     const first = only(rig.batch([append('1')], { session }));
@@ -36,7 +35,7 @@ describe('exactly once', () => {
     expect(rig.dump()).toEqual(before);
   });
 
-  test('a repeat gets the first answer after a restart and after other writes', () => {
+  test('a retry returns the original result after a restart and other writes', () => {
     const rig = Rig.serving();
     const session = sessionOf(rig.now);
     const first = only(rig.batch([append('1')], { session }));
@@ -46,7 +45,7 @@ describe('exactly once', () => {
     expect(text(rig)).toBe('other');
   });
 
-  test('every kind of kept result comes back as it was', () => {
+  test('every kind of stored result is returned unchanged', () => {
     const rig = Rig.serving();
     rig.put('x', 'text');
     rig.put('n', '9223372036854775807');
@@ -79,7 +78,7 @@ describe('exactly once', () => {
     expect(rig.batch([...one].reverse(), { session })).toEqual([...first].reverse());
   });
 
-  test('a failed condition is remembered: its repeat is not executed when it would hold by now', () => {
+  test('a retry of a failed condition still fails, even if the condition now holds', () => {
     const rig = Rig.serving();
     rig.put('x', 'there');
     const session = sessionOf(rig.now, 5);
@@ -90,7 +89,7 @@ describe('exactly once', () => {
     expect(rig.get('x')).toEqual({ status: Status.absent });
   });
 
-  test('a value that was no number is remembered too', () => {
+  test('a retry of a non-numeric increment still fails', () => {
     const rig = Rig.serving();
     rig.put('x', 'text');
     const session = sessionOf(rig.now, 5);
@@ -101,7 +100,7 @@ describe('exactly once', () => {
     expect(text(rig)).toBe('1');
   });
 
-  test('seqs of one session arrive in any order', () => {
+  test('commands of one session may arrive in any order', () => {
     const rig = Rig.serving();
     const session = sessionOf(rig.now);
     for (const offset of [3, 1, 4, 0, 2])
@@ -112,7 +111,7 @@ describe('exactly once', () => {
     expect(text(rig)).toBe('31402');
   });
 
-  test('seqs of one session go to many shards, each with a row of its own', () => {
+  test('a session has a separate row in each shard', () => {
     const rig = Rig.serving([0, 1]);
     const session = sessionOf(rig.now);
     const both = [append('1'), append('2', { shard: 1, seqOffset: 1 })];
@@ -121,7 +120,7 @@ describe('exactly once', () => {
     expect([text(rig, 'x', 0), text(rig, 'x', 1)]).toEqual(['1', '2']);
   });
 
-  test('sessions that differ in their random bits only are different', () => {
+  test('sessions with the same open time are distinct', () => {
     const rig = Rig.serving();
     rig.batch([append('1')], { session: sessionOf(rig.now, 1) });
     rig.batch([append('2')], { session: sessionOf(rig.now, 2) });
@@ -130,8 +129,8 @@ describe('exactly once', () => {
 });
 
 describe('the floor', () => {
-  test('a delayed copy below the floor is not executed again after its result went', () => {
-    // Seq 1 executed and answered; floor 2 arrives, the result goes; the copy of seq 1 comes late.
+  test('a delayed duplicate does not execute after its result was discarded', () => {
+    // Seq 1 executes, floor 2 discards its result, and then a duplicate of seq 1 arrives.
     const rig = Rig.serving();
     const session = sessionOf(rig.now);
     rig.batch([append('1')], { session, floor: 1 });
@@ -159,7 +158,7 @@ describe('the floor', () => {
     expect(only(rig.batch([append('3')], { session, floor: 3 }))).toEqual({ status: Status.belowFloor });
   });
 
-  test('a kept result is answered although the batch that asks has a lower floor', () => {
+  test('a stored result is returned even if the retry carries a lower floor', () => {
     const rig = Rig.serving();
     const session = sessionOf(rig.now);
     const first = only(rig.batch([append('5')], { session, floor: 5 }));
@@ -180,7 +179,7 @@ describe('the floor', () => {
     expect(only(rig.batch([append('2')], { session, floor: 2 }))).toMatchObject({ status: Status.ok });
   });
 
-  test('the last seq of the window is taken, the next one is not', () => {
+  test('the last seq of the window is accepted and the next is rejected', () => {
     const rig = Rig.serving();
     const session = sessionOf(rig.now);
     const last = append('l', { seqOffset: window - 1 });
@@ -190,7 +189,7 @@ describe('the floor', () => {
     expect(text(rig)).toBe('l');
   });
 
-  test('a window full of results is kept and answered from, also after a restart', () => {
+  test('a full window of results is retained across a restart', () => {
     const rig = Rig.serving();
     const session = sessionOf(rig.now);
     const all = Array.from({ length: window }, (_, at) => append('.', { seqOffset: at }));
@@ -203,7 +202,7 @@ describe('the floor', () => {
   });
 });
 
-describe('the life of a session', () => {
+describe('session lifetime', () => {
   test('a session may be opened ahead of the log by the largest skew, and no more', () => {
     const rig = Rig.serving();
     const ahead = rig.batch([append('1')], { session: sessionOf(rig.now + skewMax) });
@@ -213,7 +212,7 @@ describe('the life of a session', () => {
     expect(text(rig)).toBe('1');
   });
 
-  test('a session lives up to its last ms, and is expired at L with and without a row', () => {
+  test('a session expires exactly at the end of its lifetime, with or without a row', () => {
     const rig = Rig.serving();
     const openedAt = rig.now;
     const session = sessionOf(openedAt);
@@ -229,8 +228,8 @@ describe('the life of a session', () => {
     expect(text(rig)).toBe('1');
   });
 
-  test('a row stays while its session is young, however long ago it was used', () => {
-    // Opened ahead of the log, executed; L after that execution the session is still young.
+  test('a row is retained until its session expires, however long it is idle', () => {
+    // The session opens ahead of log time, so it is still valid one lifetime after its last command.
     const rig = Rig.serving();
     const executedAt = rig.now;
     const session = sessionOf(executedAt + skewMax);
@@ -246,7 +245,7 @@ describe('the life of a session', () => {
     expect(only(rig.batch([append('1')], { session }))).toEqual({ status: Status.sessionExpired });
   });
 
-  test('a live write is not expired when every clock is as wrong as allowed', () => {
+  test('a retry within the retry period succeeds at maximum clock skew', () => {
     // Issued by a store whose clock is behind by the skew, last retried under a leader ahead by it.
     const rig = Rig.serving();
     const opened = rig.now;
@@ -258,7 +257,7 @@ describe('the life of a session', () => {
     expect(text(rig)).toBe('1');
   });
 
-  test('a shard takes 65,536 rows and not one more', () => {
+  test('a shard holds at most 65,536 session rows', () => {
     const rig = Rig.serving();
     const rows = sessionLimits.rowsPerShard;
     const known = sessionOf(rig.now, 1);
@@ -274,13 +273,13 @@ describe('the life of a session', () => {
     const full = only(rig.batch([append('3')], { session: late }));
     expect(full).toMatchObject({ status: Status.tooManySessions });
     expect('retryAfterMs' in full && full.retryAfterMs).toBeGreaterThan(0);
-    // Those that have a row go on, repeats too; the refusal changed nothing.
+    // Existing sessions can still write and retry. The rejection changed nothing.
     expect(only(rig.batch([append('1')], { session: known }))).toMatchObject({ version: 1 });
     expect(only(rig.batch([append('4')], { session: known, floor: 1 }))).toMatchObject({ version: 3 });
     expect(text(rig)).toBe('124');
     rig.restart();
     expect(only(rig.batch([append('3')], { session: late }))).toEqual(full);
-    // Room comes with time.
+    // Expiry frees capacity.
     rig.now += life;
     rig.time([{ shard: 0, items: 1 }]);
     expect(only(rig.batch([append('5')], { session: late }))).toMatchObject({ status: Status.ok });
@@ -290,7 +289,7 @@ describe('the life of a session', () => {
 });
 
 describe('the order of the checks', () => {
-  test('ownership comes before everything that a session or a limit could say', () => {
+  test('ownership is checked before limits and the session', () => {
     const rig = Rig.serving();
     const part = { epoch: 2, key: bytes(''), seqOffset: window };
     const session = sessionOf(rig.now + life);
@@ -301,13 +300,13 @@ describe('the order of the checks', () => {
     });
   });
 
-  test('limits come before the session', () => {
+  test('limits are checked before the session', () => {
     const rig = Rig.serving();
     const session = sessionOf(rig.now + life);
     expect(only(rig.batch([append('1', { key: bytes('') })], { session })).status).toBe(Status.refused);
   });
 
-  test('an expired session is expired although its result is kept', () => {
+  test('session expiry is checked before stored results', () => {
     const rig = Rig.serving();
     const session = sessionOf(rig.now);
     rig.batch([append('1')], { session });
@@ -315,7 +314,7 @@ describe('the order of the checks', () => {
     expect(only(rig.batch([append('1')], { session }))).toEqual({ status: Status.sessionExpired });
   });
 
-  test('nothing but an execution leaves a row', () => {
+  test('only an executed command creates a row', () => {
     const rig = Rig.serving();
     const before = rig.dump();
     rig.batch([append('1', { epoch: 5 })], { session: sessionOf(rig.now, 1) });

@@ -24,15 +24,15 @@ import {
 } from './record-table.ts';
 import type { Shard } from './shard.ts';
 
-/** What a record of a page takes besides key and value. */
+/** Overhead of a record in a page, excluding key and value. */
 const PAGE_RECORD_BYTES = 22;
 
-/** Records that have expired and are still stored, past which one scan goes: a few ms of work. */
+/** Maximum expired records that one scan skips: a few milliseconds of work. */
 const EXPIRED_MAX = 4_096;
-/** The same for their bytes. One record always goes, so that the next scan begins further on. */
+/** Maximum bytes of expired records skipped. At least one record is skipped, so that scans make progress. */
 const EXPIRED_BYTES_MAX = 4_194_304;
 
-/** Answers a read on a shard that is served here, as of shard time `now`. */
+/** Executes a read on a serving shard at shard time `now`. */
 export function answerRead(
   store: StateStore,
   records: RecordTable,
@@ -57,8 +57,9 @@ function answerGet(records: RecordTable, shard: Shard, read: Read, now: number, 
 }
 
 /**
- * A page ends where the next visible record would break a limit; its first one always fits. Where nothing but expired
- * records comes for long, the answer is how far that was: the others in the loop have waited long enough.
+ * A page ends before the first visible record that would exceed a limit; the first record always fits. A scan
+ * that finds only a long run of expired records returns the position reached, to avoid blocking the event
+ * loop.
  */
 function answerScan(store: StateStore, shard: Shard, read: Read, now: number, out: Writer): void {
   const head = shard.recordHead;

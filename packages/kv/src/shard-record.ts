@@ -50,7 +50,7 @@ export function writeShard(out: Writer, shard: Shard): void {
   out.u53(staging.pos);
 }
 
-/** Fills a blank shard from its stored record. */
+/** Fills a newly constructed shard from its stored record. */
 export function readShard(bytes: Uint8Array, shard: Shard): void {
   const from = new Reader(bytes);
   const format = from.u8();
@@ -95,11 +95,11 @@ function readCopy(from: Reader, shard: Shard): void {
   };
 }
 
-/** What a stored shard record names, for whoever compares the states of replicas from outside. */
+/** The generations that a stored shard record references, for tools that compare replicas. */
 export interface ShardNames {
-  /** Generations of the shard's keys that are kept; others are deleted by each replica at its leisure. */
+  /** Referenced generations. Each replica deletes the others on its own schedule. */
   readonly copies: readonly number[];
-  /** Generation of a copy that is served or frozen: whole, at `revision`. */
+  /** Generation of the serving or frozen copy, which is complete at `revision`. */
   readonly content: number | undefined;
   readonly revision: number;
 }

@@ -10,7 +10,7 @@ import { bytes, command, PREFIX, Rig, sessionOf } from './testing/rig.ts';
 
 const MOVE = { moveId: 5, shard: 0 };
 
-/** A rig whose shard 0 was served and gave itself away. */
+/** Returns a rig whose shard 0 was frozen by a move. */
 function frozen(): Rig {
   const rig = Rig.serving();
   rig.put('k', 'v');
@@ -31,7 +31,10 @@ function importing(): Rig {
   return rig;
 }
 
-/** A rig that serves shard 0 with the record `k`, brought by a group whose log was so far ahead. */
+/**
+ * Returns a rig that serves shard 0 with record `k`, imported from a group whose log time was `aheadMs`
+ * ahead.
+ */
 function brought(aheadMs: number): Rig {
   const source = new Rig({ gid: 3 });
   source.activate(0, 1, 0);
@@ -43,7 +46,7 @@ function brought(aheadMs: number): Rig {
 }
 
 describe('first assignment', () => {
-  test('an absent shard begins to serve, empty', () => {
+  test('an absent shard starts serving with no data', () => {
     const rig = new Rig();
     expect(rig.activate(2, 8, 3)).toBe(MoveAnswer.active);
     expect([...rig.group.shards()]).toEqual([
@@ -67,7 +70,7 @@ describe('first assignment', () => {
     ]);
   });
 
-  test('a repeat is answered as the first, and changes nothing', () => {
+  test('activation is idempotent', () => {
     const rig = Rig.serving();
     rig.put('k', 'v');
     const before = rig.dump();
@@ -78,14 +81,14 @@ describe('first assignment', () => {
     expect(rig.get('k')).toMatchObject({ status: Status.record });
   });
 
-  test('another move cannot activate what is served', () => {
+  test('another move cannot activate a serving shard', () => {
     const rig = Rig.serving();
     expect(rig.activate(0, 2)).toBe(MoveAnswer.stale);
     expect(rig.activate(0, 0)).toBe(MoveAnswer.stale);
     expect([...rig.group.shards()][0]).toMatchObject({ moveId: 1, fence: 1 });
   });
 
-  test('a late repeat does not revive a shard that went', () => {
+  test('a delayed duplicate does not reactivate a shard that moved away', () => {
     const rig = gone();
     expect(rig.activate(0, 1)).toBe(MoveAnswer.stale);
     expect(rig.get('k').status).toBe(Status.wrongGroup);
@@ -99,7 +102,7 @@ describe('first assignment', () => {
     expect(importing().activate(0, 99)).toBe(MoveAnswer.stale);
   });
 
-  test('a shard that the cluster does not have is not activated', () => {
+  test('an out-of-range shard is not activated', () => {
     const rig = new Rig({ shardCount: 4 });
     expect(rig.activate(4, 1)).toBe(MoveAnswer.stale);
     expect(rig.activate(3, 1)).toBe(MoveAnswer.active);
@@ -121,13 +124,13 @@ describe('a shard that is not served here', () => {
     expect(rig.run({ op: Op.deleteRange, key: bytes('') })).toEqual({ status, ...rest });
     expect(rig.get('k')).toEqual({ status, ...rest });
     expect(rig.read({ kind: ReadKind.scan })).toEqual({ status, ...rest });
-    // The time of the log goes on; the shard does not.
+    // Log time advances, but the shard does not change.
     rig.time([{ shard: 0, items: 5 }], rig.now + sessionLimits.life);
     expect(rig.group.dueAt()).toBeUndefined();
     expect(withoutStamp(rig.dump())).toEqual(withoutStamp(before));
   });
 
-  test('another epoch is told the own one', () => {
+  test('at the requested epoch returns its current epoch', () => {
     const rig = Rig.serving();
     const wrong = { status: Status.wrongGroup, gid: 7, epoch: 1 };
     expect(rig.put('k', 'v', { epoch: 0 })).toEqual(wrong);
@@ -135,7 +138,7 @@ describe('a shard that is not served here', () => {
     expect(rig.read({ kind: ReadKind.get, epoch: 2, key: bytes('k') })).toEqual(wrong);
   });
 
-  test('all fields of a state come back after a restart', () => {
+  test('keeps all fields across a restart', () => {
     for (const rig of [frozen(), importing(), gone()]) {
       rig.group.flush();
       rig.group.durable(rig.index);
@@ -151,17 +154,17 @@ describe('a shard that is not served here', () => {
   });
 });
 
-/** Everything but the group's own record, which holds the highest stamp. */
+/** Omits the group record, which holds the highest timestamp. */
 function withoutStamp(dump: readonly string[]): readonly string[] {
   const own = `ffff${'00'.repeat(8)}01 `;
   return dump.filter((line) => !line.startsWith(own));
 }
 
-describe('time that came with a shard', () => {
+describe('the log time of an imported shard', () => {
   const ahead = 500_000;
 
-  test('is the time of its commands and reads while the group is behind', () => {
-    // Put with a time to live here, moved, and read in a group whose log is behind: it must not live again.
+  test('applies to its commands and reads while the group time is behind', () => {
+    // The TTL counts from the shard's time, although the group's log time is behind.
     const rig = brought(ahead);
     expect(rig.put('t', 'v', { flags: 16, ttl: 10 })).toMatchObject({ status: Status.ok });
     rig.now += ahead;
@@ -173,20 +176,20 @@ describe('time that came with a shard', () => {
   });
 
   test('keeps an expired session expired', () => {
-    // Row removed there at its end of life; here the log is behind, and the session would look young.
+    // The session expired on the source, but would still be valid by this group's log time.
     const rig = brought(sessionLimits.life);
     const session = sessionOf(1_000_000, 3);
     const answer = rig.batch([command({ key: bytes('k') })], { session });
     expect(answer).toEqual([{ status: Status.sessionExpired }]);
   });
 
-  test('lets sessions be opened by it, not by the log', () => {
+  test('is used for the session skew check', () => {
     const rig = brought(ahead);
     const session = sessionOf(1_000_000 + ahead + sessionLimits.skewMax, 3);
     expect(rig.batch([command({})], { session })).toMatchObject([{ status: Status.ok }]);
   });
 
-  test('makes what it has passed due at once', () => {
+  test('makes already expired items due immediately', () => {
     const rig = brought(sessionLimits.life);
     expect(rig.group.dueAt()).toBe(0);
     const entry = rig.group.timeEntry(rig.now);

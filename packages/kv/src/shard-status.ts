@@ -1,11 +1,11 @@
 import { type Shard, ShardState } from './shard.ts';
 
-/** A shard as others see it: a copy of what is known as the last entry was applied. */
+/** A read-only copy of a shard's metadata as of the last applied entry. */
 export interface ShardStatus {
   readonly shard: number;
   readonly state: ShardState;
   readonly fence: number;
-  /** Where clients are sent instead; 0 while unknown. */
+  /** Redirect hint for clients; 0 if unknown. */
   readonly hintGid: number;
   readonly hintEpoch: number;
   readonly moveId: number;
@@ -21,11 +21,11 @@ export interface ShardStatus {
   readonly staging: StagingStatus | undefined;
 }
 
-/** Also of a frozen shard, until it is forgotten. */
+/** A frozen shard retains its export until `Forget`. */
 export interface ExportStatus {
   readonly moveId: number;
   readonly r0: number;
-  /** What the whole change index weighs. */
+  /** Total weight of the change index, in bytes. */
   readonly bytes: number;
 }
 
@@ -37,7 +37,7 @@ export interface StagingStatus {
   readonly pos: number;
 }
 
-/** Counted by this replica since it was loaded: reads and commands that it executed or answered from a row. */
+/** Reads and commands, including deduplicated retries, that this replica has handled since it was loaded. */
 export interface ShardLoad {
   readonly shard: number;
   readonly epoch: number;
@@ -46,7 +46,7 @@ export interface ShardLoad {
   readonly bytes: number;
 }
 
-/** Absent with fence 0 is how every shard begins: nothing is known of it. */
+/** Returns false for a shard in its initial state: Absent with fence 0. */
 export function isKnown(shard: Shard): boolean {
   return shard.state !== ShardState.absent || shard.fence > 0;
 }

@@ -2,14 +2,14 @@ import type { KeySpace } from './keys.ts';
 import { Shard } from './shard.ts';
 
 /**
- * The shards of which a group knows anything. A group of a large cluster has a copy of few shards, and a
- * store has many groups, so a shard that was never here takes no memory: it is Absent with fence 0.
+ * The shards known to a group. The table is sparse, because a store has many groups and each holds few of the
+ * cluster's shards. A shard without an entry is Absent with fence 0.
  */
 export class ShardTable {
   readonly shardCount: number;
   readonly #keys: KeySpace;
   readonly #byNumber: Map<number, Shard> = new Map();
-  /** By rising number, so that nothing depends on the order in which shards came. */
+  /** Sorted by shard number, so that behaviour does not depend on insertion order. */
   #known: Shard[] = [];
 
   constructor(shardCount: number, keys: KeySpace) {
@@ -21,12 +21,12 @@ export class ShardTable {
     return this.#byNumber.get(number);
   }
 
-  /** All known shards by rising number. */
+  /** All known shards in ascending order. */
   get known(): readonly Shard[] {
     return this.#known;
   }
 
-  /** The shard, made known if it was not. The number must be below `shardCount`. */
+  /** Returns the shard, creating it if needed. The number must be below `shardCount`. */
   make(number: number): Shard {
     const there = this.#byNumber.get(number);
     if (there !== undefined) return there;

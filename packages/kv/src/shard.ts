@@ -3,52 +3,52 @@ import { DigestSum } from './digest.ts';
 import { GroupKind, type KeySpace, Kind } from './keys.ts';
 
 /**
- * State of one shard in one group. Everything but the fields that say otherwise is replicated: equal on all
- * replicas, stored in the shard record, part of every group snapshot. All changes of state stand here; which
- * of them an entry brings about is decided in `move-source` and `move-target`.
+ * State of one shard in one group. Unless noted otherwise, fields are replicated: identical on all replicas,
+ * stored in the shard record and included in snapshots. This file defines the state transitions; `MoveSource`
+ * and `MoveTarget` decide which one an entry triggers.
  */
 export const ShardState = { absent: 0, importing: 1, serving: 2, frozen: 3 } as const;
 export type ShardState = (typeof ShardState)[keyof typeof ShardState];
 
-/** A source's change index: names of what changed after revision `r0`, under generation `index`. */
+/** A source's change index, which lists the items changed after revision `r0` under generation `index`. */
 export interface OpenExport {
   readonly moveId: number;
   r0: number;
   readonly index: number;
-  /** Over all entries of the index: what they and their items weigh. */
+  /** Total weight of the index entries, including their items. */
   bytes: number;
-  /** Where the keys of the index begin. */
+  /** Key prefix of the index. */
   readonly head: Uint8Array;
-  /** What the entries after revision `talliedTo` weigh: a memory of this replica, not replicated. */
+  /** `tallied` is the weight of the entries after this revision. Neither field is replicated. */
   talliedTo: number;
   tallied: number;
 }
 
-/** How far a target has come. */
+/** Import progress on the target. */
 export interface Staging {
   readonly sourceGid: number;
   readonly sourceIncarnation: number;
   cursor: Uint8Array;
   isComplete: boolean;
-  /** Every staged item equals the source's, or the source's revision of it is above this. */
+  /** Every staged item either equals the source's or has a source revision above this one. */
   pos: number;
 }
 
 export class Shard {
   readonly number: number;
   state: ShardState = ShardState.absent;
-  /** Highest move id that is closed here; never lowered, never dropped. */
+  /** Highest move ID closed in this group. Never decreases and is never deleted. */
   fence = 0;
-  /** Where to send clients instead; 0 while unknown. */
+  /** Redirect hint for clients; 0 if unknown. */
   hintGid = 0;
   hintEpoch = 0;
-  /** The move that brought the copy (Serving), brings it (Importing) or took it away (Frozen). */
+  /** The move that activated the copy (Serving), is importing it (Importing) or froze it (Frozen). */
   moveId = 0;
   epoch = 0;
-  /** Index of the entry that began this copy. */
+  /** Log index of the entry that created this copy. */
   generation = 0;
   revision = 0;
-  /** `timeFloor` of the protocol; in Frozen the final time. */
+  /** Lower bound on the shard's log time, carried across moves. When Frozen, the shard's final time. */
   timeFloor = 0;
   readonly records: DigestSum = new DigestSum();
   readonly rows: DigestSum = new DigestSum();
@@ -59,15 +59,12 @@ export class Shard {
   openExport: OpenExport | undefined = undefined;
   staging: Staging | undefined = undefined;
 
-  /**
-   * Not later than the first time at which something is due, so that nobody looks for it before. A memory of this
-   * replica, not replicated.
-   */
+  /** Lower bound on the next expiry time, used to skip expiry scans. Not replicated. */
   nextDue: number = Number.POSITIVE_INFINITY;
   /** Reads and commands of this replica since it was loaded, and the bytes that they touched; not replicated. */
   operations = 0;
   trafficBytes = 0;
-  /** The stored record is older than this one. */
+  /** Whether the stored shard record is out of date. */
   dirty = false;
   recordHead: Uint8Array = new Uint8Array(0);
   rowHead: Uint8Array = new Uint8Array(0);
@@ -85,14 +82,14 @@ export class Shard {
     this.key[head.length + 1] = number;
   }
 
-  /** Indexes of the entries that began what is kept here; everything else of the shard is given up. */
+  /** The generations in use. All other generations of this shard may be purged. */
   get named(): readonly number[] {
     const named = this.state === ShardState.absent ? [] : [this.generation];
     if (this.openExport !== undefined) named.push(this.openExport.index);
     return named;
   }
 
-  /** Begins to serve an empty copy: the only way in that needs no other group. */
+  /** Starts serving an empty copy. This is the only activation that needs no source group. */
   activateEmpty(moveId: number, epoch: number, index: number): void {
     assert(this.state === ShardState.absent, () => `shard ${this.number} already has a copy here`);
     this.#open(moveId);
@@ -102,7 +99,7 @@ export class Shard {
     this.#forgetHint();
   }
 
-  /** Begins to note what changes; whatever an older move noted goes. */
+  /** Starts indexing changes, replacing the export of any older move. */
   beginExport(moveId: number, index: number): void {
     assert(this.state === ShardState.serving, () => `shard ${this.number} is not served here`);
     this.#open(moveId);
@@ -115,11 +112,11 @@ export class Shard {
     this.openExport = { moveId, r0, index, bytes, head, talliedTo: r0, tallied: bytes };
   }
 
-  /** The one point that decides: from here on the copy never changes again. `time` is its last. */
+  /** The commit point of a move: the copy is immutable from here on. `time` is its final log time. */
   freeze(moveId: number, target: number, time: number): void {
     assert(this.state === ShardState.serving, () => `shard ${this.number} is not served here`);
     assert(this.openExport?.moveId === moveId, () => `move ${moveId} has no export of shard ${this.number}`);
-    assert(time >= this.timeFloor, () => `the time of shard ${this.number} goes back to ${time}`);
+    assert(time >= this.timeFloor, () => `log time of shard ${this.number} would decrease to ${time}`);
     this.#open(moveId);
     this.state = ShardState.frozen;
     this.moveId = moveId;
@@ -131,7 +128,7 @@ export class Shard {
     this.dirty = true;
   }
 
-  /** Begins a copy of another group's shard; what was here goes, the hint stays. */
+  /** Starts importing the shard. Drops any existing copy but keeps the redirect hint. */
   beginImport(moveId: number, epoch: number, index: number, staging: Staging): void {
     assert(this.state !== ShardState.serving, () => `shard ${this.number} is served here`);
     this.#open(moveId);
@@ -140,29 +137,29 @@ export class Shard {
     this.staging = staging;
   }
 
-  /** The items up to `cursor` are staged. */
+  /** Records that the items before `cursor` are staged. */
   moveCursor(cursor: Uint8Array, isComplete: boolean): void {
     const { staging } = this;
-    assert(staging?.isComplete === false, () => `shard ${this.number} takes no page`);
-    assert(compareBytes(cursor, staging.cursor) > 0, () => `the cursor of shard ${this.number} goes back`);
+    assert(staging?.isComplete === false, () => `shard ${this.number} is not expecting a page`);
+    assert(compareBytes(cursor, staging.cursor) > 0, () => `cursor of shard ${this.number} must advance`);
     staging.cursor = cursor;
     staging.isComplete = isComplete;
     this.dirty = true;
   }
 
-  /** The changes up to `pos` are staged. */
+  /** Records that the changes up to `pos` are staged. */
   movePos(pos: number): void {
     const { staging } = this;
     assert(staging !== undefined, () => `shard ${this.number} has nothing staged`);
-    assert(pos > staging.pos, () => `shard ${this.number} goes back from ${staging.pos} to ${pos}`);
+    assert(pos > staging.pos, () => `shard ${this.number}: position ${pos} is not after ${staging.pos}`);
     staging.pos = pos;
     this.dirty = true;
   }
 
-  /** The staged copy becomes the live one as it stands. */
+  /** Starts serving the staged copy in place. */
   activate(revision: number, time: number): void {
     assert(this.state === ShardState.importing, () => `shard ${this.number} has nothing staged`);
-    assert(this.staging?.isComplete === true, () => `the copy of shard ${this.number} is not whole`);
+    assert(this.staging?.isComplete === true, () => `the copy of shard ${this.number} is incomplete`);
     assert(this.staging.pos === revision, () => `the copy of shard ${this.number} is not at ${revision}`);
     this.#open(this.moveId);
     this.staging = undefined;
@@ -173,16 +170,18 @@ export class Shard {
     this.#forgetHint();
   }
 
-  /** Gives up the copy. Fence and hint stay. */
+  /** Drops the copy, keeping the fence and the redirect hint. */
   becomeAbsent(): void {
     assert(this.state !== ShardState.serving, () => `shard ${this.number} is served here`);
     this.#beginCopy(0, 0, 0);
     this.state = ShardState.absent;
   }
 
-  /** Closes all moves up to `moveId`: a staging or an export of theirs goes. A frozen copy keeps its own. */
+  /**
+   * Closes all moves up to `moveId` and drops their staged copy or export. A frozen copy keeps its export.
+   */
   raiseFence(moveId: number): void {
-    assert(moveId >= this.fence, () => `the fence of shard ${this.number} falls to ${moveId}`);
+    assert(moveId >= this.fence, () => `fence of shard ${this.number} would decrease to ${moveId}`);
     if (this.state === ShardState.importing && this.moveId <= moveId) this.becomeAbsent();
     this.#close(moveId);
   }
@@ -222,7 +221,7 @@ export class Shard {
     this.dirty = true;
   }
 
-  /** Names the copy whose keys are read and written from here on. */
+  /** Selects the generation for subsequent reads and writes. */
   useGeneration(generation: number): void {
     this.generation = generation;
     this.recordHead = this.#keys.head(this.number, generation, Kind.record);
@@ -230,12 +229,12 @@ export class Shard {
     this.expiryHead = this.#keys.head(this.number, generation, Kind.expiry);
   }
 
-  /** What holds in every state, checked after every step of a move and wherever a record is read or written. */
+  /** Asserts the invariants. Runs after every move step and whenever the shard record is read or written. */
   check(): void {
     const { state, openExport: open, staging } = this;
     assert(
       (staging !== undefined) === (state === ShardState.importing),
-      () => `shard ${this.number} in state ${state}: exactly an importing shard stages`,
+      () => `shard ${this.number} in state ${state}: staging must exist exactly while importing`,
     );
     if (state === ShardState.importing) {
       assert(this.moveId > this.fence, () => `shard ${this.number} stages for closed move ${this.moveId}`);
@@ -249,7 +248,7 @@ export class Shard {
       assert(open.moveId > this.fence, () => `shard ${this.number} exports for closed move ${open.moveId}`);
     }
     if (open === undefined) return;
-    assert(open.r0 <= this.revision, () => `the export of shard ${this.number} begins in the future`);
-    assert(open.bytes >= 0, () => `the change index of shard ${this.number} weighs ${open.bytes}`);
+    assert(open.r0 <= this.revision, () => `export of shard ${this.number} starts after its revision`);
+    assert(open.bytes >= 0, () => `change index of shard ${this.number} has negative size ${open.bytes}`);
   }
 }

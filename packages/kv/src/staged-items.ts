@@ -6,9 +6,9 @@ import { isSoundRecord, recordVersion, type WholeRecord } from './record-table.t
 import { isSoundRow, storedRowRevision } from './session-row.ts';
 
 /**
- * Items of a page or delta, ready to be stored under the staged copy. All are read and proved before the first
- * is stored: a piece with one damaged item is refused whole. The checksum of the piece covers its way here; the
- * hash of each item covers its years on the source's disks. Items are views of the piece.
+ * Decodes the items of a page or delta for staging. All items are verified before any is stored, so one
+ * corrupt item rejects the whole chunk. The chunk's checksum detects corruption in transit; each item's hash
+ * detects corruption on the source's disk. Items are views into the chunk.
  */
 
 const HASH_BYTES = 8;
@@ -21,13 +21,13 @@ export interface PresentItem extends WholeRecord {
 export interface GoneItem {
   readonly kind: typeof ItemKind.recordGone | typeof ItemKind.rowGone;
   readonly name: Uint8Array;
-  /** Of its removal. */
+  /** Revision of the deletion. */
   readonly revision: number;
 }
 
 export type StagedItem = PresentItem | GoneItem;
 
-/** Undefined when anything among them is not as it must be. */
+/** Returns undefined if any item is malformed or corrupt. */
 export function readItems(items: Uint8Array, hasher: Hasher): readonly StagedItem[] | undefined {
   const from = new Reader(items);
   const read: StagedItem[] = [];

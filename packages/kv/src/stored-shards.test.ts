@@ -7,14 +7,14 @@ import { storedShards } from './stored-shards.ts';
 import { Move } from './testing/move.ts';
 import { bytes, command, Rig } from './testing/rig.ts';
 
-/** What is read from the store alone, and what the group says. */
+/** Returns the shards as read from the store and as reported by the group. */
 function both(rig: Rig): { readonly stored: unknown; readonly known: unknown } {
   rig.group.flush();
   const known = [...rig.group.shards()].map((shard) => ({ ...shard, isWhole: true }));
   return { stored: storedShards(rig.store, rig.prefix), known };
 }
 
-test('the stored shards are those of the group, whole at every step of a move', () => {
+test('stored shards match the group and are intact at every step of a move', () => {
   const source = Rig.serving([0, 2], { gid: 7 });
   const move = new Move(source, new Rig({ gid: 8 }));
   const expectWhole = (): void => {
@@ -39,7 +39,7 @@ test('the stored shards are those of the group, whole at every step of a move', 
   expect(move.taken).toMatchObject({ state: ShardState.serving, recordCount: 3 });
 });
 
-test('a shard that lost a record, or has one too many, is not whole', () => {
+test('a shard with a missing or extra record is not intact', () => {
   const rig = Rig.serving([0, 1]);
   rig.put('a', 'x');
   rig.put('b', 'y');

@@ -6,22 +6,22 @@ import { Shard } from './shard.ts';
 import { readShard } from './shard-record.ts';
 import { isKnown, type ShardStatus, statusOf } from './shard-status.ts';
 
-/** A shard in the stored state of a group, for people who look at it. */
+/** A shard in a group's stored state, as shown by inspection tools. */
 export interface StoredShard extends ShardStatus {
-  /** The records and session rows that are stored are those that the shard counts, and their hashes have its sums. */
+  /** Whether the stored records and session rows match the counts and digests in the shard record. */
   readonly isWhole: boolean;
 }
 
 const HASH_BYTES = 8;
 
-/** What is stored of one copy of a shard. */
+/** Counts and digests computed from one stored copy of a shard. */
 class Copy {
   readonly records = new DigestSum();
   readonly rows = new DigestSum();
   recordCount = 0;
   rowCount = 0;
 
-  /** Records and rows end with the hash that stands in the sums: there is nothing to hash. */
+  /** Records and rows end with their item hash, so no rehashing is needed. */
   add(kind: number, value: Uint8Array): void {
     if (kind !== Kind.record && kind !== Kind.row) return;
     const at = value.length - HASH_BYTES;
@@ -40,11 +40,11 @@ class Copy {
   }
 }
 
-/** Reads all that is stored under the prefix of a group's state machine, once. */
+/** Scans the entire stored state of a group once. */
 export function storedShards(state: StateView, prefix: Uint8Array): StoredShard[] {
   const keys = new KeySpace(prefix);
   const shards: Shard[] = [];
-  // What the shards say of themselves comes first, so that damage in their data does not hide it.
+  // Read the shard records first, so that corruption in the data does not hide them.
   const head = keys.head(GROUP_SHARD, 0, GroupKind.shard);
   state.scan(head, headEnd(head), (key, value) => {
     const shard = new Shard((key[head.length] as number) * 256 + (key[head.length + 1] as number), keys);
@@ -52,7 +52,7 @@ export function storedShards(state: StateView, prefix: Uint8Array): StoredShard[
     if (isKnown(shard)) shards.push(shard);
     return true;
   });
-  // What is known of the group as a whole is not told, but only what is read is held against its checksum.
+  // The group record is not reported, but reading it verifies its checksum.
   state.scan(keys.copyHead(GROUP_SHARD, 0), head, () => true);
   const copies = copiesIn(state, keys);
   return shards.map((shard) => {

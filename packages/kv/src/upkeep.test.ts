@@ -9,7 +9,7 @@ function status(rig: Rig, number = 0): { revision: number; recordCount: number; 
   return found;
 }
 
-/** What a leader does when something is due. */
+/** Applies a time entry if any item has expired, as a leader would. */
 function keepUp(rig: Rig): boolean {
   const entry = rig.group.timeEntry(rig.now);
   if (entry !== undefined) rig.apply(entry);
@@ -25,7 +25,7 @@ function fill(rig: Rig, count: number, ttl: number, shard = 0, tag = 1): void {
   }
 }
 
-/** So many records of the largest size, which expire in a millisecond. */
+/** Writes `count` maximum-size records that expire in one millisecond. */
 function fillLarge(rig: Rig, count: number, shard: number): void {
   const value = new Uint8Array(limits.valueBytes);
   for (let at = 0; at < count; at++) {
@@ -33,8 +33,8 @@ function fillLarge(rig: Rig, count: number, shard: number): void {
   }
 }
 
-describe('what falls due', () => {
-  test('a group without anything that ends is never due', () => {
+describe('expiry', () => {
+  test('a group without expiring items is never due', () => {
     const rig = Rig.serving();
     expect(rig.group.dueAt()).toBeUndefined();
     expect(rig.group.timeEntry(rig.now + sessionLimits.life)).toBeUndefined();
@@ -52,7 +52,7 @@ describe('what falls due', () => {
     expect(rig.group.timeEntry(begin + 499)).toBeUndefined();
   });
 
-  test('an expired record goes by an entry alone, and under a revision of its own', () => {
+  test('only a time entry removes expired records, in one new revision', () => {
     const rig = Rig.serving();
     rig.put('a', 'x', { flags: Flag.ttl, ttl: 500 });
     rig.put('b', 'x', { flags: Flag.ttl, ttl: 500 });
@@ -64,7 +64,7 @@ describe('what falls due', () => {
     expect(keepUp(rig)).toBe(false);
   });
 
-  test('a time entry that finds nothing takes no revision, but moves the time of the log', () => {
+  test('a time entry that removes nothing advances log time but not the revision', () => {
     const rig = Rig.serving();
     rig.put('a', 'x', { flags: Flag.ttl, ttl: 500 });
     rig.time([{ shard: 0, items: 10 }], rig.now + 499);
@@ -72,21 +72,21 @@ describe('what falls due', () => {
     expect(rig.group.lastStamp).toBe(rig.now + 499);
   });
 
-  test('a record that was put again without a time, or with a later one, stays', () => {
+  test('a record rewritten with no TTL or a longer one is retained', () => {
     const rig = Rig.serving();
     for (const key of ['a', 'b', 'c']) rig.put(key, 'x', { flags: Flag.ttl, ttl: 500 });
     rig.put('a', 'y');
     rig.put('b', 'y', { flags: Flag.ttl, ttl: 900 });
     rig.run({ op: Op.delete, key: bytes('c') });
     rig.now += 500;
-    // The hint says that something may be due; a closer look finds nothing, and finds the next time.
+    // The cached expiry time is stale. The scan finds nothing and recomputes it.
     expect(keepUp(rig)).toBe(false);
     expect(rig.group.dueAt()).toBe(rig.now + 400);
     expect(rig.get('a')).toMatchObject({ status: Status.record });
     expect(rig.get('b')).toMatchObject({ status: Status.record });
   });
 
-  test('an old row goes with its results, and its session stays expired', () => {
+  test('an expired session row is removed with its results', () => {
     const rig = Rig.serving();
     rig.put('a', 'x');
     rig.now += sessionLimits.life;
@@ -96,7 +96,7 @@ describe('what falls due', () => {
     expect(rig.group.dueAt()).toBeUndefined();
   });
 
-  test('a row that was made and falls due before anything was flushed is removed all the same', () => {
+  test('a row that expires before its first flush is removed', () => {
     const rig = Rig.serving();
     rig.put('a', 'x');
     rig.time([{ shard: 0, items: 5 }], rig.now + sessionLimits.life);
@@ -107,8 +107,8 @@ describe('what falls due', () => {
   });
 });
 
-describe('the limit of a time entry', () => {
-  test('takes 1,000 items, the earliest first, and leaves the rest for the next', () => {
+describe('a time entry', () => {
+  test('removes at most 1,000 items and leaves the rest for the next', () => {
     const rig = Rig.serving();
     fill(rig, limits.timeEntryItems + 1, 10);
     rig.now += 10;
@@ -119,7 +119,7 @@ describe('the limit of a time entry', () => {
     expect(keepUp(rig)).toBe(false);
   });
 
-  test('one entry after another does not walk over what those before it removed', () => {
+  test('does not rescan the tombstones left by earlier entries', () => {
     const store = new LateStore();
     const rig = Rig.serving([0], { store });
     for (let at = 0; at < 200; at++) {
@@ -133,7 +133,7 @@ describe('the limit of a time entry', () => {
     expect(store.walkedOver).toBeLessThanOrEqual(800);
   });
 
-  test('records go before rows, and both count', () => {
+  test('removes records before rows, and counts both', () => {
     const rig = Rig.serving();
     fill(rig, 3, sessionLimits.life);
     rig.now += sessionLimits.life;
@@ -143,7 +143,7 @@ describe('the limit of a time entry', () => {
     expect(status(rig)).toMatchObject({ rowCount: 0 });
   });
 
-  test('a shard with much to remove does not keep others waiting', () => {
+  test('does not let a shard with many expired items starve the others', () => {
     const rig = Rig.serving([0, 1]);
     fill(rig, 2500, 10, 0, 1);
     fill(rig, 10, 10, 1, 2);
@@ -154,7 +154,7 @@ describe('the limit of a time entry', () => {
     expect(status(rig, 0).recordCount).toBeLessThan(2500);
   });
 
-  test('ends after 4 MiB of records, however many shards it names', () => {
+  test('stops after 4 MiB of records across all shards', () => {
     const shards = Array.from({ length: 12 }, (_, shard) => shard);
     const rig = Rig.serving(shards, { shardCount: shards.length });
     for (const shard of shards) fillLarge(rig, 1, shard);
@@ -164,7 +164,7 @@ describe('the limit of a time entry', () => {
     expect(left).toEqual([8, 4, 0]);
   });
 
-  test('a shard whose large records use up every entry does not keep others waiting', () => {
+  test('does not let a shard with large records starve the others', () => {
     const rig = Rig.serving([0, 1, 2]);
     fillLarge(rig, 12, 0);
     for (const shard of [1, 2]) rig.put('a', 'x', { shard, flags: Flag.ttl, ttl: 1 });
@@ -174,7 +174,7 @@ describe('the limit of a time entry', () => {
     expect([0, 1, 2].map((shard) => status(rig, shard).recordCount)).toEqual([4, 0, 0]);
   });
 
-  test('an entry over the limit, or of unknown shards, removes nothing', () => {
+  test('removes nothing if it exceeds the item limit or names unknown shards', () => {
     const rig = Rig.serving();
     rig.put('a', 'x', { flags: Flag.ttl, ttl: 1 });
     rig.now += 1;

@@ -10,23 +10,23 @@ import type { SessionTable } from './session-table.ts';
 import type { Shard } from './shard.ts';
 
 /**
- * Removal of what expired. Only entries remove: which items are due follows from the shard's own time, and
- * their order is that of the keys, so every replica takes the same ones away.
+ * Removes expired records and session rows. Only log entries trigger removal. Expiry follows the shard's log
+ * time and items are removed in key order, so all replicas remove the same items.
  */
 
-/** Where the expiry index has what falls due at this time or later. */
+/** Returns the lower bound of the expiry index keys that expire at or after `dueAt`. */
 function expiriesFrom(shard: Shard, dueAt: number): Uint8Array {
   return expiryKey(shard.expiryHead, dueAt, EMPTY_BYTES);
 }
 
-/** The same for session rows, whose keys begin with the six bytes of the time of their opening. */
+/** Like `expiriesFrom`, for session rows. Their keys start with the six-byte open time. */
 function rowsFrom(shard: Shard, dueAt: number): Uint8Array {
   const openedAt = new Uint8Array(8);
   setOrdered(openedAt, 0, Math.max(0, dueAt - sessionLimits.life));
   return keyUnder(shard.rowHead, openedAt.subarray(2));
 }
 
-/** Collects up to `itemsMax` due records, then session rows; returns how many there are. */
+/** Visits up to `itemsMax` expired items, records before session rows, and returns their count. */
 function collectDue(
   store: StateStore,
   shard: Shard,
@@ -59,8 +59,8 @@ export function countDue(store: StateStore, shard: Shard, now: number, itemsMax:
 }
 
 /**
- * Removes up to `itemsMax` due items under one revision, fewer if they are large: at least one, and none after `bytesMax`
- * stored bytes. Returns how many bytes that were. Session rows must have been written back.
+ * Removes up to `itemsMax` expired items in one revision. Stops removing records once their stored size
+ * reaches `bytesMax`, but always removes at least one. Returns that size. Session rows must be flushed first.
  */
 export function removeDue(
   store: StateStore,
@@ -110,8 +110,8 @@ export function removeDue(
 }
 
 /**
- * Looks up the first item to fall due; nothing does before `since`. To begin there spares the store a walk over what was
- * removed just now. Session rows must have been written back.
+ * Recomputes `shard.nextDue`. No item may expire before `since`; starting there avoids scanning the
+ * tombstones of items just removed. Session rows must be flushed first.
  */
 export function findNextDue(store: StateStore, shard: Shard, since: number): void {
   let due = Number.POSITIVE_INFINITY;

@@ -5,7 +5,7 @@ import { getOrdered, getU32, getU53 } from '../fields.ts';
 import { Kind } from '../keys.ts';
 import type { Rig } from './rig.ts';
 
-/** What a rig holds, read from its store alone. */
+/** Inspects a rig's state by reading its store directly. */
 
 const HASH_BYTES = 8;
 
@@ -27,7 +27,7 @@ export function storedUnder(rig: Rig, shard: number, generation: number): Stored
   return found;
 }
 
-/** Records, rows and expiry index of the copy that the shard names, as texts to compare. */
+/** Returns the records, rows and expiry index of the shard's current copy as comparable strings. */
 export function contentOf(rig: Rig, shard: number): string[] {
   const generation = rig.group.shard(shard)?.generation ?? 0;
   return storedUnder(rig, shard, generation).map(
@@ -35,7 +35,7 @@ export function contentOf(rig: Rig, shard: number): string[] {
   );
 }
 
-/** Of large values the hash, since texts of megabytes take longer to compare than to move. */
+/** Represents large values by their hash, because comparing megabytes of text is slow. */
 function shortText(value: Uint8Array): string {
   if (value.length < 256) return hexEncode(value);
   const hasher = new Xxh64();
@@ -43,7 +43,7 @@ function shortText(value: Uint8Array): string {
   return `${value.length} bytes ${hasher.high} ${hasher.low}`;
 }
 
-/** Digests computed from nothing but the stored items. */
+/** Recomputes the digests from the stored items. */
 export function digestsOf(rig: Rig, shard: number): unknown {
   const generation = rig.group.shard(shard)?.generation ?? 0;
   const records = new DigestSum();
@@ -65,7 +65,7 @@ export function revisionOf(kind: number, stored: Uint8Array): number {
 export interface IndexEntry {
   readonly revision: number;
   readonly item: string;
-  /** What the entry and its item weigh. */
+  /** Entry overhead plus item size. */
   readonly weight: number;
 }
 
@@ -73,7 +73,7 @@ export function itemText(kind: number, name: Uint8Array): string {
   return `${kind} ${hexEncode(name)}`;
 }
 
-/** The change index under the index of its `BeginExport` entry. */
+/** Returns the change index created by the `BeginExport` entry at log index `begunAt`. */
 export function changeIndexOf(rig: Rig, shard: number, begunAt: number): IndexEntry[] {
   return storedUnder(rig, shard, begunAt).map(({ kind, name, value }) => {
     if (kind !== Kind.change) throw new Error(`a key of kind ${kind} in a change index`);
@@ -88,7 +88,7 @@ export function changeIndexOf(rig: Rig, shard: number, begunAt: number): IndexEn
 export interface SeenItem {
   readonly kind: number;
   readonly name: Uint8Array;
-  /** Undefined: gone. */
+  /** Undefined for a tombstone. */
   readonly stored: Uint8Array | undefined;
   readonly revision: number;
 }
@@ -114,12 +114,12 @@ export function itemsIn(items: Uint8Array): SeenItem[] {
 
 export function pageIn(bytes: Uint8Array): Page {
   const page = openPage(bytes, new Xxh64());
-  if (page === undefined) throw new Error('the checksum of a page does not fit');
+  if (page === undefined) throw new Error('page checksum mismatch');
   return page;
 }
 
 export function deltaIn(bytes: Uint8Array): Delta {
   const delta = openDelta(bytes, new Xxh64());
-  if (delta === undefined) throw new Error('the checksum of changes does not fit');
+  if (delta === undefined) throw new Error('delta checksum mismatch');
   return delta;
 }

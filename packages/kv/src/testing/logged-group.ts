@@ -3,7 +3,7 @@ import { type MoveEntry, type MoveOutcome, readMoveOutcome } from '@flotilla/wir
 import { moveEntry } from '../data-group.ts';
 import { Rig } from './rig.ts';
 
-/** One log on several replicas, each as far as it has come. The first one has applied all of it. For tests. */
+/** Replicas that apply one log at their own pace. The first replica is always up to date. */
 export class LoggedGroup {
   readonly log: Uint8Array[] = [];
   readonly replicas: readonly Rig[];
@@ -29,7 +29,7 @@ export class LoggedGroup {
     return readMoveOutcome(this.propose(moveEntry(step, stamp)));
   }
 
-  /** Lets a replica go on by so many entries. Nobody waits for what they come to. */
+  /** Applies up to `count` more entries on a replica, without collecting results. */
   advance(replica: Rig, count: number): void {
     for (let left = count; left > 0 && replica.index < this.log.length; left--) {
       const entry = this.log[replica.index] as Uint8Array;

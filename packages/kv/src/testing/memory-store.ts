@@ -2,8 +2,8 @@ import { assert, CorruptionError, compareBytes, startsWithBytes } from '@flotill
 import type { StateSnapshot, StateStore } from '@flotilla/ports';
 
 /**
- * The smallest ordered map that fits the state store port, for tests of this package. Reads are as unkind as
- * the port allows: what they hand out is wiped at the next call, so whoever keeps it too long notices.
+ * A minimal in-memory `StateStore` for tests. It overwrites returned buffers on the next call, as the port
+ * allows, to expose callers that retain them.
  */
 export class MemoryStore implements StateStore {
   #keys: Uint8Array[] = [];
@@ -12,7 +12,7 @@ export class MemoryStore implements StateStore {
   readonly #isKind: boolean;
   #visiting = false;
 
-  /** `kind`: hand out stored bytes themselves, for measuring speed. */
+  /** Pass true to return stored buffers without copying, for benchmarks. */
   constructor(isKind = false) {
     this.#isKind = isKind;
   }
@@ -24,12 +24,12 @@ export class MemoryStore implements StateStore {
   }
 
   #enter(): void {
-    assert(!this.#visiting, 'a visit may not use the store');
+    assert(!this.#visiting, 'a scan callback must not call the store');
     this.#lent?.fill(0xee);
     this.#lent = undefined;
   }
 
-  /** Index of the first key that is not below. */
+  /** Returns the index of the first key at or above `key`. */
   #at(key: Uint8Array): number {
     let low = 0;
     let high = this.#keys.length;
@@ -105,7 +105,7 @@ export class MemoryStore implements StateStore {
     this.#values.splice(begin, count);
   }
 
-  /** Tests of state machines write back by themselves. */
+  /** State machine tests flush explicitly. */
   beforeCommit(): void {}
 
   readonly pendingBytes = 0;
@@ -122,7 +122,7 @@ export class MemoryStore implements StateStore {
     this.deleteRange(from, to);
   }
 
-  /** Everything under a prefix, with the prefix cut off: what a group snapshot carries. */
+  /** Returns all pairs under a prefix with the prefix removed, as in a snapshot. */
   dump(prefix: Uint8Array): [Uint8Array, Uint8Array][] {
     const found: [Uint8Array, Uint8Array][] = [];
     this.#keys.forEach((key, at) => {
@@ -133,7 +133,7 @@ export class MemoryStore implements StateStore {
   }
 }
 
-/** Its disk never hears of a delete, so that scans walk over all that is gone; counts how much that is. */
+/** Simulates tombstones that are never compacted, and counts how many of them scans pass over. */
 export class LateStore extends MemoryStore {
   walkedOver = 0;
   readonly #gone: Uint8Array[] = [];
@@ -161,9 +161,9 @@ export class LateStore extends MemoryStore {
   }
 }
 
-/** A failing read, as after bit rot. */
+/** Fails every get with a checksum error. */
 export class RottenStore extends MemoryStore {
   override get(key: Uint8Array): Uint8Array | undefined {
-    throw new CorruptionError(`the checksum of a key of ${key.length} bytes does not fit`);
+    throw new CorruptionError(`checksum mismatch for a key of ${key.length} bytes`);
   }
 }

@@ -5,10 +5,10 @@ import { latin1, MoveReference, type PlainOutcome, type PlainStep, plainOutcome 
 import { deltaBytes, digestOf, pageBytes, sumOf } from './plain-items.ts';
 import { Rig } from './rig.ts';
 
-/** Two values of this size are more than may be open at a freeze, the larger of them left out. */
+/** Two values of this size exceed the freeze limit, even with the larger one excluded. */
 const BIG_BYTES = 300_000;
 
-/** A group and the reference, which are told the same. */
+/** Applies the same steps to a data group and to the reference model. */
 export class MovePair {
   readonly rig: Rig = new Rig();
   readonly reference: MoveReference;
@@ -29,21 +29,21 @@ export class MovePair {
     };
   }
 
-  /** A write, if the shard is served. */
+  /** Writes one key if the shard is serving. */
   write(isBig: boolean): void {
     if (this.reference.state !== 'serving') return;
     this.reference.revision++;
     if (isBig) this.#big.push(this.reference.revision);
     const value = 'v'.repeat(isBig ? BIG_BYTES : 3);
     const result = this.rig.put(`k${this.#keys++}`, value, { epoch: this.reference.epoch });
-    assert(result.status === Status.ok, () => `a write came to status ${result.status}`);
+    assert(result.status === Status.ok, () => `write failed with status ${result.status}`);
   }
 
   restart(): void {
     this.rig.restart();
   }
 
-  /** What both say of the shard. */
+  /** Returns the shard's state in the group and in the model. */
   states(): { readonly actual: unknown; readonly expected: unknown } {
     const { reference } = this;
     const status = this.rig.group.shard(0);

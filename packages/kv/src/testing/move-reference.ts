@@ -1,15 +1,15 @@
 import { MoveAnswer, type MoveOutcome, MoveStep } from '@flotilla/wire';
 
 /**
- * What one shard of one group should do with the steps of moves, written down from the tables of the protocol
- * with plain data and none of the group's own means. Names of items are texts of latin-1 characters that begin
- * with their kind, 1 for a record and 2 for a row; so are cursors, and the order of texts is their order.
+ * Reference model of the move steps for one shard in one group, independent of the implementation. Item names
+ * and cursors are Latin-1 strings that start with their kind (1 for a record, 2 for a row), so string order
+ * is copy order.
  */
 
 export interface PlainItem {
   readonly name: string;
   readonly revision: number;
-  /** Undefined: gone. */
+  /** Undefined for a tombstone. */
   readonly body: string | undefined;
 }
 
@@ -66,7 +66,7 @@ export type PlainStep = Of &
 
 export const END = '\u0003';
 
-/** Of an outcome what the tables of the protocol say. */
+/** The fields of an outcome that the model predicts. */
 export type PlainOutcome = { readonly answer: MoveAnswer } & {
   readonly [field in 'r0' | 'revision' | 'time' | 'cursor' | 'isComplete' | 'pos']?: unknown;
 };
@@ -83,7 +83,7 @@ export class MoveReference {
   staged: { cursor: string; isComplete: boolean; pos: number } | undefined;
   items: Map<string, PlainItem> = new Map();
   readonly #sum: (items: ReadonlyMap<string, PlainItem>) => PlainDigests;
-  /** Whether more is open after a revision than a freeze allows. */
+  /** Whether the changes after a revision exceed the freeze limit. */
   readonly #isMuchOpen: (after: number) => boolean;
 
   constructor(
@@ -94,7 +94,7 @@ export class MoveReference {
     this.#isMuchOpen = isMuchOpen;
   }
 
-  /** `now`: the stamp of the entry. */
+  /** `now` is the entry's timestamp. */
   apply(step: PlainStep, now: number): PlainOutcome {
     const m = step.moveId;
     const closed = { answer: m <= this.fence ? MoveAnswer.closed : MoveAnswer.refused };
@@ -257,7 +257,7 @@ function isOwn(piece: PlainPiece, moveId: number): boolean {
   return !piece.isDamaged && piece.moveId === moveId && piece.shard === 0;
 }
 
-/** The same fields of what a group answered. */
+/** Reduces a group's outcome to the fields that the model predicts. */
 export function plainOutcome(outcome: MoveOutcome): PlainOutcome {
   switch (outcome.answer) {
     case MoveAnswer.opened:

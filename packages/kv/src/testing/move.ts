@@ -24,11 +24,11 @@ type Outcome<A extends MoveAnswer> = OutcomeOf<MoveOutcome, A>;
 export interface MoveOptions {
   readonly moveId?: number;
   readonly shard?: number;
-  /** Of the source; the target's is one above. */
+  /** The source's epoch. The target's is one higher. */
   readonly epoch?: number;
 }
 
-/** One move from rig to rig, driven as a leader of the target would, one step at a time. For tests. */
+/** Drives a move between two rigs one step at a time, as the target's leader would. */
 export class Move {
   readonly source: Rig;
   readonly target: Rig;
@@ -49,12 +49,12 @@ export class Move {
     return { moveId: this.moveId, shard: this.number };
   }
 
-  /** Shard of the source. */
+  /** The shard's status in the source group. */
   get given(): ShardStatus {
     return statusOf(this.source, this.number);
   }
 
-  /** Shard of the target. */
+  /** The shard's status in the target group. */
   get taken(): ShardStatus {
     return statusOf(this.target, this.number);
   }
@@ -110,14 +110,14 @@ export class Move {
     return this.target.step({ step: MoveStep.importDelta, ...this.#of, delta });
   }
 
-  /** All pages; returns how many. */
+  /** Imports all remaining pages and returns their count. */
   copy(): number {
     let count = 0;
     for (; !this.staging.isComplete; count++) this.takePage();
     return count;
   }
 
-  /** Changes until there are none. */
+  /** Imports deltas until none remain and returns their count. */
   catchUp(): number {
     let count = 0;
     for (;;) {
@@ -157,7 +157,7 @@ export class Move {
     return this.target.step({ step: MoveStep.activate, ...this.#of, ...facts });
   }
 
-  /** From the copied state to the end. */
+  /** Catches up, freezes and activates. All pages must have been imported. */
   finish(): MoveOutcome {
     this.catchUp();
     const outcome = answered(this.freeze(), MoveAnswer.frozen);
@@ -174,7 +174,7 @@ export class Move {
 
 function statusOf(rig: Rig, number: number): ShardStatus {
   const status = rig.group.shard(number);
-  assert(status !== undefined, () => `shard ${number} was never here`);
+  assert(status !== undefined, () => `shard ${number} is unknown to this group`);
   return status;
 }
 

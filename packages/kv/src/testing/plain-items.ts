@@ -2,7 +2,7 @@ import { Writer, Xxh64 } from '@flotilla/base';
 import { type Digest, ItemKind, sealDelta, sealPage } from '@flotilla/wire';
 import type { PlainDelta, PlainDigests, PlainItem, PlainPage } from './move-reference.ts';
 
-/** Items, pages and deltas as bytes, made by hand: not by the code that they test. */
+/** Encodes items independently of the code under test, and builds pages and deltas from them. */
 
 const RECORD = '\u0001';
 
@@ -22,14 +22,14 @@ export function rowName(tag: number): string {
   return `\u0002${'\u0000'.repeat(15)}${String.fromCharCode(tag)}`;
 }
 
-/** Hash of name and stored bytes without their hash. */
+/** Hashes the name and the stored bytes, which exclude the trailing hash. */
 function hashOf(name: string, stored: Uint8Array): Digest {
   const hasher = new Xxh64();
   hasher.hash(Uint8Array.of(...raw(name.slice(1)), ...stored));
   return { hi: hasher.high, lo: hasher.low };
 }
 
-/** The stored bytes of an item; a row of them keeps no results. */
+/** Returns the stored encoding of an item. Rows contain no results. */
 export function storedOf(item: PlainItem): Uint8Array {
   const out = new Writer(64);
   if (isRecord(item.name)) {

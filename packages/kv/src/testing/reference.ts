@@ -11,8 +11,8 @@ import {
 } from '@flotilla/wire';
 
 /**
- * What a data group should do, written down as plainly as possible and without any of its means: maps, texts
- * and bigints. For tests that compare. Keys and values are texts of ASCII characters.
+ * Reference model of a data group for differential tests. It uses only maps, strings and bigints and is
+ * independent of the implementation. Keys and values are ASCII strings.
  */
 
 interface PlainRecord {
@@ -114,7 +114,7 @@ export class ReferenceShard {
     return { status: Status.rangeDeleted, version: this.revision, count, next: ascii(inside[max] ?? '') };
   }
 
-  /** Due items in the order of their removal. */
+  /** Removes expired items in the same order as the implementation. */
   removeDue(now: number, itemsMax: number): void {
     const due = [...this.records]
       .filter(([, record]) => now >= record.expiresAt)

@@ -25,11 +25,11 @@ import { Shard } from '../shard.ts';
 import { readShard, writeShard } from '../shard-record.ts';
 import { MemoryStore } from './memory-store.ts';
 
-/** One data group without consensus: entries are applied as they come. For tests of this package. */
+/** Test harness for one data group without consensus: entries are applied immediately. */
 
 export const PREFIX: Uint8Array = utf8Encode('group-one-replica-x');
 export const EPOCH = 1;
-/** Tells the session of a rig from those of its tests, and of other groups' rigs. */
+/** Distinguishes the rig's default session from test sessions and from those of other groups' rigs. */
 const OWN_TAG = 0xffff;
 
 export interface BatchOptions {
@@ -50,7 +50,7 @@ export function bytes(text: string): Uint8Array {
   return utf8Encode(text);
 }
 
-/** A session id that says when it was opened; the rest tells sessions apart. */
+/** Builds a session ID from its open time and a distinguishing tag. */
 export function sessionOf(openedAt: number, tag = 1): Uint8Array {
   const session = new Uint8Array(16);
   let rest = openedAt;
@@ -71,7 +71,7 @@ export function read(part: Partial<Read>): Read {
   return { ...blankRead(), epoch: EPOCH, ...part };
 }
 
-/** A client's batch as it leaves the client: without stamp. */
+/** Encodes a batch as a client sends it, without a timestamp. */
 export function batchOf(commands: readonly Command[], session: Uint8Array, floor: number): Uint8Array {
   const out = new Writer(256);
   beginEntry(out, EntryBody.clientBatch, commands.length);
@@ -89,7 +89,7 @@ export class Rig {
   readonly #rowCacheBytes: number | undefined;
   group: DataGroup;
   index = 0;
-  /** Log time of entries that name none. */
+  /** Default timestamp of entries. */
   now = 1_000_000;
   #seq = 0;
 
@@ -102,7 +102,7 @@ export class Rig {
     this.group = this.open();
   }
 
-  /** A rig with some shards that serve. */
+  /** Creates a rig that serves the given shards. */
   static serving(shards: readonly number[] = [0], options: RigOptions = {}): Rig {
     const rig = new Rig(options);
     for (const shard of shards) rig.activate(shard, 1);
@@ -122,13 +122,13 @@ export class Rig {
     return group;
   }
 
-  /** What a restart does: everything that was flushed, nothing else. */
+  /** Flushes and then reloads the group from its store. */
   restart(): void {
     this.group.flush();
     this.group = this.open();
   }
 
-  /** Restarts with a shard record that was changed on the disk: states that are hard to come by otherwise. */
+  /** Edits a stored shard record and restarts, to set up states that are otherwise hard to reach. */
   rewriteShard(number: number, change: (shard: Shard) => void): void {
     this.group.flush();
     const shard = new Shard(number, new KeySpace(this.prefix));
@@ -182,7 +182,7 @@ export class Rig {
     return results;
   }
 
-  /** One command with a seq of its own in a session of the rig. */
+  /** Runs one command with a fresh sequence number in the rig's default session. */
   run(part: Partial<Command>, options: BatchOptions = {}): Result {
     const floor = options.floor ?? this.#seq++;
     return must(this.batch([command(part)], { ...options, floor })[0], 'one result');

@@ -10,8 +10,8 @@ export interface SentBatch {
 }
 
 /**
- * Clients that write to few keys with everything that a command can carry: conditions that hold and fail,
- * times to live, repeats in any order, floors that rise in between. Everything comes from the seed.
+ * A seeded workload on a few keys that covers every command feature: passing and failing conditions, TTLs,
+ * reordered retries and advancing floors.
  */
 export class Workload {
   readonly #random: Prng;
