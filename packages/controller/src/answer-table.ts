@@ -4,13 +4,13 @@ import { type ControllerAnswer, readAnswer, writeAnswer } from './answer.ts';
 import { controllerLimits, keyNumber, numberedKey, Row, rowKey } from './format.ts';
 
 /**
- * The last answers by request id, so that a command that was sent twice is carried out once. Refusals for
- * good are kept as well: whoever was told "no" must not find it done later, because a delayed copy of the request met
- * a state in which it fits. The order of the entries alone decides what is forgotten.
+ * Stores the most recent responses by request ID, so that a retried command executes once. Final refusals are
+ * stored too: otherwise a delayed duplicate could succeed after the client was told that it failed. Eviction
+ * depends only on log order.
  */
 
 export interface Answered {
-  /** Hash of the command, so that an id used for something else is noticed. */
+  /** Hash of the command, to detect reuse of the request ID for a different command. */
   readonly fingerprintHigh: number;
   readonly fingerprintLow: number;
   readonly answer: ControllerAnswer;
@@ -20,7 +20,7 @@ export class AnswerTable {
   readonly #store: StateStore;
   readonly #prefix: Uint8Array;
   readonly #byRequest = new Map<string, Answered>();
-  /** Request ids by sequence; the oldest kept one is `#next - size`. */
+  /** Request IDs by sequence number. The oldest is `#next - size`. */
   readonly #requests = new Map<number, string>();
   #next = 0;
 
@@ -68,7 +68,7 @@ export class AnswerTable {
   }
 
   #forget(sequence: number): void {
-    const requestId = must(this.#requests.get(sequence), 'answers are forgotten in order');
+    const requestId = must(this.#requests.get(sequence), 'responses are evicted in order');
     this.#requests.delete(sequence);
     this.#byRequest.delete(requestId);
     this.#store.delete(numberedKey(this.#prefix, Row.answer, sequence));

@@ -9,10 +9,10 @@ export type RefusalCode =
   /** The request id belongs to another command. */
   | 'request-id-reused'
   | 'not-founded'
-  /** The cluster exists, and not as this command describes it. */
+  /** The cluster already exists with a different ID or shard count. */
   | 'other-cluster'
   | 'unknown-store'
-  /** The store is known by newer facts than these. */
+  /** The registration conflicts with, or is older than, the store's current record. */
   | 'stale-store'
   /** A store has not raised its storage format to the one that the cluster requires. */
   | 'format-not-raised'
@@ -20,25 +20,25 @@ export type RefusalCode =
   | 'upgrade-blocked'
   /** The group exists on other stores. */
   | 'group-exists'
-  /** Too few, too many or doubled replicas. */
+  /** Too few, too many or duplicate replicas. */
   | 'bad-replicas'
-  /** The cluster is as large as it can be. */
+  /** The cluster has the maximum number of stores or groups. */
   | 'limit-reached'
-  /** The store gives its replicas away: it takes no new ones. */
+  /** The store is draining and accepts no new replicas. */
   | 'store-draining'
   /** Another replica of the group is being replaced. */
   | 'change-open'
-  /** What a store holds has nowhere to go. */
+  /** Too few stores would remain to hold the replicas. */
   | 'too-few-stores'
-  /** It holds replicas, or is about to. */
+  /** The store holds replicas or is the target of a replacement. */
   | 'store-in-use'
   | 'unknown-group'
   | 'unknown-shard'
   /** No such move is open. */
   | 'unknown-move'
-  /** The group leaves: it can neither get shards nor keep them. */
+  /** The group is leaving, so it can neither receive nor keep shards. */
   | 'group-leaving'
-  /** The groups that leave are the last ones, and their shards have nowhere to go. */
+  /** No group would remain to hold the shards. */
   | 'no-group-left';
 
 export type ControllerAnswer = ({ readonly ok: true } & Omit<ChangeResult, 'plan'>) | ControllerRefusal;
@@ -47,12 +47,12 @@ export interface ControllerRefusal extends AdminFailure {
   readonly code: RefusalCode;
 }
 
-/** Messages are for people: what is longer ends with an ellipsis. The wire allows 4,096. */
+/** Longer messages are truncated with an ellipsis. The wire limit is 4,096. */
 const MESSAGE_LENGTH_MAX = 4000;
 
 export function clip(text: string, lengthMax: number): string {
   if (text.length <= lengthMax) return text;
-  // A cut inside a surrogate pair would leave a half that does not survive UTF-8.
+  // Truncation may split a surrogate pair, and a lone surrogate does not round-trip through UTF-8.
   return `${text.slice(0, lengthMax - 1)}`.toWellFormed().concat('…');
 }
 
@@ -70,7 +70,7 @@ export function encodeControllerAnswer(codec: ColdCodec, answer: ControllerAnswe
 
 const retries: readonly Retry[] = ['never', 'refresh-route', 'backoff'];
 
-/** Reads an answer that `apply` wrote; throws `DecodeError`. */
+/** Decodes a response written by `apply`. Throws `DecodeError`. */
 export function decodeControllerAnswer(codec: ColdCodec, bytes: Uint8Array): ControllerAnswer {
   const value = codec.decode(bytes);
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) {
@@ -86,10 +86,10 @@ export function decodeControllerAnswer(codec: ColdCodec, bytes: Uint8Array): Con
       }
     }
   }
-  throw new DecodeError('these bytes are not an answer of the controller');
+  throw new DecodeError('invalid controller response');
 }
 
-/** The stored form has a codec of its own: the cold one may write the same value in more than one way. */
+/** Stored responses have their own encoding, because the control codec's output is not canonical. */
 export function writeAnswer(out: Writer, answer: ControllerAnswer): void {
   out.bool(answer.ok);
   out.text(answer.message);
@@ -108,6 +108,6 @@ export function readAnswer(from: Reader): ControllerAnswer {
   if (ok) return { ok, message, configNumber: from.u53(), changed: from.bool() };
   const code = from.text(64) as RefusalCode;
   const retry = retries[from.u8()];
-  if (retry === undefined) throw new DecodeError('a stored refusal without a kind of retry');
+  if (retry === undefined) throw new DecodeError('stored refusal has an invalid retry kind');
   return { ok, code, message, retry };
 }

@@ -4,8 +4,8 @@ import { plan, planInput } from './planner.ts';
 import { plural } from './words.ts';
 
 /**
- * The map after groups came or went: what was placed or kept by hand is free again, and every shard gets a home
- * among the groups that stay. Without any, what is open is cancelled.
+ * Replans the shard map after a join or leave: unpins all shards and gives each a home among the remaining
+ * groups. If no group remains, cancels the open moves.
  */
 export function arrange(config: ClusterConfig): readonly ShardRecord[] {
   const number = config.number + 1;
@@ -15,7 +15,10 @@ export function arrange(config: ClusterConfig): readonly ShardRecord[] {
   return sendAll(shards, plan(input), number).map(bound);
 }
 
-/** The plan counts on the owner of a shard that is kept there by hand; too late, it would stay at the target. */
+/**
+ * The plan assumes that a manually cancelled move leaves the shard with its owner. Setting `next` to the
+ * owner brings the shard back if the cancellation is too late.
+ */
 function bound(record: ShardRecord): ShardRecord {
   const { owner, intent } = record;
   if (intent?.phase !== MovePhase.cancelling || intent.next !== 0) return record;
@@ -26,7 +29,7 @@ function isCancelling(intent: MoveIntent | undefined): boolean {
   return intent?.phase === MovePhase.cancelling;
 }
 
-/** What the change means for shards, as sentences for people. */
+/** Describes the shard changes for the response message. */
 export function arrangedText(before: ClusterConfig, after: ClusterConfig): readonly string[] {
   const moves = movesBetween(before, after);
   const lines: string[] = [];

@@ -17,11 +17,11 @@ import { CONTROLLER_ENTRY_FORMAT, controllerLimits } from './format.ts';
 import { decodeLoads } from './loads.ts';
 
 /**
- * Reads commands. Only shapes are checked, but those strictly: what passes here is stored, and must come back from
- * the store exactly as it went in, or a reloaded replica would decide otherwise than its peers.
+ * Parses commands. Validation is structural but strict: accepted values are stored and must round-trip
+ * exactly, or a restarted replica would diverge from its peers.
  */
 
-/** The wire counts UTF-16 units, of which each takes at most three bytes. */
+/** The wire limit counts UTF-16 code units, each of which encodes to at most three bytes. */
 const REQUEST_ID_BYTES_MAX = 3 * REQUEST_ID_LENGTH_MAX;
 
 /** A store id, a slash and an incarnation. */
@@ -49,7 +49,7 @@ function list<T>(
   return (value as readonly ColdValue[]).map((each, at): T => item(each, `${where}[${at}]`));
 }
 
-/** A lone surrogate would be stored as U+FFFD: the text after a reload would be another one. */
+/** Rejects lone surrogates, which would be stored as U+FFFD and so differ after a reload. */
 function text(value: ColdValue, where: string, bytesMax: number, bytesMin = 0): string {
   if (typeof value === 'string' && value.length <= bytesMax && value.isWellFormed()) {
     const length = utf8Encode(value).length;
@@ -61,7 +61,7 @@ function text(value: ColdValue, where: string, bytesMax: number, bytesMin = 0): 
 function count(value: ColdValue, where: string, max: number = Number.MAX_SAFE_INTEGER, min = 0): number {
   if (typeof value !== 'number' || !isCount(value) || value > max || value < min)
     throw wrong(where, `a whole number from ${min} to ${max}`);
-  // Turns -0, which a codec may carry, into the 0 that comes back from the store.
+  // Normalize -0, which a codec may preserve but storage does not.
   return value + 0;
 }
 
@@ -70,7 +70,7 @@ function flag(value: ColdValue, where: string): boolean {
   return value;
 }
 
-/** Absent and null are the same: a cold value may lose the difference. */
+/** Treats absent and null alike, because the control codec may not distinguish them. */
 function optional<T>(value: ColdValue, read: (value: ColdValue) => T): T | undefined {
   return value === undefined || value === null ? undefined : read(value);
 }
@@ -124,14 +124,14 @@ function reportedMoves(value: ColdValue, where: string): readonly ReportedMove[]
   return moves;
 }
 
-/** Checked here, so that whoever decides by it meets nothing that cannot be read. */
+/** Validates the loads now, so that executing the command cannot fail to decode them. */
 function loadColumn(value: ColdValue, where: string): Uint8Array {
   if (!(value instanceof Uint8Array)) throw wrong(where, 'a column of loads');
   decodeLoads(value);
   return value;
 }
 
-/** Throws `DecodeError` with the path of what does not fit. */
+/** Throws `DecodeError` with the path of the invalid field. */
 export function parseControllerCommand(
   value: ColdValue,
   format: number = CONTROLLER_ENTRY_FORMAT,

@@ -3,24 +3,22 @@ import type { ColdCodec, ColdValue } from '@flotilla/ports';
 import type { JoinGroup, ReplicaPlace, StoreFacts } from '@flotilla/wire';
 import { CONTROLLER_ENTRY_FORMAT } from './format.ts';
 
-/**
- * What the controller group can be told. A command is a wish; whether it fits is decided where it is applied.
- */
+/** Commands of the controller group. Their preconditions are checked at apply. */
 
-/** The first entry of a cluster. A repeat with the same content is a success. */
+/** Bootstraps the cluster. Repeating it with the same content succeeds. */
 export interface FoundCommand {
   readonly kind: 'found';
   readonly clusterId: string;
   readonly shardCount: number;
-  /** Members of the controller group, ascending raft ids. */
+  /** Members of the controller group, in ascending Raft ID order. */
   readonly replicas: readonly ReplicaPlace[];
-  /** At least the stores of these members. */
+  /** Must include the stores of all members. */
   readonly stores: readonly StoreFacts[];
   /** The format that the cluster starts with; 1 if absent. */
   readonly format?: number;
 }
 
-/** What a store says about itself at each start. */
+/** Sent by a store each time it starts. */
 export interface RegisterStoreCommand extends StoreFacts {
   readonly kind: 'registerStore';
   /** The cluster format to which the store has raised its storage format; 1 if absent. */
@@ -51,14 +49,14 @@ export interface MoveCommand {
   readonly gid: number;
 }
 
-/** Balances the numbers of shards, then the load. */
+/** Balances shard counts, then load. */
 export interface RebalanceCommand {
   readonly kind: 'rebalance';
-  /** See `loads.ts`; empty where nobody knows them. */
+  /** See `loads.ts`. Empty if the loads are unknown. */
   readonly loads: Uint8Array;
 }
 
-/** For all open moves that one config ordered, or the one of them that moves `shard`. */
+/** Applies to all open moves with this ID, or only to the move of `shard`. */
 interface MoveOrder<K> {
   readonly kind: K;
   readonly moveId: number;
@@ -67,7 +65,7 @@ interface MoveOrder<K> {
 
 export type MoveOrderCommand = MoveOrder<'cancel'> | MoveOrder<'pause'> | MoveOrder<'resume'>;
 
-/** What is undefined stays as it is. */
+/** Undefined fields keep their current value. */
 export interface PolicyCommand {
   readonly kind: 'policy';
   readonly auto: boolean | undefined;
@@ -77,9 +75,10 @@ export interface PolicyCommand {
 }
 
 /**
- * How moves ended: their new owner serves; their source answered `cancelled`, or `tooLate`, which ends a pause as well,
- * since a frozen source serves nobody. Of a first assignment the target answers instead, `aborted` and `active`. Any
- * number of moves makes one config.
+ * Reports move outcomes: `done` when the new owner serves, or the source's result, `cancelled` or `tooLate`.
+ * `tooLate` also ends a pause, because a frozen shard is unavailable. For a first assignment the target's
+ * results `aborted` and `active` are used instead. One report creates one config, whatever its number of
+ * moves.
  */
 interface Report<K> {
   readonly kind: K;
@@ -95,45 +94,45 @@ export interface ReportedMove {
   readonly moveId: number;
 }
 
-/** A new replica on one store takes the place of the one on another; or on the same, where that one is lost. */
+/** Replaces a replica with a new one on another store, or on the same store if it is lost or corrupt. */
 export interface ReplaceCommand {
   readonly kind: 'replace';
   /** 0: the controller group. */
   readonly gid: number;
   readonly from: StoreId;
   readonly to: StoreId;
-  /** The replica on `from`, if it was found lost or damaged: no other one is replaced on its own store. */
+  /** The replica on `from`, if it was found lost or corrupt. Required for a replacement on the same store. */
   readonly damaged: RaftId | undefined;
 }
 
-/** The change of members that is open in a group shall end without effect, unless it is too late for that. */
+/** Cancels a group's open membership change, unless it is past its commit point. */
 export interface CancelReplaceCommand {
   readonly kind: 'cancelReplace';
   readonly gid: number;
 }
 
-/** All replicas of a store go elsewhere; `undrain`: those that are still there stay. */
+/** `drain` moves all replicas off a store. `undrain` stops the drain and keeps the remaining replicas. */
 export interface DrainCommand {
   readonly kind: 'drain' | 'undrain';
   readonly store: StoreId;
 }
 
-/** A store that was stopped for good leaves the config. */
+/** Removes a permanently stopped store from the config. */
 export interface ForgetCommand {
   readonly kind: 'forget';
   readonly store: StoreId;
 }
 
 /**
- * How a change of members ended, as the log of the group decided it: with the new replica in the place of the old one,
- * or without effect. `membersFailed` comes from the store of the new one: it stopped, so the change should be taken back.
+ * Reports the outcome of a membership change, as recorded in the group's log. `membersFailed` instead comes
+ * from the new replica's store: the replica stopped, so the change should be cancelled.
  */
 export interface MembersCommand {
   readonly kind: 'membersChanged' | 'membersUnchanged' | 'membersFailed';
   readonly gid: number;
-  /** Of the group. */
+  /** The group's incarnation. */
   readonly incarnation: number;
-  /** Number of the config that ordered the change. */
+  /** Number of the config that started the change. */
   readonly id: number;
 }
 
@@ -155,7 +154,7 @@ export type ControllerCommand =
   | MembersCommand;
 
 export interface ControllerRequest {
-  /** Made by whoever asked; a repeat gets the first answer. Empty: not remembered. */
+  /** Chosen by the client. A retry returns the original response. An empty ID disables deduplication. */
   readonly requestId: string;
   readonly author: string;
   readonly command: ControllerCommand;
@@ -166,7 +165,9 @@ export function entryFormatOf(command: ControllerCommand): number {
   return ('format' in command ? command.format : undefined) ?? CONTROLLER_ENTRY_FORMAT;
 }
 
-/** An entry with an empty stamp; the leader fills it in (`stampControllerEntry`) and proposes the bytes. */
+/**
+ * Encodes an entry with a zero timestamp, which the leader sets with `stampControllerEntry` before proposing.
+ */
 export function encodeControllerEntry(
   codec: ColdCodec,
   command: ControllerCommand,
@@ -182,7 +183,9 @@ export function encodeControllerEntry(
 
 export const REPORT_BYTES = 10;
 
-/** Reports travel packed: a cold value may not hold as many elements as a cluster has shards. */
+/**
+ * Packs reports into bytes, because a cluster may have more shards than a control value may have elements.
+ */
 function packMoves(moves: readonly ReportedMove[]): Uint8Array {
   const out = new Writer(moves.length * REPORT_BYTES);
   for (const move of moves) {

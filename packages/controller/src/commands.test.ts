@@ -19,7 +19,7 @@ const founding: FoundCommand = {
   stores: [storeRecord('s1')],
 };
 
-test('the founding names the members of the controller group, and its repeat is a success', () => {
+test('bootstrap sets the members of the controller group and is idempotent', () => {
   const bench = new ControllerBench();
   bench.ok(founding);
   expect(bench.config.controller).toEqual(foundedGroup(0, 0, founding.replicas));
@@ -29,7 +29,7 @@ test('the founding names the members of the controller group, and its repeat is 
   expect(bench.config.shards).toHaveLength(8);
 });
 
-test('a cluster is founded once: another id or number of shards is refused', () => {
+test('a second bootstrap with another ID or shard count is refused', () => {
   const bench = new ControllerBench();
   bench.ok(founding);
   const otherId = refusedBy(bench, () => bench.run({ ...founding, clusterId: 'c2' }));
@@ -40,7 +40,7 @@ test('a cluster is founded once: another id or number of shards is refused', () 
   });
 });
 
-test('a founding whose members do not fit its stores is refused', () => {
+test('a bootstrap whose members do not match its stores is refused', () => {
   const replica = founding.replicas[0] as ReplicaPlace;
   const bad: Partial<FoundCommand>[] = [
     { replicas: [] },
@@ -101,7 +101,7 @@ test('done gives the shard to its target at the next epoch and closes the move',
   expect(bench.config.shards[1]?.owner).toBe(0);
 });
 
-test('done of another move than the open one, or of none, does nothing', () => {
+test('done has no effect unless it names the open move', () => {
   const bench = founded(4);
   bench.join({ 5: 's1' });
   const moves = [
@@ -117,7 +117,7 @@ test('done of another move than the open one, or of none, does nothing', () => {
   expect(bench.config.shards[0]?.epoch).toBe(1);
 });
 
-test('many shards are done by one command and one config, a shard named twice once', () => {
+test('one done command finishes many shards in one config and ignores duplicates', () => {
   const bench = founded(4);
   bench.join({ 5: 's1' });
   const moves = [3, 0, 1, 0, 9].map((shard) => ({ shard: shard % 9, moveId: shard === 1 ? 1 : 2 }));
@@ -126,7 +126,7 @@ test('many shards are done by one command and one config, a shard named twice on
   expect(bench.config.shards.map((shard) => shard.epoch)).toEqual([1, 0, 0, 1]);
 });
 
-test('done of a shard that the cluster does not have is refused as a whole', () => {
+test('a done command with an out-of-range shard is refused entirely', () => {
   const bench = founded(4);
   bench.join({ 5: 's1' });
   const moves = [
@@ -136,7 +136,7 @@ test('done of a shard that the cluster does not have is refused as a whole', () 
   expect(refusedBy(bench, () => bench.run({ kind: 'done', moves }))).toMatchObject({ code: 'bad-request' });
 });
 
-test('the same join with the same stores is a success that changes nothing, in any order of stores', () => {
+test('a join is idempotent, in any order of stores', () => {
   const bench = founded();
   bench.join({ 1: 's1 s2 s3' });
   const config = bench.config;
@@ -146,7 +146,7 @@ test('the same join with the same stores is a success that changes nothing, in a
   expect(bench.config).toBe(config);
 });
 
-test('a join of an old and a new group founds the new one', () => {
+test('a join of an existing and a new group creates the new one', () => {
   const bench = founded();
   bench.join({ 1: 's1 s2 s3' });
   expect(bench.ok(joinCommand({ 1: 's1 s2 s3', 2: 's4 s5 s6' }))).toMatchObject({ changed: true });
@@ -186,7 +186,7 @@ test('a group has 1 to 7 replicas on different stores', () => {
   expect(bench.config.groups[0]?.replicas).toHaveLength(7);
 });
 
-test('even numbers of replicas and more than five are warned of', () => {
+test('a join warns about an even replica count and about more than five replicas', () => {
   const bench = founded(64, 7);
   expect(bench.ok(joinCommand({ 1: 's1 s2 s3' })).message).not.toContain('warning');
   expect(bench.ok(joinCommand({ 2: 's1' })).message).not.toContain('warning');
@@ -196,7 +196,7 @@ test('even numbers of replicas and more than five are warned of', () => {
   expect(six.match(/warning/g)).toHaveLength(2);
 });
 
-test('a join names each group once and at least one', () => {
+test('a join needs at least one group and distinct, valid group IDs', () => {
   const bench = founded();
   const twice = { gid: 1, stores: ['s1'] };
   refusedBy(bench, () => bench.run({ kind: 'join', groups: [] }));
@@ -205,7 +205,7 @@ test('a join names each group once and at least one', () => {
   bench.ok({ kind: 'join', groups: [{ gid: GID_MAX, stores: ['s1'] }] });
 });
 
-test('a join founds at most 256 groups', () => {
+test('a join creates at most 256 groups', () => {
   const bench = founded();
   const groups = Array.from({ length: 257 }, (_, at) => ({ gid: at + 1, stores: ['s1'] }));
   refusedBy(bench, () => bench.run({ kind: 'join', groups }));
@@ -227,7 +227,7 @@ test('a cluster has at most 4,096 groups', () => {
   expect(bench.config.groups).toHaveLength(limits.groupsMax);
 });
 
-test('a later join moves owned shards: the fewest that make it even, by intents with the number of its config', () => {
+test('a later join moves the fewest shards that balance the groups, with its config number as the move ID', () => {
   const bench = founded(64);
   bench.join({ 1: 's1 s2 s3', 2: 's1 s2 s3' });
   bench.doneAll();
@@ -249,7 +249,7 @@ test('a later join moves owned shards: the fewest that make it even, by intents 
   expect(bench.sizes()).toEqual({ 1: 22, 2: 21, 3: 21 });
 });
 
-test('a join while first assignments are open turns only those round that the new group needs', () => {
+test('a join during first assignments redirects only the shards that the new group needs', () => {
   const bench = founded(64);
   bench.join({ 1: 's1 s2 s3' });
   const answer = bench.ok(joinCommand({ 3: 's4 s5 s6' }));
@@ -263,14 +263,14 @@ test('a join while first assignments are open turns only those round that the ne
   expect(bench.config.shards.every((shard) => shard.epoch === 1)).toBe(true);
 });
 
-test('more groups than shards leave some empty without a word about moving', () => {
+test('with more groups than shards, some groups stay empty and no moves are reported', () => {
   const bench = founded(2);
   const answer = bench.ok(joinCommand({ 1: 's1', 2: 's2', 3: 's3' }));
   expect(bench.sizes()).toEqual({ 1: 1, 2: 1, 3: 0 });
   expect(answer.message).not.toContain('move');
 });
 
-test('a store registers, and again with a higher version of its address', () => {
+test('a store registers, and updates its address with a higher version', () => {
   const bench = founded(4, 3);
   bench.ok({ kind: 'registerStore', ...storeRecord('s0') });
   expect(bench.config.stores.map((store) => store.storeId)).toEqual(['s0', 's1', 's2', 's3']);
@@ -293,7 +293,7 @@ test('two addresses under one version are refused: two processes may be using on
   expect(answer.message).toContain('elsewhere:1');
 });
 
-test('a new incarnation is recorded and gets none of the old replicas, but new ones in their place', () => {
+test('a new incarnation gets replacement replicas instead of the old ones', () => {
   const bench = founded(4, 3);
   bench.join({ 1: 's1 s2 s3' });
   bench.ok({ kind: 'registerStore', ...storeRecord('s2', 's2-b') });
@@ -333,7 +333,7 @@ test('a cluster has at most 1,024 stores', () => {
   bench.ok({ kind: 'registerStore', ...storeRecord('s7', 'new-disk') });
 });
 
-test('the facts of a store have limits, at which they are still accepted', () => {
+test('registration fields are accepted exactly up to their limits', () => {
   const bench = founded(1, 3);
   const most = {
     storeId: 'x'.repeat(64),

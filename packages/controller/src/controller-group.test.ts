@@ -7,7 +7,7 @@ import { CONTROLLER_ENTRY_FORMAT, controllerLimits, readControllerEntryHead } fr
 import { ControllerBench, joinCommand, storeRecord } from './testing/bench.ts';
 import { jsonCodec } from './testing/json-codec.ts';
 
-test('before the founding there is config 0, and every other command is asked to wait', () => {
+test('before bootstrap the config number is 0 and other commands get a retryable refusal', () => {
   const bench = new ControllerBench();
   expect(bench.config).toEqual(EMPTY_CONFIG);
   expect(bench.group.clusterId).toBe('');
@@ -19,7 +19,7 @@ test('before the founding there is config 0, and every other command is asked to
   });
 });
 
-test('every change makes the next config with its cause, author and log time, and all of them stay', () => {
+test('every change stores a new config with its cause, author and log time', () => {
   const bench = new ControllerBench();
   bench.found(4);
   bench.stamp += 50;
@@ -45,7 +45,7 @@ test('every change makes the next config with its cause, author and log time, an
   expect(bench.group.configAt(3)).toEqual(bench.config);
 });
 
-test('log time never goes back, whatever a leader stamped', () => {
+test('log time never decreases, whatever the entry timestamp', () => {
   const bench = new ControllerBench();
   bench.found(4);
   bench.stamp -= 500;
@@ -56,7 +56,7 @@ test('log time never goes back, whatever a leader stamped', () => {
   expect(bench.group.lastStamp).toBe(1_000_000);
 });
 
-test('a repeated request gets the first answer and is not carried out again', () => {
+test('a retry returns the original response without executing again', () => {
   const bench = new ControllerBench();
   bench.found(4);
   const first = bench.join({ 1: 's1 s2 s3' }, 'r1');
@@ -70,7 +70,7 @@ test('a repeated request gets the first answer and is not carried out again', ()
   expect(bench.config).toEqual(config);
 });
 
-test('a refusal is remembered too: a late copy of a refused request is not carried out', () => {
+test('a delayed duplicate of a refused request is refused again', () => {
   const bench = new ControllerBench();
   bench.found(4);
   const first = bench.join({ 1: 's4' }, 'r1');
@@ -82,7 +82,7 @@ test('a refusal is remembered too: a late copy of a refused request is not carri
   expect(bench.join({ 1: 's4' }, 'r2')).toMatchObject({ ok: true });
 });
 
-test('a request that was asked to wait is carried out when it comes again with its id', () => {
+test('a request executes when it is retried after a retryable refusal', () => {
   const bench = new ControllerBench();
   expect(bench.join({ 1: 's1' }, 'r1')).toMatchObject({ code: 'not-founded', retry: 'backoff' });
   bench.found(4);
@@ -97,7 +97,7 @@ test('a request id that is used for another command is refused', () => {
   expect(bench.config.groups.map((group) => group.gid)).toEqual([1]);
 });
 
-test('the last 1,024 answers are remembered and the one before them is forgotten', () => {
+test('exactly the last 1,024 responses are retained', () => {
   const bench = new ControllerBench();
   bench.found(4);
   bench.join({ 1: 's1' }, 'first');
@@ -110,7 +110,7 @@ test('the last 1,024 answers are remembered and the one before them is forgotten
   expect(bench.state().length).toBe(rows);
 });
 
-test('a request without an id is not remembered', () => {
+test('the response to a request without an ID is not stored', () => {
   const bench = new ControllerBench();
   bench.found(4);
   const before = bench.state().length;
@@ -119,7 +119,7 @@ test('a request without an id is not remembered', () => {
   expect(bench.state().length).toBe(before);
 });
 
-test('entries that hold no command are refused and change nothing but time', () => {
+test('malformed entries are refused and leave the config unchanged', () => {
   const bench = new ControllerBench();
   bench.found(4);
   const config = bench.config;
@@ -168,7 +168,7 @@ test('entries that hold no command are refused and change nothing but time', () 
   expect(bench.config).toBe(config);
 });
 
-test('a text that would not come back from the store as it went in is refused', () => {
+test('a string that would not round-trip through storage is refused', () => {
   const bench = new ControllerBench();
   bench.found(4);
   const half = String.fromCharCode(0xd800);
@@ -185,7 +185,7 @@ test('an entry of an unknown format stops the replica instead of being skipped',
   expect(() => bench.apply(entry)).toThrow(NewerFormatError);
 });
 
-test('an entry is applied once: the same index again is our own mistake', () => {
+test('applying the same index twice violates an invariant', () => {
   const bench = new ControllerBench();
   bench.found(4);
   bench.reload();
@@ -193,7 +193,7 @@ test('an entry is applied once: the same index again is our own mistake', () => 
   expect(() => bench.join({ 1: 's1' })).toThrow(InvariantError);
 });
 
-test('the leader stamps an entry in place', () => {
+test('the leader sets the timestamp of an entry in place', () => {
   const bench = new ControllerBench();
   bench.stamp = 2 ** 40 + 3;
   bench.found(1);

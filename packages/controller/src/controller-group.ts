@@ -32,21 +32,21 @@ import type { PlannedMove } from './planner.ts';
 
 export interface ControllerGroupOptions {
   readonly store: StateStore;
-  /** Begins every key of this replica's state. */
+  /** Prefix of all keys of this replica's state. */
   readonly prefix: Uint8Array;
   readonly codec: ColdCodec;
 }
 
-/** What a command would do. */
+/** The result of a dry run. */
 export interface Preview {
-  /** As if it were carried out, but for the number: that of the newest config as it is. */
+  /** The response that the command would get, but with the current config number. */
   readonly answer: ControllerAnswer;
   readonly moves: readonly PlannedMove[];
-  /** The config that it would make; the newest if it changes nothing. */
+  /** The resulting config, or the current one if nothing would change. */
   readonly after: ClusterConfig;
 }
 
-/** What there is before the first entry. */
+/** The config before bootstrap. */
 export const EMPTY_CONFIG: ClusterConfig = {
   number: 0,
   cause: '',
@@ -64,9 +64,9 @@ export const EMPTY_CONFIG: ClusterConfig = {
 const META_FORMAT_OFFSET = 1;
 
 /**
- * State machine of the controller group. `apply` is total: it reads the entry and the state, nothing else, so
- * all replicas agree on every answer. Every row is written as its entry is applied; what stands in memory is
- * read back by `load`.
+ * State machine of the controller group. `apply` handles any entry and reads only the entry and the state, so
+ * all replicas produce the same responses. Rows are written as each entry is applied, and `load` rebuilds the
+ * in-memory state from them.
  */
 export class ControllerGroup {
   readonly #store: StateStore;
@@ -99,12 +99,12 @@ export class ControllerGroup {
     };
   }
 
-  /** Newest config; number 0 before the cluster is founded. */
+  /** Latest config; number 0 before bootstrap. */
   get config(): ClusterConfig {
     return this.#config;
   }
 
-  /** Empty before the cluster is founded. */
+  /** Empty before bootstrap. */
   get clusterId(): string {
     return this.#clusterId;
   }
@@ -114,22 +114,22 @@ export class ControllerGroup {
     return this.#lastStamp;
   }
 
-  /** Any config that there ever was. */
+  /** Returns the current or any earlier config. */
   configAt(number: number): ClusterConfig | undefined {
     return number === this.#config.number && number > 0 ? this.#config : this.#history.get(number);
   }
 
-  /** The head of any config, without reading the shards of most of them. */
+  /** Returns a config's metadata without reconstructing its shard map. */
   summaryAt(number: number): ConfigSummary | undefined {
     return this.#history.summary(number);
   }
 
-  /** A request with that id was carried out, or refused for good. */
+  /** Returns whether the request has a stored response: a success or a final refusal. */
   hasAnswered(requestId: string): boolean {
     return this.#answers.get(requestId) !== undefined;
   }
 
-  /** What a command would come to now, and which moves it would cause. Changes nothing. */
+  /** Returns the response and moves that a command would produce now, without changing state. */
   preview(command: ControllerCommand): Preview {
     let parsed: ControllerCommand;
     try {
@@ -144,7 +144,7 @@ export class ControllerGroup {
     return { answer, moves: movesBetween(this.#config, after), after };
   }
 
-  /** Reads the state from the store: at start, and after a snapshot came in under the prefix. */
+  /** Loads the state from storage, at startup and after a snapshot is installed. */
   load(): void {
     this.#config = EMPTY_CONFIG;
     this.#clusterId = '';
@@ -176,8 +176,9 @@ export class ControllerGroup {
   }
 
   /**
-   * Applies one committed entry and writes the answer, cold-encoded, if anybody waits for it. Throws
-   * `NewerFormatError` for an unknown entry format only: this replica must stop, since others may understand it.
+   * Applies one committed entry and, if `out` is given, writes the response with the control codec. Throws
+   * `NewerFormatError` for an unknown entry format: this replica must stop, because others may apply the
+   * entry.
    */
   apply(index: number, entry: Uint8Array, out: Writer | undefined): void {
     assert(index > this.#lastIndex, () => `entry ${index} after entry ${this.#lastIndex}`);
@@ -187,10 +188,10 @@ export class ControllerGroup {
     out?.raw(encodeControllerAnswer(this.#codec, answer));
   }
 
-  /** Nothing is held back: commands are rare, so each entry writes its rows at once. */
+  /** No-op: commands are infrequent, so each entry writes its rows immediately. */
   flush(): void {}
 
-  /** Nothing is ever dropped by range. */
+  /** No-op: the controller defers no deletions. */
   durable(): void {}
 
   #answer(entry: Uint8Array): ControllerAnswer {
@@ -203,7 +204,7 @@ export class ControllerGroup {
     const earlier = this.#answers.get(requestId);
     if (earlier === undefined) {
       const answer = this.#carryOut(request);
-      // Whoever is told to ask again asks with the same id, and must not be given the old answer for ever.
+      // Do not store a retryable refusal, because the client retries with the same ID.
       const isFinal = answer.ok || answer.retry === 'never';
       if (isFinal) this.#answers.add(requestId, { fingerprintHigh: high, fingerprintLow: low, answer });
       return answer;
@@ -215,7 +216,7 @@ export class ControllerGroup {
     );
   }
 
-  /** The request in an entry, or the refusal of an entry that holds none. Takes over the log time. */
+  /** Decodes the request and advances log time. Returns a refusal if the entry is malformed. */
   #read(entry: Uint8Array): ControllerRequest | ControllerAnswer {
     let head: ControllerEntryHead | undefined;
     try {
@@ -245,7 +246,7 @@ export class ControllerGroup {
     return this.#answerOf(decision);
   }
 
-  /** Names the newest config, which holds the change once there is one. */
+  /** The response carries the latest config number, which includes the change once it is applied. */
   #answerOf(decision: Decision): ControllerAnswer {
     if (decision.kind === 'refused') return refusal(decision.code, decision.message, decision.retry);
     return success(this.#config.number, decision.kind === 'changed', decision.message);
@@ -288,12 +289,15 @@ export class ControllerGroup {
   }
 }
 
-/** Loads, and what is damaged, were found as the request came by, and not asked for: its repeat brings others. */
+/**
+ * JSON replacer for fingerprints. Omits `loads` and `damaged`, which the server adds and which may differ on
+ * a retry.
+ */
 function asked(key: string, value: unknown): unknown {
   return key === 'damaged' || value instanceof Uint8Array ? undefined : value;
 }
 
-/** Whatever a codec throws for a body, the body is refused; only our own broken promises stop the replica. */
+/** Turns any decoding error into a refusal. Only an invariant violation stops the replica. */
 function unreadable(error: unknown): ControllerAnswer {
   if (error instanceof InvariantError) throw error;
   const why = error instanceof Error ? error.message : String(error);

@@ -17,7 +17,7 @@ import { registerStore } from './stores.ts';
 export function decide(view: ControllerView, command: ControllerCommand): Decision {
   if (command.kind === 'found') return found(view, command);
   if (view.config.number === 0) {
-    return refused('not-founded', 'the cluster is not founded yet: try again in a moment', 'backoff');
+    return refused('not-founded', 'the cluster is not bootstrapped yet: try again in a moment', 'backoff');
   }
   switch (command.kind) {
     case 'registerStore':
@@ -37,7 +37,7 @@ export function decide(view: ControllerView, command: ControllerCommand): Decisi
     case 'resume':
       return order(view.config, command);
     case 'policy':
-      return setPolicy(view.config.policy, command);
+      return setPolicy(view.config, command);
     case 'done':
     case 'cancelled':
     case 'tooLate':

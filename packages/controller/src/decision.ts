@@ -13,16 +13,22 @@ import { orderReplacements } from './replacements.ts';
 const CAUSE_LENGTH_MAX = 300;
 
 /**
- * What a command comes to in a given state. Each kind of command has a file with a pure function that reads
- * the state and returns one of these values; `controller-group.ts` alone writes.
+ * The result of evaluating a command. Each command has a pure function that reads the state and returns a
+ * decision; only `ControllerGroup` writes.
+ *
+ * Causes and messages, including those of final refusals, are stored in replicated state. Rewording one makes
+ * replicas with different binaries diverge, so it requires a new cluster format.
  */
 
-/** What a decision may depend on. */
+/** The state that a decision may depend on. */
 export interface ControllerView {
-  /** Empty before the cluster is founded. */
+  /** Empty before bootstrap. */
   readonly clusterId: string;
   readonly config: ClusterConfig;
-  /** Highest address version under which a former incarnation of a store was known; undefined if it never was. */
+  /**
+   * Returns the highest address version of a former store incarnation, or undefined if there was no such
+   * incarnation.
+   */
   formerVersion(storeId: string, incarnation: string): number | undefined;
 }
 
@@ -33,7 +39,7 @@ export interface Refused {
   readonly retry: Retry;
 }
 
-/** The cluster already is as asked. */
+/** The cluster is already in the requested state. */
 export interface Unchanged {
   readonly kind: 'unchanged';
   readonly message: string;
@@ -41,7 +47,7 @@ export interface Unchanged {
 
 export interface Changed {
   readonly kind: 'changed';
-  /** Why the new config was made, in words. */
+  /** Human-readable reason for the new config. */
   readonly cause: string;
   readonly message: string;
   readonly shards?: readonly ShardRecord[];
@@ -50,13 +56,13 @@ export interface Changed {
   readonly stores?: readonly StoreRecord[];
   readonly policy?: ClusterPolicy;
   readonly format?: number;
-  /** Set by the founding. */
+  /** Set only by bootstrap. */
   readonly clusterId?: string;
-  /** A store as it was known under an incarnation that is replaced now. */
+  /** The record of the store incarnation that this change replaces. */
   readonly former?: StoreFacts;
 }
 
-/** The config that a change makes of the one before it, with what follows from it for the members of groups. */
+/** Builds the next config from a change, and schedules any replica replacements that it requires. */
 export function changedConfig(
   config: ClusterConfig,
   change: Changed,

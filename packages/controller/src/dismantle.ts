@@ -2,8 +2,8 @@ import type { GroupRecord, ShardRecord } from '@flotilla/wire';
 import { groupWords } from './words.ts';
 
 /**
- * A leaving group ends with the decision after which it owns nothing and no intent names it: whatever copies,
- * fences and late messages it still has cannot matter to any shard any more. Its id may be used again then.
+ * Removes each leaving group that owns no shard and appears in no intent. Its remaining copies, fences and
+ * delayed messages can no longer affect any shard, so its ID may be reused.
  */
 export function dismantle(
   groups: readonly GroupRecord[],

@@ -6,8 +6,8 @@ import { canDecide, isLost, type Replacement, replacementsAhead, storesOf } from
 import { listed, plural } from './words.ts';
 
 /**
- * A store that drains keeps serving what it holds until others have it. What goes where follows from the mark in its
- * record (`replacements.ts`), a few replicas at a time.
+ * Marks a store as draining. It keeps serving its replicas until they are replaced, which `replacements.ts`
+ * schedules a few at a time.
  */
 export function drain(config: ClusterConfig, storeId: StoreId): Decision {
   const store = config.stores.find((each) => each.storeId === storeId);
@@ -18,7 +18,7 @@ export function drain(config: ClusterConfig, storeId: StoreId): Decision {
   }
   const stores = marked(config, store, true);
   const stay = stores.filter((each) => !each.draining);
-  // Also those that are on their way out of another store: this one may be where they would go.
+  // Include groups on other draining stores, which may have needed this store as their target.
   const leaving = stores.filter((each) => each.draining).map((each) => each.storeId);
   const stuck = groupsOn(config, leaving).filter((group) => group.replicas.length > stay.length);
   if (stuck.length > 0) return tooFewStores(config, storeId, stuck, stay);
@@ -31,7 +31,7 @@ export function drain(config: ClusterConfig, storeId: StoreId): Decision {
   };
 }
 
-/** Whoever is still there stays, as far as it is not too late for that. */
+/** Stops a drain and cancels its open replacements, unless they are past their commit point. */
 export function undrain(config: ClusterConfig, storeId: StoreId): Decision {
   const store = config.stores.find((each) => each.storeId === storeId);
   if (store === undefined) return unknownStore(config, storeId);
@@ -84,7 +84,7 @@ function tooFewStores(
   );
 }
 
-/** Replacements that an answer names. */
+/** Maximum replacements listed in a response. */
 const NAMED_MAX = 16;
 
 /** `: group 1 goes to s4, group 2 goes to s5`; `none` if the store holds nothing. */
@@ -111,7 +111,7 @@ function leavingText(
   return `: ${parts.join(', ')}${more}${lost}`;
 }
 
-/** A line of its own: what the store has of such groups may be all that is left of them. */
+/** Warns, on a separate line, about groups that lost their quorum: this store may hold their last copy. */
 function lostText(
   stores: ReadonlyMap<StoreId, StoreRecord>,
   storeId: StoreId,

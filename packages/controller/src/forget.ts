@@ -5,9 +5,9 @@ import { nameOf } from './members.ts';
 import { listed } from './words.ts';
 
 /**
- * A store that holds nothing leaves the config, and with it the mark of one that drains: whoever registers under its id
- * later is a new store, on whatever disk. One that still runs does so at once. Who runs is nothing that replicas could
- * decide by, so the leader looks at that before it proposes this.
+ * Removes a store without replicas from the config, along with its draining flag. A later registration under
+ * its ID creates a new store, whatever its disk. A running store would register again immediately. Liveness
+ * is not replicated state, so the leader checks it before proposing.
  */
 export function forget(config: ClusterConfig, storeId: StoreId): Decision {
   const stores = config.stores.filter((store) => store.storeId !== storeId);
@@ -31,7 +31,7 @@ export function forget(config: ClusterConfig, storeId: StoreId): Decision {
   };
 }
 
-/** Also of a replica that is on its way there. */
+/** Also true if the store is the target of the group's open replacement. */
 function isPlaceOf({ replicas, change }: GroupRecord, storeId: StoreId): boolean {
   return replicas.some((place) => place.storeId === storeId) || change?.add.storeId === storeId;
 }

@@ -1,19 +1,19 @@
 import { assert, isCount, putU53, putU53Big, Reader, u64BigAt } from '@flotilla/base';
 
 /**
- * Format of controller entries and of the stored state. Replicas decide by these values at apply, so a change
- * of any of them needs a new entry format, which is used only after `upgrade finalize`. An entry carries the oldest
+ * Format of controller entries and stored state. Apply depends on these values, so changing any of them
+ * requires a new entry format, which is used only after `upgrade finalize`. An entry carries the oldest
  * format that can express its command.
  *
- *   entry: format u8 · stamp u53 · cold value { request, author, command }
+ *   entry: format u8 · timestamp u53 · control value { request, author, command }
  *
- * The state lives below the group's prefix, which no value repeats: a snapshot copies the rows as they are.
+ * All keys start with the group's prefix. No value contains it, so a snapshot copies the rows unchanged.
  *
- *   1                                   meta (see `controller-group.ts`)
- *   2 · number u64 big endian           one config, for ever, most as differences (`history.ts`)
- *   3 · sequence u64 big endian         one answer that a repeat would get (`answer-table.ts`)
- *   4 · storeId · 0 · incarnation       highest address version of a former incarnation of a store
- *   5                                   the newest config as a whole (`history.ts`)
+ *   1                                   meta (`ControllerGroup`)
+ *   2 · number u64 big-endian           one config, usually as a delta; never deleted (`ConfigHistory`)
+ *   3 · sequence u64 big-endian         one response, stored for deduplication
+ *   4 · storeId · 0 · incarnation       highest address version of a former store incarnation
+ *   5                                   the latest config in full (`ConfigHistory`)
  */
 export const CONTROLLER_ENTRY_FORMAT = 1;
 const HEAD_BYTES = 9;
@@ -22,11 +22,11 @@ export const Row = { meta: 1, config: 2, answer: 3, formerIncarnation: 4, newest
 export type Row = (typeof Row)[keyof typeof Row];
 
 export const controllerLimits = {
-  /** Answers that are remembered for repeats; the oldest goes first. */
+  /** Responses stored for deduplication. The oldest is evicted first. */
   answersKept: 1024,
-  /** Groups in one join or leave, so that cause and answer stay readable and the entry small. */
+  /** Maximum groups per join or leave, which keeps the entry small and the messages readable. */
   groupsPerChange: 256,
-  /** Of so many configs that follow each other one is kept as a whole. */
+  /** Interval at which the history stores a full config instead of a delta. */
   configsPerCopy: 64,
   authorBytes: 256,
   clusterIdBytes: 64,
@@ -34,9 +34,12 @@ export const controllerLimits = {
   zoneBytes: 256,
 } as const;
 
-/** The leader's part: log time in ms, written into the entry before it is proposed. */
+/** Writes the log time, in ms, into an entry. The leader calls this before proposing. */
 export function stampControllerEntry(entry: Uint8Array, stamp: number): void {
-  assert(entry.length >= HEAD_BYTES && isCount(stamp), 'a controller entry has room for its stamp');
+  assert(
+    entry.length >= HEAD_BYTES && isCount(stamp),
+    'a controller entry needs a complete header and a valid timestamp',
+  );
   putU53(entry, 1, stamp);
 }
 
@@ -46,7 +49,7 @@ export interface ControllerEntryHead {
   readonly body: Uint8Array;
 }
 
-/** Throws `DecodeError` if the bytes are too short. The format is not judged here. */
+/** Throws `DecodeError` if the entry is too short. Does not validate the format. */
 export function readControllerEntryHead(entry: Uint8Array): ControllerEntryHead {
   const from = new Reader(entry);
   return { format: from.u8(), stamp: from.u53(), body: from.raw(from.remaining) };
@@ -61,7 +64,7 @@ export function rowKey(prefix: Uint8Array, row: Row, rest: Uint8Array): Uint8Arr
   return key;
 }
 
-/** Key of a numbered row; big endian, so that rows stand in the order of their numbers. */
+/** Key of a numbered row. Big-endian, so that rows sort numerically. */
 export function numberedKey(prefix: Uint8Array, row: Row, number: number): Uint8Array {
   const rest = new Uint8Array(8);
   putU53Big(rest, 0, number);

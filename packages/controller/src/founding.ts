@@ -5,8 +5,8 @@ import { type ControllerView, type Decision, refused, unchanged } from './decisi
 import { listed } from './words.ts';
 
 /**
- * The first entry of group 0 gives the cluster its id and its number of shards, both for ever. Several members
- * may propose it, each after it became leader, so the same founding again is a success.
+ * The first entry of group 0 permanently sets the cluster ID and shard count. Successive leaders may each
+ * propose it, so repeating the same bootstrap succeeds.
  */
 export function found(view: ControllerView, command: FoundCommand): Decision {
   if (view.config.number > 0) {
@@ -35,13 +35,13 @@ export function found(view: ControllerView, command: FoundCommand): Decision {
   };
 }
 
-/** The founding as it was; where the controller runs and who is known may have changed since. */
+/** Compares only the immutable fields: members and stores may have changed since bootstrap. */
 function isSameFounding(view: ControllerView, command: FoundCommand): boolean {
   if (command.clusterId !== view.clusterId) return false;
   return command.shardCount === view.config.shards.length;
 }
 
-/** Why the members or stores of a founding do not fit together. */
+/** Returns why the members and stores are inconsistent, or undefined if they are valid. */
 function misfit(command: FoundCommand): string | undefined {
   if (command.replicas.length === 0) return 'a controller group needs at least one replica';
   const stores = new Map(command.stores.map((store) => [store.storeId, store]));

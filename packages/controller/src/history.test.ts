@@ -5,7 +5,7 @@ import { controllerLimits } from './format.ts';
 import { ConfigHistory } from './history.ts';
 import { ControllerBench, joinCommand, storeRecord } from './testing/bench.ts';
 
-/** A cluster with a long and varied history, and all configs as they were when they were made. */
+/** Builds a cluster with a long random history, and returns it with every config that it produced. */
 function aged(changes: number): { bench: ControllerBench; configs: readonly ClusterConfig[] } {
   const random = new Prng(31);
   const bench = new ControllerBench();
@@ -70,7 +70,7 @@ function expectAll(
   expect(bench.group.summaryAt(0)).toBeUndefined();
 }
 
-test('every version of a long history reads back as it was, in any order, after restarts and copied by its keys', () => {
+test('every config reads back unchanged, in any order and after a restart or snapshot', () => {
   const { bench, configs } = aged(260);
   const up = configs.map((_, at) => at);
   const random = new Prng(32);
@@ -89,7 +89,7 @@ test('every version of a long history reads back as it was, in any order, after 
   expectAll(copy, configs, mixed);
 });
 
-test('a version that was read is forgotten when another state comes in under the prefix', () => {
+test('installing a snapshot clears the cached config', () => {
   const one = aged(60);
   const other = new ControllerBench({ prefix: one.bench.prefix });
   other.found(7, 3);
@@ -118,7 +118,7 @@ test('a change of one shard of a large cluster adds some tens of bytes to the hi
   expect(bytes() - before).toBeLessThan(400);
 });
 
-test('reading any version reads no more than 64 rows, and those that follow each other one each', () => {
+test('a random read costs at most 64 rows and a sequential read costs one', () => {
   const { bench, configs } = aged(200);
   let rows = 0;
   const get = bench.store.get.bind(bench.store);
@@ -139,7 +139,7 @@ test('reading any version reads no more than 64 rows, and those that follow each
   }
 });
 
-test('configs are put one after the other', () => {
+test('configs must be stored with consecutive numbers', () => {
   const { bench } = aged(3);
   const history = new ConfigHistory(bench.store, bench.prefix);
   const config = bench.config;

@@ -14,16 +14,16 @@ import {
 import { controllerLimits, numberedKey, Row, rowKey } from './format.ts';
 
 /**
- * Every config for ever. The newest stands as a whole in a row of its own, so that a start reads one row whatever
- * lies behind it. Under its number each has a row as well: what changed since the one before, and every so often
- * a whole one, where the way back to any version ends.
+ * Stores every config permanently. The latest has its own row, so startup reads one row however long the
+ * history is. Each config also has a numbered row with a delta from its predecessor or, periodically, a full
+ * copy, which bounds the cost of reconstructing any version.
  */
 const Form = { whole: 1, delta: 2 } as const;
 
 export class ConfigHistory {
   readonly #store: StateStore;
   readonly #prefix: Uint8Array;
-  /** The version read last: whoever reads one asks for the next one soon. */
+  /** The last config read. Callers usually read consecutive versions. */
   #last: ClusterConfig | undefined;
 
   constructor(store: StateStore, prefix: Uint8Array) {
@@ -31,13 +31,13 @@ export class ConfigHistory {
     this.#prefix = prefix;
   }
 
-  /** The newest config; undefined before the first. Forgets what was read before, as after a snapshot. */
+  /** Clears the cache and returns the latest config, or undefined before bootstrap. */
   load(): ClusterConfig | undefined {
     this.#last = undefined;
     return storedConfig(this.#store, this.#prefix);
   }
 
-  /** `former` is the newest so far. */
+  /** `former` must be the latest stored config. */
   put(former: ClusterConfig, config: ClusterConfig): void {
     assert(
       config.number === former.number + 1,
@@ -58,7 +58,7 @@ export class ConfigHistory {
     this.#store.put(numberedKey(this.#prefix, Row.config, config.number), out.finish());
   }
 
-  /** Any version; undefined for a number that there never was. */
+  /** Returns the config with this number, or undefined if there is none. */
   get(number: number): ClusterConfig | undefined {
     if (this.#last?.number === number) return this.#last;
     const forward: ConfigDelta[] = [];
@@ -70,21 +70,21 @@ export class ConfigHistory {
       }
       const row = this.#row(at);
       if (row === undefined && at === number) return undefined;
-      const { form, bytes } = must(row, () => `config ${at} is stored, since config ${number} rests on it`);
+      const { form, bytes } = must(row, () => `config ${at} is missing, but config ${number} depends on it`);
       if (form === Form.whole) config = readConfig(bytes);
       else forward.push(readConfigDelta(bytes));
     }
     for (const delta of forward.reverse()) {
       config = must(
         applyConfigDelta(config, delta),
-        () => `config ${delta.number} rests on config ${delta.from}`,
+        () => `the delta of config ${delta.number} does not apply to config ${delta.from}`,
       );
     }
     this.#last = config;
     return config;
   }
 
-  /** When, by whom and why, without the shards: one row, whatever the version. */
+  /** Returns a config's time, author and cause. Reads exactly one row. */
   summary(number: number): ConfigSummary | undefined {
     const row = this.#row(number);
     if (row === undefined) return undefined;
@@ -109,13 +109,13 @@ function newestKey(prefix: Uint8Array): Uint8Array {
   return rowKey(prefix, Row.newestConfig, new Uint8Array(0));
 }
 
-/** The newest config in a stored state; undefined before the first. */
+/** Returns the latest config in a stored state, or undefined before bootstrap. */
 export function storedConfig(state: StateView, prefix: Uint8Array): ClusterConfig | undefined {
   const bytes = state.get(newestKey(prefix));
   return bytes === undefined ? undefined : readConfig(bytes);
 }
 
-/** The first is: nothing stands before it. */
+/** Whether a config is stored in full. Config 1 always is, because it has no predecessor. */
 function isWhole(number: number): boolean {
   return (number - 1) % controllerLimits.configsPerCopy === 0;
 }

@@ -3,14 +3,14 @@ import { type ClusterConfig, MovePhase, type ShardRecord } from '@flotilla/wire'
 import type { PlannedMove } from './planner.ts';
 
 /**
- * The intents of shards. A shard has at most one, and it stays until its source or its target has said how it
- * ended: whoever wants the shard elsewhere meanwhile asks for its end and writes down where the shard goes on to.
+ * Move intents. A shard has at most one, which remains until the source or target reports the outcome.
+ * Redirecting a moving shard requests cancellation and records the new destination in `next`.
  *
- * The home of a shard is the group that will hold it in the end. No report of a store changes it, whether a
- * cancelled move ended as cancelled or was past it, but for one case: a move that was cancelled by hand, too late.
+ * A shard's home is the group that will own it once all its moves finish. Reports do not change the home,
+ * whether or not a cancellation succeeds, except when a manual cancellation comes too late.
  */
 
-/** gid that holds the shard when all that is open has ended as it should; 0 for none. */
+/** Returns the ID of the shard's home group, or 0 if it has none. */
 export function homeOf({ owner, intent }: ShardRecord): number {
   if (intent === undefined) return owner;
   if (intent.next !== 0) return intent.next;
@@ -18,27 +18,27 @@ export function homeOf({ owner, intent }: ShardRecord): number {
 }
 
 /**
- * The shard on its way to a new home, `number` being that of the config that is made. A new goal that is the
- * owner is written down like any other: if the cancelled move turns out to be past cancelling, the shard comes
- * back. `gid` 0: it has nowhere to go, and stays wherever its open move leaves it.
+ * Directs a shard to a new home. `number` is the number of the config being created. A destination equal to
+ * the owner is recorded like any other, so that the shard returns if the cancellation is too late. With `gid`
+ * 0 the shard stays wherever its open move leaves it.
  */
 export function sendTo(record: ShardRecord, gid: number, number: number): ShardRecord {
   const { owner, intent } = record;
   if (intent === undefined) {
     if (gid === owner) return record;
-    assert(gid !== 0, 'a shard at rest is sent somewhere');
+    assert(gid !== 0, 'a shard without an open move needs a destination');
     const opened = { moveId: number, target: gid, phase: MovePhase.moving, paused: false, next: 0 };
     return { ...record, intent: opened };
   }
   if (intent.phase === MovePhase.moving) {
     if (gid === intent.target) return { ...record, intent: { ...intent, next: 0 } };
-    // With somewhere to go on to, the move is known to be past cancelling: it ends, and the shard goes on.
+    // A moving intent with `next` set is past its commit point, so only the next destination can change.
     if (intent.next !== 0) return { ...record, intent: { ...intent, next: gid } };
   }
   return { ...record, intent: { ...intent, phase: MovePhase.cancelling, next: gid } };
 }
 
-/** The map after planned moves. */
+/** Applies planned moves to the shard map. */
 export function sendAll(
   shards: readonly ShardRecord[],
   moves: readonly PlannedMove[],
@@ -52,8 +52,8 @@ export function sendAll(
 }
 
 /**
- * What has to be copied, or founded, because of what happened from one config to a later one: the shards that
- * have a new home which is not their owner. Of `after`, the owner counts; 0 while nobody serves the shard.
+ * Returns the shards whose home changed between two configs and differs from their owner, so that they must
+ * be copied or created. `from` is the owner in `after`, or 0 for an unassigned shard.
  */
 export function movesBetween(before: ClusterConfig, after: ClusterConfig): readonly PlannedMove[] {
   const moves: PlannedMove[] = [];

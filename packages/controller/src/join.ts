@@ -6,9 +6,9 @@ import { controllerLimits } from './format.ts';
 import { groupWords, listed } from './words.ts';
 
 /**
- * Founds groups and gives each group its share. All groups of one join are founded by one config and are balanced
- * together. Groups that exist on just these stores are left as they are, so that a join may be repeated, alone or as
- * part of a larger one; one that is leaving stays.
+ * Creates groups and assigns shards to them. All groups of a join are created in one config and balanced
+ * together. A group that already exists on the same stores is unchanged, so a join can be repeated, alone or
+ * within a larger one. Joining a leaving group cancels its leave.
  */
 export function join(config: ClusterConfig, wanted: readonly JoinGroup[]): Decision {
   const groups = [...wanted].sort((left, right) => left.gid - right.gid);
@@ -46,7 +46,7 @@ export function join(config: ClusterConfig, wanted: readonly JoinGroup[]): Decis
   };
 }
 
-/** Every check comes before any change, so that a join is carried out whole or not at all. */
+/** Validates all groups before any change, so that a join is atomic. */
 function misfit(config: ClusterConfig, groups: readonly JoinGroup[]): Refused | undefined {
   if (groups.length === 0) return refused('bad-request', 'a join names at least one group and its stores');
   if (groups.length > controllerLimits.groupsPerChange) {
@@ -84,7 +84,7 @@ function badStores(group: JoinGroup): Refused | undefined {
   return undefined;
 }
 
-/** Stores of a new group that are unknown, or about to be empty. */
+/** Rejects unknown stores, and draining stores for a new group. */
 function unfitStores(config: ClusterConfig, { gid, stores }: JoinGroup): Refused | undefined {
   const known = new Map(config.stores.map((store) => [store.storeId, store]));
   const unknown = stores.filter((store) => !known.has(store));
@@ -98,7 +98,7 @@ function unfitStores(config: ClusterConfig, { gid, stores }: JoinGroup): Refused
   );
 }
 
-/** `what`: that which cannot run there. */
+/** `what` names the group that cannot be placed. */
 export function unknownStores(config: ClusterConfig, unknown: readonly StoreId[], what: string): Refused {
   const known = config.stores.map((store) => store.storeId);
   const are = unknown.length === 1 ? `store ${unknown[0]} is` : `stores ${listed(unknown)} are`;

@@ -4,7 +4,7 @@ import { dismantle } from './dismantle.ts';
 import { controllerLimits } from './format.ts';
 import { ControllerBench, joinCommand, refusedBy } from './testing/bench.ts';
 
-/** Shards owned by the groups named, all on `s1 s2 s3`. */
+/** Returns a cluster whose shards are owned by the given groups, all on `s1 s2 s3`. */
 function serving(shardCount: number, ...gids: number[]): ControllerBench {
   const bench = new ControllerBench();
   bench.found(shardCount, 6);
@@ -17,7 +17,7 @@ function leave(...gids: number[]) {
   return { kind: 'leave', gids } as const;
 }
 
-test('a leave gives the shards of the group to the others, and the group ends with the last of them', () => {
+test('a leave reassigns the shards of a group and removes it after the last move', () => {
   const bench = serving(12, 1, 2, 3);
   expect(bench.ok(leave(2))).toMatchObject({
     configNumber: 4,
@@ -48,14 +48,14 @@ test('several groups leave at once, and no shard goes to one that leaves as well
   expect(bench.sizes()).toEqual({ 1: 6, 3: 6 });
 });
 
-test('a group that holds nothing is dismantled by its leave', () => {
+test('a leave removes an empty group immediately', () => {
   const bench = serving(2, 1, 2, 3);
   expect(bench.ok(leave(3)).message).toBe('group 3 leaves; group 3 dismantled');
   expect(bench.config.cause).toBe('leave 3; group 3 dismantled');
   expect(bench.config.groups.map((group) => group.gid)).toEqual([1, 2]);
 });
 
-test('the last groups cannot leave while shards are owned: they would have nowhere to go', () => {
+test('the last groups cannot leave while they own shards', () => {
   const bench = serving(12, 1, 2);
   const both = refusedBy(bench, () => bench.run(leave(1, 2)));
   expect(both.code).toBe('no-group-left');
@@ -66,7 +66,7 @@ test('the last groups cannot leave while shards are owned: they would have nowhe
   expect(refusedBy(bench, () => bench.run(leave(2))).code).toBe('no-group-left');
 });
 
-test('the last group may leave before anybody owns a shard, and goes when its assignments are called off', () => {
+test('the last group may leave before it owns a shard, and is removed once its assignments are cancelled', () => {
   const bench = new ControllerBench();
   bench.found(4);
   bench.join({ 1: 's1' });
@@ -82,7 +82,7 @@ test('the last group may leave before anybody owns a shard, and goes when its as
   expect(bench.config.shards.every((shard) => shard.owner === 1 && shard.epoch === 1)).toBe(true);
 });
 
-test('what a leaving last group came to own nevertheless is moved by the next join', () => {
+test('the next join moves the shards that the last group acquired while leaving', () => {
   const bench = new ControllerBench();
   bench.found(4);
   bench.join({ 1: 's1' });
@@ -97,14 +97,14 @@ test('what a leaving last group came to own nevertheless is moved by the next jo
   expect(bench.config.shards.every((shard) => shard.owner === 2 && shard.epoch === 2)).toBe(true);
 });
 
-test('a leave of an unknown group is refused as a whole, with the groups there are', () => {
+test('a leave with an unknown group is refused entirely and lists the known groups', () => {
   const bench = serving(12, 1, 2);
   const answer = refusedBy(bench, () => bench.run(leave(1, 9)));
   expect(answer.code).toBe('unknown-group');
   expect(answer.message).toBe('group 9 does not exist. Groups of this cluster: 1, 2');
 });
 
-test('a leave names each group once, at least one, and at most 256', () => {
+test('a leave needs 1 to 256 distinct groups', () => {
   const bench = new ControllerBench();
   bench.found(1, 3);
   const gids = Array.from({ length: controllerLimits.groupsPerChange + 1 }, (_, at) => at + 1);
@@ -120,7 +120,7 @@ test('a leave names each group once, at least one, and at most 256', () => {
   expect(bench.config.groups).toHaveLength(1);
 });
 
-test('a leave of a group that is leaving already is a success that changes nothing', () => {
+test('a leave is idempotent', () => {
   const bench = serving(12, 1, 2, 3);
   bench.ok(leave(3));
   const config = bench.config;
@@ -130,7 +130,7 @@ test('a leave of a group that is leaving already is a success that changes nothi
   expect(bench.config.cause).toBe('leave 2');
 });
 
-test('a join with the same stores takes a leave back, and all shards stay with their owners', () => {
+test('a join with the same stores cancels a leave, and all shards stay with their owners', () => {
   const bench = serving(12, 1, 2, 3);
   bench.ok(leave(3));
   const answer = bench.ok(joinCommand({ 3: 's3 s2 s1' }));
@@ -153,7 +153,7 @@ test('a leaving group cannot be joined with other stores', () => {
   expect(answer.message).toContain('it is leaving: wait until it is gone');
 });
 
-test('the id of a group that is gone may be used again, on any stores, as another incarnation', () => {
+test('the ID of a removed group may be reused on any stores, with a new incarnation', () => {
   const bench = serving(12, 1, 2, 3);
   bench.ok(leave(3));
   bench.doneAll();
@@ -163,7 +163,7 @@ test('the id of a group that is gone may be used again, on any stores, as anothe
   expect(bench.sizes()).toEqual({ 1: 4, 2: 4, 3: 4 });
 });
 
-test('a join that is left at once gives every shard back, those too that were past cancelling', () => {
+test('a leave immediately after a join returns every shard, even those past the commit point', () => {
   const bench = serving(12, 1, 2);
   const owners = bench.config.shards.map((shard) => shard.owner);
   bench.ok(joinCommand({ 3: 's4 s5 s6' }));
@@ -191,7 +191,7 @@ test('a join that is left at once gives every shard back, those too that were pa
   expect(bench.config.groups.map((group) => group.gid)).toEqual([1, 2]);
 });
 
-test('a leaving group stays as long as a shard or an intent names it, in whatever part', () => {
+test('a leaving group remains while it is an owner, a target or a next destination', () => {
   const group = { ...foundedGroup(3, 1, []), leaving: true };
   const rest = { owner: 1, epoch: 1, intent: undefined, pinned: false };
   const intent = { moveId: 2, target: 2, phase: MovePhase.cancelling, paused: false, next: 0 };
@@ -203,7 +203,7 @@ test('a leaving group stays as long as a shard or an intent names it, in whateve
   expect(left(rest, { ...rest, intent: { ...intent, next: 3 } })).toHaveLength(2);
 });
 
-test('a group stays as long as an intent names it as the target of what is to be cancelled', () => {
+test('a leaving group remains while it is the target of a cancelling move', () => {
   const bench = serving(12, 1, 2);
   bench.ok(joinCommand({ 3: 's4 s5 s6' }));
   bench.ok(leave(3));
@@ -216,7 +216,7 @@ test('a group stays as long as an intent names it as the target of what is to be
   expect(bench.config.groups).toHaveLength(2);
 });
 
-test('a leave names the paused moves that hold it up, also when it is repeated, and no others', () => {
+test('a leave, even when repeated, lists exactly the paused moves that block it', () => {
   const bench = serving(12, 1, 2);
   const moveId = bench.ok(joinCommand({ 3: 's1 s2 s3' })).configNumber;
   bench.ok({ kind: 'pause', moveId, shard: undefined });
@@ -227,7 +227,7 @@ test('a leave names the paused moves that hold it up, also when it is repeated, 
   expect(bench.ok(leave(1)).message).not.toContain('paused');
 });
 
-test('a paused move that a leave cancels does not hold it up', () => {
+test('a paused move that a leave cancels does not block it', () => {
   const bench = serving(12, 1, 2);
   const moveId = bench.ok(joinCommand({ 3: 's1 s2 s3' })).configNumber;
   bench.ok({ kind: 'pause', moveId, shard: undefined });

@@ -6,8 +6,8 @@ import { controllerLimits } from './format.ts';
 import { groupWords, listed, moveWords } from './words.ts';
 
 /**
- * Groups that leave give their shards to the others, and end when the last one has gone. All groups of one leave
- * are planned together, so that no shard goes to one that leaves as well.
+ * Marks groups as leaving and reassigns their shards. A group is removed once its last shard has moved. All
+ * groups of a leave are planned together, so that no shard is assigned to another leaving group.
  */
 export function leave(config: ClusterConfig, wanted: readonly number[]): Decision {
   const gids = [...wanted].sort((left, right) => left - right);
@@ -49,10 +49,13 @@ export function leave(config: ClusterConfig, wanted: readonly number[]): Decisio
   };
 }
 
-/** Paused moves that an answer names, the oldest first. */
+/** Maximum paused moves listed in a response, oldest first. */
 const PAUSED_NAMED_MAX = 8;
 
-/** A paused move that still serves the plan stays paused, and its source stays with it. A cancelled one does not wait. */
+/**
+ * Lists the paused moves that block the leave. A move that the plan still needs stays paused; a cancellation
+ * proceeds.
+ */
 function pausedText(shards: readonly ShardRecord[], gids: readonly number[]): readonly string[] {
   const byMove = new Map<number, number[]>();
   for (const [shard, { owner, intent }] of shards.entries()) {

@@ -10,7 +10,7 @@ interface Placed {
   readonly mayMove?: boolean;
 }
 
-/** Homes after levelling, with the checks that hold in every case. */
+/** Balances the load, checks the general invariants and returns the result. */
 function level(shards: readonly Placed[], groups: readonly number[]) {
   const homes = shards.map((shard) => shard.gid);
   const loads = shards.map((shard) => shard.load);
@@ -40,9 +40,9 @@ function placed(byGroup: Readonly<Record<number, readonly number[]>>): readonly 
   return Object.entries(byGroup).flatMap(([gid, loads]) => loads.map((load) => ({ gid: Number(gid), load })));
 }
 
-test('nothing moves as long as no group bears more than 1.25 times the mean, and something does one above', () => {
+test('balancing starts only above 1.25 times the mean', () => {
   const rest = [1000, 1000, 1000, 1000];
-  // 5,000 on 3 groups of 4,000 in the mean is exactly 1.25.
+  // 5,000 is exactly 1.25 times the mean of 4,000.
   expect(
     level(
       placed({ 1: [2000, 1000, 1000, 1000], 2: [500, 1000, 1000, 1000], 3: [500, ...rest.slice(1)] }),
@@ -57,7 +57,7 @@ test('nothing moves as long as no group bears more than 1.25 times the mean, and
   expect(Math.max(...above.bears)).toBeLessThan(5001);
 });
 
-test('four hot shards of one group come to be on four groups, for as many cold ones', () => {
+test('four hot shards of one group are spread over four groups by swapping them with cold ones', () => {
   const cold = [1, 2, 3, 4];
   const { after, moved } = level(
     placed({ 1: [1000, 1000, 1000, 1000], 2: cold, 3: cold, 4: cold }),
@@ -67,28 +67,28 @@ test('four hot shards of one group come to be on four groups, for as many cold o
   expect(new Set(after.slice(0, 4))).toEqual(new Set([1, 2, 3, 4]));
 });
 
-test('a group with one shard more gives it away without an exchange', () => {
+test('a group with an extra shard moves it without a swap', () => {
   const { moved } = level(placed({ 1: [500, 500, 500], 2: [100, 100] }), [1, 2]);
   expect([...moved.values()]).toEqual([2]);
 });
 
-test('one hot shard stays alone where it is, and the others are looked at without its group', () => {
+test('a group dominated by one hot shard is excluded, and the others are balanced', () => {
   const { after, moved } = level(placed({ 1: [10_000, 0], 2: [1000, 1000], 3: [0, 0] }), [1, 2, 3]);
   expect(after[0]).toBe(1);
   expect(moved.size).toBe(2);
   expect(new Set(after.slice(2, 4))).toEqual(new Set([2, 3]));
 });
 
-test('a group that is set aside does not make the others be levelled more eagerly', () => {
+test('excluding a group restores the start threshold for the others', () => {
   const { moved } = level(placed({ 1: [10_000, 500], 2: [600, 600], 3: [0, 400] }), [1, 2, 3]);
-  // Only the exchange that relieves group 1; 1,200 and 900 are within 1.25 times their mean.
+  // Only the swap that relieves group 1: 1,200 and 900 are within 1.25 times their mean.
   expect([...moved]).toEqual([
     [1, 3],
     [4, 1],
   ]);
 });
 
-test('one call sets aside at most 64 groups that cannot be relieved', () => {
+test('one call excludes at most 64 groups', () => {
   const max = loadLimits.asideMax;
   const around = (giants: number) => {
     const groups = Array.from({ length: giants + 33 }, (_, at) => at + 1);
@@ -101,7 +101,7 @@ test('one call sets aside at most 64 groups that cannot be relieved', () => {
   expect([around(max), around(max + 1)]).toEqual([2, 0]);
 });
 
-test('gains of less than a hundredth of what a group bears too much are not worth a copy', () => {
+test('a step that removes less than a hundredth of the excess load is skipped', () => {
   expect(level(placed({ 1: [10_000, 40], 2: [0, 1], 3: [0, 1] }), [1, 2, 3]).moved.size).toBe(0);
 });
 
@@ -110,30 +110,27 @@ test.each([
   { groupCount: 4, hot: 2000, percent: 20, isPinned: false },
   { groupCount: 2, hot: 5000, percent: 20, isPinned: false },
   { groupCount: 4, hot: 2000, percent: 20, isPinned: true },
-])(
-  'beside one hot shard the noise of the others moves nothing: %o',
-  ({ groupCount, hot, percent, isPinned }) => {
-    const random = new Prng(23);
-    const groups = Array.from({ length: groupCount }, (_, at) => at + 1);
-    for (let run = 0; run < 120; run++) {
-      const shards = Array.from({ length: 64 }, (_, at) => ({
-        gid: (at % groupCount) + 1,
-        load: ((at === 0 ? hot : 100) / 100) * (100 - percent + random.below(2 * percent + 1)),
-        mayMove: at > 0 || !isPinned,
-      }));
-      expect(level(shards, groups).moved.size).toBe(0);
-    }
-  },
-);
+])('noise next to one hot shard causes no moves: %o', ({ groupCount, hot, percent, isPinned }) => {
+  const random = new Prng(23);
+  const groups = Array.from({ length: groupCount }, (_, at) => at + 1);
+  for (let run = 0; run < 120; run++) {
+    const shards = Array.from({ length: 64 }, (_, at) => ({
+      gid: (at % groupCount) + 1,
+      load: ((at === 0 ? hot : 100) / 100) * (100 - percent + random.below(2 * percent + 1)),
+      mayMove: at > 0 || !isPinned,
+    }));
+    expect(level(shards, groups).moved.size).toBe(0);
+  }
+});
 
-test('small steps are taken where they are no noise: for idle shards beside a hot one, and where all are warmer', () => {
+test('small steps are taken when they swap with idle shards or all shards of a group are busier', () => {
   const all = (load: number): number[] => new Array<number>(31).fill(load);
   const hot = { gid: 1, load: 5000, mayMove: false };
   expect(level([hot, ...placed({ 1: all(100), 2: [0, ...all(0)] })], [1, 2]).moved.size).toBe(16);
   expect(level(placed({ 1: all(150), 2: all(80) }), [1, 2]).moved.size).toBe(16);
 });
 
-test('groups that differ by no more than rounding are level: by one for each shard of the heaviest', () => {
+test('rounding differences of one per shard cause no moves', () => {
   const rates = [0.51, 0.49].map((work) => new Array(32).fill({ work, bytes: 0 }));
   const [one = [], two = []] = rates.map((loads) => decodeLoads(encodeLoads(loads)).map(loadOf));
   expect(level(placed({ 1: one, 2: two, 3: two }), [1, 2, 3]).moved.size).toBe(0);
@@ -141,7 +138,7 @@ test('groups that differ by no more than rounding are level: by one for each sha
   expect(level(placed({ 1: [2, 1], 2: [0, 0] }), [1, 2]).moved.size).toBe(2);
 });
 
-test('what may not move stays', () => {
+test('immovable shards do not move', () => {
   const shards = placed({ 1: [1000, 1000], 2: [0, 0] });
   expect(level(shards, [1, 2]).moved.size).toBe(2);
   expect(
@@ -152,16 +149,16 @@ test('what may not move stays', () => {
   ).toBe(0);
 });
 
-test('an exchange that does not fit the moves that are left is not begun', () => {
+test('a swap that would exceed the move limit is skipped', () => {
   const { moved } = level(
     placed({ 1: new Array<number>(65).fill(20), 2: new Array<number>(64).fill(10) }),
     [1, 2],
   );
-  // One move, and as many exchanges as fit.
+  // One move, and as many swaps as fit.
   expect(moved.size).toBe(loadLimits.movesMax - 1);
 });
 
-test('one call moves 16 shards at most, and further calls go on until it is level', () => {
+test('one call moves at most 16 shards, and repeated calls converge', () => {
   const shards = placed({ 1: new Array<number>(64).fill(20), 2: new Array<number>(64).fill(10) });
   let now = shards;
   let calls = 0;
@@ -176,7 +173,7 @@ test('one call moves 16 shards at most, and further calls go on until it is leve
   expect(Math.max(...before)).toBeLessThanOrEqual(1.25 * mean(before));
 });
 
-test('over random loads it keeps counts, never makes the heaviest heavier, and leaves no hot pair beside a cold group', () => {
+test('with random loads, balancing preserves counts, never raises the maximum and separates hot shards', () => {
   const random = new Prng(21);
   for (let run = 0; run < 300; run++) {
     const groups = Array.from({ length: 2 + random.below(5) }, (_, at) => at + 1);
@@ -195,7 +192,7 @@ test('over random loads it keeps counts, never makes the heaviest heavier, and l
   }
 });
 
-test('the same loads give the same moves, whatever the order in which groups are named', () => {
+test('the result does not depend on the order of groups', () => {
   const random = new Prng(22);
   for (let run = 0; run < 50; run++) {
     const groups = [1, 2, 3, 4];
@@ -206,7 +203,7 @@ test('the same loads give the same moves, whatever the order in which groups are
   }
 });
 
-test('the largest cluster is levelled in bounded time and exact numbers', () => {
+test('the largest cluster with nearly equal maximum loads needs no moves', () => {
   const groups = Array.from({ length: 64 }, (_, at) => at + 1);
   const shards = Array.from({ length: limits.shardCountMax }, (_, at) => ({
     gid: (at % 64) + 1,
@@ -215,7 +212,7 @@ test('the largest cluster is levelled in bounded time and exact numbers', () => 
   expect(level(shards, groups).moved.size).toBe(0);
 });
 
-test('loads travel as a column of whole numbers, cut to what their fields hold', () => {
+test('loads are encoded as integers clamped to their fields', () => {
   const loads = [
     { work: 1.6, bytes: 2 ** 40 + 0.4 },
     { work: -3, bytes: Number.NaN },
@@ -228,14 +225,14 @@ test('loads travel as a column of whole numbers, cut to what their fields hold',
     { work: 0, bytes: 0 },
     { work: 2 ** 32 - 1, bytes: Number.MAX_SAFE_INTEGER },
   ]);
-  expect(() => decodeLoads(column.subarray(1))).toThrow('not loads of shards');
+  expect(() => decodeLoads(column.subarray(1))).toThrow('invalid shard loads');
   expect(() => decodeLoads(new Uint8Array(12).fill(0xff))).toThrow();
   const most = new Uint8Array(12 * limits.shardCountMax);
   expect(decodeLoads(most)).toHaveLength(limits.shardCountMax);
-  expect(() => decodeLoads(new Uint8Array(most.length + 12))).toThrow('not loads of shards');
+  expect(() => decodeLoads(new Uint8Array(most.length + 12))).toThrow('invalid shard loads');
 });
 
-test('a GiB weighs as much as a thousand operations a second', () => {
+test('one GiB counts as 1,024 operations per second', () => {
   const none = { work: 0, bytes: 0 };
   expect(loadOf({ ...none, work: 1024 })).toBe(1024);
   expect(loadOf({ ...none, bytes: 2 ** 30 })).toBe(1024);

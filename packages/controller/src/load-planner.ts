@@ -3,29 +3,30 @@ import { limits } from '@flotilla/wire';
 import { LOAD_MAX } from './loads.ts';
 
 /**
- * Levels the load of groups that are level in shards already, by moving single shards where a group has one more
- * than another, and by exchanging two shards otherwise. A pure function, like the planner.
+ * Balances load between groups whose shard counts are already balanced. It moves one shard where a group has
+ * one more than another, and otherwise swaps two. Like the planner, it is a pure function.
  *
- * Copying is work too, and loads are never twice the same. So nothing happens until the heaviest group bears more
- * than 1.25 times the mean; then it is relieved until none bears more than 1.10 times the mean, or nothing helps.
- * An exchange that would take less than a hundredth of what a group bears too much is not worth it. A group that
- * cannot be relieved, since one shard is its load, is set aside, and the others are looked at in the same way:
- * that is what keeps hot shards apart while there are groups without any.
+ * Moves are expensive and measurements vary, so balancing has hysteresis. It starts when the heaviest group
+ * exceeds 1.25 times the mean, and stops at 1.10 times the mean or when no step helps. A step must remove at
+ * least 1% of the group's excess load. A group that cannot be relieved, because one shard dominates its load,
+ * is excluded and the rest are balanced in the same way. This separates hot shards as long as some group has
+ * none.
  *
- * A group with one hot shard stays heavy whatever is done, and noise always offers it a step: a shard that is a little
- * warmer than another just now, or the hot one itself to where the others are a little colder. Such a step gains less
- * than half of the load that it gives away. It is taken only if it gains a fifth of what the group bears too much, or
- * of its hottest shard: the latter is for a group whose shards are all warmer, where many small steps add up. Beside
- * a hot shard such steps cannot be told from noise, and are left undone.
+ * A group with one hot shard always stays heavy, and measurement noise always suggests a step: swapping two
+ * similar shards, or moving the hot shard to a slightly lighter group. Such a step gains less than half the
+ * load of the shard that it moves out. It is taken only if it gains a fifth of the group's excess or of its
+ * hottest shard's load. The second bound lets small steps add up in a group whose shards are all busier. Next
+ * to a hot shard they are indistinguishable from noise and are skipped.
  *
- * Loads are rounded, which makes equal groups differ by up to one for each shard. So a group is heavy only if it bears
- * more than that above the mean of the others: shards with half an operation a second would be exchanged for ever.
+ * Rounding makes equally loaded groups differ by up to one per shard, so a group counts as heavy only if it
+ * exceeds the mean of the others by more than that. Otherwise shards at half an operation per second would be
+ * swapped indefinitely.
  */
 
 export interface LoadInput {
   /** Indexed by shard: the group that will hold it. */
   readonly homes: readonly number[];
-  /** Indexed by shard: whole numbers. */
+  /** Indexed by shard; integers. */
   readonly loads: readonly number[];
   /** Indexed by shard. */
   readonly mayMove: readonly boolean[];
@@ -33,21 +34,23 @@ export interface LoadInput {
   readonly groups: readonly number[];
 }
 
-/** Replicas decide by these at apply, as by all of the planner: a change needs a new entry format. */
+/** Apply depends on these limits, as on the whole planner, so changing them requires a new entry format. */
 export const loadLimits = {
-  /** Shards that one call moves. */
+  /** Maximum shards moved per call. */
   movesMax: 16,
-  /** Groups that one call sets aside: each costs a look at all others. */
+  /** Maximum groups excluded per call. Each exclusion costs a pass over all other groups. */
   asideMax: 64,
-  /** Balancing begins above so many twentieths of the mean, */
+  /** Balancing starts above this load, in twentieths of the mean. */
   begin: 25,
-  /** and ends at or below so many. */
+  /** Balancing stops at or below this load, in twentieths of the mean. */
   end: 22,
 } as const;
 
-/** A step relieves a group of at least this part of what it bears too much. */
+/** A step must gain at least the group's excess load divided by this. */
 const GAIN_PART = 100;
-/** And one that may be noise, of this part of that or of its hottest shard. */
+/**
+ * The divisor for a step that may be noise, applied to the lesser of the excess and the hottest shard's load.
+ */
 const DOUBTFUL_GAIN_PART = 5;
 
 assert(
@@ -59,7 +62,7 @@ assert(
   'loads are compared exactly',
 );
 
-/** New homes by shard. */
+/** Returns the new home of each moved shard. */
 export function levelLoads(input: LoadInput): ReadonlyMap<number, number> {
   const moved = new Map<number, number>();
   let active: readonly Bearer[] = bearersOf(input);
@@ -91,15 +94,14 @@ interface Loaded {
   readonly load: number;
 }
 
-/** A group and what it bears. */
 interface Bearer {
   readonly gid: number;
   load: number;
-  /** Its shards, those that may not move included. */
+  /** Number of shards, including those that may not move. */
   count: number;
-  /** Those that may move, ascending load. Each moves once. */
+  /** Movable shards in ascending load order. Each moves at most once. */
   movable: readonly Loaded[];
-  /** The highest load among the others. */
+  /** The highest load among the shards that may not move. */
   fixedLoadMax: number;
 }
 
@@ -109,7 +111,7 @@ function bearersOf({ homes, loads, mayMove, groups }: LoadInput): readonly Beare
     bearers.set(gid, { gid, load: 0, count: 0, movable: [], fixedLoadMax: 0 });
   }
   for (const [shard, home] of homes.entries()) {
-    const bearer = must(bearers.get(home), 'every shard has a live home when loads are levelled');
+    const bearer = must(bearers.get(home), 'every shard has a live home when load is balanced');
     const load = must(loads[shard], 'every shard has a load');
     bearer.load += load;
     bearer.count++;
@@ -125,9 +127,9 @@ function bearersOf({ homes, loads, mayMove, groups }: LoadInput): readonly Beare
 interface Step {
   readonly receiver: Bearer;
   readonly give: Loaded;
-  /** Undefined for a move without exchange. */
+  /** Undefined for a move without a swap. */
   readonly take: Loaded | undefined;
-  /** By how much the heavier of the two becomes lighter. */
+  /** Reduction in the higher load of the two groups. */
   readonly relief: number;
 }
 
@@ -135,7 +137,9 @@ function cost(step: Step): number {
   return step.take === undefined ? 1 : 2;
 }
 
-/** The step that relieves most; of equals the cheaper, then the first by receiver and load. */
+/**
+ * Returns the step with the greatest relief. Ties go to fewer moves, then to the first by receiver and load.
+ */
 function bestStep(
   active: readonly Bearer[],
   donor: Bearer,
@@ -158,7 +162,7 @@ function bestStep(
     if (receiver.load >= donor.load) continue;
     const half = (donor.load - receiver.load) / 2;
     for (const give of donor.movable) {
-      // Only so do the two keep their sizes, whoever has which.
+      // A single move keeps the shard counts balanced only if the donor has exactly one more.
       if (donor.count === receiver.count + 1) offer(receiver, give, undefined);
       if (movesLeft < 2) continue;
       const at = firstAtLeast(receiver.movable, give.load - half);

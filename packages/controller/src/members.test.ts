@@ -5,7 +5,7 @@ import type { ControllerCommand } from './command.ts';
 import { replacedIn, replacementsAhead } from './replacements.ts';
 import { ControllerBench, refusedBy, storeRecord } from './testing/bench.ts';
 
-/** Group 1 on s1 to s3, like the controller; more stores stand by. */
+/** Places group 1 and the controller on s1 to s3. Any further stores are empty. */
 function founded(stores: number): ControllerBench {
   const bench = new ControllerBench();
   bench.found(4, stores);
@@ -20,12 +20,15 @@ function storesOf(bench: ControllerBench, gid = 1): string {
 }
 
 const replace = (from: string, to: string, gid = 1, damaged?: number): ControllerCommand => ({
-  ...{ kind: 'replace', gid, from, to },
+  kind: 'replace',
+  gid,
+  from,
+  to,
   damaged,
 });
 
 describe('replacing a replica', () => {
-  test('names a new raft id at once, and the new member once the log of the group has it', () => {
+  test('allocates a Raft ID immediately, and changes the members once the group reports completion', () => {
     const bench = founded(4);
     const answer = bench.ok(replace('s1', 's4'));
     expect(answer.message).toBe('group 1 replaces s1 by s4; it serves all the time');
@@ -41,14 +44,14 @@ describe('replacing a replica', () => {
     expect(storesOf(bench)).toBe('s2 s3 s4');
   });
 
-  test('goes for the controller group as for any other', () => {
+  test('works for the controller group', () => {
     const bench = founded(4);
     expect(bench.ok(replace('s2', 's4', 0)).message).toMatch(/^the controller group replaces s2 by s4/);
     bench.endChanges();
     expect([storesOf(bench, 0), storesOf(bench, 1)]).toEqual(['s1 s3 s4', 's1 s2 s3']);
   });
 
-  test('is a success that changes nothing when it is under way or done', () => {
+  test('is idempotent while in progress and after completion', () => {
     const bench = founded(4);
     bench.ok(replace('s1', 's4'));
     expect(bench.ok(replace('s1', 's4'))).toMatchObject({ changed: false });
@@ -62,14 +65,14 @@ describe('replacing a replica', () => {
     ['bad-replicas', replace('s5', 's4'), /group 1 has no replica on s5: it runs on s1, s2, s3/],
     ['bad-replicas', replace('s1', 's2'), /group 1 has a replica on s2 already/],
     ['store-draining', replace('s1', 's5'), /store s5 is draining, .* flotilla drain s5 --undo/],
-  ])('is refused as %s where it makes no sense', (code, command, message) => {
+  ])('is refused with %s for an invalid request', (code, command, message) => {
     const bench = founded(5);
     bench.ok({ kind: 'drain', store: 's5' });
     const answer = refusedBy(bench, () => bench.run(command));
     expect([answer.code, answer.message]).toEqual([code, expect.stringMatching(message)]);
   });
 
-  test('happens one at a time in a group, in any number of groups', () => {
+  test('is limited to one at a time per group', () => {
     const bench = founded(5);
     bench.ok(replace('s1', 's4'));
     const answer = refusedBy(bench, () => bench.run(replace('s2', 's5')));
@@ -78,7 +81,7 @@ describe('replacing a replica', () => {
     bench.ok(replace('s2', 's5', 0));
   });
 
-  test('on the same store gives a new raft id, for a replica whose data is damaged', () => {
+  test('on the same store gives a corrupt replica a new Raft ID', () => {
     const bench = founded(3);
     bench.ok(replace('s2', 's2', 1, 2));
     bench.endChanges();
@@ -86,13 +89,13 @@ describe('replacing a replica', () => {
     expect(storesOf(bench)).toBe('s1 s3 s2');
   });
 
-  test('on the same store that is asked for again gets its first answer, though nobody looked at the replica again', () => {
+  test('on the same store returns the original response to a retry without the corruption report', () => {
     const bench = founded(3);
     const first = bench.ok(replace('s2', 's2', 1, 2), 'the same');
     expect(bench.run(replace('s2', 's2'), 'the same')).toEqual(first);
   });
 
-  test('on the same store is refused for one that was not found damaged, also if another one was', () => {
+  test('on the same store is refused unless that replica was reported corrupt', () => {
     const bench = founded(3);
     for (const damaged of [undefined, 1]) {
       const { code, message } = refusedBy(bench, () => bench.run(replace('s2', 's2', 1, damaged)));
@@ -103,7 +106,7 @@ describe('replacing a replica', () => {
     }
   });
 
-  test('on the same store cannot be taken back: the damaged replica is gone, and another one is ordered', () => {
+  test('on the same store is rescheduled after a cancel, because the corrupt replica is deleted', () => {
     const bench = founded(3);
     bench.ok(replace('s2', 's2', 1, 2));
     bench.ok({ kind: 'cancelReplace', gid: 1 });
@@ -114,7 +117,7 @@ describe('replacing a replica', () => {
     expect(bench.config.groups[0]?.replicas.map((place) => place.raftId)).toEqual([1, 3, 5]);
   });
 
-  test('can be taken back, and ends as its group says; its raft id is gone either way', () => {
+  test('can be cancelled, ends as the group reports, and consumes its Raft ID either way', () => {
     for (const kind of ['membersChanged', 'membersUnchanged'] as const) {
       const bench = founded(4);
       bench.ok(replace('s1', 's4'));
@@ -128,7 +131,7 @@ describe('replacing a replica', () => {
     }
   });
 
-  test('is taken back when its new replica stopped, and begins anew if there is still a reason', () => {
+  test('is cancelled if the new replica fails, and rescheduled if still needed', () => {
     const bench = founded(4);
     bench.ok({ kind: 'drain', store: 's1' });
     bench.endChanges('membersFailed');
@@ -140,7 +143,7 @@ describe('replacing a replica', () => {
     expect(bench.config.groups[0]?.change).toMatchObject({ add: { raftId: 5 }, cancelling: false });
   });
 
-  test('ends by the report of this very change only, however late others come', () => {
+  test('ignores reports for other changes', () => {
     const bench = founded(4);
     bench.ok(replace('s1', 's4'));
     const first = bench.config.number;
@@ -159,8 +162,8 @@ describe('replacing a replica', () => {
   });
 });
 
-describe('a store that drains', () => {
-  test('gives its replicas to the stores with the fewest, two at a time into each', () => {
+describe('draining a store', () => {
+  test('moves its replicas to the stores with the fewest, two at a time per store', () => {
     const bench = founded(4);
     for (const gid of [2, 3, 4]) bench.join({ [gid]: 's1 s2 s3' });
     bench.doneAll();
@@ -181,14 +184,14 @@ describe('a store that drains', () => {
     expect(bench.ok({ kind: 'drain', store: 's3' }).message).toContain('it holds nothing any more');
   });
 
-  test('is told where its first replicas go and how many follow, without playing all of it through', () => {
+  test('lists the first replacements and counts the rest without simulating them', () => {
     const bench = founded(4);
     bench.join(Object.fromEntries(Array.from({ length: 200 }, (_, at) => [at + 2, 's1 s2 s3'])));
     expect(bench.ok({ kind: 'drain', store: 's1' }).message).toMatch(/, group 15 goes to s4 and 186 more$/);
     expect(replacementsAhead(bench.config)).toHaveLength(32);
   });
 
-  test('is told which replicas are to go, if those of another store come first for long', () => {
+  test('lists its groups without targets if they are queued behind a long drain', () => {
     const bench = founded(5);
     bench.join(Object.fromEntries(Array.from({ length: 200 }, (_, at) => [at + 2, 's1 s2 s3'])));
     bench.join({ 300: 's4 s2 s3' });
@@ -199,7 +202,7 @@ describe('a store that drains', () => {
   test.each([
     { when: 'before', drainsFirst: false },
     { when: 'after', drainsFirst: true },
-  ])('is told of a group that lost its majority $when its replacement was ordered', ({ drainsFirst }) => {
+  ])('reports a group that lost its quorum $when its replacement was scheduled', ({ drainsFirst }) => {
     const bench = founded(7);
     bench.join({ 2: 's4 s5 s6' });
     if (drainsFirst) bench.ok(replace('s6', 's7', 2));
@@ -209,11 +212,11 @@ describe('a store that drains', () => {
     expect(bench.ok({ kind: 'drain', store: 's6' }).message).toBe(`store s6 drains${keep}`);
     expect(bench.ok({ kind: 'drain', store: 's6' }).message).toBe(`store s6 is draining already${keep}`);
     expect(replacementsAhead(bench.config)).toEqual([]);
-    // A blank disk has nothing to keep.
+    // An empty disk has no data to keep.
     expect(bench.ok({ kind: 'drain', store: 's4' }).message).toBe(`store s4 drains${lost}`);
   });
 
-  test('does not wait for a store that is down, where others have less than their share', () => {
+  test('does not wait for a down store if others have less than their share', () => {
     const bench = founded(5);
     bench.join({ 2: 's1 s2 s5', 3: 's1 s2 s5', 4: 's2' });
     bench.ok({ kind: 'drain', store: 's1' });
@@ -229,7 +232,7 @@ describe('a store that drains', () => {
     );
   });
 
-  test('prefers a zone in which the group has no replica yet, whatever is there', () => {
+  test('prefers a zone that the group does not use, regardless of replica counts', () => {
     const bench = new ControllerBench();
     bench.found(4, 3);
     for (const [storeId, zone] of Object.entries({ s1: 'a', s2: 'b', s3: 'c', s4: 'a', s5: 'c' })) {
@@ -240,7 +243,7 @@ describe('a store that drains', () => {
     expect(bench.config.groups[0]?.change?.add.storeId).toBe('s5');
   });
 
-  test('is refused where a group would have nowhere to go, and the answer names it', () => {
+  test('is refused if too few stores would remain, and names the affected groups', () => {
     const bench = founded(4);
     bench.join({ 2: 's4' });
     bench.ok({ kind: 'drain', store: 's4' });
@@ -252,7 +255,7 @@ describe('a store that drains', () => {
     expect(refusedBy(bench, () => bench.run({ kind: 'drain', store: 's9' })).code).toBe('unknown-store');
   });
 
-  test('gets no new groups, but keeps its mark over a restart', () => {
+  test('blocks new groups on it and survives its restart', () => {
     const bench = founded(4);
     bench.ok({ kind: 'drain', store: 's4' });
     expect(refusedBy(bench, () => bench.join({ 2: 's4' })).code).toBe('store-draining');
@@ -260,7 +263,7 @@ describe('a store that drains', () => {
     expect(bench.config.stores[3]).toMatchObject({ draining: true, address: 'other:1' });
   });
 
-  test('may stay after all: what has not left is kept, what has left comes not back', () => {
+  test('can be undone, which keeps only the replicas that have not moved', () => {
     const bench = founded(4);
     bench.ok({ kind: 'drain', store: 's3' });
     const { controller } = bench.config;
@@ -275,8 +278,8 @@ describe('a store that drains', () => {
   });
 });
 
-describe('a store that is forgotten', () => {
-  test('leaves the config, and keeps its place in the history; the same again is a success', () => {
+describe('forgetting a store', () => {
+  test('removes it from the config but not the history, and is idempotent', () => {
     const bench = founded(4);
     bench.ok({ kind: 'drain', store: 's4' });
     const before = bench.config.number;
@@ -293,7 +296,7 @@ describe('a store that is forgotten', () => {
     });
   });
 
-  test('holds nothing, and nothing is on its way there: else the answer names it, and what helps', () => {
+  test('is refused, with advice, while it holds or is receiving replicas', () => {
     const bench = founded(4);
     bench.ok(replace('s1', 's4'));
     const refusalOf = (store: string): string => {
@@ -313,7 +316,7 @@ describe('a store that is forgotten', () => {
     bench.ok({ kind: 'forget', store: 's4' });
   });
 
-  test('registers as any new store does when it comes back, on its old disk or on a blank one', () => {
+  test('lets it register again as a new store, with its old disk or an empty one', () => {
     for (const incarnation of ['s4-a', 's4-b']) {
       const bench = founded(4);
       bench.ok({ kind: 'drain', store: 's4' });
@@ -326,12 +329,12 @@ describe('a store that is forgotten', () => {
   });
 });
 
-test('groups whose majority is lost for ever keep no other group from being made whole', () => {
+test('groups that lost their quorum do not block the repair of other groups', () => {
   const bench = founded(3);
   bench.join({ 2: 's2', 3: 's2', 4: 's1 s2 s3' });
   bench.ok({ kind: 'registerStore', ...storeRecord('s2', 's2-b') });
   for (let round = 0; round < 4; round++) {
-    // Groups 2 and 3 had nothing but the disk that is gone: nobody is left there who could report anything.
+    // Groups 2 and 3 lost their only replica, so they cannot report.
     for (const gid of [0, 1, 4]) {
       const { incarnation, change } = bench.groups().find((each) => each.gid === gid) as GroupRecord;
       if (change !== undefined) bench.ok({ kind: 'membersChanged', gid, incarnation, id: change.id });
@@ -345,7 +348,7 @@ test('groups whose majority is lost for ever keep no other group from being made
   expect([0, 1, 4].map(incarnationOn)).toEqual(['s2-b', 's2-b', 's2-b']);
 });
 
-test('a change into a store that drains or lost its disk is cancelled, and begins anew elsewhere', () => {
+test('a replacement whose target drains or loses its disk is cancelled, and rescheduled if needed', () => {
   const bench = founded(5);
   bench.ok(replace('s1', 's4'));
   bench.ok({ kind: 'registerStore', ...storeRecord('s4', 's4-b') });
@@ -362,7 +365,7 @@ test('a change into a store that drains or lost its disk is cancelled, and begin
   expect(second?.add.raftId).toBe((first?.add.raftId ?? 0) + 1);
 });
 
-/** True if every group keeps most of its disks when that store loses its own, however its open change ends. */
+/** Returns whether every group keeps a quorum if this store loses its disk, however its open change ends. */
 function maySpare(bench: ControllerBench, storeId: string): boolean {
   const incarnations = new Map(bench.config.stores.map((store) => [store.storeId, store.incarnation]));
   const isSound = (place: ReplicaPlace): boolean =>
@@ -371,7 +374,7 @@ function maySpare(bench: ControllerBench, storeId: string): boolean {
   return ends.every(({ replicas }) => replicas.filter(isSound).length * 2 > replicas.length);
 }
 
-/** Any wish for stores and replicas, some of them senseless. */
+/** Returns a random store or membership command, which may be invalid. */
 function randomWish(random: Prng, bench: ControllerBench): ControllerCommand {
   const store = `s${1 + random.below(7)}`;
   const { gid, incarnation, change } = bench.groups()[random.below(bench.groups().length)] as GroupRecord;
@@ -384,7 +387,7 @@ function randomWish(random: Prng, bench: ControllerBench): ControllerCommand {
     case 2:
       return { kind: 'registerStore', ...storeRecord(store, `${store}-${bench.config.number}`) };
     case 3: {
-      // On the same store only damaged ones are replaced, which are lost with that: no group may lose too many.
+      // Avoid same-store replacements: they delete the old replica first and could cost the group its quorum.
       const to = `s${1 + random.below(7)}`;
       return {
         kind: 'replace',
@@ -405,7 +408,7 @@ function randomWish(random: Prng, bench: ControllerBench): ControllerCommand {
   }
 }
 
-test('whatever is asked, no raft id is given twice, no group shrinks, and in the end all is where it can stay', () => {
+test('random commands never reuse a Raft ID or shrink a group, and all replicas end on usable stores', () => {
   for (let seed = 0; seed < 40; seed++) {
     const random = new Prng(seed);
     const bench = founded(7);
@@ -417,7 +420,7 @@ test('whatever is asked, no raft id is given twice, no group shrinks, and in the
         assert(replicas.length === founders.length, says);
         const places = change === undefined ? replicas : [...replicas, change.add];
         for (const { raftId, storeId, storeIncarnation } of places) {
-          // Given up with its disk, or before the new one on its store was made.
+          // The replica is marked as lost.
           if (storeIncarnation === '') continue;
           const place = `${storeId} ${storeIncarnation}`;
           const name = `${gid} ${raftId}`;

@@ -7,9 +7,9 @@ import { unknownGroups } from './leave.ts';
 import { replacedIn, replaceIn } from './replacements.ts';
 import { listed } from './words.ts';
 
-/** One replica of a group goes, another takes its place: how it is ordered by hand, taken back, and ended. */
+/** Replica replacement: manual requests, cancellation and completion. */
 
-/** The controller group like any other. */
+/** ID 0 returns the controller group. */
 function groupOf(config: ClusterConfig, gid: number): GroupRecord | undefined {
   return gid === 0 ? config.controller : config.groups.find((group) => group.gid === gid);
 }
@@ -45,7 +45,7 @@ export function replace(config: ClusterConfig, { gid, from, to, damaged }: Repla
       `store ${to} is draining, so ${name} cannot go there: choose another store, or let it stay: flotilla drain ${to} --undo`,
     );
   }
-  // The store would keep a sound one, and the change wait for ever.
+  // The store would not delete a healthy replica, so the change would never finish.
   if (from === to && gone.raftId !== damaged) {
     return refused(
       'bad-replicas',
@@ -68,7 +68,7 @@ export function replace(config: ClusterConfig, { gid, from, to, damaged }: Repla
   );
 }
 
-/** Takes back what was ordered by hand. What the state of a store asks for would only be ordered again. */
+/** Cancels a manual replacement. One caused by a drain or a lost disk would only be scheduled again. */
 export function cancelReplace(config: ClusterConfig, gid: number): Decision {
   const group = groupOf(config, gid);
   if (group === undefined) return unknownGroups(config, [gid]);
@@ -98,7 +98,7 @@ export function cancelReplace(config: ClusterConfig, gid: number): Decision {
   );
 }
 
-/** Only the change that is open can end: a report of an older one, however late, says nothing of it. */
+/** Handles a report for the open membership change. Reports for earlier changes are ignored. */
 export function endChange(config: ClusterConfig, { kind, gid, incarnation, id }: MembersCommand): Decision {
   const group = groupOf(config, gid);
   const change = group?.change;
@@ -118,8 +118,8 @@ export function endChange(config: ClusterConfig, { kind, gid, incarnation, id }:
   }
   const message = `${name} stays on ${storesOf(group)}`;
   const gone = group.replicas.find((place) => place.raftId === change.remove);
-  // A damaged replica goes before the new one on its store is made. It does not come back: another one is ordered. One that
-  // was away with an old disk may be here again.
+  // A corrupt replica is deleted before its replacement is created on the same store, so mark it as lost to
+  // schedule another. A replica of a former incarnation is not marked, because its disk may return.
   const replicas =
     gone?.storeId === change.add.storeId && gone.storeIncarnation === change.add.storeIncarnation
       ? group.replicas.map((place) => (place === gone ? { ...place, storeIncarnation: '' } : place))

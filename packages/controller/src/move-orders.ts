@@ -4,10 +4,7 @@ import { type Decision, type Refused, refused, unchanged } from './decision.ts';
 import { homeOf } from './intents.ts';
 import { groupWords, listed, moveWords, plural, ranges } from './words.ts';
 
-/**
- * What people may tell an open move: to stop, to wait, to go on. An order names all open moves that one config
- * made, or the one of them that moves a certain shard.
- */
+/** Cancels, pauses or resumes all open moves with one move ID, or only the move of one shard. */
 export function order(config: ClusterConfig, command: MoveOrderCommand): Decision {
   const { moveId, shard } = command;
   const open = [...config.shards.entries()].flatMap(([at, { intent }]) =>
@@ -39,8 +36,8 @@ const orders: {
   readonly [K in MoveOrderCommand['kind']]: (record: ShardRecord, intent: MoveIntent) => ShardRecord;
 } = {
   /**
-   * The shard stays where it is, and if that comes too late, where it then is. A place given by hand is taken back.
-   * Nobody stays in nowhere: a first assignment that is cancelled is planned anew when it has ended.
+   * Unpins the shard and leaves it with its owner, or with the target if the cancellation is too late. A
+   * cancelled first assignment is replanned when it ends.
    */
   cancel(record, intent) {
     const isDone =
@@ -67,8 +64,9 @@ function message(
 }
 
 /**
- * A shard that a join or leave turned round keeps the id of its old move, and gets a new one when that has ended: an
- * order to the join misses it. A config does not tell who redirected what, so all that goes to the same groups is named.
+ * Lists the shards that the command misses. A shard redirected by a join or leave keeps its old move ID, and
+ * gets a new one when that move ends, so the join's ID never matches it. The config does not record which
+ * command redirected a shard, so this lists all shards bound for the same groups.
  */
 function missedText({ shards }: ClusterConfig, { kind, moveId, shard }: MoveOrderCommand): string {
   if (kind === 'resume' || shard !== undefined) return '';
@@ -77,7 +75,7 @@ function missedText({ shards }: ClusterConfig, { kind, moveId, shard }: MoveOrde
     const { owner, intent } = record;
     const home = homeOf(record);
     if (intent === undefined || intent.moveId === moveId || home === owner || !targets.has(home)) return [];
-    // A pause does not hold back a cancel, nor the move after it.
+    // A pause delays neither a cancellation nor the move that follows it.
     return intent.paused && intent.phase === MovePhase.moving ? [] : [{ at, home, id: intent.moveId }];
   });
   if (missed.length === 0) return '';

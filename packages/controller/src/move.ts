@@ -4,8 +4,8 @@ import { homeOf, sendTo } from './intents.ts';
 import { unknownGroups } from './leave.ts';
 
 /**
- * Places one shard by hand. It stays there until the next join or leave, which plan for all shards anew;
- * balancing leaves it alone until then.
+ * Moves one shard and pins it. Rebalancing skips the shard until the next join or leave, which replans all
+ * shards.
  */
 export function move(config: ClusterConfig, shard: number, gid: number): Decision {
   const record = config.shards[shard];

@@ -20,7 +20,7 @@ function move(shard: number, gid: number) {
   return { kind: 'move', shard, gid } as const;
 }
 
-/** A move by hand from group 1 to group 2. */
+/** Starts a manual move from group 1 to group 2. */
 function moving(bench: ControllerBench): ReportedMove {
   const shard = ownedBy(bench, 1);
   bench.ok(move(shard, 2));
@@ -35,7 +35,7 @@ function order(kind: 'cancel' | 'pause' | 'resume', moveId: number, shard?: numb
   return { kind, moveId, shard };
 }
 
-test('a move by hand makes an intent and pins the shard until the next join or leave', () => {
+test('a manual move creates an intent and pins the shard until the next join or leave', () => {
   const bench = serving();
   const { shard, moveId } = moving(bench);
   expect(bench.config.cause).toBe(`move shard ${shard} to group 2`);
@@ -58,14 +58,14 @@ test('a move by hand makes an intent and pins the shard until the next join or l
   }
 });
 
-test('a join that finds its group there leaves what was placed by hand', () => {
+test('a join of an existing group keeps shards pinned', () => {
   const bench = serving();
   const pinned = moving(bench);
   expect(bench.ok(joinCommand({ 1: 's1 s2 s3' }))).toMatchObject({ changed: false });
   expect(record(bench, pinned)?.pinned).toBe(true);
 });
 
-test('a move to where the shard is or goes already pins it there; the same again changes nothing', () => {
+test('a move to the current home only pins the shard, and is idempotent', () => {
   const bench = serving();
   bench.ok(joinCommand({ 4: 's4 s5 s6' }));
   const going = bench.open()[0] as ReportedMove;
@@ -86,7 +86,7 @@ test('a move to where the shard is or goes already pins it there; the same again
   expect(bench.config.shards[resting]).toMatchObject({ owner: 3, intent: undefined, pinned: true });
 });
 
-test('a move back to the owner, asked while a cancelled move may still come through, brings the shard back', () => {
+test('a move back to the owner returns the shard even if a pending cancellation is too late', () => {
   const bench = serving();
   const first = moving(bench);
   bench.ok(order('cancel', first.moveId));
@@ -109,7 +109,7 @@ test('a move of an unknown shard, to an unknown group or to a leaving one is ref
   expect(refusedBy(bench, () => bench.run(move(ownedBy(bench, 1), 3))).code).toBe('group-leaving');
 });
 
-test('a shard with an open move elsewhere goes on when that one has ended, either way', () => {
+test('a redirected shard starts its next move however the open one ends', () => {
   for (const end of ['cancelled', 'done'] as const) {
     const bench = serving();
     const first = moving(bench);
@@ -132,7 +132,7 @@ test('a shard with an open move elsewhere goes on when that one has ended, eithe
   }
 });
 
-test('a move that is being cancelled is wanted again: it is cancelled, and begun anew', () => {
+test('requesting the target of a cancelling move starts a new move after the cancellation', () => {
   const bench = serving();
   const first = moving(bench);
   bench.ok(move(first.shard, 3));
@@ -143,7 +143,7 @@ test('a move that is being cancelled is wanted again: it is cancelled, and begun
   expect(record(bench, first)?.intent?.moveId).toBe(bench.config.number);
 });
 
-test('a move that is being cancelled for another goal and comes through is there if that goal came back', () => {
+test('a shard redirected back to its target needs no new move if the cancellation is too late', () => {
   const bench = serving();
   const first = moving(bench);
   bench.ok(move(first.shard, 3));
@@ -154,7 +154,7 @@ test('a move that is being cancelled for another goal and comes through is there
   expect(record(bench, first)).toMatchObject({ owner: 2, intent: undefined });
 });
 
-test('a move past cancelling is not cancelled again for a new goal: only where it goes on to changes', () => {
+test('redirecting a move past its commit point changes only the next destination', () => {
   const bench = serving();
   const first = moving(bench);
   bench.ok(move(first.shard, 3));
@@ -165,7 +165,7 @@ test('a move past cancelling is not cancelled again for a new goal: only where i
   expect(record(bench, first)?.intent).toMatchObject({ phase: MovePhase.moving, next: 0 });
 });
 
-test('cancelled removes the intent and leaves owner and epoch, whatever the phase says', () => {
+test('cancelled removes the intent in any phase and keeps the owner and epoch', () => {
   const bench = serving();
   const first = moving(bench);
   const before = record(bench, first);
@@ -174,7 +174,7 @@ test('cancelled removes the intent and leaves owner and epoch, whatever the phas
   expect(bench.ok({ kind: 'cancelled', moves: [first] })).toMatchObject({ changed: false });
 });
 
-test('too late makes a move go on, and says nothing new of one that goes on already', () => {
+test('tooLate resumes a cancelling move and has no effect on a running one', () => {
   const bench = serving();
   const first = moving(bench);
   expect(bench.ok({ kind: 'tooLate', moves: [first] })).toMatchObject({ changed: false });
@@ -186,7 +186,7 @@ test('too late makes a move go on, and says nothing new of one that goes on alre
   expect(record(bench, first)).toMatchObject({ owner: 2, epoch: 2, intent: undefined });
 });
 
-test('done counts in any phase, and reports of any other move than the open one do nothing', () => {
+test('done applies in any phase, and reports for other moves have no effect', () => {
   const bench = serving();
   const first = moving(bench);
   const config = bench.config;
@@ -204,7 +204,7 @@ test('done counts in any phase, and reports of any other move than the open one 
   expect(record(bench, first)).toMatchObject({ owner: 2, epoch: 2, intent: undefined });
 });
 
-test('a cancel asks for the end of all open moves of one config, or of one of them', () => {
+test('cancel applies to all shards of a move or to one of them', () => {
   const bench = serving();
   bench.ok(joinCommand({ 4: 's4 s5 s6' }));
   const moveId = bench.config.number;
@@ -222,7 +222,7 @@ test('a cancel asks for the end of all open moves of one config, or of one of th
   expect(bench.sizes()).toEqual({ 1: 4, 2: 4, 3: 4, 4: 0 });
 });
 
-test('a cancel keeps the shard where it is, although it should have gone on, and takes back the pin', () => {
+test('cancel clears the next destination and the pin', () => {
   const bench = serving();
   const first = moving(bench);
   bench.ok(move(first.shard, 3));
@@ -235,7 +235,7 @@ test('a cancel keeps the shard where it is, although it should have gone on, and
   expect(record(bench, first)).toMatchObject({ owner: 1, epoch: 1 });
 });
 
-test('an order to a move that is not open is refused, with the open ones', () => {
+test('cancel, pause and resume refuse an unknown move and list the open ones', () => {
   const bench = serving();
   for (const kind of ['cancel', 'pause', 'resume'] as const) {
     expect(refusedBy(bench, () => bench.run(order(kind, 3))).message).toBe(
@@ -248,7 +248,7 @@ test('an order to a move that is not open is refused, with the open ones', () =>
   expect(other.message).toContain(`open moves: ${first.moveId}`);
 });
 
-test('what leaves a group that is leaving cannot be cancelled: it could not stay', () => {
+test('a move out of a leaving group cannot be cancelled', () => {
   const bench = serving();
   bench.ok({ kind: 'leave', gids: [3] });
   const answer = refusedBy(bench, () => bench.run(order('cancel', bench.config.number)));
@@ -256,7 +256,7 @@ test('what leaves a group that is leaving cannot be cancelled: it could not stay
   expect(answer.message).toContain('join it again with its stores to keep its shards');
 });
 
-test('a first assignment that is cancelled is planned anew at once, if there is any group', () => {
+test('a cancelled first assignment is replanned immediately', () => {
   const bench = new ControllerBench();
   bench.found(4);
   bench.join({ 1: 's1', 2: 's2' });
@@ -272,10 +272,10 @@ test('a first assignment that is cancelled is planned anew at once, if there is 
   expect(bench.sizes()).toEqual({ 1: 2, 2: 2 });
 });
 
-test('a move cancelled by hand too late, into a group that leaves meanwhile, goes on to the smallest one', () => {
+test('a shard cancelled too late on its way to a leaving group continues to the smallest group', () => {
   const bench = serving();
   const first = moving(bench);
-  // Group 1 is filled up, so that the leave cannot give the shard back to it.
+  // Fill group 1, so that the leave cannot return the shard to it.
   for (let count = 0; count < 3; count++) {
     const shard = ownedBy(bench, 3);
     bench.ok(move(shard, 1));
@@ -292,7 +292,7 @@ test('a move cancelled by hand too late, into a group that leaves meanwhile, goe
   expect(bench.config.groups.map((group) => group.gid)).toEqual([1, 3]);
 });
 
-test('a pause and a resume flip the move and nothing else, and may be repeated', () => {
+test('pause and resume change only the paused flag and are idempotent', () => {
   const bench = serving();
   const first = moving(bench);
   const moves = record(bench, first)?.intent;
@@ -304,7 +304,7 @@ test('a pause and a resume flip the move and nothing else, and may be repeated',
   expect(bench.ok(order('resume', first.moveId))).toMatchObject({ changed: false });
 });
 
-test('a pause ends when it came too late, since nobody serves the shard meanwhile', () => {
+test('tooLate ends a pause, because the frozen shard is unavailable', () => {
   const bench = serving();
   const first = moving(bench);
   const before = record(bench, first);
@@ -324,7 +324,7 @@ test('a paused move that is not needed any more is cancelled', () => {
   expect(bench.sizes()).toEqual({ 1: 4, 2: 4, 3: 4 });
 });
 
-test('the policy changes in what is named, within its bounds, and a repeat changes nothing', () => {
+test('a policy update changes only the given fields, validates them and is idempotent', () => {
   const bench = serving();
   const given = { auto: undefined, moveBytesPerSecond: undefined, movesPerStore: undefined };
   const policy = (parts: Partial<Record<keyof typeof given, unknown>>) =>
@@ -351,7 +351,7 @@ test('the policy changes in what is named, within its bounds, and a repeat chang
 });
 
 test.each(['cancel', 'pause'] as const)(
-  '%s of a join tells of the shards that it redirected, which go on',
+  '%s of a join lists the redirected shards that it does not affect',
   (kind) => {
     const bench = new ControllerBench();
     bench.found(64, 3);

@@ -10,8 +10,8 @@ import { ControllerBench } from './testing/bench.ts';
 import { Movers } from './testing/movers.ts';
 
 /**
- * Random orders and reports in random order, against what must hold whatever happens: each report is true of some
- * move that there was, nothing else is promised of it.
+ * Checks the move invariants under random commands and reports. Each report is true of some past or open
+ * move, but may arrive at any time.
  */
 
 const GIDS = 5;
@@ -21,7 +21,10 @@ function homes(config: ClusterConfig): readonly number[] {
   return config.shards.map(homeOf);
 }
 
-/** As few changes as lead to groups within one shard of each other: the larger places go to those that hold most. */
+/**
+ * Returns the fewest changes that balance the groups to within one shard. The largest groups keep the extra
+ * shards.
+ */
 function fewestChanges(now: readonly number[], groups: readonly number[]): number {
   const held = groups
     .map((gid) => now.filter((home) => home === gid).length)
@@ -120,9 +123,9 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 class Story {
   readonly bench: ControllerBench = new ControllerBench();
   readonly movers: Movers;
-  /** Nobody has placed or kept a shard by hand since groups were last made even. */
+  /** Whether no manual move or cancellation has occurred since the groups were last balanced. */
   isEven = true;
-  /** By shard: the move that was cancelled by hand, and is not to go on anywhere. */
+  /** By shard, the manually cancelled move that has no next destination. */
   readonly #kept = new Map<number, number>();
 
   constructor() {
@@ -195,7 +198,7 @@ class Story {
       if (intent !== undefined && record.intent?.moveId !== intent.moveId) {
         assert(command.kind === 'done' || command.kind === 'cancelled', says);
       }
-      // Only who was kept where it was by hand, and too late, ends elsewhere than was planned.
+      // Only a manual cancellation that came too late may change the home.
       const isKept = intent !== undefined && this.#kept.get(shard) === intent.moveId;
       if (isReport && !isKept && liveGroups(before).includes(homeOf(former))) {
         assert(homeOf(record) === homeOf(former), says);
@@ -232,7 +235,7 @@ class Story {
     expect(Math.max(...sizes) - Math.min(...sizes)).toBeLessThanOrEqual(1);
   }
 
-  /** Lets everything end, in an order that the seed chose. */
+  /** Finishes all moves in the given order. */
   settle(order: readonly number[]): void {
     for (let round = 0; this.bench.open().length > 0; round++) {
       expect(round).toBeLessThan(12);
@@ -248,7 +251,7 @@ class Story {
     }
   }
 
-  /** Nothing is open any more. */
+  /** Clears the manual cancellations once no move is open. */
   release(): void {
     this.#kept.clear();
   }
@@ -268,7 +271,7 @@ function recordOf(config: ClusterConfig, shard: number): ShardRecord {
   return must(config.shards[shard], 'the cluster has the shard');
 }
 
-test('the computed minimum of moves is the one that trying every placement finds', () => {
+test('the computed minimum number of moves matches exhaustive search', () => {
   fc.assert(
     fc.property(
       fc.array(fc.nat(4), { minLength: 1, maxLength: 6 }),
@@ -278,7 +281,7 @@ test('the computed minimum of moves is the one that trying every placement finds
   );
 });
 
-test('whatever is asked and reported in whatever order, moves are few, ends are kept, and all comes to rest', {
+test('random commands and reports keep moves minimal, preserve destinations and converge', {
   timeout: 60_000,
 }, () => {
   fc.assert(

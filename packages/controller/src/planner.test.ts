@@ -6,7 +6,7 @@ function homes(input: PlanInput): number[] {
   return input.shards.map((shard) => shard.home);
 }
 
-/** A shard that its owner keeps. */
+/** Returns a shard without an open move. */
 function resting(owner: number): PlanShard {
   return { owner, home: owner, isMoving: false, isPinned: false };
 }
@@ -22,7 +22,7 @@ function spread(holders: readonly number[], groups: readonly number[]): number {
   return Math.max(...sizes) - Math.min(...sizes);
 }
 
-/** Every way to place the shards, in all. */
+/** Yields every possible placement. */
 function* placements(shards: number, groups: readonly number[]): Generator<number[]> {
   const total = groups.length ** shards;
   for (let code = 0; code < total; code++) {
@@ -53,7 +53,7 @@ function randomInput(random: Prng, shardsMax: number, gidMax: number, chances: C
   return { shards, groups };
 }
 
-test('a plan balances within one shard by as few moves as any placement of all shards can', () => {
+test('a plan balances to within one shard with the minimum number of moves', () => {
   const random = new Prng(11);
   for (let run = 0; run < 400; run++) {
     const input = randomInput(random, 6, 3);
@@ -69,11 +69,11 @@ test('a plan balances within one shard by as few moves as any placement of all s
   }
 });
 
-test('where no shard can go back, a plan turns as few copies round as any other plan of that size', () => {
+test('if no shard can return to its owner, a plan redirects the minimum number of copies', () => {
   const random = new Prng(12);
   for (let run = 0; run < 1500; run++) {
     const drawn = randomInput(random, 6, 3);
-    // Owners that are gone: nothing but the homes can be told apart.
+    // Use an owner that no longer exists, so that only the homes matter.
     const input = { ...drawn, shards: drawn.shards.map((shard) => ({ ...shard, owner: 9 })) };
     const now = homes(input);
     const moves = plan(input);
@@ -90,7 +90,7 @@ test('where no shard can go back, a plan turns as few copies round as any other 
   }
 });
 
-test('a leave takes back the join before it, and a join the leave before it: all shards stay with their owners', () => {
+test('a leave undoes a pending join, and a join undoes a pending leave', () => {
   for (const shards of [1, 7, 64, 255]) {
     const blank: PlanShard[] = Array.from({ length: shards }, () => resting(0));
     const owners = after({ shards: blank, groups: [1, 2, 3] }, plan({ shards: blank, groups: [1, 2, 3] }));
@@ -109,12 +109,12 @@ test('a leave takes back the join before it, and a join the leave before it: all
     const gone = begin(plan({ shards: settled, groups: [1, 3] }), settled);
     const back = begin(plan({ shards: gone, groups: [1, 2, 3] }), gone);
     const copied = back.filter((shard) => shard.home !== shard.owner);
-    // One may go on where either group may have the odd shard.
+    // One shard may still move, because either group may hold the extra one.
     expect(copied.length).toBeLessThanOrEqual(1);
   }
 });
 
-test('a plan names each shard once, says where it comes from, and moves none to where it is', () => {
+test('a plan lists each shard once, with its owner and a different home', () => {
   const random = new Prng(13);
   for (let run = 0; run < 500; run++) {
     const input = randomInput(random, 40, 5);
@@ -130,7 +130,7 @@ test('a plan names each shard once, says where it comes from, and moves none to 
   }
 });
 
-test('planning again changes nothing, and the order in which groups are named does not matter', () => {
+test('planning is idempotent and independent of the order of groups', () => {
   const random = new Prng(14);
   for (let run = 0; run < 500; run++) {
     const input = randomInput(random, 40, 5);
@@ -172,7 +172,7 @@ test('without a live group nothing can be planned, and more groups than shards l
   expect(plan({ shards, groups: [1, 2, 3] })).toEqual([{ shard: 0, from: 4, to: 1 }]);
 });
 
-test('stray shards are spread as evenly as the others allow, which stay where they are', () => {
+test('unassigned shards are spread as evenly as possible without moving others', () => {
   const random = new Prng(16);
   for (let run = 0; run < 300; run++) {
     const drawn = randomInput(random, 6, 3);
@@ -182,7 +182,7 @@ test('stray shards are spread as evenly as the others allow, which stay where th
     const now = homes(drawn);
     const moves = planStrays(drawn, strays);
     expect(moves.map((move) => move.shard)).toEqual(strays);
-    // The sum of squares is least exactly for the most even sizes that can be reached.
+    // The most even placement minimizes the sum of squared sizes.
     const squares = (placed: readonly number[]): number =>
       drawn.groups.reduce((sum, gid) => sum + placed.filter((home) => home === gid).length ** 2, 0);
     let least = Number.POSITIVE_INFINITY;
@@ -194,7 +194,7 @@ test('stray shards are spread as evenly as the others allow, which stay where th
   }
 });
 
-test('pinned shards stay, and the others are as even as these allow, by as few moves as that takes', () => {
+test('pinned shards stay, and the others are balanced with the minimum number of moves', () => {
   const random = new Prng(17);
   for (let run = 0; run < 400; run++) {
     const input = randomInput(random, 6, 3, { pinned: 0.4 });

@@ -3,35 +3,36 @@ import { type ClusterConfig, MovePhase } from '@flotilla/wire';
 import { homeOf } from './intents.ts';
 
 /**
- * Which shards should go where. A pure function of the map and the groups that may hold shards, so that every
- * replica of the controller group, and `--plan` before anything happens, reach the same result.
+ * Plans shard placement. The plan is a pure function of the shard map and the eligible groups, so all
+ * controller replicas and `--plan` compute the same result.
  *
- * A shard counts for its home: the group that will hold it when all open moves are done. Wanted: every live
- * group within one shard of every other, by the fewest changes of home. With S shards and n groups that fixes
- * the sizes: S mod n groups hold one more than the others, and changes are saved by letting those be the
- * largest ones of today. Then exactly the homeless shards and what is above a group's size have to change.
- * Among these plans the copying is kept small, without a proof that it is least: who can go back to its owner
- * goes back, and a copy that is under way is turned round only where nothing else could go.
+ * A shard counts towards its home: the group that will own it once all open moves finish. The goal is to
+ * balance the live groups to within one shard with the fewest changes of home. With S shards and n groups, S
+ * mod n groups hold one extra shard, and choosing the currently largest groups for that minimizes the
+ * changes. Exactly the shards without a live home and those above a group's target size then change. Among
+ * such plans a heuristic reduces copying: a shard returns to its owner if possible, and a copy in progress is
+ * redirected only as a last resort.
  *
- * While moves are open, the fewest changes of home are not the fewest copies: a group may go on giving its own shards
- * away and be sent others (join 3, and at once leave 1 of 2 groups: 43 copies of 64 shards, where 32 would do).
+ * While moves are open, the fewest changes of home are not the fewest copies: a group may keep exporting its
+ * own shards while it receives others. For example, with 64 shards on groups 1 and 2, `join 3` followed
+ * immediately by `leave 1` makes 43 copies where 32 would suffice.
  */
 
 export interface PlanShard {
-  /** gid that serves the shard, or will do so whatever is planned; 0 for none. */
+  /** The group that serves the shard, or will regardless of the plan; 0 for none. */
   readonly owner: number;
-  /** gid that holds it when all open moves are done; 0 for none. */
+  /** The group that will own the shard once all open moves finish; 0 for none. */
   readonly home: number;
-  /** It is being copied to its home: planned elsewhere, it is turned round. */
+  /** Whether the shard is being copied to its home, so that reassigning it cancels a copy. */
   readonly isMoving: boolean;
-  /** Stays at its home, if that is a live group. */
+  /** A pinned shard stays at its home if that group is live. */
   readonly isPinned: boolean;
 }
 
 export interface PlanInput {
   /** Indexed by shard. */
   readonly shards: readonly PlanShard[];
-  /** Groups that may hold shards, in any order: those that leave are not among them. */
+  /** Groups that may hold shards, in any order. Excludes leaving groups. */
   readonly groups: readonly number[];
 }
 
@@ -40,7 +41,7 @@ export interface PlannedMove {
   readonly shard: number;
   /** Its owner; 0 for none. */
   readonly from: number;
-  /** Its new home, which may be the owner: then a move that was planned before is taken back. */
+  /** Its new home. If that is the owner, an earlier move is cancelled. */
   readonly to: number;
 }
 
@@ -49,7 +50,7 @@ export function planInput(config: ClusterConfig): PlanInput {
     const { owner, intent, pinned } = record;
     const home = homeOf(record);
     if (intent?.phase !== MovePhase.moving) return { owner, home, isMoving: false, isPinned: pinned };
-    // With somewhere to go on to, the move is known to be past cancelling.
+    // A moving intent with `next` set is past its commit point.
     const isMoving = intent.next === 0;
     return { owner: isMoving ? owner : intent.target, home, isMoving, isPinned: pinned };
   });
@@ -74,7 +75,7 @@ export function plan(input: PlanInput): readonly PlannedMove[] {
   return deal(input, groups, homeless);
 }
 
-/** Places the shards named, as evenly as the others allow, which all stay where they are. */
+/** Places the given shards as evenly as possible without moving any others. */
 export function planStrays(input: PlanInput, strays: readonly number[]): readonly PlannedMove[] {
   const isStray = new Set(strays);
   const groups = holdingsOf(input, isStray);
@@ -90,13 +91,13 @@ export function planStrays(input: PlanInput, strays: readonly number[]): readonl
 
 interface Holding {
   readonly gid: number;
-  /** Shards at home here, in ascending order. */
+  /** Shards whose home is this group, in ascending order. */
   readonly held: number[];
-  /** How many of these may go and are not being copied. */
+  /** Number of those shards that are neither pinned nor being copied. */
   resting: number;
-  /** How many it holds at least. */
+  /** Minimum shard count. */
   floor: number;
-  /** How many it shall hold. */
+  /** Target shard count. */
   size: number;
 }
 
@@ -105,7 +106,7 @@ type Holdings = ReadonlyMap<number, Holding>;
 function holdingsOf(input: PlanInput, except?: ReadonlySet<number>): Holdings {
   const groups = new Map<number, Holding>();
   for (const gid of [...input.groups].sort((left, right) => left - right)) {
-    assert(gid > 0 && !groups.has(gid), () => `group ${gid} cannot be planned for`);
+    assert(gid > 0 && !groups.has(gid), () => `invalid or duplicate group ${gid} in the plan input`);
     groups.set(gid, { gid, held: [], resting: 0, floor: 0, size: 0 });
   }
   for (const [number, shard] of input.shards.entries()) {
@@ -117,7 +118,10 @@ function holdingsOf(input: PlanInput, except?: ReadonlySet<number>): Holdings {
   return groups;
 }
 
-/** Sizes for `count` shards, as even as the floors allow: these rise together, like water, the lowest first. */
+/**
+ * Sets target sizes for `count` shards by water-filling: raises the smallest groups together, never going
+ * below a floor.
+ */
 function fill(groups: Holdings, count: number): void {
   const byFloor = [...groups.values()].sort((left, right) => left.floor - right.floor);
   let left = byFloor.reduce((sum, group) => sum - group.floor, count);
@@ -138,8 +142,8 @@ function fill(groups: Holdings, count: number): void {
 }
 
 /**
- * Who gets a place above the level. It saves a move where a group holds more, and a shard on its way from being
- * turned round where all that would go is on its way.
+ * Orders the candidates for an extra shard. It saves a move if the group already holds more than `level`, and
+ * also a redirection if the group would otherwise give up a shard that is being copied.
  */
 function byClaim(level: number, left: Holding, right: Holding): number {
   const saved = ({ held, resting }: Holding): number =>
@@ -147,7 +151,7 @@ function byClaim(level: number, left: Holding, right: Holding): number {
   return saved(right) - saved(left) || right.held.length - left.held.length || left.gid - right.gid;
 }
 
-/** Moves what is homeless or above its group's size to the groups below theirs. */
+/** Assigns excess shards, and those without a live home, to the groups below their target size. */
 function deal(input: PlanInput, groups: Holdings, homeless: readonly number[]): readonly PlannedMove[] {
   const places = new Places(groups);
   const moves: PlannedMove[] = [];
@@ -162,7 +166,7 @@ function deal(input: PlanInput, groups: Holdings, homeless: readonly number[]): 
   for (const number of homeless) if (!takeHome(number)) elsewhere.push(number);
   elsewhere.sort((left, right) => left - right);
   const free = places.left();
-  assert(free.length === elsewhere.length, 'every moving shard has one place');
+  assert(free.length === elsewhere.length, 'free slots match the shards to be placed');
   for (const [at, number] of elsewhere.entries()) {
     const { owner } = must(input.shards[number], 'a planned shard exists');
     moves.push({ shard: number, from: owner, to: free[at] as number });
@@ -171,8 +175,8 @@ function deal(input: PlanInput, groups: Holdings, homeless: readonly number[]): 
 }
 
 /**
- * What a group gives away to others than the owners. First go those whose owner has a place, since nothing has to
- * be copied for them; then those at rest; those on their way are the last.
+ * Selects a group's excess shards. Those whose owner has a free slot go first, through `takeHome`, because
+ * they need no copy. Returns the remainder, preferring idle shards to those being copied.
  */
 function leavers(
   { shards }: PlanInput,
@@ -192,7 +196,7 @@ function leavers(
   return rest.sort((left, right) => onItsWay(left) - onItsWay(right)).slice(0, excess);
 }
 
-/** Free places of the groups below their size. */
+/** Free slots of the groups below their target size. */
 class Places {
   readonly #free = new Map<number, number>();
 
@@ -202,14 +206,14 @@ class Places {
     }
   }
 
-  /** False if the group has none. */
+  /** Takes a slot. Returns false if the group has none. */
   take(gid: number): boolean {
     const count = this.#free.get(gid) ?? 0;
     if (count > 0) this.#free.set(gid, count - 1);
     return count > 0;
   }
 
-  /** One gid for each place that nobody took, ascending. */
+  /** Returns one group ID per remaining slot, in ascending order. */
   left(): readonly number[] {
     return [...this.#free].flatMap(([gid, count]) => new Array<number>(count).fill(gid));
   }

@@ -1,15 +1,15 @@
-import type { ClusterPolicy } from '@flotilla/wire';
+import type { ClusterConfig, ClusterPolicy } from '@flotilla/wire';
 import type { PolicyCommand } from './command.ts';
 import { type Decision, unchanged } from './decision.ts';
 
-/** How the cluster treats its moves from now on; what is not named stays as it is. */
-export function setPolicy(now: ClusterPolicy, command: PolicyCommand): Decision {
+/** Updates the move policy. Omitted fields keep their current value. */
+export function setPolicy({ policy: now, format }: ClusterConfig, command: PolicyCommand): Decision {
   const policy: ClusterPolicy = {
     auto: command.auto ?? now.auto,
     moveBytesPerSecond: command.moveBytesPerSecond ?? now.moveBytesPerSecond,
     movesPerStore: command.movesPerStore ?? now.movesPerStore,
   };
-  const text = `policy: ${policyText(policy)}`;
+  const text = `policy: ${format > 1 ? policyText(policy) : format1PolicyText(policy)}`;
   const isSame =
     policy.auto === now.auto &&
     policy.moveBytesPerSecond === now.moveBytesPerSecond &&
@@ -18,6 +18,12 @@ export function setPolicy(now: ClusterPolicy, command: PolicyCommand): Decision 
 }
 
 function policyText({ auto, moveBytesPerSecond, movesPerStore }: ClusterPolicy): string {
+  const rate = moveBytesPerSecond === 0 ? 'unlimited' : `${moveBytesPerSecond} bytes/s`;
+  return `automatic rebalancing ${auto ? 'on' : 'off'}; incoming moves per store: ${movesPerStore} at a time, rate ${rate}`;
+}
+
+/** The text is stored, so it must match that of older binaries while the cluster uses format 1. */
+function format1PolicyText({ auto, moveBytesPerSecond, movesPerStore }: ClusterPolicy): string {
   const pace = moveBytesPerSecond === 0 ? 'as fast as it goes' : `up to ${moveBytesPerSecond} bytes/s`;
   return `balancing by load ${auto ? 'by itself' : 'on request'}; moves ${pace} into a store, ${movesPerStore} at a time`;
 }

@@ -10,7 +10,7 @@ function serving(): ControllerBench {
   return bench;
 }
 
-test('a preview tells what a command would do, and the command then does just that', () => {
+test('a preview changes nothing and matches the effect of the command', () => {
   const bench = serving();
   const before = bench.config;
   const rows = bench.state();
@@ -31,7 +31,7 @@ test('a preview tells what a command would do, and the command then does just th
   expect(movesBetween(before, bench.config)).toEqual(preview.moves);
 });
 
-test('a preview of what would be refused or change nothing says so, also where the shapes do not fit', () => {
+test('a preview reports refusals, no-ops and malformed commands', () => {
   const bench = serving();
   expect(bench.group.preview({ kind: 'leave', gids: [9] })).toMatchObject({
     answer: { ok: false, code: 'unknown-group' },
@@ -50,7 +50,7 @@ test('a preview of what would be refused or change nothing says so, also where t
   });
 });
 
-test('shards that nobody serves yet move from 0, and those that stay after all do not move', () => {
+test('unassigned shards move from group 0, and shards that stay with their owner are omitted', () => {
   const bench = new ControllerBench();
   bench.found(2, 3);
   expect(bench.group.preview(joinCommand({ 1: 's1' })).moves).toEqual([
@@ -63,7 +63,7 @@ test('shards that nobody serves yet move from 0, and those that stay after all d
   expect(bench.group.preview({ kind: 'leave', gids: [2] }).moves).toEqual([]);
 });
 
-test('between any two configs only new homes count, not how far the moves have come', () => {
+test('movesBetween reports changes of home, not the progress of moves', () => {
   const bench = serving();
   const before = bench.config;
   bench.ok(joinCommand({ 3: 's3' }));

@@ -20,7 +20,7 @@ function owned(bench: ControllerBench, gid: number): readonly number[] {
   return [...bench.config.shards.entries()].flatMap(([at, shard]) => (shard.owner === gid ? [at] : []));
 }
 
-test('what is balanced in numbers and load stays as it is', () => {
+test('a balanced cluster is unchanged', () => {
   const bench = serving();
   expect(bench.ok(rebalance(bench))).toMatchObject({
     changed: false,
@@ -37,7 +37,7 @@ test('what is balanced in numbers and load stays as it is', () => {
   expect(bench.ok(rebalance(bench)).message).toContain('but for 1 shard placed by hand');
 });
 
-test('numbers come first: after cancelled moves the groups are made even again', () => {
+test('shard counts are rebalanced after cancelled moves', () => {
   const bench = serving();
   bench.ok(joinCommand({ 4: 's1 s2 s3' }));
   bench.ok({ kind: 'cancel', moveId: bench.config.number, shard: undefined });
@@ -67,7 +67,7 @@ test('hot shards of one group are exchanged for cold ones of the others', () => 
   expect(bench.ok(rebalance(bench, hot))).toMatchObject({ changed: false });
 });
 
-test('what was placed by hand stays, in numbers and in load', () => {
+test('pinned shards move neither for count nor for load', () => {
   const bench = serving();
   const given = owned(bench, 1).slice(0, 3);
   for (const shard of given) bench.ok({ kind: 'move', shard, gid: 2 });
@@ -79,7 +79,7 @@ test('what was placed by hand stays, in numbers and in load', () => {
   for (const shard of given) expect(bench.config.shards[shard]?.owner).toBe(2);
 });
 
-test('shards on their way are not turned round for their load', () => {
+test('moving shards are not redirected for load', () => {
   const bench = serving();
   bench.ok(joinCommand({ 4: 's1 s2 s3' }));
   const moves = bench.open();
@@ -94,7 +94,7 @@ test('shards on their way are not turned round for their load', () => {
   }
 });
 
-test('loads of another number of shards are refused, and what is no column is no command', () => {
+test('malformed loads and loads for another shard count are refused', () => {
   const bench = serving();
   const few = encodeLoads([{ work: 1, bytes: 1 }]);
   expect(refusedBy(bench, () => bench.run({ kind: 'rebalance', loads: few })).code).toBe('bad-request');
@@ -103,7 +103,7 @@ test('loads of another number of shards are refused, and what is no column is no
   );
 });
 
-test('a repeated rebalance gets the first answer, although loads were measured anew', () => {
+test('a retry returns the original response even if the loads have changed', () => {
   const bench = serving();
   const [one, two] = owned(bench, 1);
   if (one === undefined || two === undefined) throw new Error('group 1 owns four shards');

@@ -9,8 +9,8 @@ import { type PlannedMove, plan, planInput } from './planner.ts';
 import { plural } from './words.ts';
 
 /**
- * Balances without a change of groups: first the numbers of shards, then, where groups differ much, the load. What
- * was placed by hand stays where it is. Loads may be missing as a whole; then numbers alone count.
+ * Balances shard counts and then, if it is uneven enough, load. Pinned shards do not move. Without loads,
+ * only the counts are balanced.
  */
 export function rebalance(config: ClusterConfig, column: Uint8Array): Decision {
   const loads = decodeLoads(column).map(loadOf);
@@ -27,7 +27,7 @@ export function rebalance(config: ClusterConfig, column: Uint8Array): Decision {
     const homes = input.shards.map((shard, number) => moves.get(number)?.to ?? shard.home);
     const mayMove = input.shards.map((shard) => !shard.isPinned && !shard.isMoving);
     for (const [shard, to] of levelLoads({ homes, loads, mayMove, groups: input.groups })) {
-      moves.set(shard, { shard, from: must(input.shards[shard], 'a levelled shard exists').owner, to });
+      moves.set(shard, { shard, from: must(input.shards[shard], 'a rebalanced shard exists').owner, to });
     }
   }
   const changes: PlannedMove[] = [...moves.values()].filter(
@@ -39,7 +39,7 @@ export function rebalance(config: ClusterConfig, column: Uint8Array): Decision {
   return { kind: 'changed', cause: 'rebalance', message: lines.join('\n'), shards };
 }
 
-/** Says what "balanced" has left out. */
+/** Builds the message for a rebalance without moves, noting pinned shards and missing loads. */
 function restText(config: ClusterConfig, hasLoads: boolean): string {
   const pinned = config.shards.filter((shard) => shard.pinned).length;
   const but = pinned === 0 ? '' : `, but for ${plural(pinned, 'shard')} placed by hand`;

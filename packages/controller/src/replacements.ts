@@ -2,18 +2,20 @@ import type { StoreId } from '@flotilla/base';
 import type { ClusterConfig, GroupRecord, ReplicaPlace, StoreRecord } from '@flotilla/wire';
 
 /**
- * Which replicas have to go, and where others take their place. This follows from a config alone, so it is looked at
- * with each new one, whatever made it: a store that drains, one that came back with a blank disk, or the end of
- * the change before.
+ * Decides which replicas must be replaced, and on which stores. The decision depends only on the config and
+ * runs for every new one, which covers drains, stores that return with an empty disk, and the end of a
+ * previous change.
  */
 
-/** New replicas that one store is filled with at a time, for its disk's and its network's sake. */
+/** Maximum new replicas per store at a time, to limit disk and network load. */
 const FILLING_PER_STORE_MAX = 2;
 
-/** Rounds of replacements that are foreseen. Each costs a look at all groups, and a drain has hundreds of them. */
+/**
+ * Maximum replacement rounds to predict. Each costs a pass over all groups, and a drain can take hundreds.
+ */
 const ROUNDS_AHEAD_MAX = 16;
 
-/** One replica that goes, and the store that gets another one for it. */
+/** The source and target stores of a replica replacement. */
 export interface Replacement {
   readonly gid: number;
   readonly from: StoreId;
@@ -22,14 +24,17 @@ export interface Replacement {
 
 type Groups = Pick<ClusterConfig, 'groups' | 'controller'>;
 
-/** The groups with all changes of members that are due and have room; those that became senseless are cancelled. */
+/**
+ * Starts the required membership changes for which there is capacity, and cancels those whose target is lost
+ * or draining.
+ */
 export function orderReplacements(config: ClusterConfig): Groups {
   const stores = storesOf(config);
   const isDue = (group: GroupRecord): boolean =>
     group.change === undefined
       ? group.replicas.some((place) => mustGo(stores, place)) && canDecide(stores, group)
       : !group.change.cancelling && mustGo(stores, group.change.add);
-  // Nearly always: a config comes for each step of each move.
+  // The common case: most configs only record the progress of moves.
   if (!isDue(config.controller) && !config.groups.some(isDue)) return config;
   const crowd = new Crowd(config, stores);
   const order = (group: GroupRecord): GroupRecord => {
@@ -45,7 +50,7 @@ export function orderReplacements(config: ClusterConfig): Groups {
   return { controller, groups: config.groups.map(order) };
 }
 
-/** The group with a change under way; `id` is the number of the config that orders it. */
+/** Returns the group with an open replacement. `id` is the number of the config that starts it. */
 export function replaceIn(
   group: GroupRecord,
   gone: ReplicaPlace,
@@ -69,7 +74,7 @@ export function replacedIn(group: GroupRecord): GroupRecord {
   return { ...group, replicas: [...stay, change.add], change: undefined };
 }
 
-/** The first that are going to be replaced, as far as the config of now tells; in the order in which it is due. */
+/** Predicts the next replacements from the current config, in execution order. */
 export function replacementsAhead(config: ClusterConfig): readonly Replacement[] {
   const ahead: Replacement[] = [];
   const stores = storesOf(config);
@@ -97,7 +102,7 @@ export function storesOf(config: ClusterConfig): ReadonlyMap<StoreId, StoreRecor
   return new Map(config.stores.map((store) => [store.storeId, store]));
 }
 
-/** A store that drains gives its replicas away. One with a blank disk has none of those that it had. */
+/** A replica must be replaced if its store is draining or has lost its disk. */
 function mustGo(stores: ReadonlyMap<StoreId, StoreRecord>, place: ReplicaPlace): boolean {
   return isLost(stores, place) || stores.get(place.storeId)?.draining === true;
 }
@@ -107,14 +112,14 @@ export function isLost(stores: ReadonlyMap<StoreId, StoreRecord>, place: Replica
 }
 
 /**
- * False if most of its disks are lost: such a group changes nothing any more, its members included. Its change would
- * wait for ever, and keep others out of the store that it was to fill.
+ * Returns false if lost disks have left the group without a quorum. Its membership change would never finish,
+ * and would block other groups from using the target store.
  */
 export function canDecide(stores: ReadonlyMap<StoreId, StoreRecord>, { replicas }: GroupRecord): boolean {
   return replicas.filter((place) => !isLost(stores, place)).length * 2 > replicas.length;
 }
 
-/** What is lost comes first: it weakens the group. */
+/** Lost replicas come first, because they reduce fault tolerance. */
 function nextToGo(
   stores: ReadonlyMap<StoreId, StoreRecord>,
   { replicas }: GroupRecord,
@@ -123,12 +128,13 @@ function nextToGo(
 }
 
 /**
- * Where the new replica goes: the same store if that is to stay, since only its disk was lost; else one without a
- * replica of the group, in a zone of its own if there is one, where least is. Undefined if there is none, or if the
- * group has to wait until there is room.
+ * Chooses the store for the new replica: the same store if only its disk was lost, otherwise the store with
+ * the fewest replicas that has none of this group, preferring a zone that the group does not use. Returns
+ * undefined if there is no candidate or the group must wait for capacity.
  *
- * Who finds that store being filled takes the next one, unless that has its share already. Without the first, a store
- * that is down and holds least would keep all groups waiting; without the second, a new store would stay nearly empty.
+ * If the best store is at its concurrency limit, the next one is used, unless it already has its share.
+ * Without the fallback, a down store with the fewest replicas would block all groups. Without the share
+ * check, a new store would stay nearly empty.
  */
 function homeFor(
   config: ClusterConfig,
@@ -154,11 +160,11 @@ function homeFor(
   );
 }
 
-/** How many replicas the stores hold, those on their way included. */
+/** Replica counts per store, including replicas being added. */
 class Crowd {
   readonly #replicas = new Map<StoreId, number>();
   readonly #filling = new Map<StoreId, number>();
-  /** What each store that stays would hold if all held the same. */
+  /** Mean number of replicas per non-draining store. */
   readonly share: number;
 
   constructor({ groups, controller }: Groups, stores: ReadonlyMap<StoreId, StoreRecord>) {
@@ -178,7 +184,7 @@ class Crowd {
     return this.#replicas.get(storeId) ?? 0;
   }
 
-  /** False if the store is being filled enough. */
+  /** Returns whether the store is below its limit of concurrent new replicas. */
   hasRoom(storeId: StoreId): boolean {
     return (this.#filling.get(storeId) ?? 0) < FILLING_PER_STORE_MAX;
   }

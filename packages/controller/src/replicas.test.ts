@@ -72,7 +72,7 @@ function randomCommand(random: Prng, bench: ControllerBench): ControllerCommand 
   }
 }
 
-test('two replicas, one of them reloaded at random points, give the same answers and hold the same rows', {
+test('a replica reloaded at random points returns the same responses and holds the same rows', {
   timeout: 30_000,
 }, () => {
   for (let seed = 0; seed < 12; seed++) {
@@ -98,7 +98,7 @@ test('two replicas, one of them reloaded at random points, give the same answers
   }
 });
 
-test('rows copied under another prefix make a replica that goes on alike', () => {
+test('a replica copied to another prefix behaves identically', () => {
   const random = new Prng(99);
   const source = new ControllerBench({ prefix: Uint8Array.of(1) });
   source.found(32, 3);
@@ -116,7 +116,7 @@ test('rows copied under another prefix make a replica that goes on alike', () =>
   expect(copy.state()).toEqual(source.state());
 });
 
-test('the history is linear: numbers without a gap, epochs that never fall, deltas that join any two', () => {
+test('config numbers are consecutive, epochs follow ownership and deltas reproduce each config', () => {
   const random = new Prng(5);
   const bench = new ControllerBench();
   bench.found(16, 3);
@@ -140,7 +140,7 @@ test('the history is linear: numbers without a gap, epochs that never fall, delt
   }
 });
 
-test('the shards of a config are owned or promised only to groups that it names, new promises to those that stay', () => {
+test('shards reference only existing groups, and new moves never target a leaving group', () => {
   const random = new Prng(6);
   const bench = new ControllerBench();
   bench.found(16, 3);

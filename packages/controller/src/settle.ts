@@ -8,8 +8,8 @@ import { liveGroups, planInput, planStrays } from './planner.ts';
 import { moveWords, plural } from './words.ts';
 
 /**
- * How moves ended, as the log of their source or target decided it. Only the move that is open can end: a report
- * of an older one, however late, would hand the shard back on the map while another group serves it.
+ * Records move outcomes, as decided in the log of the source or target. Only reports for the open move count:
+ * a delayed report of an earlier move would assign the shard to a group that no longer serves it.
  */
 
 export function settle(config: ClusterConfig, end: MoveEnd, reports: readonly ReportedMove[]): Decision {
@@ -64,15 +64,15 @@ function after(record: ShardRecord, end: MoveEnd): ShardRecord {
     case 'cancelled':
       return { ...record, intent: undefined };
     case 'tooLate':
-      // Its source is frozen: nobody serves the shard until the move is done.
+      // The source is frozen, so the shard is unavailable until the move finishes.
       return { ...record, intent: { ...intent, phase: MovePhase.moving, paused: false } };
   }
 }
 
 /**
- * Sends on the shards that had somewhere to go on to. Those without a home among the groups that stay (a first
- * assignment that was cancelled; a move by hand into a group that leaves meanwhile, cancelled by hand and too
- * late) go where least is, at once: nobody else would think of them again.
+ * Starts the next move of each shard that has one. A shard left without a live home is assigned to the
+ * smallest group now, because nothing else would replan it. This happens after a cancelled first assignment,
+ * or when a manual move into a group that is now leaving is cancelled too late.
  */
 function followUp(config: ClusterConfig, ended: ReadonlyMap<number, ShardRecord>): readonly ShardRecord[] {
   const number = config.number + 1;
@@ -86,9 +86,9 @@ function followUp(config: ClusterConfig, ended: ReadonlyMap<number, ShardRecord>
     shards[shard] = record.intent === undefined && live.has(home) ? sendTo(record, home, number) : record;
   }
   for (const { shard, to } of planStrays(planInput({ ...config, shards }), strays)) {
-    const record = must(shards[shard], 'a stray shard exists');
+    const record = must(shards[shard], 'an unassigned shard exists');
     const { intent } = record;
-    // Past cancelling: it is not asked for again.
+    // An intent that is still open is past its commit point, so do not cancel it again.
     shards[shard] =
       intent === undefined ? sendTo(record, to, number) : { ...record, intent: { ...intent, next: to } };
   }

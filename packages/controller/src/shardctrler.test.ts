@@ -10,9 +10,9 @@ import { ControllerBench, joinCommand } from './testing/bench.ts';
 import { jsonCodec } from './testing/json-codec.ts';
 
 /**
- * The situations in which shard controllers are usually tried: groups come and go, alone, several in one command,
- * and asked for by many clients at once. Three replicas apply one log. After every command the groups are level,
- * nobody unknown holds a shard, and exactly as many shards moved as have to.
+ * The standard shard controller scenarios: groups join and leave singly, in batches and from concurrent
+ * clients. Three replicas apply one log. After each join or leave, the groups must be balanced, every shard
+ * must have a live home, and the number of moves must be minimal.
  */
 
 const SHARDS = 10;
@@ -56,14 +56,14 @@ class Trio {
     return answer;
   }
 
-  /** Reports what is open as ended, in turn for as long as something is. */
+  /** Finishes open moves until none remain. */
   settle(): void {
     while (this.#up().open().length > 0) {
       for (const kind of ['cancelled', 'done'] as const) this.#end(kind, () => true);
     }
   }
 
-  /** Reports some of what is open. */
+  /** Finishes a random subset of the open moves. */
   settleSome(random: Prng): void {
     this.#end('cancelled', () => random.chance(0.5));
     this.#end('done', () => random.chance(0.5));
@@ -81,7 +81,7 @@ class Trio {
     this.down.delete(at);
     const replica = must(this.replicas[at], 'the replica exists');
     replica.reload();
-    // The founding was the first entry of each.
+    // Each replica's first entry was the bootstrap, which is not in this log.
     for (const entry of this.#log.slice(replica.index - 1)) replica.apply(entry);
   }
 
@@ -103,14 +103,14 @@ class Trio {
     return this.config.groups.map((group) => group.gid);
   }
 
-  /** gid of each shard, with nothing open. */
+  /** Returns the owner of each shard. No move may be open. */
   owners(): readonly number[] {
     expect(this.#up().open()).toEqual([]);
     return this.config.shards.map((shard) => shard.owner);
   }
 }
 
-/** Computed without the planner: what is kept at most, if the larger places go to those that hold most. */
+/** Computes the minimum number of moves independently of the planner. */
 function fewest(before: ClusterConfig, live: readonly number[]): number {
   const homes = before.shards.map(homeOf);
   const held = live
@@ -124,7 +124,7 @@ function fewest(before: ClusterConfig, live: readonly number[]): number {
 const leave = (...gids: number[]) => ({ kind: 'leave', gids }) as const;
 const stores = 's1 s2 s3';
 
-test('an empty cluster, two joins one after the other, and a leave; the second one has nowhere to go', () => {
+test('two groups join, one leaves, and the last cannot leave', () => {
   const trio = new Trio();
   expect(trio.config.groups).toEqual([]);
   expect(trio.config.shards.every((shard) => shard.owner === 0)).toBe(true);
@@ -144,7 +144,7 @@ test('an empty cluster, two joins one after the other, and a leave; the second o
   expect(trio.run(leave(2))).toMatchObject({ ok: false, code: 'no-group-left' });
 });
 
-test('every version is the same at every replica, whichever was down while it was made', () => {
+test('all replicas have the same config history, even after downtime', () => {
   const trio = new Trio();
   const saved: ClusterConfig[] = [];
   const commands = [
@@ -169,7 +169,7 @@ test('every version is the same at every replica, whichever was down while it wa
   }
 });
 
-test('moves place each shard exactly, by a config each, until the next leave', () => {
+test('each manual move creates one config and holds until the next leave', () => {
   const trio = new Trio();
   trio.ok(joinCommand({ 503: stores, 504: stores }));
   trio.settle();
@@ -186,7 +186,7 @@ test('moves place each shard exactly, by a config each, until the next leave', (
   expect(new Set(trio.owners())).toEqual(new Set([504]));
 });
 
-test('ten clients at once join a group, join another and leave the first: the others are left', () => {
+test('ten concurrent clients each join two groups and remove the first', () => {
   for (let seed = 0; seed < 10; seed++) {
     const trio = new Trio();
     const scripts = Array.from({ length: 10 }, (_, client) => {
@@ -199,7 +199,7 @@ test('ten clients at once join a group, join another and leave the first: the ot
   }
 });
 
-test('ten clients at once join three groups each and leave two: the others are left', () => {
+test('ten concurrent clients each join three groups and remove two', () => {
   for (let seed = 0; seed < 10; seed++) {
     const trio = new Trio();
     const scripts = Array.from({ length: 10 }, (_, client) => {
@@ -215,7 +215,7 @@ test('ten clients at once join three groups each and leave two: the others are l
   }
 });
 
-/** Runs each script in its order, all of them mixed; some requests come twice, and moves end when they like. */
+/** Interleaves the scripts at random, duplicating some requests and finishing moves at random times. */
 function interleave(trio: Trio, scripts: readonly (readonly ControllerCommand[])[], seed: number): void {
   const random = new Prng(seed);
   const next = scripts.map(() => 0);
@@ -223,7 +223,7 @@ function interleave(trio: Trio, scripts: readonly (readonly ControllerCommand[])
   while (open.size > 0) {
     const client = must([...open][random.below(open.size)], 'a client is not done');
     const at = next[client] as number;
-    const command = must(scripts[client]?.[at], 'the script goes on');
+    const command = must(scripts[client]?.[at], 'the script has another command');
     const requestId = `client ${client} step ${at}`;
     const answer = trio.run(command, requestId);
     expect(answer).toMatchObject({ ok: true });
@@ -239,7 +239,7 @@ function interleave(trio: Trio, scripts: readonly (readonly ControllerCommand[])
   trio.settle();
 }
 
-test('joins move nothing between the groups that were there, and leaves nothing between those that stay', () => {
+test('joins and leaves move no shards between the other groups', () => {
   for (const isAtOnce of [false, true]) {
     const trio = new Trio();
     const old = [100, 110, 120];

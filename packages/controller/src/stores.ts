@@ -3,17 +3,19 @@ import type { RegisterStoreCommand } from './command.ts';
 import { type ControllerView, type Decision, refused, unchanged } from './decision.ts';
 
 /**
- * A store registers at each start. The higher version of its facts wins, so a late or doubled message of a
- * former start does nothing.
+ * A store registers each time it starts. The higher address version wins, so a delayed or duplicate
+ * registration from an earlier run has no effect.
  *
- * A blank data directory is a new incarnation, whose versions are counted anew: it replaces the old one at any
- * version, and gets none of its replicas, because group records keep the incarnation that they were made for; others
- * take their place, under raft ids of their own (`replacements.ts`).
- * A former incarnation comes back only with a higher version than it ever had. Else this would happen:
- * 1. s1 registers as A at version 5; the message is doubled and one copy lingers.
+ * An empty data directory is a new incarnation with its own version counter, and replaces the old incarnation
+ * at any version. It inherits no replicas, because group records name the incarnation. They are replaced
+ * under new Raft IDs (`replacements.ts`).
+ *
+ * A former incarnation may return only with a higher version than it ever had. Otherwise:
+ * 1. s1 registers as A at version 5, and a duplicate of the message is delayed.
  * 2. s1 loses its disk and registers as B.
- * 3. The copy arrives: the map would name A, which does not exist any more.
- * Refusing A for ever would be wrong as well: the disk may only have been absent, and its data is good.
+ * 3. The duplicate arrives, and the config names A, which no longer exists.
+ *
+ * Rejecting A permanently would also be wrong: its disk may only have been detached, with its data intact.
  */
 export function registerStore(view: ControllerView, command: RegisterStoreCommand): Decision {
   const { config } = view;

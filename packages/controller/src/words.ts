@@ -1,4 +1,4 @@
-/** Small pieces of the sentences in causes and answers. */
+/** Formatting for causes and response messages. The output is stored in replicated state; see `Decision`. */
 
 export function plural(count: number, one: string): string {
   return `${count} ${one}${count === 1 ? '' : 's'}`;

@@ -120,7 +120,10 @@ export class CopyReader {
         continue;
       }
       const present = isRecord ? recordVersion(stored) : storedRowRevision(stored);
-      assert(present >= revision, () => `item revision ${present} is below its change index entry ${revision}`);
+      assert(
+        present >= revision,
+        () => `item revision ${present} is below its change index entry ${revision}`,
+      );
       if (present !== revision) continue;
       writeItem(items, isRecord ? ItemKind.record : ItemKind.row, name, stored);
     }

@@ -274,8 +274,16 @@ export class DataGroup {
       const shard = this.#shards.get(share.shard);
       if (shard?.state !== ShardState.serving) continue;
       const now = this.#now(shard);
-      const parts = [this.#store, this.#records, this.#sessions, this.#changes, shard, now] as const;
-      left -= removeDue(...parts, share.items, left);
+      left -= removeDue(
+        this.#store,
+        this.#records,
+        this.#sessions,
+        this.#changes,
+        shard,
+        now,
+        share.items,
+        left,
+      );
       if (left <= 0) return;
     }
   }

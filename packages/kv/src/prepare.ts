@@ -55,7 +55,8 @@ export function prepareBatch(
   if (entry.length > ENTRY_BYTES_MAX) return `a batch of ${entry.length} bytes (limit ${ENTRY_BYTES_MAX})`;
   try {
     const head = readEntryHead(entry);
-    if (head.format !== ENTRY_FORMAT) return `entry format ${head.format} (this group accepts ${ENTRY_FORMAT})`;
+    if (head.format !== ENTRY_FORMAT)
+      return `entry format ${head.format} (this group accepts ${ENTRY_FORMAT})`;
     if (head.kind !== EntryBody.clientBatch) return `an entry of kind ${head.kind} from a client`;
     clearLeaderPart(entry, head);
     walk(entry, head, placement, gates);

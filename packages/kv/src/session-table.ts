@@ -89,7 +89,10 @@ export class SessionTable {
 
   #write(row: SessionRow): void {
     const { shard, session, storedRevision, storedBytes } = row;
-    assert(row.generation === shard.generation, () => `dirty session row belongs to stale generation ${row.generation}`);
+    assert(
+      row.generation === shard.generation,
+      () => `dirty session row belongs to stale generation ${row.generation}`,
+    );
     const stored = row.encode(this.#hasher, rowScratch);
     this.#store.put(row.key, stored);
     row.dirty = false;

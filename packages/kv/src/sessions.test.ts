@@ -3,7 +3,6 @@ import { type Command, Flag, Op, type Result, Status, sessionLimits } from '@flo
 import { describe, expect, test } from 'vitest';
 import { bytes, command, Rig, sessionOf } from './testing/rig.ts';
 
-
 const { life, use, retry, skewMax, window } = sessionLimits;
 
 function append(text: string, part: Partial<Command> = {}): Command {

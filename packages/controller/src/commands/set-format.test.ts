@@ -78,3 +78,17 @@ test('the stored state records its format, and a newer one is not reported as co
   bench.store.put(key, Uint8Array.of(4));
   expect(() => bench.reload()).toThrow(NewerFormatError);
 });
+
+test('the stored description of a policy follows the cluster format', () => {
+  const { bench, command } = founded();
+  const policy = { kind: 'policy', moveBytesPerSecond: 100, movesPerStore: 2 } as const;
+  bench.ok({ ...policy, auto: false });
+  expect(bench.config.cause).toBe(
+    'policy: balancing by load on request; moves up to 100 bytes/s into a store, 2 at a time',
+  );
+  bench.ok(command);
+  bench.ok({ ...policy, auto: true });
+  expect(bench.config.cause).toBe(
+    'policy: automatic rebalancing on; incoming moves per store: 2 at a time, rate 100 bytes/s',
+  );
+});

@@ -36,7 +36,7 @@ export class ControllerBench {
     return group;
   }
 
-  /** As after a restart: everything in memory is forgotten. */
+  /** Simulates a restart by discarding all in-memory state. */
   reload(): void {
     this.group.flush();
     this.group = this.#open();
@@ -66,7 +66,7 @@ export class ControllerBench {
     return answer;
   }
 
-  /** Founds a cluster whose controller runs on the first three of the stores `s1` to `s<count>`. */
+  /** Bootstraps a cluster of stores `s1` to `s<count>`, with the controller on the first three. */
   found(shardCount: number, count = 3): void {
     const stores = Array.from({ length: count }, (_, at) => storeRecord(`s${at + 1}`));
     const replicas = stores.slice(0, 3).map((store, at) => ({
@@ -86,7 +86,7 @@ export class ControllerBench {
     return [this.config.controller, ...this.config.groups];
   }
 
-  /** Reports the open change of members of each group, as its log decided it. */
+  /** Reports the outcome of every open membership change. */
   endChanges(kind: MembersCommand['kind'] = 'membersChanged'): void {
     for (const { gid, incarnation, change } of this.groups()) {
       if (change !== undefined) this.ok({ kind, gid, incarnation, id: change.id });
@@ -106,7 +106,7 @@ export class ControllerBench {
     if (moves.length > 0) this.ok({ kind: 'done', moves });
   }
 
-  /** Ends all open moves, those that are to be cancelled as cancelled, until none is left. */
+  /** Reports open moves as cancelled or done, according to their phase, until none remain. */
   settleAll(): void {
     for (let round = 0; this.open().length > 0; round++) {
       assert(round < 8, 'open moves end');
@@ -117,7 +117,7 @@ export class ControllerBench {
     }
   }
 
-  /** Shards by the group that will hold them. */
+  /** Shard counts by home group. */
   sizes(): Readonly<Record<number, number>> {
     const sizes: Record<number, number> = {};
     for (const group of this.config.groups) sizes[group.gid] = 0;
@@ -135,7 +135,7 @@ export class ControllerBench {
   }
 }
 
-/** The refusal, after making sure that it changed nothing. */
+/** Asserts that the action is refused without changing the config, and returns the refusal. */
 export function refusedBy(
   bench: ControllerBench,
   act: () => ControllerAnswer,

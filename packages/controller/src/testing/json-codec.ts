@@ -1,7 +1,9 @@
 import { DecodeError, hexDecode, hexEncode, utf8Decode, utf8Encode } from '@flotilla/base';
 import type { ColdCodec, ColdValue } from '@flotilla/ports';
 
-/** Cold values as JSON, with bytes as `{ "$bytes": hex }`: enough for tests, without the limits of the real one. */
+/**
+ * A JSON control codec for tests, without the real codec's limits. Bytes are encoded as `{ "$bytes": hex }`.
+ */
 export const jsonCodec: ColdCodec = {
   encode(value: ColdValue): Uint8Array {
     return utf8Encode(

@@ -4,8 +4,8 @@ import type { MoveEnd, ReportedMove } from '../command.ts';
 import type { ControllerBench } from './bench.ts';
 
 /**
- * The groups behind the controller, as far as moves go: each move is decided once, in the log of its source (of its
- * target where there is no source), and what was decided there may be reported late, doubled and in any order.
+ * Models the data groups' side of moves. Each move is decided once, in the log of its source (or of its
+ * target if it has no source). Reports of the decision may be delayed, duplicated and reordered.
  */
 interface Course {
   readonly shard: number;
@@ -18,7 +18,7 @@ interface Course {
 export class Movers {
   readonly #bench: ControllerBench;
   readonly #courses = new Map<string, Course>();
-  /** By shard: who serves it; 0 for nobody, also while a frozen source waits for its target. */
+  /** The serving group of each shard; 0 if the shard is unassigned or frozen. */
   readonly serving: number[];
 
   constructor(bench: ControllerBench) {
@@ -26,7 +26,10 @@ export class Movers {
     this.serving = bench.config.shards.map(() => 0);
   }
 
-  /** What a driver does that sees the newest config, or an older one. False where nothing is open. */
+  /**
+   * Advances a move by one step. With `isEager`, the driver has not seen a cancellation. Returns false if no
+   * move is open.
+   */
   advance(shard: number, isEager: boolean): boolean {
     const course = this.#course(shard);
     if (course === undefined) return false;
@@ -47,7 +50,7 @@ export class Movers {
     this.serving[course.shard] = course.target;
   }
 
-  /** All that could be reported truthfully, of moves long ended as well. */
+  /** Returns all valid reports of one kind, including those of finished moves. */
   facts(kind: MoveEnd): readonly ReportedMove[] {
     const states = { done: ['active'], cancelled: ['closed'], tooLate: ['frozen', 'active'] };
     return [...this.#courses.values()].filter(({ state, source }) =>

@@ -6,7 +6,7 @@ interface Row {
   readonly value: Uint8Array;
 }
 
-/** A state store in a sorted array. It keeps copies, so that a test cannot hide an aliasing mistake. */
+/** A state store backed by a sorted array. It copies all buffers, so that aliasing cannot hide a bug. */
 export class OrderedStore implements StateStore {
   #rows: Row[] = [];
 
@@ -43,7 +43,7 @@ export class OrderedStore implements StateStore {
       const key = row.key.slice();
       const value = row.value.slice();
       const goOn = visit(key, value);
-      // Rows may not be kept by the visitor: whoever does will read this.
+      // Overwrite the buffers to expose a callback that retains them.
       key.fill(0xee);
       value.fill(0xee);
       if (!goOn) return;
@@ -65,7 +65,7 @@ export class OrderedStore implements StateStore {
     this.#rows.splice(this.#at(from), Math.max(0, this.#at(to) - this.#at(from)));
   }
 
-  /** Tests of state machines write back by themselves. */
+  /** State machine tests flush explicitly. */
   beforeCommit(): void {}
 
   readonly pendingBytes = 0;
@@ -82,7 +82,7 @@ export class OrderedStore implements StateStore {
     this.deleteRange(from, to);
   }
 
-  /** All rows below the prefix, without it: what a group snapshot would carry. */
+  /** Returns all rows under the prefix with the prefix removed, as in a snapshot. */
   rowsBelow(prefix: Uint8Array, end: Uint8Array | undefined): readonly Row[] {
     const rows: Row[] = [];
     this.scan(prefix, end, (key, value) => {
