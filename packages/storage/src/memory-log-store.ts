@@ -21,6 +21,7 @@ export class MemoryLogStore implements LogStore {
   readonly #commits: MemoryCommits;
   readonly #applied = new GroupMap<MemoryLogGroup>();
   readonly #durable = new GroupMap<MemoryLogGroup>();
+  #durableCommits = 0;
 
   constructor(world: MemoryWorld) {
     this.#world = world;
@@ -78,6 +79,7 @@ export class MemoryLogStore implements LogStore {
     for (const write of writes) applyWrite(this.#applied, write);
     this.#commits.push(() => {
       for (const write of writes) applyWrite(this.#durable, write);
+      this.#durableCommits++;
     }, done);
   }
 
@@ -91,6 +93,11 @@ export class MemoryLogStore implements LogStore {
     return this.#commits.pendingCount;
   }
 
+  /** Commits that became durable since the disk was blank. */
+  get durableCommits(): number {
+    return this.#durableCommits;
+  }
+
   /** The process dies, the machine stays up: everything handed to `commit` survives, no callback comes. */
   crash(): MemoryLogStore {
     return this.powerCut((pending) => pending);
@@ -100,11 +107,23 @@ export class MemoryLogStore implements LogStore {
   powerCut(keep: (pendingCount: number) => number): MemoryLogStore {
     this.#commits.die(keep(this.#commits.pendingCount));
     const next = new MemoryLogStore(this.#world);
+    next.#durableCommits = this.#durableCommits;
     for (const group of this.#durable.values()) {
       next.#applied.add(group.record.group, group.copy());
       next.#durable.add(group.record.group, group);
     }
     return next;
+  }
+
+  /** An independent store on another disk, with what is durable now. */
+  copyTo(world: MemoryWorld): MemoryLogStore {
+    const copy = new MemoryLogStore(world);
+    copy.#durableCommits = this.#durableCommits;
+    for (const group of this.#durable.values()) {
+      copy.#applied.add(group.record.group, group.copy());
+      copy.#durable.add(group.record.group, group.copy());
+    }
+    return copy;
   }
 
   failNextCommit(failure: Error = new Error('injected: input/output error')): void {

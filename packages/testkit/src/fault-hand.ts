@@ -1,5 +1,6 @@
 import type { MoveStep } from '@flotilla/wire';
 import type { SimCluster } from './sim-cluster.ts';
+import { CopyFaults } from './world/disk-copies/copy-faults.ts';
 import { type FaultAction, type Harm, kindOf, type MoveEnd, type ScheduledFault } from './world/faults.ts';
 import type { MachineAction } from './world/machine-faults.ts';
 import type { SimStore } from './world/sim-store.ts';
@@ -10,9 +11,13 @@ type LeaderHarm = Harm | 'drop' | 'suspend';
 /** The network of a machine that stood still takes so much longer to come back. */
 const NETWORK_LATER_MS = 40;
 
+/** These wait for their moment, and count only when it comes. */
+const delayedKinds: readonly string[] = ['move-step', 'old-disk', 'cloned-disks'];
+
 /** Does to a cluster what a schedule says. */
 export class FaultHand {
   readonly #cluster: SimCluster;
+  readonly #copies: CopyFaults;
   /** How to undo what was done to stores chosen at the time, by name. */
   readonly #undo = new Map<string, () => void>();
   /** What waits for a step of a move. */
@@ -27,6 +32,7 @@ export class FaultHand {
 
   constructor(cluster: SimCluster) {
     this.#cluster = cluster;
+    this.#copies = new CopyFaults(cluster.world, cluster.stores);
   }
 
   /** Nothing strikes any more that still waits for its moment, and nothing ends by itself: whoever calls this heals. */
@@ -34,6 +40,7 @@ export class FaultHand {
     this.#isResting = true;
     this.#armed = [];
     this.#undo.clear();
+    this.#copies.end();
   }
 
   /**
@@ -61,8 +68,7 @@ export class FaultHand {
     const didHit = this.#apply(action);
     const isFirst = !this.#begun.has(action.strike);
     this.#begun.add(action.strike);
-    // What waits for a step counts when that comes.
-    if (isFirst && didHit && action.kind !== 'move-step') this.#count(kindOf(action.strike));
+    if (isFirst && didHit && !delayedKinds.includes(action.kind)) this.#count(kindOf(action.strike));
     if (didHit) this.#tellWhomItHits(action);
     return didHit;
   }
@@ -178,7 +184,16 @@ export class FaultHand {
       case 'fail-read':
         return this.#cluster.store(action.store).failNextRead();
       case 'blank-disk':
+        // A blank store has no records, so it could not tell a copy from its original.
+        this.#copies.end();
         return this.#cluster.store(action.store).replaceDisk();
+      case 'old-disk':
+        return this.#copies.rollBack(this.#cluster.store(action.store), action.forMs, () => {
+          this.#count(action.kind);
+          this.#cluster.storesHit([action.store]);
+        });
+      case 'cloned-disks':
+        return this.#copies.clone(action.choice, action.forMs, () => this.#count(action.kind));
       case 'copy-state':
         return this.#cluster.store(action.store).copyState();
       case 'old-state':

@@ -2,6 +2,7 @@ import { budgets } from './budgets.ts';
 import { configs } from './configs.ts';
 import { durability } from './durability.ts';
 import { leases } from './leases.ts';
+import { lineage } from './lineage.ts';
 import { members } from './members.ts';
 import { moves } from './moves.ts';
 import type { Sabotage } from './sabotage.ts';
@@ -17,5 +18,6 @@ export const sabotages: readonly Sabotage[] = [
   ...moves,
   ...configs,
   ...members,
+  ...lineage,
   ...budgets,
 ];

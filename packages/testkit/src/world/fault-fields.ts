@@ -84,6 +84,8 @@ const table: Table = {
   'blank-disk': onStore,
   'copy-state': onStore,
   'old-state': onStore,
+  'old-disk': { store, forMs: duration },
+  'cloned-disks': { choice: whole, forMs: duration },
   'bit-flip': { store, choice: whole },
 };
 

@@ -134,6 +134,8 @@ export const faultKinds = [
   'bit-flip',
   'leader-suspend',
   'voter-restart',
+  'old-disk',
+  'cloned-disks',
 ] as const;
 export type FaultKind = (typeof faultKinds)[number];
 

@@ -2,7 +2,7 @@ import { Prng, VirtualTime } from '@flotilla/base';
 import { MemoryLogStore, MemoryStateStore } from '@flotilla/storage';
 import { describe, expect, test } from 'vitest';
 import { DiskLosses } from './disk-losses.ts';
-import { makeSchedule } from './faults.ts';
+import { faultKinds, makeSchedule } from './faults.ts';
 import { lossKinds } from './machine-faults.ts';
 import { NodeClock, NodeTimers } from './node-clock.ts';
 import { ProcessGate, ReadFailure } from './process-gate.ts';
@@ -228,11 +228,13 @@ describe('losses of disks', () => {
       const schedule = makeSchedule(new Prng(seed), { ...options, stores });
       const victims = new Set(schedule.flatMap((action) => ('store' in action ? [action.store] : [])));
       expect(victims.size).toBe(1);
-      expect(new Set(schedule.map(({ kind }) => kind)).size).toBe(lossKinds.length + 2);
+      expect(new Set(schedule.map(({ kind }) => kind)).size).toBe(options.kinds.length + 2);
     }
   });
 
   test('do not happen where a minority is nobody', () => {
-    expect(makeSchedule(new Prng(1), { ...options, stores: ['s1', 's2'] })).toEqual([]);
+    for (const kind of faultKinds.filter((each) => lossKinds.includes(each))) {
+      expect(makeSchedule(new Prng(1), { ...options, kinds: [kind], stores: ['s1', 's2'] })).toEqual([]);
+    }
   });
 });

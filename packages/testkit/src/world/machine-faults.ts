@@ -27,6 +27,10 @@ export type MachineAction =
   | { readonly kind: 'copy-state'; readonly store: string }
   /** The machine dies, and its state comes back as it was at the `copy-state` before. */
   | { readonly kind: 'old-state'; readonly store: string }
+  /** The whole disk is copied now; later the store runs on that copy for `forMs`. */
+  | { readonly kind: 'old-disk'; readonly store: string; readonly forMs: number }
+  /** The disks of a majority are copied now; later the copies run beside the originals for `forMs`. */
+  | { readonly kind: 'cloned-disks'; readonly choice: number; readonly forMs: number }
   /** In an entry or a value of some replica that the choice names. */
   | { readonly kind: 'bit-flip'; readonly store: string; readonly choice: number };
 
@@ -42,11 +46,13 @@ export const machinePausesMs: { readonly [kind in MachineFaultKind]: readonly [n
   'fail-read': [5_000, 20_000],
   'blank-disk': [8_000, 20_000],
   'old-state': [6_000, 20_000],
+  'old-disk': [4_000, 12_000],
+  'cloned-disks': [5_000, 15_000],
   'bit-flip': [3_000, 10_000],
 };
 
 /** These may cost replicas for good. All of a run hit the same store, so that each group loses a minority. */
-export const lossKinds: readonly string[] = ['blank-disk', 'old-state', 'bit-flip'];
+export const lossKinds: readonly string[] = ['blank-disk', 'old-state', 'old-disk', 'bit-flip'];
 
 /** With these, clocks of machines may be apart by more than they are from the start. */
 export const clockKinds: readonly string[] = ['clock-step', 'drift', 'leader-suspend'];
@@ -109,6 +115,10 @@ export function machineStrike(kind: MachineFaultKind, aim: Aim): FaultAction[] {
         { atMs: strikeMs + 1 + random.below(1_000), kind: 'restart', store: victim },
       ];
     }
+    case 'old-disk':
+      return [{ atMs, kind, store: victim, forMs: later(500, 4_000) - atMs }];
+    case 'cloned-disks':
+      return [{ atMs, kind, choice: random.u32(), forMs: later(1_000, 6_000) - atMs }];
     case 'bit-flip':
       return [{ atMs, kind, store: victim, choice: random.u32() }];
   }
@@ -137,6 +147,10 @@ export function machineWords(action: MachineAction): string {
       return `the state of ${action.store} is copied`;
     case 'old-state':
       return `the state of ${action.store} is as it was at its copy`;
+    case 'old-disk':
+      return `the disk of ${action.store} is copied for a rollback of ${action.forMs} ms`;
+    case 'cloned-disks':
+      return `the disks of a majority are copied for clones that run for ${action.forMs} ms`;
     case 'bit-flip':
       return `a bit flips on the disk of ${action.store}`;
   }

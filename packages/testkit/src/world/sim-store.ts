@@ -10,8 +10,10 @@ import {
 } from '@flotilla/storage';
 import { type MoveTuning, StoreNode } from '@flotilla/store';
 import { Fabric, type MemoryNetwork, MsgpackColdCodec, RunLengthCompressor } from '@flotilla/transport';
-import { type AddressEntry, entryFormats } from '@flotilla/wire';
+import { type AddressEntry, entryFormats, type Lineage } from '@flotilla/wire';
 import { CheckFailure } from '../checkers/failure.ts';
+import type { DiskImage } from './disk-copies/copy-process.ts';
+import { SimLineageFile } from './disk-copies/sim-lineage-file.ts';
 import { DiskLosses } from './disk-losses.ts';
 import { EventKind } from './event-log.ts';
 import { GatedNetwork } from './gated-network.ts';
@@ -98,6 +100,7 @@ export class SimStore {
   /** Small files of the data directory: written through at once. */
   #clusterId: string | undefined;
   #addressBook: readonly AddressEntry[] = [];
+  #lineageFile = new SimLineageFile();
   #life: Life | undefined;
   #lives = 0;
   #stalled = false;
@@ -149,6 +152,11 @@ export class SimStore {
     return this.#log;
   }
 
+  /** What its disk holds of its lineage. */
+  get lineage(): Lineage | undefined {
+    return this.#lineageFile.content;
+  }
+
   /** Undefined while the process does not run. */
   get node(): StoreNode | undefined {
     return this.#life?.node;
@@ -179,7 +187,8 @@ export class SimStore {
       onAddressBook: (entries) => {
         this.#addressBook = entries;
       },
-      // No simulated disk is copied.
+      lineage: this.#lineageFile.open(this.#log, timers, () => this.freeBytes === 0),
+      // A copy of a disk must never stop the original.
       onTwin: (reason) => {
         throw new Error(reason);
       },
@@ -327,6 +336,19 @@ export class SimStore {
     return true;
   }
 
+  takeImage(): DiskImage {
+    const { shardCount, disk: quality } = this.#options;
+    const disk: MemoryWorld = { timers: this.#world.time, delayMs: () => quality.syncMs };
+    return {
+      settings: { storeId: this.id, incarnation: this.#incarnation, clusterId: this.#clusterId, shardCount },
+      addressBook: this.#addressBook,
+      lineage: this.lineage,
+      storageFormat: this.storageFormat,
+      log: this.#log.copyTo(disk),
+      state: new MemoryStateStore(disk).rolledBackTo(this.#state.copy()),
+    };
+  }
+
   /** Keeps a copy of the state, for {@link rollBack}. */
   copyState(): boolean {
     this.#copy = this.#state.copy();
@@ -412,6 +434,7 @@ export class SimStore {
     this.#log = new MemoryLogStore(this.#disk);
     this.#state = new MemoryStateStore(this.#disk);
     this.#clusterId = undefined;
+    this.#lineageFile = new SimLineageFile();
     this.storageFormat = entryFormats.min;
     this.#copy = undefined;
     this.#applyStall();

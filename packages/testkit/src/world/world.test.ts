@@ -230,13 +230,13 @@ describe('the schedule of faults', () => {
       expect(count('deaf')).toBe(count('hearing'));
     }
     // Black-outs are power cuts, partitions are cuts, half-open connections are resets.
-    expect(kinds.size).toBe(39);
+    expect(kinds.size).toBe(41);
   });
 
   test('taking one kind away leaves the times of the others as they were', () => {
     const all = makeSchedule(new Prng(3), { ...options, kinds: ['crash', 'reset'] });
     const some = makeSchedule(new Prng(3), { ...options, kinds: ['reset'] });
     expect(all.filter((action) => action.kind === 'reset')).toEqual(some);
-    expect(faultKinds.length).toBe(34);
+    expect(faultKinds.length).toBe(36);
   });
 });
