@@ -79,6 +79,9 @@ importers:
 
   packages/cli:
     dependencies:
+      '@flotilla/base':
+        specifier: workspace:*
+        version: link:../base
       '@flotilla/client':
         specifier: workspace:*
         version: link:../client

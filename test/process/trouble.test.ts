@@ -126,7 +126,7 @@ test.skipIf(!canMount)(
     const full = /disk of store s3 is full: groups that it leads refuse writes/;
     const { out, code } = await allSay(full, full);
     expect(code).toBe(2);
-    expect(out).toMatch(/\d+ MiB of 200 MiB are free/);
+    expect(out).toMatch(/\d+ (B|[KM]iB) of 200 MiB are free/);
     // The others take the writes.
     expect((await ask('put', 'key', 'value')).code).toBe(0);
   },

@@ -125,7 +125,7 @@ test('a full disk and a nearly full one are told apart, at the very bounds', () 
   };
   const MIB = 2 ** 20;
   expect(found(2_048 * MIB)).toEqual([]);
-  expect(found(2_047 * MIB)).toEqual(['the disk of store s3 has 2047 MiB left']);
+  expect(found(2_047 * MIB)).toEqual(['the disk of store s3 has 2.0 GiB left']);
   expect(status().health).toBe('healthy');
   expect(found(512 * MIB + 1)).toEqual(['the disk of store s3 has 512 MiB left']);
   expect(found(512 * MIB)).toEqual(['the disk of store s3 is nearly full: it takes no new replicas']);

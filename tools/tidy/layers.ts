@@ -36,7 +36,10 @@ export const layers: Readonly<Record<string, LayerRow>> = {
   client: worldly(['base', 'ports', 'wire', 'transport'], []),
   server: worldly(stores, ['pino', 'prom-client', 'zod', 'yaml']),
   console: worldly(['wire'], []),
-  cli: worldly(['client', 'server', 'console', 'testkit'], ['commander', 'hdr-histogram-js', 'p-queue']),
+  cli: worldly(
+    ['base', 'client', 'server', 'console', 'testkit'],
+    ['commander', 'hdr-histogram-js', 'p-queue'],
+  ),
   testkit: worldly(stores, ['js-tokens']),
 };
 

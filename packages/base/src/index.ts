@@ -1,4 +1,5 @@
 export { assert, InvariantError, isCount, must, unreachable } from './assert.ts';
+export { backoffMs } from './backoff.ts';
 export { BoundedQueue } from './bounded-queue.ts';
 export {
   compareBytes,
@@ -19,6 +20,7 @@ export { Reader, Writer } from './codec.ts';
 export type { ErrorDetails, Outcome, Retry } from './errors.ts';
 export { CorruptionError, DecodeError, FlotillaError, NewerFormatError, UsageError } from './errors.ts';
 export { Fifo } from './fifo.ts';
+export { bytesText, countText, formatChoices, listed, plural, timeText, timeWords } from './format.ts';
 export { DURATION_BOUNDS_MS, Histogram } from './histogram.ts';
 export type { GroupName, StoreId } from './ids.ts';
 export {

@@ -35,4 +35,14 @@ describe('token bucket', () => {
     bucket.setRate(1_000, 5_000);
     expect(bucket.allows(5_000)).toBe(true);
   });
+
+  test('repays debt over time and never exceeds its capacity', () => {
+    const bucket = new TokenBucket(1_000, 0, 300);
+    bucket.take(500);
+    expect([0, 150, 250].map((nowMs) => bucket.debtMs(nowMs))).toEqual([200, 50, 0]);
+    bucket.refund(10);
+    expect(bucket.balance).toBe(60);
+    bucket.refund(1_000);
+    expect([bucket.balance, bucket.refill(9_000)]).toEqual([300, 300]);
+  });
 });

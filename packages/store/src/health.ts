@@ -1,4 +1,4 @@
-import type { StoreId } from '@flotilla/base';
+import { type StoreId, timeWords } from '@flotilla/base';
 import type { Host, Replica, ReplicaWatch } from '@flotilla/host';
 import { isWaitingForUpgrade } from '@flotilla/host';
 
@@ -67,7 +67,7 @@ export class Health {
   /** `stuck for 7 s: entry 12 is not confirmed by s2`; empty while it gets on. */
   stuckWords(replica: Replica): string {
     const stuckMs = this.stuckMs(replica);
-    return stuckMs === 0 ? '' : `stuck for ${seconds(stuckMs)}: ${obstacleOf(replica)}`;
+    return stuckMs === 0 ? '' : `stuck for ${timeWords(stuckMs)}: ${obstacleOf(replica)}`;
   }
 
   /** Why this replica is not in order; undefined if it is. */
@@ -85,7 +85,7 @@ export class Health {
     const staleMs = replica.stalenessMs(this.#now());
     if (staleMs <= STALE_MS) return undefined;
     if (staleMs === Number.POSITIVE_INFINITY) return `group ${name} has not caught up since the start`;
-    return `group ${name} was last known to be up to date ${seconds(staleMs)} ago`;
+    return `group ${name} was last known to be up to date ${timeWords(staleMs)} ago`;
   }
 
   /** Why this process should be started anew. Never for lack of a quorum: a restart would make that worse. */
@@ -93,10 +93,10 @@ export class Health {
     const { logPendingMs } = this.#host.figures();
     const reasons: string[] = [];
     const stillMs = this.#now() - this.#lastAt;
-    if (stillMs > DISK_MS) reasons.push(`the loop of this store has not turned for ${seconds(stillMs)}`);
+    if (stillMs > DISK_MS) reasons.push(`the loop of this store has not turned for ${timeWords(stillMs)}`);
     // Not the state: a large checkpoint may take longer on a sound disk, and would come again after the restart.
     if (logPendingMs > DISK_MS)
-      reasons.push(`the disk has not answered a commit of the log for ${seconds(logPendingMs)}`);
+      reasons.push(`the disk has not answered a commit of the log for ${timeWords(logPendingMs)}`);
     return reasons;
   }
 }
@@ -106,10 +106,6 @@ export function stoppedText(group: string, reason: string): string {
   return isWaitingForUpgrade(reason)
     ? `group ${group} is ${reason}`
     : `group ${group} is quarantined: ${reason}`;
-}
-
-function seconds(ms: number): string {
-  return `${Math.round(ms / 1_000)} s`;
 }
 
 function hasWork(replica: Replica): boolean {

@@ -1,3 +1,5 @@
+import { TokenBucket } from '@flotilla/base';
+
 /** What one of those that wait may send before it waits again: about what one read of a socket brings. */
 const SHARE_BYTES = 64 * 1024;
 /** What was not used is kept for so long. */
@@ -7,13 +9,12 @@ export type Granted = (bytes: number) => void;
 
 /** A rate in bytes that many share: each gets a share at a time, in the order of their asking. */
 export class Allowance {
-  readonly #shareMs: number;
+  readonly #bucket: TokenBucket;
   readonly #waiting = new Set<Granted>();
   #timer: NodeJS.Timeout | undefined;
-  #nextAtMs = 0;
 
   constructor(bytesPerSecond: number) {
-    this.#shareMs = (1000 * SHARE_BYTES) / bytesPerSecond;
+    this.#bucket = new TokenBucket(bytesPerSecond, performance.now(), (bytesPerSecond * SAVED_MS) / 1000);
   }
 
   ask(granted: Granted): void {
@@ -28,16 +29,15 @@ export class Allowance {
 
   #wait(): void {
     if (this.#timer !== undefined || this.#waiting.size === 0) return;
-    this.#timer = setTimeout(() => this.#grant(), Math.max(0, this.#nextAtMs - performance.now()));
+    this.#timer = setTimeout(() => this.#grant(), this.#bucket.debtMs(performance.now()));
   }
 
   #grant(): void {
     this.#timer = undefined;
-    const now = performance.now();
-    this.#nextAtMs = Math.max(this.#nextAtMs, now - SAVED_MS);
+    this.#bucket.refill(performance.now());
     for (const granted of this.#waiting) {
-      if (this.#nextAtMs > now) break;
-      this.#nextAtMs += this.#shareMs;
+      if (this.#bucket.balance < 0) break;
+      this.#bucket.take(SHARE_BYTES);
       this.#waiting.delete(granted);
       granted(SHARE_BYTES);
     }

@@ -1,9 +1,9 @@
-/** What was lost is forgiven at the rate of one advance in so long. */
-const FORGIVEN_MS = 1_000;
-/** So many advances may be lost before there are no more. */
+import { TokenBucket } from '@flotilla/base';
+
+/** Lost advances that are tolerated. The bucket refills by one advance per second. */
 const LOSSES_MAX = 2;
-/** However much was lost: honest newcomers must not pay for an attack long after it. */
-const DEBT_MS_MAX = 10_000;
+/** The debt limit, in advances, so that legitimate clients are not throttled long after an attack. */
+const DEBT_MAX = 8;
 
 /**
  * Bytes that a newcomer may send before it has shown that they make sense. Any number of honest ones get their advance.
@@ -11,20 +11,20 @@ const DEBT_MS_MAX = 10_000;
  */
 export class Credit {
   readonly #advanceBytes: number;
-  #forgivenAtMs = 0;
+  readonly #bucket: TokenBucket;
 
   constructor(advanceBytes: number) {
     this.#advanceBytes = advanceBytes;
+    this.#bucket = new TokenBucket(advanceBytes, 0, LOSSES_MAX * advanceBytes);
   }
 
   /** Bytes for one newcomer; 0 while too much was lost lately. */
   advance(nowMs: number): number {
-    return this.#forgivenAtMs - nowMs > LOSSES_MAX * FORGIVEN_MS ? 0 : this.#advanceBytes;
+    return this.#bucket.refill(nowMs) < 0 ? 0 : this.#advanceBytes;
   }
 
   /** Somebody left who had spent so much of its advance, and never asked for what can be answered. */
   lose(bytes: number, nowMs: number): void {
-    const debtMs = Math.max(0, this.#forgivenAtMs - nowMs) + (FORGIVEN_MS * bytes) / this.#advanceBytes;
-    this.#forgivenAtMs = nowMs + Math.min(debtMs, DEBT_MS_MAX);
+    this.#bucket.take(Math.min(bytes, this.#bucket.refill(nowMs) + DEBT_MAX * this.#advanceBytes));
   }
 }

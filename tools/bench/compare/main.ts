@@ -5,11 +5,12 @@
 //
 // Servers and callers share the machine, as they do for every system here. Rounds are interleaved, because machines
 // are not equally fast from minute to minute; the table shows medians over the rounds.
+import { countText } from '../../../packages/base/src/index.ts';
 import { dice } from '../../../packages/cli/src/bench/dice.ts';
 import { runLoad } from '../../../packages/cli/src/bench/load.ts';
 import { type BenchTarget, Operations } from '../../../packages/cli/src/bench/operations.ts';
 import { type Workload, workloads } from '../../../packages/cli/src/bench/workloads.ts';
-import { countText, tableLines } from '../../../packages/cli/src/text/table.ts';
+import { tableLines } from '../../../packages/cli/src/text/table.ts';
 import { removeDirectories } from '../../../test/process/harness/places.ts';
 import { endAll } from '../../../test/process/harness/running.ts';
 import { readOptions } from '../program.ts';

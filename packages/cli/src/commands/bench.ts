@@ -1,4 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
+import { countText, formatChoices, plural } from '@flotilla/base';
 import { durationText, parseDuration } from '@flotilla/server/texts';
 import type { Command } from 'commander';
 import { type Distribution, distributions } from '../bench/key-choice.ts';
@@ -12,7 +13,7 @@ import { CommandFailure, ExitCode, failureOf, QuietExit } from '../failure.ts';
 import { at } from '../globals.ts';
 import { untilSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
-import { countText, plural, tableLines } from '../text/table.ts';
+import { tableLines } from '../text/table.ts';
 
 const CALLERS_MAX = 65_536;
 const RATE_MAX = 10_000_000;
@@ -36,14 +37,12 @@ function secondsOf(options: Options, name: string, leastMs: number): number {
   throw new CommandFailure(`--${name}: "${text}" is out of range: use ${range}`);
 }
 
-function listed(names: readonly string[]): string {
-  return `${names.slice(0, -1).join(', ')} or ${names.at(-1)}`;
-}
-
 function workloadOf(options: Options): Workload {
   const name = String(options.workload);
   if (!Object.hasOwn(workloads, name)) {
-    throw new CommandFailure(`--workload: "${name}" is unknown: use ${listed(Object.keys(workloads))}`);
+    throw new CommandFailure(
+      `--workload: "${name}" is unknown: use ${formatChoices(Object.keys(workloads))}`,
+    );
   }
   const workload = workloads[name as WorkloadName];
   if (options.reads === undefined) return workload;
@@ -57,7 +56,9 @@ function operationsOf(options: Options): OperationsPlan {
   const given = options.distribution ?? workload.distribution;
   const distribution = distributions.find((each) => each === given);
   if (distribution === undefined) {
-    throw new CommandFailure(`--distribution: "${String(given)}" is unknown: use ${listed(distributions)}`);
+    throw new CommandFailure(
+      `--distribution: "${String(given)}" is unknown: use ${formatChoices(distributions)}`,
+    );
   }
   return {
     workload,
@@ -143,7 +144,7 @@ export const benchCommand: CommandSpec = {
   examples: ['bench --callers 128 --duration 10s', 'bench --workload ycsb-b --rate 5000 --json'],
   options: (command: Command) => {
     command
-      .option('--workload <name>', `${listed(Object.keys(workloads))}`, 'put')
+      .option('--workload <name>', `${formatChoices(Object.keys(workloads))}`, 'put')
       .option('--callers <n>', 'operations in flight at the same time, at most', '128')
       .option(
         '--rate <n>',
@@ -152,7 +153,10 @@ export const benchCommand: CommandSpec = {
       .option('--duration <time>', 'how long', '10s')
       .option('--warmup <time>', 'how long before that, not counted', '2s')
       .option('--reads <percent>', 'share of reads in the workload mix (default: 50)')
-      .option('--distribution <name>', `which keys: ${listed(distributions)} (default: as the workload says)`)
+      .option(
+        '--distribution <name>',
+        `which keys: ${formatChoices(distributions)} (default: as the workload says)`,
+      )
       .option(
         '--keys <n>',
         'different keys, of 16 bytes each: bench-0000000000 and on; they stay in the cluster',

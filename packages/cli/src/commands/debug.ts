@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
+import { bytesText } from '@flotilla/base';
 import type { CommandSpec } from '../command-spec.ts';
 import { gatherBundle } from '../debug/bundle.ts';
 import { CommandFailure } from '../failure.ts';
 import { configJson } from '../text/config.ts';
-import { bytesText } from '../text/table.ts';
 import { version } from '../version.ts';
 
 /** Raised when a reader of older bundles could misunderstand new ones. */

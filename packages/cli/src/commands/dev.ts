@@ -1,6 +1,7 @@
 import { mkdirSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { plural } from '@flotilla/base';
 import type { Command } from 'commander';
 import type { CommandSpec, Options } from '../command-spec.ts';
 import { Database } from '../database.ts';
@@ -8,7 +9,6 @@ import { checkData, type DevOptions, forgottenStores, planDev } from '../dev/pla
 import { checkPortsFree } from '../dev/ports.ts';
 import { Supervisor } from '../dev/supervisor.ts';
 import { CommandFailure } from '../failure.ts';
-import { plural } from '../text/table.ts';
 
 /** Flags for a new cluster only. Not defaults of commander, which would look as if a person had said them. */
 const newCluster: Options = { groups: '2', shards: '64' };

@@ -1,10 +1,10 @@
+import { bytesText, countText, plural, timeText } from '@flotilla/base';
 import type { CommandSpec } from '../command-spec.ts';
 import { untilSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
 import { inputBytes, inputName, openInput } from '../stdin.ts';
 import { bytesOfArgument, jsonField } from '../text/bytes.ts';
 import { Progress } from '../text/progress.ts';
-import { bytesText, countText, plural, timeText } from '../text/table.ts';
 import { readLines } from '../transfer/line-reader.ts';
 import { loadFailure, loadLines } from '../transfer/load.ts';
 

@@ -1,9 +1,9 @@
+import { bytesText, countText, plural } from '@flotilla/base';
 import type { VerifyReport } from '@flotilla/client';
 import type { Command } from 'commander';
 import type { CommandSpec } from '../command-spec.ts';
 import { ExitCode, QuietExit } from '../failure.ts';
 import { Progress } from '../text/progress.ts';
-import { bytesText, countText, plural } from '../text/table.ts';
 import { gidOf } from './arguments.ts';
 
 const outcomes = {

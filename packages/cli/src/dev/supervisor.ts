@@ -1,4 +1,5 @@
 import { rmSync } from 'node:fs';
+import { backoffMs } from '@flotilla/base';
 import { onAskedToEnd } from '@flotilla/server/signals';
 import { ownInvocation, shellLine } from '../child-command.ts';
 import type { Database } from '../database.ts';
@@ -33,7 +34,7 @@ interface Seat {
   readonly plan: StorePlan;
   process: StoreProcess;
   startedMs: number;
-  reviveMs: number;
+  restarts: number;
 }
 
 export class Supervisor {
@@ -104,7 +105,7 @@ export class Supervisor {
       plan,
       process: this.#start(plan),
       startedMs: performance.now(),
-      reviveMs: REVIVE_MS_MIN,
+      restarts: 0,
     };
     return seat;
   }
@@ -138,9 +139,8 @@ export class Supervisor {
     const command = shellLine(ownInvocation(plan.args));
     const why = words === undefined ? '' : ` (${words})`;
     if (restart && seat !== undefined) {
-      if (performance.now() - seat.startedMs > FINE_MS) seat.reviveMs = REVIVE_MS_MIN;
-      const pause = seat.reviveMs;
-      seat.reviveMs = Math.min(REVIVE_MS_MAX, pause * 2);
+      if (performance.now() - seat.startedMs > FINE_MS) seat.restarts = 0;
+      const pause = backoffMs(seat.restarts++, REVIVE_MS_MIN, REVIVE_MS_MAX);
       setTimeout(() => this.#revive(seat), pause);
     }
     const { code, signal } = exit;

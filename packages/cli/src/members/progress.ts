@@ -1,5 +1,5 @@
+import { countText } from '@flotilla/base';
 import type { ClusterConfig, ClusterStatus } from '@flotilla/client';
-import { countText } from '../text/table.ts';
 
 /** How far replicas are that go from one store to another, put together from config and status. */
 

@@ -1,3 +1,4 @@
+import { plural } from '@flotilla/base';
 import type { Output } from '../output.ts';
 import { Frame } from '../text/frame.ts';
 import { progressText, type ReplicaProgress } from './progress.ts';
@@ -55,5 +56,5 @@ async function tellPhase(each: ReplicaProgress, told: Map<number, string>, outpu
 }
 
 function leftText(count: number): string {
-  return count === 0 ? 'nothing left to do' : `${count} ${count === 1 ? 'group' : 'groups'} left`;
+  return count === 0 ? 'nothing left to do' : `${plural(count, 'group')} left`;
 }

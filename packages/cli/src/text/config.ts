@@ -1,4 +1,5 @@
-import { plural, tableLines } from './table.ts';
+import { plural } from '@flotilla/base';
+import { tableLines } from './table.ts';
 
 /** A config of the cluster for people: who owns what, in few lines. */
 

@@ -1,5 +1,5 @@
+import { bytesText, plural } from '@flotilla/base';
 import { problemLines, type StatusInput } from './status.ts';
-import { bytesText, plural } from './table.ts';
 import { latencyText } from './top.ts';
 
 /** What was found, each with its evidence and what mends it, and what was looked at and is in order. */

@@ -1,6 +1,7 @@
+import { bytesText, countText, plural } from '@flotilla/base';
 import type { EntryReport, LogReport, ReplicaReport, StoppedStore } from '@flotilla/server/inspect';
 import { jsonField, shown } from './bytes.ts';
-import { bytesText, countText, plural, tableLines } from './table.ts';
+import { tableLines } from './table.ts';
 
 /** What a stopped store has on its disk, for people. Damage comes last: it is what one looks for. */
 

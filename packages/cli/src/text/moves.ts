@@ -1,6 +1,7 @@
+import { bytesText, plural, timeText } from '@flotilla/base';
 import { rangesText } from './config.ts';
 import { barText } from './progress.ts';
-import { alignedLines, bytesText, plural, tableLines, timeText, width } from './table.ts';
+import { alignedLines, tableLines, width } from './table.ts';
 
 /** Moves of shards for people: what would move, what moves now and how far it has come. */
 

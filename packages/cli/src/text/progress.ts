@@ -1,5 +1,5 @@
+import { countText, timeText } from '@flotilla/base';
 import type { Output } from '../output.ts';
-import { countText, timeText } from './table.ts';
 
 const REDRAW_MS = 100;
 const BAR_WIDTH_MAX = 30;

@@ -1,5 +1,6 @@
+import { bytesText, plural } from '@flotilla/base';
 import { ExitCode } from '../failure.ts';
-import { bytesText, plural, tableLines } from './table.ts';
+import { tableLines } from './table.ts';
 
 /** The status of a cluster for people: words first, tables for those who want to know more. */
 

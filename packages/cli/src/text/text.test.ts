@@ -1,7 +1,8 @@
+import { bytesText, countText, plural, timeText } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
 import { bytesOfHex, bytesOfText, jsonField, jsonRecord, shown } from './bytes.ts';
 import { progressLine } from './progress.ts';
-import { bytesText, countText, plural, tableLines, timeText } from './table.ts';
+import { tableLines } from './table.ts';
 
 const bytes = (...values: number[]) => Uint8Array.from(values);
 

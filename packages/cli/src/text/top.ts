@@ -1,5 +1,6 @@
+import { bytesText, countText } from '@flotilla/base';
 import type { StatusInput } from './status.ts';
-import { bytesText, type Column, countText, tableLines } from './table.ts';
+import { type Column, tableLines } from './table.ts';
 
 /** One screen of a cluster: its state in a sentence, then what stores, groups and shards have to do. */
 

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
+import { plural } from '@flotilla/base';
 import PQueue from 'p-queue';
 import { CommandFailure, ExitCode, type Failure, failureOf } from '../failure.ts';
-import { plural } from '../text/table.ts';
 import { parseRecordLine } from './json-line.ts';
 import type { Line } from './line-reader.ts';
 

@@ -1,5 +1,6 @@
+import { plural } from '@flotilla/base';
 import type { UpgradeStatus } from '@flotilla/client';
-import { plural, tableLines } from '../text/table.ts';
+import { tableLines } from '../text/table.ts';
 
 const GROUPS_SHOWN = 8;
 

@@ -1,10 +1,10 @@
+import { backoffMs, TokenBucket } from '@flotilla/base';
 import type { Random } from '@flotilla/ports';
 import { tuning } from './options.ts';
 
 /** Full jitter: uniform between zero and a bound that doubles with each failure. */
 export function fullJitterMs(random: Random, failures: number): number {
-  const bound = Math.min(tuning.backoffMax, tuning.backoffMin * 2 ** Math.min(failures, 16));
-  return random.below(bound);
+  return random.below(backoffMs(failures, tuning.backoffMin, tuning.backoffMax));
 }
 
 /**
@@ -21,7 +21,7 @@ export function seekDelayMs(random: Random, elapsedMs: number): number {
  * doubles with each attempt, so that throttled writes do not retry together.
  */
 export function throttleDelayMs(random: Random, retryAfterMs: number, pauses: number): number {
-  const spread = Math.min(tuning.throttleMax, Math.max(1, retryAfterMs) * 2 ** Math.min(pauses, 16));
+  const spread = backoffMs(pauses, Math.max(1, retryAfterMs), tuning.throttleMax);
   return retryAfterMs + random.below(Math.ceil(spread));
 }
 
@@ -33,23 +33,20 @@ export function throttleDelayMs(random: Random, retryAfterMs: number, pauses: nu
 export class RetryBudget {
   static readonly max = 500;
   static readonly cost = 5;
-  #tokens: number = RetryBudget.max;
-  #paidMs = 0;
+  static readonly refillPerSecond = 2;
+  readonly #bucket = new TokenBucket(RetryBudget.refillPerSecond, 0, RetryBudget.max);
 
   get tokens(): number {
-    return this.#tokens;
+    return this.#bucket.balance;
   }
 
   succeed(): void {
-    if (this.#tokens < RetryBudget.max) this.#tokens = Math.min(RetryBudget.max, this.#tokens + 0.5);
+    this.#bucket.refund(0.5);
   }
 
   take(nowMs: number): boolean {
-    const seconds = Math.max(0, nowMs - this.#paidMs) / 1000;
-    this.#paidMs = nowMs;
-    this.#tokens = Math.min(RetryBudget.max, this.#tokens + 2 * seconds);
-    if (this.#tokens < RetryBudget.cost) return false;
-    this.#tokens -= RetryBudget.cost;
+    if (this.#bucket.refill(nowMs) < RetryBudget.cost) return false;
+    this.#bucket.take(RetryBudget.cost);
     return true;
   }
 }

@@ -1,5 +1,6 @@
+import { listed, plural } from '@flotilla/base';
 import type { ClusterConfig, ClusterHealth, GroupStatus, StatusProblem, StoreStatus } from '@flotilla/wire';
-import { groupsWords, listed } from './findings/scene.ts';
+import { groupsWords } from './findings/scene.ts';
 
 interface Parts {
   readonly config: ClusterConfig;
@@ -50,12 +51,9 @@ function servedWords({ shards }: ClusterConfig, groups: readonly GroupStatus[]):
     (sum, group) => sum + (group.leader === '' ? group.shards : group.shardsNotServing.length),
     unowned,
   );
-  const all = plural(shards.length, 'shard');
+  // No thousands separator: scripts match the shard count in the headline.
+  const all = shards.length === 1 ? '1 shard' : `${shards.length} shards`;
   return unserved === 0 ? `all ${all} are served` : `${unserved} of ${all} ${are(unserved)} not served`;
-}
-
-function plural(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
 function are(count: number): string {

@@ -1,6 +1,6 @@
+import { timeWords } from '@flotilla/base';
 import type { LogSink } from '@flotilla/ports';
 import type { StatusProblem } from '@flotilla/wire';
-import { timeWords } from '../admin/findings/scene.ts';
 import { AHEAD_RATE, type Stamps } from '../stamps.ts';
 
 /** Well above what the tolerated skew between clocks can cause. */

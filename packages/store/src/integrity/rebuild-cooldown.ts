@@ -1,3 +1,5 @@
+import { backoffMs } from '@flotilla/base';
+
 const COOLDOWN_MS_MAX = 6 * 3_600_000;
 /** Longer than the default scrub interval, so that corruption in consecutive passes counts as repeated. */
 const FORGET_MS = 72 * 3_600_000;
@@ -25,7 +27,7 @@ export class RebuildCooldown {
   remainingMs(gid: number, nowMs: number): number {
     const history = this.#byGid.get(gid);
     if (history === undefined) return 0;
-    const cooldownMs = Math.min(this.#firstMs * 2 ** (history.count - 1), COOLDOWN_MS_MAX);
+    const cooldownMs = backoffMs(history.count - 1, this.#firstMs, COOLDOWN_MS_MAX);
     return Math.max(0, history.lastAtMs + cooldownMs - nowMs);
   }
 }

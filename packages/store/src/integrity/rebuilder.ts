@@ -1,4 +1,4 @@
-import { type GroupName, groupNameText, type RaftId } from '@flotilla/base';
+import { backoffMs, type GroupName, groupNameText, type RaftId } from '@flotilla/base';
 import type { Random } from '@flotilla/ports';
 import type { GroupRecord } from '@flotilla/wire';
 import { type Checker, quarantine } from './checker.ts';
@@ -167,8 +167,8 @@ export class Rebuilder {
   }
 
   #endAttempt(suspect: Suspect, obstacle?: string): void {
-    const delayMs = this.#context.tuning.rebuildDelayMs * 2 ** suspect.attempts++;
-    suspect.nextAttemptAtMs = this.#nowMs + Math.min(delayMs, RETRY_MS_MAX);
+    const delayMs = backoffMs(suspect.attempts++, this.#context.tuning.rebuildDelayMs, RETRY_MS_MAX);
+    suspect.nextAttemptAtMs = this.#nowMs + delayMs;
     suspect.isBusy = false;
     if (obstacle !== undefined) this.#defer(suspect, obstacle);
   }

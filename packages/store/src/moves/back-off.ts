@@ -1,3 +1,5 @@
+import { backoffMs } from '@flotilla/base';
+
 const FIRST_MS = 25;
 const MAX_MS = 1_000;
 
@@ -11,7 +13,7 @@ export class BackOff {
   }
 
   failed(nowMs: number, atLeastMs = 0): void {
-    const waitMs = Math.min(MAX_MS, FIRST_MS * 2 ** this.failures);
+    const waitMs = backoffMs(this.failures, FIRST_MS, MAX_MS);
     this.#untilMs = nowMs + Math.max(waitMs, Math.min(atLeastMs, 60_000));
     this.failures++;
   }

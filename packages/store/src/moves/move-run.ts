@@ -1,3 +1,4 @@
+import { backoffMs } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
 import type { DataGroup } from '@flotilla/kv';
 import {
@@ -344,7 +345,7 @@ export class MoveRun {
       this.log.digestMismatch();
       // One may be damage on the way here. From the second on something is wrong that haste does not mend.
       if (this.log.mismatches === 1) return;
-      this.#backOff.failed(this.#now, 500 * 2 ** (this.log.mismatches - 1));
+      this.#backOff.failed(this.#now, backoffMs(this.log.mismatches - 1, 500, 60_000));
       this.#askForDigests();
     });
   }

@@ -1,11 +1,10 @@
-import type { StoreId } from '@flotilla/base';
+import { listed, type StoreId } from '@flotilla/base';
 import { incarnationName } from '@flotilla/controller';
 import type { Host } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
 import type { ColdValue } from '@flotilla/ports';
 import { type AdminReply, type ClusterConfig, encodeUpgradeStatus, type UpgradeStatus } from '@flotilla/wire';
 import type { Changes } from '../admin/changes.ts';
-import { listed } from '../admin/findings/scene.ts';
 import { type Answer, failure, success } from '../admin/replies.ts';
 import type { Survey } from '../admin/survey.ts';
 import { decodeFormatReport, encodeFormatReport, type FormatReport } from './format-report.ts';

@@ -1,8 +1,7 @@
-import { groupNameText, type StoreId } from '@flotilla/base';
+import { groupNameText, listed, type StoreId } from '@flotilla/base';
 import { openMovesBlocker } from '@flotilla/controller';
 import type { PeerIdentity } from '@flotilla/ports';
 import type { ClusterConfig, StoreUpgradeStatus, UpgradeStatus } from '@flotilla/wire';
-import { listed } from '../admin/findings/scene.ts';
 import type { FormatReport } from './format-report.ts';
 
 export interface UpgradeFacts {

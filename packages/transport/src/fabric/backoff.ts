@@ -1,3 +1,4 @@
+import { backoffMs } from '@flotilla/base';
 import type { Random } from '@flotilla/ports';
 
 /** How long to wait before dialling again: longer after each failure, and never in step with others. */
@@ -30,8 +31,7 @@ export class Backoff {
   /** 0 after a success, else between half and all of a time that doubles up to the limit. */
   delayMs(): number {
     if (this.#failures === 0) return 0;
-    // Beyond 2^30 the exponent would no longer matter for any sensible limit.
-    const full = Math.min(this.#maxMs, this.#minMs * 2 ** Math.min(30, this.#failures - 1));
+    const full = backoffMs(this.#failures - 1, this.#minMs, this.#maxMs);
     return full * (0.5 + this.#random.below(1024) / 2048);
   }
 }

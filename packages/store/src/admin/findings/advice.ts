@@ -1,4 +1,5 @@
-import { groupsWords, groupWords, listed, type Scene, sizeWords, timeWords } from './scene.ts';
+import { bytesText, listed, timeWords } from '@flotilla/base';
+import { groupsWords, groupWords, type Scene } from './scene.ts';
 
 /** What works, and will not for ever or not as well as it could. */
 
@@ -132,7 +133,7 @@ function smallRoom({ reports, say }: Scene): void {
     if (diskRoom !== 'enough' || diskFreeBytes >= ROOM_BYTES) continue;
     say({
       severity: 'advice',
-      what: `the disk of store ${storeId} has ${sizeWords(diskFreeBytes)} left`,
+      what: `the disk of store ${storeId} has ${bytesText(diskFreeBytes)} left`,
       evidence: 'below 512 MiB it takes no new replicas, below 256 MiB groups that it leads refuse writes',
       next: 'give it room, delete what is not needed, or move shards to other groups',
       command: 'flotilla top',

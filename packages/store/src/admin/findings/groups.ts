@@ -1,6 +1,7 @@
+import { listed } from '@flotilla/base';
 import { isWaitingForUpgrade } from '@flotilla/host';
 import { leaderlessProblem, storesWithLostData, toleratedFailures } from './quorum.ts';
-import { groupsWords, groupWords, listed, type Scene } from './scene.ts';
+import { groupsWords, groupWords, type Scene } from './scene.ts';
 
 /** What is wrong with groups and with the shards that they should serve. */
 export function findInGroups(scene: Scene): void {

@@ -1,6 +1,7 @@
+import { listed, timeWords } from '@flotilla/base';
 import type { ClusterConfig, GroupStatus } from '@flotilla/wire';
 import type { StuckMove } from '../move-watch.ts';
-import { listed, type Scene, timeWords } from './scene.ts';
+import type { Scene } from './scene.ts';
 
 /** Moves that strand shards, and moves that stand still. */
 export function findInMoves(scene: Scene): void {

@@ -1,6 +1,6 @@
-import type { StoreId } from '@flotilla/base';
+import { listed, type StoreId } from '@flotilla/base';
 import type { GroupRecord, GroupStatus, StatusProblem } from '@flotilla/wire';
-import { groupWords, listed, type Scene, startCommand } from './scene.ts';
+import { groupWords, type Scene, startCommand } from './scene.ts';
 
 /** The stores that no longer have the data directory in which their replica of the group was created. */
 export function storesWithLostData({ replicas }: GroupRecord, { config, reports }: Scene): StoreId[] {

@@ -1,4 +1,4 @@
-import type { StoreId } from '@flotilla/base';
+import { listed, type StoreId } from '@flotilla/base';
 import type { ClusterConfig, GroupStatus, StatusProblem } from '@flotilla/wire';
 import type { StoreReport } from '../report.ts';
 
@@ -8,16 +8,6 @@ export interface Scene {
   readonly groups: readonly GroupStatus[];
   readonly reports: ReadonlyMap<StoreId, StoreReport>;
   readonly say: (problem: StatusProblem) => void;
-}
-
-const NAMES_MAX = 8;
-const HOUR_MS = 3_600_000;
-
-/** `1, 2 and 3`; the first few of a long list. */
-export function listed(names: readonly (string | number)[]): string {
-  if (names.length > NAMES_MAX)
-    return `${names.slice(0, NAMES_MAX).join(', ')} and ${names.length - NAMES_MAX} more`;
-  return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 }
 
 export function groupWords(gid: number): string {
@@ -30,18 +20,6 @@ export function groupsWords(gids: readonly number[]): string {
   const parts = data.length === 0 ? [] : [`${data.length === 1 ? 'group' : 'groups'} ${listed(data)}`];
   if (gids.includes(0)) parts.push('the controller group');
   return parts.join(' and ');
-}
-
-/** `3 s`, `2 min`: as exact as a person needs it. */
-export function timeWords(ms: number): string {
-  if (ms < 1_000) return `${Math.round(ms)} ms`;
-  if (ms >= 48 * HOUR_MS) return `${Math.round(ms / (24 * HOUR_MS))} days`;
-  if (ms >= 3 * HOUR_MS) return `${Math.round(ms / HOUR_MS)} h`;
-  return ms < 120_000 ? `${Math.round(ms / 1_000)} s` : `${Math.round(ms / 60_000)} min`;
-}
-
-export function sizeWords(bytes: number): string {
-  return bytes < 10 * 2 ** 30 ? `${Math.round(bytes / 2 ** 20)} MiB` : `${Math.round(bytes / 2 ** 30)} GiB`;
 }
 
 /**

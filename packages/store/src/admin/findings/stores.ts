@@ -1,7 +1,7 @@
-import type { StoreId } from '@flotilla/base';
+import { bytesText, type StoreId, timeWords } from '@flotilla/base';
 import { LINEAGE_CONFLICT } from '@flotilla/wire';
 import type { Vitals } from '../vitals.ts';
-import { groupsWords, type Scene, sizeWords, startCommand, timeWords } from './scene.ts';
+import { groupsWords, type Scene, startCommand } from './scene.ts';
 
 const CLOCK_AHEAD_MAX_MS = 2_000;
 /** Pings go every second: after so long without an answer a link is not merely slow. */
@@ -92,7 +92,7 @@ function room(storeId: StoreId, { diskRoom, diskFreeBytes, diskTotalBytes }: Vit
     what: isFull
       ? `the disk of store ${storeId} is full: groups that it leads refuse writes`
       : `the disk of store ${storeId} is nearly full: it takes no new replicas`,
-    evidence: `${sizeWords(diskFreeBytes)} of ${sizeWords(diskTotalBytes)} are free under its data directory`,
+    evidence: `${bytesText(diskFreeBytes)} of ${bytesText(diskTotalBytes)} are free under its data directory`,
     next: 'give it room, delete what is not needed, or move shards to other groups; it goes on by itself',
     command: '',
   });
