@@ -2,10 +2,7 @@ import { spawn } from 'node:child_process';
 import { extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/**
- * How this program starts itself again: from sources with the export condition, compiled without. The two
- * never mix, because both find their files beside this one.
- */
+/** Child processes run in the same mode as this one: from source (with the export condition) or compiled. */
 
 const here = fileURLToPath(import.meta.url);
 const fromSources = extname(here) === '.ts';
@@ -29,7 +26,7 @@ export interface Ending {
   readonly signal: string | undefined;
 }
 
-/** Runs it to its end with our own input and output. */
+/** Runs the command to completion with inherited stdio. */
 export function runInPlace({ file, args }: Invocation): Promise<Ending> {
   const child = spawn(file, args, { stdio: 'inherit' });
   return new Promise((resolve, reject) => {
@@ -38,7 +35,7 @@ export function runInPlace({ file, args }: Invocation): Promise<Ending> {
   });
 }
 
-/** The invocation as a line that a shell understands. */
+/** Formats the invocation as a quoted shell command. */
 export function shellLine({ file, args }: Invocation): string {
   return [file, ...args].map(quoted).join(' ');
 }

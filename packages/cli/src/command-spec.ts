@@ -12,7 +12,6 @@ export interface Io {
   readonly environment: Readonly<Record<string, string | undefined>>;
 }
 
-/** What a command works with. */
 export interface Context {
   readonly io: Io;
   readonly output: Output;
@@ -25,10 +24,10 @@ export interface CommandSpec {
   /** Name and arguments, e.g. `put <key> [value]`. */
   readonly usage: string;
   readonly summary: string;
-  /** Lines of arguments that really work; `--help` ends with them. */
+  /** Working argument lines, printed at the end of `--help`. */
   readonly examples: readonly [string, string];
   readonly options?: (command: Command) => void;
-  /** Options that take time to load; only for a command that is about to be used. */
+  /** Adds options that are slow to load. Called only for the selected command. */
   readonly prepare?: (command: Command) => Promise<void>;
   readonly run: (context: Context, args: readonly string[], options: Options) => Promise<void>;
 }

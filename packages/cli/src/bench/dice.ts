@@ -1,7 +1,7 @@
-/** A number in [0, limit), limit up to 2^32. */
+/** Returns an integer in [0, limit). The limit is at most 2^32. */
 export type Dice = (limit: number) => number;
 
-/** A small generator: one number per operation must not cost more than the operation. */
+/** Xorshift32, which is cheap enough not to distort the measurement. */
 export function dice(seed: number): Dice {
   let state = Math.imul(seed, 0x9e3779b9) | 1;
   return (limit) => {

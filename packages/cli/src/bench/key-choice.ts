@@ -1,6 +1,6 @@
 import type { Dice } from './dice.ts';
 
-/** Which of `count` keys the next operation takes; `count` may grow from call to call. */
+/** Picks one of `count` keys. `count` may grow between calls. */
 export type KeyChoice = (count: number, roll: Dice) => number;
 
 export const distributions = ['uniform', 'zipfian', 'latest'] as const;
@@ -37,8 +37,8 @@ function commonDivisor(left: number, right: number): number {
 }
 
 /**
- * Popular keys stand all over the key space, not side by side. A stride that shares no divisor with the count gives
- * each rank a key of its own; a hash would give some keys several ranks, and a third of them none.
+ * Spreads popular keys over the key space. A stride coprime to the count maps ranks to keys one to one; a
+ * hash would collide and leave a third of the keys unused.
  */
 function scattering(count: number): (rank: number) => number {
   let stride = Math.ceil(count * GOLDEN_SECTION);
@@ -50,7 +50,7 @@ export function keyChoice(distribution: Distribution): KeyChoice {
   if (distribution === 'uniform') return (count, roll) => roll(count);
   const ranks = zipfianRanks();
   if (distribution === 'latest') return (count, roll) => count - 1 - ranks(count, roll);
-  // Scattered over a count that grows, a rank would get another key with each insert. Added keys take the last ranks.
+  // Scatter over the initial count so that inserts do not remap ranks. Inserted keys take the last ranks.
   let scatter: ((rank: number) => number) | undefined;
   return (count, roll) => {
     scatter ??= scattering(count);

@@ -7,7 +7,7 @@ import {
 
 const MICROSECONDS_MAX = 3_600_000_000;
 
-/** Latencies to three digits, from a microsecond to an hour, in the format of HdrHistogram. */
+/** An HdrHistogram from a microsecond to an hour, with three significant digits. */
 export class Latencies {
   readonly #microseconds: Histogram;
 
@@ -15,7 +15,7 @@ export class Latencies {
     this.#microseconds = microseconds;
   }
 
-  /** Throws if the text is none. */
+  /** Throws on invalid input. */
   static decode(text: string): Latencies {
     return new Latencies(decodeFromCompressedBase64(text));
   }
@@ -29,10 +29,10 @@ export class Latencies {
     this.#microseconds.reset();
   }
 
-  /** 0 while there are none. */
+  /** Returns 0 if the histogram is empty. */
   percentileMs(percentile: number): number {
     if (this.#microseconds.totalCount === 0) return 0;
-    // The histogram answers with the upper end of a range of values, and the greatest one may stand below that.
+    // The histogram returns a bucket's upper bound, which can exceed the recorded maximum.
     return Math.min(this.#microseconds.getValueAtPercentile(percentile) / 1000, this.maxMs);
   }
 

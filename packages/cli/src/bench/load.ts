@@ -3,18 +3,17 @@ import { Latencies } from './latencies.ts';
 import type { BenchTarget, Operations } from './operations.ts';
 
 /**
- * Two ways of loading a system. In a closed loop each caller sends its next operation as soon as the last one is
- * answered: that finds what a system can do, and hides how bad a pause is, since nobody sends during one. In an open
- * loop operations are due at a fixed rate whatever the answers do, and the latency of each counts from the moment at
- * which it was due: one that had to wait for a free caller waited as a user would have.
+ * In a closed loop, each caller sends its next operation when the previous one completes. This measures peak
+ * throughput but understates stalls (coordinated omission). In an open loop, operations are scheduled at a
+ * fixed rate, and latency is measured from the scheduled time, including any wait for a free caller.
  */
 export interface LoadPlan {
-  /** Operations in flight at most. */
+  /** Maximum operations in flight. */
   readonly callers: number;
-  /** Operations a second; undefined for a closed loop. */
+  /** Operations per second; undefined for a closed loop. */
   readonly rate: number | undefined;
   readonly seconds: number;
-  /** Before the time that counts: code is compiled, connections and files grow to their size. */
+  /** Unmeasured time for JIT compilation and for buffers and files to grow. */
   readonly warmupSeconds: number;
 }
 
@@ -26,27 +25,27 @@ export interface Second {
 }
 
 export interface LoadHooks {
-  /** Ends the load before its time. Operations in flight are waited for, as at any end. */
+  /** Stops the run early. Operations in flight still complete. */
   readonly signal?: AbortSignal;
   readonly onSecond?: (second: Second) => void;
   readonly onError?: (error: unknown) => void;
 }
 
 export interface LoadResult {
-  /** 0 if it was ended in its warm-up: then the other numbers are no measurement. */
+  /** 0 if the run stopped during warm-up, in which case the other fields are meaningless. */
   readonly seconds: number;
   readonly operations: number;
   readonly errors: number;
-  /** Of an open loop: due in the time that counts, and still without a free caller at its end. */
+  /** Open loop only: operations scheduled during the measurement that never got a caller. */
   readonly unsent: number;
-  /** In an open loop also of failed operations, and of unsent ones up to the end. */
+  /** In an open loop, includes failed operations and the wait of unsent ones. */
   readonly latencies: Latencies;
 }
 
 const TICK_MS = 1;
-/** A target that refuses at once must not be asked in a tight loop. */
+/** Avoids a busy loop against a target that fails immediately. */
 const ERROR_PAUSE_MS = 10;
-/** Unsent operations may be tens of millions: neighbours share one latency. */
+/** Unsent operations can number tens of millions, so their latencies are recorded in groups. */
 const UNSENT_STEPS_MAX = 10_000;
 
 export function runLoad(
@@ -89,7 +88,7 @@ class Load {
     const warm = setTimeout(() => this.#beginToCount(), warmupSeconds * 1000);
     if (warmupSeconds === 0) this.#beginToCount();
     const abort = (): void => {
-      // The last answers of a warm-up must not begin a measurement.
+      // The measurement must not start while an aborted warm-up drains.
       clearTimeout(warm);
       this.#end();
     };
@@ -114,7 +113,7 @@ class Load {
     this.#wake?.();
   }
 
-  /** What happened so far was the warm-up. Errors count from the first operation on. */
+  /** Discards the warm-up stats, except for the total error count. */
   #beginToCount(): void {
     if (this.#counting) return;
     this.#counting = true;
@@ -143,7 +142,7 @@ class Load {
   async #call(caller: number): Promise<void> {
     const roll = dice(caller + 1);
     const target = this.#targets[caller % this.#targets.length] as BenchTarget;
-    // No promise of its own for an operation, and one look at the clock: the load shares its cores with what it measures.
+    // No extra promise and one clock read per operation: the generator may share cores with the cluster.
     for (let dueAt = performance.now(); !this.#ended; ) {
       try {
         await this.#operations.run(target, roll);
@@ -164,7 +163,7 @@ class Load {
     const dueAt = (number: number): number => begin + (number * 1000) / rate;
     let sent = 0;
     let due = 0;
-    // One more round follows the end: what came due in the last tick is sent if a caller is free.
+    // Runs once more after the end, to send the operations of the last tick.
     for (;;) {
       due = dueBy(performance.now());
       for (; sent < due && this.#inFlight < callers; sent++) {
@@ -174,7 +173,7 @@ class Load {
       if (this.#inFlight < callers) await new Promise((resolve) => setTimeout(resolve, TICK_MS));
       else await this.#woken();
     }
-    // Without those that never got a caller, a stall at the end would hardly show in the percentiles.
+    // Record unsent operations too, or a stall at the end would barely affect the percentiles.
     const first = Math.max(sent, dueBy(this.#begin));
     const step = Math.ceil((due - first) / UNSENT_STEPS_MAX);
     const now = performance.now();
@@ -183,7 +182,7 @@ class Load {
     return due - first;
   }
 
-  /** Resolves when a caller becomes free or the time ends. */
+  /** Resolves when a caller becomes free or the run ends. */
   #woken(): Promise<void> {
     return new Promise((resolve) => {
       this.#wake = resolve;
@@ -208,7 +207,7 @@ class Load {
     this.#ofSecond.add(ms);
   }
 
-  /** Returns the time. */
+  /** Records a success and returns the current time. */
   #answered(dueAt: number): number {
     const now = performance.now();
     this.#waited(now - dueAt);

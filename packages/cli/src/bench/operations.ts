@@ -2,7 +2,7 @@ import { type Dice, randomBytes } from './dice.ts';
 import { type Distribution, type KeyChoice, keyChoice } from './key-choice.ts';
 import { type Action, hundredths, type Workload } from './workloads.ts';
 
-/** A system under load. Every promise is one answered operation. */
+/** The system under test. Each promise settles when its operation completes. */
 export interface BenchTarget {
   put(key: Uint8Array, value: Uint8Array): Promise<unknown>;
   get(key: Uint8Array): Promise<unknown>;
@@ -19,18 +19,21 @@ export interface OperationsPlan {
 }
 
 const KEY_BYTES = 16;
-/** Keys that differ in their last two digits only: a hundred neighbours. */
+/** Omits the last two digits, so a scan covers 100 keys. */
 const SCAN_PREFIX_BYTES = KEY_BYTES - 2;
-/** An append grows its record: with pieces of this size none comes near the limit of a value. */
+/** Small enough that repeated appends stay far below the value size limit. */
 const APPEND_BYTES = 8;
 const PRELOADS_AT_A_TIME = 512;
-/** Well below what a client takes before it refuses. */
+/** Well below the client's limit on pending bytes. */
 const PRELOAD_BYTES_AT_A_TIME = 32 * 1_048_576;
 
 const FIRST_KEY = new TextEncoder().encode('bench-0000000000');
 const DIGIT_ZERO = 0x30;
 
-/** 16 bytes: `bench-0000012345`. To make one costs less than to fetch it from a list that no cache holds. */
+/**
+ * Returns a 16-byte key such as `bench-0000012345`. Building it is cheaper than a cache miss in a precomputed
+ * list.
+ */
 export function benchKey(number: number): Uint8Array {
   const key = FIRST_KEY.slice();
   for (let at = KEY_BYTES - 1, rest = number; rest > 0; at--, rest = Math.floor(rest / 10)) {
@@ -39,14 +42,14 @@ export function benchKey(number: number): Uint8Array {
   return key;
 }
 
-/** Chooses and carries out the operations of a workload, one for each call. */
+/** Selects and executes the operations of a workload. */
 export class Operations {
   readonly #actions: readonly Action[];
   readonly #choose: KeyChoice;
-  /** The keys to choose from: no insert of one of them is still open. */
+  /** Number of selectable keys. None of them has an insert in flight. */
   #keyCount: number;
   #nextInsert: number;
-  /** Inserts that ended before an earlier one did. */
+  /** Inserts that completed out of order. */
   readonly #endedEarly = new Set<number>();
   readonly #valueBytes: number;
   #value: Uint8Array | undefined;
@@ -86,13 +89,13 @@ export class Operations {
     try {
       await target.put(benchKey(number), value);
     } finally {
-      // Also after a failure, as in YCSB: else one error would hide all later keys.
+      // Advance after a failure too, as YCSB does; otherwise one error would hide all later keys.
       this.#endedEarly.add(number);
       while (this.#endedEarly.delete(this.#keyCount)) this.#keyCount++;
     }
   }
 
-  /** Writes every key once, many at a time: reads need something to find. */
+  /** Writes every key once, so that reads hit. */
   async preload(target: BenchTarget, roll: Dice): Promise<void> {
     const value = randomBytes(this.#valueBytes, roll);
     let next = 0;

@@ -1,7 +1,7 @@
 import { Latencies } from './latencies.ts';
 import type { LoadResult } from './load.ts';
 
-/** Names and order are an outside face: other programs read them. */
+/** The field names and their order are a public interface. */
 export interface BenchResult {
   readonly workload: string;
   readonly callers: number;
@@ -38,12 +38,12 @@ export function resultOf(workload: string, callers: number, load: LoadResult): B
   };
 }
 
-/** Throws if the text is not a file of `bench --out`. */
+/** Throws if the text was not written by `bench --out`. */
 export function parseBenchFile(text: string): BenchFile {
   const file = JSON.parse(text) as Partial<BenchFile> | null;
   const compared = [file?.result?.opsPerSecond, file?.result?.errors];
   if (compared.some((each) => typeof each !== 'number') || typeof file?.latencies !== 'string') {
-    throw new Error('it has no result and latencies');
+    throw new Error('the result or the latencies are missing');
   }
   Latencies.decode(file.latencies);
   return file as BenchFile;
@@ -51,7 +51,7 @@ export function parseBenchFile(text: string): BenchFile {
 
 const PERCENTILES = [50, 90, 99, 99.9, 99.99];
 
-/** Rows of a table: what was measured, before, after, and the second as a multiple of the first. */
+/** Returns table rows: metric, before, after, ratio. */
 export function compareRows(before: BenchFile, after: BenchFile): (readonly string[])[] {
   const [then, now] = [Latencies.decode(before.latencies), Latencies.decode(after.latencies)];
   const row = (name: string, old: number, fresh: number, digits: number): readonly string[] => [

@@ -1,6 +1,6 @@
 import type { Distribution } from './key-choice.ts';
 
-/** What callers do. The shares of each workload come to 100. */
+/** Operation types. The shares of a workload sum to 100. */
 
 export const actions = ['read', 'write', 'append', 'insert', 'scan', 'readAndWrite'] as const;
 export type Action = (typeof actions)[number];
@@ -21,7 +21,7 @@ export type WorkloadName =
   | 'scan'
   | `ycsb-${'a' | 'b' | 'c' | 'd' | 'e' | 'f'}`;
 
-/** The last six as in the Yahoo! Cloud Serving Benchmark (Cooper et al., SoCC 2010). */
+/** The ycsb-* workloads follow the Yahoo! Cloud Serving Benchmark (Cooper et al., SoCC 2010). */
 export const workloads: Readonly<Record<WorkloadName, Workload>> = {
   put: uniform({ write: 100 }),
   get: uniform({ read: 100 }),
@@ -36,12 +36,12 @@ export const workloads: Readonly<Record<WorkloadName, Workload>> = {
   'ycsb-f': zipfian({ read: 50, readAndWrite: 50 }),
 };
 
-/** One entry for each hundredth, so that a choice is one look. */
+/** Returns a lookup table with one entry per percent. */
 export function hundredths({ shares }: Workload): readonly Action[] {
   return actions.flatMap((action) => new Array<Action>(shares[action] ?? 0).fill(action));
 }
 
-/** Whether there has to be something before it begins. */
+/** Whether the workload reads, and so needs preloaded keys. */
 export function reads({ shares }: Workload): boolean {
   return (shares.read ?? 0) + (shares.scan ?? 0) + (shares.readAndWrite ?? 0) > 0;
 }

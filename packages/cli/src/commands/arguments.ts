@@ -1,6 +1,6 @@
 import { CommandFailure } from '../failure.ts';
 
-/** Arguments that several commands take, and how each mistake in them is told. */
+/** Parsers for arguments that several commands share. */
 
 const GID_MAX = 0xffff_fffe;
 const REPLICAS_MAX = 7;
@@ -8,23 +8,20 @@ const REPLICAS_MAX = 7;
 export function gidOf(text: string, lowest = 1): number {
   const gid = Number(text);
   if (/^\d{1,10}$/.test(text) && gid >= lowest && gid <= GID_MAX) return gid;
-  const why =
-    text === '0'
-      ? '0 is the controller group, which the cluster keeps by itself'
-      : 'it is no number in range';
+  const why = text === '0' ? '0 is reserved for the controller group' : 'expected an integer in range';
   throw new CommandFailure(`"${text}" is not the id of a data group: ${why}. Use 1 to ${GID_MAX}.`);
 }
 
 export function numberOf(text: string, what: string): number {
   const number = Number(text);
   if (/^\d+$/.test(text) && Number.isSafeInteger(number)) return number;
-  throw new CommandFailure(`"${text}" is not ${what}: write a whole number`);
+  throw new CommandFailure(`"${text}" is not ${what}: use a whole number`);
 }
 
 export function storeIdOf(text: string, place: string): string {
   if (/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/.test(text)) return text;
   throw new CommandFailure(
-    `${place}: "${text}" is not a store id: use 1 to 64 of a-z A-Z 0-9 . _ - and part ids by commas, like s1,s2,s3`,
+    `${place}: "${text}" is not a store id: use 1 to 64 of a-z A-Z 0-9 . _ - and separate ids with commas, like s1,s2,s3`,
   );
 }
 
@@ -34,12 +31,12 @@ function storesOf(text: string, place: string): string[] {
   if (twice !== undefined)
     throw new CommandFailure(`${place} names ${twice} twice: each store holds one replica`);
   if (ids.length > REPLICAS_MAX) {
-    throw new CommandFailure(`${ids.length} replicas are too many: a group has 1 to ${REPLICAS_MAX}`);
+    throw new CommandFailure(`too many replicas (${ids.length}): a group has 1 to ${REPLICAS_MAX}`);
   }
   return ids;
 }
 
-/** `3` with its stores beside it, or any number of `3=s1,s2,s3`. */
+/** Parses either one group ID with `--stores`, or any number of `3=s1,s2,s3`. */
 export function groupsOf(args: readonly string[], stores: string | undefined): Record<number, string[]> {
   const groups: Record<number, string[]> = {};
   for (const arg of args) {
@@ -47,7 +44,7 @@ export function groupsOf(args: readonly string[], stores: string | undefined): R
     const gid = gidOf(at === -1 ? arg : arg.slice(0, at));
     if (groups[gid] !== undefined) throw new CommandFailure(`group ${gid} is named twice`);
     if (at !== -1 && stores !== undefined) {
-      throw new CommandFailure(`--stores and ${arg} exclude each other: name the stores of a group once`);
+      throw new CommandFailure(`--stores and ${arg} are mutually exclusive: list a group's stores once`);
     }
     if (at === -1 && stores === undefined) {
       throw new CommandFailure(
@@ -62,12 +59,12 @@ export function groupsOf(args: readonly string[], stores: string | undefined): R
   return groups;
 }
 
-/** `17` for all open moves of config 17, `17/4` for the one of them that moves shard 4. */
+/** Parses `17` (all active moves of config 17) or `17/4` (its move of shard 4). */
 export function moveOf(text: string): number | { readonly moveId: number; readonly shard: number } {
   const match = /^(\d{1,15})(?:\/(\d{1,4}))?$/.exec(text);
   if (match === null) {
     throw new CommandFailure(
-      `"${text}" is not a move: use 17 for all moves of config 17, or 17/4 for the one of shard 4; flotilla moves lists them`,
+      `"${text}" is not a move: use 17 for all moves of config 17, or 17/4 for its move of shard 4; see flotilla moves`,
     );
   }
   const moveId = Number(match[1]);

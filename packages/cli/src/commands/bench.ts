@@ -18,7 +18,7 @@ import { tableLines } from '../text/table.ts';
 const CALLERS_MAX = 65_536;
 const RATE_MAX = 10_000_000;
 const CONNECTIONS_MAX = 256;
-/** Warm-up and duration together must fit into a timer: one of more than 596 hours fires at once. */
+/** Warm-up plus duration must fit in a timer: a delay above 596 hours fires immediately. */
 const TIME_MS_MAX = 240 * 3_600_000;
 
 function whole(options: Options, name: string, least: number, most: number): number {
@@ -46,7 +46,7 @@ function workloadOf(options: Options): Workload {
   }
   const workload = workloads[name as WorkloadName];
   if (options.reads === undefined) return workload;
-  if (name !== 'mix') throw new CommandFailure('--reads goes with --workload mix');
+  if (name !== 'mix') throw new CommandFailure('--reads requires --workload mix');
   const read = whole(options, 'reads', 0, 100);
   return { ...workload, shares: { read, write: 100 - read } };
 }
@@ -94,7 +94,7 @@ async function readBenchFile(path: string): Promise<BenchFile> {
     return parseBenchFile(readFileSync(path, 'utf8'));
   } catch (cause) {
     const why = (cause as Error).message;
-    throw new CommandFailure(`${path} cannot be compared: ${why}. Such files are written by bench --out`);
+    throw new CommandFailure(`${path} cannot be compared: ${why}. Use a file written by bench --out`);
   }
 }
 
@@ -135,44 +135,44 @@ function resultText(result: BenchResult): string {
 }
 
 function stopped(how: string): CommandFailure {
-  return new CommandFailure(`the bench was stopped ${how}`, ExitCode.refused, 'FLOTILLA_ABORTED');
+  return new CommandFailure(`the benchmark was stopped ${how}`, ExitCode.refused, 'FLOTILLA_ABORTED');
 }
 
 export const benchCommand: CommandSpec = {
   usage: 'bench',
-  summary: 'measure operations a second and their latency, as fast as callers get answers or at a fixed rate',
+  summary: 'measure throughput and latency, at full speed or at a fixed rate',
   examples: ['bench --callers 128 --duration 10s', 'bench --workload ycsb-b --rate 5000 --json'],
   options: (command: Command) => {
     command
       .option('--workload <name>', `${formatChoices(Object.keys(workloads))}`, 'put')
-      .option('--callers <n>', 'operations in flight at the same time, at most', '128')
+      .option('--callers <n>', 'maximum concurrent operations', '128')
       .option(
         '--rate <n>',
-        'operations a second, due at fixed times; latency counts from then (default: no limit)',
+        'operations per second; latency is measured from the scheduled start (default: no limit)',
       )
-      .option('--duration <time>', 'how long', '10s')
-      .option('--warmup <time>', 'how long before that, not counted', '2s')
-      .option('--reads <percent>', 'share of reads in the workload mix (default: 50)')
+      .option('--duration <time>', 'duration of the measurement', '10s')
+      .option('--warmup <time>', 'warm-up time before the measurement', '2s')
+      .option('--reads <percent>', 'percentage of reads, with --workload mix (default: 50)')
       .option(
         '--distribution <name>',
-        `which keys: ${formatChoices(distributions)} (default: as the workload says)`,
+        `key distribution: ${formatChoices(distributions)} (default: set by the workload)`,
       )
       .option(
         '--keys <n>',
-        'different keys, of 16 bytes each: bench-0000000000 and on; they stay in the cluster',
+        'number of 16-byte keys, starting at bench-0000000000; not deleted afterwards',
         '100000',
       )
-      .option('--value-size <bytes>', 'bytes of each value; an append adds 8 at most', '128')
-      .option('--connections <n>', 'clients that share the callers', '1')
-      .option('--out <file>', 'also write the result with all latencies to a file')
-      .option('--compare <before,after>', 'measure nothing: compare two files written by --out');
+      .option('--value-size <bytes>', 'value size; an append adds at most 8 bytes', '128')
+      .option('--connections <n>', 'number of clients to spread the callers over', '1')
+      .option('--out <file>', 'also write the result and latency histogram to a file')
+      .option('--compare <before,after>', 'compare two files written by --out instead of running');
   },
   async run(context, _args, options) {
     const { output } = context;
     if (options.compare !== undefined) {
       const [before, after, more] = String(options.compare).split(',');
       if (before === undefined || after === undefined || more !== undefined) {
-        throw new CommandFailure('--compare: name two files, parted by a comma');
+        throw new CommandFailure('--compare: specify two comma-separated files');
       }
       return compare(output, [before, after]);
     }
@@ -189,7 +189,7 @@ export const benchCommand: CommandSpec = {
     const targets = databases.map((database) => targetOf(database, context));
     const operations = new Operations(operationsPlan);
     if (reads(operationsPlan.workload)) {
-      output.note(`writing ${countText(operationsPlan.keys)} keys that reads can find`);
+      output.note(`preloading ${plural(operationsPlan.keys, 'key')}`);
       await operations.preload(targets[0] as BenchTarget, dice(7));
     }
     if (load.warmupSeconds > 0) output.note(`warming up for ${load.warmupSeconds} s`);
@@ -205,14 +205,14 @@ export const benchCommand: CommandSpec = {
       });
       return { loaded, wasStopped: signal.aborted };
     });
-    if (loaded.seconds === 0) throw stopped('by a signal in its warm-up: nothing was measured');
+    if (loaded.seconds === 0) throw stopped('by a signal during warm-up: nothing was measured');
     if (loaded.unsent > 0) {
       output.note(
-        `${plural(loaded.unsent, 'operation')} came due but found no free caller: the latencies include the wait until the end`,
+        `${plural(loaded.unsent, 'scheduled operation')} found no free caller: the latencies include the wait until the end`,
       );
     }
     const result = resultOf(String(options.workload), load.callers, loaded);
-    // First, so that a file that cannot be written does not cost the whole measurement.
+    // Print first, so that the result is not lost if the file cannot be written.
     await (output.json ? output.value(result) : output.line(resultText(result)));
     await output.flush();
     if (options.out !== undefined) {
@@ -220,6 +220,6 @@ export const benchCommand: CommandSpec = {
       writeFileSync(String(options.out), `${JSON.stringify(file, undefined, 2)}\n`);
     }
     if (result.operations === 0 && result.errors > 0) throw new QuietExit(ExitCode.unavailable);
-    if (wasStopped) throw stopped('by a signal: the result is of the time until then');
+    if (wasStopped) throw stopped('by a signal: the result is partial');
   },
 };

@@ -3,10 +3,10 @@ import type { Command } from 'commander';
 import type { Context } from '../command-spec.ts';
 import { planLines } from '../text/moves.ts';
 
-/** What commands say that change the cluster, or only tell what they would change. */
+/** Adds the dry-run flag to a command that moves shards. */
 
 export function planOption(command: Command): void {
-  command.option('--plan', 'change nothing; tell which shards would move');
+  command.option('--plan', 'dry run: show which shards would move');
 }
 
 export async function tellChange(context: Context, result: ChangeResult, onlyPlan: boolean): Promise<void> {

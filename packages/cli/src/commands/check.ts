@@ -3,14 +3,14 @@ import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { inputName, openInput, STANDARD_INPUT } from '../stdin.ts';
 import { readLines } from '../transfer/line-reader.ts';
 
-/** Judges a history that a program recorded: the checkers of the simulator, on calls of real processes. */
+/** Runs the simulator's checkers on a history recorded against a real cluster. */
 
-/** The checkers come with the whole simulator: whoever does not check need not wait for it. */
+/** Loaded lazily, because it imports the whole simulator. */
 const loadTestkit = () => import('@flotilla/testkit');
 type Testkit = Awaited<ReturnType<typeof loadTestkit>>;
 type History = ReturnType<InstanceType<Testkit['HistoryReader']>['end']>;
 
-/** What no checker can be asked about. Nothing on standard output tells it from a history that is wrong. */
+/** The error for an unreadable history. Unlike a violation, it prints nothing to standard output. */
 function unusable(place: string, why: string): CommandFailure {
   return new CommandFailure(`${place}: ${why}`, ExitCode.refused, 'FLOTILLA_HISTORY');
 }
@@ -37,7 +37,7 @@ async function readHistory(file: string, { io }: Context, testkit: Testkit): Pro
 export const checkCommand: CommandSpec = {
   usage: 'check <file>',
   summary:
-    'is a recorded history linearizable? exits with 0 if so, 1 if not or if it cannot be read (- is standard input)',
+    'check a recorded history for linearizability (- is standard input); exits 1 on a violation or invalid input',
   examples: ['check history.jsonl', 'check - < history.jsonl'],
   async run(context, [file = STANDARD_INPUT]) {
     const { output } = context;

@@ -6,14 +6,14 @@ import { configJson, configLines, summaryLine } from '../text/config.ts';
 import { gidOf, groupsOf, numberOf, storeIdOf } from './arguments.ts';
 import { planOption, tellChange } from './change.ts';
 
-/** Commands on the cluster itself. */
+/** Commands for groups and the cluster config. */
 
 const join: CommandSpec = {
   usage: 'join <groups...>',
-  summary: 'make data groups on some stores and give them their part of the shards',
+  summary: 'create data groups and move a share of the shards to them',
   examples: ['join 3 --stores s1,s2,s3', 'join 3=s1,s2,s3 4=s2,s3,s4 --plan'],
   options: (command: Command) => {
-    command.option('--stores <ids>', 'stores that hold a replica each, parted by commas');
+    command.option('--stores <ids>', 'comma-separated store IDs, one replica each');
     planOption(command);
   },
   async run(context, args, options) {
@@ -22,7 +22,9 @@ const join: CommandSpec = {
       if (length > 5)
         context.output.note(`warning: group ${gid}: more than 5 replicas slow down every write.`);
       else if (length % 2 === 0) {
-        context.output.note(`warning: group ${gid}: an even number survives no more failures than one less.`);
+        context.output.note(
+          `warning: group ${gid}: an even number of replicas tolerates no more failures than one fewer.`,
+        );
       }
     }
     const plan = options.plan === true;
@@ -33,7 +35,7 @@ const join: CommandSpec = {
 
 const leave: CommandSpec = {
   usage: 'leave <gids...>',
-  summary: 'move all shards away from groups and dissolve them',
+  summary: 'remove data groups after moving their shards to other groups',
   examples: ['leave 2 --plan', 'leave 2 3 --json'],
   options: planOption,
   async run(context, args, options) {
@@ -46,17 +48,17 @@ const leave: CommandSpec = {
 
 const config: CommandSpec = {
   usage: 'config [number]',
-  summary: 'print the newest config, an older one, or the list of all',
+  summary: 'show the current cluster config, an earlier one, or the history',
   examples: ['config', 'config --all --json'],
   options: (command: Command) => {
-    command.option('--all', 'one line for each config: number, time, cause, author');
+    command.option('--all', 'list every config: number, time, cause, author');
   },
   async run(context, args, options) {
     const { output } = context;
     if (options.all === true && args[0] !== undefined) {
-      throw new CommandFailure('a number and --all exclude each other: give one of them');
+      throw new CommandFailure('a config number and --all are mutually exclusive');
     }
-    const number = args[0] === undefined ? undefined : numberOf(args[0], 'the number of a config');
+    const number = args[0] === undefined ? undefined : numberOf(args[0], 'a config number');
     const database = await context.database();
     if (options.all === true) {
       for await (const summary of database.configs()) {
@@ -72,10 +74,10 @@ const config: CommandSpec = {
 
 const where: CommandSpec = {
   usage: 'where <key>',
-  summary: 'say which shard and group hold a key, who leads it and where its replicas are',
+  summary: 'show the shard, group, leader and replicas of a key',
   examples: ['where greeting', 'where greeting --json'],
   options: (command: Command) => {
-    command.option('--hex', 'the key is written in hexadecimal');
+    command.option('--hex', 'the key is hexadecimal');
   },
   async run(context, args, options) {
     const { output } = context;
@@ -103,7 +105,7 @@ const where: CommandSpec = {
 
 const transferLeader: CommandSpec = {
   usage: 'transfer-leader <gid> <store>',
-  summary: 'hand the leadership of a group (0: the controller) to one of its stores',
+  summary: 'transfer the leadership of a group (0: the controller) to another store',
   examples: ['transfer-leader 1 s2', 'transfer-leader 0 s3 --json'],
   async run(context, args) {
     const { output } = context;

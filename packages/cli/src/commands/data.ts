@@ -6,7 +6,7 @@ import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { readAll } from '../stdin.ts';
 import { bytesOfArgument, hexOf, jsonField, jsonRecord, shown } from '../text/bytes.ts';
 
-/** Commands on single keys. */
+/** Key-value commands. */
 
 function bytesOf(text: string, what: string, options: Options): Uint8Array {
   return bytesOfArgument(text, what, options.hex === true);
@@ -21,32 +21,31 @@ function keyOf(args: readonly string[], options: Options): Uint8Array {
 async function valueBytes(text: string | undefined, options: Options, context: Context): Promise<Uint8Array> {
   const { file } = options;
   if (typeof file === 'string') {
-    if (text !== undefined)
-      throw new CommandFailure('a value and --file exclude each other: give one of them');
+    if (text !== undefined) throw new CommandFailure('a value and --file are mutually exclusive');
     return readAll(file, context.io);
   }
   if (text === undefined) {
     throw new CommandFailure(
-      'the value is missing: write it after the key, or use --file FILE (- is standard input)',
+      'the value is missing: pass it after the key, or use --file FILE (- is standard input)',
     );
   }
   return bytesOf(text, 'the value', options);
 }
 
 function hexOption(command: Command): void {
-  command.option('--hex', 'keys and values are written in hexadecimal');
+  command.option('--hex', 'keys and values are hexadecimal');
 }
 
 function fileOption(command: Command): void {
-  command.option('--file <file>', 'take the value from a file, byte by byte; - is standard input');
+  command.option('--file <file>', 'read the raw value from a file; - is standard input');
 }
 
 function conditionOptions(command: Command): void {
   command
     .option('--if-absent', 'only if the key does not exist')
     .option('--if-present', 'only if the key exists')
-    .option('--if-version <version>', 'only if this is the version of the key (0: it does not exist)')
-    .option('--ttl <time>', 'remove the key after this time');
+    .option('--if-version <version>', 'only if the key has this version (0: it does not exist)')
+    .option('--ttl <time>', 'expire the key after this duration, such as 30s');
 }
 
 function count(text: string, what: string): number {
@@ -64,7 +63,7 @@ function conditionsOf(options: Options): WriteConditions {
   };
 }
 
-/** `ok, version 7`, or the key and what became of it as JSON. */
+/** Prints `ok, version 7`, or the key and its version as JSON. */
 async function changed(
   context: Context,
   key: Uint8Array,
@@ -96,7 +95,7 @@ const put: CommandSpec = {
 
 const get: CommandSpec = {
   usage: 'get <key>',
-  summary: 'print the value of a key; an absent key prints nothing and exits 1',
+  summary: 'print the value of a key; exits 1 if the key does not exist',
   examples: ['get greeting', 'get greeting --json --read follower'],
   options: hexOption,
   async run(context, args, options) {
@@ -116,13 +115,13 @@ const get: CommandSpec = {
 
 const del: CommandSpec = {
   usage: 'del <key>',
-  summary: 'delete a key; it is no error if there is none',
+  summary: 'delete a key if it exists',
   examples: ['del greeting', 'del greeting --if-version 7'],
   options: (command) => {
     hexOption(command);
     command
       .option('--if-present', 'fail if the key does not exist')
-      .option('--if-version <version>', 'only if this is the version of the key');
+      .option('--if-version <version>', 'only if the key has this version');
   },
   async run(context, args, options) {
     const key = keyOf(args, options);
@@ -134,7 +133,7 @@ const del: CommandSpec = {
 
 const append: CommandSpec = {
   usage: 'append <key> [value]',
-  summary: 'add bytes to the end of a value, which may be absent before',
+  summary: 'append to a value, creating the key if needed',
   examples: ['append greeting "!"', 'append log --file entry.txt'],
   options: (command) => {
     hexOption(command);
@@ -155,12 +154,12 @@ const INT64_MAX = 2n ** 63n - 1n;
 function int64(text: string): bigint {
   const number = /^[+-]?\d{1,20}$/.test(text) ? BigInt(text.replace(/^\+/, '')) : undefined;
   if (number !== undefined && number <= INT64_MAX && number >= -INT64_MAX - 1n) return number;
-  throw new CommandFailure(`"${text}" is not a whole number of 64 bits`);
+  throw new CommandFailure(`"${text}" is not a 64-bit integer`);
 }
 
 const incr: CommandSpec = {
   usage: 'incr <key> [n]',
-  summary: 'add a whole number (default 1) to a decimal value and print the sum',
+  summary: 'increment an integer value by n (default 1) and print the result',
   examples: ['incr visits', 'incr stock -3'],
   options: hexOption,
   async run(context, args, options) {
@@ -170,19 +169,20 @@ const incr: CommandSpec = {
     const database = await context.database();
     const { sum, version } = await database.increment(key, amount);
     if (!output.json) return output.line(sum);
-    // As text: a JSON number above 2^53 is another number to most readers.
+    // The sum is a string because most JSON parsers lose precision above 2^53.
     await output.value({ ...jsonField('key', key, options.hex === true), value: sum, version });
   },
 };
 
 const cas: CommandSpec = {
   usage: 'cas <key> <expected> <new>',
-  summary: 'replace a value if it is the expected one; exits 1 if it is not',
-  // The second one renews a lock. To take one is `put --if-absent --ttl`: an absent key has no value to expect.
+  summary: 'compare and swap a value; exits 1 on a mismatch',
+  // The second example renews a lock. Acquiring one needs `put --if-absent --ttl`, as there is no value to
+  // compare.
   examples: ['cas greeting hello goodbye', 'cas lock me me --ttl 30s'],
   options: (command) => {
     hexOption(command);
-    command.option('--ttl <time>', 'remove the key after this time; without this it no longer expires');
+    command.option('--ttl <time>', 'expire the key after this duration; if omitted, any TTL is cleared');
   },
   async run(context, args, options) {
     const key = keyOf(args, options);
@@ -196,13 +196,13 @@ const cas: CommandSpec = {
 
 const scan: CommandSpec = {
   usage: 'scan <prefix>',
-  summary: 'print keys and values that begin with a prefix, in key order over all shards',
+  summary: 'list the keys with a prefix and their values, in key order',
   examples: ['scan user: --limit 10', 'scan "" --json'],
   options: (command) => {
     hexOption(command);
     command
-      .option('--limit <n>', 'print at most so many')
-      .option('--reverse', 'from the last key to the first')
+      .option('--limit <n>', 'maximum number of keys')
+      .option('--reverse', 'use descending key order')
       .option('--keys', 'print keys only');
   },
   async run(context, args, options) {

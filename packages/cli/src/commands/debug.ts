@@ -8,7 +8,7 @@ import { CommandFailure } from '../failure.ts';
 import { configJson } from '../text/config.ts';
 import { version } from '../version.ts';
 
-/** Raised when a reader of older bundles could misunderstand new ones. */
+/** Incremented on incompatible changes. */
 const BUNDLE_FORMAT = 1;
 
 /** `flotilla-debug-20260131T120000Z.json.gz` */
@@ -18,18 +18,17 @@ function usualName(atMs: number): string {
 
 export const debugCommand: CommandSpec = {
   usage: 'debug <what>',
-  summary:
-    'debug bundle: write what a maintainer would ask for into one file, without keys, values or secrets',
+  summary: 'bundle: collect diagnostics into one file, without keys, values or secrets',
   examples: ['debug bundle', 'debug bundle --out trouble.json.gz'],
   options: (command) => {
     command.option(
       '--out <file>',
-      'where to write it, or - to print it (default: a name with the time, in this folder)',
+      'output file, or - for standard output (default: a timestamped file in the current directory)',
     );
   },
   async run({ output, globals, database }, [what], options) {
-    if (what !== 'bundle') throw new CommandFailure(`"${what}" is not known here: write debug bundle`);
-    // Not at the start of every command: `node:http` takes long to import.
+    if (what !== 'bundle') throw new CommandFailure(`unknown action "${what}": use debug bundle`);
+    // Loaded lazily, because `node:http` is slow to import.
     const { metricsPage } = await import('../debug/metrics-page.ts');
     const atMs = Date.now();
     const cluster = await database();
@@ -47,7 +46,7 @@ export const debugCommand: CommandSpec = {
       flotilla: version,
       node: process.version,
     };
-    // One value a line where it matters, so that it can be read, searched and compared with plain tools.
+    // One value per line, for grep and diff.
     const text = `${JSON.stringify({ ...head, ...bundle }, undefined, 1)}\n`;
     const packed = await promisify(gzip)(text);
     const { missing } = bundle;
@@ -60,10 +59,10 @@ export const debugCommand: CommandSpec = {
     if (output.json) return output.value({ file, bytes: packed.length, missing });
     await output.line(`${file}, ${bytesText(packed.length)}, read with: gunzip -c ${file}`);
     await output.line(
-      'It holds status and findings, moves, configs, and of each store its metrics and what its replicas became in Raft.',
+      "The bundle contains status, findings, moves, configs, and each store's metrics and Raft role changes.",
     );
-    await output.line('It names stores and addresses, and holds no keys, values or secrets.');
+    await output.line('It includes store IDs and addresses, but no keys, values or secrets.');
     for (const each of missing) await output.line(`Missing: ${each}`);
-    await output.line('Stores keep no logs: add what they wrote to standard error.');
+    await output.line("Logs are not included: attach each store's standard error output.");
   },
 };

@@ -10,7 +10,7 @@ import { checkPortsFree } from '../dev/ports.ts';
 import { Supervisor } from '../dev/supervisor.ts';
 import { CommandFailure } from '../failure.ts';
 
-/** Flags for a new cluster only. Not defaults of commander, which would look as if a person had said them. */
+/** Defaults for a new cluster. Not passed to commander, so that explicit flags can be detected. */
 const newCluster: Options = { groups: '2', shards: '64' };
 
 function whole(options: Options, name: string, least: number, most: number): number {
@@ -24,9 +24,7 @@ function devOptions(options: Options, directory: string): DevOptions {
   const shards = whole(options, 'shards', 1, 4096);
   const groups = whole(options, 'groups', 0, 64);
   if (groups > shards) {
-    throw new CommandFailure(
-      `--groups ${groups} is more than --shards ${shards}: some group would stay empty`,
-    );
+    throw new CommandFailure(`--groups ${groups} is more than --shards ${shards}: each group needs a shard`);
   }
   return {
     directory,
@@ -47,27 +45,22 @@ function clusterText(options: DevOptions, continues: boolean): string {
 
 function ignoredFlags(options: Options): string[] {
   const flags = Object.keys(newCluster).filter((name) => options[name] !== undefined);
-  return flags.map(
-    (name) => `warning: --${name} is for a new cluster: this one keeps the ${name} that it has`,
-  );
+  return flags.map((name) => `warning: --${name} applies only to a new cluster and is ignored`);
 }
 
 export const devCommand: CommandSpec = {
   usage: 'dev',
-  summary: 'run a local cluster as real processes until Ctrl-C; its data stays, and starting again continues',
+  summary: 'run a local cluster until Ctrl-C; data persists between runs',
   examples: ['dev', 'dev --stores 5 --groups 3 --port 7501 --ephemeral'],
   options: (command: Command) => {
     command
-      .option('--dir <directory>', 'where the data is kept', '.flotilla')
+      .option('--dir <directory>', 'data directory', '.flotilla')
       .option('--stores <n>', 'number of stores: s1, s2, …', '3')
-      .option('--port <port>', 'port of the first store; the others follow', '7401')
-      .option(
-        '--groups <n>',
-        `data groups of a new cluster, beside the controller group (default: ${newCluster.groups})`,
-      )
-      .option('--shards <n>', `shards of a new cluster (default: ${newCluster.shards})`)
-      .option('--ephemeral', 'keep the data in a temporary directory and remove it at the end')
-      .option('--restart', 'start a store again when it ends');
+      .option('--port <port>', 'port of the first store; the others use consecutive ports', '7401')
+      .option('--groups <n>', `number of data groups in a new cluster (default: ${newCluster.groups})`)
+      .option('--shards <n>', `number of shards in a new cluster (default: ${newCluster.shards})`)
+      .option('--ephemeral', 'use a temporary data directory and delete it on exit')
+      .option('--restart', 'restart stores that exit');
   },
   async run({ output, globals }, _args, options) {
     const directory = resolve(String(options.dir));
@@ -80,8 +73,7 @@ export const devCommand: CommandSpec = {
     mkdirSync(place, { recursive: true, mode: 0o700 });
     const ignored = continues ? ignoredFlags(options) : [];
     const forgotten = forgottenStores(place, plan).map(
-      (id) =>
-        `warning: ${place} also holds store ${id}, which stays down: start with more --stores to use it`,
+      (id) => `warning: ${place} also holds store ${id}, which is not started: increase --stores to start it`,
     );
     const supervisor = new Supervisor({
       plan,

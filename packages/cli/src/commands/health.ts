@@ -9,7 +9,7 @@ import { exitCodes, type StatusInput, statusLines } from '../text/status.ts';
 import { topLines } from '../text/top.ts';
 import { watchTop } from '../top/watch.ts';
 
-/** Commands that say how the cluster does. Their exit code is its health. */
+/** Commands that report cluster health. */
 
 function exitAs({ health }: Pick<StatusInput, 'health'>): void {
   if (exitCodes[health] !== ExitCode.done) throw new QuietExit(exitCodes[health]);
@@ -17,8 +17,7 @@ function exitAs({ health }: Pick<StatusInput, 'health'>): void {
 
 const status: CommandSpec = {
   usage: 'status',
-  summary:
-    'say whether anything is wrong, then list stores and groups; exits 2 if degraded, 3 if unavailable',
+  summary: 'show cluster health, stores and groups; exits 2 if degraded, 3 if unavailable',
   examples: ['status', 'status --json'],
   async run(context) {
     const { output } = context;
@@ -32,7 +31,7 @@ const status: CommandSpec = {
 
 const doctor: CommandSpec = {
   usage: 'doctor',
-  summary: 'look for trouble and for what may become trouble: findings with evidence and what mends them',
+  summary: 'diagnose problems and suggest fixes',
   examples: ['doctor', 'doctor --json'],
   async run(context) {
     const { output } = context;
@@ -54,10 +53,10 @@ function intervalOf(text: string): number {
 
 const top: CommandSpec = {
   usage: 'top',
-  summary: 'watch stores, groups and the busiest shards until Ctrl-C; with --json, one line each time',
+  summary: 'monitor stores, groups and the busiest shards; with --json, one line per refresh',
   examples: ['top', 'top --interval 5s --json'],
   options: (command: Command) => {
-    command.option('--interval <time>', 'time between two looks', '1s');
+    command.option('--interval <time>', 'refresh interval', '1s');
   },
   async run(context, _args, options) {
     const { output } = context;
@@ -65,7 +64,7 @@ const top: CommandSpec = {
     const database = await context.database();
     const { terminal, json } = output;
     if (terminal === undefined && !json) {
-      // Somebody keeps it in a file, or pastes it: once is enough.
+      // The output is redirected, so print once.
       const found = await database.status();
       for (const line of topLines(found, {
         columns: Number.POSITIVE_INFINITY,

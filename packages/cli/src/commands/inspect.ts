@@ -7,13 +7,13 @@ import { entryJson, entryLines, logLines, replicaLines, storeLines } from '../te
 import { gidOf, numberOf } from './arguments.ts';
 
 /**
- * A look at the disk of a store that does not run. Damaged pages can end the process that reads them, so the look is
- * taken by a process of its own, which prints group by group; this one says how it ended.
+ * Corrupt LMDB pages can crash the reader, so a child process started with this flag does the inspection and
+ * prints each group as it goes. The parent reports a crash.
  */
 
 const IN_PLACE = '--in-place';
 const CORRUPTION = 'FLOTILLA_CORRUPTION';
-/** Ends that damage causes; whoever else ends the process knows why. */
+/** Signals that indicate corruption rather than an external kill. */
 const crashes: readonly (string | undefined)[] = ['SIGABRT', 'SIGBUS', 'SIGSEGV'];
 
 interface Choice {
@@ -26,7 +26,7 @@ interface Choice {
 function choiceOf(gid: string | undefined, options: Options): Choice {
   return {
     gid: gid === undefined ? undefined : gidOf(gid, 0),
-    from: numberOf(String(options.from), 'the index of an entry'),
+    from: numberOf(String(options.from), 'a log index'),
     limit: numberOf(String(options.limit), 'a number of entries'),
     withKeys: options.keys === true,
   };
@@ -98,9 +98,7 @@ async function look<S extends StoppedStore>(
     const { groups, isDamaged } = await tell(stopped);
     if (isDamaged || damage.length > 0) throw new QuietExit(ExitCode.degraded);
     if (groups === 0 && gid !== undefined) {
-      throw new CommandFailure(
-        `the store has nothing of group ${gid}: leave the number out to see all groups`,
-      );
+      throw new CommandFailure(`the store has no data for group ${gid}: omit the group ID to see all groups`);
     }
   } catch (error) {
     const { code, message } = error as Partial<CommandFailure>;
@@ -113,20 +111,19 @@ async function look<S extends StoppedStore>(
 
 export const inspectCommand: CommandSpec = {
   usage: 'inspect <what> <dir> [gid]',
-  summary:
-    'look into the data directory of a stopped store, and change nothing: its log, or its state; exits 2 if it is damaged',
+  summary: 'show the log or state of a stopped store, read-only; exits 2 on corruption',
   examples: ['inspect log ./s1', 'inspect log ./s1 1 --from 100 --json'],
   options: (command: Command) => {
     command
-      .option('--from <index>', 'with log and a group: the first entry to list', '0')
-      .option('--limit <count>', 'with log and a group: how many entries to list', '100')
-      .option('--keys', 'with log and a group: show the keys of commands, too')
+      .option('--from <index>', 'first entry to list (with log and a group ID)', '0')
+      .option('--limit <count>', 'maximum entries to list (with log and a group ID)', '100')
+      .option('--keys', 'show the keys in each entry (with log and a group ID)')
       .addOption(command.createOption(IN_PLACE).hideHelp());
   },
   async run(context, args, options) {
     const [what, directory = '', gid] = args;
     if (what !== 'log' && what !== 'state') {
-      throw new CommandFailure(`"${what}" is nothing to look at: write inspect log, or inspect state`);
+      throw new CommandFailure(`cannot inspect "${what}": use inspect log or inspect state`);
     }
     const choice = choiceOf(gid, options);
     if (options.inPlace === true) {
@@ -146,8 +143,8 @@ export const inspectCommand: CommandSpec = {
     const { code, signal } = await runInPlace(ownInvocation(['inspect', ...args, ...flags]));
     if (crashes.includes(signal)) {
       throw new CommandFailure(
-        `${directory}: pages of the ${what} are damaged so badly that reading ended there. What was said before holds; ` +
-          `look at other groups one at a time: flotilla inspect ${what} ${directory} GID`,
+        `${directory}: corrupt ${what} pages stopped the inspection. The output so far is valid; ` +
+          `inspect the other groups one at a time: flotilla inspect ${what} ${directory} GID`,
         ExitCode.degraded,
         CORRUPTION,
       );

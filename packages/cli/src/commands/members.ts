@@ -10,13 +10,13 @@ import { untilSignal } from '../moves/until-signal.ts';
 import { gidOf, storeIdOf } from './arguments.ts';
 import { tellChange } from './change.ts';
 
-/** Commands that bring replicas from store to store. They wait until it is done; the cluster needs nobody who waits. */
+/** Membership commands. They wait for completion, but the change continues if they are interrupted. */
 
 function planOption(command: Command): void {
-  command.option('--plan', 'change nothing; tell which replicas would go where');
+  command.option('--plan', 'dry run: show which replicas would move');
 }
 
-/** True if there is something to wait for. */
+/** Returns whether there is a change to wait for. */
 async function tellResult({ output }: Context, result: MembersResult, onlyPlan: boolean): Promise<boolean> {
   if (output.json) await output.value(result);
   else for (const line of result.message.split('\n')) await output.line(onlyPlan ? `plan: ${line}` : line);
@@ -24,7 +24,7 @@ async function tellResult({ output }: Context, result: MembersResult, onlyPlan: 
   return !onlyPlan;
 }
 
-/** Waits until all that is watched has ended; false if a person had enough of that. */
+/** Waits for the watched changes to complete. Returns false if interrupted. */
 async function wait({ output }: Context, database: Database, watched: Watched): Promise<boolean> {
   const isOver = await untilSignal((signal) =>
     watchReplicas(
@@ -39,7 +39,8 @@ async function wait({ output }: Context, database: Database, watched: Watched): 
       output,
     ),
   );
-  if (!isOver) output.note('the cluster goes on with it; the same command again shows how far it is');
+  if (!isOver)
+    output.note('the change continues in the background; run the command again to see its progress');
   return isOver;
 }
 
@@ -56,13 +57,13 @@ async function tellStores({ output }: Context, gid: number, stores: readonly str
 
 const replace: CommandSpec = {
   usage: 'replace <gid>',
-  summary: 'give a group (0: the controller) a replica on another store in place of one that it has',
+  summary: 'replace a replica of a group (0: the controller) with one on another store',
   examples: ['replace 1 --from s1 --to s4', 'replace 1 --cancel'],
   options: (command: Command) => {
     command
-      .option('--from <store>', 'the store that gives its replica up')
-      .option('--to <store>', 'the store that gets one; the same store, if its replica is damaged')
-      .option('--cancel', 'leave the group where it is, unless that is too late');
+      .option('--from <store>', 'store to remove the replica from')
+      .option('--to <store>', 'store to add the replica to; use the same store to rebuild a corrupt replica')
+      .option('--cancel', 'cancel the replacement in progress, if still possible');
     planOption(command);
   },
   async run(context, args, options) {
@@ -71,7 +72,7 @@ const replace: CommandSpec = {
     const onlyPlan = options.plan === true;
     if (options.cancel === true) {
       if (from !== undefined || to !== undefined || onlyPlan) {
-        throw new CommandFailure('--cancel stands alone: a group replaces one replica at a time');
+        throw new CommandFailure('--cancel cannot be combined with --from, --to or --plan');
       }
       const database = await context.database();
       const wanted = await storesOf(database, gid);
@@ -79,13 +80,13 @@ const replace: CommandSpec = {
       if (!(await wait(context, database, { gid }))) return;
       const stores = await storesOf(database, gid);
       if (stores.join() !== wanted.join()) {
-        throw new CommandFailure(`it was too late for that: group ${gid} runs on ${stores.join(', ')}`);
+        throw new CommandFailure(`too late to cancel: group ${gid} runs on ${stores.join(', ')}`);
       }
       await tellStores(context, gid, stores);
       return;
     }
     if (from === undefined || to === undefined) {
-      throw new CommandFailure(`name both stores: flotilla replace ${gid} --from s1 --to s4`);
+      throw new CommandFailure(`specify both stores: flotilla replace ${gid} --from s1 --to s4`);
     }
     const places = { from: storeIdOf(from, '--from'), to: storeIdOf(to, '--to') };
     const database = await context.database();
@@ -93,7 +94,7 @@ const replace: CommandSpec = {
     if (!(await tellResult(context, result, onlyPlan)) || !(await wait(context, database, { gid }))) return;
     const stores = await storesOf(database, gid);
     if (!stores.includes(places.to)) {
-      throw new CommandFailure(`it was taken back meanwhile: group ${gid} runs on ${stores.join(', ')}`);
+      throw new CommandFailure(`the replacement was cancelled: group ${gid} runs on ${stores.join(', ')}`);
     }
     await tellStores(context, gid, stores);
   },
@@ -101,17 +102,18 @@ const replace: CommandSpec = {
 
 const drain: CommandSpec = {
   usage: 'drain <store>',
-  summary: 'bring all replicas of a store to others, so that it can be stopped for good',
+  summary: 'move all replicas off a store so that it can be decommissioned',
   examples: ['drain s4 --plan', 'drain s4 --undo'],
   options: (command: Command) => {
-    command.option('--undo', 'let the store stay, with the replicas that it still has');
+    command.option('--undo', 'stop draining; the store keeps its remaining replicas');
     planOption(command);
   },
   async run(context, args, options) {
     const { output } = context;
     const store = storeIdOf(args[0] as string, 'the store');
     const onlyPlan = options.plan === true;
-    if (options.undo === true && onlyPlan) throw new CommandFailure('--undo and --plan exclude each other');
+    if (options.undo === true && onlyPlan)
+      throw new CommandFailure('--undo and --plan are mutually exclusive');
     const database = await context.database();
     if (options.undo === true) {
       await tellResult(context, await database.undrain(store), false);
@@ -122,7 +124,7 @@ const drain: CommandSpec = {
     if (output.json) await output.value({ store, replicas: 0 });
     else {
       await output.line(
-        `store ${store} holds no replica any more: stop it for good, then: flotilla forget ${store}`,
+        `store ${store} holds no replica any more: shut it down, then run: flotilla forget ${store}`,
       );
     }
   },
@@ -130,7 +132,7 @@ const drain: CommandSpec = {
 
 const forget: CommandSpec = {
   usage: 'forget <store>',
-  summary: 'take a drained store that was stopped for good out of the cluster',
+  summary: 'remove a drained and stopped store from the cluster',
   examples: ['forget s4', 'forget s4 --json'],
   async run(context, args) {
     const store = storeIdOf(args[0] as string, 'the store');

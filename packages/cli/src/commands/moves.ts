@@ -10,7 +10,7 @@ import { type MoveInput, snapshotLines } from '../text/moves.ts';
 import { gidOf, moveOf, numberOf } from './arguments.ts';
 import { planOption, tellChange } from './change.ts';
 
-/** Commands on moves of shards between groups. */
+/** Commands for moving shards between groups. */
 
 const move: CommandSpec = {
   usage: 'move <shard> <gid>',
@@ -28,7 +28,7 @@ const move: CommandSpec = {
 
 const rebalance: CommandSpec = {
   usage: 'rebalance',
-  summary: 'even out how many shards, and how much load, each group has',
+  summary: 'balance shard counts and load across groups',
   examples: ['rebalance --plan', 'rebalance'],
   options: planOption,
   async run(context, _args, options) {
@@ -44,20 +44,19 @@ function sourceOf(database: Database, all: boolean, signal: AbortSignal): WatchS
     all,
     nowMs: () => performance.now(),
     poll: () => database.moves(true, signal),
-    // An end in the middle of a pause is an end like any other.
+    // An abort during the pause is a normal exit.
     pause: (ms) => sleep(ms, undefined, { signal }).catch(() => {}),
   };
 }
 
 const moves: CommandSpec = {
   usage: 'moves',
-  summary:
-    'list the moves under way, nothing if there are none; on a terminal, watch them until they are done',
+  summary: 'list active shard moves; on a terminal, watch them until they finish',
   examples: ['moves', 'moves --all --json'],
   options: (command: Command) => {
     command
-      .option('--all', 'also moves that ended lately')
-      .option('--watch', 'tell every change until no move is open any more');
+      .option('--all', 'include recently finished moves')
+      .option('--watch', 'print each change until all moves finish');
   },
   async run(context, _args, options) {
     const { output } = context;
@@ -108,7 +107,7 @@ function rateOf(text: string): number {
     if (bytes > 0) return bytes;
   } catch {}
   throw new CommandFailure(
-    `--move-rate: "${text}" is not a rate: write bytes a second, like 16MB, or unlimited`,
+    `--move-rate: "${text}" is not a rate: use bytes per second, like 16MB, or unlimited`,
   );
 }
 
@@ -132,13 +131,13 @@ function policyOf({ auto, moveRate, movesPerStore }: Options): PolicyChange {
 
 const policy: CommandSpec = {
   usage: 'policy',
-  summary: 'say how the cluster moves shards, or change it',
+  summary: 'show or set the rebalancing policy and shard move limits',
   examples: ['policy', 'policy --auto on --move-rate 16MB --moves-per-store 2'],
   options: (command: Command) => {
     command
-      .option('--auto <switch>', 'balance groups without being asked: on or off')
-      .option('--move-rate <rate>', 'bytes a second that moves may copy into one store, or unlimited')
-      .option('--moves-per-store <n>', 'moves into one store at a time');
+      .option('--auto <switch>', 'automatic rebalancing: on or off')
+      .option('--move-rate <rate>', 'maximum bytes per second copied to each store, or unlimited')
+      .option('--moves-per-store <n>', 'maximum concurrent moves to each store');
   },
   async run(context, _args, options) {
     const { output } = context;
@@ -163,9 +162,9 @@ const policy: CommandSpec = {
 export const moveCommands: readonly CommandSpec[] = [
   move,
   moves,
-  onMove('pause', 'hold moves back: shards stay where they are served, until resume'),
-  onMove('resume', 'let paused moves go on'),
-  onMove('cancel', 'end moves: shards stay where they are served'),
+  onMove('pause', 'pause shard moves; <move> is an ID shown by flotilla moves'),
+  onMove('resume', 'resume paused shard moves'),
+  onMove('cancel', 'cancel shard moves; the shards stay in their current group'),
   rebalance,
   policy,
 ];

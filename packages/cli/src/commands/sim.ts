@@ -6,24 +6,27 @@ import type { CommandSpec } from '../command-spec.ts';
 import { CommandFailure, QuietExit } from '../failure.ts';
 import { version } from '../version.ts';
 
-/** The simulator is a program of its own, so that nothing of a real process is loaded next to virtual time. */
+/**
+ * Returns the simulator's entry script. It runs in a separate process to keep real I/O away from virtual
+ * time.
+ */
 function simulator(): string {
   const entry = import.meta.resolve('@flotilla/testkit');
   const folder = dirname(fileURLToPath(entry));
   const script = ['sim-main.ts', 'sim-main.js'].map((name) => join(folder, name)).find(existsSync);
   if (script !== undefined) return script;
-  throw new CommandFailure(`flotilla ${version} comes without a simulator: use a checkout of the sources`);
+  throw new CommandFailure(`flotilla ${version} does not include the simulator: use a source checkout`);
 }
 
 export const simCommand: CommandSpec = {
   usage: 'sim [args...]',
-  summary: 'run a whole cluster on virtual time with faults; a failure prints the command that replays it',
+  summary: 'simulate a cluster with fault injection; a failure prints the command to replay it',
   examples: ['sim --seed 7', 'sim --seeds 100 --seconds 30'],
   options: (command) => {
     command.allowUnknownOption().passThroughOptions(false).helpOption(false);
   },
   async run({ output }, args) {
-    // Every command takes this flag, so it was taken out of what is passed on.
+    // Commander consumed --json as a global flag, so add it back.
     const flags = output.json ? ['--json'] : [];
     const { code = 1 } = await runInPlace(nodeInvocation(simulator(), [...args, ...flags]));
     if (code !== 0) throw new QuietExit(code as 1);

@@ -6,7 +6,7 @@ import type { CommandSpec, Options } from '../command-spec.ts';
 import { CommandFailure, QuietExit } from '../failure.ts';
 import { type Environment, variable } from '../globals.ts';
 
-/** One store of a cluster. Its flags come from the table of settings in the server. */
+/** The `store` command. Its flags are generated from the server's settings table. */
 
 function readConfigFile(path: string | undefined): { path: string; text: string } | undefined {
   if (path === undefined) return undefined;
@@ -22,23 +22,23 @@ async function readConfig(options: Options, environment: Environment): Promise<S
   } catch (error) {
     const { mistakes } = (error as { details?: { mistakes?: readonly string[] } }).details ?? {};
     if (mistakes === undefined) throw error;
-    const head = mistakes.length === 1 ? '' : `${mistakes.length} settings are wrong:\n`;
+    const head = mistakes.length === 1 ? '' : `${mistakes.length} settings are invalid:\n`;
     throw new CommandFailure(`${head}${mistakes.join('\n')}`);
   }
 }
 
 export const storeCommand: CommandSpec = {
   usage: 'store',
-  summary: 'run one store of a cluster until SIGTERM',
+  summary: 'run a store (one server process of a cluster) until SIGTERM',
   examples: [
     'store --id s4 --listen 127.0.0.1:7404 --data ./s4 --join 127.0.0.1:7401',
     'store --config s4.yaml --log-level debug',
   ],
   async prepare(command) {
     const { environmentName, kebab, settingNames, settings } = await import('@flotilla/server/config');
-    command.option('--config <file>', 'YAML file with settings (FLOTILLA_CONFIG)');
+    command.option('--config <file>', 'YAML settings file (FLOTILLA_CONFIG)');
     for (const name of settingNames) {
-      // Certificates and tokens are named by every command, and for the same environment variables.
+      // TLS and token flags already exist as global options, with the same environment variables.
       if (command.parent?.options.some(({ long }) => long === `--${kebab(name)}`)) continue;
       const { placeholder, help, fallback } = settings[name];
       const flag =
@@ -47,13 +47,13 @@ export const storeCommand: CommandSpec = {
         fallback === undefined || fallback === '' || fallback === 'false' ? '' : `; default ${fallback}`;
       command.addOption(new Option(flag, `${help} (${environmentName(name)}${usual})`));
     }
-    command.addOption(new Option('--exit-with-parent', 'stop when standard input ends').hideHelp());
+    command.addOption(new Option('--exit-with-parent', 'stop when standard input closes').hideHelp());
   },
   async run({ io, output }, _args, options) {
     const config = await readConfig(options, io.environment);
     const { runStoreProcess } = await import('@flotilla/server');
     const { consolePages } = await import('@flotilla/console');
-    // Now, because a store seldom ends in a way that would let it do so then.
+    // Flush now, because a store rarely exits in a way that flushes the cache.
     flushCompileCache();
     const exitCode = await runStoreProcess(config, {
       announce: (event, fields, text) => {

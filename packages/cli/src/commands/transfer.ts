@@ -8,15 +8,15 @@ import { Progress } from '../text/progress.ts';
 import { readLines } from '../transfer/line-reader.ts';
 import { loadFailure, loadLines } from '../transfer/load.ts';
 
-/** Commands that move many records between files and the cluster. */
+/** Bulk import and export. */
 
-/** A long job should outlive an election or the restart of a store. */
+/** Long enough to survive an election or a store restart. */
 const LOAD_TIMEOUT_MS = 30_000;
 
-/** Lines told of a failure that ends a load; what else was on its way tells nothing new. */
+/** Maximum failures reported when a load aborts. Other writes in flight usually fail for the same reason. */
 const FAILURES_TOLD = 3;
 
-/** Tells failed lines: each at once when the load goes on, else the first ones, in order, at the end. */
+/** Reports failed lines immediately if the load continues, or in line order at the end if it aborts. */
 class Failures {
   readonly #output: Output;
   readonly #file: string;
@@ -52,12 +52,12 @@ class Failures {
 
 const load: CommandSpec = {
   usage: 'load <file>',
-  summary: 'store the records of a file with lines {"key": …, "value": …}; - is standard input',
+  summary: 'import a JSON Lines file of {"key": …, "value": …} records; - is standard input',
   examples: ['load records.jsonl', 'load - --continue-on-error'],
   options: (command) => {
     command.option(
       '--continue-on-error',
-      'go on after a bad line; a cluster that is unavailable or full still ends the load',
+      'skip bad lines; the load still stops if the cluster is unavailable or full',
     );
   },
   async run(context, args, options) {
@@ -97,10 +97,10 @@ const load: CommandSpec = {
 
 const dump: CommandSpec = {
   usage: 'dump <prefix>',
-  summary: 'write all records that begin with a prefix as lines that load can read',
+  summary: 'export the records with a key prefix as JSON Lines, for use with load',
   examples: ['dump user: > users.jsonl', 'dump "" | gzip > everything.jsonl.gz'],
   options: (command) => {
-    command.option('--hex', 'the prefix is written in hexadecimal');
+    command.option('--hex', 'the prefix is hexadecimal');
   },
   async run(context, args, options) {
     const { output, globals } = context;

@@ -18,8 +18,7 @@ async function finalize({ output, database }: Context): Promise<void> {
 
 export const upgradeCommand: CommandSpec = {
   usage: 'upgrade <action>',
-  summary:
-    'status: show the state of a rolling upgrade; finalize: switch to the new format, which ends rollback',
+  summary: 'status: show the state of a rolling upgrade; finalize: switch to the new format (irreversible)',
   examples: ['upgrade status', 'upgrade finalize'],
   async run(context, [action]) {
     if (action === 'status') await showStatus(context);
