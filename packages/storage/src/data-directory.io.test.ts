@@ -159,7 +159,7 @@ test.each([
     writeFileSync(file, readFileSync(file).fill(0, page * pageBytes, (page + 1) * pageBytes));
     const refused = await problem(open());
     expect(refused.problem).toBe('unreadable');
-    expect(refused.message).toMatch(/does not begin like a database.*move .* away/);
+    expect(refused.message).toMatch(/has no valid LMDB header.*move .* away/);
   },
 );
 

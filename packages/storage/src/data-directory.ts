@@ -21,7 +21,6 @@ import {
   writeIdentity,
 } from './identity.ts';
 import { roomFreeBytesMin, statePaceMsOf } from './limits.ts';
-import { checkFileLength } from './lmdb/truncation.ts';
 import { LmdbEnvironment, type LmdbTable } from './lmdb-environment.ts';
 import { LmdbLogStore } from './lmdb-log-store.ts';
 import { LmdbStateStore } from './lmdb-state-store.ts';
@@ -250,10 +249,7 @@ function openEnvironment(
   let environment: LmdbEnvironment;
   let meta: LmdbTable;
   try {
-    if (established) {
-      checkFileLength(data);
-      checkDataFile(data, name);
-    }
+    if (established) checkDataFile(data, name);
     environment = new LmdbEnvironment(where);
     opened.push(environment);
     meta = environment.table('meta');

@@ -2,11 +2,11 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { assert } from '@flotilla/base';
 import * as lmdb from 'lmdb';
+import { checkFileLength } from './btree/check-file.ts';
 import { META_PAGES } from './btree/page.ts';
 import { PageFile } from './btree/page-file.ts';
 import { FileGuard } from './lmdb/file-guard.ts';
 import { bytesAfterTransaction, initialMapBytes, mapFault } from './lmdb/map-size.ts';
-import { checkFileLength } from './lmdb/truncation.ts';
 import { describeFlags } from './lmdb-flags.ts';
 
 /** Writes run inside `batch` or `transaction`, whose promise reports the outcome of all of them. */
@@ -121,7 +121,7 @@ export class LmdbEnvironment {
 
   /** Reads the data file without LMDB. Closed with the environment. */
   pages(): PageFile {
-    this.#pages ??= new PageFile(join(this.path, 'data.mdb'), this.pageBytes());
+    this.#pages ??= new PageFile(join(this.path, 'data.mdb'), this.pageBytes(), 'r+');
     return this.#pages;
   }
 

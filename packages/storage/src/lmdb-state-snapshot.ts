@@ -67,6 +67,8 @@ export class LmdbStateSnapshot implements StateSnapshot {
     // Not their sum: what one snapshot made the file grow is idle for the next, and attempts must not add up.
     this.#spareBytes = Math.max(environment.idleBytes(), storageTuning.snapshotSpareBytes);
     // Nothing is read through this transaction: it keeps LMDB from reusing the pages of the reader's version.
+    // It can be one commit newer than that version, which is safe: LMDB reuses only pages that were freed before the
+    // commit of its oldest reader.
     this.#transaction = environment.main.useReadTransaction();
     this.#idleTimer = this.#watchIdle();
   }

@@ -1,66 +1,80 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
-import { META_PAGES } from './btree/page.ts';
+import { META_PAGES, u64At, viewOf } from './btree/page.ts';
 
-/** Places in a meta page of LMDB. */
-const MAGIC_AT = 24;
-const PAGE_BYTES_AT = 48;
-const ROOTS_AT = [88, 136];
-const LAST_PAGE_AT = 144;
-const TRANSACTION_AT = 152;
+/** Offsets in an LMDB meta page. The page size occupies an unused field of the free list's descriptor. */
+export const MetaField = {
+  magic: 24,
+  version: 28,
+  pageBytes: 48,
+  freeList: 48,
+  main: 96,
+  lastPage: 144,
+  transaction: 152,
+} as const;
+const META_BYTES = 160;
 const MAGIC = 0xbeefc0de;
 
 export const PAGE_BYTES_MIN = 4096;
 
 export interface MetaPage {
+  readonly number: number;
+  /** Valid until meta pages are read again. */
+  readonly view: DataView;
   readonly pageBytes: number;
-  readonly transactionId: number;
-  /** Up to the end of the last page that was ever allocated. */
-  readonly usedBytes: number;
-  /** Root page numbers of the free list and of the main tree. */
-  readonly roots: readonly number[];
+  readonly transaction: number;
+  /** The highest page number that was ever allocated. */
+  readonly lastPage: number;
 }
 
-const head = Buffer.alloc(TRANSACTION_AT + 8);
+export interface MetaPages {
+  readonly latest: MetaPage;
+  readonly previous: MetaPage;
+}
+
+const views = [viewOf(new Uint8Array(META_BYTES)), viewOf(new Uint8Array(META_BYTES))] as const;
 
 /**
- * Throws unless the file begins with two meta pages. Commits are named in them by turns, and LMDB checks only the first:
- * with the second one zeroed it may go back by one commit without a word, and a store would forget its vote. Nor does its
- * library survive a file that cannot be opened. No commit changes what is looked at here, so no crash does.
- * Returns the page size.
+ * Returns the page size, or throws unless the file starts with two meta pages. Commits alternate between them, and LMDB
+ * validates only the first: with the second one zeroed it can silently undo a commit, such as a vote. The `lmdb` package
+ * also crashes on a file that it cannot open. Commits never change the checked fields, so a crash cannot either.
  */
 export function checkMetaPages(path: string): number {
-  const file = openSync(path, 'r');
+  const fd = openSync(path, 'r');
   try {
-    const pageBytes = metaPageAt(file, 0)?.pageBytes ?? 0;
-    const { size } = fstatSync(file);
+    const { size } = fstatSync(fd);
     if (size < META_PAGES * PAGE_BYTES_MIN) throw new Error(`data.mdb is truncated: it has ${size} bytes`);
-    if (pageBytes > 0 && metaPageAt(file, pageBytes)?.pageBytes === pageBytes) return pageBytes;
-    throw new Error('data.mdb does not begin like a database');
+    const metas = readMetaPages(fd);
+    if (metas === undefined) throw new Error('data.mdb has no valid LMDB header');
+    return metas.latest.pageBytes;
   } finally {
-    closeSync(file);
+    closeSync(fd);
   }
 }
 
-/** The newer of the two meta pages, read without the memory map. Undefined if either is missing. */
-export function readMetaPage(file: number): MetaPage | undefined {
-  const first = metaPageAt(file, 0);
-  const second = first && metaPageAt(file, first.pageBytes);
-  if (first === undefined || second === undefined) return undefined;
-  return second.transactionId > first.transactionId ? second : first;
+/** Reads without the memory map. Returns undefined if either page is missing or they disagree on the page size. */
+export function readMetaPages(fd: number): MetaPages | undefined {
+  const first = readMetaPage(fd, 0, 0);
+  if (first === undefined || first.pageBytes === 0) return undefined;
+  const second = readMetaPage(fd, 1, first.pageBytes);
+  if (second?.pageBytes !== first.pageBytes) return undefined;
+  return second.transaction > first.transaction
+    ? { latest: second, previous: first }
+    : { latest: first, previous: second };
 }
 
-function metaPageAt(file: number, position: number): MetaPage | undefined {
-  const bytes = readSync(file, head, 0, head.length, position);
-  if (bytes < head.length || head.readUInt32LE(MAGIC_AT) !== MAGIC) return undefined;
-  const pageBytes = head.readUInt32LE(PAGE_BYTES_AT);
+export function usedBytesOf({ lastPage, pageBytes }: MetaPage): number {
+  return (lastPage + 1) * pageBytes;
+}
+
+function readMetaPage(fd: number, number: 0 | 1, position: number): MetaPage | undefined {
+  const view = views[number];
+  const bytes = readSync(fd, view, 0, META_BYTES, position);
+  if (bytes < META_BYTES || view.getUint32(MetaField.magic, true) !== MAGIC) return undefined;
   return {
-    pageBytes,
-    transactionId: u64At(head, TRANSACTION_AT),
-    usedBytes: (u64At(head, LAST_PAGE_AT) + 1) * pageBytes,
-    roots: ROOTS_AT.map((at) => u64At(head, at)),
+    number,
+    view,
+    pageBytes: view.getUint32(MetaField.pageBytes, true),
+    transaction: u64At(view, MetaField.transaction),
+    lastPage: u64At(view, MetaField.lastPage),
   };
-}
-
-export function u64At(bytes: Buffer, at: number): number {
-  return Number(bytes.readBigUInt64LE(at));
 }

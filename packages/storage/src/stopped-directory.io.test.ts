@@ -194,7 +194,7 @@ describe('a damaged directory shows what is left of it', () => {
     const log = join(directory.path, 'log', 'data.mdb');
     writeFileSync(log, new Uint8Array(100_000).fill(7));
     await look(openStoppedLogs, (stopped) => {
-      expect(stopped.damage).toEqual([expect.stringMatching(/data\.mdb does not begin like a database/)]);
+      expect(stopped.damage).toEqual([expect.stringMatching(/data\.mdb has no valid LMDB header/)]);
       expect([...stopped.logs()]).toEqual([]);
     });
     expect(await look(openStoppedState, countState)).toEqual({ sound: 2_000, damaged: 0 });

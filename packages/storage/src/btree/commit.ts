@@ -1,19 +1,11 @@
 import { CorruptionError } from '@flotilla/base';
+import { MetaField, type MetaPage } from '../meta-pages.ts';
 import { TreeCursor } from './cursor.ts';
 import { META_PAGES, PAGE_HEADER_BYTES, PAGES_MAX, PageField, PageKind, u64At, viewOf } from './page.ts';
 import { corruptPage, type PageFile } from './page-file.ts';
 import { decodeTree, LivePages, rootAt, TREE_RECORD_BYTES, type Tree } from './tree.ts';
 
-const MetaField = { version: 28, freeList: 48, main: 96, lastPage: 144, transaction: 152 } as const;
-const META_BYTES = 160;
 const DATA_VERSION = 2;
-
-interface Meta {
-  readonly number: number;
-  readonly view: DataView;
-  readonly transaction: number;
-  readonly lastPage: number;
-}
 
 /** The named tables of a data file as of its latest commit. */
 export class Commit {
@@ -39,6 +31,10 @@ export class Commit {
     }
   }
 
+  tables(): Iterable<Tree> {
+    return this.#tables.values();
+  }
+
   /** Throws `CorruptionError` if there is no such table. LMDB would create an empty one. */
   table(name: string): Tree {
     const tree = this.#tables.get(`${name}\0`);
@@ -51,10 +47,10 @@ export class Commit {
  * LMDB uses the meta page with the higher transaction ID, so a changed ID would undo the last commit. Every commit also
  * stamps its ID on a new root of the main table, and the roots of the last two commits are never overwritten.
  */
-function latestMeta(file: PageFile): Meta {
-  const first = readMeta(file, 0);
-  const second = readMeta(file, 1);
-  const [latest, previous] = first.transaction >= second.transaction ? [first, second] : [second, first];
+function latestMeta(file: PageFile): MetaPage {
+  const { latest, previous } = file.metaPages();
+  checkHeader(latest);
+  checkHeader(previous);
   const isConsistent =
     latest.transaction % META_PAGES === latest.number &&
     rootTransaction(file, latest) === latest.transaction &&
@@ -65,31 +61,19 @@ function latestMeta(file: PageFile): Meta {
   throw new CorruptionError('the data file is corrupt: its meta pages do not identify the latest commit');
 }
 
-function readMeta(file: PageFile, number: number): Meta {
-  const view = readStart(file, number, META_BYTES);
+function checkHeader({ number, view }: MetaPage): void {
   const isValid =
     view.getUint16(PageField.kind, true) === PageKind.meta &&
     view.getUint16(MetaField.version, true) === DATA_VERSION;
   if (!isValid) throw corruptPage(number, 'is not a meta page');
-  return {
-    number,
-    view,
-    transaction: u64At(view, MetaField.transaction),
-    lastPage: u64At(view, MetaField.lastPage),
-  };
 }
 
-function rootTransaction(file: PageFile, meta: Meta): number | undefined {
+function rootTransaction(file: PageFile, meta: MetaPage): number | undefined {
   const root = rootAt(meta.view, MetaField.main);
-  return root < file.pageCount()
-    ? u64At(readStart(file, root, PAGE_HEADER_BYTES), PageField.transaction)
-    : undefined;
-}
-
-function readStart(file: PageFile, number: number, length: number): DataView {
-  const bytes = new Uint8Array(length);
-  file.read(number, bytes);
-  return viewOf(bytes);
+  if (root >= file.pageCount()) return undefined;
+  const header = new Uint8Array(PAGE_HEADER_BYTES);
+  file.read(root, header);
+  return u64At(viewOf(header), PageField.transaction);
 }
 
 /** Each value is a count followed by 64-bit items: 0 (unused), a page number, or a negated length and a first page. */

@@ -1,5 +1,6 @@
 import { closeSync, fstatSync, openSync, readSync, writeSync } from 'node:fs';
 import { assert, CorruptionError } from '@flotilla/base';
+import { type MetaPages, readMetaPages } from '../meta-pages.ts';
 
 /** Direct access to the pages of an LMDB data file. Unlike a memory map, it cannot crash the process. */
 export class PageFile {
@@ -7,13 +8,26 @@ export class PageFile {
   readonly #descriptor: number;
   #isClosed = false;
 
-  constructor(path: string, pageBytes: number) {
-    this.#descriptor = openSync(path, 'r+');
+  constructor(path: string, pageBytes: number, mode: 'r' | 'r+') {
+    this.#descriptor = openSync(path, mode);
     this.pageBytes = pageBytes;
   }
 
   pageCount(): number {
     return Math.ceil(fstatSync(this.#descriptor).size / this.pageBytes);
+  }
+
+  /** Throws `CorruptionError`. */
+  metaPages(): MetaPages {
+    assert(!this.#isClosed, 'the data file is closed');
+    let metas: MetaPages | undefined;
+    try {
+      metas = readMetaPages(this.#descriptor);
+    } catch (cause) {
+      throw readError(0, cause);
+    }
+    if (metas === undefined) throw new CorruptionError('the data file is corrupt: a meta page is invalid');
+    return metas;
   }
 
   /** Fills `into` from the start of the page. Throws `CorruptionError`. */
@@ -23,8 +37,7 @@ export class PageFile {
     try {
       bytes = readSync(this.#descriptor, into, 0, into.length, number * this.pageBytes);
     } catch (cause) {
-      if ((cause as NodeJS.ErrnoException).code !== 'EIO') throw cause;
-      throw corruptPage(number, 'cannot be read (I/O error)');
+      throw readError(number, cause);
     }
     if (bytes < into.length) throw corruptPage(number, 'lies beyond the end of the file');
   }
@@ -38,6 +51,12 @@ export class PageFile {
     if (!this.#isClosed) closeSync(this.#descriptor);
     this.#isClosed = true;
   }
+}
+
+function readError(page: number, cause: unknown): unknown {
+  return (cause as NodeJS.ErrnoException).code === 'EIO'
+    ? corruptPage(page, 'cannot be read (I/O error)')
+    : cause;
 }
 
 export function corruptPage(page: number, problem: string): CorruptionError {

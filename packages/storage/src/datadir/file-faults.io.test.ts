@@ -9,8 +9,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { checkFileLength } from '../btree/check-file.ts';
 import { type DataDirectory, openDataDirectory } from '../data-directory.ts';
-import { checkFileLength } from '../lmdb/truncation.ts';
 import { LmdbEnvironment } from '../lmdb-environment.ts';
 import { realTimers, type TemporaryDirectory, temporaryDirectory } from '../lmdb-harness.ts';
 import { openStoppedLogs, openStoppedState } from '../stopped-directory.ts';
@@ -69,6 +69,10 @@ describe.each(['log', 'state'] as const)('the %s file', (name) => {
     ['was moved', () => renameSync(path, `${path}.old`)],
     ['was replaced', (backup) => renameSync(backup, file())],
     ['was truncated', () => truncateSync(file(), 8192)],
+    [
+      'was truncated or zeroed',
+      () => writeFileSync(file(), readFileSync(file()).fill(0, 8192), { flag: 'r+' }),
+    ],
     ['was overwritten', (backup) => writeFileSync(file(), readFileSync(backup), { flag: 'r+' })],
   ])('accepts no commit after it %s', async (change, inject) => {
     const directory = await established();

@@ -1,7 +1,9 @@
 import { type BigIntStats, closeSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
+import { u64At, viewOf } from '../btree/page.ts';
+import { rootAt } from '../btree/tree.ts';
 import { DataDirectoryError } from '../errors.ts';
-import { type MetaPage, readMetaPage, u64At } from '../meta-pages.ts';
+import { MetaField, type MetaPage, readMetaPages, usedBytesOf } from '../meta-pages.ts';
 
 /**
  * Detects that another process deleted, moved, replaced or truncated an open data file. Writes and syncs to such a
@@ -11,7 +13,7 @@ export class FileGuard {
   readonly #path: string;
   readonly #fd: number;
   readonly #opened: BigIntStats;
-  readonly #pageNumber = Buffer.alloc(8);
+  readonly #pageNumber = viewOf(new Uint8Array(8));
   #size = 0n;
   #transactionId = 0;
   #usedBytes = 0;
@@ -67,23 +69,21 @@ export class FileGuard {
 
   /** Copying a backup over the file keeps its inode, and often its size. */
   #contentChange(recordsCommit: boolean): string | undefined {
-    const meta = readMetaPage(this.#fd);
-    if (meta === undefined || meta.transactionId < this.#transactionId) return 'was overwritten';
-    if (this.#hasZeroedRoot(meta)) return 'was truncated or zeroed';
-    if (recordsCommit) {
-      this.#transactionId = meta.transactionId;
-      this.#usedBytes = meta.usedBytes;
-    }
+    const meta = readMetaPages(this.#fd)?.latest;
+    if (meta === undefined || meta.transaction < this.#transactionId) return 'was overwritten';
+    if (!recordsCommit) return this.#hasZeroedRoot(meta) ? 'was truncated or zeroed' : undefined;
+    // The commit has just written its root, so reading it back would prove nothing.
+    this.#transactionId = meta.transaction;
+    this.#usedBytes = usedBytesOf(meta);
     return undefined;
   }
 
-  /** A write in progress extends a truncated file again, with zeros. An intact page starts with its own number. */
-  #hasZeroedRoot({ roots, pageBytes, usedBytes }: MetaPage): boolean {
-    return roots.some((root) => {
-      if (root * pageBytes >= usedBytes) return false;
-      readSync(this.#fd, this.#pageNumber.fill(0), { position: root * pageBytes });
-      return u64At(this.#pageNumber, 0) === 0;
-    });
+  /** Preallocation in progress extends a truncated file again, with zeros. An intact page starts with its own number. */
+  #hasZeroedRoot({ view, pageBytes, lastPage }: MetaPage): boolean {
+    const root = rootAt(view, MetaField.main);
+    if (root > lastPage) return false;
+    const bytes = readSync(this.#fd, this.#pageNumber, { position: root * pageBytes });
+    return bytes === 0 || u64At(this.#pageNumber, 0) === 0;
   }
 
   #fail(change: string): void {
