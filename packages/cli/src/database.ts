@@ -21,14 +21,14 @@ import { CommandFailure } from './failure.ts';
 import type { Access, ReadChoice } from './globals.ts';
 import type { RecordLike } from './text/bytes.ts';
 
-/** The client as the commands use it: bytes in, bytes out. Loaded only by commands that talk to a cluster. */
+/** A byte-oriented wrapper around the client, which is imported only when a command connects. */
 
 export interface WriteConditions {
   readonly ifAbsent?: true;
   readonly ifPresent?: true;
   readonly ifVersion?: number;
   readonly ifValue?: Uint8Array;
-  /** ms */
+  /** Milliseconds. */
   readonly ttl?: number;
 }
 
@@ -60,7 +60,7 @@ export class Database {
     this.#db = db;
   }
 
-  /** Without `access` for a cluster on loopback that knows nobody. */
+  /** Omit `access` for a loopback cluster without authentication. */
   static async open(endpoints: readonly string[], timeoutMs: number, access?: Access): Promise<Database> {
     const { connect } = await import('@flotilla/client');
     const credentials = access === undefined ? {} : readCredentials(access);
@@ -87,7 +87,7 @@ export class Database {
     return this.#db.delete(key, conditions);
   }
 
-  /** The sum as decimal text: it may be larger than a JavaScript number. */
+  /** Returns the sum as a decimal string, since it may exceed the safe integer range. */
   async increment(
     key: Uint8Array,
     amount: bigint,
@@ -109,13 +109,13 @@ export class Database {
     }
   }
 
-  /** Deletes all keys with that prefix: one write to every shard, also where there is nothing to delete. */
+  /** Deletes all keys with the prefix. Writes to every shard, even if no key matches. */
   async deletePrefix(prefix: Uint8Array): Promise<number> {
     const { deleted } = await this.#db.deleteRange({ prefix });
     return deleted;
   }
 
-  /** With `plan` this and the next three only tell what would happen. */
+  /** Here and below, `plan` requests a dry run. */
   join(groups: Readonly<Record<number, readonly string[]>>, plan = false): Promise<ChangeResult> {
     return this.#db.admin.join(groups, { plan });
   }
@@ -172,7 +172,7 @@ export class Database {
     return this.#db.admin.forget(store);
   }
 
-  /** The moves that are open; with `all` also those that ended lately. */
+  /** Lists active moves and, with `all`, recently finished ones. */
   moves(all: boolean, signal?: AbortSignal): Promise<readonly MoveProgress[]> {
     return this.#db.admin.moves({ all, ...(signal === undefined ? {} : { signal }) });
   }
@@ -185,7 +185,7 @@ export class Database {
     return this.#db.admin.config(number);
   }
 
-  /** What made each config, oldest first, from a number on. */
+  /** Yields config summaries in order, starting at `first`. */
   async *configs(first = 0): AsyncGenerator<ConfigSummary> {
     for (let from = first; ; ) {
       const { configs, more } = await this.#db.admin.configs(from);
@@ -200,7 +200,7 @@ export class Database {
     return this.#db.admin.status(signal === undefined ? {} : { signal });
   }
 
-  /** What the replicas of that store became in Raft lately. */
+  /** Returns the recent Raft role changes of the store's replicas. */
   transitions(store: string): Promise<readonly ReplicaTransitions[]> {
     return this.#db.admin.transitions(store);
   }

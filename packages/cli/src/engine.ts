@@ -1,17 +1,17 @@
-/** The sizes of a store's heap (decision 42), which can only be given as Node starts. */
+/** V8 heap sizes for a store (decision 42), which can be set only at startup. */
 
-/** Flags of one line belong together: whoever gives one of them decides about all. */
+/** If the user sets any flag of a row, the whole row is skipped. */
 const STORE_FLAGS: readonly (readonly string[])[] = [
-  // Each step by which the space of young objects grows is a pause of up to 35 ms, just when the load has risen.
+  // Each growth step of the young generation pauses for up to 35 ms, just as load rises.
   ['--min-semi-space-size=16', '--max-semi-space-size=16'],
-  // The heap of a store is small, and a limit in proportion to it is reached by the buffers of one second.
+  // A store's heap is small, so one second of buffer allocation would reach a proportional limit.
   ['--initial-old-space-size=128'],
 ];
 
-/** Node does not start with a flag that its V8 does not know, and those of later ones cannot be foreseen. */
+/** Node refuses to start with an unknown V8 flag, so the flags are used only with this version. */
 const KNOWN_V8 = '13.6.';
 
-/** What is needed of `process`. */
+/** The subset of `process` used here. */
 export interface Engine extends Pick<NodeJS.Process, 'argv' | 'execArgv' | 'execPath' | 'env' | 'platform'> {
   readonly versions: { readonly v8: string };
   readonly channel?: unknown;
@@ -19,12 +19,12 @@ export interface Engine extends Pick<NodeJS.Process, 'argv' | 'execArgv' | 'exec
 }
 
 /**
- * Where the command may be `store`, Node begins again with the flags that it lacks: the same process, with its id and its
- * standard streams. Returns if there is nothing to add, or if something would be lost by it.
+ * Re-executes Node with the missing heap flags if the command may be `store`, keeping the PID and stdio.
+ * Returns if no flag is missing or re-executing is unsafe.
  */
 export function restartForStore(engine: Engine): void {
   const { argv, execArgv, execPath, env, platform, versions } = engine;
-  // Options may stand before the command, and parsing them takes longer than a needless restart.
+  // Options may precede the command, and parsing them costs more than an unnecessary restart.
   if (!argv.includes('store') || platform === 'win32' || !versions.v8.startsWith(KNOWN_V8)) return;
   if (needsDescriptors(engine)) return;
   const given = new Set([...execArgv, ...(env.NODE_OPTIONS?.split(/\s+/) ?? [])].map(nameOf));
@@ -34,7 +34,7 @@ export function restartForStore(engine: Engine): void {
   engine.execve?.(execPath, [execPath, ...missing, ...execArgv, ...argv.slice(1)], env);
 }
 
-/** Only the standard streams outlive a restart: no channel to a process manager, and no file that was handed over open. */
+/** Only stdio survives execve. An IPC channel or inherited file descriptor would be lost. */
 function needsDescriptors({ argv, execArgv, env, channel }: Engine): boolean {
   const words = [...argv, ...execArgv, ...Object.values(env)];
   return channel !== undefined || words.some((word) => /\/(dev|proc\/self)\/fd\//.test(word ?? ''));

@@ -1,15 +1,15 @@
 /**
- * How a command ends. Everything that goes wrong becomes one {@link Failure}: printed as `error: what. why.
- * next step`, or with --json as {"error":{code,message,retry,outcome}}, both on standard error, and no stack.
+ * Every error becomes a {@link Failure}, printed to standard error as `error: message` or, with --json, as
+ * {"error":{code,message,retry,outcome}}.
  */
 
 export const ExitCode = {
   done: 0,
-  /** Wrong usage, or the cluster said no. */
+  /** A usage error or a rejected request. */
   refused: 1,
   degraded: 2,
   unavailable: 3,
-  /** A defect of our own, or of the storage under a store. */
+  /** An internal error or a storage failure. */
   broken: 70,
 } as const;
 export type ExitCode = (typeof ExitCode)[keyof typeof ExitCode];
@@ -19,7 +19,7 @@ export interface FailureReport {
   readonly message: string;
   readonly retry: string;
   readonly outcome: string;
-  /** Of a condition that did not hold, as the client tells it. */
+  /** Details of a failed write condition. */
   readonly key?: unknown;
   readonly expected?: unknown;
   readonly actual?: unknown;
@@ -27,7 +27,7 @@ export interface FailureReport {
 
 const nothingDone = { retry: 'never', outcome: 'not-applied' };
 
-/** A failure that a command decides on by itself, or tells in words of its own. */
+/** An error raised by the CLI itself. */
 export class CommandFailure extends Error {
   readonly code: string;
   readonly exitCode: ExitCode;
@@ -48,7 +48,7 @@ export class CommandFailure extends Error {
   }
 }
 
-/** Ends a command with an exit code and without a word: everything has been said. */
+/** Exits with a code and prints nothing further. */
 export class QuietExit extends Error {
   readonly exitCode: ExitCode;
   constructor(exitCode: ExitCode) {
@@ -63,7 +63,7 @@ export interface Failure {
   readonly report: FailureReport;
 }
 
-/** What every error class of Flotilla carries. Recognised by its fields, wherever it was made. */
+/** The fields shared by all Flotilla errors, matched structurally. */
 interface Coded {
   readonly code: string;
   readonly message: string;
@@ -81,7 +81,7 @@ function isCoded(error: unknown): error is Coded {
 const CONFLICT = 'FLOTILLA_CONFLICT';
 const OUTPUT = 'FLOTILLA_OUTPUT';
 
-/** Codes that say: nobody was able to answer. Any other one is a refusal. */
+/** Codes that mean the cluster could not serve the request. */
 const unavailableCodes: readonly string[] = [
   'FLOTILLA_UNAVAILABLE',
   'FLOTILLA_DEADLINE',
@@ -91,30 +91,30 @@ const unavailableCodes: readonly string[] = [
 
 function exitCodeOf(error: Coded): ExitCode {
   if (unavailableCodes.includes(error.code)) return ExitCode.unavailable;
-  // An admin refusal of the kind "no leader now" is worth another try, unlike a lost race.
+  // Retryable errors such as "no leader" also count as unavailable, except for conflicts.
   const waiting = error.retry === 'backoff' && error.code !== CONFLICT;
   return waiting ? ExitCode.unavailable : ExitCode.refused;
 }
 
 const systemAdvice: Readonly<Record<string, string>> = {
-  ENOENT: 'there is no such file',
-  EACCES: 'this user may not read it',
-  EEXIST: 'a file of that name is in the way',
+  ENOENT: 'no such file or directory',
+  EACCES: 'permission denied',
+  EEXIST: 'the file already exists',
   EISDIR: 'it is a directory',
-  EIO: 'its disk or device failed',
-  EFBIG: 'the file may not grow any more',
+  EIO: 'input/output error',
+  EFBIG: 'the file is too large',
   ENOSPC: 'the disk is full',
 };
 
 /**
- * A command succeeded, and what it printed went into a file or a program that did not take all of it. Of the two
- * outcomes that programs know, only `unknown` keeps them from making its change a second time.
+ * The command succeeded but writing its output failed. The outcome is `unknown`, because `not-applied` would
+ * invite scripts to repeat the change.
  */
 export function outputFailure(error: NodeJS.ErrnoException): CommandFailure {
   const why = systemAdvice[error.code ?? ''] ?? error.message;
   const message =
-    `the output is not complete: ${why} (${error.code}); what was printed so far is no whole result. ` +
-    'Only printing failed: if the command changes something, that is done, so do not repeat it';
+    `the output is incomplete: ${why} (${error.code}). ` +
+    'Only printing failed: any change that the command makes was applied, so do not repeat it';
   return new CommandFailure(message, ExitCode.refused, OUTPUT, { retry: 'never', outcome: 'unknown' });
 }
 
@@ -126,7 +126,7 @@ export function failureOf(error: unknown): Failure {
   if (isCoded(error)) {
     const { code, message, retry, outcome, details } = error;
     const { key, expected, actual } = code === CONFLICT ? (details ?? {}) : {};
-    // JSON leaves out what is undefined.
+    // JSON.stringify omits undefined fields.
     const report = { code, message, retry, outcome, key, expected, actual };
     return { exitCode: exitCodeOf(error), report };
   }
@@ -137,9 +137,9 @@ export function failureOf(error: unknown): Failure {
     const report = { code: 'FLOTILLA_FILE', message, ...nothingDone };
     return { exitCode: ExitCode.refused, report };
   }
-  // What nobody foresaw is a defect, and then the place matters more than a tidy screen.
+  // An unexpected error is a bug, so include the stack.
   const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
-  const message = `this is a defect in flotilla: ${text}`;
+  const message = `internal error (a bug in flotilla): ${text}`;
   const report = { code: 'FLOTILLA_DEFECT', message, retry: 'never', outcome: 'unknown' };
   return { exitCode: ExitCode.broken, report };
 }

@@ -8,7 +8,7 @@ export const DEFAULT_ENDPOINTS = '127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403';
 
 export interface ReadChoice {
   readonly read: 'linearizable' | 'follower' | 'stale';
-  /** Of `stale`, ms: how old an answer may be, if not as old as the client allows by itself. */
+  /** Maximum staleness of a `stale` read in milliseconds. Defaults to the client's. */
   readonly maxAge?: number;
 }
 
@@ -16,13 +16,13 @@ export interface Globals {
   readonly endpoints: readonly string[];
   readonly json: boolean;
   readonly timeoutMs: number;
-  /** True when the person gave --timeout, so that long jobs may choose a longer one otherwise. */
+  /** Whether --timeout was explicit. Otherwise bulk commands use a longer default. */
   readonly timeoutGiven: boolean;
   readonly read: ReadChoice;
   readonly access: Access;
 }
 
-/** What the cluster knows this client by: paths of files. A store takes the same flags for its own. */
+/** Paths of the credential files. `store` uses the same flags for its own credentials. */
 export interface Access {
   readonly tlsCa: string | undefined;
   readonly tlsCert: string | undefined;
@@ -34,24 +34,27 @@ export function addGlobals(program: Command): void {
   program
     .option(
       '--endpoints <addresses>',
-      `stores to ask first (FLOTILLA_ENDPOINTS; default ${DEFAULT_ENDPOINTS})`,
+      `comma-separated store addresses (FLOTILLA_ENDPOINTS; default ${DEFAULT_ENDPOINTS})`,
     )
-    .option('--json', 'one JSON value a line on standard output')
+    .option('--json', 'print one JSON value per line')
     .option(
       '--timeout <time>',
-      'deadline of each operation with all its retries (default 5s; of load and dump 30s)',
+      'timeout per operation, including retries (default 5s; 30s for load and dump)',
     )
-    .option('--read <level>', 'linearizable (default), follower, stale, or stale=2s with its greatest age')
-    .option('--tls-ca <file>', 'speak TLS, and believe only these authorities (FLOTILLA_TLS_CA)')
-    .option('--tls-cert <file>', 'own certificate, of a client or of the store (FLOTILLA_TLS_CERT)')
-    .option('--tls-key <file>', 'private key of that certificate (FLOTILLA_TLS_KEY)')
+    .option(
+      '--read <level>',
+      'read consistency: linearizable (default), follower, stale, or stale=2s to set the maximum age',
+    )
+    .option('--tls-ca <file>', 'enable TLS and trust only these CAs (FLOTILLA_TLS_CA)')
+    .option('--tls-cert <file>', 'TLS certificate of this client or store (FLOTILLA_TLS_CERT)')
+    .option('--tls-key <file>', 'private key for --tls-cert (FLOTILLA_TLS_KEY)')
     .option(
       '--token-file <file>',
-      'tokens, one a line: a client shows the first, a store takes all (FLOTILLA_TOKEN_FILE)',
+      'auth tokens, one per line; a client sends the first, a store accepts all (FLOTILLA_TOKEN_FILE)',
     );
 }
 
-/** Puts the place before a mistake, so that a person sees where it stands. */
+/** Prefixes a parse error with the flag or variable that caused it. */
 export function at<T>(place: string, read: () => T): T {
   try {
     return read();
@@ -62,7 +65,7 @@ export function at<T>(place: string, read: () => T): T {
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** An empty variable is none: so scripts and containers take one back. */
+/** Treats an empty variable as unset, which is how scripts and containers often clear one. */
 export function variable(environment: Environment, name: string): string | undefined {
   return environment[name] || undefined;
 }
@@ -98,7 +101,7 @@ function readAccess(options: Readonly<Record<string, string | undefined>>, envir
   };
   if (access.tlsCa !== undefined || (access.tlsCert === undefined && access.tlsKey === undefined))
     return access;
-  throw new CommandFailure('--tls-cert and --tls-key need --tls-ca too: the authority of the stores');
+  throw new CommandFailure("--tls-cert and --tls-key require --tls-ca, the CA of the stores' certificates");
 }
 
 function readTimeout(text: string | undefined): number {

@@ -3,7 +3,7 @@ import { enableCompileCache } from 'node:module';
 import { restartForStore } from './engine.ts';
 import { CommandFailure, failureOf, failureText } from './failure.ts';
 
-/** The `flotilla` command. The rest is loaded only once this Node is known to be able to run it. */
+/** The entry point. Checks the Node version before loading the rest. */
 
 const wantedMajor = 24;
 const major = Number(process.versions.node.split('.')[0]);
@@ -17,7 +17,7 @@ if (major < wantedMajor) {
 
 restartForStore(process);
 
-// Parsed modules are kept between runs: commands and stores start in half the time.
+// The compile cache halves startup time.
 enableCompileCache();
 
 if (import.meta.url.endsWith('.ts')) {

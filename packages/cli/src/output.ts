@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
 import { Writable } from 'node:stream';
 
-/** Enough to make system calls rare, little enough to feel immediate. */
+/** Trades system call overhead against output latency. */
 const CHUNK_BYTES = 32 * 1024;
 
 export interface OutputOptions {
@@ -16,22 +16,22 @@ export interface OutputOptions {
 }
 
 export interface Terminal {
-  /** Both as they are now: people resize windows. */
+  /** The current size, which changes when the window is resized. */
   readonly columns: number;
   readonly rows: number;
   write(text: string): void;
 }
 
 /**
- * Standard output that writes all or fails. Terminals and pipes do; Node's stream for a file does not look how much
- * was written, and a disk that fills takes a part without an error.
+ * Wraps stdout so that short writes are detected. Node's file stream ignores the number of bytes written, so
+ * a full disk would truncate output silently. Terminals and pipes need no wrapper.
  */
 export function writingAll(stdout: Writable & { readonly fd: number }): OutputOptions['stdout'] {
   if (stdout instanceof Socket) return stdout;
   return new Writable({
     write(chunk: Buffer, _encoding, done) {
       try {
-        // Goes on after a short write, and so meets the error.
+        // Retries after a short write, which surfaces the error.
         writeFileSync(stdout.fd, chunk);
       } catch (error) {
         return done(error as Error);
@@ -42,10 +42,9 @@ export function writingAll(stdout: Writable & { readonly fd: number }): OutputOp
 }
 
 /**
- * Standard output and standard error of one command. Results go out in chunks and in order; the caller that
- * awaits each write is slowed to what the reader takes, so that a scan of any length needs little memory. A
- * reader that went away (`| head`) is no error: {@link closed} turns true and the command ends quietly. Anything else,
- * such as a full disk, is one: {@link failure}.
+ * A command's stdout and stderr. Results are buffered into chunks, and awaiting each write applies
+ * backpressure, so a scan of any length uses bounded memory. A closed pipe (`| head`) only sets {@link
+ * closed}. Any other error, such as a full disk, also sets {@link failure}.
  */
 export class Output {
   readonly json: boolean;
@@ -65,27 +64,27 @@ export class Output {
     this.#stderr.on('error', () => {});
   }
 
-  /** Nobody reads what is printed any more. */
+  /** Whether further output is discarded. */
   get closed(): boolean {
     return this.#closed;
   }
 
-  /** Why the result is not whole, though somebody wanted it. */
+  /** The write error that truncated the output, other than EPIPE. */
   get failure(): Error | undefined {
     return this.#failure;
   }
 
-  /** A person looks at standard error, so a progress bar may move there. */
+  /** Whether stderr is a terminal. */
   get showsProgress(): boolean {
     return this.#stderr.isTTY === true;
   }
 
   get progressColumns(): number {
-    // Some terminals do not know their width and say 0.
+    // Some terminals report a width of 0.
     return this.#stderr.columns || 80;
   }
 
-  /** Standard output as a screen that is drawn again and again; undefined where no person looks. */
+  /** Stdout as a redrawable screen; undefined with --json or when redirected. */
   get terminal(): Terminal | undefined {
     const stdout = this.#stdout;
     if (this.json || stdout.isTTY !== true) return undefined;
@@ -116,7 +115,7 @@ export class Output {
     return this.write(`${JSON.stringify(value)}\n`);
   }
 
-  /** Resolves when everything written so far was handed over, or the reader is gone. */
+  /** Resolves when the buffered output is written or the stream has failed. */
   async flush(): Promise<void> {
     if (this.#parts.length === 0 || this.#closed) return;
     const whole = Buffer.concat(
@@ -137,17 +136,17 @@ export class Output {
     this.#closed = true;
   }
 
-  /** For people: warnings, progress, summaries. Never part of the result. */
+  /** Writes a warning, progress note or summary to stderr. */
   note(text: string): void {
     this.draw(`${text}\n`);
   }
 
-  /** Raw text for a line that is drawn again and again. */
+  /** Writes raw text to stderr. */
   draw(text: string): void {
     this.#lastNote = new Promise((resolve) => this.#stderr.write(text, () => resolve()));
   }
 
-  /** Resolves when all notes so far were handed over, or their reader is gone. Until then they are in memory only. */
+  /** Resolves when pending stderr output is written or the stream has failed. */
   notesTaken(): Promise<void> {
     return this.#lastNote;
   }

@@ -29,11 +29,12 @@ import { addGlobals, readGlobals } from './globals.ts';
 import { Output } from './output.ts';
 import { version } from './version.ts';
 
-/** The command line: which commands there are, how they are run, and how everything that fails is told. */
+/** Command registration, dispatch and error reporting. */
 
-const EXIT_CODES = 'Exit codes: 0 done, 1 wrong usage or refused, 2 cluster degraded, 3 unavailable.';
+const EXIT_CODES =
+  'Exit codes: 0 success, 1 usage error or request rejected, 2 cluster degraded, 3 unavailable.';
 
-/** Commands that run unattended: whoever restarts them waits for their end, and may never read what they say. */
+/** Commands that run unattended. Their supervisor may never read stderr, so exit must not block on it. */
 const SERVICES: readonly (string | undefined)[] = ['store', 'dev'];
 const SERVICE_NOTES_WAIT_MS = 1_000;
 
@@ -85,7 +86,7 @@ function atMost(ms: number, work: Promise<void>): Promise<void> {
   });
 }
 
-/** Known before anything is parsed, since a failure to parse is told in the same form. */
+/** Checked before parsing, because parse errors must honour --json too. */
 function wantsJson(argv: readonly string[]): boolean {
   const end = argv.indexOf('--');
   return (end === -1 ? argv : argv.slice(0, end)).includes('--json');
@@ -106,7 +107,7 @@ function tell(failure: Failure, output: Output): number {
   return failure.exitCode;
 }
 
-/** The command line as it is for somebody who names these commands; nothing runs. */
+/** Builds the command tree, with all options of the named commands, without running anything. */
 export function describeCommands(names: readonly string[]): Promise<Command> {
   const { stdin, stdout, stderr } = process;
   const output = new Output({ json: false, stdout, stderr });
@@ -116,14 +117,18 @@ export function describeCommands(names: readonly string[]): Promise<Command> {
 async function build(argv: readonly string[], io: Io, output: Output): Promise<Command> {
   const program = new Command('flotilla');
   program
-    .description('Flotilla: a sharded key-value store on many Raft groups')
+    .description(
+      'Flotilla: a sharded multi-Raft key-value store.\n\n' +
+        'Keys are hashed to shards. Each shard belongs to a data group (a Raft group, identified by its gid), ' +
+        'whose replicas run on stores (server processes). Group 0, the controller, holds the cluster config.',
+    )
     .version(version, '--version', 'print the version')
     .exitOverride()
     .configureHelp({ showGlobalOptions: true })
     .configureOutput({
       writeOut: (text) => void output.write(text),
       writeErr: (text) => output.draw(text),
-      // Told by `report`, once and in the form that was asked for.
+      // `report` prints the error in the requested format.
       outputError: () => {},
     })
     .addHelpText('after', `\nExamples:\n  flotilla dev\n  flotilla put greeting hello\n\n${EXIT_CODES}`);
@@ -153,7 +158,7 @@ async function runSpec(spec: CommandSpec, base: Omit<Context, 'database'>, comma
     },
   };
   try {
-    // An argument with dots (`<gids...>`) arrives as a list.
+    // A variadic argument (`<gids...>`) arrives as an array.
     const args = command.processedArgs.flat().filter((argument) => argument !== undefined);
     await spec.run(context, args.map(String), command.optsWithGlobals());
   } finally {

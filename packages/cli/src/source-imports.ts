@@ -1,9 +1,9 @@
 import { type ResolveFnOutput, type ResolveHookSync, registerHooks } from 'node:module';
 
 /**
- * Run from its sources, a store is four hundred modules of ours, and for each import Node looks at the disk
- * and for a package.json: an eighth of the time that a store takes to start. Our sources are ES modules and no links, and name
- * each other with their endings, so the name says all. And a package of ours is the same one, whoever imports it.
+ * Speeds up startup from source. By default Node stats the file and looks for a package.json on every import,
+ * which is about an eighth of a store's startup time. Our relative imports name ES modules with explicit
+ * extensions and no symlinks, and workspace packages resolve identically for every importer.
  */
 
 const ourPackages = new Map<string, ResolveFnOutput>();

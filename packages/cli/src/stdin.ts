@@ -8,14 +8,17 @@ import { CommandFailure } from './failure.ts';
 
 export const STANDARD_INPUT = '-';
 
-/** A value fits into memory; a file that is larger than any value need not be read to the end. */
+/** Reading stops once the input exceeds the value size limit. */
 const VALUE_BYTES_MAX = 1_048_576;
 
 export function inputName(file: string): string {
   return file === STANDARD_INPUT ? 'standard input' : file;
 }
 
-/** A thread that waits for an idle pipe would keep the process from ending. Only Linux tells a poll where a named one ends. */
+/**
+ * Polls FIFOs, because a thread blocked on an idle one would prevent exit. Only Linux reports their EOF to
+ * poll.
+ */
 async function openFile(file: string): Promise<AsyncIterable<Uint8Array>> {
   if (process.platform !== 'linux' || !(await stat(file)).isFIFO())
     return createReadStream(file, { highWaterMark: 256 * 1024 });
@@ -26,13 +29,13 @@ export async function* openInput(file: string, io: Io): AsyncGenerator<Uint8Arra
   try {
     yield* file === STANDARD_INPUT ? io.stdin : await openFile(file);
   } catch (error) {
-    // Node names the file if opening fails, but not if reading does; and an error without one passes for a defect.
+    // Node sets `path` on open errors but not on read errors, which would then be reported as bugs.
     (error as NodeJS.ErrnoException).path ??= inputName(file);
     throw error;
   }
 }
 
-/** Size of a regular file; 0 for anything whose end nobody knows. Throws if there is no such file. */
+/** Returns the size of a regular file, or 0 for a stream. Throws if the file does not exist. */
 export async function inputBytes(file: string): Promise<number> {
   if (file === STANDARD_INPUT) return 0;
   const facts = await stat(file);
@@ -46,7 +49,7 @@ export async function readAll(file: string, io: Io): Promise<Uint8Array> {
     parts.push(part);
     bytes += part.length;
     if (bytes > VALUE_BYTES_MAX) {
-      throw new CommandFailure(`${inputName(file)} is larger than a value may be (${VALUE_BYTES_MAX} bytes)`);
+      throw new CommandFailure(`${inputName(file)} exceeds the value size limit (${VALUE_BYTES_MAX} bytes)`);
     }
   }
   return new Uint8Array(Buffer.concat(parts));

@@ -34,7 +34,7 @@ function reportLines({ result, total, verified, bytes, problems }: VerifyReport)
 
 export const verifyCommand: CommandSpec = {
   usage: 'verify',
-  summary: 'check every replica on disk and compare replicas; exits 2 on a finding, 3 if incomplete',
+  summary: 'check replicas for corruption and divergence; exits 2 on a problem, 3 if incomplete',
   examples: ['verify', 'verify --group 1 --json'],
   options: (command: Command) => {
     command.option('--group <gid>', 'check only this group; 0 is the controller group');

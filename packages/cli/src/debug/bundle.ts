@@ -1,22 +1,21 @@
 /**
- * What somebody far away needs to know of a cluster in trouble, in one value. A part that cannot be had is named with the
- * reason, since a bundle is made when things do not work.
+ * Collects cluster diagnostics. The cluster is probably unhealthy, so a part that cannot be fetched is
+ * recorded with the reason instead of failing the bundle.
  */
 
-/** What decides about the other parts; the rest of the status goes along as it is. */
+/** The status fields needed to fetch the other parts. The bundle includes the full status. */
 interface Status {
   readonly configNumber: number;
   readonly stores: readonly { readonly storeId: string; readonly address: string; readonly up: boolean }[];
 }
 
-/** Whom the parts are asked of. */
 export interface BundleSources {
   status(): Promise<Status>;
   moves(): Promise<unknown>;
   config(): Promise<unknown>;
-  /** What made each config from a number on. */
+  /** Config summaries, starting at `first`. */
   configs(first: number): AsyncIterable<unknown>;
-  /** What the replicas of that store became in Raft. */
+  /** Raft role changes of the store's replicas. */
   transitions(store: string): Promise<unknown>;
   /** The metrics page of the store at that address. */
   metrics(address: string): Promise<string>;
@@ -24,7 +23,7 @@ export interface BundleSources {
 
 interface StorePart {
   readonly transitions: unknown;
-  /** Line by line. */
+  /** The lines of the metrics page. */
   readonly metrics: readonly string[] | undefined;
 }
 
@@ -34,11 +33,11 @@ export interface Bundle {
   readonly config: unknown;
   readonly configs: unknown;
   readonly stores: Readonly<Record<string, StorePart>>;
-  /** What is not here, and why. */
+  /** Parts that could not be fetched, with reasons. */
   readonly missing: readonly string[];
 }
 
-/** Configs whose cause is told, the newest ones. */
+/** Number of recent config summaries to include. */
 const CONFIGS_TOLD = 200;
 
 async function listOf<T>(items: AsyncIterable<T>): Promise<readonly T[]> {
@@ -47,7 +46,7 @@ async function listOf<T>(items: AsyncIterable<T>): Promise<readonly T[]> {
   return list;
 }
 
-/** Rejects only if no store says how the cluster is. */
+/** Rejects only if the cluster status is unavailable. */
 export async function gatherBundle(sources: BundleSources): Promise<Bundle> {
   const missing: string[] = [];
   const part = async <T>(what: string, read: () => Promise<T>): Promise<T | undefined> => {
@@ -62,7 +61,7 @@ export async function gatherBundle(sources: BundleSources): Promise<Bundle> {
   const first = Math.max(1, status.configNumber - CONFIGS_TOLD + 1);
   const storePart = async ({ storeId, address, up }: Status['stores'][number]): Promise<StorePart> => {
     if (!up) {
-      missing.push(`store ${storeId}: it does not answer`);
+      missing.push(`store ${storeId}: not responding`);
       return { transitions: undefined, metrics: undefined };
     }
     const [transitions, page] = await Promise.all([
@@ -73,8 +72,8 @@ export async function gatherBundle(sources: BundleSources): Promise<Bundle> {
   };
   const [moves, config, configs, stores] = await Promise.all([
     part('moves', () => sources.moves()),
-    part('the newest config', () => sources.config()),
-    part('the history of configs', () => listOf(sources.configs(first))),
+    part('current config', () => sources.config()),
+    part('config history', () => listOf(sources.configs(first))),
     Promise.all(status.stores.map(async (store) => [store.storeId, await storePart(store)] as const)),
   ]);
   return { status, moves, config, configs, stores: Object.fromEntries(stores), missing: missing.sort() };

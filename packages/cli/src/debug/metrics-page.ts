@@ -3,7 +3,7 @@ import { get, type IncomingMessage, type RequestOptions } from 'node:http';
 import { get as getSecurely } from 'node:https';
 import { text } from 'node:stream/consumers';
 
-/** Reads the metrics page of a store, which every store answers to everybody. With an authority it speaks TLS. */
+/** Fetches a store's metrics, which need no authentication. Uses TLS if a CA is given. */
 export async function metricsPage(
   address: string,
   tlsCa: string | undefined,
@@ -15,9 +15,9 @@ export async function metricsPage(
     const secure = {
       ...options,
       ca: tlsCa && readFileSync(tlsCa),
-      // The default yields to NODE_TLS_REJECT_UNAUTHORIZED.
+      // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable verification.
       rejectUnauthorized: true,
-      // Certificates of stores name no hosts. One of the cluster's authority is enough for a page that is no secret.
+      // Store certificates contain no host names. Verifying the CA is enough for a public page.
       checkServerIdentity: () => undefined,
     };
     const request =
@@ -28,5 +28,5 @@ export async function metricsPage(
   });
   const page = await text(response);
   if (response.statusCode === 200) return page;
-  throw new Error(`${address} answered with status ${response.statusCode}`);
+  throw new Error(`${address} returned HTTP ${response.statusCode}`);
 }

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CommandFailure } from '../failure.ts';
 
-/** What a local cluster consists of, decided before anything is started. */
+/** Computes the layout of a local cluster before any process starts. */
 
 export interface DevOptions {
   readonly directory: string;
@@ -16,14 +16,14 @@ export interface StorePlan {
   readonly id: string;
   readonly address: string;
   readonly data: string;
-  /** Arguments of `flotilla` that start this store, now and again by hand. */
+  /** The `flotilla` arguments that start this store. */
   readonly args: readonly string[];
 }
 
 export interface DevPlan {
   readonly stores: readonly StorePlan[];
   readonly endpoints: readonly string[];
-  /** Where the data groups belong, by gid. */
+  /** The stores of each data group, by gid. */
   readonly groups: Readonly<Record<number, readonly string[]>>;
 }
 
@@ -37,7 +37,7 @@ function idOf(at: number): string {
 export function planDev(options: DevOptions): DevPlan {
   const { directory, stores, port, groups, shards } = options;
   if (port + stores - 1 > 65_535) {
-    throw new CommandFailure(`--port ${port} leaves no room for ${stores} stores: ports end at 65535`);
+    throw new CommandFailure(`--port ${port} is too high for ${stores} stores: the highest port is 65535`);
   }
   const ids = Array.from({ length: stores }, (_, at) => idOf(at));
   const endpoints = ids.map((_, at) => `${HOST}:${port + at}`);
@@ -59,7 +59,7 @@ export function planDev(options: DevOptions): DevPlan {
   };
 }
 
-/** Three stores for each group, beginning at another one each time, so that leaders and load spread. */
+/** Picks up to three stores round-robin, to spread leaders and load. */
 function replicasOf(ids: readonly string[], group: number): string[] {
   const count = Math.min(REPLICAS, ids.length);
   const chosen = Array.from({ length: count }, (_, at) => ids[(group + at) % ids.length] as string);
@@ -71,12 +71,12 @@ interface FoundIdentity {
   readonly clusterId: string;
 }
 
-/** What the identity file says, if it says anything; the store itself judges damaged ones. */
+/** Reads the identity file if possible. Reporting an invalid one is left to the store. */
 function identityIn(data: string): FoundIdentity | undefined {
   try {
     const found = JSON.parse(readFileSync(join(data, 'identity.json'), 'utf8'));
     const { storeId, clusterId } = found as FoundIdentity;
-    // That of a store that was stopped before the founding names no cluster.
+    // A store that stopped before bootstrap has no cluster ID.
     const isNamed = typeof storeId === 'string' && typeof clusterId === 'string' && clusterId !== '';
     return isNamed ? { storeId, clusterId } : undefined;
   } catch {
@@ -84,7 +84,7 @@ function identityIn(data: string): FoundIdentity | undefined {
   }
 }
 
-/** Stores that would never find together are told before they are started. Returns whether there is data. */
+/** Rejects data directories that cannot form one cluster. Returns whether any data exists. */
 export function checkData(plan: DevPlan): boolean {
   let first: { readonly plan: StorePlan; readonly clusterId: string } | undefined;
   for (const store of plan.stores) {
@@ -98,7 +98,7 @@ export function checkData(plan: DevPlan): boolean {
     if (first !== undefined && first.clusterId !== identity.clusterId) {
       throw new CommandFailure(
         `${store.data} belongs to cluster ${identity.clusterId}, but ${first.plan.data} to cluster ${first.clusterId}: ` +
-          'move the one that is wrong out of the way, or choose another directory with --dir',
+          'move one of them elsewhere, or choose another directory with --dir',
       );
     }
     first ??= { plan: store, clusterId: identity.clusterId };
@@ -106,7 +106,7 @@ export function checkData(plan: DevPlan): boolean {
   return first !== undefined;
 }
 
-/** Stores with data that this start leaves out. */
+/** Returns the stores that have data but are not in the plan. */
 export function forgottenStores(directory: string, plan: DevPlan): string[] {
   let names: string[];
   try {

@@ -1,7 +1,7 @@
 import { createServer } from 'node:net';
 import { CommandFailure } from '../failure.ts';
 
-/** A port that is taken would only show as a store that does not come up; so it is tried before. */
+/** Checks the ports up front, for a clearer error than a store that fails to start. */
 export async function checkPortsFree(addresses: readonly string[]): Promise<void> {
   const results = await Promise.all(
     addresses.map(async (address) => ({ address, code: await tryPort(address) })),
@@ -10,9 +10,9 @@ export async function checkPortsFree(addresses: readonly string[]): Promise<void
   if (taken.length === 0) return;
   const list = taken.map(({ address }) => address).join(', ');
   const why = taken.some(({ code }) => code === 'EADDRINUSE')
-    ? 'something listens there already, perhaps another flotilla dev'
-    : `the system says ${taken[0]?.code}`;
-  throw new CommandFailure(`cannot listen on ${list}: ${why}. Stop it, or choose other ports with --port.`);
+    ? 'address already in use, possibly by another flotilla dev'
+    : `bind failed with ${taken[0]?.code}`;
+  throw new CommandFailure(`cannot listen on ${list}: ${why}. Free the ports, or choose others with --port.`);
 }
 
 function tryPort(address: string): Promise<string | undefined> {

@@ -4,25 +4,27 @@ import { CommandFailure, failureOf } from '../failure.ts';
 import type { DevPlan } from './plan.ts';
 
 /**
- * Makes a cluster usable and finds out that it is. Ready means that a write to every group would succeed now,
- * and the only proof of that is a write. The deletion of a prefix that no key has is one write to every shard:
- * it goes through leader, log, majority and state machine like any other, and changes nothing.
+ * Sets up a local cluster and waits until every group accepts writes. The probe deletes an unused prefix,
+ * which commits and applies a write on every shard without changing any data.
  */
 
 const PAUSE_MS = 50;
-/** After so long the wait is explained, and then no more often: reasons tell times and addresses, which vary. */
+/**
+ * Minimum time before and between progress notes. Reasons contain varying times, so deduplication is not
+ * enough.
+ */
 const SILENCE_MS = 5_000;
-/** Shards answer first; that stores see each other follows within a few heartbeats, or is not waited for. */
+/** How long to wait for a healthy status once shards are served. It normally takes a few heartbeats. */
 const HEALTH_MS = 3_000;
-/** A store without a group is not needed for a write, but the next command may name it. One that died never comes. */
+/** How long to wait for stores without replicas to register, since the user's next command may name them. */
 const REGISTER_MS = 10_000;
-/** A stopped store or an open move blocks finalization. The cluster serves without it. */
+/** A stopped store or an active move blocks finalization. The cluster serves without it. */
 const FINALIZE_MS = 10_000;
 
 export interface ReadinessWatch {
-  /** False once it makes no sense to go on. */
+  /** Returns false to cancel the wait. */
   readonly wanted: () => boolean;
-  /** Told when it takes long, with the reason. */
+  /** Called with the reason when the wait is long. */
   readonly onSlow: (why: string) => void;
 }
 
@@ -42,7 +44,7 @@ class Waiter {
     this.#watch = watch;
   }
 
-  /** Repeats until it does not fail; undefined if that is not wanted any more. */
+  /** Retries until the attempt succeeds. Returns undefined if cancelled. */
   async until<T>(attempt: () => Promise<T>): Promise<T | undefined> {
     while (this.#watch.wanted()) {
       try {
@@ -61,10 +63,10 @@ class Waiter {
   }
 }
 
-/** Not wrong, just not there yet. */
+/** A readiness condition that does not hold yet. */
 class NotYet extends CommandFailure {}
 
-/** Resolves when every group takes writes; undefined if that is not wanted any more. */
+/** Resolves when every group accepts writes, or to undefined if cancelled. */
 export async function makeReady(
   open: () => Promise<Database>,
   plan: DevPlan,
@@ -83,7 +85,7 @@ export async function makeReady(
     });
     const finalizedByMs = performance.now() + FINALIZE_MS;
     const notFinalized = await waiter.until(() => finalize(database, finalizedByMs));
-    // Without groups it never gets healthy.
+    // A cluster without data groups never becomes healthy.
     const deadline = performance.now() + (isServed === true ? HEALTH_MS : 0);
     return await waiter.until(async () => {
       const { headline, health } = await database.status();
@@ -96,8 +98,8 @@ export async function makeReady(
 }
 
 /**
- * The groups of a new cluster, all in one change: each then gets its part of the shards, instead of the first
- * one all. Later the person decides which groups there are: one that has left must not come back by itself.
+ * Creates the groups of a new cluster in one change, so that shards are spread without moves. Does nothing on
+ * an existing cluster, where a removed group must not reappear.
  */
 async function joinFirst(database: Database, plan: DevPlan): Promise<void> {
   const { groups, shards, stores } = await database.config();
@@ -124,13 +126,13 @@ function checkRegistered(stores: readonly { readonly storeId: string }[], ids: r
   if (absent.length > 0) throw new NotYet(`${absent.join(', ')} did not register yet`);
 }
 
-/** False if there is no group: none was wanted, or all have left. Then there is nothing to write to. */
+/** Returns false if the cluster has no data group to write to. */
 async function probeShards(database: Database): Promise<boolean> {
   const { groups, shards } = await database.config();
   if (groups.length === 0 && shards.length > 0) return false;
   const unowned = shards.filter(({ owner }) => owner === 0).length;
   if (unowned > 0) throw new NotYet(`${unowned} of ${shards.length} shards have no group yet`);
-  // No key begins with so many random bytes.
+  // A random 32-byte prefix matches no key.
   await database.deletePrefix(randomBytes(32));
   return true;
 }

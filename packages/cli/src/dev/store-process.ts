@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { ownInvocation } from '../child-command.ts';
 import type { StorePlan } from './plan.ts';
 
-/** One store as a child process. Its log goes to a file, its announcements come as JSON lines. */
+/** A store as a child process. It logs to a file and prints lifecycle events as JSON lines. */
 
 export interface StoreExit {
   readonly code: number | undefined;
@@ -17,14 +17,14 @@ export interface StoreProcessHooks {
   readonly onExit: (exit: StoreExit) => void;
 }
 
-/** How a store that cannot go on says so: as the error of its command, or in its log. */
+/** A fatal error in the log: either a CLI error or a `fatal` event. */
 interface LastLine {
   readonly event?: unknown;
   readonly reason?: unknown;
   readonly error?: { readonly message?: unknown };
 }
 
-/** What a person has set up for another cluster is not for these stores, which are reached over loopback only. */
+/** Variables that the user may have set for another cluster. Local stores must not inherit them. */
 const ofOtherClusters = {
   FLOTILLA_ADVERTISE: undefined,
   FLOTILLA_BOOTSTRAP: undefined,
@@ -35,7 +35,7 @@ const ofOtherClusters = {
   FLOTILLA_TOKEN_FILE: undefined,
 };
 
-/** A log that grew beyond this is begun anew. */
+/** A larger log is truncated when the store starts. */
 const LOG_BYTES_MAX = 32 * 1024 * 1024;
 
 export class StoreProcess {
@@ -52,8 +52,8 @@ export class StoreProcess {
     const bytes = statSync(this.logFile, { throwIfNoEntry: false })?.size ?? 0;
     const log = openSync(this.logFile, bytes > LOG_BYTES_MAX ? 'w' : 'a');
     this.#logStart = bytes > LOG_BYTES_MAX ? 0 : bytes;
-    // `--exit-with-parent`: the store ends when its standard input does, a pipe that the kernel closes when this
-    // process ends, however it ends. So no store outlives a supervisor that was killed.
+    // With `--exit-with-parent`, the store exits when its stdin closes. The kernel closes that pipe even if
+    // the supervisor is killed, so no store is orphaned.
     const { file, args } = ownInvocation([...plan.args, '--json', '--exit-with-parent']);
     this.#child = spawn(file, args, {
       stdio: ['pipe', 'pipe', log],
@@ -85,7 +85,7 @@ export class StoreProcess {
     return !this.#exited;
   }
 
-  /** Asks it to end together with all others: there is nobody left to hand leaders over to. */
+  /** Requests a shutdown without leadership transfer, since all stores stop together. */
   stop(): void {
     this.#child.stdin?.end();
   }
@@ -94,7 +94,7 @@ export class StoreProcess {
     if (!this.#exited) this.#child.kill('SIGKILL');
   }
 
-  /** Why it ended, in its own words if it had any. */
+  /** Returns the last fatal error that this process logged, if any. */
   lastWords(): string | undefined {
     let text: string;
     try {

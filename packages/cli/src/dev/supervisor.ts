@@ -9,23 +9,23 @@ import type { DevPlan, StorePlan } from './plan.ts';
 import { makeReady } from './readiness.ts';
 import { exitText, type StoreExit, StoreProcess } from './store-process.ts';
 
-/** Keeps the processes of a local cluster: starts them, tells what becomes of them, and ends all of them. */
+/** Starts, monitors and stops the processes of a local cluster. */
 
 const GRACE_MS = 15_000;
 const STAY_MS = 1_000_000_000;
 const REVIVE_MS_MIN = 250;
 const REVIVE_MS_MAX = 5_000;
-/** A store that ran so long before it ended was fine: its next start is not delayed. */
+/** Uptime after which the restart backoff resets. */
 const FINE_MS = 10_000;
 
 export interface SupervisorOptions {
   readonly plan: DevPlan;
   readonly logDirectory: string;
   readonly restart: boolean;
-  /** Removed at the end. */
+  /** Deleted on exit. */
   readonly temporaryDirectory: string | undefined;
   readonly output: Output;
-  /** Said first, as soon as the process can be stopped in good order. */
+  /** Printed once the signal handlers are installed. */
   readonly greeting: readonly string[];
   readonly open: () => Promise<Database>;
 }
@@ -50,7 +50,7 @@ export class Supervisor {
     this.#options = options;
   }
 
-  /** Resolves when the cluster was stopped; rejects if it never got up, or a store could not be revived. */
+  /** Resolves after shutdown. Rejects if a store fails to start or restart. */
   async run(): Promise<void> {
     const gone = new Promise<void>((resolve) => {
       this.#allGone = resolve;
@@ -59,12 +59,12 @@ export class Supervisor {
       asked: () => this.#stop(),
       askedAgain: () => this.#kill(),
     });
-    // All stores may be down at once and come back by hand: waiting for a signal alone keeps no process.
+    // Signal handlers do not keep the event loop alive, and all stores may be down until restarted manually.
     const stay = setInterval(() => {}, STAY_MS);
     for (const line of this.#options.greeting) this.#options.output.note(line);
     try {
       for (const plan of this.#options.plan.stores) this.#seats.push(this.#seat(plan));
-      // A cluster that ends before it is ready is not waited for.
+      // Stop waiting for readiness if the cluster shuts down first.
       await Promise.race([this.#untilReady(), gone]);
       await gone;
     } finally {
@@ -125,7 +125,7 @@ export class Supervisor {
     if (!this.#stopping) {
       if (this.#ready || this.#listening.has(plan.id)) this.#lost(plan, exit, words, seat);
       else {
-        // It never came up, so the person has to do something before the next try.
+        // The store never started listening, so a retry would not help.
         const why = words ?? `it ${exitText(exit)}; its log is ${seat?.process.logFile}`;
         this.#failure ??= new CommandFailure(`store ${plan.id} did not start: ${why}`, exitCodeOf(exit));
         this.#stop();
@@ -144,7 +144,7 @@ export class Supervisor {
       setTimeout(() => this.#revive(seat), pause);
     }
     const { code, signal } = exit;
-    const text = `store ${plan.id} ${exitText(exit)}${why}. ${restart ? 'It is started again.' : `Start it again with:\n  ${command}`}`;
+    const text = `store ${plan.id} ${exitText(exit)}${why}. ${restart ? 'Restarting it.' : `Start it again with:\n  ${command}`}`;
     void this.#tell('store-ended', { id: plan.id, code, signal, restart, command }, text).then(() =>
       output.flush(),
     );
@@ -156,9 +156,9 @@ export class Supervisor {
     try {
       seat.process = this.#start(seat.plan);
     } catch (error) {
-      // As at the first start, the person has to do something before the next try.
+      // As on the first start, this needs user action.
       const { exitCode, report } = failureOf(error);
-      const message = `store ${seat.plan.id} could not be started again: ${report.message}. All stores were stopped: mend that, and start flotilla dev again`;
+      const message = `store ${seat.plan.id} could not be restarted: ${report.message}. All stores were stopped: fix the cause and run flotilla dev again`;
       this.#failure ??= new CommandFailure(message, exitCode, report.code);
       this.#stop();
       return;
@@ -167,7 +167,7 @@ export class Supervisor {
     void this.#tell('store-started', { id: seat.plan.id, pid }, `store ${seat.plan.id} was started again`);
   }
 
-  /** Asks the stores to end, and makes them when their time is up. */
+  /** Stops the stores, and kills them after the grace period. */
   #stop(): void {
     if (this.#stopping) return;
     this.#stopping = true;
@@ -191,7 +191,7 @@ export class Supervisor {
   }
 }
 
-/** Only the codes that this program may end with; a store that broke is not our own wrong usage. */
+/** Maps a store's exit code to a CLI exit code. Anything but a usage error counts as unavailable. */
 function exitCodeOf({ code }: StoreExit): ExitCode {
   return code === ExitCode.refused ? ExitCode.refused : ExitCode.unavailable;
 }

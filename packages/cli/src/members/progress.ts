@@ -1,33 +1,33 @@
 import { countText } from '@flotilla/base';
 import type { ClusterConfig, ClusterStatus } from '@flotilla/client';
 
-/** How far replicas are that go from one store to another, put together from config and status. */
+/** The phase of a replica replacement, derived from the config and status. */
 
 export type ReplicaPhase =
-  /** Its turn has not come. */
+  /** Not scheduled yet. */
   | 'queued'
-  /** The new store has not begun. */
+  /** The target store has not started the replica. */
   | 'waiting'
   | 'copying'
-  /** It has the log and gets its vote; the old replica goes. */
+  /** The new replica is promoted and the old one is being removed. */
   | 'joining'
   | 'cancelling'
-  /** The group has no majority, and decides nothing until it has one again. */
+  /** The group has lost its quorum. */
   | 'blocked';
 
 export interface ReplicaProgress {
   readonly gid: number;
   readonly from: string;
-  /** Empty while nothing is decided. */
+  /** Empty until a target is chosen. */
   readonly to: string;
   readonly phase: ReplicaPhase;
-  /** Entries that the new replica lacks; undefined while nobody can say. */
+  /** Entries that the new replica lacks, if known. */
   readonly lag: number | undefined;
-  /** Of a group that is blocked: the stores on which no sound replica of it answers. */
+  /** For a blocked group, the stores without a healthy, reachable replica. */
   readonly missing?: readonly string[];
 }
 
-/** What is watched: one group, or all that a store holds. */
+/** One group, or all replicas of a store. */
 export type Watched = { readonly gid: number } | { readonly store: string };
 
 export function replicasUnderWay(
@@ -39,7 +39,7 @@ export function replicasUnderWay(
     const group = status.groups.find(({ gid }) => gid === step.gid);
     if (group?.leader !== '') return step;
     const missing = group.replicas.filter(({ role }) => role === 'unknown').map(({ storeId }) => storeId);
-    // With a majority it is an election, and over before anybody could act.
+    // With a quorum, the group is only holding an election.
     if (2 * missing.length < group.replicas.length) return step;
     return { ...step, phase: 'blocked', lag: undefined, missing };
   });
@@ -65,12 +65,12 @@ function steps(config: ClusterConfig, status: ClusterStatus, watched: Watched): 
 }
 
 const phaseWords: Readonly<Record<ReplicaPhase, string>> = {
-  queued: 'waits for its turn',
-  waiting: 'waits for the new store',
+  queued: 'queued',
+  waiting: 'waiting for the new store',
   copying: 'copying',
   joining: 'joining',
-  cancelling: 'taken back',
-  blocked: 'waits for a majority',
+  cancelling: 'cancelling',
+  blocked: 'waiting for a quorum',
 };
 
 /** `group 1  s3 -> s4  copying, 3,120 entries to go`. */
@@ -81,6 +81,6 @@ export function progressText({ gid, from, to, phase, lag, missing }: ReplicaProg
   const why =
     missing === undefined
       ? ''
-      : `: it misses its replicas on ${missing.join(', ')}; flotilla doctor tells what to do`;
+      : `: the replicas on ${missing.join(', ')} are unavailable; see flotilla doctor`;
   return `${name}  ${way}  ${phaseWords[phase]}${left}${why}`;
 }

@@ -4,19 +4,19 @@ import { Frame } from '../text/frame.ts';
 import { progressText, type ReplicaProgress } from './progress.ts';
 
 const POLL_MS = 300;
-/** So many polls in a row may fail: groups change their leaders now. */
+/** Consecutive poll failures tolerated, since replacements cause leader changes. */
 const FAILURES_MAX = 20;
 
 export interface ReplicaSource {
   readonly poll: () => Promise<readonly ReplicaProgress[]>;
-  /** Resolves after that time, or as soon as the signal fires. */
+  /** Sleeps for `ms` or until aborted. */
   readonly pause: (ms: number) => Promise<void>;
   readonly signal: AbortSignal;
 }
 
 /**
- * Tells how replicas move until none does any more: in place on a terminal, else one line for each new phase. False if
- * somebody ended it first; what the cluster does goes on.
+ * Reports progress until all replacements finish: in place on a terminal, otherwise one line per phase.
+ * Returns false if interrupted.
  */
 export async function watchReplicas(source: ReplicaSource, output: Output): Promise<boolean> {
   const { terminal } = output;

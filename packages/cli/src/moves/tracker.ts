@@ -1,22 +1,21 @@
 import { hasEnded, type MoveInput, moveName } from '../text/moves.ts';
 
 /**
- * The moves that somebody watches: those that were open when the watch began, and all that came since. Each
- * poll brings the open ones and those that ended lately. A move that is in neither list any more has ended
- * while nobody who knew how was left to tell.
+ * Tracks moves across polls. Each poll returns the active and recently finished moves. A move that disappears
+ * has finished with an unknown result.
  */
 export class MoveTracker {
   readonly #moves = new Map<string, MoveInput>();
-  /** Ended before the watch began. */
+  /** Moves that finished before the watch began. */
   readonly #old = new Set<string>();
   #skipsEnded: boolean;
 
-  /** `all`: also what had ended before the watch began. */
+  /** With `all`, includes moves that finished before the watch began. */
   constructor(all: boolean) {
     this.#skipsEnded = !all;
   }
 
-  /** In the order of the cluster: by config, then by shard. */
+  /** Ordered by config, then by shard. */
   get moves(): readonly MoveInput[] {
     return [...this.#moves.values()].sort(
       (left, right) => left.moveId - right.moveId || left.shard - right.shard,
@@ -27,7 +26,7 @@ export class MoveTracker {
     return this.moves.every(hasEnded);
   }
 
-  /** Takes what a poll brought; gives the moves that changed, as they are now. */
+  /** Merges a poll result and returns the moves that changed. */
   take(polled: readonly MoveInput[]): MoveInput[] {
     const gone = new Set(this.#moves.keys());
     const changed: MoveInput[] = [];
@@ -53,7 +52,7 @@ export class MoveTracker {
   }
 }
 
-/** Age, rate and time left change always, and alone they are no news. */
+/** Ignores age, rate and ETA, which change on every poll. */
 function isAlike(left: MoveInput, right: MoveInput): boolean {
   return (
     left.state === right.state &&

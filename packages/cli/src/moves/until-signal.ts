@@ -2,7 +2,7 @@ import { SAME_SIGNAL_MS } from '@flotilla/server/signals';
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** Runs work that a person may end with Ctrl-C at any time; the first one asks, a later one kills as usual. */
+/** Runs interruptible work. The first signal aborts it; a later one terminates the process. */
 export async function untilSignal<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const stop = new AbortController();
   const onSignal = (): void => stop.abort();

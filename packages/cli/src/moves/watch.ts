@@ -3,30 +3,30 @@ import { Frame } from '../text/frame.ts';
 import { liveLines, type MoveInput } from '../text/moves.ts';
 import { MoveTracker } from './tracker.ts';
 
-/** Looks at the moves of a cluster again and again until none is open any more, or somebody ends it. */
+/** Polls moves until all finish or the user interrupts. */
 
 const POLL_MS = 300;
-/** So many polls in a row may fail: a cluster that changes leaders is worth watching most of all. */
+/** Consecutive poll failures tolerated, so that the watch survives leader changes. */
 const FAILURES_MAX = 5;
 
 export interface WatchSource {
-  /** The moves that are open, and those that ended lately. */
+  /** Returns active and recently finished moves. */
   readonly poll: () => Promise<readonly MoveInput[]>;
-  /** Resolves after that time, or as soon as the signal fires. */
+  /** Sleeps for `ms` or until aborted. */
   readonly pause: (ms: number) => Promise<void>;
   readonly nowMs: () => number;
-  /** Ends the watch, quietly. */
+  /** Stops the watch without an error. */
   readonly signal: AbortSignal;
-  /** Also moves that had ended before. */
+  /** Include moves that finished before the watch began. */
   readonly all: boolean;
 }
 
 interface Picture {
   readonly tracker: MoveTracker;
-  /** What is new in it. */
+  /** Moves that changed in this poll. */
   readonly changed: readonly MoveInput[];
   readonly elapsedMs: number;
-  /** Why it is old; empty if it is not. */
+  /** Why the poll failed; empty on success. */
   readonly trouble: string;
 }
 
@@ -45,9 +45,9 @@ async function* pictures(source: WatchSource): AsyncGenerator<Picture, void, und
       if (signal.aborted) return;
       failures++;
       const isPassing = (error as { readonly retry?: string }).retry === 'backoff';
-      // What never was there cannot be looked at again.
+      // Without an earlier result there is nothing to keep displaying.
       if (!isPassing || failures > FAILURES_MAX || tracker.moves.length === 0) throw error;
-      trouble = `no answer from the cluster: ${(error as Error).message}`;
+      trouble = `no response from the cluster: ${(error as Error).message}`;
     }
     yield { tracker, changed, elapsedMs: source.nowMs() - beginMs, trouble };
     if (trouble === '' && tracker.isOver) return;
@@ -55,7 +55,7 @@ async function* pictures(source: WatchSource): AsyncGenerator<Picture, void, und
   }
 }
 
-/** Tells each move as it is, then each of its changes. */
+/** Reports each move's initial state and every change. */
 export async function watchChanges(
   source: WatchSource,
   tell: (move: MoveInput) => Promise<void>,
@@ -63,7 +63,7 @@ export async function watchChanges(
   for await (const { changed } of pictures(source)) for (const move of changed) await tell(move);
 }
 
-/** Draws all moves in place; draws nothing at all if there are none. The last picture stays. */
+/** Redraws the moves in place, if there are any. The last frame stays on screen. */
 export async function watchLive(source: WatchSource, terminal: Terminal): Promise<void> {
   const frame = new Frame(terminal);
   try {

@@ -1,4 +1,4 @@
-/** Understands as much of a terminal as the live view uses. */
+/** Emulates the escape sequences that the live views use. */
 export class FakeTerminal {
   columns = 80;
   rows = 24;
@@ -7,7 +7,7 @@ export class FakeTerminal {
   #lines: string[] = [''];
   #row = 0;
 
-  /** Lines that a person sees. */
+  /** The visible lines. */
   get screen(): string[] {
     return this.#lines.slice(0, -1);
   }
@@ -30,7 +30,7 @@ export class FakeTerminal {
     else if (control === '\x1b[?25l') this.isCursorShown = false;
     else if (control === '\x1b[?25h') this.isCursorShown = true;
     else if (control !== '\r' && control !== '\x1b[K')
-      throw new Error(`a control that nobody expects: ${control}`);
-    if (this.#row < 0) throw new Error('above the first line');
+      throw new Error(`unexpected control sequence: ${control}`);
+    if (this.#row < 0) throw new Error('the cursor moved above the first line');
   }
 }

@@ -2,13 +2,13 @@ import { Readable, Writable } from 'node:stream';
 import type { Io } from '../command-spec.ts';
 import { run } from '../program.ts';
 
-/** Runs a command in the process of the test, on streams that the test may bring. */
+/** The result of a command run inside the test process. */
 
 export interface Ran {
   readonly code: number;
   readonly out: string;
   readonly err: string;
-  /** Standard output as it came, for values that are no text. */
+  /** Raw stdout, for binary values. */
   readonly bytes: Uint8Array;
 }
 

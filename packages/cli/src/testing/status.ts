@@ -1,6 +1,6 @@
 import type { StatusInput } from '../text/status.ts';
 
-/** A sound cluster of three stores and two data groups, for tests to spoil. */
+/** Status fixtures for a healthy cluster with three stores and two data groups. */
 
 type Group = StatusInput['groups'][number];
 

@@ -1,14 +1,14 @@
 import { CommandFailure } from '../failure.ts';
 
 /**
- * Keys and values are bytes. Text is shown as text where that loses nothing; other bytes as hexadecimal: in
- * JSON under `keyHex` and `valueHex` in place of `key` and `value`, in plain lines as `0x…`.
+ * Keys and values are printed as text if they are valid UTF-8, and otherwise in hexadecimal: as `keyHex` and
+ * `valueHex` in JSON, and as `0x…` in plain output.
  */
 
 const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const encoder = new TextEncoder();
 
-/** The text whose UTF-8 these bytes are, or undefined if there is none. */
+/** Returns undefined for invalid UTF-8. */
 export function textOf(bytes: Uint8Array): string | undefined {
   try {
     return strict.decode(bytes);
@@ -25,33 +25,29 @@ export function hexOf(bytes: Uint8Array): string {
 export function bytesOfHex(text: string, what: string): Uint8Array {
   const digits = text.replace(/^0x/i, '').replace(/\s+/g, '');
   if (!/^(?:[0-9a-f]{2})*$/i.test(digits)) {
-    throw new CommandFailure(
-      `${what} "${text}" is not hexadecimal: write two of 0-9 a-f for each byte, like 00ff`,
-    );
+    throw new CommandFailure(`${what} "${text}" is not hexadecimal: use two hex digits per byte, like 00ff`);
   }
   return new Uint8Array(Buffer.from(digits, 'hex'));
 }
 
-/** UTF-8 of a text that has one: a lone surrogate would silently become another character. */
+/** Encodes as UTF-8. Rejects lone surrogates, which would silently become U+FFFD. */
 export function bytesOfText(text: string, what: string): Uint8Array {
   if (!text.isWellFormed()) {
-    throw new CommandFailure(
-      `${what} contains half a surrogate pair, which has no bytes in UTF-8: use hexadecimal`,
-    );
+    throw new CommandFailure(`${what} contains a lone surrogate, which UTF-8 cannot encode: use hexadecimal`);
   }
   return encoder.encode(text);
 }
 
 /**
- * A key or value from the command line. Node has put U+FFFD for whatever was no UTF-8 there, and the bytes are lost:
- * taking that character would make one key of many.
+ * Parses a key or value argument. Node replaces invalid UTF-8 in arguments with U+FFFD, so accepting that
+ * character would map different keys to the same one.
  */
 export function bytesOfArgument(text: string, what: string, hex: boolean): Uint8Array {
   if (hex) return bytesOfHex(text, what);
   if (text.includes('\ufffd')) {
     throw new CommandFailure(
-      `${what} is not UTF-8, or contains U+FFFD, which an argument has in place of such bytes: ` +
-        'write the arguments in hexadecimal with --hex, or give put and append their value with --file',
+      `${what} is not UTF-8, or contains the replacement character U+FFFD: ` +
+        'pass hexadecimal arguments with --hex, or use --file for the value of put and append',
     );
   }
   return bytesOfText(text, what);
@@ -83,7 +79,7 @@ export function jsonRecord(record: RecordLike, forceHex = false): Record<string,
   };
 }
 
-/** One line for people: text as it is unless it would break the line or the terminal. */
+/** Formats bytes on one line, quoting text that contains control characters. */
 export function shown(bytes: Uint8Array, forceHex = false): string {
   const text = forceHex ? undefined : textOf(bytes);
   if (text === undefined) return `0x${hexOf(bytes)}`;

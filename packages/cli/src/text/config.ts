@@ -1,7 +1,7 @@
 import { plural } from '@flotilla/base';
 import { tableLines } from './table.ts';
 
-/** A config of the cluster for people: who owns what, in few lines. */
+/** Text and JSON rendering of a cluster config. */
 
 export interface ConfigInput {
   readonly number: number;
@@ -60,7 +60,7 @@ function momentText(atMs: number): string {
         .replace(/\.\d+Z$/, 'Z');
 }
 
-/** Founding config has no author. */
+/** The bootstrap config has no author. */
 function causeText({ cause, author }: { readonly cause: string; readonly author: string }): string {
   return author === '' ? cause : `${cause}, by ${author}`;
 }
@@ -101,7 +101,7 @@ export function summaryLine(summary: ConfigSummaryInput): string {
   return `${summary.number}\t${momentText(summary.atMs)}\t${causeText(summary)}`;
 }
 
-/** Plain data with the same names as in the config itself; numbers of shards are positions in the list. */
+/** Keeps the config's field names. A shard's number is its array index. */
 export function configJson(config: ConfigInput): Record<string, unknown> {
   return {
     ...config,

@@ -2,7 +2,7 @@ import { bytesText, plural } from '@flotilla/base';
 import { problemLines, type StatusInput } from './status.ts';
 import { latencyText } from './top.ts';
 
-/** What was found, each with its evidence and what mends it, and what was looked at and is in order. */
+/** Renders each finding with its evidence and fix, followed by the measurements. */
 export function doctorLines(status: StatusInput): string[] {
   const { headline, problems } = status;
   const lines = [headline, ''];
@@ -10,14 +10,14 @@ export function doctorLines(status: StatusInput): string[] {
     const [what = '', ...rest] = problemLines(problem);
     lines.push(problem.severity === 'advice' ? `Advice: ${what}` : what, ...rest, '');
   }
-  if (problems.length === 0) lines.push('Nothing was found that needs a hand.', '');
+  if (problems.length === 0) lines.push('No problems found.', '');
   lines.push('Measured:', ...measured(status).map((fact) => `  ${fact}`));
   return lines;
 }
 
 function syncWords({ storeId, syncMs }: { readonly storeId: string; readonly syncMs: number }): string {
-  if (syncMs === 0) return 'nothing was written lately';
-  return `the slowest commit of the log takes ${latencyText(syncMs)}, on ${storeId}`;
+  if (syncMs === 0) return 'no recent writes';
+  return `the slowest log commit takes ${latencyText(syncMs)}, on ${storeId}`;
 }
 
 function measured({ stores, groups, moves }: StatusInput): string[] {
@@ -32,12 +32,12 @@ function measured({ stores, groups, moves }: StatusInput): string[] {
   const replicas = groups.flatMap((group) => group.replicas);
   const sound = replicas.filter(({ role }) => role !== 'unknown').length;
   return [
-    `stores: ${up.length} of ${stores.length} answer`,
-    `replicas: ${sound} of ${replicas.length} take part`,
-    `clocks: ${clock.storeId} is the furthest off, by ${Math.round(Math.abs(clock.clockAheadMs))} ms`,
-    `disks: ${disk.storeId} has the least room, ${bytesText(disk.diskFreeBytes)}; ${syncWords(slow)}`,
+    `stores: ${up.length} of ${stores.length} up`,
+    `replicas: ${sound} of ${replicas.length} active`,
+    `clocks: ${clock.storeId} has the largest offset, ${Math.round(Math.abs(clock.clockAheadMs))} ms`,
+    `disks: ${disk.storeId} has the least free space, ${bytesText(disk.diskFreeBytes)}; ${syncWords(slow)}`,
     `network: the slowest round trip takes ${latencyText(link.roundTripMs)}, from ${link.storeId}`,
     `versions: ${[...new Set(up.map(({ version }) => version))].join(', ')}`,
-    `moves: ${moves.length === 0 ? 'none under way' : plural(moves.length, 'shard')}`,
+    `moves: ${moves.length === 0 ? 'none in progress' : plural(moves.length, 'shard')}`,
   ];
 }

@@ -6,7 +6,7 @@ const SHOW_CURSOR = '\x1b[?25h';
 const CLEAR_REST_OF_LINE = '\x1b[K';
 const CLEAR_BELOW = '\x1b[J';
 
-/** Lines at the bottom of a terminal that are drawn again in the same place. */
+/** A block of terminal lines that is redrawn in place. */
 export class Frame {
   readonly #terminal: Terminal;
   #lines: readonly string[] = [];
@@ -26,7 +26,7 @@ export class Frame {
     if (this.#lines.length > 0) this.#terminal.write(SHOW_CURSOR);
   }
 
-  /** To the first line of the last picture: a window that was made narrower has broken its lines. */
+  /** Moves the cursor to the top of the previous frame, allowing for lines wrapped by a resize. */
   #up(): string {
     const { columns } = this.#terminal;
     const rows = this.#lines.reduce((sum, line) => sum + Math.max(1, Math.ceil(width(line) / columns)), 0);
