@@ -12,25 +12,25 @@ function candidate(
   return { order: { ...whole, ...order }, isRunning: false, isBegun: false, ...calm, ...fields };
 }
 
-test('so many at a time, the first ones first', () => {
+test('admits moves in order up to the limit', () => {
   const all = [candidate(), candidate(), candidate()];
   expect(turnsOf(all, 2)).toEqual(['runs', 'runs', 'full']);
 });
 
-test('those that run go on before those that wait, whatever their order', () => {
+test('running moves take priority over queued ones, regardless of order', () => {
   const all = [candidate(), candidate({ isRunning: true }), candidate({ isRunning: true })];
   expect(turnsOf(all, 2)).toEqual(['full', 'runs', 'runs']);
   expect(turnsOf(all, 1)).toEqual(['full', 'runs', 'full']);
 });
 
-test('after those that run come the ones that another leader had begun', () => {
+test('partially copied moves take priority after running ones', () => {
   const begun = candidate({ isBegun: true });
   expect(turnsOf([candidate(), begun, candidate()], 1)).toEqual(['full', 'runs', 'full']);
   expect(turnsOf([candidate(), begun, candidate({ isRunning: true })], 1)).toEqual(['full', 'full', 'runs']);
   expect(turnsOf([candidate(), begun, candidate()], 2)).toEqual(['runs', 'runs', 'full']);
 });
 
-test('one that may be past its freeze runs whatever the limit, also paused or being cancelled', () => {
+test('a move that may be past its freeze ignores the limit, pauses and cancellation', () => {
   const urgent = { isUrgent: true };
   const all = [
     candidate({ isRunning: true }),
@@ -41,7 +41,7 @@ test('one that may be past its freeze runs whatever the limit, also paused or be
   expect(turnsOf(all, 1)).toEqual(['runs', 'runs', 'runs', 'runs']);
 });
 
-test('paused ones and those being cancelled are held back and take no place', () => {
+test('paused and cancelling moves are suspended and occupy no slot', () => {
   const all = [
     candidate({ isRunning: true }, { isPaused: true }),
     candidate({}, { isCancelling: true }),
@@ -50,7 +50,7 @@ test('paused ones and those being cancelled are held back and take no place', ()
   expect(turnsOf(all, 1)).toEqual(['held-back', 'held-back', 'runs']);
 });
 
-test('a source that does not answer takes no place from others, and is asked for one move only', () => {
+test('a stalled move occupies no slot and blocks other moves from its source', () => {
   const all = [
     candidate({ isRunning: true, isStalled: true }, { source: 7 }),
     candidate({}, { source: 7 }),
@@ -60,7 +60,7 @@ test('a source that does not answer takes no place from others, and is asked for
   expect(turnsOf(all, 1)).toEqual(['runs', 'source-stalled', 'runs', 'full']);
 });
 
-test('one that is held back says nothing about its source', () => {
+test('a suspended move does not mark its source as stalled', () => {
   const all = [
     candidate({ isRunning: true, isUrgent: true, isStalled: true }, { isPaused: true }),
     candidate(),

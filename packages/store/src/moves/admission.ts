@@ -1,24 +1,26 @@
 import type { MoveOrder } from './move-order.ts';
 
-/** One open move into a group that this store leads, as far as its turn depends on it. */
+/** The inputs to admission for one open move into a group that this store leads. */
 export interface Candidate {
   readonly order: MoveOrder;
   readonly isRunning: boolean;
-  /** A part of its copy is here, perhaps from the time of another leader. */
+  /** The target has a partial copy, possibly from a previous leader. */
   readonly isBegun: boolean;
-  /** Its source may be frozen: then nobody serves the shard. */
+  /** The source may be frozen, in which case the shard is unavailable. */
   readonly isUrgent: boolean;
-  /** It runs, and has not come on for a while: its source cannot be reached. */
+  /** The move is running but has made no recent progress, because its source is unreachable. */
   readonly isStalled: boolean;
 }
 
 export type Turn = 'runs' | 'held-back' | 'full' | 'source-stalled';
 
 /**
- * Whose turn it is, given all candidates by (move, shard): so many at a time, those that run before those that
- * wait. One whose source does not answer goes on asking, but takes no place from others, and nobody else waits
- * for the same source meanwhile. One that may be past its freeze always runs. Among those that wait, the ones that were
- * begun come first: their sources keep changes for them.
+ * Decides which of the candidates, sorted by (move, shard), may run.
+ *
+ * - Up to `movesMax` run at a time. Running moves come first, then partially copied ones, because their
+ *   sources retain changes for them.
+ * - A stalled move keeps retrying without occupying a slot, and no other move from its source starts.
+ * - A move that may be past its freeze always runs.
  */
 export function turnsOf(candidates: readonly Candidate[], movesMax: number): readonly Turn[] {
   const turns: Turn[] = candidates.map(() => 'full');

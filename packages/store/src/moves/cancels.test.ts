@@ -63,7 +63,7 @@ function answered(
   return { fate: StepFate.answered, outcome: { answer } };
 }
 
-test('the source of a move decides, or the target where there is no source', () => {
+test('sends the request to the source, or to the target of a first assignment', () => {
   cancels.tick([order(4), order(5, { source: 0 }), order(6, { isCancelling: false })]);
   expect(asked).toMatchObject([
     { gid: 1, step: { step: MoveStep.cancel, moveId: 17, shard: 4 } },
@@ -76,7 +76,7 @@ test.each([
   [MoveAnswer.aborted, 'cancelled'],
   [MoveAnswer.tooLate, 'tooLate'],
   [MoveAnswer.active, 'tooLate'],
-] as const)('an answer %i is written down as %s', (answer, kind) => {
+] as const)('reports response %i as %s', (answer, kind) => {
   cancels.tick([order(4)]);
   asked[0]?.answer(answered(answer));
   cancels.tick([order(4)]);
@@ -87,10 +87,10 @@ test.each([
 });
 
 test.each([
-  ['no answer', undefined],
-  ['an unknown fate', { fate: StepFate.unknown } as const],
-  ['an answer that decides nothing', answered(MoveAnswer.stale)],
-])('after %s the group is asked again, ever more rarely', (_what, reply) => {
+  ['no response', undefined],
+  ['an unknown outcome', { fate: StepFate.unknown } as const],
+  ['an inconclusive response', answered(MoveAnswer.stale)],
+])('retries with backoff after %s', (_what, reply) => {
   const times: number[] = [];
   for (; now < 10_000; now += 25) {
     const before = asked.length;
@@ -104,7 +104,7 @@ test.each([
   expect(times.length).toBeLessThan(20);
 });
 
-test('only so many are asked for at a time, and answers make room', () => {
+test('limits requests in flight and frees a slot on each response', () => {
   const orders = Array.from({ length: 65 }, (_, shard) => order(shard));
   cancels.tick(orders);
   expect(asked.length).toBe(64);
@@ -113,7 +113,7 @@ test('only so many are asked for at a time, and answers make room', () => {
   expect(asked.length).toBe(65);
 });
 
-test('whoever does not lead the controller asks nobody, and forgets what was answered', () => {
+test('a store that loses controller leadership sends nothing and discards responses', () => {
   cancels.tick([order(4)]);
   asked[0]?.answer(answered(MoveAnswer.tooLate));
   leads = false;
@@ -124,7 +124,7 @@ test('whoever does not lead the controller asks nobody, and forgets what was ans
   expect(asked.length).toBe(2);
 });
 
-test('a move that is wanted after all and then cancelled again is asked for again', () => {
+test('sends a new request when a move is cancelled a second time', () => {
   cancels.tick([order(4)]);
   asked[0]?.answer(answered(MoveAnswer.tooLate));
   cancels.tick([order(4)]);

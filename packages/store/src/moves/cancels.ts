@@ -5,21 +5,21 @@ import { groupOf, type MoveOrder, moveKey } from './move-order.ts';
 import { MoveReports } from './move-reports.ts';
 import type { MoveWorld } from './move-world.ts';
 
-/** Asked at a time; as many as are answered make room for others. */
+/** Maximum number of cancel requests in flight. */
 const OPEN_MAX = 64;
 
 interface Cancel {
   readonly order: MoveOrder;
   readonly backOff: BackOff;
   isAsking: boolean;
-  /** What the deciding group said; until a config shows it. */
+  /** The deciding group's response, kept until a config reflects it. */
   answer: 'cancelled' | 'tooLate' | undefined;
 }
 
 /**
- * Cancels moves that the config wants cancelled, while this store leads the controller. Where a move ends is
- * decided in the log of its source: cancelled there it never happens, frozen there it only goes forward. For
- * a first assignment the target decides. The controller only asks, and writes down the answer.
+ * Carries out the cancellations in the config while this store leads the controller. The source's log decides
+ * the outcome: a move cancelled there never happens, and a move frozen there must complete. For a first
+ * assignment the target decides. The controller only sends the request and records the response.
  */
 export class Cancels {
   readonly #world: MoveWorld;
@@ -27,7 +27,7 @@ export class Cancels {
   readonly #cancels = new Map<string, Cancel>();
   readonly #cancelled: MoveReports;
   readonly #tooLate: MoveReports;
-  /** Something was answered: look again before the next tick. */
+  /** Requests another pass before the next tick. */
   readonly #wake: () => void;
   #asking = 0;
 
@@ -87,7 +87,7 @@ export class Cancels {
     });
   }
 
-  /** The target tells of a move that was cancelled, too, but it may have no leader. */
+  /** The target also logs a cancelled move, but it may have no leader. */
   #log({ moveId, shard, source, target }: MoveOrder, answer: string): void {
     this.#world.log.log('info', 'move-cancel-answered', { moveId, shard, source, target, answer });
   }

@@ -1,10 +1,12 @@
 import { limits } from '@flotilla/wire';
 
 /**
- * The last stretch before a freeze. The source would freeze by now, but its writers wait for all that is open then: up to
- * a thousand records on each replica of both groups. So that is taken beforehand, in small deltas, until one is left.
+ * The last catch-up before a freeze. The backlog is already small enough to freeze, but writers would wait
+ * while every replica of both groups processes it: up to a thousand records. So the copy first reduces it in
+ * small deltas, until one delta remains.
  *
- * It ends whatever the writers do: a delta either gains half of its size on them, or the next one is twice as large.
+ * This terminates at any write rate: a delta either shrinks the backlog by half its size, or the delta size
+ * doubles.
  */
 export class Closing {
   #deltaBytes: number;
@@ -17,12 +19,12 @@ export class Closing {
     return this.#deltaBytes;
   }
 
-  /** True if a small delta should come next, with so much open. */
+  /** Whether a backlog of this size calls for another small delta. */
   wants(openBytes: number): boolean {
     return this.#deltaBytes < openBytes && openBytes <= limits.freezeBytes;
   }
 
-  /** After one of them so much less was open; below 0 if the writers were faster. */
+  /** Records how much a delta shrank the backlog; negative if the backlog grew. */
   gained(bytes: number): void {
     if (bytes < this.#deltaBytes / 2) this.#deltaBytes *= 2;
   }

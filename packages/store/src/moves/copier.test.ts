@@ -107,7 +107,7 @@ function changes(from: number, to: number, openBytes: number, bytes = 1_000): Mo
   return { verdict: Verdict.changes, openBytes, frozen: undefined, delta };
 }
 
-/** The target applied the oldest piece. */
+/** Applies the oldest proposed chunk. */
 function apply(): void {
   const next = proposed.shift();
   if (next === undefined) throw new Error('nothing was proposed');
@@ -115,7 +115,7 @@ function apply(): void {
 }
 
 describe('a copy', () => {
-  test('asks one question at a time, the next one from where the last answer ends', () => {
+  test('sends one request at a time, each from the end of the previous response', () => {
     copier.copy('page', source, start);
     copier.copy('page', source, start);
     expect(asked).toMatchObject([
@@ -127,7 +127,7 @@ describe('a copy', () => {
     expect(proposed.length).toBe(1);
   });
 
-  test('that is resumed asks for changes once, and does not measure later rounds against that', () => {
+  test('requests changes once on resume without counting that as a round', () => {
     copier.resume();
     expect(copier.isCatchingUp).toBe(true);
     copier.copy('changes', source, start);
@@ -140,7 +140,7 @@ describe('a copy', () => {
     expect(copier.rounds.writersMax).toBeUndefined();
   });
 
-  test('takes changes between pages above eight megabytes, until one is left', () => {
+  test('catches up between pages from a backlog of 8 MiB down to 1 MiB', () => {
     copier.copy('page', source, start);
     answer(page(catchUpBytes));
     expect(copier.isCatchingUp).toBe(false);
@@ -158,10 +158,10 @@ describe('a copy', () => {
     expect(copier.isCatchingUp).toBe(false);
   });
 
-  test('that wins each race between its pages holds no writer back, however many there are', () => {
+  test('does not throttle writers while every catch-up between pages succeeds', () => {
     let place = start;
     for (let race = 0; race < 5; race++) {
-      // Half a minute of pages lets eight megabytes pile up, and two seconds take them in.
+      // The backlog grows to 8 MiB during 30 s of pages and is copied in 2 s.
       now += 30_000;
       for (let left = 7; left >= 1; left--) {
         now += 250;
@@ -174,7 +174,7 @@ describe('a copy', () => {
     expect(copier.rounds.writersMax).toBeUndefined();
   });
 
-  test('lets the source forget what is applied here, eight megabytes at a time, and until it has', () => {
+  test('trims the source every 8 MiB and repeats an incomplete trim', () => {
     let place = start;
     for (let round = 1; round <= 8; round++) {
       copier.copy('changes', source, place);
@@ -184,7 +184,7 @@ describe('a copy', () => {
       apply();
     }
     expect(steps).toEqual([{ step: MoveStep.trimExport, moveId: 17, shard: 4, to: 18 }]);
-    // The source drops only so many changes at a time.
+    // The source trims a limited number of changes per entry.
     const again = [12, 19].map((r0) => {
       steps = [];
       stepped({ fate: StepFate.answered, outcome: { answer: MoveAnswer.trimmed, r0 } });
@@ -197,7 +197,7 @@ describe('a copy', () => {
     expect(again).toMatchObject([[{ to: 19 }], []]);
   });
 
-  test('takes what a freeze would allow in small deltas, until one of them is left', () => {
+  test('reduces a freezable backlog in small deltas until one remains', () => {
     const ask = (openBytes: number): MoveQuestion | undefined => {
       copier.copy('changes', source, { ...start, isComplete: true });
       const question = asked[0]?.question;
@@ -213,7 +213,7 @@ describe('a copy', () => {
     expect(copier.isClosingIn).toBe(false);
   });
 
-  test('doubles small deltas that do not gain on the writers, whatever its rate, and so comes to the freeze', () => {
+  test('doubles final deltas that do not shrink the backlog, ignoring the rate limit', () => {
     pace.setRate(100, now);
     copier.openBytes = limits.freezeBytes;
     for (const times of [1, 2, 4, 8]) {
@@ -225,13 +225,13 @@ describe('a copy', () => {
     expect(copier.isClosingIn).toBe(false);
   });
 
-  test('closes in no more once its freeze has come too late four times', () => {
+  test('skips the final catch-up after four refused freezes', () => {
     for (let freeze = 0; freeze < 4; freeze++) copier.notYet(source, 2 * limits.freezeBytes);
     copier.openBytes = limits.freezeBytes;
     expect(copier.isClosingIn).toBe(false);
   });
 
-  test('is woken once when the rest after a page is over', () => {
+  test('wakes once when the delay after a page ends', () => {
     copier.copy('page', source, start);
     answer(page());
     wakes = 0;
@@ -247,7 +247,7 @@ describe('a copy', () => {
     expect(asked.length).toBe(1);
   });
 
-  test('waits for its rate, unless the source may be frozen', () => {
+  test('obeys the rate limit unless the source may be frozen', () => {
     pace.setRate(100, now);
     copier.copy('page', source, start);
     answer(page());
@@ -259,7 +259,7 @@ describe('a copy', () => {
     expect(asked.length).toBe(1);
   });
 
-  test('that its rate holds up for a second looks whether a leader before this one froze the source', () => {
+  test('checks for an earlier freeze after being rate-limited for a second', () => {
     pace.setRate(100, now);
     copier.copy('page', source, start);
     answer(page());
@@ -278,14 +278,14 @@ describe('a copy', () => {
   });
 
   test.each<[string, MoveReply | undefined, number]>([
-    ['does not answer', undefined, 1_000],
+    ['does not respond', undefined, 1_000],
     ['holds no replica', { verdict: Verdict.noReplica }, 1_000],
-    ['has not heard of the export', { verdict: Verdict.notSource }, 20],
+    ['has not applied the export', { verdict: Verdict.notSource }, 20],
     ['is behind', { verdict: Verdict.behind, revision: 3 }, 20],
     ['is busy', { verdict: Verdict.busy, retryAfterMs: 70 }, 70],
-    ['sends damage', { ...page(), page: new Uint8Array(50) } as MoveReply, 20],
+    ['sends a corrupt page', { ...page(), page: new Uint8Array(50) } as MoveReply, 20],
   ])(
-    'asks the leader of the source when another replica %s, and that one again later',
+    'temporarily falls back to the source leader when a follower %s',
     (_what, reply, ms) => {
       copier.copy('page', source, start);
       answer(reply);
@@ -300,7 +300,7 @@ describe('a copy', () => {
     },
   );
 
-  test('that even the leader cannot answer for makes sure of the export', () => {
+  test('reconfirms an export that the leader does not recognize', () => {
     for (let turn = 0; turn < 2; turn++) {
       copier.copy('page', source, start);
       answer({ verdict: Verdict.notSource });
@@ -311,17 +311,17 @@ describe('a copy', () => {
     expect(facts.log.problem).toMatch(/no replica of group 1/);
   });
 
-  test('does not take a piece twice that the target found fault with', () => {
+  test('fetches a chunk that the target rejected from another store', () => {
     copier.copy('page', source, start);
     answer(page());
-    // The same place as before: an item of it did not fit its hash.
+    // The position is unchanged because an item did not match its hash.
     proposed.shift()?.settle({ fate: StepFate.answered, outcome: { answer: MoveAnswer.staged, ...start } });
     now += 900;
     copier.copy('page', source, start);
     expect(asked).toMatchObject([{ to: 's1', question: { cursor: EMPTY_BYTES } }]);
   });
 
-  test('pauses as long as an overloaded leader asks for', () => {
+  test('honours the retry delay of an overloaded leader', () => {
     copier.copy('page', source, start);
     answer(page());
     proposed.shift()?.settle({ fate: StepFate.overloaded, retryAfterMs: 80 });
@@ -333,7 +333,7 @@ describe('a copy', () => {
     expect(asked.length).toBe(1);
   });
 
-  test('hears from changes that the source is frozen, and turns from a replica that has not heard all', () => {
+  test('learns of a freeze from a changes response and avoids a lagging replica', () => {
     const last: Place = { ...start, isComplete: true };
     copier.copy('changes', source, last);
     answer({ verdict: Verdict.changes, openBytes: 0, frozen, delta: EMPTY_BYTES });
@@ -343,7 +343,7 @@ describe('a copy', () => {
     expect(asked).toMatchObject([{ to: 's1' }]);
   });
 
-  test('asks for nothing more once the last changes of a frozen source are on their way', () => {
+  test('sends no request once the final delta of a frozen source is proposed', () => {
     const last: Place = { ...start, isComplete: true };
     facts.sourceFroze(frozen, now);
     copier.copy('changes', source, last);
@@ -351,13 +351,13 @@ describe('a copy', () => {
     copier.copy('changes', source, last);
     expect(asked).toEqual([]);
     expect(proposed.length).toBe(1);
-    // They were lost with the leadership of somebody: now they are asked for again.
+    // A leader change loses the delta, so it is requested again.
     proposed.shift()?.settle({ fate: StepFate.unknown });
     copier.copy('changes', source, last);
     expect(asked).toMatchObject([{ question: { kind: AskKind.changes, from: 10 } }]);
   });
 
-  test('that is held back looks once a second whether the source is frozen, and takes nothing', () => {
+  test('polls for a freeze once a second while suspended, and imports nothing', () => {
     copier.look(source, start);
     answer({ ...changes(10, 20, 0), frozen } as MoveReply);
     expect(facts.frozen).toEqual(frozen);
@@ -370,7 +370,7 @@ describe('a copy', () => {
     expect(asked.length).toBe(1);
   });
 
-  test('that is held back looks at one replica after the other, since any of them may be cut off', () => {
+  test('polls the replicas in rotation while suspended', () => {
     const looked = [0, 1, 2, 3].map(() => {
       copier.look(source, start);
       const to = asked[0]?.to;
@@ -381,7 +381,7 @@ describe('a copy', () => {
     expect(looked).toEqual(['s2', 's1', 's2', 's1']);
   });
 
-  test('that is held back looks further when the store that it asks first has lost its replica for good', () => {
+  test('polls other stores while suspended if the first has lost its replica', () => {
     const looked = [0, 1, 2, 3].map(() => {
       copier.look(source, start);
       const to = asked[0]?.to;
@@ -392,7 +392,7 @@ describe('a copy', () => {
     expect(looked).toEqual(['s2', 's1', 's2', 's1']);
   });
 
-  test('that is stopped takes no answer any more', () => {
+  test('ignores responses after it is stopped', () => {
     copier.copy('page', source, start);
     copier.stop();
     answer(page());
@@ -400,7 +400,7 @@ describe('a copy', () => {
   });
 });
 
-test('a page that was asked for behind one that failed is dropped, and nobody is blamed for it', () => {
+test('drops a page requested after a failed one without avoiding its store', () => {
   copier.copy('page', source, start);
   answer(page());
   copier.copy('page', source, start);
@@ -412,7 +412,7 @@ test('a page that was asked for behind one that failed is dropped, and nobody is
   expect(proposed).toHaveLength(1);
 });
 
-test('nor for one that was proposed behind it', () => {
+test('does not avoid the store of a page proposed after a failed one', () => {
   copier.copy('page', source, start);
   answer(page());
   copier.copy('page', source, start);
@@ -424,7 +424,7 @@ test('nor for one that was proposed behind it', () => {
   expect(asked.map(({ to }) => to)).toEqual([reader]);
 });
 
-test('a page that was asked for before the copy began again is dropped', () => {
+test('drops a page requested before the copy restarted', () => {
   copier.copy('page', source, start);
   copier.reset();
   answer(page());

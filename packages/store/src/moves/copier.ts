@@ -22,52 +22,52 @@ import { type Misfit, type Piece, type Place, pieceOfDelta, pieceOfPage } from '
 import { Rounds } from './rounds.ts';
 import { Sources } from './sources.ts';
 
-/** How long a store is left alone that could not answer … */
+/** How long to avoid a store whose replica cannot serve the request yet. */
 const BEHIND_MS = 20;
-/** … and one that did not, or holds no replica. */
+/** How long to avoid a store that did not respond or has no replica. */
 const SILENT_MS = 1_000;
-/** A move that is held back, or waits for its pace, looks so often whether its source is frozen. */
+/** How often a suspended or rate-limited move checks whether its source is frozen. */
 const LOOK_MS = 1_000;
 
 export interface CopierParts {
   readonly world: MoveWorld;
   readonly calls: MoveCalls;
-  /** What all moves into this store may copy together. */
+  /** The rate limit shared by all moves into this store. */
   readonly pace: CopyPace;
   readonly facts: MoveFacts;
-  /** Puts a piece into the target's log; what became of it comes back later, or at once. */
+  /** Proposes a chunk to the target. May call `done` synchronously. */
   readonly propose: (piece: Piece, done: (reply: MoveStepReply) => void) => void;
-  /** Something happened: the run wants to be stepped, but not now. */
+  /** Schedules the run's next step asynchronously. */
   readonly wake: () => void;
 }
 
 /**
- * Brings pages and changes from the source into the target's log: one question at a time, each from where the
- * last answer ends, while earlier answers are being committed and applied.
+ * Copies pages and changes from the source into the target's log. One request is in flight at a time. Each
+ * starts where the previous response ended, while earlier chunks are still being committed and applied.
  */
 export class Copier {
-  /** Whether the writers are faster than this copy. */
+  /** Detects whether writes outpace the copy. */
   readonly rounds: Rounds = new Rounds();
-  /** What is open in the source beyond what was asked for, as it said last. */
+  /** The source's last reported backlog: bytes of changes not yet fetched. */
   openBytes: number | undefined;
-  /** Too much is open to leave it to the end: changes come before the next page. */
+  /** The backlog is too large to defer, so changes are fetched before the next page. */
   isCatchingUp = false;
   readonly #order: MoveOrder;
   readonly #parts: CopierParts;
   readonly #line: CopyLine;
   readonly #sources: Sources;
   readonly #closing: Closing;
-  /** Who said what is open. */
+  /** The store that reported the backlog. */
   #toldBy: StoreId | undefined;
-  /** Who read a piece, unless it came another way. */
+  /** The store that served each chunk. A delta from a freeze response has no entry. */
   readonly #readBy = new WeakMap<Piece, StoreId>();
   #isAsking = false;
-  /** The line broke since the question was asked: the answer does not begin where the line ends. */
+  /** The pipeline failed or was reset after the request was sent, so the response does not continue it. */
   #isAnswerStale = false;
   #isStopped = false;
   #askAfterMs = 0;
   #lookAfterMs = 0;
-  /** When the source answered last. */
+  /** When the source last responded. */
   #answeredAtMs = Number.NEGATIVE_INFINITY;
   #trimmable = 0;
   #isResting = false;
@@ -82,26 +82,26 @@ export class Copier {
     this.#sources = new Sources(storeId, (id) => links.isUp(id), rare);
   }
 
-  /** Nothing is on its way into the target's log. */
+  /** No chunk is queued or awaiting apply. */
   get isIdle(): boolean {
     return this.#line.isIdle;
   }
 
-  /** Once all pages are there, a small delta should come before the freeze. */
+  /** Whether a small delta should precede the freeze once all pages are copied. */
   get isClosingIn(): boolean {
     return !this.#parts.facts.isPastFreeze && this.#closing.wants(this.openBytes ?? 0);
   }
 
   /**
-   * Another driver began this copy. It may be a second one, of a frozen shard that nobody serves. Pages do not tell of
-   * that and changes do, so they are asked for once.
+   * Continues a copy that a previous driver began. It may be a restarted copy of a frozen, unavailable shard.
+   * Only responses with changes report a freeze, so changes are requested once.
    */
   resume(): void {
     this.isCatchingUp = true;
     this.#isResuming = true;
   }
 
-  /** The copy begins again, from another base. */
+  /** Restarts the copy from a new base revision. */
   reset(): void {
     this.#line.reset();
     this.#isAnswerStale = true;
@@ -111,26 +111,27 @@ export class Copier {
     this.#trimmable = 0;
   }
 
-  /** Answers that are still to come change nothing any more. */
+  /** Ignores any responses that are still outstanding. */
   stop(): void {
     this.#isStopped = true;
   }
 
   /**
-   * The source's leader does not freeze, since so much is open. A replica that said less has not heard of it, and
-   * may not for a long time: to ask it again, and then for the freeze again, would go round for ever.
+   * Handles a freeze that the source's leader refused because of its backlog. The replica that reported a
+   * smaller backlog is lagging, possibly for a long time. Avoiding it prevents an endless loop of reads and
+   * refused freezes.
    */
   notYet(source: GroupRecord, openBytes: number): void {
     const { calls, world } = this.#parts;
     this.openBytes = openBytes;
-    // Else writers that burst before each freeze could have it close in for ever, and never be held back.
+    // Otherwise a burst of writes before each freeze could prolong the final catch-up forever, unthrottled.
     this.#closing.gained(0);
     const told = this.#toldBy;
     if (told === undefined || told === calls.leaderOf(source)) return;
     this.#sources.avoid(told, world.now() + SILENT_MS);
   }
 
-  /** What arrived and had no room may have some now. */
+  /** Proposes queued chunks while the pipeline has capacity. */
   proposeHeld(source: GroupRecord): void {
     for (let piece = this.#line.takeHeld(); piece !== undefined; piece = this.#line.takeHeld()) {
       this.#propose(source, piece);
@@ -147,22 +148,22 @@ export class Copier {
     });
   }
 
-  /** Asks for the next piece, unless enough is on its way. */
+  /** Requests the next chunk unless the pipeline is full. */
   copy(kind: 'page' | 'changes', source: GroupRecord, applied: Place): void {
     const { facts, pace, world } = this.#parts;
     if (!this.#line.hasRoom) return;
     const place = this.#line.end(applied);
-    // The last page, or the last changes, may be on their way already: a question about nothing, answered by
-    // this very store, would be repeated without end.
+    // The last page or delta may already be in the pipeline. An empty request served by the local store would
+    // then repeat in a busy loop.
     if (place === undefined || (kind === 'page' && place.isComplete)) return;
     if (kind === 'changes' && place.pos === facts.frozen?.revision) return;
-    // What a freeze would take along at once does not wait for the pace either.
+    // A backlog small enough for a freeze is exempt from the rate limit.
     const isEnding = facts.isPastFreeze || (place.isComplete && this.isClosingIn);
     if (!isEnding && !pace.allows(kind, world.now())) {
-      // It waits for its turn, not for its source.
+      // Waiting for the rate limiter does not count as a stall.
       facts.progressed(world.now());
       if (kind === 'page') this.#wakeAfter(pace.restMs(world.now()));
-      // A leader before this one may have frozen the source, which nobody serves then: no pace may hold that up.
+      // A previous leader may have frozen the source. The rate limit must not prolong that outage.
       if (world.now() - this.#answeredAtMs >= LOOK_MS) this.look(source, applied);
       return;
     }
@@ -180,7 +181,7 @@ export class Copier {
     return { kind: AskKind.changes, moveId, shard, from: pos, bytesMax };
   }
 
-  /** Ticks are too far apart for the rests between pages. */
+  /** Uses a timer because ticks are too coarse for the delays between pages. */
   #wakeAfter(ms: number): void {
     if (ms === 0 || this.#isResting) return;
     this.#isResting = true;
@@ -190,7 +191,7 @@ export class Copier {
     });
   }
 
-  /** Only looks whether the source is frozen, now and then. */
+  /** Periodically checks whether the source is frozen, without copying. */
   look(source: GroupRecord, applied: Place): void {
     const nowMs = this.#parts.world.now();
     if (nowMs < this.#lookAfterMs) return;
@@ -203,12 +204,12 @@ export class Copier {
         return;
       }
       if (reply?.verdict !== Verdict.changes) this.#avoid(source, storeId, reply);
-      // One that is cut off from its leader, or lost its replica, never tells of the freeze: all are looked at, in turn.
+      // Rotate through all stores: one that is partitioned or has lost its replica never reports the freeze.
       this.#sources.avoid(storeId, nowMs + source.replicas.length * LOOK_MS);
     });
   }
 
-  /** Takes changes that came another way. False if they do not fit, or others are on their way. */
+  /** Accepts a delta from a freeze response. Returns false if it does not match or the pipeline is busy. */
   take(source: GroupRecord, delta: Uint8Array, applied: Place): boolean {
     if (!this.#line.isIdle) return false;
     const piece = pieceOfDelta(delta, applied, this.#order, this.#parts.world.hasher);
@@ -228,7 +229,7 @@ export class Copier {
     if (this.#isAsking || nowMs < this.#askAfterMs) return;
     const storeId = this.#sources.pick(source.replicas, calls.leaderOf(source), nowMs);
     if (storeId === undefined) {
-      facts.log.problem = `no replica of group ${source.gid} can be asked for the shard`;
+      facts.log.problem = `no replica of group ${source.gid} is available to copy the shard from`;
       return;
     }
     this.#isAsking = true;
@@ -281,15 +282,15 @@ export class Copier {
     pace.take('changes', reply.delta.length, nowMs);
     if (place.isComplete && this.isClosingIn) {
       this.#closing.gained((this.openBytes ?? 0) - reply.openBytes);
-      // Small deltas are slow on purpose: no writer is to be held back for outrunning them.
+      // Small deltas are deliberately slow, so outpacing them must not trigger throttling.
       this.rounds.restart();
     }
     this.#told(storeId, reply.openBytes);
-    // That one answer is no round: the real catch-up would be measured against it.
+    // The probe after a resume is not a round: it would be a false baseline for the real catch-up.
     if (!this.#isResuming) this.rounds.told(reply.delta.length + reply.openBytes, nowMs);
     if (this.#isResuming || reply.openBytes <= world.tuning.caughtUpBytes) this.isCatchingUp = false;
     this.#isResuming = false;
-    // Back to pages, beside which changes pile up on purpose: this race is won, and the next one is another.
+    // This catch-up succeeded. The backlog is expected to grow again while pages are copied.
     if (!place.isComplete && !this.isCatchingUp) this.rounds.restart();
     if (reply.frozen !== undefined) facts.sourceFroze(reply.frozen, nowMs);
     if (reply.delta.length > 0) {
@@ -298,18 +299,18 @@ export class Copier {
     }
     this.isCatchingUp = false;
     facts.progressed(nowMs);
-    // This replica has no more, and more is to come: another one may have it.
+    // This replica lacks the remaining changes; another one may have them.
     const isBehind = facts.frozen !== undefined && place.pos < facts.frozen.revision;
     if (isBehind) this.#sources.avoid(storeId, nowMs + BEHIND_MS);
   }
 
-  /** Why a store is asked later, and whom to ask instead. */
+  /** Avoids a store for a period that depends on its response. */
   #avoid(source: GroupRecord, storeId: StoreId, reply: MoveReply | undefined): void {
     const nowMs = this.#parts.world.now();
     const isAnswer = reply !== undefined && reply.verdict !== Verdict.noReplica;
     const isBusy = reply?.verdict === Verdict.busy;
     this.#sources.avoid(storeId, nowMs + (isBusy ? reply.retryAfterMs : isAnswer ? BEHIND_MS : SILENT_MS));
-    // A follower may just not have heard of the export yet. The leader has.
+    // A follower may not have applied the export yet, but the leader has.
     const isLeader = storeId === this.#parts.calls.leaderOf(source);
     if (isLeader && reply?.verdict === Verdict.notSource) this.#parts.facts.isSourceUnsure = true;
   }
@@ -333,7 +334,7 @@ export class Copier {
     const isBehindFailure = this.#line.isBroken;
     if (!this.#line.settled(piece, reply)) {
       this.#isAnswerStale = true;
-      // The target found fault with an item, which a sound checksum around it does not show.
+      // The target rejected an item, which can be invalid even when the chunk's checksum matches.
       const isRefused = reply.fate === StepFate.answered && from !== undefined;
       if (isRefused && !isBehindFailure) this.#sources.avoid(from, world.now() + SILENT_MS);
       return;
@@ -347,14 +348,14 @@ export class Copier {
     if (isMuch && !facts.isPastFreeze) this.#trim(source, piece.after.pos);
   }
 
-  /** What is applied in the target is never asked for again, so the source need not remember it. */
+  /** Lets the source drop changes that the target has applied and will never request again. */
   #trim(source: GroupRecord, to: number): void {
     const { moveId, shard } = this.#order;
     const { calls, world } = this.#parts;
     this.#trimmable = 0;
     calls.step(source, { step: MoveStep.trimExport, moveId, shard, to }, (reply) => {
       const outcome = reply?.fate === StepFate.answered ? reply.outcome : undefined;
-      // One entry drops a few thousand changes, and those may be small: the next delta brings the next one.
+      // One entry trims only a few thousand changes. If some remain, trim again after the next delta.
       if (outcome?.answer === MoveAnswer.trimmed && outcome.r0 < to)
         this.#trimmable += world.tuning.trimBytes;
     });

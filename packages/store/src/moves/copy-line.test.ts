@@ -28,8 +28,8 @@ function staged(after: Place): MoveStepReply {
   return { fate: StepFate.answered, outcome: { answer: MoveAnswer.staged, ...after } };
 }
 
-describe('what arrives from a source', () => {
-  test('is a piece if it starts where the copy ends', () => {
+describe('a response from the source', () => {
+  test('is accepted if it starts where the copy ends', () => {
     expect(pieceOfPage(page(3, 5), place(3), move, hasher)).toMatchObject({ after: place(5) });
     expect(pieceOfPage(page(3, 0), place(3), move, hasher)).toMatchObject({
       after: { isComplete: true, pos: 10 },
@@ -39,11 +39,11 @@ describe('what arrives from a source', () => {
   });
 
   test.each([
-    ['a page from elsewhere', page(2, 5)],
+    ['a page at another cursor', page(2, 5)],
     ['a page that is too old', page(3, 5, { view: 9 })],
     ['a page of another move', page(3, 5, { moveId: 18 })],
     ['a page of another shard', page(3, 5, { shard: 5 })],
-  ])('is of no use if it is %s', (_what, bytes) => {
+  ])('is rejected if it is %s', (_what, bytes) => {
     expect(pieceOfPage(bytes, place(3), move, hasher)).toBe('misfit');
   });
 
@@ -52,11 +52,11 @@ describe('what arrives from a source', () => {
     ['end where the copy is', delta(7, 10)],
     ['belong to another move', delta(10, 14, { moveId: 18 })],
     ['belong to another shard', delta(10, 14, { shard: 5 })],
-  ])('is of no use if its changes %s', (_what, bytes) => {
+  ])('is rejected if its changes %s', (_what, bytes) => {
     expect(pieceOfDelta(bytes, place(3), move, hasher)).toBe('misfit');
   });
 
-  test('is damaged if any bit of it is another, or a byte is missing', () => {
+  test('is corrupt if a bit is flipped or a byte is missing', () => {
     const sound = page(3, 5);
     for (let byte = 0; byte < sound.length; byte += 7) {
       const bytes = sound.slice();
@@ -69,8 +69,8 @@ describe('what arrives from a source', () => {
   });
 });
 
-describe('the line of pieces', () => {
-  test('asks from the end of what is on its way, lets four of them be, and reads four ahead', () => {
+describe('the copy pipeline', () => {
+  test('continues from its last chunk, with four in flight and four read ahead', () => {
     const line = new CopyLine(() => 4);
     for (let next = 1; next <= 4; next++) {
       expect(line.hasRoom).toBe(true);
@@ -88,7 +88,7 @@ describe('the line of pieces', () => {
     expect(line.isIdle).toBe(false);
   });
 
-  test('is as long as the pace allows at the moment', () => {
+  test('follows the current chunk limit', () => {
     let piecesMax = 8;
     const line = new CopyLine(() => piecesMax);
     const pieces = Array.from({ length: 9 }, (_, from) => piece(from, from + 1, 262_144));
@@ -105,13 +105,13 @@ describe('the line of pieces', () => {
     expect(line.takeHeld()).toBe(pieces[8]);
   });
 
-  test('reads nothing behind changes that wait', () => {
+  test('does not read ahead of a queued delta', () => {
     const line = new CopyLine(() => 4);
     line.hold(pieceOfDelta(delta(10, 14), place(3), move, hasher) as Piece);
     expect(line.hasRoom).toBe(false);
   });
 
-  test('takes no more than a megabyte, but always one piece of any size', () => {
+  test('holds at most 1 MiB but always accepts one chunk of any size', () => {
     const line = new CopyLine(() => 4);
     line.hold(piece(0, 1, 5_000_000));
     const large = line.takeHeld() as Piece;
@@ -134,8 +134,8 @@ describe('the line of pieces', () => {
     ['was not proposed', { fate: StepFate.overloaded, retryAfterMs: 50 }],
     ['may be lost', { fate: StepFate.unknown }],
     ['changed nothing', staged(place(0))],
-    ['met a copy that is gone', { fate: StepFate.answered, outcome: { answer: MoveAnswer.stale } }],
-  ])('lets the rest run out when a piece %s, and goes on from what is applied', (_what, reply) => {
+    ['finds the copy deleted', { fate: StepFate.answered, outcome: { answer: MoveAnswer.stale } }],
+  ])('drains and continues from the applied state when a chunk %s', (_what, reply) => {
     const line = new CopyLine(() => 4);
     const pieces = [1, 2].map((next) => {
       line.hold(piece(next - 1, next));
@@ -144,7 +144,7 @@ describe('the line of pieces', () => {
     expect(line.settled(pieces[0] as Piece, reply)).toBe(false);
     expect(line.hasRoom).toBe(false);
     expect(line.end(place(0))).toBeUndefined();
-    // What was asked for before still comes, and fits no more.
+    // The response to an earlier request arrives and no longer matches.
     line.hold(piece(2, 3));
     expect(line.takeHeld()).toBeUndefined();
     line.settled(pieces[1] as Piece, staged(place(0)));
@@ -153,7 +153,7 @@ describe('the line of pieces', () => {
     expect(line.end(place(0))).toEqual(place(0));
   });
 
-  test('forgets what is on its way when the copy begins again', () => {
+  test('discards pending chunks when the copy restarts', () => {
     const line = new CopyLine(() => 4);
     line.hold(piece(0, 1));
     const old = line.takeHeld() as Piece;

@@ -4,14 +4,13 @@ import { MoveAnswer, MoveStep, type MoveStepReply, StepFate } from '@flotilla/wi
 import { UNPACED_PIECES } from './copy-pace.ts';
 import { type Piece, type Place, samePlace } from './pieces.ts';
 
-/** A line of so many pieces holds so many times this. */
+/** The pipeline's byte limit is its chunk limit times this. */
 const BYTES_PER_PIECE = 262_144;
 
 /**
- * What is on its way into the target's log: pages and deltas in the order in which they will be applied, and
- * those that wait for room. The next question starts where the last of them ends, so that reading, committing
- * and applying go on side by side. Wherever one of them did not do what it was meant to, the rest is let run
- * out, and the copy goes on from what is applied.
+ * The pages and deltas that are proposed to the target or queued for it, in apply order. The next request
+ * starts where the last chunk ends, so reading, committing and applying overlap. When a chunk fails, the
+ * pipeline drains and the copy continues from the applied state.
  */
 export class CopyLine {
   readonly #piecesMax: () => number;
@@ -19,10 +18,13 @@ export class CopyLine {
   readonly #flights: Piece[] = [];
   #bytes = 0;
   #held: Piece[] = [];
-  /** Pieces behind one that failed fit no more. */
+  /** A chunk failed, so the chunks after it no longer match the applied state. */
   #isBroken = false;
 
-  /** `piecesMax`: proposed and not applied. As much may be read ahead: what was committed together makes room together. */
+  /**
+   * `piecesMax` limits chunks that are proposed but not applied. The same number may be read ahead, because
+   * chunks that commit together free their slots together.
+   */
   constructor(piecesMax: () => number, rare: RareBranches = neverRare) {
     this.#piecesMax = piecesMax;
     this.#rare = rare;
@@ -36,28 +38,28 @@ export class CopyLine {
     return this.#isBroken;
   }
 
-  /** Where the next question starts; undefined while that is not known. */
+  /** Returns where the next request starts, or undefined while the pipeline drains after a failure. */
   end(applied: Place): Place | undefined {
     if (this.#isBroken) return undefined;
     return this.#held.at(-1)?.after ?? this.#flights.at(-1)?.after ?? applied;
   }
 
-  /** True if one more question may be asked. */
+  /** Whether another request may be sent. */
   get hasRoom(): boolean {
-    // Changes are the fewer the later they are read, so no more than one delta waits.
+    // Queue at most one delta: changes coalesce, so reading them later transfers less.
     const arePages = this.#held.every(({ step }) => step.step === MoveStep.importChunk);
     const heldBytes = this.#held.reduce((sum, { bytes }) => sum + bytes, 0);
     const hasRoom = this.#held.length < this.#piecesMax() && heldBytes < this.#bytesMax;
     return !this.#isBroken && arePages && hasRoom;
   }
 
-  /** A piece arrived that starts at the end of the line. */
+  /** Queues a chunk that starts at the end of the pipeline. */
   hold(piece: Piece): void {
-    assert(this.#held.length < UNPACED_PIECES, 'nothing is asked for without room');
+    assert(this.#held.length < UNPACED_PIECES, 'a chunk is requested only when the pipeline has capacity');
     if (!this.#isBroken) this.#held.push(piece);
   }
 
-  /** The piece to propose now, if one waits and there is room for it. */
+  /** Returns the next queued chunk if there is capacity to propose it. */
   takeHeld(): Piece | undefined {
     const [piece] = this.#held;
     if (piece === undefined || (this.#flights.length > 0 && !this.#fits(piece.bytes))) return undefined;
@@ -67,10 +69,10 @@ export class CopyLine {
     return piece;
   }
 
-  /** What became of a piece. Returns true if it was applied and the copy stands where it should. */
+  /** Records a chunk's outcome. Returns true if it was applied and the copy reached the expected position. */
   settled(piece: Piece, reply: MoveStepReply): boolean {
     const at = this.#flights.indexOf(piece);
-    assert(at >= 0, 'a piece is settled once');
+    assert(at >= 0, 'a chunk is settled once');
     this.#flights.splice(at, 1);
     this.#bytes -= piece.bytes;
     const isDone = reply.fate === StepFate.answered && hasArrived(reply.outcome, piece.after);
@@ -80,7 +82,7 @@ export class CopyLine {
     return isDone;
   }
 
-  /** The copy begins again: nothing that was asked for before fits any more. */
+  /** Invalidates all earlier chunks when the copy restarts. */
   reset(): void {
     this.#held = [];
     this.#isBroken = this.#flights.length > 0;

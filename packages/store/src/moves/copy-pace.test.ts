@@ -4,7 +4,7 @@ import { CopyPace } from './copy-pace.ts';
 
 const PAGE = limits.importPieceBytes;
 
-/** Bytes of pages that pass in a minute, one after the other, if each is applied after so long. */
+/** Returns the bytes of sequential pages copied in a minute if each takes `tookMs` to apply. */
 function copiedInMinute(pace: CopyPace, tookMs: number): number {
   let copied = 0;
   for (let now = 0; now < 60_000; now++) {
@@ -17,8 +17,8 @@ function copiedInMinute(pace: CopyPace, tookMs: number): number {
   return copied;
 }
 
-describe('the pace of copies', () => {
-  test('is the rate of the policy while pages are applied quickly', () => {
+describe('the copy rate limiter', () => {
+  test('allows the policy rate while pages are applied quickly', () => {
     const pace = new CopyPace(0);
     pace.setRate(4_000_000, 0);
     const perSecond = copiedInMinute(pace, 2) / 60;
@@ -26,7 +26,7 @@ describe('the pace of copies', () => {
     expect(perSecond).toBeLessThan(4_100_000);
   });
 
-  test('gives way when pages take longer: they are on their way for a twentieth of the time', () => {
+  test('limits slow pages to 5% of the time', () => {
     const pace = new CopyPace(0);
     pace.setRate(4_000_000, 0);
     const pages = copiedInMinute(pace, 10) / PAGE;
@@ -34,7 +34,7 @@ describe('the pace of copies', () => {
     expect(pages).toBeLessThan(305);
   });
 
-  test('does not hold changes back, whatever pages take', () => {
+  test('does not delay changes because of slow pages', () => {
     const pace = new CopyPace(0);
     pace.setRate(4_000_000, 0);
     pace.applied(10);
@@ -43,7 +43,7 @@ describe('the pace of copies', () => {
     expect(pace.allows('changes', 90)).toBe(true);
   });
 
-  test('lets four pages a second pass, however long they take', () => {
+  test('allows four pages a second regardless of their latency', () => {
     const pace = new CopyPace(0);
     pace.setRate(4_000_000, 0);
     pace.applied(60_000);
@@ -51,14 +51,14 @@ describe('the pace of copies', () => {
     expect(pace.allows('page', 250)).toBe(true);
   });
 
-  test('wants small pages and few of them, unless it gives way to nothing', () => {
+  test('uses smaller and fewer pages when a rate is set', () => {
     const pace = new CopyPace(0);
     expect([pace.pageBytes, pace.piecesMax]).toEqual([PAGE, 8]);
     pace.setRate(4_000_000, 0);
     expect([pace.pageBytes, pace.piecesMax]).toEqual([PAGE / 4, 4]);
   });
 
-  test('rests in proportion to the size of a page, also after a long time without one', () => {
+  test('delays in proportion to page size, even after a long idle period', () => {
     const pace = new CopyPace(0);
     pace.setRate(4_000_000, 0);
     pace.applied(50);
@@ -66,7 +66,7 @@ describe('the pace of copies', () => {
     expect(pace.restMs(60_000)).toBe(2);
   });
 
-  test('does not exist without a rate', () => {
+  test('is disabled without a rate', () => {
     const pace = new CopyPace(0);
     pace.applied(60_000);
     pace.take('page', PAGE, 0);

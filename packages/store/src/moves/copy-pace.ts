@@ -1,25 +1,29 @@
 import { TokenBucket } from '@flotilla/base';
 import { limits } from '@flotilla/wire';
 
-/** Of each second, how long pages of full size may be on their way into the logs and states of a group. */
+/** The time per second that full-size pages may spend between proposal and apply. */
 const BUSY_MS_PER_SECOND = 50;
-/** What a full page counts for at most: some four a second pass, since a move may be what a busy store waits for. */
+/**
+ * Caps the cost of a full page so that about four pass per second: a busy store may need the move to finish.
+ */
 const PAGE_MS_MAX = 12.5;
-/** A page holds up what is behind it in logs, links and loops: who gives way sends four small ones instead. */
+/**
+ * A page delays the work behind it in logs, links and event loops, so a rate-limited copy uses smaller pages.
+ */
 const PACED_PAGE_BYTES = limits.importPieceBytes / 4;
-/** Pieces of one move that are proposed and not applied: so much may stand before a client's write in a link or a log. */
+/** Unapplied chunks per move. This bounds the data ahead of a client's write in a link or log. */
 const PACED_PIECES = 4;
-/** With four, logs, links and disks would rest while each of them waits for another (decision 35). */
+/** With only four, logs, links and disks would idle while waiting for each other (decision 35). */
 export const UNPACED_PIECES = 8;
 
 /**
- * How fast all moves into a store may copy together. Pages keep to the rate of the policy, and give way: the longer one
- * takes to be committed and applied, because others work there, too, the longer the next one waits. Changes keep to the
- * rate alone, since a copy that falls behind its writers has to slow them down.
+ * Limits the combined copy rate of all moves into a store. Pages obey the policy's rate and also yield to
+ * other work: the longer a page takes to commit and apply, the longer the next one waits. Changes obey only
+ * the rate, because a copy that falls behind has to throttle writers.
  */
 export class CopyPace {
   readonly #bytes: TokenBucket;
-  /** What the last page took from its proposal to the applied state. */
+  /** Latency of the last page, from proposal to apply. */
   #pageMs = PAGE_MS_MAX;
   #nextPageAtMs = 0;
 
@@ -27,37 +31,40 @@ export class CopyPace {
     this.#bytes = new TokenBucket(0, nowMs);
   }
 
-  /** As the policy says; 0 for all that is possible, and then nothing gives way. */
+  /** Sets the policy's rate. 0 disables both the limit and yielding. */
   setRate(bytesPerSecond: number, nowMs: number): void {
     this.#bytes.setRate(bytesPerSecond, nowMs);
   }
 
-  /** That of the policy; 0 if there is no limit. */
+  /** The policy's rate, or 0 if unlimited. */
   get bytesPerSecond(): number {
     return this.#bytes.bytesPerSecond;
   }
 
-  /** True if a piece of this kind may be asked for now. */
+  /** Whether a chunk of this kind may be requested now. */
   allows(kind: 'page' | 'changes', nowMs: number): boolean {
     return this.#bytes.allows(nowMs) && (kind === 'changes' || this.restMs(nowMs) === 0);
   }
 
-  /** What is left of the rest after the last page. Time that was not used is not saved: pages in a row hold up others. */
+  /**
+   * Returns the delay until the next page. Idle time earns no credit, because a burst of pages delays
+   * clients.
+   */
   restMs(nowMs: number): number {
     return this.#bytes.isLimited ? Math.max(0, Math.floor(this.#nextPageAtMs - nowMs)) : 0;
   }
 
-  /** How large a page may be. */
+  /** Maximum page size. */
   get pageBytes(): number {
     return this.#bytes.isLimited ? PACED_PAGE_BYTES : limits.importPieceBytes;
   }
 
-  /** How many pieces of one move may be on their way into its log. */
+  /** Maximum number of unapplied chunks per move. */
   get piecesMax(): number {
     return this.#bytes.isLimited ? PACED_PIECES : UNPACED_PIECES;
   }
 
-  /** A piece arrived. */
+  /** Charges for a received chunk. */
   take(kind: 'page' | 'changes', bytes: number, nowMs: number): void {
     this.#bytes.take(bytes);
     if (kind === 'changes' || !this.#bytes.isLimited) return;
@@ -65,7 +72,7 @@ export class CopyPace {
     this.#nextPageAtMs = Math.max(this.#nextPageAtMs, nowMs) + (1_000 * busyMs) / BUSY_MS_PER_SECOND;
   }
 
-  /** A page was applied so long after it was proposed. */
+  /** Records a page's latency from proposal to apply. */
   applied(tookMs: number): void {
     this.#pageMs = Math.min(tookMs, PAGE_MS_MAX);
   }

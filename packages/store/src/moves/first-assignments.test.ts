@@ -39,7 +39,7 @@ beforeEach(() => {
   });
 });
 
-test('a shard is proposed once at a time, and its activation is looked at without delay', () => {
+test('proposes one activation per shard at a time and wakes the driver when it is applied', () => {
   assignments.activate(scene, order);
   assignments.activate(scene, order);
   expect(proposed.length).toBe(1);
@@ -48,7 +48,7 @@ test('a shard is proposed once at a time, and its activation is looked at withou
   expect(wakes).toBe(1);
 });
 
-test('an overloaded group is not asked again before the next tick', () => {
+test('does not retry an overloaded group before the next tick', () => {
   isOverloaded = true;
   assignments.activate(scene, order);
   expect(wakes).toBe(0);

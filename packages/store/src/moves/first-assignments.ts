@@ -4,12 +4,12 @@ import { type MoveOrder, moveKey } from './move-order.ts';
 import type { MoveWorld } from './move-world.ts';
 import { StepProposal } from './step-proposal.ts';
 
-/** As many as one group may need at its founding. */
+/** Enough for all shards that a new group can be assigned. */
 const OPEN_MAX = 4_096;
 
 /**
- * Shards that nobody serves yet: an entry of the target's own log activates each of them empty, and that is
- * the deciding point. Repeated until the applied state shows it.
+ * Activates shards that have no owner yet. The commit point is an entry in the target's log that activates
+ * the empty shard. It is retried until the applied state reflects it.
  */
 export class FirstAssignments {
   readonly #world: MoveWorld;
@@ -33,7 +33,7 @@ export class FirstAssignments {
       spares: true,
       done: (reply) => {
         this.#open.delete(key);
-        // What was refused is repeated by the next tick: at once it would be refused again, and again.
+        // Leave a refused proposal to the next tick: an immediate retry would be refused in a busy loop.
         if (reply.fate === StepFate.answered) this.#wake();
       },
     });

@@ -4,12 +4,12 @@ import type { MoveCalls } from './move-calls.ts';
 import { groupOf, type MoveOrder } from './move-order.ts';
 import type { MoveWorld } from './move-world.ts';
 
-/** One move is asked about in so long, however many wait; … */
+/** Minimum interval between polls, across all waiting moves. */
 const QUESTION_MS = 50;
-/** … the same one in so long. */
+/** Minimum interval between polls for the same move. */
 const AGAIN_MS = 1_000;
 
-/** What is known of the source of one move that waits. */
+/** What polling has learned about the source of one waiting move. */
 export class SourceSight {
   frozen: FrozenFacts | undefined;
   questions = 0;
@@ -26,11 +26,11 @@ interface Waiting {
 }
 
 /**
- * Asks the sources of moves that wait for their turn whether they are frozen. Without it:
+ * Polls the sources of moves that await admission, to find any that are frozen. This prevents the following:
  *
- * 1. a copy fails its digest after the freeze, and is dropped: the target looks as if the move had never begun;
- * 2. its leader goes down, and the next one gives the turns to other moves;
- * 3. nobody serves the shard until one of those has ended.
+ * 1. A copy fails its digest check after the freeze and is dropped, so the target has no trace of the move.
+ * 2. The target's leader fails, and its successor admits other moves.
+ * 3. The shard stays unavailable until one of those moves ends.
  */
 export class FreezeWatch {
   readonly #world: MoveWorld;
@@ -42,7 +42,7 @@ export class FreezeWatch {
     this.#calls = calls;
   }
 
-  /** Asks about the one whose last question is the oldest, if it is time. */
+  /** Polls the least recently polled move, if it is due. */
   look(waiting: readonly Waiting[]): void {
     const nowMs = this.#world.now();
     if (waiting.length === 0 || nowMs < this.#nextAtMs) return;
@@ -56,12 +56,15 @@ export class FreezeWatch {
     if (source === undefined) return;
     const { storeId: own, links } = this.#world;
     const inReach = source.replicas.filter(({ storeId }) => storeId === own || links.isUp(storeId));
-    // All of them in turn: one that is cut off from its leader never hears of the freeze.
+    // Rotate through the replicas: one that is partitioned from its leader never learns of the freeze.
     const place = inReach[sight.questions++ % inReach.length];
     if (place !== undefined) this.#ask(place.storeId, source, { order, sight }, 0);
   }
 
-  /** Only a question for changes tells of a freeze, and only from where the export begins, which the first answer says. */
+  /**
+   * Only a request for changes within the export reports a freeze. The first response says where the export
+   * starts.
+   */
   #ask(storeId: StoreId, source: GroupName, waiting: Waiting, from: number): void {
     const { moveId, shard } = waiting.order;
     this.#calls.ask(storeId, source, { kind: AskKind.changes, moveId, shard, from, bytesMax: 0 }, (reply) => {

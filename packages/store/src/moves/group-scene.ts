@@ -2,13 +2,13 @@ import type { Host, Replica } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
 import type { GroupRecord } from '@flotilla/wire';
 
-/** A data group that this store leads, with everything applied from before its term. */
+/** A data group that this store leads and whose entries from earlier terms are all applied. */
 export interface GroupScene {
   readonly replica: Replica;
   readonly machine: DataGroup;
 }
 
-/** Undefined unless this store leads the very group that the config names. */
+/** Returns undefined unless this store leads this incarnation of the group. */
 export function sceneOf(host: Host, group: GroupRecord | undefined): GroupScene | undefined {
   if (group === undefined) return undefined;
   const replica = host.replica(group.gid);

@@ -58,14 +58,14 @@ beforeEach(() => {
   calls = callsOf('s9');
 });
 
-describe('a question about content', () => {
+describe('a copy request', () => {
   function ask(storeId = 's2'): (MoveReply | undefined)[] {
     const replies: (MoveReply | undefined)[] = [];
     calls.ask(storeId, group, question, (reply) => replies.push(reply));
     return replies;
   }
 
-  test('goes to the store that was picked, and its answer comes once', () => {
+  test('goes to the chosen store and completes once', () => {
     const replies = ask();
     const { id, question: asked } = decodeMoveAsk(sent[0]?.body as Uint8Array);
     expect(sent).toMatchObject([{ to: 's2', kind: FrameKind.moveAsk }]);
@@ -78,7 +78,7 @@ describe('a question about content', () => {
     expect(replies).toEqual([noted]);
   });
 
-  test('ends without an answer after a time, when the peer goes down, and when it cannot be sent', () => {
+  test('completes without a response on timeout, disconnect or send failure', () => {
     const late = ask();
     time.advance(1_001);
     expect(late).toEqual([undefined]);
@@ -94,7 +94,7 @@ describe('a question about content', () => {
     expect(unsent).toEqual([undefined]);
   });
 
-  test('to this very store needs no network, and is never answered while it is asked', () => {
+  test('to the local store bypasses the network and completes asynchronously', () => {
     const replies = ask('s9');
     expect(replies).toEqual([]);
     time.advance(0);
@@ -102,7 +102,7 @@ describe('a question about content', () => {
     expect(sent).toEqual([]);
   });
 
-  test('of another life of this store is not mixed up with one of now', () => {
+  test('ignores a response meant for a previous process run', () => {
     ask();
     const other = callsOf('s9', 2);
     const replies: (MoveReply | undefined)[] = [];
@@ -113,7 +113,7 @@ describe('a question about content', () => {
     expect(replies).toEqual([]);
   });
 
-  test('beyond the limit is not asked', () => {
+  test('is not sent when too many are pending', () => {
     const replies = Array.from({ length: 4_097 }, () => ask());
     time.advance(0);
     expect(replies.map((each) => each.length).filter((length) => length > 0)).toEqual([1]);
@@ -147,7 +147,7 @@ describe('a step for another group', () => {
     expect(to().at(-1)).toBe('s3');
   });
 
-  test('forgets a leader that leads no more, until another one answers', () => {
+  test('forgets a deposed leader', () => {
     step();
     answer(opened);
     expect(calls.leaderOf(group)).toBe('s1');
@@ -158,7 +158,7 @@ describe('a step for another group', () => {
     expect(calls.leaderOf(group)).toBeUndefined();
   });
 
-  test('without hints turns through the replicas that are in reach, and ends', () => {
+  test('tries reachable replicas a bounded number of times when there are no hints', () => {
     down.add('s2');
     const replies = step();
     for (let hop = 0; hop < 5; hop++) answer({ fate: StepFate.notLeader, leader: '' });
@@ -168,7 +168,7 @@ describe('a step for another group', () => {
     expect(to().length).toBe(5);
   });
 
-  test('goes on to the next replica when one does not answer', () => {
+  test('tries the next replica when one does not respond', () => {
     const replies = step();
     time.advance(1_501);
     calls.peerDown('s2');
@@ -177,7 +177,7 @@ describe('a step for another group', () => {
     expect(replies).toEqual([opened]);
   });
 
-  test('two replicas that name each other do not hold it for ever', () => {
+  test('terminates when two replicas name each other as leader', () => {
     const replies = step();
     for (let hop = 0; hop < 5; hop++) {
       answer({ fate: StepFate.notLeader, leader: to().at(-1) === 's1' ? 's2' : 's1' });
@@ -187,7 +187,7 @@ describe('a step for another group', () => {
   });
 
   test.each<MoveStepReply>([{ fate: StepFate.unknown }, { fate: StepFate.overloaded, retryAfterMs: 50 }])(
-    'that may have been carried out, or comes to an overloaded leader, is the caller’s to repeat: %o',
+    'leaves the retry to the caller after %o',
     (reply) => {
       const replies = step();
       answer(reply);
@@ -196,7 +196,7 @@ describe('a step for another group', () => {
     },
   );
 
-  test('has nobody to go to', () => {
+  test('fails when no replica is reachable', () => {
     for (const storeId of ['s1', 's2', 's3']) down.add(storeId);
     const replies = step();
     expect(replies).toEqual([]);
@@ -206,12 +206,12 @@ describe('a step for another group', () => {
   });
 });
 
-describe('the desk for steps', () => {
+describe('the step handler', () => {
   test.each([
     ['forget', { step: MoveStep.forget, moveId: 17, shard: 4 }],
     ['activate empty', { step: MoveStep.activateEmpty, moveId: 17, shard: 4, epoch: 2 }],
     ['import', { step: MoveStep.importChunk, moveId: 17, shard: 4, page: new Uint8Array(3) }],
-  ] as const)('does not %s for others', (_what, step) => {
+  ] as const)('rejects a remote request to %s', (_what, step) => {
     const desk = new StepDesk({ host: {} as Host, links: {} as PeerLinks, stampFor: () => 0 });
     expect(() => desk.take(group, step, () => {})).toThrow(DecodeError);
   });

@@ -19,10 +19,10 @@ import { PendingCalls } from './pending-calls.ts';
 import type { SourceDesk } from './source-desk.ts';
 import type { StepDesk } from './step-desk.ts';
 
-/** A page is read and sent in a few ms; a step is a commit. Beyond this somebody else is asked. */
+/** Timeouts before another store is tried. Reading a page takes a few ms; a step takes a commit. */
 const ASK_MS = 1_000;
 const STEP_MS = 1_500;
-/** Hops beyond one for each replica: a hint may be a little out of date. */
+/** Attempts beyond one per replica, to allow for stale leader hints. */
 const EXTRA_HOPS = 2;
 
 export interface MoveCallsOptions {
@@ -35,7 +35,7 @@ export interface MoveCallsOptions {
   readonly stepDesk: StepDesk;
 }
 
-/** Undefined: no answer came, or nobody was found to give one. It may have been carried out. */
+/** The reply is undefined if no leader was found or none responded. The step may still have been applied. */
 export type StepDone = (reply: MoveStepReply | undefined) => void;
 
 interface StepCall {
@@ -43,20 +43,19 @@ interface StepCall {
   readonly step: MoveEntry;
   readonly done: StepDone;
   hopsLeft: number;
-  /** Turns through the replicas while nobody is known to lead. */
+  /** Round-robin index into the replicas, used while the leader is unknown. */
   turn: number;
 }
 
 /**
- * Asks the stores of other groups. A question about content goes to the store that the caller picked; a step
- * goes to whoever leads the group. What lies on this very store is asked without the network, and answers
- * never come while the caller is still asking.
+ * Sends move requests to other groups. A copy request goes to the store that the caller chose; a step goes to
+ * the group's leader. Requests to the local store bypass the network. Callbacks are never synchronous.
  */
 export class MoveCalls {
   readonly #options: MoveCallsOptions;
   readonly #asks: PendingCalls<MoveReply>;
   readonly #steps: PendingCalls<MoveStepReply>;
-  /** Who led a group when it last said so, by gid. A hint: whoever is asked corrects it. */
+  /** Last known leader by gid. Only a hint, which responses correct. */
   readonly #leaders = new Map<number, StoreId>();
 
   constructor(options: MoveCallsOptions) {
@@ -65,7 +64,7 @@ export class MoveCalls {
     this.#steps = new PendingCalls(options.timers, options.random.fork('steps'));
   }
 
-  /** Undefined as a reply: no answer came. */
+  /** Sends a copy request. The reply is undefined if the store did not respond. */
   ask(
     storeId: StoreId,
     group: GroupName,
@@ -84,7 +83,7 @@ export class MoveCalls {
     this.#asks.open(storeId, ASK_MS, send, done);
   }
 
-  /** Hands a step to the leader of the group, whom it finds. */
+  /** Finds the group's leader and sends it a step. */
   step(group: GroupRecord, step: MoveEntry, done: StepDone): void {
     const turn = Math.max(
       0,
@@ -93,7 +92,7 @@ export class MoveCalls {
     this.#hop({ group, step, done, hopsLeft: group.replicas.length + EXTRA_HOPS, turn });
   }
 
-  /** The store that leads the group, as far as known here. */
+  /** Returns the group's last known leader. */
   leaderOf(group: GroupName): StoreId | undefined {
     const replica = this.#options.host.replica(group.gid);
     const own = replica?.group.incarnation === group.incarnation ? replica.leaderStore() : undefined;
@@ -136,7 +135,7 @@ export class MoveCalls {
     this.#steps.open(storeId, STEP_MS, send, settled);
   }
 
-  /** The next store in turn that is in reach. */
+  /** Returns the next reachable store in round-robin order. */
   #nextStore(call: StepCall): StoreId | undefined {
     const { replicas } = call.group;
     const { storeId: own, links } = this.#options;
@@ -158,7 +157,7 @@ export class MoveCalls {
       this.#hop(call);
       return;
     }
-    // As many as there may be groups: none of them is worth more than another.
+    // Bounds the cache. No hint is more valuable than another, so all are dropped.
     if (this.#leaders.size >= limits.groupsMax) this.#leaders.clear();
     this.#leaders.set(call.group.gid, storeId);
     call.done(reply);

@@ -21,16 +21,16 @@ interface Tracked {
   readonly log: MoveLog;
   readonly sight: SourceSight;
   run: MoveRun | undefined;
-  /** Number of the config under which source or target would hear no more of it. */
+  /** The config number under which the source or target closed the move. */
   closedAt: number;
-  /** As of the last look. */
+  /** As of the last planning pass. */
   scene: GroupScene;
   shard: ShardStatus | undefined;
 }
 
 /**
- * Pushes the moves into the groups that this store leads. It starts and stops runs as the config and their
- * turn want it, and steps a run whenever something happened to it.
+ * Drives moves into the groups that this store leads. Starts and stops runs according to the config and
+ * admission, and steps a run after each of its events.
  */
 export class MoveDriver {
   readonly #world: MoveWorld;
@@ -47,7 +47,7 @@ export class MoveDriver {
   #config: ClusterConfig | undefined;
   #isPlanDue = false;
 
-  /** `onWake`: something happened, and {@link work} wants to be called soon. */
+  /** `onWake` must schedule a call of {@link work}. */
   constructor(world: MoveWorld, calls: MoveCalls, figures: MoveFigures, onWake: () => void) {
     this.#world = world;
     this.#calls = calls;
@@ -62,7 +62,7 @@ export class MoveDriver {
     this.#done = new MoveReports(world, 'done');
   }
 
-  /** Steps the runs to which something happened. True if others may have their turn now. */
+  /** Steps the runs that have pending events. Returns true if a planning pass is due. */
   work(): boolean {
     const due = [...this.#due];
     this.#due.clear();
@@ -73,7 +73,7 @@ export class MoveDriver {
     return this.#isPlanDue;
   }
 
-  /** Looks at everything anew: leaderships, turns, what got no answer. */
+  /** Re-evaluates leadership and admission for all moves, and retries unanswered requests. */
   plan(orders: readonly MoveOrder[]): void {
     const config = this.#world.config();
     const nowMs = this.#world.now();
@@ -115,7 +115,7 @@ export class MoveDriver {
     return scene !== undefined && scene.machine.format >= config.format ? scene : undefined;
   }
 
-  /** What the newest config does not want any more has ended, one way or the other. */
+  /** Stops tracking moves that are no longer in the config: they are done or cancelled. */
   #drop(config: ClusterConfig, orders: readonly MoveOrder[]): void {
     const wanted = new Set(orders.map(moveKey));
     const nowMs = this.#world.now();
@@ -125,17 +125,17 @@ export class MoveDriver {
       const { order, log } = each;
       const record = config.shards[order.shard];
       const isOwner = record?.owner === order.target && record.epoch === order.epoch;
-      // By the time this config arrives the shard may be on its way to the next group.
+      // By the time this config arrives, the shard may already be moving to another group.
       each.shard = each.scene.machine.shard(order.shard);
       const result = isOwner || isServed(each) ? 'done' : 'cancelled';
-      // First assignments come by the hundred, and nobody waits for any of them.
+      // First assignments are too numerous to be worth logging.
       if (order.source === 0) continue;
       log.ended(result, nowMs);
       this.#ended.add(order, result, log, bytesOf(each), nowMs);
     }
   }
 
-  /** Undefined unless this store leads the target: then it has a scene. */
+  /** Returns undefined unless this store leads the target. */
   #track(order: MoveOrder, scene: GroupScene | undefined): Tracked | undefined {
     const key = moveKey(order);
     let each = this.#tracked.get(key);
@@ -195,7 +195,7 @@ export class MoveDriver {
     });
     const turns = turnsOf(candidates, movesMax);
     for (const [at, turn] of turns.entries()) this.#giveTurn(open[at] as Tracked, turn, movesMax);
-    // A source that is frozen ends a pause by itself.
+    // Paused moves need no polling: a frozen source ends the pause itself.
     this.#freezes.look(open.filter((_, at) => turns[at] === 'full' || turns[at] === 'source-stalled'));
   }
 
@@ -212,8 +212,8 @@ export class MoveDriver {
     if (run !== undefined && turn === 'held-back') log.heldBack();
     run?.stop();
     each.run = undefined;
-    if (turn === 'full') log.problem = `its turn has not come: ${movesMax} at a time move into one store`;
-    else if (turn === 'source-stalled') log.problem = `group ${order.source}, its source, does not answer`;
+    if (turn === 'full') log.problem = `queued: the limit on concurrent moves into one store is ${movesMax}`;
+    else if (turn === 'source-stalled') log.problem = `source group ${order.source} is not responding`;
     else log.problem = '';
   }
 
@@ -236,7 +236,7 @@ export class MoveDriver {
     });
   }
 
-  /** Undefined while this store does not lead the target, or the config does not name the source. */
+  /** Returns undefined if this store does not lead the target or the source is not in the config. */
   #runScene({ order }: Tracked) {
     const config = this.#world.config();
     const source = groupOf(config, order.source);
@@ -273,7 +273,7 @@ function stageOf(each: Tracked): Stage {
   return placeOf(each.shard, each.order.moveId)?.isComplete === true ? 'catching-up' : 'copying';
 }
 
-/** Of the shard's records, in the target. */
+/** Returns the size of the shard's records in the target. */
 function bytesOf({ order, shard }: Tracked): number {
   const isCopy = shard?.state === ShardState.importing || shard?.state === ShardState.serving;
   return isCopy && shard.moveId === order.moveId ? shard.recordBytes : 0;

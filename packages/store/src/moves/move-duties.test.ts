@@ -22,28 +22,28 @@ function config(number: number, moveId?: number, paused = false): ClusterConfig 
 }
 
 describe.each([
-  ['a copy that arrives', ShardState.importing, MoveStep.abort],
+  ['an importing copy', ShardState.importing, MoveStep.abort],
   ['a frozen copy', ShardState.frozen, MoveStep.forget],
 ] as const)('%s', (_what, state, step) => {
   const shard = { ...empty, state };
 
-  test('goes once a newer config has no intent for its move', () => {
+  test('is removed once a newer config has no intent for its move', () => {
     expect(dutyOf(shard, config(18))).toEqual({ step, moveId: 17, shard: 0 });
     expect(dutyOf(shard, config(40, 30))).toEqual({ step, moveId: 17, shard: 0 });
   });
 
-  test('stays while the intent is there, in whatever phase', () => {
+  test('is kept while the intent exists', () => {
     expect(dutyOf(shard, config(18, 17))).toBeUndefined();
     expect(dutyOf(shard, config(400, 17))).toBeUndefined();
   });
 
-  test('stays under a config that cannot have heard of its move', () => {
+  test('is kept under a config that is not newer than its move', () => {
     expect(dutyOf(shard, config(16))).toBeUndefined();
     expect(dutyOf(shard, config(17))).toBeUndefined();
   });
 });
 
-test('an index that nobody takes from is dropped when it is too large, and not before', () => {
+test('an unread change index is trimmed only when it exceeds the limit', () => {
   const open = { moveId: 30, r0: 40, bytes: moveTuning.indexBytesMax };
   const serving = { ...empty, state: ShardState.serving, openExport: open };
   expect(dutyOf(serving, config(31, 30))).toBeUndefined();
@@ -60,12 +60,12 @@ test('a pause comes too late for a move that has frozen its source', () => {
   expect(isHeldBackTooLate({ ...frozen, state: ShardState.serving }, config(18, 17, true))).toBe(false);
 });
 
-test('a shard that is served owes nothing', () => {
+test('a serving or absent shard needs no cleanup', () => {
   expect(dutyOf({ ...empty, state: ShardState.serving }, config(50))).toBeUndefined();
   expect(dutyOf({ ...empty, state: ShardState.absent, fence: 17 }, config(50))).toBeUndefined();
 });
 
-/** A store that leads one group with one shard, and notes what the duties of moves have it do. */
+/** A store that leads one group with one shard and records the cleanup actions. */
 class Scene {
   shard: ShardStatus = { ...empty, state: ShardState.frozen };
   config = config(18, 17);
@@ -98,14 +98,14 @@ class Scene {
 }
 
 describe('a group that has quiesced', () => {
-  test('is looked at under each new config', () => {
+  test('is scanned after each config change', () => {
     const scene = new Scene();
     expect([scene.nextSecond(), scene.nextSecond()]).toEqual([[], []]);
     scene.config = config(19);
     expect(scene.nextSecond()).toEqual(['proposed']);
   });
 
-  test('is looked at under the same config once it has been awake', () => {
+  test('is scanned under the same config once it has been active', () => {
     const scene = new Scene();
     scene.nextSecond();
     scene.shard = { ...scene.shard, moveId: 5 };
@@ -114,7 +114,7 @@ describe('a group that has quiesced', () => {
     expect(scene.nextSecond()).toEqual(['proposed']);
   });
 
-  test('goes on telling the controller that a pause came too late', () => {
+  test('keeps reporting to the controller that a pause came too late', () => {
     const scene = new Scene();
     scene.config = config(18, 17, true);
     expect([scene.nextSecond(), scene.nextSecond()]).toEqual([['tooLate'], ['tooLate']]);

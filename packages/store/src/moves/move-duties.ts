@@ -7,14 +7,14 @@ import { MoveReports } from './move-reports.ts';
 import type { MoveWorld } from './move-world.ts';
 import { StepProposal } from './step-proposal.ts';
 
-/** Shards are looked through so often while no config changes and nothing is found. */
+/** Scan interval while the config is unchanged and there is nothing to clean up. */
 const IDLE_MS = 1_000;
 const OPEN_MAX = 256;
 
 /**
- * What a group owes its shards by their state alone, whoever leads it. That a config has no intent for a move
- * says something only if it is newer than the move: an older one has not heard of it. A removed intent never
- * comes back, so nothing but the config has to arrive for the last traces of a move to go.
+ * Returns the cleanup step that a shard needs, if any. A missing intent proves that a move has ended only if
+ * the config is newer than the move. A removed intent never returns, so the config alone is enough for any
+ * leader to remove what a move left behind.
  */
 export function dutyOf(
   shard: ShardStatus,
@@ -32,24 +32,25 @@ export function dutyOf(
 }
 
 /**
- * The config holds back a move that has frozen its source here. A driver that knows of the freeze goes on all the same,
- * but a new one may not ask: of a copy that is not complete it expects no freeze, and this one may have been damaged and
- * begun again. So the config has to hear that it is too late.
+ * Whether the config pauses a move that has already frozen this source. A driver that knows of the freeze
+ * continues anyway. A new driver may never check: it expects no freeze for an incomplete copy, yet the copy
+ * may have restarted after corruption. So the source must report to the controller that the pause came too
+ * late.
  */
 export function isHeldBackTooLate(shard: ShardStatus, config: ClusterConfig): boolean {
   const intent = config.shards[shard.shard]?.intent;
   return shard.state === ShardState.frozen && intent?.moveId === shard.moveId && intent.paused;
 }
 
-/** Clears up after moves, in the logs of the groups that this store leads. */
+/** Cleans up after moves in the groups that this store leads. */
 export class MoveDuties {
   readonly #world: MoveWorld;
-  /** Proposed and not settled: group, move and shard. */
+  /** Unsettled proposals, keyed by group, move and shard. */
   readonly #open = new Set<string>();
   readonly #tooLate: MoveReports;
   readonly #watch: ReplicaWatch;
   #seen: ClusterConfig | undefined;
-  /** The last look found nothing: under the same config only a group that was awake can have something now. */
+  /** The last scan found nothing, so until the config changes only groups that were active need scanning. */
   #wasClear = false;
   #lookAfterMs = 0;
 
@@ -80,7 +81,7 @@ export class MoveDuties {
     }
     this.#tooLate.tell(tooLate);
     this.#wasClear = found === 0 && tooLate.length === 0;
-    // What was proposed now is looked at by the next tick.
+    // Check the result of these proposals on the next tick.
     this.#lookAfterMs = found > 0 ? 0 : now() + IDLE_MS;
   }
 

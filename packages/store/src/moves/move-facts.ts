@@ -2,18 +2,18 @@ import type { FrozenFacts } from '@flotilla/wire';
 import type { MoveLog } from './move-log.ts';
 
 /**
- * What a driver knows of a move besides the applied state of its target: things that the source said. They
- * are facts about its log and do not go stale, and whoever drives the move next finds them out again.
+ * What a driver has learned from the source, beyond the target's applied state. These are facts about the
+ * source's log, so they do not go stale and a later driver can learn them again.
  */
 export class MoveFacts {
   readonly log: MoveLog;
   r0: number | undefined;
   frozen: FrozenFacts | undefined;
-  /** When a freeze was first sent that may have been applied. */
+  /** When the first freeze that may have been applied was sent. */
   freezeSentAtMs: number | undefined;
-  /** Even the leader of the source could not answer for the export: a step must say whether it is open. */
+  /** The source's leader did not recognize the export, so a step must confirm that it is open. */
   isSourceUnsure = false;
-  /** When the move last came on. */
+  /** When the move last made progress. */
   progressAtMs: number;
 
   constructor(log: MoveLog, nowMs: number) {
@@ -21,7 +21,7 @@ export class MoveFacts {
     this.progressAtMs = nowMs;
   }
 
-  /** The source may be frozen: no pause, no limit and no other move may hold this one up. */
+  /** The source may be frozen, so no pause, limit or other move may delay this move. */
   get isPastFreeze(): boolean {
     return this.frozen !== undefined || this.freezeSentAtMs !== undefined;
   }
@@ -31,7 +31,7 @@ export class MoveFacts {
     this.log.problem = '';
   }
 
-  /** The source's index begins here. A trimmed one never grows back. */
+  /** Records where the source's change index starts. Trimming only moves that revision forward. */
   opened(r0: number, nowMs: number): void {
     this.r0 = Math.max(r0, this.r0 ?? 0);
     this.progressed(nowMs);

@@ -3,15 +3,15 @@ import type { MoveState } from '@flotilla/wire';
 
 export type MoveEnd = 'done' | 'cancelled';
 
-/** What the moves into the groups that this store leads come to. Never by shard. */
+/** Aggregate stats of moves into the groups that this store leads. */
 export class MoveFigures {
-  /** Open moves by state, as of the last look. */
+  /** Open moves by state, as of the last planning pass. */
   states: ReadonlyMap<MoveState, number> = new Map();
   readonly ended: Record<MoveEnd, number> = { done: 0, cancelled: 0 };
-  /** Of pages and changes that were taken in. */
+  /** Bytes of applied pages and changes. */
   bytes = 0;
-  /** Copies that had to begin again. */
+  /** Copies that had to restart. */
   restarts = 0;
-  /** From asking the source to freeze to the activation in the target. */
+  /** Time from the freeze request to activation in the target. */
   readonly pauseMs: Histogram = new Histogram();
 }

@@ -2,22 +2,22 @@ import type { LogFields, LogLevel, LogSink } from '@flotilla/ports';
 import type { MoveFigures } from './move-figures.ts';
 import type { MoveOrder } from './move-order.ts';
 
-/** A rate is measured over this time. */
+/** The window over which the copy rate is measured. */
 const WINDOW_MS = 1_000;
 
 /**
- * What is told about one move while this store drives it: one log line per step, and figures. They begin anew
- * with each driver; what decides anything stands in the groups' logs.
+ * Logging and stats for one move while this store drives it. They reset with each new driver; the
+ * authoritative state is in the groups' Raft logs.
  */
 export class MoveLog {
   readonly order: MoveOrder;
   readonly beganAtMs: number;
-  /** Why it does not go on; empty if it does. */
+  /** Why the move is blocked; empty while it makes progress. */
   problem = '';
   totalBytes = 0;
   pauseMs: number | undefined;
   restarts = 0;
-  /** Digests that did not fit. */
+  /** Number of failed digest checks. */
   mismatches = 0;
   #taken = 0;
   #windowAtMs: number;
@@ -34,15 +34,15 @@ export class MoveLog {
     this.#figures = figures;
   }
 
-  /** Bytes per second that the target takes in; 0 before the first. */
+  /** Returns the bytes per second applied by the target; 0 before the first chunk. */
   rate(nowMs: number): number {
     const ageMs = nowMs - this.#windowAtMs;
-    // Nothing for a while: the last window says nothing any more.
+    // The last window is stale after a period without chunks.
     const lastRate = ageMs > 3 * WINDOW_MS ? undefined : this.#windowRate;
     return lastRate ?? (this.#windowBytes * 1_000) / Math.max(1, ageMs);
   }
 
-  /** It has its turn. The time that it waited for that is no part of its rate. */
+  /** Records admission. Time spent queued does not count towards the rate. */
   begun(isResumed: boolean, nowMs: number): void {
     this.#windowAtMs = nowMs;
     this.#windowBytes = 0;
@@ -71,7 +71,7 @@ export class MoveLog {
     this.#line('info', 'move-frozen', { revision });
   }
 
-  /** `freezeSentAtMs`: undefined if a driver before this one sent it. */
+  /** `freezeSentAtMs` is undefined if a previous driver sent the freeze. */
   active(freezeSentAtMs: number | undefined, nowMs: number): void {
     if (freezeSentAtMs !== undefined) {
       this.pauseMs = Math.round(nowMs - freezeSentAtMs);
@@ -90,11 +90,11 @@ export class MoveLog {
     this.mismatches++;
     this.#line('error', 'move-digest-mismatch', {
       mismatches: this.mismatches,
-      what: 'the copy is not what the source holds: it is made anew, and the shard is not served until then',
+      what: 'the copy does not match the source; the shard is unavailable until it has been copied again',
     });
   }
 
-  /** The source answered with bytes that do not fit their checksum. */
+  /** Logs a chunk that failed its checksum. */
   damaged(storeId: string): void {
     this.#line('warn', 'move-piece-damaged', { from: storeId });
   }
@@ -103,12 +103,12 @@ export class MoveLog {
     this.#line('info', 'move-throttled', { bytesPerSecond });
   }
 
-  /** It was paused, or is being cancelled. */
+  /** Logs that the move is paused or being cancelled. */
   heldBack(): void {
     this.#line('info', 'move-held-back', { bytes: this.#taken });
   }
 
-  /** The source or the target will take no more steps of this move. */
+  /** Logs that the source or target accepts no further steps of this move. */
   closed(where: 'source' | 'target'): void {
     this.#line('info', 'move-closed', { where });
   }

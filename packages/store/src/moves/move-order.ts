@@ -2,18 +2,18 @@ import type { GroupRecord } from '@flotilla/wire';
 import { type ClusterConfig, MovePhase } from '@flotilla/wire';
 import type { MoveName } from './pieces.ts';
 
-/** One open move as the config orders it. */
+/** An open move, as recorded in the config. */
 export interface MoveOrder extends MoveName {
-  /** 0: nobody serves the shard yet. */
+  /** 0 for a first assignment. */
   readonly source: number;
   readonly target: number;
-  /** The epoch that it leads to. */
+  /** The shard's epoch after the move. */
   readonly epoch: number;
   readonly isPaused: boolean;
   readonly isCancelling: boolean;
 }
 
-/** All open moves by (move, shard): the order in which they are taken up. */
+/** Returns all open moves in admission order, by (move, shard). */
 export function ordersOf(config: ClusterConfig): readonly MoveOrder[] {
   const orders: MoveOrder[] = [];
   for (const [shard, { owner, epoch, intent }] of config.shards.entries()) {
@@ -35,7 +35,7 @@ export function groupOf(config: ClusterConfig, gid: number): GroupRecord | undef
   return config.groups.find((group) => group.gid === gid);
 }
 
-/** Names a move of a shard in maps of this store. */
+/** Returns the map key for one move of one shard. */
 export function moveKey({ moveId, shard }: MoveName): string {
   return `${moveId}/${shard}`;
 }

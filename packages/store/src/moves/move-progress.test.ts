@@ -20,14 +20,14 @@ beforeEach(() => {
   log = new MoveLog(order, sink, figures, 1_000);
 });
 
-describe('what is told of a move', () => {
-  test('has a rate in which the wait for its turn has no part', () => {
+describe('move progress', () => {
+  test('excludes queueing time from the rate', () => {
     log.begun(false, 600_000);
     log.took(50_000, 600_050);
     expect(log.rate(600_050)).toBe(1_000_000);
   });
 
-  test('is where it stands, and that it is held back only where that holds anything back', () => {
+  test('shows paused or cancelling only before the cutover', () => {
     expect(stateOf(order, 'copying')).toBe('copying');
     expect(stateOf({ ...order, isPaused: true }, 'catching-up')).toBe('paused');
     expect(stateOf({ ...order, isPaused: true, isCancelling: true }, 'waiting')).toBe('cancelling');
@@ -36,7 +36,7 @@ describe('what is told of a move', () => {
     }
   });
 
-  test('says how much was copied, how fast, and when it will be over', () => {
+  test('reports bytes copied, rate and remaining time', () => {
     log.totalBytes = 10_000;
     for (let second = 1; second <= 4; second++) log.took(1_000, 1_000 + second * 1_000);
     expect(progressOf(order, 'copying', log, 4_000, 5_000)).toMatchObject({
@@ -47,13 +47,13 @@ describe('what is told of a move', () => {
     expect(waiting).toMatchObject({ bytesPerSecond: 0, etaMs: undefined });
   });
 
-  test('ages while nothing comes', () => {
+  test('decays the rate while no chunks arrive', () => {
     log.took(10_000, 2_000);
     expect(log.rate(2_500)).toBe(10_000);
     expect(log.rate(100_000)).toBeLessThan(110);
   });
 
-  test('names the pause as this driver measured it', () => {
+  test('reports the pause only if this driver measured it', () => {
     log.active(4_000.4, 4_003);
     expect(log.pauseMs).toBe(3);
     expect(figures.pauseMs).toMatchObject({ count: 1, sum: 3 });
@@ -63,7 +63,7 @@ describe('what is told of a move', () => {
     expect(figures.pauseMs.count).toBe(1);
   });
 
-  test('counts how it ended, and that it began again', () => {
+  test('counts outcomes and restarts', () => {
     log.restarted('trimmed', 40);
     log.ended('done', 5_000);
     log.ended('cancelled', 5_000);

@@ -3,20 +3,20 @@ import type { MoveEnd } from './move-figures.ts';
 import type { MoveLog } from './move-log.ts';
 import type { MoveOrder } from './move-order.ts';
 
-/** Ended moves that are kept to be looked at. */
+/** Number of ended moves retained for status. */
 const ENDED_MAX = 200;
 
-/** How far the driver has come with a move. */
+/** The stage that the driver has reached. */
 export type Stage = 'waiting' | 'copying' | 'catching-up' | 'cutting-over' | 'serving';
 
 export function stateOf(order: MoveOrder, stage: Stage): MoveState {
-  // Past these nothing holds a move back.
+  // From these stages on, pausing and cancelling have no effect.
   if (stage === 'cutting-over' || stage === 'serving') return stage;
   if (order.isCancelling) return 'cancelling';
   return order.isPaused ? 'paused' : stage;
 }
 
-/** `bytes`: of the shard's records, in the target. */
+/** `bytes` is the size of the shard's records in the target. */
 export function progressOf(
   order: MoveOrder,
   state: MoveState,

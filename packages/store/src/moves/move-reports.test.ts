@@ -23,7 +23,7 @@ beforeEach(() => {
   reports = new MoveReports(world, 'done');
 });
 
-test('one command at a time tells of 500 moves at most, and the next one of the others', () => {
+test('sends one command at a time with at most 500 moves', () => {
   reports.tell(moves(501));
   reports.tell(moves(501));
   expect(sent.length).toBe(1);
@@ -33,7 +33,7 @@ test('one command at a time tells of 500 moves at most, and the next one of the 
   expect(sent[1]?.command).toEqual({ kind: 'done', moves: [{ moveId: 17, shard: 500 }] });
 });
 
-test('what the controller took is told again only if no config shows it for half a second', () => {
+test('resends an accepted report only if no config reflects it within 500 ms', () => {
   reports.tell(moves(1));
   sent[0]?.done(ok);
   now = 499;
@@ -44,14 +44,14 @@ test('what the controller took is told again only if no config shows it for half
   expect(sent.length).toBe(2);
 });
 
-test('what it may not have taken is told again at once', () => {
+test('resends a failed report immediately', () => {
   reports.tell(moves(1));
   sent[0]?.done(failed);
   reports.tell(moves(1));
   expect(sent.length).toBe(2);
 });
 
-test('nothing to tell is not told', () => {
+test('sends no empty report', () => {
   reports.tell([]);
   expect(sent).toEqual([]);
 });

@@ -3,18 +3,18 @@ import { moveKey } from './move-order.ts';
 import type { MoveWorld } from './move-world.ts';
 import type { MoveName } from './pieces.ts';
 
-/** Moves in one command. */
+/** Maximum number of moves per command. */
 const MOVES_MAX = 500;
-/** The config that follows a report reaches this store later than its answer, but not by more. */
+/** How long to wait for the config that reflects an accepted report before resending it. */
 const SETTLE_MS = 500;
 
 export type ReportKind = 'done' | 'cancelled' | 'tooLate';
 
-/** Tells the controller how moves ended, until a config shows it: many in one command, one command at a time. */
+/** Reports move outcomes to the controller, one batch at a time, until a config reflects them. */
 export class MoveReports {
   readonly #world: MoveWorld;
   readonly #kind: ReportKind;
-  /** What was told and taken, until when it need not be told again. */
+  /** Accepted reports, with the time at which each may be resent. */
   readonly #told = new Map<string, number>();
   #isOpen = false;
 
@@ -23,7 +23,7 @@ export class MoveReports {
     this.#kind = kind;
   }
 
-  /** Called with all that the newest config does not show yet. */
+  /** `moves` lists all outcomes that the latest config does not reflect yet. */
   tell(moves: readonly MoveName[]): void {
     const nowMs = this.#world.now();
     for (const [key, untilMs] of [...this.#told]) if (nowMs >= untilMs) this.#told.delete(key);

@@ -24,9 +24,9 @@ import type { Place } from './pieces.ts';
 import { StepProposal } from './step-proposal.ts';
 import { WriterBrake } from './writer-brake.ts';
 
-/** A leader that committed nothing for so long may have been replaced. */
+/** A leader that has committed nothing for this long may have been deposed. */
 const COMMIT_FRESH_MS = 1_000;
-/** Without any progress for so long a move gives its place to others. */
+/** A move without progress for this long gives up its admission slot. */
 const STALLED_MS = 3_000;
 
 export interface RunParts {
@@ -34,29 +34,29 @@ export interface RunParts {
   readonly calls: MoveCalls;
   readonly pace: CopyPace;
   readonly log: MoveLog;
-  /** What the source has told while the move waited for its turn. */
+  /** A freeze that was discovered while the move was queued. */
   readonly frozen: FrozenFacts | undefined;
-  /** Something happened: the run wants to be stepped, but not now. */
+  /** Schedules the run's next step asynchronously. */
   readonly wake: () => void;
 }
 
-/** The leader's replica of the target, and what the config says of the move now. */
+/** The target's leader replica and the move's state in the current config. */
 export interface RunScene {
   readonly replica: Replica;
   readonly machine: DataGroup;
   readonly source: GroupRecord;
-  /** The config holds back copy and freeze. */
+  /** The move is paused or being cancelled, which suspends copying and freezing. */
   readonly isHeldBack: boolean;
 }
 
 /**
- * One move in the hands of its target's leader. What it does next is decided by `nextStep`; here it is done.
- * Whatever it knows besides the applied state it can lose: another leader finds out the same.
+ * Executes one move on the target's leader; `nextStep` makes the decisions. All state here is disposable,
+ * because another leader can reconstruct it.
  */
 export class MoveRun {
   readonly order: MoveOrder;
   readonly log: MoveLog;
-  /** Nothing more will come of it as long as the config stays. */
+  /** The run can do nothing more under the current config. */
   hasEnded = false;
   readonly #parts: RunParts;
   readonly #facts: MoveFacts;
@@ -64,7 +64,7 @@ export class MoveRun {
   readonly #brake: WriterBrake;
   readonly #backOff = new BackOff();
   #scene: RunScene;
-  /** A step of this move is under way, in either group; one at a time. */
+  /** A step is in flight in either group. Only one is allowed at a time. */
   #isStepping = false;
   #committedAtMs: number = Number.NEGATIVE_INFINITY;
   #wasComplete: boolean;
@@ -97,13 +97,13 @@ export class MoveRun {
     return nowMs - this.#facts.progressAtMs > STALLED_MS;
   }
 
-  /** It does nothing any more; what is under way changes nothing here. */
+  /** Stops the run and ignores outstanding responses. */
   stop(): void {
     this.hasEnded = true;
     this.#copier.stop();
   }
 
-  /** Does what can be done now. Called after each answer and each applied entry, and by every tick. */
+  /** Takes the next possible step. Called after each response and applied entry, and on every tick. */
   step(scene: RunScene): void {
     if (this.hasEnded) return;
     this.#scene = scene;
@@ -192,10 +192,10 @@ export class MoveRun {
     this.log.closed(where);
   }
 
-  /** Writers that are faster than the copy are held back until the freeze. */
+  /** Throttles writers that outpace the copy, until the freeze. */
   #holdWriters(): void {
     const { rounds } = this.#copier;
-    // What piles up in a pause was not too fast for the copy.
+    // A backlog that grows during a pause does not mean that writers are too fast.
     if (this.#scene.isHeldBack) rounds.restart();
     const { writersMax } = rounds;
     if (writersMax === undefined || this.#scene.isHeldBack || this.isPastFreeze) return;
@@ -211,7 +211,7 @@ export class MoveRun {
     this.#isStepping = true;
     this.#parts.calls.step(this.#scene.source, step, (reply) => {
       this.#isStepping = false;
-      if (reply === undefined) this.log.problem = `group ${this.order.source} has no leader in reach`;
+      if (reply === undefined) this.log.problem = `group ${this.order.source} has no reachable leader`;
       this.#stepped(reply, done);
       this.#parts.wake();
     });
@@ -225,7 +225,7 @@ export class MoveRun {
     }
     const { failures } = this.#backOff;
     if (!this.hasEnded) done(reply.outcome);
-    // An answer may be a refusal, and then the next attempt waits longer.
+    // `done` may have recorded a refusal, in which case the backoff stays.
     if (this.#backOff.failures === failures) this.#backOff.reset();
   }
 
@@ -264,7 +264,8 @@ export class MoveRun {
       }
     });
     if (isSent) this.#facts.freezeSentAtMs ??= sentAtMs;
-    // The source may have frozen and then lost its majority: any replica that knows of the freeze can go on from it.
+    // The source may have frozen and then lost quorum. Any replica that applied the freeze can finish the
+    // copy.
     else if (!this.#isStepping && this.#facts.freezeSentAtMs !== undefined) this.#look();
   }
 
@@ -273,10 +274,11 @@ export class MoveRun {
       this.#end('source');
       return;
     }
-    // The source is behind the config that ordered this move, or ahead of it: either will show.
+    // The source is behind or ahead of the config that started this move. A retry or a newer config resolves
+    // it.
     this.#backOff.failed(this.#now);
     this.#facts.isSourceUnsure = true;
-    this.log.problem = `group ${this.order.source} refuses to hand the shard over`;
+    this.log.problem = `group ${this.order.source} refused to export the shard`;
   }
 
   // Steps in the target
@@ -287,7 +289,7 @@ export class MoveRun {
     const proposal = new StepProposal({
       step,
       stamp: () => world.stampFor(replica),
-      // A full disk keeps new data out, but not the last of a shard that nobody serves meanwhile.
+      // A full disk rejects new data, except to finish a shard that is frozen and therefore unavailable.
       spares: step.step === MoveStep.activate || this.isPastFreeze,
       done: (reply) => {
         if (reply.fate === StepFate.answered) this.#committedAtMs = this.#now;
@@ -322,17 +324,17 @@ export class MoveRun {
         return;
       }
       this.#facts.progressed(this.#now);
-      if (wasCopying) this.log.restarted('the source dropped changes that the copy had not seen', base);
-      else if (this.log.mismatches > 0) this.log.restarted('the digest did not fit', base);
-      // A third attempt must not fail like the first two: its writers are held back from the first page on.
-      // What it took in lately may be nothing, because it was paused.
+      if (wasCopying) this.log.restarted('the source trimmed changes that had not been copied', base);
+      else if (this.log.mismatches > 0) this.log.restarted('the digest did not match', base);
+      // From the third attempt on, throttle writers from the first page. The measured rate alone may be zero
+      // after a pause.
       const rate = Math.max(this.#parts.pace.bytesPerSecond, this.log.rate(this.#now));
       if (this.log.restarts >= 2) this.#copier.rounds.holdWriters(rate);
       this.#copier.reset();
     });
   }
 
-  /** A repeat that changes nothing, whatever the state: it shows that this leader still commits. */
+  /** Proposes a step that is a no-op in every state, to prove that this leader can still commit. */
   #prove(): void {
     this.#stepInTarget(this.#importStep(0), () => {});
   }
@@ -343,14 +345,18 @@ export class MoveRun {
     this.#stepInTarget({ step: MoveStep.activate, moveId, shard, revision, digests, time }, (outcome) => {
       if (outcome.answer !== MoveAnswer.digest) return;
       this.log.digestMismatch();
-      // One may be damage on the way here. From the second on something is wrong that haste does not mend.
+      // One mismatch may be corruption in transit. Repeated mismatches indicate a persistent fault, so back
+      // off.
       if (this.log.mismatches === 1) return;
       this.#backOff.failed(this.#now, backoffMs(this.log.mismatches - 1, 500, 60_000));
       this.#askForDigests();
     });
   }
 
-  /** Those that a follower told may be what is wrong. Nothing waits for the leader's: the source may have none any more. */
+  /**
+   * Refreshes the digests from the source's leader, in case a follower reported wrong ones. The move does not
+   * wait for this, because the source may have no leader.
+   */
   #askForDigests(): void {
     const { moveId, shard, epoch } = this.order;
     this.#parts.calls.step(
@@ -363,7 +369,9 @@ export class MoveRun {
     );
   }
 
-  /** The last changes came with the freeze: they and the activation take one commit together. */
+  /**
+   * Proposes the freeze response's final delta and the activation together, so that they share one commit.
+   */
   #takeLast(delta: Uint8Array, facts: FrozenFacts): void {
     const place = this.#place();
     if (place === undefined || !place.isComplete) return;

@@ -1,14 +1,14 @@
-/** Sizes by which moves are driven. They decide when something happens, never what may. */
+/** Size thresholds for moves. They affect timing, never safety. */
 export interface MoveTuning {
-  /** Open bytes above which a copy catches up before its last page … */
+  /** Backlog above which a copy interrupts its pages to catch up on changes. */
   readonly catchUpBytes: number;
-  /** … and those at which it goes back to pages. */
+  /** Backlog at which the copy returns to pages. */
   readonly caughtUpBytes: number;
-  /** Open bytes that a copy tries to get down to before it freezes its source, in deltas of this size. */
+  /** Target backlog before a freeze, and the size of the deltas used to reach it. */
   readonly closeBytes: number;
-  /** Changes taken in after which the source is told that it need not keep them. */
+  /** Bytes of applied changes after which the target lets the source trim them. */
   readonly trimBytes: number;
-  /** Beyond this a source's index is trimmed, whether its target has the changes or not: that one begins again. */
+  /** Size at which the source trims its change index unconditionally, which restarts a lagging copy. */
   readonly indexBytesMax: number;
 }
 

@@ -5,7 +5,7 @@ import type { AdminReply, ClusterConfig } from '@flotilla/wire';
 import type { InternalCommand } from '../admin/changes.ts';
 import type { MoveTuning } from './move-tuning.ts';
 
-/** What the drivers of moves need of the store that they belong to. */
+/** The dependencies that move drivers take from their store. */
 export interface MoveWorld {
   readonly storeId: StoreId;
   readonly host: Host;
@@ -19,7 +19,7 @@ export interface MoveWorld {
   readonly now: () => number;
   readonly config: () => ClusterConfig;
   readonly stampFor: (replica: Replica) => number;
-  /** Asks the controller; a failure may mean that nobody knows what became of it. */
+  /** Sends a command to the controller. After a failure its outcome may be unknown. */
   readonly command: (command: InternalCommand, done: (reply: AdminReply) => void) => void;
   readonly rare?: RareBranches | undefined;
 }

@@ -12,8 +12,8 @@ import { StepDesk } from './step-desk.ts';
 import { Throttle } from './throttle.ts';
 
 /**
- * Everything that this store does about moves: it drives those into groups that it leads, answers for groups
- * that it holds, clears up after those that ended, and cancels for the controller.
+ * The store's move subsystem. It drives moves into groups that the store leads, serves copies from local
+ * replicas, cleans up after ended moves, and carries out cancellations for the controller.
  */
 export class Moves {
   readonly throttle: Throttle;
@@ -29,7 +29,7 @@ export class Moves {
   #ordered: ClusterConfig | undefined;
   #isPlanned = false;
   #isStopped = false;
-  /** More than single runs has to be looked at. */
+  /** A full planning pass is needed, not just steps of individual runs. */
   #isPlanDue = false;
 
   constructor(world: MoveWorld) {
@@ -49,12 +49,12 @@ export class Moves {
     return { moveSteps: this.#stepDesk.open, moveCancels: this.#cancels.asking };
   }
 
-  /** Open moves into groups that this store leads, and those that ended lately. */
+  /** Returns open and recently ended moves into groups that this store leads. */
   progress(): readonly MoveProgress[] {
     return this.#driver.progress();
   }
 
-  /** Starts what is new and repeats what got no answer; everything else goes on by itself. */
+  /** Starts new moves and retries unanswered requests. All other work is event-driven. */
   tick(): void {
     const config = this.#world.config();
     if (config !== this.#ordered) this.#orders = ordersOf(config);
@@ -64,13 +64,13 @@ export class Moves {
     this.#duties.tick();
   }
 
-  /** The config changed, or something else that may concern every move. */
+  /** Schedules a planning pass after an event that may affect every move, such as a new config. */
   changed(): void {
     this.#isPlanDue = true;
     this.#wake();
   }
 
-  /** True if the frame was one of ours. */
+  /** Returns true if the frame belongs to the move protocol. */
   onFrame(from: StoreId, kind: number, body: Uint8Array): boolean {
     switch (kind) {
       case FrameKind.moveAsk:
@@ -98,7 +98,7 @@ export class Moves {
     this.#isStopped = true;
   }
 
-  /** Once per turn of the event loop, however much happened in it. */
+  /** Coalesces wake-ups into one pass per turn of the event loop. */
   #wake(): void {
     if (this.#isPlanned) return;
     this.#isPlanned = true;

@@ -47,26 +47,26 @@ const closing = { shard: complete, openBytes: small, isClosingIn: true };
 
 const rows: readonly (readonly [string, Partial<MoveView>, Partial<NextStep>])[] = [
   // Before the copy
-  ['nothing is known: ask the source', {}, { do: 'begin-export' }],
+  ['nothing is known: begin the export', {}, { do: 'begin-export' }],
   ['the export is open: begin at its r0', { r0: 40 }, { do: 'begin-import', base: 40 }],
   ['the source is frozen: begin at the end', { r0: 40, frozen: facts }, { do: 'begin-import', base: 90 }],
-  ['held back: nothing begins', { isHeldBack: true, r0: 40 }, { do: 'wait' }],
+  ['suspended: wait', { isHeldBack: true, r0: 40 }, { do: 'wait' }],
   [
-    'held back after the freeze: nothing holds it up',
+    'suspended after the freeze: continue',
     { isHeldBack: true, r0: 40, frozen: facts },
     { do: 'begin-import', base: 90 },
   ],
   [
-    'an older frozen copy is in the way: over it',
+    'an older frozen copy exists: replace it',
     { shard: shard({ state: ShardState.frozen, moveId: 9, fence: 9 }), r0: 40 },
     { do: 'begin-import', base: 40 },
   ],
   [
-    'an older staging is in the way: over it',
+    'an older staged copy exists: replace it',
     { shard: copying(5, false, 9), r0: 40 },
     { do: 'begin-import', base: 40 },
   ],
-  ['a newer move copies already: stop', { shard: copying(5, false, 18), r0: 40 }, { do: 'stop' }],
+  ['a newer move is already copying: stop', { shard: copying(5, false, 18), r0: 40 }, { do: 'stop' }],
   ['closed here: stop', { shard: shard({ fence: 17 }), r0: 40 }, { do: 'stop' }],
   [
     'frozen by this move or later: stop',
@@ -89,84 +89,84 @@ const rows: readonly (readonly [string, Partial<MoveView>, Partial<NextStep>])[]
     { do: 'wait' },
   ],
   // Pages
-  ['the copy goes on, whoever began it', { shard: copying(40) }, { do: 'page' }],
-  ['much is open: changes first', { shard: copying(40), isCatchingUp: true }, { do: 'changes' }],
+  ['a partial copy exists: continue it', { shard: copying(40) }, { do: 'page' }],
+  ['large backlog: changes first', { shard: copying(40), isCatchingUp: true }, { do: 'changes' }],
   [
     'the source is frozen: pages first',
     { shard: copying(40), isCatchingUp: true, frozen: facts },
     { do: 'page' },
   ],
-  ['held back: only look', { shard: copying(40), isHeldBack: true }, { do: 'look' }],
+  ['suspended: only poll', { shard: copying(40), isHeldBack: true }, { do: 'look' }],
   [
-    'the index was trimmed beyond: begin again',
+    'index trimmed past the copy: restart',
     { shard: copying(40), r0: 41 },
     { do: 'begin-import', base: 41 },
   ],
-  ['trimmed up to here: go on', { shard: copying(40), r0: 40 }, { do: 'page' }],
-  ['trimmed and held back: only look', { shard: copying(40), r0: 41, isHeldBack: true }, { do: 'look' }],
+  ['index trimmed up to the copy: continue', { shard: copying(40), r0: 40 }, { do: 'page' }],
+  ['trimmed and suspended: only poll', { shard: copying(40), r0: 41, isHeldBack: true }, { do: 'look' }],
   [
     'trimmed and frozen: begin at the end',
     { shard: copying(40), r0: 41, frozen: facts },
     { do: 'begin-import', base: 90 },
   ],
   [
-    'the source could not answer: ask its leader',
+    'export not recognized: confirm it with the leader',
     { shard: copying(40), isSourceUnsure: true },
     { do: 'begin-export' },
   ],
   // Catching up
-  ['all pages are there: changes', { shard: complete }, { do: 'changes' }],
-  ['more is open than a freeze takes: changes', { shard: complete, openBytes: large }, { do: 'changes' }],
-  ['little is open: freeze', { shard: complete, openBytes: small }, { do: 'freeze', pos: 80 }],
+  ['all pages copied: changes', { shard: complete }, { do: 'changes' }],
+  ['backlog too large to freeze: changes', { shard: complete, openBytes: large }, { do: 'changes' }],
+  ['small backlog: freeze', { shard: complete, openBytes: small }, { do: 'freeze', pos: 80 }],
   [
-    'little is open, but on its way: wait',
+    'small backlog with pending chunks: wait',
     { shard: complete, openBytes: small, isImporting: true },
     { do: 'wait' },
   ],
   ['without a lease: no freeze', { shard: complete, openBytes: small, holdsLease: false }, { do: 'wait' }],
   [
-    'nothing was committed of late: prove it',
+    'no recent commit: prove leadership',
     { shard: complete, openBytes: small, hasCommitted: false },
     { do: 'prove' },
   ],
-  ['held back: no freeze', { shard: complete, openBytes: small, isHeldBack: true }, { do: 'look' }],
+  ['suspended: no freeze', { shard: complete, openBytes: small, isHeldBack: true }, { do: 'look' }],
   [
-    'a freeze without answer: again, whatever is open',
+    'freeze in doubt: resend regardless of backlog',
     { shard: complete, openBytes: large, isFreezeInDoubt: true },
     { do: 'freeze', pos: 80 },
   ],
   [
-    'a freeze without answer, and then the lease went: not again',
+    'freeze in doubt and lease lost: wait',
     { shard: complete, openBytes: small, isFreezeInDoubt: true, holdsLease: false },
     { do: 'wait' },
   ],
   [
-    'a freeze without answer, and then it was held back: only look whether the source is frozen',
+    'freeze in doubt and suspended: only poll',
     { shard: complete, openBytes: small, isFreezeInDoubt: true, isHeldBack: true },
     { do: 'look' },
   ],
   // Past the freeze
   ['frozen: the last changes', { shard: complete, frozen: facts }, { do: 'changes' }],
-  ['frozen and all taken: activate', { shard: copying(90, true), frozen: facts }, { do: 'activate', facts }],
+  ['frozen and fully copied: activate', { shard: copying(90, true), frozen: facts }, { do: 'activate', facts }],
   [
-    'frozen, all taken, held back: activate',
+    'frozen, fully copied and suspended: activate',
     { shard: copying(90, true), frozen: facts, isHeldBack: true },
     { do: 'activate', facts },
   ],
   [
-    'frozen, the last on its way: wait',
+    'frozen with pending chunks: wait',
     { shard: copying(90, true), frozen: facts, isImporting: true },
     { do: 'wait' },
   ],
   [
-    'the digest did not fit: a copy of the frozen source',
+    'digest mismatch: copy the frozen source again',
     { shard: shard({}), frozen: facts, r0: 40 },
     { do: 'begin-import', base: 90 },
   ],
-  // Closing in
+  // Final catch-up
   ['a freeze could be shorter: more changes', closing, { do: 'changes' }],
-  ['those come one at a time', { ...closing, isImporting: true }, { do: 'wait' }],
-  ['they do not put off a freeze in doubt', { ...closing, isFreezeInDoubt: true }, { do: 'freeze' }],
+  ['a small delta is pending: wait', { ...closing, isImporting: true }, { do: 'wait' }],
+  ['freeze in doubt during the final catch-up: resend', { ...closing, isFreezeInDoubt: true }, { do: 'freeze' }],
 ];
 
 describe('the next step of a move', () => {
@@ -174,7 +174,7 @@ describe('the next step of a move', () => {
     expect(nextStep({ ...base, ...view })).toMatchObject(step);
   });
 
-  test('never freezes and never activates before all pages are there', () => {
+  test('never freezes or activates before all pages are copied', () => {
     for (const isHeldBack of [true, false])
       for (const isFreezeInDoubt of [true, false])
         for (const frozen of [undefined, facts])
@@ -184,7 +184,7 @@ describe('the next step of a move', () => {
           }
   });
 
-  test('activates only at the very revision at which the source froze', () => {
+  test('activates only at the revision at which the source froze', () => {
     for (const pos of [0, 89]) {
       expect(nextStep({ ...base, shard: copying(pos, true), frozen: facts }).do).toBe('changes');
     }

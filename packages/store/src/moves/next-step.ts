@@ -7,43 +7,43 @@ export interface MoveView {
   readonly moveId: number;
   /** The shard in the target, as applied. */
   readonly shard: ShardStatus | undefined;
-  /** The config holds back copy and freeze: the move is paused, or being cancelled. */
+  /** The move is paused or being cancelled, which suspends copying and freezing. */
   readonly isHeldBack: boolean;
-  /** r0 as the source said it last. */
+  /** The revision at which the source's change index starts, as last reported. */
   readonly r0: number | undefined;
   /** The source is frozen. */
   readonly frozen: FrozenFacts | undefined;
-  /** A freeze was sent that got no answer: asking again shows what became of it, whatever is open. */
+  /** A freeze got no response. Resending it reveals the outcome, regardless of the backlog. */
   readonly isFreezeInDoubt: boolean;
-  /** Even the source's leader could not answer for the export. */
+  /** The source's leader did not recognize the export. */
   readonly isSourceUnsure: boolean;
-  /** What is open in the source beyond what the target has, as far as known. */
+  /** The last known backlog: bytes of changes in the source that the target lacks. */
   readonly openBytes: number | undefined;
-  /** The copy catches up between two pages. */
+  /** The copy is catching up on changes between two pages. */
   readonly isCatchingUp: boolean;
-  /** Little enough is open for a freeze, and more than its writers should wait for. */
+  /** The backlog permits a freeze but would block writers for too long. */
   readonly isClosingIn: boolean;
-  /** Pages or changes are on their way into the target's log. */
+  /** Pages or changes are queued or awaiting apply in the target. */
   readonly isImporting: boolean;
-  /** The leader holds its lease: what it commits now, it commits as the leader. */
+  /** The target's leader holds its lease, so it has not been deposed. */
   readonly holdsLease: boolean;
   /** An entry of this leader was committed within the last second. */
   readonly hasCommitted: boolean;
 }
 
 export type NextStep =
-  /** The target serves by this move. */
+  /** This move has activated the shard in the target. */
   | { readonly do: 'served' }
-  /** Nothing more can come of this move here. */
+  /** This driver can do nothing more for the move. */
   | { readonly do: 'stop' }
   | { readonly do: 'wait'; readonly why: string }
   | { readonly do: 'begin-export' }
   | { readonly do: 'begin-import'; readonly base: number }
   | { readonly do: 'page' }
   | { readonly do: 'changes' }
-  /** Only look whether the source is frozen already. */
+  /** Only check whether the source is already frozen. */
   | { readonly do: 'look' }
-  /** Commit something harmless, to see that this leader still can. */
+  /** Commit a no-op to prove leadership. */
   | { readonly do: 'prove' }
   | { readonly do: 'freeze'; readonly pos: number }
   | { readonly do: 'activate'; readonly facts: FrozenFacts };
@@ -52,14 +52,14 @@ function wait(why: string): NextStep {
   return { do: 'wait', why };
 }
 
-/** Where the copy of this move stands; undefined while there is none. */
+/** Returns the position of this move's copy, or undefined if there is no copy. */
 export function placeOf(shard: ShardStatus | undefined, moveId: number): Place | undefined {
   return shard?.state === ShardState.importing && shard.moveId === moveId ? shard.staging : undefined;
 }
 
 /**
- * The next step of a move in the hands of its target's leader. It follows from the applied state and from what
- * the source said, and from nothing that a new leader would not find out as well.
+ * Decides the next step of a move on the target's leader. It depends only on the applied state and the
+ * source's responses, both of which are available to a new leader.
  */
 export function nextStep(view: MoveView): NextStep {
   const { moveId, shard } = view;
@@ -67,28 +67,28 @@ export function nextStep(view: MoveView): NextStep {
     if (shard.moveId === moveId) return { do: 'served' };
     return moveId <= shard.fence
       ? { do: 'stop' }
-      : wait('the target still serves the shard by an older move');
+      : wait('the target still serves the shard from an earlier move');
   }
   if (shard !== undefined && moveId <= shard.fence) return { do: 'stop' };
-  // Another leader of the target knows of a newer config than this one.
+  // Another leader of the target has acted on a newer config.
   if (shard?.state === ShardState.importing && shard.moveId > moveId) return { do: 'stop' };
-  // After the freeze the shard is served by nobody: nothing may hold it up.
+  // The shard is unavailable after the freeze, so nothing may delay the move.
   const isHeldBack = view.isHeldBack && view.frozen === undefined;
   const place = placeOf(shard, moveId);
-  if (place === undefined) return isHeldBack ? wait('it is held back') : begin(view);
+  if (place === undefined) return isHeldBack ? wait('the move is paused or being cancelled') : begin(view);
   const base = view.frozen?.revision ?? view.r0;
-  // The source dropped its index beyond what this copy has seen.
+  // The source trimmed its index past the position of this copy.
   if (view.r0 !== undefined && view.r0 > place.pos && base !== undefined && !isHeldBack) {
     return { do: 'begin-import', base };
   }
   if (view.isSourceUnsure && !isHeldBack) return { do: 'begin-export' };
-  // Whoever led before may have frozen the source, which a pause must not leave without an owner.
+  // A previous leader may have frozen the source, and a pause must not leave the shard unavailable.
   if (isHeldBack) return { do: 'look' };
   return place.isComplete ? finish(view, place.pos) : copy(view);
 }
 
 function begin(view: MoveView): NextStep {
-  // Of a frozen source all pages show the final revision: nothing has to be caught up.
+  // All pages of a frozen source are at the final revision, so no catch-up is needed.
   const base = view.frozen?.revision ?? view.r0;
   return base === undefined ? { do: 'begin-export' } : { do: 'begin-import', base };
 }
@@ -108,7 +108,7 @@ function finish(view: MoveView, pos: number): NextStep {
     if (view.isImporting) return wait('its last changes are being applied');
     if (view.isClosingIn) return { do: 'changes' };
   }
-  // A deposed leader must not freeze what it cannot activate, not even for the second time.
-  if (!view.holdsLease) return wait('the leader of the target is not sure to lead');
+  // A deposed leader must not send or resend a freeze, because it cannot activate the shard.
+  if (!view.holdsLease) return wait('the leader of the target does not hold a lease');
   return view.hasCommitted ? { do: 'freeze', pos } : { do: 'prove' };
 }

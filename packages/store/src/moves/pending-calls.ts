@@ -7,12 +7,12 @@ interface Pending<T> {
   readonly done: (reply: T | undefined) => void;
 }
 
-/** Questions under way: as many as all moves into one store, their steps and the cancels of a large cluster. */
+/** Enough for the copy requests and steps of all moves into a store, plus a large cluster's cancellations. */
 const PENDING_MAX = 4_096;
 
 /**
- * Questions to other stores that wait for an answer. Each ends once: with its answer, or with undefined after
- * its time, or when the connection ends.
+ * Outstanding requests to other stores. Each completes exactly once: with its response, or with undefined on
+ * timeout or disconnect.
  */
 export class PendingCalls<T> {
   readonly #timers: Timers;
@@ -20,15 +20,15 @@ export class PendingCalls<T> {
   #lastId: number;
 
   /**
-   * The ids of each life of a store begin somewhere else: an answer to a question of the life before, which
-   * was still in a log when this store went down, must not pass for the answer to one of now.
+   * IDs start at a random value in each process run. A request from before a restart may still be in a Raft
+   * log, and its response must not match a new request.
    */
   constructor(timers: Timers, random: Random) {
     this.#timers = timers;
     this.#lastId = random.u32() * 2 ** 20;
   }
 
-  /** Waits for the answer to a question that `send` sends under the given id; false from it: it did not leave. */
+  /** Sends a request and awaits its response. `send` returns false if it could not send. */
   open(
     storeId: StoreId,
     timeoutMs: number,
@@ -37,7 +37,7 @@ export class PendingCalls<T> {
   ): void {
     const id = ++this.#lastId;
     if (this.#pending.size >= PENDING_MAX || !send(id)) {
-      // Never inside of the caller, who may be in the middle of something.
+      // Defer the callback to avoid re-entering the caller.
       this.#timers.soon(() => done(undefined));
       return;
     }
@@ -45,7 +45,7 @@ export class PendingCalls<T> {
     this.#pending.set(id, { storeId, timer, done });
   }
 
-  /** An answer of that store; one that nobody waits for is late, and left alone. */
+  /** Delivers a store's response. Late responses are ignored. */
   settle(storeId: StoreId, id: number, reply: T): void {
     if (this.#pending.get(id)?.storeId === storeId) this.#end(id, reply);
   }

@@ -2,7 +2,7 @@ import { DecodeError, equalBytes } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import { type Delta, type MoveEntry, MoveStep, openDelta, openPage, type Page } from '@flotilla/wire';
 
-/** Where a copy stands, or will stand once what is on its way has been applied. */
+/** The position of a copy, either as applied or after its pending chunks. */
 export interface Place {
   readonly cursor: Uint8Array;
   readonly isComplete: boolean;
@@ -14,24 +14,24 @@ export interface MoveName {
   readonly shard: number;
 }
 
-/** One page or one delta that fits where the copy stands. */
+/** A page or delta that continues the copy from its position. */
 export interface Piece {
   readonly step: MoveEntry;
   readonly bytes: number;
-  /** Where the copy stands after it. */
+  /** The position after this chunk. */
   readonly after: Place;
 }
 
-/** Why an answer is of no use: damaged on its way, or not for this place. */
+/** Why a response is unusable: it is corrupt, or does not match the copy's position. */
 export type Misfit = 'damaged' | 'misfit';
 
 export function samePlace(left: Place, right: Place): boolean {
   if (left.isComplete !== right.isComplete || left.pos !== right.pos) return false;
-  // A complete copy has no next page, so its cursor says nothing.
+  // A complete copy has no next page, so its cursor is meaningless.
   return left.isComplete || equalBytes(left.cursor, right.cursor);
 }
 
-/** The target's log checks all of this again; checking here only saves entries that would change nothing. */
+/** Apply repeats these checks; doing them here only avoids proposing no-op entries. */
 export function pieceOfPage(bytes: Uint8Array, place: Place, move: MoveName, hasher: Hasher): Piece | Misfit {
   const page = opened(() => openPage(bytes, hasher));
   if (page === undefined) return 'damaged';

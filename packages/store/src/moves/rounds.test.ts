@@ -6,14 +6,14 @@ const MIB = 1_048_576;
 
 interface Race {
   readonly opened: number;
-  /** Bytes a second that the copy takes, and those of the commands that writers would send. */
+  /** The copy rate and the unthrottled write rate, in bytes per second. */
   readonly rate: number;
   readonly writes: number;
-  /** What one byte of a command opens. */
+  /** Backlog bytes added per command byte. */
   readonly weight?: number;
 }
 
-/** Writers keep to their limit. Returns the lowest one, and what is open after two minutes. */
+/** Simulates writers that obey their limit. Returns the lowest limit and the backlog after two minutes. */
 function race(rounds: Rounds, { opened, rate, writes, weight = 1 }: Race) {
   let open = opened;
   let lowest = Number.POSITIVE_INFINITY;
@@ -22,7 +22,7 @@ function race(rounds: Rounds, { opened, rate, writes, weight = 1 }: Race) {
     const taken = Math.min(open, rate / 10);
     rounds.told(open, now);
     rounds.took(taken);
-    // The source hears of it every other second.
+    // The source receives the limit every two seconds.
     if (now % 2_000 === 0) limit = rounds.writersMax ?? limit;
     lowest = Math.min(lowest, limit);
     open = Math.min(opened, open + (weight * Math.min(writes, limit)) / 10 - taken);
@@ -30,19 +30,19 @@ function race(rounds: Rounds, { opened, rate, writes, weight = 1 }: Race) {
   return { lowest, open };
 }
 
-test('a copy that is faster than its writers never holds them back', () => {
+test('a copy that is faster than its writers never throttles them', () => {
   const rounds = new Rounds();
   race(rounds, { opened: 40 * MIB, rate: 10 * MIB, writes: 2 * MIB });
   expect(rounds.writersMax).toBeUndefined();
 });
 
-test('three rounds that do not halve what is open hold the writers below half of what the last one took', () => {
+test('limits writers to half the copy rate if three rounds do not halve the backlog', () => {
   const { lowest, open } = race(new Rounds(), { opened: 4 * MIB, rate: 2 * MIB, writes: 2 * MIB });
   expect(lowest / MIB).toBeCloseTo(1, 1);
   expect(open).toBeLessThan(limits.freezeBytes);
 });
 
-test('short rounds do not lower a limit that the source has not heard of yet', () => {
+test('short rounds do not lower a limit that the source has not received yet', () => {
   const rounds = new Rounds();
   const changes: [atMs: number, limit: number | undefined][] = [];
   for (let now = 0; now < 5_000; now += 125) {
@@ -57,20 +57,20 @@ test('short rounds do not lower a limit that the source has not heard of yet', (
   ]);
 });
 
-test('writers whose commands open a thousand times their bytes are held back until the copy wins, and little further', () => {
+test('throttles writers with 1000x amplification just enough for the copy to catch up', () => {
   const rate = 4 * MIB;
   const { lowest, open } = race(new Rounds(), { opened: 8 * MIB, rate, writes: 20_000, weight: 1_000 });
   expect(open).toBeLessThan(limits.freezeBytes);
   expect(1_000 * lowest).toBeGreaterThan(rate / 8);
 });
 
-test('what fits a freeze is never too much, however long it stays open', () => {
+test('a backlog small enough to freeze never causes throttling', () => {
   const rounds = new Rounds();
   race(rounds, { opened: limits.freezeBytes, rate: MIB, writes: MIB });
   expect(rounds.writersMax).toBeUndefined();
 });
 
-test('writers that were held back stay so while the copy goes on', () => {
+test('writers stay throttled for the rest of the copy', () => {
   const rounds = new Rounds();
   race(rounds, { opened: 4 * MIB, rate: 2 * MIB, writes: 4 * MIB });
   expect(rounds.writersMax).toBeGreaterThan(0);
@@ -80,20 +80,20 @@ test('writers that were held back stay so while the copy goes on', () => {
   expect(rounds.writersMax).toBeGreaterThan(0);
 });
 
-test('a third attempt holds them back from its first page on', () => {
+test('a third attempt throttles writers from the first page', () => {
   const rounds = new Rounds();
   rounds.holdWriters(4 * MIB);
   expect(rounds.writersMax).toBe(2 * MIB);
-  // A copy that was paused has taken nothing in, which says nothing of what it can.
+  // A paused copy measures a rate of zero, which does not reflect its capacity.
   rounds.holdWriters(0);
   expect(rounds.writersMax).toBe(limits.importPieceBytes / 2);
 });
 
 test.each([
-  ['outran it all the same get an eighth', [8, 40], 1 / 16],
-  ['were losing keep what they have', [64, 60], 1 / 2],
-  ['had no copy to race with keep what they have', [], 1 / 2],
-])('when it has to begin yet again, writers that %s', (_, opens, share) => {
+  ['outpaced the copy get an eighth of their limit', [8, 40], 1 / 16],
+  ['were slower than the copy keep their limit', [64, 60], 1 / 2],
+  ['ran while the copy was idle keep their limit', [], 1 / 2],
+])('on a further restart, writers that %s', (_, opens, share) => {
   const rounds = new Rounds();
   rounds.holdWriters(4 * MIB);
   for (const open of opens) rounds.told(open * MIB, 0);

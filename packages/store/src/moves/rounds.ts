@@ -1,44 +1,44 @@
 import { limits } from '@flotilla/wire';
 
-/** Rounds after which what is open must have halved. */
+/** Number of rounds within which the backlog must halve. */
 const PATIENCE = 3;
-/** A limit has reached the source, and has shown what it does, after this time. */
+/** Time for a new limit to reach the source and take effect. */
 const SETTLE_MS = 4_000;
-/** Writers that outrun a copy in spite of their limit leave no time for three rounds: it is divided by this at once. */
+/** Divides the limit at once when throttled writers force a restart before three rounds complete. */
 const OUTRUN_DIVISOR = 8;
 
 /**
- * Whether a copy catches up with its writers. A round begins with so many bytes open, and ends once as many
- * have been taken in. If three rounds in a row did not halve what is open, the writers are too fast: then they
- * are to be held below half of what the last round took in per second.
+ * Detects whether a copy is catching up with its writers. A round ends when the target has applied as many
+ * bytes as the backlog held at its start. If three consecutive rounds do not halve the backlog, writers are
+ * limited to half the copy rate of the last round.
  *
- * The source counts the bytes of commands, and the copy carries whole records: an append of ten bytes may open a megabyte.
- * So each time that three more rounds did not halve what is open, the writers' limit is halved once more.
+ * The source meters command bytes, but the copy carries whole records: a ten-byte append can add a megabyte
+ * to the backlog. So the limit halves again whenever three more rounds fail to halve the backlog.
  */
 export class Rounds {
   #openedAtMs = 0;
   #opened = 0;
   #taken = 0;
-  /** What the source said last. */
+  /** The last reported backlog. */
   #open = 0;
   #lastRate = 0;
-  /** What was open as each of the last rounds began. */
+  /** The backlog at the start of each recent round. */
   #starts: number[] = [];
-  /** The writers' part of `#lastRate`; 1 while they are not held back. */
+  /** The fraction of `#lastRate` allowed to writers; 1 while unthrottled. */
   #share = 1;
   #lowerAfterMs = 0;
 
-  /** Bytes per second for the writers; undefined while the copy gets ahead of them by itself. */
+  /** The write limit in bytes per second, or undefined if no throttling is needed. */
   get writersMax(): number | undefined {
     return this.#share < 1 ? Math.max(1, Math.floor(this.#lastRate * this.#share)) : undefined;
   }
 
-  /** Changes were applied in the target. */
+  /** Records changes applied by the target. */
   took(bytes: number): void {
     this.#taken += bytes;
   }
 
-  /** The source was asked for changes, and so much was open then. */
+  /** Records the source's backlog at the time of a request for changes. */
   told(openBytes: number, nowMs: number): void {
     this.#open = openBytes;
     if (this.#starts.length > 0 && this.#taken < this.#opened) return;
@@ -51,7 +51,7 @@ export class Rounds {
     const first = this.#starts[0] as number;
     const isFull = this.#starts.length === PATIENCE + 1;
     const isLosing = isFull && openBytes > limits.freezeBytes && openBytes > first / 2;
-    // It is never raised before the freeze: writers let loose would only undo what was won.
+    // The share never rises before the freeze, because faster writes would rebuild the backlog.
     if (isLosing && nowMs >= this.#lowerAfterMs) {
       this.#share /= 2;
       this.#lowerAfterMs = nowMs + SETTLE_MS;
@@ -62,16 +62,16 @@ export class Rounds {
     this.#taken = 0;
   }
 
-  /** The copy has to begin again, and not for the first time: writers are held back from the start, by what it can take. */
+  /** Throttles writers from the start of a repeatedly restarted copy, based on the copy's rate. */
   holdWriters(bytesPerSecond: number): void {
-    // Else it was away, or paused, and that is not their doing.
+    // Otherwise the target was down or paused, and the writers did not cause the restart.
     const wasOutrun = this.#starts.length > 0 && this.#open > this.#opened;
     if (this.#share === 1) this.#share = 1 / 2;
     else if (wasOutrun) this.#share /= OUTRUN_DIVISOR;
     this.#lastRate = Math.max(bytesPerSecond, limits.importPieceBytes);
   }
 
-  /** What is open next says nothing about the rounds so far. Whether the writers are too fast does not change with that. */
+  /** Discards the round history but keeps the current limit. */
   restart(): void {
     this.#starts = [];
     this.#taken = 0;

@@ -8,7 +8,7 @@ import { SourceDesk } from './source-desk.ts';
 import { Throttle } from './throttle.ts';
 
 const group = { gid: 7, incarnation: 3 };
-/** The one that has an export here. */
+/** The move whose export is open. */
 const openMove = 17;
 
 let time: VirtualTime;
@@ -47,7 +47,7 @@ function take(question: MoveQuestion, of = group): MoveReply[] {
   return replies;
 }
 
-test('questions are read in their order, one per turn, whoever leads', () => {
+test('serves requests in order, one per turn, even on a follower', () => {
   const replies = [1, 2, 3].map((shard) => take(page(shard)));
   expect(read.length).toBe(0);
   for (let turn = 1; turn <= 3; turn++) {
@@ -57,7 +57,7 @@ test('questions are read in their order, one per turn, whoever leads', () => {
   expect(replies).toEqual([1, 2, 3].map((revision) => [{ verdict: Verdict.behind, revision }]));
 });
 
-test('of one copy the newest question is read, and whoever asked before hears that it was not', () => {
+test('serves the newest request of a copy and rejects the older one as busy', () => {
   const older = take(page(1, 5));
   const newer = take(page(1, 9));
   time.advance(1);
@@ -66,7 +66,7 @@ test('of one copy the newest question is read, and whoever asked before hears th
   expect(read).toEqual([page(1, 9)]);
 });
 
-test('only so many copies are read at a time, and there is room again afterwards', () => {
+test('bounds the queue and accepts requests again once it drains', () => {
   const replies = Array.from({ length: 17 }, (_, shard) => take(page(shard)));
   expect(replies[16]).toMatchObject([{ verdict: Verdict.busy }]);
   time.advance(1);
@@ -76,7 +76,7 @@ test('only so many copies are read at a time, and there is room again afterwards
   expect(again).toMatchObject([{ verdict: Verdict.behind }]);
 });
 
-test('a group that is not here, was founded anew, or stopped has no replica', () => {
+test('reports no replica for a missing, recreated or stopped group', () => {
   const none = { verdict: Verdict.noReplica };
   const other = take(page(1), { gid: 8, incarnation: 3 });
   const newer = take(page(2), { gid: 7, incarnation: 4 });
@@ -87,7 +87,7 @@ test('a group that is not here, was founded anew, or stopped has no replica', ()
   expect([other, newer, broken]).toEqual([[none], [none], [none]]);
 });
 
-test('writers are slowed down where they write: at the leader', () => {
+test('only the leader accepts a throttle request', () => {
   const slow: MoveQuestion = { kind: AskKind.throttle, moveId: 17, shard: 4, bytesPerSecond: 1 };
   expect(take(slow)).toEqual([{ verdict: Verdict.notSource }]);
   expect(throttle.admitsFor(7)).toBeUndefined();
@@ -97,7 +97,7 @@ test('writers are slowed down where they write: at the leader', () => {
   expect(throttle.admitsFor(7)?.(4, 1_000)).toBe(false);
 });
 
-test('a request for slower writers that comes after the end of its move slows nobody down', () => {
+test('ignores a throttle request for a move that has ended', () => {
   const slow: MoveQuestion = { kind: AskKind.throttle, moveId: openMove - 1, shard: 4, bytesPerSecond: 1 };
   replica.isLeader = true;
   expect(take(slow)).toEqual([{ verdict: Verdict.notSource }]);

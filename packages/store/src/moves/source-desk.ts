@@ -13,7 +13,7 @@ import {
 } from '@flotilla/wire';
 import type { Throttle } from './throttle.ts';
 
-/** Copies that are read here at a time; who comes later asks another replica, or again. */
+/** Maximum number of queued requests. Further callers retry or use another replica. */
 const WAITING_MAX = 16;
 const BUSY_RETRY_MS = 20;
 
@@ -34,12 +34,12 @@ export interface SourceDeskOptions {
 }
 
 /**
- * Reads pages and changes for those who copy a shard, from any replica of its group that lies here, leading or
- * not. One question is read per turn of the event loop, so that clients never wait for more than one page.
+ * Serves pages and changes of a moving shard from the local replica, leader or follower. Handles one request
+ * per turn of the event loop, so clients never wait for more than one page.
  */
 export class SourceDesk {
   readonly #options: SourceDeskOptions;
-  /** One question per copy, first come first served; a newer question of the same copy takes its place. */
+  /** FIFO queue with one request per copy; a newer request replaces the older one. */
   readonly #waiting = new Map<string, Waiting>();
   #isPlanned = false;
 
@@ -102,9 +102,9 @@ export class SourceDesk {
   }
 
   #slowDown(group: GroupName, question: MoveQuestion, bytesPerSecond: number): MoveReply {
-    // Only the leader takes writes.
+    // Only the leader accepts writes.
     if (this.#replica(group)?.isLeader === false) return { verdict: Verdict.notSource };
-    // A request that comes late, for a move that is over, slows nobody down.
+    // A late request for a move that has ended must not throttle writes.
     const reply = this.#read(group, question);
     if (reply.verdict !== Verdict.noted) return reply;
     const isNoted = this.#options.throttle.request(group.gid, question.shard, bytesPerSecond);

@@ -7,13 +7,13 @@ const places = ['s1', 's2', 's3'].map((storeId, at) => ({
   storeIncarnation: 'a',
 }));
 
-test('a replica on this very store is asked first, the leader last', () => {
+test('prefers the local replica and picks the leader last', () => {
   expect(new Sources('s3', () => true).pick(places, 's1', 0)).toBe('s3');
   expect(new Sources('s9', () => true).pick(places, 's1', 0)).toBe('s2');
   expect(new Sources('s1', () => true).pick(places, 's1', 0)).toBe('s1');
 });
 
-test('one that could not answer is left alone for a while, and the leader is asked when nobody else is left', () => {
+test('temporarily avoids a failed store and falls back to the leader', () => {
   const sources = new Sources('s9', () => true);
   sources.avoid('s2', 100);
   expect(sources.pick(places, 's1', 0)).toBe('s3');
@@ -24,7 +24,7 @@ test('one that could not answer is left alone for a while, and the leader is ask
   expect(sources.pick(places, 's1', 60)).toBe('s3');
 });
 
-test('whoever answered answers again, unless it cannot be reached', () => {
+test('stays with the previous store while it is reachable', () => {
   const down = new Set<string>();
   const sources = new Sources('s9', (storeId) => !down.has(storeId));
   sources.avoid('s2', 100);

@@ -13,11 +13,11 @@ import {
 } from '@flotilla/wire';
 import { StepProposal } from './step-proposal.ts';
 
-/** Proposed for others and not settled. A driver has one step under way per move. */
+/** Maximum number of unsettled proposals. A driver has one step in flight per move. */
 const OPEN_MAX = 1_024;
 const RETRY_MS = 50;
 
-/** What may be asked for from outside of a group; everything else its own leader decides. */
+/** Steps that may be requested from outside the group. Only the group's own leader initiates the others. */
 const takenSteps: ReadonlySet<MoveStep> = new Set([
   MoveStep.beginExport,
   MoveStep.trimExport,
@@ -33,7 +33,7 @@ export interface StepDeskOptions {
   readonly rare?: RareBranches | undefined;
 }
 
-/** Takes steps that the driver of another group, or the controller's leader, wants in the log of a group here. */
+/** Proposes steps to a local group on behalf of another group's driver or the controller's leader. */
 export class StepDesk {
   readonly #options: StepDeskOptions;
   #open = 0;
@@ -56,7 +56,7 @@ export class StepDesk {
 
   take(group: GroupName, step: MoveEntry, answer: (reply: MoveStepReply) => void): void {
     if (!takenSteps.has(step.step)) {
-      throw new DecodeError(`a store may not ask another for move step ${step.step}`, { step: step.step });
+      throw new DecodeError(`move step ${step.step} cannot be requested by another store`, { step: step.step });
     }
     const { host, stampFor } = this.#options;
     const replica = host.replica(group.gid);
@@ -73,7 +73,7 @@ export class StepDesk {
         this.#open--;
         answer(reply);
       };
-      // Each of these lets data go, or decides where it is: a full disk must not hold it up.
+      // These steps free space or decide ownership, so a full disk must not block them.
       host.propose(replica, new StepProposal({ step, stamp: () => stampFor(replica), spares: true, done }));
     }
   }

@@ -6,13 +6,13 @@ import { type MoveEntry, type MoveStepReply, readMoveOutcome, StepFate, stampEnt
 export interface StepProposalParts {
   readonly step: MoveEntry;
   readonly stamp: () => number;
-  /** Goes on while the disk is nearly full: everything but what brings data in. */
+  /** Whether the step is allowed on a nearly full disk. True unless it imports data. */
   readonly spares: boolean;
-  /** Called once. Whoever leads instead is not known here. */
+  /** Called once. A not-leader reply carries no leader hint. */
   readonly done: (reply: MoveStepReply) => void;
 }
 
-/** One step of a move on its way through the log of a group. */
+/** A proposal of one move step. */
 export class StepProposal implements Proposal {
   readonly data: Uint8Array;
   readonly #parts: StepProposalParts;

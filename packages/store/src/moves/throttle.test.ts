@@ -2,11 +2,11 @@ import { describe, expect, test } from 'vitest';
 import { Throttle } from './throttle.ts';
 
 describe('the throttle', () => {
-  test('asks nothing of a batch while nobody is slowed down', () => {
+  test('does not check batches while no shard is throttled', () => {
     expect(new Throttle(() => 0).admitsFor(1)).toBeUndefined();
   });
 
-  test('holds the writers of one shard in one group below the rate, and nobody else', () => {
+  test('limits only the requested shard in the requested group', () => {
     let now = 0;
     const throttle = new Throttle(() => now);
     throttle.request(1, 7, 10_000);
@@ -21,7 +21,7 @@ describe('the throttle', () => {
     expect(throttle.refused).toBe(4_000 - admitted / 100);
   });
 
-  test('forgets a shard five seconds after the last request for it', () => {
+  test('expires a limit five seconds after the last request', () => {
     let now = 0;
     const throttle = new Throttle(() => now);
     throttle.request(1, 7, 1);
@@ -39,7 +39,7 @@ describe('the throttle', () => {
     expect(throttle.admitsFor(1)).toBeUndefined();
   });
 
-  test('slows down so many shards and no more', () => {
+  test('bounds the number of throttled shards', () => {
     const throttle = new Throttle(() => 0);
     for (let shard = 0; shard < 1_024; shard++) expect(throttle.request(1, shard, 5)).toBe(true);
     expect(throttle.request(1, 1_024, 5)).toBe(false);
@@ -51,7 +51,7 @@ test.each([
   [2_000_000, 4_000],
   [100_000, 10_000],
 ])(
-  'one large write under a tiny limit, which was %i at first, holds the others back for %i ms',
+  'a large write under a tiny limit that started at %i blocks other writes for %i ms',
   (firstRate, ms) => {
     let now = 0;
     const throttle = new Throttle(() => now);

@@ -1,13 +1,14 @@
 import { TokenBucket } from '@flotilla/base';
 
-/** A request is forgotten after this; whoever still needs it asks again. */
+/** A limit expires after this time unless the target renews it. */
 const LIFE_MS = 5_000;
-/** More than all stores together may move at a time into groups that lead elsewhere. */
+/** Exceeds the number of concurrent moves that all stores can run. */
 const SHARDS_MAX = 1_024;
 
 /**
- * A limit that was lowered for tiny appends is tiny: one large put would stop all writers of the shard for minutes. It owes
- * no more than this, or than it would have owed under the first limit, which is what the copy needs for it.
+ * Caps the debt of one write. Under a tiny limit meant for small appends, a large put would otherwise block
+ * the shard's writers for minutes. The cap is this time or the debt under the first limit (the time needed to
+ * copy the write), whichever is longer.
  */
 const DEBT_SECONDS = 4;
 
@@ -17,24 +18,26 @@ interface Limit {
   untilMs: number;
 }
 
-/** A shard in one group: its new owner, which the same store may lead, is not slowed down. */
+/**
+ * The key includes the group so that the shard's new owner, which this store may also lead, is not throttled.
+ */
 function nameOf(gid: number, shard: number): number {
   return gid * 65_536 + shard;
 }
 
 /**
- * Slows down the writers of single shards, so that a move gets ahead of them. A leader refuses, before they
- * are proposed, the commands for which the shard's rate has no room; the clients try again a little later.
+ * Throttles writes to individual shards so that their moves can catch up. The leader rejects commands over
+ * the shard's rate before proposing them, and clients retry shortly afterwards.
  */
 export class Throttle {
-  /** Writes that were told to come again. */
+  /** Number of rejected writes. */
   refused = 0;
   readonly #now: () => number;
   readonly #limits = new Map<number, Limit>();
   readonly #admits = (shard: number, bytes: number): boolean => this.#admit(shard, bytes);
-  /** When the last request ends: until then each batch is looked at. */
+  /** When the last limit expires. Until then every batch is checked. */
   #untilMs = 0;
-  /** Of the batch that is being walked. */
+  /** The group and time of the batch being validated. */
   #gid = 0;
   #nowMs = 0;
 
@@ -42,7 +45,7 @@ export class Throttle {
     this.#now = now;
   }
 
-  /** For the walk over one batch for a group. Undefined while nobody is slowed down: the walk asks nothing. */
+  /** Returns the admission check for one batch of a group, or undefined if no shard is throttled. */
   admitsFor(gid: number): ((shard: number, bytes: number) => boolean) | undefined {
     if (this.#limits.size === 0) return undefined;
     this.#gid = gid;
@@ -52,7 +55,7 @@ export class Throttle {
     return undefined;
   }
 
-  /** Keeps the writers of the shard below this rate for the next seconds. False if too many are slowed down. */
+  /** Sets or renews a shard's write limit. Returns false if too many shards are throttled. */
   request(gid: number, shard: number, bytesPerSecond: number): boolean {
     const nowMs = this.#now();
     const rate = Math.max(1, bytesPerSecond);

@@ -17,7 +17,7 @@ const order: MoveOrder = {
   ...{ moveId: 17, shard: 4, source: 1, target: 2, epoch: 3, isPaused: false, isCancelling: false },
 };
 
-test('the leader is asked again and again, and another one is looked for when it leads no more', () => {
+test('renews the limit periodically and rediscovers the leader when it changes', () => {
   let leader: StoreId | undefined;
   const asked: { to: StoreId; question: MoveQuestion; answer: (reply: MoveReply | undefined) => void }[] = [];
   const steps: { step: MoveEntry; found: () => void }[] = [];

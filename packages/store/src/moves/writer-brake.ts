@@ -2,14 +2,14 @@ import { AskKind, type GroupRecord, MoveStep, Verdict } from '@flotilla/wire';
 import type { MoveCalls } from './move-calls.ts';
 import type { MoveOrder } from './move-order.ts';
 
-/** The source forgets a request after five seconds. */
+/** The source expires a limit after five seconds. */
 const REPEAT_MS = 2_000;
 
-/** Keeps asking the source's leader to hold its writers of one shard below a rate. */
+/** Periodically requests that the source's leader throttle writes to one shard. */
 export class WriterBrake {
   readonly #calls: MoveCalls;
   #nextMs: number = Number.NEGATIVE_INFINITY;
-  /** Whoever was asked last does not lead the source. */
+  /** The store that received the last request does not lead the source. */
   #isLost = false;
 
   constructor(calls: MoveCalls) {
@@ -20,14 +20,14 @@ export class WriterBrake {
     return this.#nextMs !== Number.NEGATIVE_INFINITY;
   }
 
-  /** To be called again and again, as long as the writers are to be held. */
+  /** Must be called repeatedly for as long as the limit is needed. */
   hold(source: GroupRecord, order: MoveOrder, bytesPerSecond: number, nowMs: number): void {
     if (nowMs < this.#nextMs) return;
     this.#nextMs = nowMs + REPEAT_MS;
     const { moveId, shard, epoch } = order;
     const leader = this.#isLost ? undefined : this.#calls.leaderOf(source);
     if (leader === undefined) {
-      // A step finds the leader, and this one changes nothing: the export is open.
+      // Sending a step discovers the leader. This one is a no-op because the export is already open.
       this.#calls.step(source, { step: MoveStep.beginExport, moveId, shard, epoch }, () => {
         this.#isLost = false;
         this.#nextMs = 0;
