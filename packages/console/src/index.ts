@@ -1,10 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { extname, join } from 'node:path';
 
-/**
- * The console: a page that shows a cluster, from the store that serves it. Plain files that browsers run as they
- * stand in `static`, whether this package runs from sources or compiled.
- */
+/** The web console that every store serves. The files in `static` need no build step. */
 
 export interface Page {
   readonly contentType: string;
@@ -18,7 +15,7 @@ const contentTypes: Readonly<Record<string, string>> = {
   '.svg': 'image/svg+xml',
 };
 
-/** All files by the path where they are served: `/console` and below. */
+/** Returns the static files by URL path, under `/console`. */
 export function consolePages(): ReadonlyMap<string, Page> {
   const directory = join(import.meta.dirname, '..', 'static');
   const pages = new Map<string, Page>();

@@ -1,12 +1,12 @@
 /** @import { ClusterView } from '@flotilla/wire' */
 
 const RETRY_MS = 1_000;
-/** A view comes every second, or a little later if some store hangs: after so long without one the page is old, whatever the socket says. */
+/** Views arrive about once a second. After this long without one, the socket is considered dead. */
 const SILENT_MS = 10_000;
 
 /**
- * Keeps one socket to the store that served this page, and opens another when it ends.
- * @param {(view: ClusterView, isFirst: boolean) => void} show the first of a socket tells all that is remembered
+ * Keeps a WebSocket open to the store that served this page, reconnecting as needed.
+ * @param {(view: ClusterView, isFirst: boolean) => void} show a socket's first view has the full history
  * @param {(isLive: boolean) => void} tell
  */
 export function connect(show, tell) {

@@ -1,7 +1,7 @@
-/** The little that this page needs of a framework. */
+/** Minimal DOM helpers. */
 
 /**
- * An element that the page is known to have.
+ * Returns an element that must exist.
  * @param {string} id
  * @returns {HTMLElement}
  */
@@ -27,7 +27,7 @@ export function make(tag, looks = {}, ...children) {
 }
 
 /**
- * Sets data attributes and custom properties, and touches nothing that already is so.
+ * Sets data attributes and custom properties, skipping unchanged ones.
  * @param {HTMLElement} element
  * @param {{ data?: Record<string, string | undefined>, style?: Record<string, string> }} looks
  */
@@ -43,10 +43,10 @@ export function dress(element, { data = {}, style = {} }) {
 }
 
 /**
- * Replaces the content of a list only if it changed, so that nobody loses the place that they read or selected. A
- * button that has the focus keeps it.
+ * Re-renders a list only if its inputs changed, which preserves scroll position and text selection. Restores
+ * button focus.
  * @param {HTMLElement} list
- * @param {unknown} facts what the content is made of
+ * @param {unknown} facts the data that the content depends on
  * @param {() => readonly Node[]} items
  */
 export function refill(list, facts, items) {

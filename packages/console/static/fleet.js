@@ -3,9 +3,9 @@ import { byId, make, refill } from './dom.js';
 import { looksOf } from './palette.js';
 import { rateText, sizeText } from './text.js';
 
-/** Stores are columns, groups are rows, and a replica stands where they meet. */
+/** The replica matrix: one column per store and one row per group. */
 
-/** Entries that a replica may lack without a mark: some always are on their way. */
+/** Lag, in entries, above which a replica is marked. Some entries are always in flight. */
 const BEHIND = 1_000;
 
 /**

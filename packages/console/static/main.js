@@ -6,11 +6,11 @@ import { showShards } from './shards.js';
 import { showState } from './state.js';
 import { showTime } from './time.js';
 
-/** Everything on this page follows from the newest view and from which group a person has chosen. */
+/** The page is rendered from the latest view and the selected group. */
 
 /** @type {ClusterView | undefined} */
 let view;
-/** The address keeps it: a link opens what its sender saw. */
+/** Stored in the URL fragment, so that links preserve the selection. */
 let chosen = Number(/^#group=(\d+)$/.exec(location.hash)?.[1]) || undefined;
 
 function draw() {
@@ -36,7 +36,7 @@ connect(
   (isLive) => {
     const live = byId('live');
     live.dataset.live = isLive ? 'yes' : 'no';
-    const text = isLive ? 'live' : 'no answer from this store; trying again';
+    const text = isLive ? 'live' : 'disconnected from this store; reconnecting';
     if (live.textContent !== text) live.textContent = text;
   },
 );

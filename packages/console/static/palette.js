@@ -1,10 +1,10 @@
 /**
- * Colours of groups: Paul Tol's bright scheme, which stays apart for all common kinds of colour blindness. A group
- * keeps its colour for ever; from the seventh on they come again with stripes.
+ * Paul Tol's bright scheme, which is colour-blind safe. A group's colour depends only on its gid; after six
+ * groups the colours repeat with stripes.
  */
 
 const hues = ['#4477aa', '#66ccee', '#ccbb44', '#aa3377', '#228833', '#ee6677'];
-/** Letters that can be read on them. */
+/** A readable text colour for each hue. */
 const inks = ['#ffffff', '#1b2430', '#1b2430', '#ffffff', '#ffffff', '#1b2430'];
 
 /**
@@ -22,7 +22,7 @@ export function colourOf(gid) {
 }
 
 /**
- * What {@link dress} needs to show something in the colour of a group.
+ * Returns the attributes that give an element a group's colour.
  * @param {number} gid
  */
 export function looksOf(gid) {
@@ -30,14 +30,14 @@ export function looksOf(gid) {
   return { data: { striped: isStriped ? 'yes' : undefined }, style: { '--hue': hue, '--ink': ink } };
 }
 
-/** From nothing to the most, by lightness alone. */
+/** Heat map colours from idle to busiest, monotonic in lightness. */
 const ramps = {
   light: ['#f3f5f8', '#c9dcec', '#7fb2d6', '#2f77b4', '#0a2f66'],
   dark: ['#0e131a', '#1d3a5a', '#2f7296', '#74bfc4', '#fdf2b0'],
 };
 
 /**
- * 256 steps of the ramp of the theme in use, as red, green and blue.
+ * Returns 256 RGB triples for the theme.
  * @param {boolean} isDark
  * @returns {Uint8Array}
  */

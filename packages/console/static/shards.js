@@ -3,7 +3,7 @@ import { byId, dress, make } from './dom.js';
 import { colourOf, looksOf } from './palette.js';
 import { rateText, sizeText } from './text.js';
 
-/** A cell for each shard in the colour of its group. One that moves fills up with the colour of its target. */
+/** One cell per shard, coloured by group. A moving shard fills with its target's colour. */
 
 const map = byId('shards');
 /** @type {ClusterView | undefined} */
@@ -14,7 +14,7 @@ let selected = -1;
 
 /**
  * @param {ClusterView} next
- * @param {number | undefined} chosen only the shards of this group are to stand out
+ * @param {number | undefined} chosen the group whose shards are highlighted
  */
 export function showShards(next, chosen) {
   view = next;
@@ -48,7 +48,7 @@ export function shareOf(move) {
   return move.totalBytes === 0 ? 0 : Math.min(100, Math.round((100 * move.bytes) / move.totalBytes));
 }
 
-/** About so many pixels are there for all cells, however many there are. */
+/** Approximate total area of the cells, in square pixels. */
 const AREA = 150_000;
 
 /** @param {number} count */
@@ -80,7 +80,7 @@ function select(shard) {
 function describe() {
   const line = byId('shard');
   if (view === undefined || selected < 0) {
-    line.textContent = 'Point at a shard, or go over them with the arrow keys.';
+    line.textContent = 'Hover over a shard, or select one with the arrow keys.';
     return;
   }
   const { owners, operations, bytes, moves } = view;
@@ -88,11 +88,11 @@ function describe() {
   const move = moves.find(({ shard }) => shard === selected);
   const facts = [
     `shard ${selected}`,
-    owner === 0 ? 'no group yet' : `group ${owner}`,
+    owner === 0 ? 'unassigned' : `group ${owner}`,
     sizeText(bytes[selected] ?? 0),
     rateText(operations[selected] ?? 0),
   ];
-  if (move !== undefined) facts.push(`on its way to group ${move.target}: ${move.state}, ${shareOf(move)} %`);
+  if (move !== undefined) facts.push(`moving to group ${move.target}: ${move.state}, ${shareOf(move)} %`);
   line.textContent = facts.join(' · ');
 }
 

@@ -4,21 +4,21 @@ import { looksOf } from './palette.js';
 import { shareOf } from './shards.js';
 import { sentence, sizeText } from './text.js';
 
-/** The cluster in one sentence, what is wrong with it, and what is under way. */
+/** Renders the health summary, problems and active moves. */
 
 /** @param {ClusterView} view */
 export function showState({ status, storeId, moves }) {
   const { health, headline, clusterId, configNumber, problems } = status;
   byId('state').dataset.health = health;
   const title = byId('headline');
-  // Only when it changes, since a screen reader says it then.
+  // Screen readers announce every update, so skip unchanged text.
   if (title.textContent !== headline) title.textContent = headline;
   document.title = `${health === 'healthy' ? '' : `${health}: `}Flotilla`;
   byId('cluster').textContent =
     `cluster ${clusterId.slice(0, 8)} · config ${configNumber} · seen from ${storeId}`;
   refill(byId('problems'), problems, () => problems.map(problemCard));
   refill(byId('moves'), moves, () =>
-    moves.length === 0 ? [make('li', { class: 'empty' }, 'No shard is on its way.')] : moves.map(moveLine),
+    moves.length === 0 ? [make('li', { class: 'empty' }, 'No moves in progress.')] : moves.map(moveLine),
   );
 }
 

@@ -1,4 +1,4 @@
-/** Numbers as people read them. */
+/** Formatters for the browser, which cannot import the workspace packages. */
 
 const whole = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 const clock = new Intl.DateTimeFormat('en', {

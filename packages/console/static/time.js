@@ -3,11 +3,11 @@ import { byId, make, refill } from './dom.js';
 import { heatRamp } from './palette.js';
 import { rateText, timeText } from './text.js';
 
-/** The load of the last minutes, and under the same axis what happened meanwhile. */
+/** The load heat map and the event timeline, on a shared time axis. */
 
 const COLUMN_MS = 5_000;
 const MINUTE_MS = 60_000;
-/** The axis grows with what is known, up to what the store remembers. */
+/** The axis grows with the available history, up to the store's retention. */
 const spans = [1, 2, 5, 10].map((minutes) => minutes * MINUTE_MS);
 const SPAN_MS_MAX = 10 * MINUTE_MS;
 const LISTED_MAX = 100;
@@ -26,7 +26,7 @@ let spanMs = SPAN_MS_MAX;
 
 /**
  * @param {ClusterView} view
- * @param {boolean} isFirst it tells the past again
+ * @param {boolean} isFirst whether the view replaces the history
  */
 export function showTime(view, isFirst) {
   nowMs = view.atMs;
@@ -40,7 +40,7 @@ export function showTime(view, isFirst) {
   showEvents();
 }
 
-/** One pixel for each column and band: the browser makes them as large as there is room. */
+/** Draws one pixel per column and band. CSS scales the canvas. */
 function draw() {
   const bands = columns.reduce((sum, { bands }) => Math.max(sum, bands.length), 1);
   const width = spanMs / COLUMN_MS;
@@ -51,7 +51,7 @@ function draw() {
   for (const { atMs, bands: loads } of columns) {
     const x = width - 1 - Math.floor((nowMs - atMs) / COLUMN_MS);
     loads.forEach((load, y) => {
-      // By the root, so that what is little but not nothing can be seen beside what is much.
+      // A square-root scale keeps light load visible next to heavy load.
       const step = most === 0 ? 0 : Math.round(255 * Math.sqrt(load / most));
       const at = 4 * (y * width + x);
       image.data.set(ramp.subarray(3 * step, 3 * step + 3), at);
@@ -60,7 +60,7 @@ function draw() {
   }
   canvas.getContext('2d')?.putImageData(image, 0, 0);
   byId('load-scale').textContent =
-    most === 0 ? 'nothing to do so far' : `shards from top to bottom, up to ${rateText(most)}`;
+    most === 0 ? 'no load yet' : `shards from top to bottom, up to ${rateText(most)}`;
 }
 
 /** @param {number} atMs */
@@ -90,7 +90,7 @@ function showAxis() {
 function showEvents() {
   refill(byId('events'), events, () =>
     events.length === 0
-      ? [make('li', { class: 'empty' }, 'Elections, moves and configs are told here as they happen.')]
+      ? [make('li', { class: 'empty' }, 'Elections, moves and config changes appear here.')]
       : events.toReversed().map(({ atMs, kind, what }) => {
           const time = make('time', {}, timeText(atMs));
           time.dateTime = new Date(atMs).toISOString();

@@ -3,12 +3,12 @@ import type { EntryReport, LogReport, ReplicaReport, StoppedStore } from '@floti
 import { jsonField, shown } from './bytes.ts';
 import { tableLines } from './table.ts';
 
-/** What a stopped store has on its disk, for people. Damage comes last: it is what one looks for. */
+/** Renders the store's identity. As in every section, corruption is listed last, where it is easy to find. */
 
 export function storeLines({ identity, damage }: Pick<StoppedStore, 'identity' | 'damage'>): string[] {
   const name =
     identity === undefined
-      ? 'a store without a name'
+      ? 'store with unknown identity'
       : `store ${identity.storeId} of cluster ${identity.clusterId}, incarnation ${identity.incarnation}`;
   return [name, ...damageLines(damage), ''];
 }
@@ -24,11 +24,11 @@ function groupText({ gid, incarnation }: { readonly gid: number; readonly incarn
 export function logLines(log: LogReport): string[] {
   const { raftId, generation, removed, hardState, first, last, terms, commands, damage } = log;
   const lines = [groupText(log)];
-  if (removed) return [...lines, `  removed: raft id ${raftId} must never run here again`, ''];
-  if (raftId !== undefined) lines.push(`  raft id ${raftId}, generation ${generation} of its state`);
+  if (removed) return [...lines, `  removed: raft id ${raftId} cannot be reused on this store`, ''];
+  if (raftId !== undefined) lines.push(`  raft id ${raftId}, state generation ${generation}`);
   if (hardState !== undefined) {
     const { term, vote, commit } = hardState;
-    lines.push(`  term ${term}, vote ${vote === 0 ? 'for nobody' : `for raft id ${vote}`}, commit ${commit}`);
+    lines.push(`  term ${term}, vote ${vote === 0 ? 'none' : `for raft id ${vote}`}, commit ${commit}`);
   }
   const spans = terms.map(
     ({ term, entries, bytes }) =>
@@ -42,7 +42,7 @@ export function logLines(log: LogReport): string[] {
   const named = Object.entries(commands).map(([name, count]) => `${name} ${countText(count)}`);
   if (named.length > 0) lines.push(`  commands: ${named.join(', ')}`);
   lines.push(
-    ...(damage.length === 0 ? ['  every checksum fits, and nothing is missing'] : damageLines(damage)),
+    ...(damage.length === 0 ? ['  all checksums match, and no entries are missing'] : damageLines(damage)),
   );
   return [...lines, ''];
 }
@@ -87,17 +87,16 @@ export function entryJson({ parts, ...entry }: EntryReport, withKeys: boolean): 
 export function replicaLines(replica: ReplicaReport): string[] {
   const { generation, appliedIndex, appliedTerm, members, configNumber, shards, damage } = replica;
   const lines = [`${groupText(replica)}, generation ${generation}`];
-  if (appliedIndex === undefined)
-    lines.push('  without a record: it was never in use, or its remains are being removed');
+  if (appliedIndex === undefined) lines.push('  no replica record: never initialized, or being deleted');
   else lines.push(`  applied up to ${appliedIndex}, of term ${appliedTerm}`);
   const places = members.map(
-    ({ raftId, storeId, isVoter }) => `${storeId} as ${raftId}${isVoter ? '' : ' (no voter)'}`,
+    ({ raftId, storeId, isVoter }) => `${storeId} as ${raftId}${isVoter ? '' : ' (non-voter)'}`,
   );
   if (places.length > 0) lines.push(`  members: ${places.join(', ')}`);
   if (configNumber !== undefined) lines.push(`  newest config: ${configNumber}`);
   if (shards.length > 0) lines.push(...shardTable(shards).map((line) => `  ${line}`));
-  const checked = appliedIndex === undefined ? 'every checksum' : 'every checksum and every sum';
-  lines.push(...(damage.length === 0 ? [`  ${checked} fits`] : damageLines(damage)));
+  const checked = appliedIndex === undefined ? 'all checksums' : 'all checksums and totals';
+  lines.push(...(damage.length === 0 ? [`  ${checked} match`] : damageLines(damage)));
   return [...lines, ''];
 }
 

@@ -3,15 +3,15 @@ import { rangesText } from './config.ts';
 import { barText } from './progress.ts';
 import { alignedLines, tableLines, width } from './table.ts';
 
-/** Moves of shards for people: what would move, what moves now and how far it has come. */
+/** Renders planned and active shard moves. */
 
 export interface MoveInput {
   readonly moveId: number;
   readonly shard: number;
-  /** 0: nobody served the shard before. */
+  /** 0 if the shard was unassigned. */
   readonly source: number;
   readonly target: number;
-  /** A state of the cluster, or `ended` for a move of which nobody can say how. */
+  /** The state reported by the cluster, or `ended` if the move finished with an unknown result. */
   readonly state: string;
   readonly bytes: number;
   readonly totalBytes: number;
@@ -46,7 +46,7 @@ function isIdle({ state }: MoveInput): boolean {
   return idleStates.includes(state);
 }
 
-/** `17/4`, as the commands take it. */
+/** Formats a move ID as commands accept it: `17/4`. */
 export function moveName({ moveId, shard }: MoveInput): string {
   return `${moveId}/${shard}`;
 }
@@ -55,7 +55,7 @@ function groupsText(source: number, target: number): string {
   return `${source === 0 ? 'new' : source} -> ${target}`;
 }
 
-/** Never 100 before the target serves: what is copied may be outrun by what is written. */
+/** Stays below 100 % until the target serves the shard, since writes may outpace the copy. */
 function shareOf(move: MoveInput): number | undefined {
   if (servedStates.includes(move.state)) return 1;
   if (move.totalBytes === 0) return undefined;
@@ -75,13 +75,13 @@ function pauseText(ms: number): string {
   return ms < 1000 ? `${ms} ms` : timeText(ms);
 }
 
-/** The time that it still takes, or in the end the measured pause. */
+/** The remaining time or, after the cutover, the measured write pause. */
 function timesText(move: MoveInput): string {
   if (move.pauseMs !== undefined) return `writes paused ${pauseText(move.pauseMs)}`;
   return hasEnded(move) || move.etaMs === undefined ? '' : `${timeText(move.etaMs)} left`;
 }
 
-/** Why it does not go on. */
+/** Why the move is stalled. */
 function problemText({ problem }: MoveInput): string {
   return problem.replace(/\p{Cc}/gu, ' ');
 }
@@ -91,7 +91,7 @@ function amountText(move: MoveInput): string {
   return move.totalBytes === 0 ? '' : `${bytesText(move.bytes)} of ${bytesText(move.totalBytes)}`;
 }
 
-/** One line a move, without titles, so that other programs may count and cut them. */
+/** One line per move and no header, for use with wc and cut. */
 export function snapshotLines(moves: readonly MoveInput[]): string[] {
   return alignedLines(
     ['right', 'right', 'left', 'right', 'right', 'right', 'left'],
@@ -107,7 +107,7 @@ export function snapshotLines(moves: readonly MoveInput[]): string[] {
   );
 }
 
-/** What moves from where to where, many shards on a line. */
+/** One row per source and target group. */
 export function planLines(plan: PlanInput): string[] {
   const routes = new Map<string, { from: number; to: number; shards: number[]; bytes: number }>();
   for (const { shard, from, to, bytes } of plan.moves) {
@@ -136,7 +136,7 @@ export function planLines(plan: PlanInput): string[] {
   );
   const listed = plan.count > plan.moves.length ? ` (the first ${plan.moves.length} of them are listed)` : '';
   const whole = `${plural(plan.count, 'shard')}${listed}, ${bytesText(plan.bytes)}`;
-  return [...table, '', `${whole}, about ${timeText(plan.seconds * 1000)} if the stores have time to spare`];
+  return [...table, '', `${whole}, about ${timeText(plan.seconds * 1000)} on lightly loaded stores`];
 }
 
 function meanSize(moves: readonly MoveInput[]): number {
@@ -144,7 +144,7 @@ function meanSize(moves: readonly MoveInput[]): number {
   return known.reduce((sum, { totalBytes }) => sum + totalBytes, 0) / Math.max(1, known.length);
 }
 
-/** Nobody has looked yet how large a shard is whose turn has not come: then it is taken for one like the others. */
+/** The size of a waiting shard may be unknown, in which case the mean is assumed. */
 function sizeOf(move: MoveInput, meanBytes: number): number {
   return move.state !== 'waiting' || move.totalBytes > 0 ? move.totalBytes : meanBytes;
 }
@@ -156,8 +156,8 @@ function countsText(moves: readonly MoveInput[]): string {
   const counts = [
     [count('done'), 'done'],
     [count('cancelled'), 'cancelled'],
-    [count('ended'), 'ended unseen'],
-    [underWay, 'under way'],
+    [count('ended'), 'ended (result unknown)'],
+    [underWay, 'in progress'],
     [count('waiting'), 'waiting'],
     [count('paused'), 'paused'],
   ] as const;
@@ -165,7 +165,6 @@ function countsText(moves: readonly MoveInput[]): string {
   return told.join(', ');
 }
 
-/** The whole picture in one line. */
 export function summaryLine(moves: readonly MoveInput[], elapsedMs: number): string {
   const open = moves.filter((move) => !hasEnded(move));
   const parts = [`${plural(moves.length, 'move')}: ${countsText(moves)}`];
@@ -175,7 +174,7 @@ export function summaryLine(moves: readonly MoveInput[], elapsedMs: number): str
   if (open.length === 0) parts.push(`took ${timeText(elapsedMs)}`);
   else if (rate > 0) parts.push(rateText(rate), `about ${timeText((left / rate) * 1000)} left`);
   const pauses = moves.flatMap(({ pauseMs }) => (pauseMs === undefined ? [] : [pauseMs]));
-  if (pauses.length > 0) parts.push(`longest pause of writes ${pauseText(Math.max(...pauses))}`);
+  if (pauses.length > 0) parts.push(`longest write pause ${pauseText(Math.max(...pauses))}`);
   return parts.join('; ');
 }
 
@@ -202,7 +201,7 @@ function withBars(moves: readonly MoveInput[], columns: number): string[] {
   const room = Math.min(BAR_WIDTH_MAX, columns - 1 - leftWidth - widest(right) - 6);
   return moves.map((move, at) => {
     const begin = (left[at] as string).padEnd(leftWidth);
-    // What may be a long sentence comes last, in the room that is left, and narrows no bar.
+    // The problem text may be long, so it goes last and does not affect the bar width.
     const problem = problemText(move);
     if (isIdle(move)) return [begin, problem].join('  ').trimEnd();
     const bar = hasEnded(move) ? ' '.repeat(Math.max(0, room) + 2) : barText(shareOf(move) ?? 0, room);
@@ -217,8 +216,8 @@ export interface Screen {
 }
 
 /**
- * Everything that a live view shows now, in lines that fit the screen. If not all moves fit, those under way
- * come first, then idle ones that say why they do not go on, then other idle ones; the rest are counted.
+ * Renders the live view to fit the screen. If space is short, running moves come first, then idle moves with
+ * a problem, then other idle moves. The remainder is summarized.
  */
 export function liveLines(
   moves: readonly MoveInput[],

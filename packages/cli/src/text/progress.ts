@@ -5,10 +5,10 @@ const REDRAW_MS = 100;
 const BAR_WIDTH_MAX = 30;
 
 export interface ProgressState {
-  /** What the bar measures, e.g. bytes of a file; `total` 0 when nobody knows the end. */
+  /** The bar's position, such as bytes read. `total` is 0 if unknown. */
   readonly done: number;
   readonly total: number;
-  /** What people count, e.g. records. */
+  /** The displayed count, such as records. */
   readonly count: number;
   readonly elapsedMs: number;
 }
@@ -37,7 +37,7 @@ export function barText(share: number, room: number): string {
   return `[${bar.padEnd(room)}]`;
 }
 
-/** A line on a terminal that is drawn anew; nothing at all where no person looks. */
+/** A progress line that is redrawn in place. Prints nothing unless stderr is a terminal. */
 export class Progress {
   readonly #output: Output;
   readonly #noun: string;
@@ -63,7 +63,7 @@ export class Progress {
     this.#output.draw(`\r\x1b[K${progressLine(state, this.#noun, this.#output.progressColumns)}`);
   }
 
-  /** Takes the line away, so that other text can follow. */
+  /** Erases the line so that other output can follow. */
   clear(): void {
     if (this.#drawn) this.#output.draw('\r\x1b[K');
     this.#drawn = false;

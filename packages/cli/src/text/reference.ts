@@ -18,7 +18,7 @@ function chapter(title: string, text: string): string {
   return `## ${title}\n\n\`\`\`text\n${text}\n\`\`\`\n`;
 }
 
-/** The page for people: `docs/reference/cli.md`. */
+/** Generates `docs/reference/cli.md`. */
 export function referencePage(program: Command): string {
   const chapters = program.commands.map((command) => chapter(command.name(), helpOf(command, false)));
   return [HEAD, chapter('All commands', helpOf(program, false)), ...chapters].join('\n');

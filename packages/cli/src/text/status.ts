@@ -2,7 +2,7 @@ import { bytesText, plural } from '@flotilla/base';
 import { ExitCode } from '../failure.ts';
 import { tableLines } from './table.ts';
 
-/** The status of a cluster for people: words first, tables for those who want to know more. */
+/** Renders the cluster status: a summary and problems first, then tables. */
 
 export interface ProblemInput {
   readonly severity: 'critical' | 'warning' | 'advice';
@@ -69,7 +69,8 @@ export function statusLines(status: StatusInput): string[] {
   const lines = [status.headline, ''];
   const problems = status.problems.filter(({ severity }) => severity !== 'advice');
   for (const problem of problems) lines.push(...problemLines(problem), '');
-  if (problems.length < status.problems.length) lines.push('There is advice: see flotilla doctor.', '');
+  if (problems.length < status.problems.length)
+    lines.push('Recommendations are available: see flotilla doctor.', '');
   const { clusterId, configNumber, shardCount, moves } = status;
   lines.push(`cluster ${clusterId}, config ${configNumber}, ${plural(shardCount, 'shard')}`);
   if (moves.length > 0) lines.push(`moving ${plural(moves.length, 'shard')}: see flotilla moves`);
@@ -77,7 +78,7 @@ export function statusLines(status: StatusInput): string[] {
   return lines;
 }
 
-/** The finding, how it is known, and how to mend it; the command on a line of its own, to be copied. */
+/** Renders a finding, its evidence and its fix. The command gets its own line for copying. */
 export function problemLines({ what, evidence, next, command }: ProblemInput): string[] {
   const lines = [sentence(what)];
   if (evidence !== '') lines.push(`  ${sentence(evidence)}`);
@@ -90,7 +91,7 @@ function sentence(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`;
 }
 
-/** What is wrong comes first; else by name, numbers as numbers. */
+/** Lists down stores first, then sorts by ID in natural order. */
 function storeTable(status: StatusInput): string[] {
   const stores = [...status.stores].sort(
     (left, right) =>

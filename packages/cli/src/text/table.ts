@@ -1,4 +1,4 @@
-/** Plain columns for terminals and for people who paste them: two blanks between, no lines around. */
+/** Borderless tables with two spaces between columns. */
 
 export interface Column {
   readonly title: string;
@@ -7,16 +7,16 @@ export interface Column {
 
 type Align = 'left' | 'right';
 
-/** Cells under their titles; each line without trailing blanks. */
+/** Renders a header and rows, without trailing spaces. */
 export function tableLines(columns: readonly Column[], rows: readonly (readonly string[])[]): string[] {
   const aligns = columns.map(({ align = 'left' }) => align);
   return alignedLines(aligns, [columns.map(({ title }) => title), ...rows]);
 }
 
-/** The same without titles. */
+/** Renders rows without a header. */
 export function alignedLines(aligns: readonly Align[], rows: readonly (readonly string[])[]): string[] {
   const widths = aligns.map((_, at) => rows.reduce((most, row) => Math.max(most, width(row[at] ?? '')), 0));
-  // A column without any cell takes no room.
+  // Empty columns are omitted.
   const used = aligns.map((_, at) => at).filter((at) => (widths[at] as number) > 0);
   return rows.map((cells) =>
     used
@@ -30,7 +30,7 @@ export function alignedLines(aligns: readonly Align[], rows: readonly (readonly 
   );
 }
 
-/** Characters, not code units; good enough for ids, addresses and numbers. */
+/** Counts code points, which is accurate enough for IDs, addresses and numbers. */
 export function width(text: string): number {
   return [...text].length;
 }

@@ -2,7 +2,7 @@ import { bytesText, countText } from '@flotilla/base';
 import type { StatusInput } from './status.ts';
 import { type Column, tableLines } from './table.ts';
 
-/** One screen of a cluster: its state in a sentence, then what stores, groups and shards have to do. */
+/** Renders the `top` screen: cluster health, then the load of stores, groups and shards. */
 
 export interface Room {
   readonly columns: number;
@@ -14,7 +14,7 @@ interface Section {
   readonly rows: readonly string[];
 }
 
-/** What does not fit is left out from below, longest list first; one row stays free for the cursor. */
+/** Truncates the longest lists to fit, leaving one row for the cursor. */
 export function topLines(status: StatusInput, { columns, rows }: Room, trouble = ''): string[] {
   const { headline, problems, groups } = status;
   const operations = groups.reduce((sum, group) => sum + group.operations, 0);
@@ -24,7 +24,7 @@ export function topLines(status: StatusInput, { columns, rows }: Room, trouble =
   const sections = [storeSection(status), groupSection(status), shardSection(status)].filter(
     (section) => section.rows.length > 0,
   );
-  // A blank line and a title above each.
+  // Each section needs an empty line and a header.
   const left = rows - 1 - head.length - 2 * sections.length;
   const lines = [...head];
   for (const { title, rows } of fitted(sections, left)) lines.push('', title, ...rows);
@@ -51,13 +51,13 @@ function right(...titles: readonly string[]): Column[] {
   return titles.map((title) => ({ title, align: 'right' }));
 }
 
-/** Two digits of what matters, from microseconds to seconds. */
+/** Formats milliseconds, with decimals below 10. */
 export function latencyText(ms: number): string {
   if (ms === 0) return '-';
   return ms < 10 ? `${ms.toFixed(ms < 1 ? 2 : 1)} ms` : `${Math.round(ms)} ms`;
 }
 
-/** Reads and writes: 99 of 100 were that quick, in the last seconds. */
+/** READS and WRITES are p99 latencies over the last few seconds. */
 function storeSection({ stores, groups }: StatusInput): Section {
   const load = (storeId: string): number =>
     groups.reduce((sum, group) => sum + (group.leader === storeId ? group.operations : 0), 0);

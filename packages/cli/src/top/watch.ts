@@ -3,18 +3,18 @@ import { Frame } from '../text/frame.ts';
 import type { StatusInput } from '../text/status.ts';
 import { topLines } from '../text/top.ts';
 
-/** Looks at the cluster again and again. Trouble is what it is for, so none of it ends the watch. */
+/** Polls the cluster status, and keeps polling through outages. */
 
 export interface TopSource {
   readonly poll: () => Promise<StatusInput>;
-  /** Resolves after the time between two looks, or as soon as the signal fires. */
+  /** Sleeps for the refresh interval or until aborted. */
   readonly pause: () => Promise<void>;
   readonly signal: AbortSignal;
-  /** False once nobody reads what is told. */
+  /** Returns false once the output is closed. */
   readonly isRead: () => boolean;
 }
 
-/** Draws in place on a terminal, or tells each status as it comes. Fails only if there never was an answer. */
+/** Redraws a terminal, or passes each status to a callback. Rejects only if the first poll fails. */
 export async function watchTop(
   source: TopSource,
   to: Terminal | ((status: StatusInput) => Promise<void>),
@@ -31,7 +31,7 @@ export async function watchTop(
       } catch (error) {
         if (signal.aborted) return;
         if (last === undefined) throw error;
-        trouble = `no answer from the cluster, and this is old: ${(error as Error).message}`;
+        trouble = `no response from the cluster; showing stale data: ${(error as Error).message}`;
       }
       if (typeof to !== 'function') frame?.draw(topLines(last, to, trouble));
       await source.pause();

@@ -2,10 +2,9 @@ import { CommandFailure } from '../failure.ts';
 import { bytesOfHex, bytesOfText } from '../text/bytes.ts';
 
 /**
- * One line of `load` and `dump`: {"key": text, "value": anything}. A value that is not a string is stored as
- * its JSON text: its tokens exactly as they stand in the line, without the white space between them. Going
- * through a JavaScript number would turn 12345678901234567890 into 12345678901234567000.
- * Bytes that are no UTF-8 stand as hexadecimal under `keyHex` and `valueHex`.
+ * The line format of `load` and `dump`: {"key": text, "value": anything}. A non-string value is stored as its
+ * original JSON tokens without whitespace, because a round trip through a JavaScript number would turn
+ * 12345678901234567890 into 12345678901234567000. Binary data uses `keyHex` and `valueHex`.
  */
 
 export const KEY_BYTES_MAX = 1024;
@@ -16,7 +15,7 @@ export interface LineRecord {
   readonly value: Uint8Array;
 }
 
-/** Throws {@link CommandFailure} that says what is wrong with the line, without its number. */
+/** Throws {@link CommandFailure} for an invalid line. The caller adds the line number. */
 export function parseRecordLine(line: string): LineRecord {
   let fields: Record<string, unknown>;
   try {
@@ -25,7 +24,7 @@ export function parseRecordLine(line: string): LineRecord {
     throw new CommandFailure(`not JSON: ${(error as Error).message}`);
   }
   if (typeof fields !== 'object' || fields === null || Array.isArray(fields)) {
-    throw new CommandFailure('not a JSON object: write {"key": "…", "value": …}');
+    throw new CommandFailure('not a JSON object: expected {"key": "…", "value": …}');
   }
   const key = keyBytes(fields);
   const value = valueBytes(fields, line);
@@ -36,30 +35,30 @@ export function parseRecordLine(line: string): LineRecord {
 }
 
 function checkSize(what: string, bytes: number, max: number): void {
-  if (bytes > max) throw new CommandFailure(`the ${what} has ${bytes} bytes: at most ${max} fit`);
+  if (bytes > max) throw new CommandFailure(`the ${what} has ${bytes} bytes: the limit is ${max}`);
 }
 
 function keyBytes(fields: Record<string, unknown>): Uint8Array {
   if (typeof fields.key === 'string') return bytesOfText(fields.key, 'the key');
   if (fields.key !== undefined) throw new CommandFailure('"key" is not a string');
   if (typeof fields.keyHex === 'string') return bytesOfHex(fields.keyHex, '"keyHex"');
-  throw new CommandFailure('there is no "key": write {"key": "…", "value": …}');
+  throw new CommandFailure('"key" is missing: expected {"key": "…", "value": …}');
 }
 
 function valueBytes(fields: Record<string, unknown>, line: string): Uint8Array {
   if (typeof fields.value === 'string') return bytesOfText(fields.value, 'the value');
   if (fields.value !== undefined) return bytesOfText(jsonTextOf('value', fields, line), 'the value');
   if (typeof fields.valueHex === 'string') return bytesOfHex(fields.valueHex, '"valueHex"');
-  throw new CommandFailure('there is no "value": write {"key": "…", "value": …}');
+  throw new CommandFailure('"value" is missing: expected {"key": "…", "value": …}');
 }
 
 function jsonTextOf(name: string, fields: Record<string, unknown>, line: string): string {
-  // Lines that our own kind wrote need no second look.
+  // Fast path for lines that round-trip exactly.
   if (JSON.stringify(fields) === line) return JSON.stringify(fields[name]);
   return memberText(line, name) ?? JSON.stringify(fields[name]);
 }
 
-/** The JSON text of a member of the object in `line`, which must be valid JSON; of several the last counts. */
+/** Returns the JSON text of a top-level member. `line` must be valid JSON. The last duplicate wins. */
 export function memberText(line: string, name: string): string | undefined {
   let depth = 0;
   let at = 0;

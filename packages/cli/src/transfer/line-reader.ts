@@ -1,12 +1,12 @@
 /** Splits a byte stream into numbered lines with bounded memory. */
 
-/** The largest value written as \u escapes, its key, and room to spare. */
+/** Enough for the largest key and value written entirely as \u escapes. */
 export const LINE_BYTES_MAX: number = 8 * 1024 * 1024;
 
 export interface Line {
   /** Counted from 1. */
   readonly number: number;
-  /** Undefined when the line cannot be taken as text; `fault` then says why. */
+  /** Undefined if the line is too long or not UTF-8; see `fault`. */
   readonly text: string | undefined;
   readonly fault: string;
   /** Bytes of the stream up to and including this line. */
@@ -40,7 +40,7 @@ export async function* readLines(
     }
     const end = bytes.length > 0 && bytes[bytes.length - 1] === RETURN ? bytes.length - 1 : bytes.length;
     try {
-      // Removes the mark that some editors put before the first line.
+      // The decoder strips a byte order mark.
       return { number, text: decoder.decode(bytes.subarray(0, end)), fault: '', endOffset: offset };
     } catch {
       return { number, text: undefined, fault: 'not UTF-8', endOffset: offset };
@@ -60,7 +60,7 @@ export async function* readLines(
     offset += rest.length;
     length += rest.length;
     if (length > lineBytesMax) {
-      // Nothing of it is kept; the line is told as a whole when it ends.
+      // Discard the data and report the line once its end is found.
       tooLong = true;
       parts = [];
     } else if (rest.length > 0) {

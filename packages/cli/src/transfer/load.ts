@@ -6,11 +6,11 @@ import { parseRecordLine } from './json-line.ts';
 import type { Line } from './line-reader.ts';
 
 /**
- * Writes records of a stream with many writes in flight and little memory. The order of lines is kept where it
- * shows: a line waits for an earlier one with the same key, so that the last line of a key wins.
+ * Writes a stream of records concurrently with bounded memory. Writes to the same key are serialized, so the
+ * last line for a key wins.
  */
 
-const TWICE = 'a record that is stored twice is stored once';
+const TWICE = 'loading a record twice is safe';
 
 const STOPPED = new CommandFailure('the load was stopped by a signal', ExitCode.refused, 'FLOTILLA_ABORTED');
 
@@ -19,31 +19,31 @@ export interface LoadTarget {
 }
 
 export interface LoadOptions {
-  /** Of lines that are bad or refused. A cluster that takes no writes ends a load all the same. */
+  /** Skip invalid or rejected lines. An unavailable cluster still stops the load. */
   readonly continueOnError: boolean;
   readonly writesMax?: number;
   readonly bytesMax?: number;
-  /** A line that was not stored, as soon as that is known. Awaited, so that a slow reader of these slows the load. */
+  /** Reports a failed line. Awaited, so that a slow consumer applies backpressure. */
   readonly onFailure: (line: number, message: string, endsLoad: boolean) => Promise<void>;
   readonly onProgress: (stored: number, endOffset: number) => void;
-  /** Ctrl-C: nothing more is sent, and what is on its way is waited for. */
+  /** Stops sending and waits for the writes in flight. */
   readonly signal?: AbortSignal;
 }
 
 export interface LoadSummary {
   readonly stored: number;
   readonly failed: number;
-  /** Keys and values of what was stored. */
+  /** Total size of the stored keys and values. */
   readonly bytes: number;
-  /** Of a load that ended early: each line before this one was stored, or failed and was passed over. */
+  /** Set if the load stopped early. Every earlier line was stored, or reported and skipped. */
   readonly resumeLine: number | undefined;
-  /** The failure to end with, when a write (and not a line) was at fault: the gravest one. */
+  /** The most severe write failure. */
   readonly writeFailure: Failure | undefined;
-  /** Why the lines were not read to their end, if no line and no write was at fault. */
+  /** The signal or input error that stopped the load. */
   readonly interruption: Failure | undefined;
 }
 
-/** Doubt must be told, whatever else happened; then an outage says more than a refusal. */
+/** An unknown outcome outranks an outage, which outranks a rejection. */
 function gravity({ exitCode, report }: Failure): number {
   return (exitCode === ExitCode.unavailable ? 1 : 0) + (report.outcome === 'unknown' ? 2 : 0);
 }
@@ -83,7 +83,7 @@ export async function loadLines(
   };
   const onSignal = (): void => interrupt(STOPPED);
   const reader = lines[Symbol.asyncIterator]();
-  // An input may be idle for hours, and a reason to stop does not wait for its next line.
+  // The input may be idle for hours, so stopping must not wait for the next line.
   const nextLine = (): Promise<Line | undefined> =>
     new Promise((resolve) => {
       wake = () => {
@@ -142,32 +142,36 @@ export async function loadLines(
   void reader.return?.();
   await queue.onIdle();
   options.signal?.removeEventListener('abort', onSignal);
-  // Also after the last line: Ctrl-C ends the program that feeds a pipe, too, which looks like the end of the input.
+  // Also applies at EOF: Ctrl-C kills the process feeding the pipe too, which looks like a normal end of
+  // input.
   if (interruption !== undefined) endAt(linesDone + 1);
   return { stored, failed, bytes, resumeLine, writeFailure, interruption };
 }
 
-/** How a load of that name ends if not all was stored: as its writes did, or its input, or else because of the lines. */
+/**
+ * Builds the error for an incomplete load. Write failures take precedence, then interruptions, then bad
+ * lines.
+ */
 export function loadFailure(name: string, summary: LoadSummary): CommandFailure {
   const { failed, resumeLine, writeFailure, interruption } = summary;
   const lines = `${plural(failed, 'line')} of ${name}`;
   const howFar = resumeLine === undefined ? '' : `${resumeText(resumeLine)}. `;
   if (writeFailure === undefined && interruption !== undefined) {
     const { exitCode, report } = interruption;
-    const advice = `Load ${name} again, whole or from that line on: ${TWICE}`;
+    const advice = `Load ${name} again, from the start or from that line: ${TWICE}`;
     return new CommandFailure(`${report.message}. ${howFar}${advice}`, exitCode, report.code, report);
   }
   if (writeFailure === undefined) {
     const advice =
       resumeLine === undefined
         ? `Correct these lines and load them again: ${TWICE}`
-        : 'Correct the line and load the file again, or use --continue-on-error to store all others';
+        : 'Correct the line and load the file again, or use --continue-on-error to skip bad lines';
     return new CommandFailure(`${lines} could not be stored. ${howFar}${advice}`);
   }
   const { exitCode, report } = writeFailure;
   const what = report.outcome === 'unknown' ? 'may not have been stored' : 'could not be stored';
   const also = interruption === undefined ? '' : `, and ${interruption.report.message}`;
-  const advice = `Load the file again when that is over: ${TWICE}`;
+  const advice = `Resolve the cause and load the file again: ${TWICE}`;
   return new CommandFailure(`${lines} ${what}${also}. ${howFar}${advice}`, exitCode, report.code, report);
 }
 

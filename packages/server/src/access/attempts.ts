@@ -1,9 +1,9 @@
-/** Failed attempts by sender: after a few in one minute it has to wait for another one. */
+/** Tracks failed authentication by sender. Five failures in a minute block the sender for a minute. */
 
 const FAILURES_MAX = 5;
 const WINDOW_MS = 60_000;
 const BLOCK_MS = 60_000;
-/** A sender beyond these pushes out the one that failed longest ago. */
+/** Beyond this limit, the sender with the oldest failure is evicted. */
 const SENDERS_MAX = 4096;
 
 interface Record {
@@ -16,7 +16,7 @@ interface Record {
 export class Attempts {
   readonly #bySender = new Map<string, Record>();
 
-  /** How long the sender still has to wait, ms; 0 if it may try. */
+  /** Returns the remaining block time, or 0. */
   waitMs(sender: string, nowMs: number): number {
     return Math.max(0, (this.#bySender.get(sender)?.blockedUntilMs ?? 0) - nowMs);
   }
@@ -27,7 +27,7 @@ export class Attempts {
     const record = isFresh ? known : { failures: 0, sinceMs: nowMs, blockedUntilMs: 0 };
     record.failures++;
     if (record.failures >= FAILURES_MAX) record.blockedUntilMs = nowMs + BLOCK_MS;
-    // Taken out first, so that the map stays in order of the last failure.
+    // Reinsert to keep the map ordered by last failure.
     this.#bySender.delete(sender);
     this.#bySender.set(sender, record);
     if (this.#bySender.size <= SENDERS_MAX) return;

@@ -7,16 +7,16 @@ import type { TokenList } from './tokens.ts';
 export interface GateOptions {
   /** Undefined without TLS. */
   readonly identity: (() => TlsIdentity) | undefined;
-  /** Undefined where no file of tokens was given. */
+  /** Undefined without a token file. */
   readonly tokens: (() => TokenList) | undefined;
   readonly clock: Clock;
   readonly log: LogSink;
 }
 
 /**
- * Who may read and write, and see what the store tells of the cluster: whoever has a certificate of the cluster,
- * for a store or a client, or one of the tokens. A store with neither TLS nor tokens is open; its settings allow
- * that on loopback, and where somebody said that the network is trusted.
+ * Authenticates requests by a store or client certificate of this cluster, or by a token. A store with
+ * neither TLS nor tokens accepts every request; the settings allow that only on loopback or on a network
+ * declared trusted.
  */
 export class Gate {
   readonly #options: GateOptions;
@@ -26,7 +26,7 @@ export class Gate {
     this.#options = options;
   }
 
-  /** What to answer instead; undefined lets the request pass. */
+  /** Returns the rejection, or undefined if the request is authenticated. */
   refusal(request: IncomingMessage): Refusal | undefined {
     const { identity, tokens, clock, log } = this.#options;
     if (identity === undefined && tokens === undefined) return undefined;
@@ -35,25 +35,26 @@ export class Gate {
     const needed =
       tokens === undefined ? 'a certificate of this cluster' : 'a token, or a certificate of this cluster';
     const given = tokenOf(request);
-    if (given === undefined || tokens === undefined) return { status: 401, text: `this needs ${needed}` };
-    // Before any wait: behind one address there may be many clients, and one with a stale token must not lock out
-    // the others. Against guesses a token is long and random; the wait keeps those that fail out of the log.
+    if (given === undefined || tokens === undefined)
+      return { status: 401, text: `authentication requires ${needed}` };
+    // Accept valid tokens even from a blocked address, so that one stale client cannot lock out others behind
+    // it. Token entropy prevents guessing; the block only limits log noise.
     if (tokens().has(given)) return undefined;
     const remote = request.socket.remoteAddress ?? '';
     const sender = senderOf(remote) ?? 'this machine';
     const now = clock.monoMs();
     const waitMs = this.#attempts.waitMs(sender, now);
     if (waitMs > 0) {
-      const text = `too many wrong tokens came from this address: try again in ${Math.ceil(waitMs / 1000)} s`;
+      const text = `too many invalid tokens from this address: try again in ${Math.ceil(waitMs / 1000)} s`;
       return { status: 429, text };
     }
     this.#attempts.failed(sender, now);
     log.log('warn', 'token-wrong', { from: remote });
-    return { status: 401, text: 'the token is not valid here, or not any more' };
+    return { status: 401, text: 'the token is not valid or has been revoked' };
   }
 }
 
-/** `Bearer TOKEN`, or the password that a browser asked for; the name beside it does not matter. */
+/** Extracts a bearer token or a Basic auth password. The user name is ignored. */
 function tokenOf({ headers }: IncomingMessage): string | undefined {
   const [scheme = '', value = ''] = (headers.authorization ?? '').split(' ');
   if (value === '') return undefined;

@@ -5,7 +5,7 @@ import { TlsIdentity } from '@flotilla/transport';
 import type { StoreConfig } from '../config/settings.ts';
 import { TokenList } from './tokens.ts';
 
-/** How often files are looked at. Renewals are made days ahead, so there is no hurry. */
+/** Certificates are renewed days ahead, so slow polling is enough. */
 const POLL_MS = 5_000;
 const DAY_MS = 86_400_000;
 const WARN_BEFORE_MS = 14 * DAY_MS;
@@ -18,8 +18,8 @@ export interface SecretsOptions {
 }
 
 /**
- * Certificates and tokens as their files have them now. A change counts from the next connection on. Files that do
- * not fit together, as while they are being replaced one by one, change nothing: the old ones stay until they do.
+ * Reloads certificates and tokens when their files change. Changes apply to new connections. While the files
+ * are inconsistent, as when they are replaced one by one, the previous values stay in use.
  */
 export class Secrets {
   readonly identity: (() => TlsIdentity) | undefined;
@@ -28,7 +28,7 @@ export class Secrets {
   readonly #watched: readonly Watched[];
   #warnedAtMs = Number.NEGATIVE_INFINITY;
 
-  /** Throws `UsageError` if a file cannot be used: a store must not start without what protects it. */
+  /** Throws `UsageError` for an unusable file, so that a store never starts unprotected. */
   constructor(options: SecretsOptions) {
     this.#options = options;
     const { id, tlsCert, tlsKey, tlsCa, tokenFile } = options.config;
@@ -51,7 +51,7 @@ export class Secrets {
     if (watched.length > 0) this.#arm();
   }
 
-  /** Until the timers of the store are stopped. */
+  /** Polls until the store's timers are stopped. */
   #arm(): void {
     this.#options.timers.set(POLL_MS, () => {
       this.#look();
@@ -70,7 +70,7 @@ export class Secrets {
     this.#warnOfExpiry();
   }
 
-  /** Once a day, and at every start. */
+  /** Warns at startup and then once a day. */
   #warnOfExpiry(): void {
     const { clock, log, config } = this.#options;
     const expiresAtMs = this.identity?.().expiresAtMs;
@@ -82,14 +82,14 @@ export class Secrets {
       at: new Date(expiresAtMs).toISOString(),
       daysLeft: Math.floor(leftMs / DAY_MS),
       paths: [config.tlsCert, config.tlsCa],
-      advice: 'put a new certificate in place of the old one: it is taken without a restart',
+      advice: 'replace the certificate file: it is reloaded without a restart',
     });
   }
 
   #warnOfExposure(paths: readonly (string | undefined)[]): void {
     for (const path of paths) {
       if (path === undefined || (statSync(path).mode & 0o004) === 0) continue;
-      const advice = `every user of this machine can read it: chmod o-r ${path}`;
+      const advice = `the file is world-readable: chmod o-r ${path}`;
       this.#options.log.log('warn', 'secret-exposed', { path, advice });
     }
   }
@@ -100,7 +100,7 @@ interface Watched {
   look(): 'same' | 'changed' | Error;
 }
 
-/** A value made of several files, and made anew when one of them was replaced. */
+/** A value built from several files and rebuilt when any of them changes. */
 class WatchedFiles<T> implements Watched {
   readonly paths: readonly string[];
   value: T;
@@ -110,7 +110,7 @@ class WatchedFiles<T> implements Watched {
   constructor(paths: readonly string[], make: (texts: readonly string[]) => T) {
     this.paths = paths;
     this.#make = make;
-    // Before the files are read: a change in between shows at the next look.
+    // Stat before reading, so that the next poll detects a concurrent change.
     this.#seen = this.#stamp();
     this.value = this.#read();
   }
@@ -127,7 +127,7 @@ class WatchedFiles<T> implements Watched {
     }
   }
 
-  /** Follows links, which is how Kubernetes replaces all files of a secret at once. */
+  /** Follows symlinks, which Kubernetes uses to swap a secret's files atomically. */
   #stamp(): string {
     return this.paths.map((path) => fileWork(path, () => stampOf(path))).join(' ');
   }
@@ -143,7 +143,7 @@ function stampOf(path: string): string {
   return `${mtimeMs}/${size}/${ino}`;
 }
 
-/** Says which file it was. */
+/** Adds the path to any error. */
 function fileWork<T>(path: string, work: () => T): T {
   try {
     return work();
@@ -152,13 +152,13 @@ function fileWork<T>(path: string, work: () => T): T {
   }
 }
 
-/** The certificate of a store must say that it is this one: others would refuse it. */
+/** Checks that the certificate names this store, since peers would reject it otherwise. */
 function storeIdentity(id: string, material: ConstructorParameters<typeof TlsIdentity>[0]): TlsIdentity {
   const identity = new TlsIdentity(material);
   const { name } = identity;
   if (name?.role === 'store' && name.id === id) return identity;
   throw new UsageError(
-    `the certificate speaks for ${name?.role} ${name?.id}, and this is store ${id}: it needs the URI ` +
+    `the certificate identifies ${name?.role} ${name?.id}, but this is store ${id}: it needs the URI ` +
       `flotilla://${name?.cluster}/store/${id}`,
   );
 }

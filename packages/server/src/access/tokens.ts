@@ -5,7 +5,7 @@ function digest(token: string): Buffer {
   return createHash('sha256').update(token).digest();
 }
 
-/** Tells whether a token is valid, in a time that does not depend on how near a guess came. */
+/** Checks tokens in constant time. */
 export class TokenList {
   readonly #digests: readonly Buffer[];
 

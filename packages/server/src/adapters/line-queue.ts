@@ -1,27 +1,28 @@
-/** Bytes of lines that may wait; beyond it the oldest are dropped, so that the last words of a process are kept. */
+/** Beyond this limit the oldest lines are dropped, so that the final lines before an exit survive. */
 const WAITING_BYTES_MAX = 1024 * 1024;
 const RETRY_MS = 50;
-/** A store that broke has a second to end. */
+/** A failed store must exit within a second. */
 const FLUSH_WAIT_MS = 500;
-/** What is left for a reader that has not caught up in half of that time. */
+/** The queue is trimmed to this size halfway through a flush. */
 const LAST_WORDS_BYTES = 8 * 1024;
 
-/** Takes as many bytes as it can without waiting and says how many; throws like `writeSync` if it takes none. */
+/** A non-blocking write. Returns the bytes written, or throws like `writeSync` if none can be. */
 export type WriteSome = (bytes: Uint8Array) => number;
 
 /**
- * Lines on their way to a destination that may be slow, full or gone. None of that may hold or end a store. They are
- * written at once while that works, so a crash loses none; else they wait in order, and one that was begun is finished.
+ * Buffers log lines so that a slow, full or closed destination cannot block or crash the store. Lines are
+ * written immediately when possible, so a crash loses none. Otherwise they are queued in order, and a partly
+ * written line is always completed.
  *
- * Pino's own destination does not do: when synchronous it sleeps until a pipe has room, and otherwise it does that at
- * the exit. Node's stream cannot be flushed at an exit, and tears lines on a disk that fills.
+ * Pino's destination blocks on a full pipe, on each write or at exit. Node's stream cannot be flushed at exit
+ * and tears lines on a full disk.
  */
 export class LineQueue {
   readonly #writeSome: WriteSome;
   readonly #onDropped: (lines: number) => void;
   readonly #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
-  /** What is left of the line whose turn it is. */
+  /** The unwritten part of the current line. */
   #rest: Uint8Array | undefined;
   #dropped = 0;
   #retry: NodeJS.Timeout | undefined;
@@ -40,7 +41,7 @@ export class LineQueue {
     this.#dropBeyond(WAITING_BYTES_MAX);
   }
 
-  /** For the end of the process: holds the thread for a moment, if a reader is behind. */
+  /** Call at exit. Blocks briefly if the reader is behind. */
   flush(): void {
     const pause = new Int32Array(new SharedArrayBuffer(4));
     for (let ms = 0; this.#advance() === 'EAGAIN' && ms < FLUSH_WAIT_MS; ms += 10) {
@@ -49,7 +50,7 @@ export class LineQueue {
     }
   }
 
-  /** The newest line stays, however long it is. */
+  /** Always keeps the newest line, whatever its size. */
   #dropBeyond(bytes: number): void {
     while (this.#waitingBytes > bytes && this.#waiting.length > 1) {
       this.#takeOldest();
@@ -57,7 +58,7 @@ export class LineQueue {
     }
   }
 
-  /** Writes what is taken now; returns the code of the error that kept the rest. */
+  /** Writes as much as possible. Returns the error code if data remains. */
   #advance(): string | undefined {
     for (;;) {
       this.#rest ??= this.#takeOldest();

@@ -3,7 +3,7 @@ import type { LogFields, LogLevel, LogSink } from '@flotilla/ports';
 import { type Logger, pino, stdTimeFunctions } from 'pino';
 import { LineQueue, type WriteSome } from './line-queue.ts';
 
-/** Lines of one event beyond this in one second are counted and not written. */
+/** Lines per event and second. Further ones are only counted. */
 const REPEATS_MAX = 20;
 const REPEAT_WINDOW_MS = 1_000;
 
@@ -22,9 +22,8 @@ export interface PinoSinkOptions {
 }
 
 /**
- * JSON lines on standard error: time, level, event code, store, and the fields of the event. An event that
- * repeats without end, say a peer that reconnects in a loop, is thinned out, so that the log stays readable
- * and the disk free.
+ * Writes JSON lines to stderr: time, level, event, store and the event's fields. Repeated events, such as a
+ * peer in a reconnect loop, are rate-limited.
  */
 export class PinoSink implements LogSink {
   readonly #logger: Logger;
@@ -33,7 +32,7 @@ export class PinoSink implements LogSink {
   readonly #windows = new Map<string, Window>();
 
   constructor(options: PinoSinkOptions) {
-    // An error, so that it is told at every level.
+    // Logged as an error so that no log level hides it.
     this.#lines = new LineQueue(options.write ?? writeStandardError, (lines) =>
       this.log('error', 'log-lines-dropped', { lines }),
     );
@@ -58,12 +57,12 @@ export class PinoSink implements LogSink {
     this.#logger[level](dropped === 0 ? rest : { ...rest, repeatsDropped: dropped }, event);
   }
 
-  /** Call as the process exits: lines may wait for a reader that is behind. */
+  /** Call at exit to write the queued lines. */
   flush(): void {
     this.#lines.flush();
   }
 
-  /** How many lines of this event were dropped before this one; undefined to drop this one too. */
+  /** Returns the number of suppressed lines to report, or undefined to suppress this one. */
   #admit(event: string): number | undefined {
     const now = this.#nowMs();
     let window = this.#windows.get(event);
@@ -83,11 +82,11 @@ export class PinoSink implements LogSink {
 }
 
 function writeStandardError(bytes: Uint8Array): number {
-  // Not a plain 2: by making its stream, Node sets a pipe or a socket to refuse when it is full, and not to wait.
+  // Accessing `process.stderr`, rather than using fd 2, makes Node set a pipe or socket to non-blocking.
   return writeSync(process.stderr.fd, bytes);
 }
 
-/** An error becomes its message with those of its causes: a log line is no place for stack traces. */
+/** Joins the messages of an error and its causes, without stack traces. */
 export function errorText(error: unknown): string {
   const texts: string[] = [];
   let at: unknown = error;
@@ -102,7 +101,7 @@ export function errorText(error: unknown): string {
 function plain(fields: LogFields): Record<string, unknown> {
   const result: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(fields)) {
-    // `event` is the name of the line itself.
+    // `event` is reserved for the event name.
     const key = name === 'event' ? 'eventField' : name;
     result[key] = value instanceof Error ? errorText(value) : value;
   }
