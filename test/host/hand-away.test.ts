@@ -42,7 +42,7 @@ function writeAndWish({ bench, leader }: Three, ms: number, wish: () => void): n
 
 describe('a follower that has the log and is far behind in applying it', () => {
   test.each<[string, (leader: BenchStore) => void]>([
-    ['is unfit to lead', (leader) => leader.host.handAway(leader.replica(), 'none')],
+    ['is unfit to lead', (leader) => leader.host.placement.transferToBest(leader.replica(), 'none')],
     ['is about to stop', (leader) => leader.host.drain()],
   ])('is tried once by a store that %s, and then the other one', (_, wish) => {
     const group = withLaggard();
@@ -59,7 +59,8 @@ describe('a follower that has the log and is far behind in applying it', () => {
     const { bench, leader, first } = group;
     const triedAt: number[] = [];
     const wish = (): void => {
-      const isTried = leader.replica().isLeader && leader.host.handTo(leader.replica(), first.id);
+      const isTried =
+        leader.replica().isLeader && leader.host.placement.transferTo(leader.replica(), first.id);
       if (isTried) triedAt.push(bench.time.monoMs());
     };
     for (let second = 0; second < 800; second++) {
@@ -93,7 +94,7 @@ describe('a follower that has the log and is far behind in applying it', () => {
     const group = withLaggard();
     const { bench, leader, first } = group;
     const { term } = leader.replica().raft;
-    expect(leader.host.handTo(leader.replica(), first.id)).toBe(true);
+    expect(leader.host.placement.transferTo(leader.replica(), first.id)).toBe(true);
     writeAndWish(group, 2_000, () => {});
     // It catches up while an entry is on its way: it would depose the leader, and get no vote.
     bench.wires.hold(leader.id, first.id);
@@ -119,7 +120,7 @@ describe('a follower keeps up by time, not by entries', () => {
     }
     const { raft } = leader.replica();
     expect(raft.commitIndex - (raft.matchOf(first.replica().raftId) ?? 0)).toBeGreaterThan(700);
-    expect(leader.host.handTo(leader.replica(), first.id)).toBe(true);
+    expect(leader.host.placement.transferTo(leader.replica(), first.id)).toBe(true);
     expect(bench.until(() => bench.leaderOf() === first)).toBeLessThan(200);
   });
 
@@ -128,6 +129,6 @@ describe('a follower keeps up by time, not by entries', () => {
     first.log.stall();
     bench.write('a');
     bench.run(550);
-    expect(leader.host.handTo(leader.replica(), first.id)).toBe(false);
+    expect(leader.host.placement.transferTo(leader.replica(), first.id)).toBe(false);
   });
 });

@@ -119,7 +119,7 @@ describe('a request for a vote', () => {
         body: out.finish(),
       });
       bench.run(5);
-      expect(one.replica().campaignAt).toBeUndefined();
+      expect(one.replica().failover.campaignAt).toBeUndefined();
     }
   });
 });

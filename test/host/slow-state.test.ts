@@ -58,7 +58,7 @@ describe('a store whose state is slower than its writers', () => {
     slowDown(bench, leader);
     load(bench, 60_000);
     expect(leader.replica().raft.term).toBe(term);
-    expect(leader.replica().handOverRests.size).toBe(0);
+    expect(leader.replica().transfer.backoffs.size).toBe(0);
   });
 
   test('does not hand back to a replica that is about to leave', () => {
@@ -66,7 +66,7 @@ describe('a store whose state is slower than its writers', () => {
     const slow = bench.leader();
     const [leaving, away] = bench.followers() as [BenchStore, BenchStore];
     away.crash();
-    slow.host.avoid(new Set(), new Map([[1, leaving.replica().raftId]]));
+    slow.host.placement.avoid(new Set(), new Map([[1, leaving.replica().raftId]]));
     slowDown(bench, slow);
     load(bench, 30_000);
     expect([slow.host.figures().isStateSlow, leaving.leaderships]).toEqual([true, []]);
@@ -75,7 +75,7 @@ describe('a store whose state is slower than its writers', () => {
   test('hands over even to a store that shall lead nothing when it hangs', () => {
     const bench = new Bench().withLeader();
     const sick = bench.leader();
-    sick.host.avoid(new Set(bench.followers().map(({ id }) => id)), new Map());
+    sick.host.placement.avoid(new Set(bench.followers().map(({ id }) => id)), new Map());
     sick.state.stall();
     load(bench, 21_000);
     expect(bench.leader()).not.toBe(sick);
@@ -89,9 +89,9 @@ describe('a store whose state is slower than its writers', () => {
     speedUp();
     bench.settle();
     bench.run(15_000);
-    expect(leader.host.handTo(leader.replica(), slow.id)).toBe(false);
+    expect(leader.host.placement.transferTo(leader.replica(), slow.id)).toBe(false);
     bench.run(6_000);
-    expect(leader.host.handTo(leader.replica(), slow.id)).toBe(true);
+    expect(leader.host.placement.transferTo(leader.replica(), slow.id)).toBe(true);
     bench.until(() => bench.leaderOf() === slow);
   });
 

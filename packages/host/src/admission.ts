@@ -29,7 +29,7 @@ export function refusalOf(
     return overloaded('disk-full', `${whose} full: delete something, or make room for more`, 1000);
   }
   const isFull = store.rare?.take('proposal-refused') === true;
-  if (isFull || replica.waitingBytes + bytes > tuning.groupUncommittedBytesMax) {
+  if (isFull || replica.proposals.waitingBytes + bytes > tuning.groupUncommittedBytesMax) {
     return overloaded('group-uncommitted', `group ${gid} has too many uncommitted bytes`, 50);
   }
   if (budgetBytes + bytes > tuning.storeUncommittedBytesMax) {

@@ -1,4 +1,4 @@
-import { must, type RaftId, type StoreId } from '@flotilla/base';
+import { backoffMs, must, type RaftId, type StoreId } from '@flotilla/base';
 import { Lane, type PeerLinks, type RareBranches } from '@flotilla/ports';
 import type { AppendGate } from '@flotilla/raft';
 import type { Replica } from './replica.ts';
@@ -7,6 +7,22 @@ import type { HostTuning } from './tuning.ts';
 
 /** How long an append that a follower does not take is held back at most. */
 const REPEAT_MS_MAX = 5_000;
+
+/** Where an append began, whether the one before began there too, when it left, and how long the same one waits. */
+interface LastAppend {
+  readonly term: number;
+  readonly index: number;
+  readonly isRepeat: boolean;
+  readonly at: number;
+  readonly restMs: number;
+}
+
+/** The last appends that a leader sent, by follower. */
+export interface AppendHistory {
+  readonly withEntries: Map<RaftId, LastAppend>;
+  /** When the last append without entries was sent. */
+  readonly emptyAt: Map<RaftId, number>;
+}
 
 /** Leaders that wait, in order, each with the follower that it has entries for. */
 type Line = Map<Replica, RaftId>;
@@ -73,6 +89,26 @@ export class AppendPacer {
     this.#ways.delete(store);
   }
 
+  /** Lets the next append to a disconnected follower pass as soon as it reconnects. */
+  resetBackoff(replica: Replica, to: RaftId): void {
+    replica.appends.withEntries.delete(to);
+  }
+
+  /**
+   * Appends without entries mostly say that the commit index rose. Under load the next entries say so as well,
+   * and heartbeats do in any case, so a few of them are enough; each one costs two frames and an answer. Those
+   * that probe a follower are the same to look at: they pass at the same pace, and are repeated until answered.
+   */
+  admitsEmpty(replica: Replica, to: RaftId): boolean {
+    const now = this.#now();
+    const last = replica.appends.emptyAt.get(to);
+    const isSoon = last !== undefined && now - last < this.#tuning.noticeMs;
+    if (isSoon && !this.#rare.take('notice-unasked')) return false;
+    if (!isSoon && this.#rare.take('notice-held-back')) return false;
+    replica.appends.emptyAt.set(to, now);
+    return true;
+  }
+
   // Made once: it runs in every turn.
   readonly #reopen = (way: Way, store: StoreId): void => {
     way.queuedBytes = undefined;
@@ -91,12 +127,12 @@ export class AppendPacer {
   #admits(replica: Replica, to: RaftId, index: number): boolean {
     const now = this.#now();
     const { term } = replica.raft;
-    const last = replica.appendedAt.get(to);
+    const last = replica.appends.withEntries.get(to);
     const isRepeat = last?.index === index && last.term === term;
     if (isRepeat && now < last.at + last.restMs) return false;
     if (!this.#takesTurn(replica, to, index)) return false;
-    const restMs = isRepeat ? Math.min(last.restMs * 2, REPEAT_MS_MAX) : this.#tuning.noticeMs;
-    replica.appendedAt.set(to, { term, index, isRepeat, at: now, restMs });
+    const restMs = isRepeat ? backoffMs(1, last.restMs, REPEAT_MS_MAX) : this.#tuning.noticeMs;
+    replica.appends.withEntries.set(to, { term, index, isRepeat, at: now, restMs });
     return true;
   }
 
@@ -105,10 +141,13 @@ export class AppendPacer {
     if (store === undefined) return;
     const way = this.#way(store);
     way.madeBytes += bytes;
-    const { index, isRepeat } = must(replica.appendedAt.get(to), 'the append that was just admitted');
+    const { index, isRepeat } = must(
+      replica.appends.withEntries.get(to),
+      'the append that was just admitted',
+    );
     // A repeat is not written twice, and the answer to the first would pass for its own and free all between them.
     // What finds no link is lost at once: it takes no room, and the same append for a store that is back is no repeat.
-    if (!this.#links.isUp(store)) replica.appendedAt.delete(to);
+    if (!this.#links.isUp(store)) replica.appends.withEntries.delete(to);
     else if (!isRepeat) way.window.add(replica, to, index, bytes);
   }
 

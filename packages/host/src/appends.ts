@@ -1,6 +1,11 @@
-import { CorruptionError, type HardState, type Message } from '@flotilla/base';
+import { CorruptionError, type HardState, type Message, type RaftId } from '@flotilla/base';
 import { type LogStore, type LogWrite, neverRare, type RareBranches } from '@flotilla/ports';
 import type { Replica } from './replica.ts';
+
+export interface LogWriteState {
+  /** A new commit index that waits for the replica's next log write. */
+  lazyHardState: { term: number; vote: RaftId; commit: number } | undefined;
+}
 
 /**
  * The durable part of what a core wants appended; undefined if its responses only wait for what was queued
@@ -15,16 +20,16 @@ export function makeLogWrite(
 ): LogWrite | undefined {
   const { group } = replica;
   const { entries, snapshot } = message;
-  const hardState = hardStateOf(message) ?? replica.lazyHardState;
-  replica.lazyHardState = undefined;
+  const hardState = hardStateOf(message) ?? replica.logWrites.lazyHardState;
+  replica.logWrites.lazyHardState = undefined;
   if (snapshot !== undefined) {
-    const { staged } = replica;
+    const { staged } = replica.staging;
     if (staged === undefined || staged.meta.index !== snapshot.index) {
       throw new CorruptionError(
         `group ${replica.name}: a snapshot at ${snapshot.index} that was never staged`,
       );
     }
-    replica.installing = true;
+    replica.staging.beginInstall();
     const start = { index: snapshot.index, term: snapshot.term, confState: snapshot.confState };
     const write = { group, replica: replica.record(staged.generation, start) };
     return withHardState(entries.length > 0 ? { ...write, entries } : write, hardState);
@@ -34,7 +39,7 @@ export function makeLogWrite(
   const last = logStore.hardState(group);
   const isNews = last?.term !== hardState.term || last.vote !== hardState.vote;
   if (isNews || rare.take('commit-index-written')) return { group, hardState };
-  replica.lazyHardState = hardState;
+  replica.logWrites.lazyHardState = hardState;
   return undefined;
 }
 

@@ -2,6 +2,7 @@ import { type Entry, EntryKind } from '@flotilla/base';
 import type { LogStore, StateStore } from '@flotilla/ports';
 import { expect, test } from 'vitest';
 import { Applier } from './applier.ts';
+import { LogRetention } from './catch-up.ts';
 import type { Committer } from './committer.ts';
 import type { Replica } from './replica.ts';
 import { hostTuning } from './tuning.ts';
@@ -109,7 +110,7 @@ test('a log is not dropped beyond what its core knows to be applied, whatever is
       applied.index = index;
     },
     machine: { durable: () => {} },
-    catchingUp: new Map(),
+    retention: new LogRetention(),
   } as unknown as Replica;
   applier.add(replica);
   for (let part = 0; part < 3; part++) applier.run(0);
@@ -181,7 +182,7 @@ function gathering(more: object = {}) {
       applied,
       machine,
       durableIndex: 0,
-      catchingUp: new Map(),
+      retention: new LogRetention(),
       applyEntry: () => applied.index++,
       ...fields,
     };

@@ -1,4 +1,4 @@
-import { type Entry, Histogram, must } from '@flotilla/base';
+import { type Entry, Histogram, type Message, must } from '@flotilla/base';
 import {
   type CommitUrgency,
   type DiskSpace,
@@ -7,7 +7,6 @@ import {
   type RareBranches,
   type StateStore,
 } from '@flotilla/ports';
-import { droppableTo } from './catch-up.ts';
 import type { Committer } from './committer.ts';
 import type { Replica } from './replica.ts';
 import type { HostTuning } from './tuning.ts';
@@ -103,6 +102,12 @@ export class Applier {
     this.#replicas = options.replicas;
     this.#rare = options.rare ?? neverRare;
     this.#stateStore.beforeCommit(() => this.#writeBack());
+  }
+
+  /** Queues committed entries from the Raft core. */
+  enqueue(replica: Replica, message: Message): void {
+    replica.applyQueue.push(message);
+    this.add(replica);
   }
 
   /**
@@ -330,12 +335,9 @@ export class Applier {
    * The limit of a log that members need behind their snapshots. It grows with those, so that one of any size is followed by
    * the log as long as it is sent faster than the group writes. Its file never shrinks: it leaves the disk more than it takes.
    */
-  #holdBytes({ catchingUp }: Replica): number {
+  #holdBytes({ retention }: Replica): number {
     const { logHoldBytes, diskFullBytes } = this.#tuning;
-    return Math.min(
-      logHoldBytes + Math.max(0, ...catchingUp.values()),
-      this.#disk.vacantBytes() - diskFullBytes,
-    );
+    return Math.min(logHoldBytes + retention.largestSnapshotBytes, this.#disk.vacantBytes() - diskFullBytes);
   }
 
   /**
@@ -348,7 +350,7 @@ export class Applier {
     if (!isEarly && bytes <= keepBytes) return;
     const { first, last } = this.#logStore.span(replica.group);
     const kept = isEarly ? 0 : Math.ceil(((last - first) * keepBytes) / (2 * bytes));
-    const heldFrom = droppableTo(replica, last - kept);
+    const heldFrom = replica.retention.droppableTo(replica, last - kept);
     // What an earlier stream has held does not count against the next one.
     const isHeld = !isEarly && bytes * (last - heldFrom) <= this.#holdBytes(replica) * (last - first + 1);
     const most = isHeld ? heldFrom : last - kept;

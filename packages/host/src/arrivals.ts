@@ -111,19 +111,6 @@ export class Arrivals {
     return isSender ? replica : undefined;
   }
 
-  /**
-   * An order to take over that came together with news of a commit. A core does not campaign over a change of members that
-   * it has not applied, and would forget the order; the leader would refuse all proposals until its time is over.
-   */
-  takeOver(replica: Replica): void {
-    const { takeover, raft } = replica;
-    if (takeover === undefined || raft.commitIndex > raft.appliedIndex) return;
-    replica.takeover = undefined;
-    // A leader that appends again has given up. A campaign would depose it, and might lack entries to win.
-    const { order, lastIndex } = takeover;
-    if (order.term === raft.term && lastIndex === raft.lastIndex) this.step(replica, order);
-  }
-
   /** Into the core; then, if the leader of the core's own term spoke, the promise, before anything else. */
   step(replica: Replica, message: Message): void {
     this.#stepCore(replica, message);
@@ -158,7 +145,7 @@ export class Arrivals {
         // It counts in exactly the term in which it was sent: later it would break somebody else's promise.
         if (message.term !== replica.raft.term) return;
         if (replica.raft.commitIndex > replica.raft.appliedIndex) {
-          replica.takeover = { order: message, lastIndex: replica.raft.lastIndex };
+          replica.transfer.defer(message, replica.raft.lastIndex);
           return;
         }
         break;

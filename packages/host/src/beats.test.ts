@@ -2,8 +2,8 @@ import { EMPTY_BYTES, type Message, MessageKind, Writer } from '@flotilla/base';
 import type { PeerLinks } from '@flotilla/ports';
 import { type BeatAck, writeBeats } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
-import { BeatAge } from './beat-age.ts';
-import { BeatHandler, plainMessage } from './beats.ts';
+import type { AppendPacer } from './append-pacer.ts';
+import { BeatHandler, HeartbeatState, plainMessage } from './beats.ts';
 import { Departures } from './departures.ts';
 import { Rounds } from './lease.ts';
 import type { Outbox } from './outbox.ts';
@@ -21,11 +21,10 @@ function follower() {
   const replica = {
     group,
     raftId: 1,
-    echo: { to: 0, term: 0, round: 0 },
+    heartbeats: new HeartbeatState(),
     quiet: new Quiet(() => {}),
-    beatAge: new BeatAge(),
     isFromLeader: ({ from, term }: Message) => from === 2 && term === 5,
-    noteLeaderCommit: (index: number) => commits.push(index),
+    staleness: { noteLeaderCommit: (index: number) => commits.push(index) },
     storeOf: () => 's2',
   };
   const asReplica = replica as unknown as Replica;
@@ -38,7 +37,7 @@ function follower() {
   });
   const acks: BeatAck[] = [];
   const outbox = { addAck: (_store: string, ack: BeatAck) => acks.push(ack) } as unknown as Outbox;
-  const departures = new Departures(outbox, {} as SnapshotSender, {} as LeaseReader, 0, () => 0);
+  const departures = new Departures(outbox, {} as SnapshotSender, {} as LeaseReader, {} as AppendPacer);
   return {
     commits,
     hear: (from: number, term: number, round: number): void => {

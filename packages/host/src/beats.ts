@@ -7,6 +7,7 @@ import {
   type StoreId,
 } from '@flotilla/base';
 import { readBeatAcks, readBeats } from '@flotilla/wire';
+import { BeatAge, BeatAnswers } from './beat-age.ts';
 import type { Rounds } from './lease.ts';
 import type { Quiescence } from './quiescence.ts';
 import type { Replica } from './replica.ts';
@@ -28,6 +29,20 @@ export function plainMessage(kind: MessageKind, from: RaftId, to: RaftId, term: 
     context: EMPTY_BYTES,
     responses: [],
   };
+}
+
+/** One replica's heartbeat state, as follower and as leader. */
+export class HeartbeatState {
+  /** The last heartbeat that renewed the vote promise. Its round is echoed only to that leader in that term. */
+  echo = { to: 0, term: 0, round: 0 };
+  readonly age: BeatAge = new BeatAge();
+  readonly #responses = new Map<RaftId, BeatAnswers>();
+
+  responsesOf(follower: RaftId): BeatAnswers {
+    const responses = this.#responses.get(follower) ?? new BeatAnswers();
+    this.#responses.set(follower, responses);
+    return responses;
+  }
 }
 
 /**
@@ -71,9 +86,9 @@ export class BeatHandler {
       // Older rounds of the same leader may still wait for their answer: the newest covers them.
       if (!replica.isFromLeader(message)) continue;
       this.#quiescence.heard(replica, beat);
-      replica.echo = { to: beat.from, term: beat.term, round };
-      const sentAfter = replica.beatAge.sentAfter(beat, round, this.#now());
-      if (beat.leaderCommit > 0) replica.noteLeaderCommit(beat.leaderCommit, sentAfter);
+      replica.heartbeats.echo = { to: beat.from, term: beat.term, round };
+      const sentAfter = replica.heartbeats.age.sentAfter(beat, round, this.#now());
+      if (beat.leaderCommit > 0) replica.staleness.noteLeaderCommit(beat.leaderCommit, sentAfter);
     }
   }
 
@@ -84,7 +99,7 @@ export class BeatHandler {
       const stamp = this.#rounds.stampOf(ack.round);
       if (stamp !== undefined && replica.isLeader && ack.term === replica.raft.term) {
         replica.lease.answered(ack.from, ack.term, stamp);
-        replica.answersOf(ack.from).arrived(ack.round, this.#now());
+        replica.heartbeats.responsesOf(ack.from).arrived(ack.round, this.#now());
       }
       this.#quiescence.answered(replica, ack);
       this.#step(replica, {

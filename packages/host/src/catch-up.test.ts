@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { droppableTo } from './catch-up.ts';
+import { LogRetention } from './catch-up.ts';
 import type { Replica } from './replica.ts';
 
 test.each([
@@ -10,6 +10,8 @@ test.each([
   const progress = new Map([[2, { state: 'replicate', match }]]);
   const raft = { status: () => ({ progress, firstIndex: 1 }) };
   const trail = { keepsUp: (reached: number) => reached >= 936 };
-  const replica = { catchingUp: new Map([[2, 0]]), raft, trail } as unknown as Replica;
-  expect([droppableTo(replica, usualTo), replica.catchingUp.has(2)]).toEqual([to, isHeld]);
+  const retention = new LogRetention();
+  retention.retain(2, 0);
+  const replica = { raft, trail } as unknown as Replica;
+  expect([retention.droppableTo(replica, usualTo), retention.followers.has(2)]).toEqual([to, isHeld]);
 });

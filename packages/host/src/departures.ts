@@ -1,6 +1,7 @@
 import { type Message, MessageKind, type RaftId } from '@flotilla/base';
 import { neverRare, type RareBranches } from '@flotilla/ports';
 import type { Beat } from '@flotilla/wire';
+import type { AppendPacer } from './append-pacer.ts';
 import type { Outbox } from './outbox.ts';
 import type { LeaseReader } from './reads.ts';
 import type { Replica } from './replica.ts';
@@ -13,23 +14,20 @@ export class Departures {
   readonly #outbox: Outbox;
   readonly #sender: SnapshotSender;
   readonly #reader: LeaseReader;
-  readonly #noticeMs: number;
-  readonly #now: () => number;
+  readonly #pacer: AppendPacer;
   readonly #rare: RareBranches;
 
   constructor(
     outbox: Outbox,
     sender: SnapshotSender,
     reader: LeaseReader,
-    noticeMs: number,
-    now: () => number,
+    pacer: AppendPacer,
     rare: RareBranches = neverRare,
   ) {
     this.#outbox = outbox;
     this.#sender = sender;
     this.#reader = reader;
-    this.#noticeMs = noticeMs;
-    this.#now = now;
+    this.#pacer = pacer;
     this.#rare = rare;
   }
 
@@ -41,7 +39,7 @@ export class Departures {
         this.#outbox.addBeat(store, this.#beatOf(replica, message));
         return;
       case MessageKind.heartbeatResp: {
-        const echo = this.#rare.take('promise-not-echoed') ? NO_ECHO : replica.echo;
+        const echo = this.#rare.take('promise-not-echoed') ? NO_ECHO : replica.heartbeats.echo;
         const isSame = echo.to === message.to && echo.term === message.term;
         this.#outbox.addAck(store, {
           group: replica.group,
@@ -56,7 +54,7 @@ export class Departures {
       }
       case MessageKind.app:
         if (message.entries.length === 0) {
-          if (!this.#mayNotify(replica, message.to)) return;
+          if (!this.#pacer.admitsEmpty(replica, message.to)) return;
         } else if (this.#rare.take('append-to-majority') && isSpare(replica, message.to)) return;
         break;
       case MessageKind.snap:
@@ -72,7 +70,9 @@ export class Departures {
 
   #beatOf(replica: Replica, { from, to, term, commit, context }: Message): Beat {
     const { group, raft, quiet } = replica;
-    const { round, isProven } = replica.answersOf(to).next(this.#reader.unrivalledUntil(replica));
+    const { round, isProven } = replica.heartbeats
+      .responsesOf(to)
+      .next(this.#reader.unrivalledUntil(replica));
     // Before the first commit of its term the commit index of a leader may lie below what clients were told.
     const isTold = isProven && raft.firstCommitOfTermDone && !this.#rare.take('commit-not-told');
     const leaderCommit = isTold ? raft.commitIndex : 0;
@@ -87,21 +87,6 @@ export class Departures {
       quiesceAt: quiet.offeredAt,
       context,
     };
-  }
-
-  /**
-   * Appends without entries mostly say that the commit index rose. Under load the next entries say so as well,
-   * and heartbeats do in any case, so a few of them are enough; each one costs two frames and an answer. Those
-   * that probe a follower are the same to look at: they pass at the same pace, and are repeated until answered.
-   */
-  #mayNotify(replica: Replica, to: RaftId): boolean {
-    const now = this.#now();
-    const last = replica.notifiedAt.get(to);
-    const isSoon = last !== undefined && now - last < this.#noticeMs;
-    if (isSoon && !this.#rare.take('notice-unasked')) return false;
-    if (!isSoon && this.#rare.take('notice-held-back')) return false;
-    replica.notifiedAt.set(to, now);
-    return true;
   }
 }
 

@@ -1,20 +1,17 @@
 import { Prng, VirtualTime } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
-import { Failover } from './failover.ts';
+import { Failover, FailoverState } from './failover.ts';
 import type { Replica } from './replica.ts';
 import { hostTuning } from './tuning.ts';
 
 interface Actor {
   broken: string | undefined;
   isLeader: boolean;
-  campaignAt: number | undefined;
-  forgetAt: number | undefined;
-  refusalsLeft: number;
+  readonly failover: FailoverState;
   leader: number;
   promisedUntil: number;
   readonly did: string[];
   role: string;
-  yieldsUntil: number;
 }
 
 function bench(rank = 0) {
@@ -22,14 +19,11 @@ function bench(rank = 0) {
   const actor: Actor = {
     broken: undefined,
     isLeader: false,
-    campaignAt: undefined,
-    forgetAt: undefined,
-    refusalsLeft: 2,
+    failover: new FailoverState(),
     leader: 1,
     promisedUntil: 0,
     did: [],
     role: 'follower',
-    yieldsUntil: 0,
   };
   const say = (what: string): void => {
     actor.did.push(`${what} ${Math.floor(time.monoMs())}`);
@@ -154,7 +148,7 @@ describe('a refusal', () => {
     for (const ms of [20, 90, 50, 10]) failover.refused(replica, ms);
     time.advance(500);
     expect(actor.did).toEqual(['campaign 90']);
-    expect(actor.refusalsLeft).toBe(1);
+    expect(actor.failover.refusalsLeft).toBe(1);
   });
 
   test('that names no number, or a longer time than any promise, does no harm', () => {

@@ -10,6 +10,17 @@ const REFUSALS_MAX = 2;
 const FOUNDING_TRIES = 3;
 const FOUNDING_RETRY_MS = 80;
 
+/** One replica's election schedule. */
+export class FailoverState {
+  /** When to start a pre-vote; undefined if none is scheduled. */
+  campaignAt: number | undefined;
+  /** When to forget the disconnected leader, which is never before the promise to it ends. */
+  forgetAt: number | undefined;
+  refusalsLeft: number = REFUSALS_MAX;
+  /** Until when this replica's pre-vote yields to that of another voter. */
+  yieldsUntil = 0;
+}
+
 /**
  * Elections without waiting for silence. When the connection to a leader's store drops, its followers forget
  * it as their promise ends and ask for votes one after the other, the lowest raft id first. One timer serves
@@ -51,7 +62,7 @@ export class Failover {
     const now = this.#now();
     for (const replica of replicas) {
       if (replica.broken !== undefined || replica.isLeader || replica.leaderStore() !== storeId) continue;
-      replica.forgetAt = Math.max(now, replica.promise.until);
+      replica.failover.forgetAt = Math.max(now, replica.promise.until);
       this.#plan(replica, now + this.#tuning.promiseMs, replica.raft.leaderId);
     }
   }
@@ -79,13 +90,13 @@ export class Failover {
     // Whatever the other says: no promise lasts longer than this, and none is a number that is none.
     if (!(remainingMs >= 0) || this.#rare.take('refusal-unheard')) return;
     const from = this.#now() + Math.min(remainingMs, this.#tuning.promiseMs);
-    if (replica.campaignAt !== undefined) {
+    if (replica.failover.campaignAt !== undefined) {
       // Each voter may refuse the same campaign: together they cost one try, and the longest promise counts.
-      if (from > replica.campaignAt) this.#plan(replica, from, 0);
+      if (from > replica.failover.campaignAt) this.#plan(replica, from, 0);
       return;
     }
-    if (replica.refusalsLeft === 0) return;
-    replica.refusalsLeft--;
+    if (replica.failover.refusalsLeft === 0) return;
+    replica.failover.refusalsLeft--;
     this.#plan(replica, from, 0);
   }
 
@@ -97,14 +108,14 @@ export class Failover {
   /** A leader was heard: nothing to do any more. */
   heard(replica: Replica): void {
     this.#tries.delete(replica);
-    replica.refusalsLeft = REFUSALS_MAX;
+    replica.failover.refusalsLeft = REFUSALS_MAX;
     if (this.#rare.take('campaign-after-promise')) {
       this.#plan(replica, replica.promise.until, 0);
       return;
     }
-    if (replica.campaignAt === undefined && replica.forgetAt === undefined) return;
-    replica.campaignAt = undefined;
-    replica.forgetAt = undefined;
+    if (replica.failover.campaignAt === undefined && replica.failover.forgetAt === undefined) return;
+    replica.failover.campaignAt = undefined;
+    replica.failover.forgetAt = undefined;
     this.#due.delete(replica);
   }
 
@@ -118,7 +129,7 @@ export class Failover {
    *      answer to its first append makes it step down. Nobody leads, and both wait for the election timeout.
    */
   voted(replica: Replica): void {
-    if (replica.campaignAt === undefined) return;
+    if (replica.failover.campaignAt === undefined) return;
     this.#plan(replica, this.#now() + this.#tuning.promiseMs, 0);
   }
 
@@ -129,16 +140,16 @@ export class Failover {
    */
   preVoted(replica: Replica, candidate: RaftId): void {
     const now = this.#now();
-    if (replica.campaignAt === undefined) {
+    if (replica.failover.campaignAt === undefined) {
       if (replica.raft.role !== 'pre-candidate' || candidate > replica.raftId) return;
-      replica.yieldsUntil = now + this.#tuning.promiseMs;
+      replica.failover.yieldsUntil = now + this.#tuning.promiseMs;
     }
     this.#plan(replica, now + this.#tuning.promiseMs, 0);
   }
 
   /** Pre-votes that arrive now would start a campaign that was given up in favour of another one. */
   yields(replica: Replica): boolean {
-    return replica.yieldsUntil > this.#now();
+    return replica.failover.yieldsUntil > this.#now();
   }
 
   stop(): void {
@@ -156,7 +167,7 @@ export class Failover {
     const jitter = (this.#random.below(1000) / 1000) * this.#tuning.failoverJitterMs;
     // Nobody else votes in a group of one: there is nobody to whom a promise could matter.
     const mayAskAt = replica.isAlone ? from : Math.max(from, replica.promise.until);
-    replica.campaignAt = mayAskAt + wait + jitter;
+    replica.failover.campaignAt = mayAskAt + wait + jitter;
     this.#due.add(replica);
     this.#arm();
   }
@@ -164,7 +175,11 @@ export class Failover {
   #arm(): void {
     let earliest = Number.POSITIVE_INFINITY;
     for (const replica of this.#due) {
-      earliest = Math.min(earliest, replica.forgetAt ?? earliest, replica.campaignAt ?? earliest);
+      earliest = Math.min(
+        earliest,
+        replica.failover.forgetAt ?? earliest,
+        replica.failover.campaignAt ?? earliest,
+      );
     }
     if (earliest >= this.#timerAt || earliest === Number.POSITIVE_INFINITY) return;
     if (this.#timer !== undefined) this.#timers.clear(this.#timer);
@@ -184,24 +199,25 @@ export class Failover {
       return;
     }
     this.#tries.set(replica, left);
-    replica.campaignAt = now + FOUNDING_RETRY_MS;
+    replica.failover.campaignAt = now + FOUNDING_RETRY_MS;
   }
 
   #run(): void {
     const now = this.#now();
     for (const replica of [...this.#due]) {
       // A leader that was forgotten gets no vote from us by mistake: the promise has ended by now.
-      if (replica.forgetAt !== undefined && replica.forgetAt <= now) {
-        replica.forgetAt = undefined;
+      if (replica.failover.forgetAt !== undefined && replica.failover.forgetAt <= now) {
+        replica.failover.forgetAt = undefined;
         this.#act(replica, () => replica.raft.forgetLeader());
       }
-      if (replica.campaignAt !== undefined && replica.campaignAt <= now) {
-        replica.campaignAt = undefined;
-        replica.yieldsUntil = 0;
+      if (replica.failover.campaignAt !== undefined && replica.failover.campaignAt <= now) {
+        replica.failover.campaignAt = undefined;
+        replica.failover.yieldsUntil = 0;
         if (!replica.isLeader) this.#act(replica, () => replica.raft.campaign());
         this.#askAgain(replica, now);
       }
-      if (replica.forgetAt === undefined && replica.campaignAt === undefined) this.#due.delete(replica);
+      if (replica.failover.forgetAt === undefined && replica.failover.campaignAt === undefined)
+        this.#due.delete(replica);
     }
   }
 }

@@ -1,4 +1,14 @@
 import type { Histogram } from '@flotilla/base';
+import type { Applier } from './applier.ts';
+import type { Committer } from './committer.ts';
+import type { DiskMonitor } from './disk/monitor.ts';
+import type { Mail } from './mail.ts';
+import type { ReadDesk } from './read-desk.ts';
+import type { ReplicaShelf } from './shelf.ts';
+import type { SnapshotInstaller } from './snapshot/installer.ts';
+import type { SnapshotReceiver } from './snapshot-receiver.ts';
+import type { SnapshotSender } from './snapshot-sender.ts';
+import type { Witness } from './witness.ts';
 
 /**
  * What a host has counted and measured since it was made, and what waits in it now. Plain numbers that its parts
@@ -37,4 +47,45 @@ export interface HostFigures {
   readonly snapshotsInstalled: number;
   /** Broken off or refused, as seen by the sender. */
   readonly snapshotsFailed: number;
+}
+
+interface StatsSources {
+  readonly observer: Witness;
+  readonly committer: Committer;
+  readonly applier: Applier;
+  readonly reads: ReadDesk;
+  readonly dispatcher: Mail;
+  readonly sender: SnapshotSender;
+  readonly receiver: SnapshotReceiver;
+  readonly installer: SnapshotInstaller;
+  readonly registry: ReplicaShelf;
+  readonly disks: DiskMonitor;
+}
+
+export function collectStats(sources: StatsSources, now: number): HostFigures {
+  const { observer, committer, applier, reads, dispatcher, sender, receiver, installer, registry } = sources;
+  return {
+    leaseReads: reads.reader.leaseReads,
+    indexReads: reads.reader.indexReads,
+    electionsStarted: observer.electionsStarted,
+    electionsWon: observer.electionsWon,
+    leaderChanges: observer.leaderChanges,
+    electionMs: observer.electionMs,
+    commitMs: observer.commitMs,
+    logSyncMs: committer.syncMs,
+    stateSyncMs: applier.syncMs,
+    applyMs: applier.applyMs,
+    logPendingMs: committer.pendingMs(now),
+    statePendingMs: applier.pendingMs(now),
+    isStateSlow: sources.disks.isStateSlow,
+    inboxBytes: dispatcher.inbox.bytes,
+    inboxDropped: dispatcher.inbox.dropped,
+    uncommittedBytes: registry.budget.bytes,
+    stateBytes: applier.bytesPending,
+    snapshotsSending: sender.active,
+    snapshotsReceiving: receiver.active,
+    snapshotsSent: sender.sent,
+    snapshotsInstalled: installer.installed,
+    snapshotsFailed: sender.failed,
+  };
 }

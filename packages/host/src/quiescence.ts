@@ -81,14 +81,14 @@ export class Quiescence {
   }
 
   /** A follower heard its leader. */
-  heard({ quiet, raft, applied, reads, campaignAt }: Replica, { quiesceAt }: Beat): void {
+  heard({ quiet, raft, applied, reads, failover }: Replica, { quiesceAt }: Beat): void {
     quiet.isQuiesced =
       quiesceAt > 0 &&
       raft.lastIndex === quiesceAt &&
       raft.commitIndex === quiesceAt &&
       applied.index === quiesceAt &&
       reads.isIdle &&
-      campaignAt === undefined;
+      failover.campaignAt === undefined;
   }
 
   /** A leader got the answer of a follower. One that does not stand still needs heartbeats. */
@@ -120,7 +120,7 @@ export class Quiescence {
       now - replica.heardStamp(now) < this.#promiseMs &&
       applied.index === lastIndex &&
       raft.transferee === 0 &&
-      replica.waiting.length === 0 &&
+      replica.proposals.waiting.length === 0 &&
       reads.isIdle &&
       members.every(
         (place) =>

@@ -3,7 +3,6 @@ import {
   type ConfState,
   type Entry,
   EntryKind,
-  Fifo,
   type GroupName,
   groupNameText,
   type Message,
@@ -15,41 +14,27 @@ import {
 import type { LogStore, Random, RareBranches, ReplicaRecord, StateStore } from '@flotilla/ports';
 import { type AppendGate, decodeConfChange, RaftNode, type RaftStorage } from '@flotilla/raft';
 import type { ReplicaPlace } from '@flotilla/wire';
-import { BeatAge, BeatAnswers } from './beat-age.ts';
+import type { AppendHistory } from './append-pacer.ts';
+import type { LogWriteState } from './appends.ts';
+import { HeartbeatState } from './beats.ts';
+import { LogRetention } from './catch-up.ts';
 import { CommitTrail } from './commit-trail.ts';
+import { FailoverState } from './failover.ts';
+import { TransferState } from './hand-away.ts';
 import { MetaEncoder, machinePrefix, metaKey, type ReplicaMeta } from './layout.ts';
+import { LeadershipState } from './leadership/tracker.ts';
 import { LeaderLease, VotePromise } from './lease.ts';
-import type { GroupMachine, MachineFactory, Proposal, Refusal } from './machine.ts';
+import type { GroupMachine, MachineFactory, Proposal } from './machine.ts';
 import { Membership } from './membership.ts';
 import { Quiet } from './quiescence.ts';
+import { Staleness } from './read/staleness.ts';
 import { ReadQueue } from './read-queue.ts';
+import { DeprecatedReplicaMembers } from './replica/deprecated-members.ts';
+import { ProposalQueue } from './replica/proposal-queue.ts';
+import { SnapshotStaging, type StagedSnapshot } from './snapshot/staging.ts';
+import type { SnapshotBackoffs } from './snapshot-sender.ts';
 import type { HostTuning } from './tuning.ts';
 import { Sighting } from './witness.ts';
-
-/** A proposal that is in the log and waits to be applied. */
-interface Pending {
-  readonly index: number;
-  readonly term: number;
-  readonly proposal: Proposal;
-}
-
-/** Where an append began, whether the one before began there too, when it left, and how long the same one waits. */
-interface LastAppend {
-  readonly term: number;
-  readonly index: number;
-  readonly isRepeat: boolean;
-  readonly at: number;
-  readonly restMs: number;
-}
-
-/** What a core is short of that takes no proposals. */
-const shortageOf = { overloaded: 'group-uncommitted', transferring: 'leader-transfer' } as const;
-
-/** A snapshot whose content lies complete and durable under a generation that nothing points at yet. */
-export interface StagedSnapshot {
-  readonly meta: SnapshotMeta;
-  readonly generation: number;
-}
 
 export interface ReplicaParts {
   readonly record: ReplicaRecord;
@@ -72,79 +57,54 @@ export interface ReplicaParts {
  * One replica of one group: its Raft core, its state machine, and what waits for either. The host calls it;
  * it sends nothing and commits nothing by itself.
  */
-export class Replica {
+export class Replica extends DeprecatedReplicaMembers {
   readonly group: GroupName;
   readonly raftId: RaftId;
   readonly raft: RaftNode;
-  readonly promise: VotePromise;
-  readonly lease: LeaderLease = new LeaderLease();
-  readonly trail: CommitTrail;
-  readonly reads: ReadQueue;
-  readonly seen: Sighting = new Sighting();
-  readonly quiet: Quiet;
-  /** Storage work of kind apply, in order. */
-  readonly applyQueue: Message[] = [];
-  /** Proposals that no core has taken yet. */
-  readonly waiting: Proposal[] = [];
-  waitingBytes = 0;
-
   machine: GroupMachine;
   generation: number;
-  generationsUsed: number;
-  staged: StagedSnapshot | undefined;
-  /** The core took the staged snapshot; its log commit is under way. */
-  installing = false;
-  /** The machine answers for all that is applied; a crash takes what lies behind `durableIndex`. */
-  applied: { index: number; term: number };
-  durableIndex: number;
-  /** Time spent on applying since the replica was opened, ms; for load reports. */
-  applyMs = 0;
   membership: Membership;
-  /** Why this replica takes part in nothing any more. */
+  applied: { index: number; term: number };
+  /** Why the replica has stopped; undefined while it runs. Set by the registry. */
   broken: string | undefined;
-  /** The last beat that this replica promised for: its round is echoed to that leader of that term only. */
-  echo = { to: 0, term: 0, round: 0 };
-  readonly beatAge: BeatAge = new BeatAge();
-  /** The leader wants this replica to lead; it has to apply something first. `lastIndex`: of its log as the order came. */
-  takeover: { readonly order: Message; readonly lastIndex: number } | undefined;
-  /** The last attempt to hand the leadership of a term to each follower: how long no other follows, and until when. */
-  readonly handOverRests: Map<RaftId, { term: number; restMs: number; until: number }> = new Map();
-  /** When each follower was last sent an append without entries. */
-  readonly notifiedAt: Map<RaftId, number> = new Map();
-  /** The last append with entries to each follower. */
-  readonly appendedAt: Map<RaftId, LastAppend> = new Map();
-  /** Members that this leader sent a snapshot, and its bytes so far, until they have what came after it. */
-  readonly catchingUp: Map<RaftId, number> = new Map();
-  /** Members whose snapshot was refused or in vain: how long each is left alone, and until when. */
-  readonly snapshotRests: Map<RaftId, { readonly restMs: number; readonly until: number }> = new Map();
-  /** When to pre-campaign because the leader's store went away; undefined when it did not. */
-  campaignAt: number | undefined;
-  /** When to forget that leader; its promise must have ended. */
-  forgetAt: number | undefined;
-  refusalsLeft = 2;
-  /** Until when the own pre-campaign stands back behind that of another voter. */
-  yieldsUntil = 0;
-  wasLeader = false;
-  ledTerm = 0;
-  /** A commit index that is worth writing with the next commit, not a commit of its own. */
-  lazyHardState: { term: number; vote: RaftId; commit: number } | undefined;
 
-  readonly #answers = new Map<RaftId, BeatAnswers>();
-  /** What was committed at some moment, until it is applied; then the state is known complete up to that moment. */
-  #leaderCommit = { index: 0, at: Number.NEGATIVE_INFINITY };
-  #freshAt: number = Number.NEGATIVE_INFINITY;
+  // Changed by the applier.
+  readonly applyQueue: Message[] = [];
+  /** Entries applied after this index are applied again after a crash. */
+  durableIndex: number;
+  /** Total apply time since the replica was opened, for load reports. */
+  applyMs = 0;
+
+  // Per-replica state of the subsystems. Each is owned by the module that declares its type.
+  readonly proposals: ProposalQueue;
+  readonly logWrites: LogWriteState = { lazyHardState: undefined };
+  readonly appends: AppendHistory = { withEntries: new Map(), emptyAt: new Map() };
+  readonly heartbeats: HeartbeatState = new HeartbeatState();
+  readonly trail: CommitTrail;
+  readonly quiet: Quiet;
+  readonly reads: ReadQueue;
+  readonly promise: VotePromise;
+  readonly lease: LeaderLease = new LeaderLease();
+  readonly staleness: Staleness = new Staleness(this);
+  readonly leadership: LeadershipState = new LeadershipState();
+  readonly failover: FailoverState = new FailoverState();
+  readonly transfer: TransferState = new TransferState();
+  readonly staging: SnapshotStaging;
+  readonly snapshotBackoffs: SnapshotBackoffs = new Map();
+  readonly retention: LogRetention = new LogRetention();
+  readonly seen: Sighting = new Sighting();
 
   readonly #parts: ReplicaParts;
   readonly #metaEncoder = new MetaEncoder();
-  readonly #pending: Fifo<Pending> = new Fifo();
 
   constructor(parts: ReplicaParts) {
+    super();
     this.#parts = parts;
     this.quiet = new Quiet(parts.quietChanged);
     this.group = parts.record.group;
     this.raftId = parts.record.raftId;
     this.generation = parts.record.generation;
-    this.generationsUsed = parts.generationsUsed;
+    this.staging = new SnapshotStaging(parts.generationsUsed);
     this.applied = { index: parts.meta.appliedIndex, term: parts.meta.appliedTerm };
     this.durableIndex = parts.meta.appliedIndex;
     this.membership = new Membership(parts.meta, this.applied.index);
@@ -172,6 +132,12 @@ export class Replica {
       inflightBytesMax: tuning.inflightBytesMax,
       gate: parts.gateOf(this),
       random: (limit) => random.below(limit),
+    });
+    this.proposals = new ProposalQueue({
+      gid: this.group.gid,
+      raft: this.raft,
+      budget: parts.budget,
+      rare: parts.rare,
     });
     this.trail = new CommitTrail(this.raft, tuning);
     this.machine = this.#openMachine();
@@ -227,111 +193,14 @@ export class Replica {
     return [this.confState.voters, this.confState.votersOutgoing];
   }
 
-  noteLeaderCommit(index: number, at: number): void {
-    this.#settleFreshness();
-    // An older beat that is not reached yet stays: a newer one would push its own arrival out for ever.
-    if (this.#leaderCommit.index <= this.applied.index) this.#leaderCommit = { index, at };
-    this.#settleFreshness();
-  }
-
-  #settleFreshness(): void {
-    if (this.#leaderCommit.index > this.applied.index) return;
-    this.#freshAt = Math.max(this.#freshAt, this.#leaderCommit.at);
-  }
-
-  /** How old this replica's state may be at most, ms, by the own clock alone. */
+  /** Upper bound on the age of the applied state. */
   stalenessMs(now: number): number {
-    this.noteOwnCommit(now);
-    this.#settleFreshness();
-    return Math.max(0, now - this.#freshAt);
-  }
-
-  /** A leader is no fresher than what it has applied: followers may commit, and show, what its own disk still lacks. */
-  noteOwnCommit(now: number): void {
-    if (!this.isServing) return;
-    this.noteLeaderCommit(this.raft.commitIndex, this.heardStamp(now));
+    return this.staleness.boundMs(now);
   }
 
   /** Of the newest round that a quorum has answered to this leader: at that moment nobody else led. */
   heardStamp(now: number): number {
     return this.lease.heardStamp(this.raftId, now, this.voterSets());
-  }
-
-  /** What this leader has heard of a follower. */
-  answersOf(follower: RaftId): BeatAnswers {
-    const answers = this.#answers.get(follower) ?? new BeatAnswers();
-    this.#answers.set(follower, answers);
-    return answers;
-  }
-
-  /** Takes a proposal into the next batch; its bytes count from here on until its fate is known. */
-  enqueue(proposal: Proposal): void {
-    this.waiting.push(proposal);
-    this.waitingBytes += proposal.data.length;
-    this.#parts.budget.bytes += proposal.data.length;
-  }
-
-  /** Puts what waits into the log of a leader that may propose. */
-  proposeWaiting(): void {
-    if (this.waiting.length === 0) return;
-    const batch = this.waiting.splice(0, this.#parts.rare.take('propose-one') ? 1 : this.waiting.length);
-    let bytes = 0;
-    for (const { data } of batch) bytes += data.length;
-    this.waitingBytes -= bytes;
-    const outcome = this.#propose(batch, bytes);
-    if (!outcome.accepted) {
-      this.#parts.budget.bytes -= bytes;
-      const { reason } = outcome;
-      const what = `group ${this.group.gid} is ${reason}`;
-      const refusal: Refusal =
-        reason === 'overloaded' || reason === 'transferring'
-          ? { kind: 'overloaded', shortage: shortageOf[reason], retryAfterMs: 50, what }
-          : { kind: 'not-leader' };
-      for (const proposal of batch) proposal.refused(refusal);
-      return;
-    }
-    const first = outcome.index - batch.length + 1;
-    batch.forEach((proposal, at) => {
-      this.#pending.push({ index: first + at, term: outcome.term, proposal });
-    });
-  }
-
-  #propose(batch: readonly Proposal[], bytes: number): ReturnType<RaftNode['propose']> {
-    try {
-      for (const proposal of batch) proposal.prepare();
-      return this.raft.propose(batch.map((proposal) => proposal.data));
-    } catch (cause) {
-      // The core met damage as it read for a follower. The batch neither waits nor is pending: nobody else would end it.
-      this.#parts.budget.bytes -= bytes;
-      for (const proposal of batch) proposal.lost();
-      throw cause;
-    }
-  }
-
-  refuseWaiting(): void {
-    if (this.waiting.length === 0) return;
-    this.#parts.budget.bytes -= this.waitingBytes;
-    this.waitingBytes = 0;
-    for (const proposal of this.waiting.splice(0)) proposal.refused({ kind: 'not-leader' });
-  }
-
-  /** Leadership ended: what was proposed may still be committed by the next leader, nobody here can say. */
-  losePending(): void {
-    for (const pending of this.#pending.takeAll()) {
-      this.#parts.budget.bytes -= pending.proposal.data.length;
-      pending.proposal.lost();
-    }
-  }
-
-  #takePending(index: number, term: number): Proposal | undefined {
-    for (let head = this.#pending.peek(); head !== undefined; head = this.#pending.peek()) {
-      if (head.index > index) return undefined;
-      this.#pending.shift();
-      this.#parts.budget.bytes -= head.proposal.data.length;
-      if (head.index === index && head.term === term) return head.proposal;
-      head.proposal.lost();
-    }
-    return undefined;
   }
 
   /** Applies one committed entry. */
@@ -349,7 +218,7 @@ export class Replica {
 
   /** Returns the proposal that it came from, if somebody waits for it here. */
   #applyCommand(entry: Entry): Proposal | undefined {
-    const proposal = this.#takePending(entry.index, entry.term);
+    const proposal = this.proposals.takePending(entry.index, entry.term);
     try {
       this.machine.apply(entry.index, entry.data, proposal?.out());
     } catch (cause) {
@@ -381,10 +250,9 @@ export class Replica {
 
   /** The log points at the staged generation now: the old state is nobody's any more. */
   switchTo(staged: StagedSnapshot, meta: ReplicaMeta): void {
-    this.losePending();
+    this.proposals.losePending();
     this.generation = staged.generation;
-    this.staged = undefined;
-    this.installing = false;
+    this.staging.clear();
     this.applied = { index: meta.appliedIndex, term: meta.appliedTerm };
     this.durableIndex = meta.appliedIndex;
     this.membership = this.membership.switchedTo(meta, meta.appliedIndex);

@@ -27,7 +27,6 @@ import {
 import { removeLitter } from './litter.ts';
 import { foundingState } from './membership.ts';
 import { Replica } from './replica.ts';
-import { releaseGeneration } from './snapshot-receiver.ts';
 import type { HostTuning } from './tuning.ts';
 
 const FIRST_GENERATION = 1;
@@ -51,8 +50,6 @@ export type ReplicaWatch = () => readonly Replica[];
 
 /** The replicas of one store: opening, creating, installing, quarantine, end. At most one incarnation of a gid. */
 export class ReplicaShelf {
-  /** Snapshots that became the state of a replica. */
-  installed = 0;
   readonly budget: { bytes: number } = { bytes: 0 };
   readonly #ports: HostPorts;
   readonly #options: HostOptions;
@@ -330,28 +327,12 @@ export class ReplicaShelf {
       this.#awake = undefined;
       for (const unseen of this.#unseen) unseen.delete(replica);
       replica.broken ??= 'this replica was removed';
-      this.#burials.begin(group, replica.raftId, replica.generationsUsed);
+      this.#burials.begin(group, replica.raftId, replica.staging.generationsUsed);
     } else if (unopened !== undefined && sameGroup(unopened.group, group)) {
       this.#unopened.delete(gid);
       this.#burials.begin(group, unopened.raftId || lastRaftId, this.#generationsOf(group));
     }
     this.#burials.whenOver(group, () => done(undefined));
-  }
-
-  /** The pointer to the staged generation is durable. */
-  install(replica: Replica): void {
-    const staged = replica.staged;
-    const stored =
-      staged === undefined
-        ? undefined
-        : this.#ports.stateStore.get(metaKey(replica.group, staged.generation));
-    if (staged === undefined || stored === undefined) {
-      throw new CorruptionError(`group ${replica.name}: the staged snapshot has no record of its own`);
-    }
-    this.installed++;
-    const former = replica.generation;
-    replica.switchTo(staged, decodeMeta(stored));
-    releaseGeneration(this.#ports.stateStore, replica, former);
   }
 
   /** Stops a replica that met a newer format. Nothing is marked on disk, so a newer binary continues from here. */

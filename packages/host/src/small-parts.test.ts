@@ -20,6 +20,7 @@ import {
 import type { ReadBatch } from './machine.ts';
 import { ReadQueue } from './read-queue.ts';
 import type { Replica } from './replica.ts';
+import { SnapshotStaging } from './snapshot/staging.ts';
 import { checkTuning, hostTuning, wanTuning } from './tuning.ts';
 
 const GROUP = { gid: 7, incarnation: 2 ** 40 + 5 };
@@ -35,7 +36,7 @@ describe('admission', () => {
       group: GROUP,
       broken: undefined,
       isLeader: true,
-      waitingBytes: 0,
+      proposals: { waitingBytes: 0 },
       raft: { commitIndex: 10 },
       applied: { index: 10, term: 1 },
       ...parts,
@@ -49,7 +50,9 @@ describe('admission', () => {
   test('takes what is exactly at each limit', () => {
     expect(refusalOf(replica(), proposal(1), store)).toBeUndefined();
     const { groupUncommittedBytesMax: group, storeUncommittedBytesMax: all } = hostTuning;
-    expect(refusalOf(replica({ waitingBytes: group - 5 }), proposal(5), store)).toBeUndefined();
+    expect(
+      refusalOf(replica({ proposals: { waitingBytes: group - 5 } }), proposal(5), store),
+    ).toBeUndefined();
     expect(refusalOf(replica(), proposal(5), { ...store, budgetBytes: all - 5 })).toBeUndefined();
     const lagging = replica({ raft: { commitIndex: 10 + hostTuning.applyLagMax } });
     expect(refusalOf(lagging, proposal(5), store)).toBeUndefined();
@@ -60,7 +63,7 @@ describe('admission', () => {
     const { groupUncommittedBytesMax: group, storeUncommittedBytesMax: all } = hostTuning;
     const refusals = [
       refusalOf(replica(), proposal(1), { ...store, room: full }),
-      refusalOf(replica({ waitingBytes: group - 5 }), proposal(6), store),
+      refusalOf(replica({ proposals: { waitingBytes: group - 5 } }), proposal(6), store),
       refusalOf(replica(), proposal(6), { ...store, budgetBytes: all - 5 }),
       refusalOf(replica({ raft: { commitIndex: 11 + hostTuning.applyLagMax } }), proposal(1), store),
     ];
@@ -125,9 +128,8 @@ describe('a log write', () => {
     const replica = {
       group: GROUP,
       name: 'g',
-      staged: undefined,
-      installing: false,
-      lazyHardState: undefined,
+      staging: new SnapshotStaging(1),
+      logWrites: { lazyHardState: undefined },
       record: (generation: number, start: object) => ({ group: GROUP, raftId: 1, generation, start }),
     } as unknown as Replica;
     return { replica, write: (parts: Partial<Message>) => makeLogWrite(replica, order(parts), logStore) };
@@ -149,7 +151,7 @@ describe('a log write', () => {
     expect(write({ term: 2, vote: 1, commit: 5 })).toBeUndefined();
     expect(write({})).toBeUndefined();
     expect(write({ entries })).toEqual({ group: GROUP, entries, hardState: { term: 2, vote: 1, commit: 5 } });
-    expect(replica.lazyHardState).toBeUndefined();
+    expect(replica.logWrites.lazyHardState).toBeUndefined();
     expect(write({ entries })).toEqual({ group: GROUP, entries });
   });
 
@@ -168,14 +170,14 @@ describe('a log write', () => {
     const { write, replica } = bench({ term: 2, vote: 1, commit: 3 });
     const snapshot = { index: 4, term: 2, confState: CONF, data: new Uint8Array(0) };
     expect(() => write({ snapshot })).toThrow(CorruptionError);
-    replica.staged = { meta: { ...snapshot, index: 3 }, generation: 9 };
+    replica.staging.staged = { meta: { ...snapshot, index: 3 }, generation: 9 };
     expect(() => write({ snapshot })).toThrow(CorruptionError);
-    replica.staged = { meta: snapshot, generation: 9 };
+    replica.staging.staged = { meta: snapshot, generation: 9 };
     const made = write({ snapshot, entries, term: 2, vote: 1, commit: 4 });
     expect(made?.replica).toMatchObject({ generation: 9, start: { index: 4, term: 2, confState: CONF } });
     expect(made?.entries).toEqual(entries);
     expect(made?.hardState?.commit).toBe(4);
-    expect(replica.installing).toBe(true);
+    expect(replica.staging.isInstalling).toBe(true);
   });
 });
 

@@ -81,7 +81,7 @@ export class SnapshotReceiver {
     readonly log: LogSink;
     readonly find: (offer: SnapshotOffer, storeId: StoreId) => Replica | undefined;
     readonly disk: DiskSpace;
-    /** All of it is durable and `replica.staged` is set: the core may see the message. */
+    /** All of it is durable and `replica.staging.staged` is set: the core may see the message. */
     readonly complete: (replica: Replica, message: Message) => void;
     /** Runs the work; a staged state that cannot be read stops its replica and nothing else. */
     readonly guard: (replica: Replica, work: () => void) => void;
@@ -126,7 +126,7 @@ export class SnapshotReceiver {
     const replica = this.#find(offer, storeId);
     const refused =
       replica === undefined ||
-      replica.staged !== undefined ||
+      replica.staging.staged !== undefined ||
       offer.term < replica.raft.term ||
       meta.index <= replica.applied.index ||
       this.#disk.freeBytes() <= this.#tuning.diskLowBytes ||
@@ -134,7 +134,11 @@ export class SnapshotReceiver {
     if (refused) {
       // One that has all of it must say so: its last answer may have been lost, and then its leader would offer the same
       // again and again. The core answers with how far it is.
-      if (replica !== undefined && replica.staged === undefined && meta.index <= replica.applied.index)
+      if (
+        replica !== undefined &&
+        replica.staging.staged === undefined &&
+        meta.index <= replica.applied.index
+      )
         this.#complete(replica, snapshotMessage(offer, meta));
       this.#ack(storeId, offer.stream, 0, SnapshotVerdict.refused);
       return;
@@ -144,14 +148,13 @@ export class SnapshotReceiver {
       this.#ack(storeId, offer.stream, 0, SnapshotVerdict.refused);
       return;
     }
-    replica.generationsUsed++;
     this.#log.log('info', 'snapshot-receive', { group: replica.name, from: storeId, index: meta.index });
     this.#streams.set(`${storeId} ${offer.stream}`, {
       offer: { ...offer, meta: offer.meta.slice() },
       meta: { ...meta, data: meta.data.slice() },
       replica,
       storeId,
-      generation: replica.generationsUsed,
+      generation: replica.staging.allocateGeneration(),
       nextChunk: 0,
       pendingBytes: 0,
       owed: undefined,
@@ -268,7 +271,7 @@ export class SnapshotReceiver {
       return;
     }
     this.#streams.delete(key);
-    replica.staged = { meta, generation: stream.generation };
+    replica.staging.stage({ meta, generation: stream.generation });
     this.#complete(replica, snapshotMessage(offer, meta));
     this.#ack(stream.storeId, offer.stream, number, SnapshotVerdict.done);
   }

@@ -1,5 +1,6 @@
 import {
   assert,
+  backoffMs,
   type Message,
   prefixEnd,
   type RaftId,
@@ -38,6 +39,9 @@ const REST_MS_MAX = 10_000;
 
 /** Small records cost by their number: so many take a few milliseconds at each end. */
 const CHUNK_ITEMS_MAX = 1_024;
+
+/** By follower, the backoff after a rejected or abandoned snapshot. */
+export type SnapshotBackoffs = Map<RaftId, { readonly restMs: number; readonly until: number }>;
 
 interface Chunk {
   readonly items: Uint8Array;
@@ -130,7 +134,7 @@ export class SnapshotSender {
       if (stream.replica === replica && stream.storeId === storeId) this.#end(stream);
     }
     const isFull = this.#streams.size >= this.#tuning.snapshotsOutMax || this.#rare.take('snapshot-no-view');
-    const isResting = this.#now() < (replica.snapshotRests.get(message.to)?.until ?? 0);
+    const isResting = this.#now() < (replica.snapshotBackoffs.get(message.to)?.until ?? 0);
     const mayBegin = !isFull && !isResting && this.#links.isUp(storeId);
     const view = mayBegin ? this.#stateStore.snapshot() : undefined;
     const meta = view === undefined ? undefined : metaIn(view, replica);
@@ -175,7 +179,7 @@ export class SnapshotSender {
       this.#fail(stream);
       return;
     }
-    replica.catchingUp.set(message.to, 0);
+    replica.retention.retain(message.to, 0);
   }
 
   /** One chunk in each turn of the host, whose clients wait meanwhile. True if one was sent: the next may follow. */
@@ -205,7 +209,7 @@ export class SnapshotSender {
     const { replica, message } = stream;
     if (isWhole) {
       this.sent++;
-      replica.snapshotRests.delete(message.to);
+      replica.snapshotBackoffs.delete(message.to);
     } else {
       this.failed++;
       this.#rest(replica, message.to);
@@ -222,8 +226,8 @@ export class SnapshotSender {
 
   /** The replica ended, or its state moved to another generation: its streams are worth nothing. */
   forget(replica: Replica): void {
-    replica.catchingUp.clear();
-    replica.snapshotRests.clear();
+    replica.retention.clear();
+    replica.snapshotBackoffs.clear();
     for (const stream of [...this.#streams.values()]) if (stream.replica === replica) this.#end(stream);
   }
 
@@ -253,10 +257,10 @@ export class SnapshotSender {
   }
 
   /** The core asks anew at each heartbeat, and a whole window is on its way before a receiver without room can say so. */
-  #rest({ snapshotRests }: Replica, to: RaftId): void {
-    const lastMs = snapshotRests.get(to)?.restMs ?? 0;
-    const restMs = Math.min(Math.max(2 * lastMs, REST_MS_MIN), REST_MS_MAX);
-    snapshotRests.set(to, { restMs, until: this.#now() + restMs });
+  #rest({ snapshotBackoffs }: Replica, to: RaftId): void {
+    const last = snapshotBackoffs.get(to);
+    const restMs = last === undefined ? REST_MS_MIN : backoffMs(1, last.restMs, REST_MS_MAX);
+    snapshotBackoffs.set(to, { restMs, until: this.#now() + restMs });
   }
 
   #report(replica: Replica, to: number, ok: boolean): void {
@@ -309,7 +313,7 @@ export class SnapshotSender {
     stream.nextChunk++;
     stream.sentBytes += items.length;
     this.#pace.take(items.length);
-    stream.replica.catchingUp.set(stream.message.to, stream.sentBytes);
+    stream.replica.retention.retain(stream.message.to, stream.sentBytes);
     return true;
   }
 

@@ -27,13 +27,11 @@ import { FirstConfig } from './bootstrap/first-config.ts';
 import { ConfigHolder } from './config-holder.ts';
 import { AutoRebalance } from './drivers/auto-rebalance.ts';
 import { Founder } from './drivers/founder.ts';
-import { LeaderSpread } from './drivers/leader-spread.ts';
 import { LogTimeMonitor } from './drivers/log-time-monitor.ts';
 import { MemberDriver } from './drivers/member-driver.ts';
 import { Registrar } from './drivers/registrar.ts';
 import { ReplicaKeeper } from './drivers/replica-keeper.ts';
 import { ConfigSubscriber } from './drivers/subscriber.ts';
-import { UnfitLeaders } from './drivers/unfit-leaders.ts';
 import { UpkeepDriver } from './drivers/upkeep.ts';
 import { makeFigures, type StoreFigures } from './figures.ts';
 import { Forwarding } from './forwarding.ts';
@@ -43,6 +41,7 @@ import { integrityTuning } from './integrity/tuning.ts';
 import { lineageConditions, lineageReadiness } from './lineage/conflicts.ts';
 import { moveTuning } from './moves/move-tuning.ts';
 import { Moves } from './moves/moves.ts';
+import { LeaderPlacementDriver } from './placement/leader-placement-driver.ts';
 import type { StoreOptions, StorePorts } from './ports.ts';
 import { RpcService } from './rpc/service.ts';
 import { Stamps } from './stamps.ts';
@@ -75,7 +74,7 @@ export class StoreNode {
   readonly #writePace: Pace;
   readonly #readPace: Pace;
   readonly #keeper: ReplicaKeeper;
-  readonly #unfitLeaders: UnfitLeaders;
+  readonly #leaderPlacement: LeaderPlacementDriver;
   readonly #drivers: readonly { tick(): void }[];
   readonly #conditionSources: ConditionSource[] = [];
   readonly #stamps: Stamps;
@@ -235,12 +234,12 @@ export class StoreNode {
       ...{ storeId, incarnation, host, log: ports.log, config },
       clusterId: () => this.#clusterId,
     });
-    this.#unfitLeaders = new UnfitLeaders({
+    this.#leaderPlacement = new LeaderPlacementDriver({
       storeId,
       host,
       stamps: this.#stamps,
       log: ports.log,
-      now,
+      config,
     });
     const upgrades = new UpgradeDriver({ host, format, config });
     this.#conditionSources.push(() => upgrades.conditions());
@@ -268,8 +267,7 @@ export class StoreNode {
       }),
       this.#moves,
       // Leaders go before members change: nobody takes over who has not applied the newest change.
-      this.#unfitLeaders,
-      new LeaderSpread({ storeId, host, config, now, rare: ports.rare }),
+      this.#leaderPlacement,
       new MemberDriver({
         storeId,
         incarnation,
@@ -502,7 +500,7 @@ export class StoreNode {
     for (const store of config.stores) links.learn(store.storeId, store.address, store.addressVersion);
     this.#wantPeers();
     this.#keeper.reconcile();
-    this.#unfitLeaders.reconcile(config);
+    this.#leaderPlacement.reconcile(config);
   }
 
   /** All stores of the config; everybody that discovery finds while nobody can be asked for a newer one. */

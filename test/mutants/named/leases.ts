@@ -4,7 +4,8 @@ const arrivals = changeOf('host/arrivals.ts');
 const beats = changeOf('host/beats.ts');
 const departures = changeOf('host/departures.ts');
 const failover = changeOf('host/failover.ts');
-const host = changeOf('host/host.ts');
+const ticker = changeOf('host/loop/ticker.ts');
+const lifecycle = changeOf('host/replica/lifecycle.ts');
 const lease = changeOf('host/lease.ts');
 const reader = changeOf('host/reads.ts');
 const replica = changeOf('host/replica.ts');
@@ -46,7 +47,7 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
     'campaign-inside-the-promise',
     'who promised a leader does not campaign by its election timeout',
     LEASE,
-    host('replica.isLeader || replica.isAlone || !replica.promise.holds(now)', 'true'),
+    ticker('replica.isLeader || replica.isAlone || !replica.promise.holds(now)', 'true'),
   ],
   [
     'planned-campaign-inside-the-promise',
@@ -82,7 +83,7 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
     'promise-forgotten-by-a-restart',
     'a store that starts keeps back for as long as a promise lasts',
     LEASE,
-    host('clock.monoMs() + this.#parts.holdBackMs();', 'clock.monoMs();'),
+    lifecycle('now() + this.#holdBackMs();', 'now();'),
   ],
   [
     'hold-back-lets-the-leader-pass',

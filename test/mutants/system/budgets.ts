@@ -2,7 +2,7 @@ import { changeOf } from '../named/mutant.ts';
 import { type Row, sabotagesOf } from './sabotage.ts';
 import { still } from './worlds.ts';
 
-const replica = changeOf('host/replica.ts');
+const proposals = changeOf('host/replica/proposal-queue.ts');
 const service = changeOf('store/rpc/service.ts');
 
 const rows: readonly Row[] = [
@@ -11,7 +11,7 @@ const rows: readonly Row[] = [
     'proposals that end with a leadership count as uncommitted no more',
     ['budgets'],
     { ...still, faults: ['leader-cut'] },
-    replica('      this.#parts.budget.bytes -= pending.proposal.data.length;\n', ''),
+    proposals('      this.#deps.budget.bytes -= pending.proposal.data.length;\n', ''),
   ],
   [
     'range-deletes-keep-their-keys',

@@ -5,7 +5,7 @@ import { still } from './worlds.ts';
 const applier = changeOf('host/applier.ts');
 const appends = changeOf('host/appends.ts');
 const committer = changeOf('host/committer.ts');
-const host = changeOf('host/host.ts');
+const ready = changeOf('host/loop/ready-processor.ts');
 const quorum = changeOf('raft/quorum.ts');
 const replication = changeOf('raft/replication.ts');
 const receiver = changeOf('host/snapshot-receiver.ts');
@@ -35,13 +35,13 @@ const rows: readonly Row[] = [
     'votes and acknowledgements leave when what they rest on is durable',
     ['durable before sent'],
     still,
-    host(
-      'this.#parts.committer.add({ replica, write, responses: message.responses });',
+    ready(
+      'committer.add({ replica, write, responses: message.responses });',
       `for (const response of message.responses) {
-      if (response.to !== replica.raftId) this.#parts.departures.send(replica, response);
+      if (response.to !== replica.raftId) this.#deps.outbound.send(replica, response);
     }
     const responses = message.responses.filter((response) => response.to === replica.raftId);
-    this.#parts.committer.add({ replica, write, responses });`,
+    committer.add({ replica, write, responses });`,
     ),
   ],
   [
@@ -100,7 +100,7 @@ const rows: readonly Row[] = [
     'a snapshot is staged apart from the state that is in use',
     ['durability', 'state-machine safety', 'no error'],
     still,
-    receiver('generation: replica.generationsUsed,', 'generation: replica.generation,'),
+    receiver('generation: replica.staging.allocateGeneration(),', 'generation: replica.generation,'),
   ],
   [
     'snapshot-in-two-transactions',
@@ -121,10 +121,10 @@ const rows: readonly Row[] = [
     'the pointer to a snapshot moves with the log commit, and the old state goes behind that',
     ['durability', 'no error', 'state-machine safety'],
     { ...still, seconds: 12, faults: ['disk', 'stall', 'crash', 'power-cut', 'pause'] },
-    host(
+    ready(
       '    if (write === undefined && message.responses.length === 0) return;',
       `    if (write === undefined && message.responses.length === 0) return;
-    if (write?.replica !== undefined && replica.staged !== undefined) this.#install(replica);`,
+    if (write?.replica !== undefined) this.#deps.installer.install(replica);`,
     ),
   ],
   [

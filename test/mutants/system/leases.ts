@@ -7,9 +7,9 @@ const queue = changeOf('host/read-queue.ts');
 const reads = changeOf('host/reads.ts');
 const tuning = changeOf('host/tuning.ts');
 const stalls = changeOf('host/stall-guard.ts');
-const replica = changeOf('host/replica.ts');
+const staleness = changeOf('host/read/staleness.ts');
 const service = changeOf('store/rpc/service.ts');
-const parts = changeOf('host/host-parts.ts');
+const lifecycle = changeOf('host/replica/lifecycle.ts');
 
 const rows: readonly Row[] = [
   [
@@ -46,7 +46,7 @@ const rows: readonly Row[] = [
     'a store that starts supports nobody as long as a promise from before may hold',
     ['leases'],
     { ...still, faults: ['voter-restart'] },
-    parts("return this.#promiseMs * (this.rare.take('hold-back-longer') ? 2 : 1);", 'return 0;'),
+    lifecycle("return tuning.promiseMs * (rare.take('hold-back-longer') ? 2 : 1);", 'return 0;'),
   ],
   [
     'read-without-a-round',
@@ -81,7 +81,7 @@ const rows: readonly Row[] = [
     'a leader is as stale as what it has not applied',
     ['stale reads'],
     { ...still, thinkMs: 20, faults: ['disk', 'stall'] },
-    replica('this.noteLeaderCommit(this.raft.commitIndex, ', 'this.noteLeaderCommit(0, '),
+    staleness('this.noteLeaderCommit(replica.raft.commitIndex, ', 'this.noteLeaderCommit(0, '),
   ],
   [
     'age-kept-over-a-suspension',

@@ -72,7 +72,7 @@ export class MemberDriver {
       case 'wait':
         return;
       case 'hand-away':
-        host.handAway(replica, 'any');
+        host.placement.beforeRemoval(replica);
         return;
       case 'propose': {
         const what = step.change.changes

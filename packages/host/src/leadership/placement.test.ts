@@ -1,8 +1,9 @@
-import { EMPTY_CONFIG } from '@flotilla/controller';
-import type { Replica } from '@flotilla/host';
+import { neverRare } from '@flotilla/ports';
 import { type ClusterConfig, foundedGroup } from '@flotilla/wire';
 import { expect, test } from 'vitest';
-import { LeaderSpread, leadersOf } from './leader-spread.ts';
+import type { Replica } from '../replica.ts';
+import { LeaderPlacement, type PlacementFacts } from './placement.ts';
+import { preferredLeaders } from './preferred-leaders.ts';
 
 /** Data groups by the stores that they lie on; the controller group lies on the first three of all. */
 function configOf(groups: readonly string[], hostOf: (id: string) => string = (id) => id): ClusterConfig {
@@ -10,38 +11,54 @@ function configOf(groups: readonly string[], hostOf: (id: string) => string = (i
     [...ids].map((id, at) => ({ raftId: at + 1, storeId: id, storeIncarnation: 'i' }));
   const ids = [...new Set(groups.join(''))].sort();
   return {
-    ...EMPTY_CONFIG,
     number: 1,
     controller: foundedGroup(0, 0, replicasOf(ids.slice(0, 3).join(''))),
     groups: groups.map((on, at) => foundedGroup(at + 1, 1, replicasOf(on))),
     stores: ids.map((storeId) => ({
-      ...{ storeId, incarnation: 'i', address: `${hostOf(storeId)}:7400`, addressVersion: 1, zone: '' },
+      storeId,
+      incarnation: 'i',
+      address: `${hostOf(storeId)}:7400`,
+      addressVersion: 1,
+      zone: '',
       draining: false,
     })),
-  };
+  } as unknown as ClusterConfig;
 }
 
 test('leaders are found for all groups so that the stores differ by one at most', () => {
-  const leaders = [...leadersOf(configOf(['abc', 'abc', 'abc', 'abc'])).values()];
+  const leaders = [...preferredLeaders(configOf(['abc', 'abc', 'abc', 'abc'])).values()];
   expect(['a', 'b', 'c'].map((id) => leaders.filter((each) => each === id).length).sort()).toEqual([1, 2, 2]);
 });
 
 test('no group is found for a store that drains', () => {
   const config = configOf(['abc', 'abc', 'abc']);
   const stores = config.stores.map((store) => ({ ...store, draining: store.storeId === 'a' }));
-  expect([...leadersOf({ ...config, stores }).values()].sort()).toEqual(['b', 'b', 'c', 'c']);
+  expect([...preferredLeaders({ ...config, stores }).values()].sort()).toEqual(['b', 'b', 'c', 'c']);
 });
 
 test('after ten minutes as leader one group goes each half a minute, and none where all share a machine', () => {
   const given: string[] = [];
   const seen = { changedAt: 0 };
   const replicas = [0, 1, 2].map((gid) => ({ isServing: true, seen, group: { gid } }) as unknown as Replica);
-  const host = { replicas: () => replicas, handTo: (_: Replica, to: string) => given.push(to) > 0 };
   let now = 0;
   const run = (config: ClusterConfig, untilMs: number): void => {
     now = 0;
-    const spread = new LeaderSpread({ storeId: 'a', host, config: () => config, now: () => now });
-    for (; now < untilMs; now += 1_000) spread.tick();
+    const placement = new LeaderPlacement({
+      registry: { all: () => replicas },
+      disks: { isFull: false },
+      now: () => now,
+      rare: neverRare,
+    } as unknown as ConstructorParameters<typeof LeaderPlacement>[0]);
+    placement.transferTo = (_, to) => given.push(to) > 0;
+    const facts: PlacementFacts = {
+      storeId: 'a',
+      config,
+      draining: new Set(),
+      leaving: new Map(),
+      skewed: new Set(),
+      isClockTrusted: true,
+    };
+    for (; now < untilMs; now += 1_000) placement.reconcile(facts);
   };
   run(
     configOf(['abc', 'abc'], () => '127.0.0.1'),

@@ -1,0 +1,306 @@
+import type { StoreId } from '@flotilla/base';
+import { neverRare, type PeerIdentity } from '@flotilla/ports';
+import { AppendPacer } from './append-pacer.ts';
+import { Applier } from './applier.ts';
+import { Arrivals } from './arrivals.ts';
+import { Committer } from './committer.ts';
+import { Departures } from './departures.ts';
+import { DiskMonitor } from './disk/monitor.ts';
+import { DiskRoom } from './disk-room.ts';
+import { Failover } from './failover.ts';
+import { collectStats, type HostFigures } from './figures.ts';
+import { LeadershipTransfer } from './hand-away.ts';
+import type { HostOptions, HostPorts } from './host-ports.ts';
+import { LeaderPlacement } from './leadership/placement.ts';
+import { LeadershipTracker } from './leadership/tracker.ts';
+import { Rounds } from './lease.ts';
+import { ReadyProcessor } from './loop/ready-processor.ts';
+import { TurnScheduler } from './loop/scheduler.ts';
+import { Ticker } from './loop/ticker.ts';
+import { Turn } from './loop/turn.ts';
+import { Mail } from './mail.ts';
+import { PeerEvents } from './messaging/peer-events.ts';
+import { Outbox } from './outbox.ts';
+import { Quiescence } from './quiescence.ts';
+import { ReadDesk } from './read-desk.ts';
+import { LeaseReader } from './reads.ts';
+import { ReplicaLifecycle } from './replica/lifecycle.ts';
+import { ReplicaRunner } from './replica/runner.ts';
+import { Proposer } from './replication/proposer.ts';
+import { GroupWaker } from './replication/waker.ts';
+import { ReplicaShelf } from './shelf.ts';
+import { SnapshotInstaller } from './snapshot/installer.ts';
+import { SnapshotReceiver } from './snapshot-receiver.ts';
+import { SnapshotSender } from './snapshot-sender.ts';
+import { StallGuard } from './stall-guard.ts';
+import type { HostTuning } from './tuning.ts';
+import { Witness } from './witness.ts';
+
+/** The components that `Host` delegates to. */
+export interface HostComponents {
+  readonly scheduler: TurnScheduler;
+  readonly runner: ReplicaRunner;
+  readonly registry: ReplicaShelf;
+  readonly lifecycle: ReplicaLifecycle;
+  readonly proposer: Proposer;
+  readonly reads: ReadDesk;
+  readonly stalls: StallGuard;
+  readonly waker: GroupWaker;
+  readonly transfers: LeadershipTransfer;
+  readonly placement: LeaderPlacement;
+  readonly disks: DiskMonitor;
+  readonly peers: ReadonlyMap<StoreId, PeerIdentity>;
+  readonly start: () => void;
+  readonly stop: () => void;
+  readonly stats: () => HostFigures;
+}
+
+/** Constructs and connects the components of a host. A component reaches a later one only through a callback. */
+export function assembleHost(ports: HostPorts, options: HostOptions, tuning: HostTuning): HostComponents {
+  const { clock, timers, random, hasher, logStore, stateStore, links, disk, log, rare = neverRare } = ports;
+  const now = (): number => clock.monoMs();
+  const peers = new Map<StoreId, PeerIdentity>();
+
+  // Scheduling and fault isolation
+  const scheduler: TurnScheduler = new TurnScheduler(timers, {
+    run: () => turn.run(),
+    needsAnother: () => turn.needsAnother(),
+  });
+  const runner: ReplicaRunner = new ReplicaRunner({
+    scheduler,
+    isReplicaFault: options.isReplicaFault,
+    onFault: (replica, cause) => lifecycle.fail(replica, cause),
+  });
+  const schedule = scheduler.schedule.bind(scheduler);
+  const guard = runner.guard.bind(runner);
+  const act = runner.act.bind(runner);
+
+  // Replicas and their storage
+  const pacer = new AppendPacer(links, tuning, act, now, rare);
+  const registry = new ReplicaShelf(ports, options, tuning, pacer, fatal);
+  const stateCommitFailed = (cause: Error): void => fatal('a commit of the state failed', cause);
+  const committer: Committer = new Committer({
+    logStore,
+    tuning,
+    timers,
+    now,
+    durable: (work) => ready.onDurable(work),
+    failed: (cause) => fatal('a log commit failed', cause),
+    rare,
+  });
+  const applier = new Applier({
+    logStore,
+    stateStore,
+    disk,
+    tuning,
+    committer,
+    guard,
+    applied: schedule,
+    onApplied: options.onApplied,
+    resume: () => scheduler.requestTurn(),
+    failed: stateCommitFailed,
+    replicas: () => registry.all(),
+    now,
+    rare,
+  });
+  const space = new DiskRoom(disk, links, tuning, now);
+  const disks = new DiskMonitor({ space, committer, applier, links, log, tuning, now });
+
+  // Reads
+  const stalls = new StallGuard(clock, tuning);
+  const observe = (): number => {
+    stalls.observe();
+    return stalls.barrier;
+  };
+  const reader = new LeaseReader({ tuning, now, observe, guard, rare });
+  const reads = new ReadDesk(reader, tuning, rare);
+
+  // Inbound Raft messages
+  const rounds = new Rounds();
+  const failover = new Failover({ timers, random, tuning, now, act, rare });
+  const quiescence = new Quiescence(links, tuning, rare);
+  const inbound = new Arrivals({
+    clock,
+    disk,
+    spares: options.spares,
+    links,
+    shelf: registry,
+    failover,
+    tuning,
+    rounds,
+    quiescence,
+    incarnationOf: (storeId) => peers.get(storeId)?.incarnation,
+    stepCore: (replica, message) => runner.step(replica, message),
+    rare,
+  });
+
+  // Snapshots
+  const streaming = { links, stateStore, hasher, tuning, log, guard, now, rare };
+  const sender = new SnapshotSender({ ...streaming, reported: schedule });
+  const receiver: SnapshotReceiver = new SnapshotReceiver({
+    ...streaming,
+    disk,
+    find: (offer, storeId) => {
+      const replica = inbound.hearing(offer.group, offer.from, storeId);
+      return replica?.raftId === offer.to ? replica : undefined;
+    },
+    complete: (replica, message) => installer.offer(replica, message),
+    failed: stateCommitFailed,
+  });
+  const processReady = (): void => ready.process();
+  const installer = new SnapshotInstaller({ inbound, sender, receiver, stateStore, log, processReady });
+
+  // Replication
+  const outbox = new Outbox(links, rounds, tuning.frameBytes, now, rare);
+  const outbound = new Departures(outbox, sender, reader, pacer, rare);
+  const waker = new GroupWaker({ scheduler, registry, quiescence, outbound });
+  const proposer = new Proposer({ scheduler, registry, applier, space, waker, tuning, rare });
+
+  // Leadership
+  const observer = new Witness(clock);
+  const leadership = new LeadershipTracker({
+    sender,
+    log,
+    onLeadership: (replica, leads) => options.onLeadership?.(replica, leads),
+  });
+  const transfers = new LeadershipTransfer({ runner, tuning, now });
+  const placement = new LeaderPlacement({
+    registry,
+    transfers,
+    disks,
+    applier,
+    peers,
+    links,
+    log,
+    tuning,
+    now,
+    rare,
+  });
+
+  // The loop and the events that drive it
+  const dispatcher = new Mail({
+    bytesMax: tuning.inboxBytesMax,
+    log,
+    arrivals: inbound,
+    receiver,
+    sender,
+    onFrame: options.onFrame,
+    rare,
+  });
+  const ready = new ReadyProcessor({
+    scheduler,
+    runner,
+    inbound,
+    outbound,
+    leadership,
+    observer,
+    committer,
+    applier,
+    installer,
+    logStore,
+    rare,
+  });
+  const turn = new Turn({
+    scheduler,
+    stalls,
+    dispatcher,
+    ready,
+    outbox,
+    pacer,
+    committer,
+    applier,
+    reads,
+    sender,
+    onTurnEnd: () => options.onTurnEnd?.(),
+    rare,
+  });
+  const ticker = new Ticker({
+    scheduler,
+    runner,
+    registry,
+    stalls,
+    quiescence,
+    waker,
+    reads,
+    applier,
+    sender,
+    receiver,
+    disks,
+    placement,
+    peers,
+    timers,
+    tuning,
+    now,
+    rare,
+    fatal,
+  });
+  const peerEvents = new PeerEvents({
+    scheduler,
+    registry,
+    dispatcher,
+    outbox,
+    pacer,
+    sender,
+    receiver,
+    failover,
+    placement,
+    disks,
+    peers,
+    onPeer: (storeId, isUp) => options.onPeer?.(storeId, isUp),
+  });
+  const lifecycle = new ReplicaLifecycle({
+    scheduler,
+    registry,
+    failover,
+    leadership,
+    waker,
+    reads,
+    applier,
+    receiver,
+    tuning,
+    now,
+    rare,
+  });
+
+  function start(): void {
+    peerEvents.listen(links);
+    lifecycle.openAll();
+    ticker.start();
+  }
+
+  function stop(): void {
+    for (const component of [scheduler, ticker, committer, failover, applier, receiver, registry])
+      component.stop();
+  }
+
+  function fatal(what: string, cause?: Error): void {
+    if (scheduler.isStopped) return;
+    stop();
+    options.onFatal(cause === undefined ? what : `${what}: ${cause.message}`, 70);
+  }
+
+  function stats(): HostFigures {
+    return collectStats(
+      { observer, committer, applier, reads, dispatcher, sender, receiver, installer, registry, disks },
+      now(),
+    );
+  }
+
+  return {
+    scheduler,
+    runner,
+    registry,
+    lifecycle,
+    proposer,
+    reads,
+    stalls,
+    waker,
+    transfers,
+    placement,
+    disks,
+    peers,
+    start,
+    stop,
+    stats,
+  };
+}

@@ -1,0 +1,78 @@
+import type { StoreId } from '@flotilla/base';
+import type { LogSink, PeerLinks } from '@flotilla/ports';
+import { FrameKind } from '@flotilla/wire';
+import type { Applier } from '../applier.ts';
+import type { Committer } from '../committer.ts';
+import type { DiskRoom } from '../disk-room.ts';
+import { DiskWaits } from '../disk-waits.ts';
+import { Notice } from '../notice.ts';
+import type { HostTuning } from '../tuning.ts';
+
+interface Dependencies {
+  readonly space: DiskRoom;
+  readonly committer: Committer;
+  readonly applier: Applier;
+  readonly links: PeerLinks;
+  readonly log: LogSink;
+  readonly tuning: HostTuning;
+  readonly now: () => number;
+}
+
+/** Tracks whether the local disks are full or slow, and exchanges these conditions with the peers. */
+export class DiskMonitor {
+  readonly #deps: Dependencies;
+  readonly #waits: DiskWaits;
+  readonly #slowState: Notice;
+
+  constructor(deps: Dependencies) {
+    this.#deps = deps;
+    this.#waits = new DiskWaits(deps.tuning);
+    this.#slowState = new Notice(deps.links, deps.now, FrameKind.stateSlow, FrameKind.stateQuick);
+  }
+
+  get isFull(): boolean {
+    return this.#deps.space.isShort;
+  }
+
+  /** Whether the state store persistently falls behind the write rate. */
+  get isStateSlow(): boolean {
+    return this.#waits.isStateSlow;
+  }
+
+  /** How long a commit has been pending, if that exceeds the slow-disk threshold. */
+  get slowCommitMs(): number | undefined {
+    return this.#waits.slowMs;
+  }
+
+  /** Whether the peer reports a full or slow disk. */
+  isDegraded(storeId: StoreId): boolean {
+    return this.#deps.space.shortage.holdsAt(storeId) || this.#slowState.holdsAt(storeId);
+  }
+
+  broadcast(peers: readonly StoreId[]): void {
+    this.#deps.space.shortage.tell(peers, this.isFull);
+    this.#slowState.tell(peers, this.isStateSlow);
+  }
+
+  /** Returns false if the frame is not a disk condition. */
+  onFrame(storeId: StoreId, kind: number): boolean {
+    return this.#deps.space.shortage.take(storeId, kind) || this.#slowState.take(storeId, kind);
+  }
+
+  dropped(storeId: StoreId): void {
+    this.#deps.space.shortage.dropped(storeId);
+    this.#slowState.dropped(storeId);
+  }
+
+  /** Samples the pending commits. If one is stuck, returns the reason why the process must exit. */
+  tick(now: number): string | undefined {
+    const { committer, applier, log } = this.#deps;
+    const wasSlow = this.isStateSlow;
+    this.#waits.tick(now, { log: committer.pendingMs(now), state: applier.pendingMs(now) }, applier.hasRoom);
+    const { whyStuck, isStateSlow } = this.#waits;
+    if (whyStuck !== undefined) return whyStuck;
+    if (isStateSlow && !wasSlow) log.log('warn', 'slow-state', {});
+    if (wasSlow && !isStateSlow) log.log('info', 'slow-state-over', {});
+    return undefined;
+  }
+}

@@ -1,0 +1,257 @@
+import { EMPTY_BYTES, type RaftId, type StoreId } from '@flotilla/base';
+import { Lane, type LogSink, type PeerIdentity, type PeerLinks, type RareBranches } from '@flotilla/ports';
+import { type ClusterConfig, FrameKind } from '@flotilla/wire';
+import type { Applier } from '../applier.ts';
+import type { DiskMonitor } from '../disk/monitor.ts';
+import type { LeadershipTransfer } from '../hand-away.ts';
+import type { Replica } from '../replica.ts';
+import type { ReplicaShelf } from '../shelf.ts';
+import type { HostTuning } from '../tuning.ts';
+import { preferredLeaders } from './preferred-leaders.ts';
+
+/** Delay between attempts of a slow store, in election timeouts. Its peers may be as slow and transfer everything back. */
+const SLOW_DISK_RETRY = 10;
+/** Partitioned stores may see different clock medians, so two can each distrust only their own clock and alternate. */
+const CLOCK_RETRY_MS = 5_000;
+const BALANCE_INTERVAL_MS = 30_000;
+/**
+ * Balancing skips newer leaderships. A store must not immediately regain those that it lost to a slow disk, a
+ * restart loop or an operator.
+ */
+const TENURE_MS = 600_000;
+
+/** Which avoided stores may become leader if there is no better target: none, those with healthy disks, or any. */
+export type LastResort = 'none' | 'sound-disks' | 'any';
+
+/** Cluster state that the host cannot observe by itself. */
+export interface PlacementFacts {
+  /** The local store. */
+  readonly storeId: StoreId;
+  readonly config: ClusterConfig;
+  /** Stores that the config marks as draining. */
+  readonly draining: ReadonlySet<StoreId>;
+  /** By gid, the replica that is about to leave its group. */
+  readonly leaving: ReadonlyMap<number, RaftId>;
+  /** Stores whose clocks are skewed. */
+  readonly skewed: ReadonlySet<StoreId>;
+  /** Whether the local clock agrees with the cluster. */
+  readonly isClockTrusted: boolean;
+}
+
+/** A follower that could become leader. */
+interface Candidate {
+  readonly id: RaftId;
+  readonly store: StoreId;
+  readonly recentActive: boolean;
+  /** Its store should not lead, because of its disks or for another reason. */
+  readonly isAvoided: boolean;
+  readonly isDiskDegraded: boolean;
+  readonly match: number;
+  /** When the backoff after a failed transfer ends; 0 if there is none. */
+  readonly backoffUntil: number;
+}
+
+interface Dependencies {
+  readonly registry: ReplicaShelf;
+  readonly transfers: LeadershipTransfer;
+  readonly disks: DiskMonitor;
+  readonly applier: Applier;
+  readonly peers: ReadonlyMap<StoreId, PeerIdentity>;
+  readonly links: PeerLinks;
+  readonly log: LogSink;
+  readonly tuning: HostTuning;
+  readonly now: () => number;
+  readonly rare: RareBranches;
+}
+
+/**
+ * Decides when this store gives up a leadership, and to which follower. `LeadershipTransfer` executes the decision.
+ *
+ * - `drain`: the process is about to stop.
+ * - `shedIfDiskSlow`: a commit is slow, or the state store falls behind.
+ * - `reconcile`: the store is draining, has a full disk or a skewed clock, or leads more than its share.
+ * - `beforeRemoval`: a membership change is about to remove the leader.
+ */
+export class LeaderPlacement {
+  readonly #deps: Dependencies;
+  /** Stores that announced a planned stop on their current connection. */
+  readonly #stopping = new Set<StoreId>();
+  #avoided: ReadonlySet<StoreId> = new Set();
+  #leaving: ReadonlyMap<number, RaftId> = new Map();
+  #slowDiskRetryAt = 0;
+  #clockRetryAt = Number.NEGATIVE_INFINITY;
+  #nextBalanceAt = Number.NEGATIVE_INFINITY;
+  /** Rotates, so that a group whose transfer fails does not block the others. */
+  #balanceCursor = 0;
+
+  constructor(deps: Dependencies) {
+    this.#deps = deps;
+  }
+
+  /** The peer announced a planned stop. Two stopping stores must not pass a leadership back and forth. */
+  peerStopping(storeId: StoreId): void {
+    this.#stopping.add(storeId);
+  }
+
+  dropped(storeId: StoreId): void {
+    this.#stopping.delete(storeId);
+  }
+
+  /** Sets the stores that should not lead and, by gid, the replica that is leaving each group. */
+  avoid(stores: ReadonlySet<StoreId>, leaving: ReadonlyMap<number, RaftId>): void {
+    this.#avoided = stores;
+    this.#leaving = leaving;
+  }
+
+  /** Repeat until it returns true, when no transferable leadership is left: frames get lost and transfers fail. */
+  drain(): boolean {
+    const { peers, links } = this.#deps;
+    for (const peer of peers.keys())
+      links.send(peer, Lane.consensus, FrameKind.draining, EMPTY_BYTES, 'normal');
+    return this.#transferAll() === 0;
+  }
+
+  /** Called at each tick of the host. */
+  shedIfDiskSlow(): void {
+    const { disks, applier, registry, tuning, log, now } = this.#deps;
+    const { slowCommitMs, isStateSlow } = disks;
+    if (slowCommitMs === undefined) this.#slowDiskRetryAt = 0;
+    else if (now() >= this.#slowDiskRetryAt) {
+      this.#slowDiskRetryAt = now() + SLOW_DISK_RETRY * tuning.electionMs;
+      log.log('warn', 'slow-disk', { pendingMs: Math.round(slowCommitMs) });
+      this.#transferAll();
+    }
+    if (!isStateSlow && applier.hasRoom) return;
+    for (const replica of registry.all()) {
+      // Elections compare only logs, so the winner may have a long apply backlog before it can serve.
+      if (replica.isLeader && (isStateSlow || (!replica.isServing && applier.isBehind(replica))))
+        this.transferToBest(replica, 'none');
+    }
+  }
+
+  /** Called periodically, because an election may bring a leadership back. */
+  reconcile(facts: PlacementFacts): void {
+    const { draining, skewed, leaving } = facts;
+    // Otherwise two stores with skewed clocks would pass a leadership back and forth.
+    this.avoid(skewed.size > 0 ? new Set([...draining, ...skewed]) : draining, leaving);
+    this.#shedIfUnfit(facts);
+    this.#balance(facts);
+  }
+
+  beforeRemoval(leader: Replica): void {
+    this.transferToBest(leader, 'any');
+  }
+
+  /** Transfers to the best follower if it is caught up: writes block until the target has the whole log. */
+  transferToBest(replica: Replica, lastResort: LastResort): void {
+    const target = this.#bestFollower(replica, lastResort, this.#leaving.get(replica.group.gid));
+    if (target !== undefined && isReady(replica, target)) this.#deps.transfers.attempt(replica, target.id);
+  }
+
+  /** Transfers to the given store. Returns false if that store cannot take over immediately. */
+  transferTo(replica: Replica, store: StoreId): boolean {
+    if (replica.raft.transferee !== 0) return false;
+    const target = [...this.#followers(replica)].find((follower) => follower.store === store);
+    if (target === undefined || target.isAvoided || !isReady(replica, target)) return false;
+    this.#deps.transfers.attempt(replica, target.id);
+    return true;
+  }
+
+  /**
+   * A store should not lead if it is draining (it is about to lose its replicas), if its disk is full (it could only
+   * reject writes) or if its clock is skewed (leaders assign timestamps).
+   */
+  #shedIfUnfit({ storeId, draining, isClockTrusted }: PlacementFacts): void {
+    const { disks, registry, now } = this.#deps;
+    if (!draining.has(storeId) && !disks.isFull) {
+      if (isClockTrusted || now() < this.#clockRetryAt) return;
+      this.#clockRetryAt = now() + CLOCK_RETRY_MS;
+    }
+    // A draining or skewed store still accepts writes, so it is a better leader than a full one.
+    const lastResort = disks.isFull ? 'sound-disks' : 'none';
+    for (const replica of registry.all()) {
+      if (replica.isLeader) this.transferToBest(replica, lastResort);
+    }
+  }
+
+  /** Moves excess leaderships to their preferred stores, one at a time because each transfer pauses writes. */
+  #balance({ storeId, config }: PlacementFacts): void {
+    const { registry, rare } = this.#deps;
+    const now = this.#deps.now();
+    const isEarly = rare.take('leaders-spread-early');
+    if (now < this.#nextBalanceAt && !isEarly) return;
+    this.#nextBalanceAt = now + BALANCE_INTERVAL_MS;
+    const led = [...registry.all()].filter((replica) => replica.isServing);
+    if (led.length < 2 || isOneMachine(config)) return;
+    const leaders = preferredLeaders(config);
+    const share = [...leaders.values()].filter((leader) => leader === storeId).length;
+    if (led.length <= share) return;
+    const first = this.#balanceCursor++ % led.length;
+    for (const replica of [...led.slice(first), ...led.slice(0, first)]) {
+      const leader = leaders.get(replica.group.gid);
+      if (leader === undefined || leader === storeId) continue;
+      if (now - replica.seen.changedAt < TENURE_MS && !isEarly) continue;
+      if (this.transferTo(replica, leader)) return;
+    }
+  }
+
+  /** Transfers urgently, even to lagging followers. Returns how many leaderships have a possible target. */
+  #transferAll(): number {
+    let count = 0;
+    for (const replica of this.#deps.registry.all()) {
+      if (!replica.isLeader) continue;
+      const target = this.#bestFollower(replica, 'any');
+      if (target === undefined) continue;
+      count++;
+      this.#deps.transfers.attempt(replica, target.id);
+    }
+    return count;
+  }
+
+  #bestFollower(replica: Replica, lastResort: LastResort, leaving: RaftId = 0): Candidate | undefined {
+    let best: Candidate | undefined;
+    for (const candidate of this.#followers(replica)) {
+      if (candidate.id === leaving || !mayLead(candidate, lastResort)) continue;
+      if (best === undefined || isBetter(candidate, best)) best = candidate;
+    }
+    return best;
+  }
+
+  /** The other voters whose stores are connected and not stopping. */
+  *#followers(replica: Replica): Generator<Candidate> {
+    const { links, disks, transfers } = this.#deps;
+    for (const [id, { recentActive, match }] of replica.raft.status().progress) {
+      const store = replica.storeOf(id);
+      const isVoter = replica.confState.voters.includes(id);
+      if (id === replica.raftId || !isVoter || store === undefined) continue;
+      if (!links.isUp(store) || this.#stopping.has(store)) continue;
+      const isDiskDegraded = disks.isDegraded(store);
+      const isAvoided = isDiskDegraded || this.#avoided.has(store);
+      const backoffUntil = transfers.backoffUntil(replica, id);
+      yield { id, store, recentActive, isAvoided, isDiskDegraded, match, backoffUntil };
+    }
+  }
+}
+
+function mayLead({ isAvoided, isDiskDegraded }: Candidate, lastResort: LastResort): boolean {
+  return !isAvoided || lastResort === 'any' || (lastResort === 'sound-disks' && !isDiskDegraded);
+}
+
+/** Whether the follower can take over immediately. Urgent transfers skip this check. */
+function isReady({ trail }: Replica, { recentActive, match, backoffUntil }: Candidate): boolean {
+  return recentActive && backoffUntil === 0 && trail.keepsUp(match);
+}
+
+/** Activity ranks above log position, because a quarantined replica is silent while its store is connected. */
+function isBetter(left: Candidate, right: Candidate): boolean {
+  // Backoff comes first: the core resets `recentActive` as it aborts a transfer, so the nearest follower would win again.
+  if (left.backoffUntil !== right.backoffUntil) return left.backoffUntil < right.backoffUntil;
+  if (left.recentActive !== right.recentActive) return left.recentActive;
+  if (left.isAvoided !== right.isAvoided) return right.isAvoided;
+  return left.match > right.match;
+}
+
+/** On one machine, leaders on the same store share commits and frames, so balancing only adds cost (decision 7). */
+function isOneMachine({ stores }: ClusterConfig): boolean {
+  return new Set(stores.map(({ address }) => address.slice(0, address.lastIndexOf(':')))).size < 2;
+}

@@ -1,0 +1,101 @@
+import { APPEND_THREAD, APPLY_THREAD, type Message } from '@flotilla/base';
+import type { LogStore, RareBranches } from '@flotilla/ports';
+import { makeLogWrite } from '../appends.ts';
+import type { Applier } from '../applier.ts';
+import type { Arrivals } from '../arrivals.ts';
+import type { AppendWork, Committer } from '../committer.ts';
+import type { Departures } from '../departures.ts';
+import type { LeadershipTracker } from '../leadership/tracker.ts';
+import type { ReplicaRunner } from '../replica/runner.ts';
+import type { Replica } from '../replica.ts';
+import type { SnapshotInstaller } from '../snapshot/installer.ts';
+import type { Witness } from '../witness.ts';
+import type { TurnScheduler } from './scheduler.ts';
+
+interface Dependencies {
+  readonly scheduler: TurnScheduler;
+  readonly runner: ReplicaRunner;
+  readonly inbound: Arrivals;
+  readonly outbound: Departures;
+  readonly leadership: LeadershipTracker;
+  readonly observer: Witness;
+  readonly committer: Committer;
+  readonly applier: Applier;
+  readonly installer: SnapshotInstaller;
+  readonly logStore: LogStore;
+  readonly rare: RareBranches;
+}
+
+/** Takes each Ready from the Raft cores and routes its messages to the log, the applier or the network. */
+export class ReadyProcessor {
+  readonly #deps: Dependencies;
+
+  constructor(deps: Dependencies) {
+    this.#deps = deps;
+  }
+
+  /** Processes all dirty replicas. */
+  process(): void {
+    const { scheduler, inbound, runner } = this.#deps;
+    for (const replica of scheduler.takeDirty()) {
+      if (replica.broken !== undefined) continue;
+      const timeoutNow = replica.transfer.takeDeferred(replica.raft);
+      if (timeoutNow !== undefined) inbound.step(replica, timeoutNow);
+      runner.guard(replica, () => this.#processReplica(replica));
+    }
+  }
+
+  /** Releases the responses that waited for a log commit. */
+  onDurable(work: readonly AppendWork[]): void {
+    const { scheduler, runner, installer, outbound, applier } = this.#deps;
+    if (scheduler.isStopped) return;
+    for (const { replica, write, responses } of work) {
+      if (replica.broken !== undefined) continue;
+      runner.guard(replica, () => {
+        if (write?.replica !== undefined) installer.install(replica);
+        for (const response of responses) {
+          if (response.to === replica.raftId) replica.raft.step(response);
+          else outbound.send(replica, response);
+        }
+      });
+      scheduler.markDirty(replica);
+    }
+    scheduler.runTurn();
+    applier.releaseHeld();
+  }
+
+  #processReplica(replica: Replica): void {
+    const { scheduler, leadership, observer } = this.#deps;
+    const { raft, proposals } = replica;
+    leadership.update(replica);
+    if (replica.isServing) proposals.proposeWaiting();
+    else if (!replica.isLeader) proposals.refuseWaiting();
+    if (replica.isServing && proposals.waiting.length > 0) scheduler.markDirty(replica);
+    while (raft.hasReady()) {
+      const ready = raft.ready();
+      for (const read of ready.readStates) {
+        replica.reads.confirm(read.context, read.index);
+        // A sole voter confirms immediately, but after this turn has served its reads.
+        scheduler.requestTurn();
+      }
+      for (const message of ready.messages) this.#route(replica, message);
+      leadership.update(replica);
+    }
+    observer.look(raft, replica.seen);
+  }
+
+  #route(replica: Replica, message: Message): void {
+    if (message.to === APPEND_THREAD) this.#append(replica, message);
+    else if (message.to === APPLY_THREAD) this.#deps.applier.enqueue(replica, message);
+    else this.#deps.outbound.send(replica, message);
+  }
+
+  #append(replica: Replica, message: Message): void {
+    const { applier, committer, logStore, rare } = this.#deps;
+    // Entries committed before a snapshot belong to the old state, so they are applied first.
+    if (message.snapshot !== undefined) applier.finish(replica);
+    const write = makeLogWrite(replica, message, logStore, rare);
+    if (write === undefined && message.responses.length === 0) return;
+    committer.add({ replica, write, responses: message.responses });
+  }
+}

@@ -1,0 +1,79 @@
+import type { Timers } from '@flotilla/ports';
+import type { Replica } from '../replica.ts';
+import type { Turn } from './turn.ts';
+
+/** Decides when the next turn runs, and tracks the replicas that it has to process. */
+export class TurnScheduler {
+  readonly #timers: Timers;
+  readonly #turn: Pick<Turn, 'run' | 'needsAnother'>;
+  /** Replicas whose Raft core may have a Ready. */
+  readonly #dirty = new Set<Replica>();
+  #isScheduled = false;
+  #isRunning = false;
+  /** A turn was requested while one was running. */
+  #isRequested = false;
+  #isStopped = false;
+
+  constructor(timers: Timers, turn: Pick<Turn, 'run' | 'needsAnother'>) {
+    this.#timers = timers;
+    this.#turn = turn;
+  }
+
+  get isStopped(): boolean {
+    return this.#isStopped;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  get hasDirty(): boolean {
+    return this.#dirty.size > 0;
+  }
+
+  /** Does not request a turn: for callers that are in one or about to run one. */
+  markDirty(replica: Replica): void {
+    this.#dirty.add(replica);
+  }
+
+  takeDirty(): readonly Replica[] {
+    const dirty = [...this.#dirty];
+    this.#dirty.clear();
+    return dirty;
+  }
+
+  forget(replica: Replica): void {
+    this.#dirty.delete(replica);
+  }
+
+  /** Marks the replica dirty and requests a turn. */
+  schedule(replica: Replica): void {
+    this.#dirty.add(replica);
+    this.requestTurn();
+  }
+
+  requestTurn(): void {
+    this.#isRequested = true;
+    if (this.#isScheduled || this.#isRunning || this.#isStopped) return;
+    this.#isScheduled = true;
+    this.#timers.soon(() => {
+      this.#isScheduled = false;
+      this.runTurn();
+    });
+  }
+
+  /** The running turn starts another pass, which serves all requests made so far. */
+  beginPass(): void {
+    this.#isRequested = false;
+  }
+
+  /** Runs a turn synchronously, unless one is already running. */
+  runTurn(): void {
+    if (this.#isStopped || this.#isRunning) return;
+    this.#isRunning = true;
+    this.#isRequested = false;
+    this.#turn.run();
+    this.#isRunning = false;
+    if (this.#isRequested || this.#turn.needsAnother()) this.requestTurn();
+  }
+}

@@ -1,0 +1,99 @@
+import type { StoreId } from '@flotilla/base';
+import type { PeerIdentity, RareBranches, TimerId, Timers } from '@flotilla/ports';
+import type { Applier } from '../applier.ts';
+import type { DiskMonitor } from '../disk/monitor.ts';
+import type { LeaderPlacement } from '../leadership/placement.ts';
+import type { Quiescence } from '../quiescence.ts';
+import type { ReadDesk } from '../read-desk.ts';
+import type { ReplicaRunner } from '../replica/runner.ts';
+import type { Replica } from '../replica.ts';
+import type { GroupWaker } from '../replication/waker.ts';
+import type { ReplicaShelf } from '../shelf.ts';
+import type { SnapshotReceiver } from '../snapshot-receiver.ts';
+import type { SnapshotSender } from '../snapshot-sender.ts';
+import type { StallGuard } from '../stall-guard.ts';
+import type { HostTuning } from '../tuning.ts';
+import type { TurnScheduler } from './scheduler.ts';
+
+interface Dependencies {
+  readonly scheduler: TurnScheduler;
+  readonly runner: ReplicaRunner;
+  readonly registry: ReplicaShelf;
+  readonly stalls: StallGuard;
+  readonly quiescence: Quiescence;
+  readonly waker: GroupWaker;
+  readonly reads: ReadDesk;
+  readonly applier: Applier;
+  readonly sender: SnapshotSender;
+  readonly receiver: SnapshotReceiver;
+  readonly disks: DiskMonitor;
+  readonly placement: LeaderPlacement;
+  readonly peers: ReadonlyMap<StoreId, PeerIdentity>;
+  readonly timers: Timers;
+  readonly tuning: HostTuning;
+  readonly now: () => number;
+  readonly rare: RareBranches;
+  readonly fatal: (reason: string) => void;
+}
+
+/** Ticks the Raft cores and all periodic work of the host once per heartbeat interval. */
+export class Ticker {
+  readonly #deps: Dependencies;
+  #timer: TimerId | undefined;
+
+  constructor(deps: Dependencies) {
+    this.#deps = deps;
+  }
+
+  start(): void {
+    const { timers, tuning, scheduler } = this.#deps;
+    this.#timer = timers.set(tuning.heartbeatMs, () => {
+      if (scheduler.isStopped) return;
+      this.start();
+      this.#tick();
+    });
+  }
+
+  stop(): void {
+    if (this.#timer !== undefined) this.#deps.timers.clear(this.#timer);
+  }
+
+  #tick(): void {
+    const { stalls, registry, applier, disks, peers, sender, receiver, placement, waker } = this.#deps;
+    const now = this.#deps.now();
+    stalls.observe();
+    for (const replica of registry.awake()) {
+      if (replica.broken === undefined) this.#tickReplica(replica, now);
+    }
+    applier.tick(now);
+    disks.broadcast([...peers.keys()]);
+    sender.tick();
+    receiver.tick();
+    const whyStuck = disks.tick(now);
+    if (whyStuck === undefined) placement.shedIfDiskSlow();
+    else this.#deps.fatal(whyStuck);
+    waker.tick(now);
+    this.#deps.scheduler.runTurn();
+  }
+
+  #tickReplica(replica: Replica, now: number): void {
+    const { quiescence, runner, scheduler, reads } = this.#deps;
+    if (replica.isLeader) {
+      replica.trail.tick();
+      replica.staleness.noteOwnCommit(now);
+      quiescence.tick(replica, now);
+    }
+    // A follower must not campaign while its own vote promise holds.
+    if (replica.isLeader || replica.isAlone || !replica.promise.holds(now)) {
+      for (let left = this.#raftTicks(); left > 0; left--) runner.guard(replica, () => replica.raft.tick());
+      scheduler.markDirty(replica);
+    }
+    reads.tick(replica, now);
+  }
+
+  #raftTicks(): number {
+    const { rare } = this.#deps;
+    if (rare.take('tick-missed')) return 0;
+    return rare.take('tick-twice') ? 2 : 1;
+  }
+}

@@ -1,0 +1,91 @@
+import type { RareBranches } from '@flotilla/ports';
+import type { AppendPacer } from '../append-pacer.ts';
+import type { Applier } from '../applier.ts';
+import type { Committer } from '../committer.ts';
+import type { HostOptions } from '../host-ports.ts';
+import type { Mail } from '../mail.ts';
+import type { Outbox } from '../outbox.ts';
+import type { ReadDesk } from '../read-desk.ts';
+import type { SnapshotSender } from '../snapshot-sender.ts';
+import type { StallGuard } from '../stall-guard.ts';
+import type { ReadyProcessor } from './ready-processor.ts';
+import type { TurnScheduler } from './scheduler.ts';
+
+/** Passes in one turn before it yields to the event loop. */
+const PASSES_MAX = 8;
+/** Apply time per turn. A byte limit is not enough: a few hundred small entries can be expensive. */
+const APPLY_MS_MAX = 5;
+
+interface Dependencies {
+  readonly scheduler: TurnScheduler;
+  readonly stalls: StallGuard;
+  readonly dispatcher: Mail;
+  readonly ready: ReadyProcessor;
+  readonly outbox: Outbox;
+  readonly pacer: AppendPacer;
+  readonly committer: Committer;
+  readonly applier: Applier;
+  readonly reads: ReadDesk;
+  readonly sender: SnapshotSender;
+  readonly onTurnEnd: HostOptions['onTurnEnd'];
+  readonly rare: RareBranches;
+}
+
+/**
+ * One iteration of the host loop. It steps received messages into the Raft cores, sends the messages that need no
+ * sync, starts one log commit for all groups, applies committed entries in slices and serves reads. Votes and
+ * acknowledgements are sent in the turn that follows their log commit.
+ */
+export class Turn {
+  readonly #deps: Dependencies;
+
+  constructor(deps: Dependencies) {
+    this.#deps = deps;
+  }
+
+  run(): void {
+    const { scheduler, stalls, dispatcher, outbox, pacer, sender, onTurnEnd } = this.#deps;
+    stalls.observe();
+    dispatcher.open();
+    this.#runPasses();
+    if (!scheduler.isStopped) this.#serveReads();
+    // Any step may hit a fatal error, after which no frame or reply may be sent.
+    if (!scheduler.isStopped) outbox.flush();
+    if (!scheduler.isStopped) pacer.endTurn();
+    if (!scheduler.isStopped) onTurnEnd?.();
+    if (!scheduler.isStopped && sender.turn()) scheduler.requestTurn();
+  }
+
+  /** Whether the last turn left work behind. */
+  needsAnother(): boolean {
+    const { reads, dispatcher, rare } = this.#deps;
+    return this.#hasWork || reads.hasMore || dispatcher.hasMore || rare.take('turn-once-more');
+  }
+
+  /** A core may have a Ready, or entries from an earlier Ready can be applied. */
+  get #hasWork(): boolean {
+    return this.#deps.scheduler.hasDirty || this.#deps.applier.hasWork;
+  }
+
+  #runPasses(): void {
+    const { scheduler, ready, outbox, committer, applier, rare } = this.#deps;
+    let applyMs = APPLY_MS_MAX;
+    const passesMax = rare.take('turn-of-one-pass') ? 1 : PASSES_MAX;
+    for (let pass = 0; pass < passesMax && this.#hasWork && !scheduler.isStopped; pass++) {
+      scheduler.beginPass();
+      ready.process();
+      // Sending first lets the followers write the entries in parallel with the leader.
+      outbox.flush();
+      committer.start();
+      applyMs = applier.run(applyMs);
+      if (applyMs < 0) break;
+    }
+    if (!scheduler.isStopped) committer.start();
+  }
+
+  #serveReads(): void {
+    const { scheduler, reads, ready } = this.#deps;
+    for (const replica of reads.answer()) scheduler.markDirty(replica);
+    if (scheduler.hasDirty) ready.process();
+  }
+}

@@ -1,0 +1,105 @@
+import { type GroupName, NewerFormatError, type RaftId } from '@flotilla/base';
+import type { RareBranches } from '@flotilla/ports';
+import type { ReplicaPlace } from '@flotilla/wire';
+import type { Applier } from '../applier.ts';
+import type { Failover } from '../failover.ts';
+import type { LeadershipTracker } from '../leadership/tracker.ts';
+import type { TurnScheduler } from '../loop/scheduler.ts';
+import type { ReadDesk } from '../read-desk.ts';
+import type { Replica } from '../replica.ts';
+import type { GroupWaker } from '../replication/waker.ts';
+import type { ReplicaShelf } from '../shelf.ts';
+import type { SnapshotReceiver } from '../snapshot-receiver.ts';
+import type { HostTuning } from '../tuning.ts';
+
+interface Dependencies {
+  readonly scheduler: TurnScheduler;
+  readonly registry: ReplicaShelf;
+  readonly failover: Failover;
+  readonly leadership: LeadershipTracker;
+  readonly waker: GroupWaker;
+  readonly reads: ReadDesk;
+  readonly applier: Applier;
+  readonly receiver: SnapshotReceiver;
+  readonly tuning: HostTuning;
+  readonly now: () => number;
+  readonly rare: RareBranches;
+}
+
+/** Brings replicas into the host loop, and takes them out when they are removed or fail. */
+export class ReplicaLifecycle {
+  readonly #deps: Dependencies;
+
+  constructor(deps: Dependencies) {
+    this.#deps = deps;
+  }
+
+  openAll(): void {
+    const { registry, failover, now } = this.#deps;
+    const holdBackUntil = now() + this.#holdBackMs();
+    for (const replica of registry.openAll(holdBackUntil)) {
+      failover.started(replica, replica.isAlone ? now() : holdBackUntil);
+    }
+  }
+
+  create(
+    group: GroupName,
+    raftId: RaftId,
+    initialMembers: readonly ReplicaPlace[],
+    done: (refused: string | undefined) => void,
+  ): void {
+    const { scheduler, registry, failover } = this.#deps;
+    if (scheduler.isStopped) return;
+    registry.create(group, raftId, initialMembers, (replica, refused) => {
+      if (scheduler.isStopped) return;
+      if (replica !== undefined) {
+        if (replica.raft.promotable) failover.founded(replica);
+        scheduler.schedule(replica);
+      }
+      done(refused);
+    });
+  }
+
+  destroy(group: GroupName, lastRaftId: RaftId, done: (refused: string | undefined) => void): void {
+    const { scheduler, registry } = this.#deps;
+    if (scheduler.isStopped) return;
+    const replica = registry.find(group);
+    if (replica !== undefined) this.#detach(replica);
+    registry.bury(group, lastRaftId, (refused) => {
+      if (!scheduler.isStopped) done(refused);
+    });
+  }
+
+  /** Stops a replica whose data is corrupt or has a newer format. */
+  fail(replica: Replica, cause: Error): void {
+    const { applier, registry, waker } = this.#deps;
+    // Flushes what was applied before the newer format, so that the stored state stays consistent.
+    if (cause instanceof NewerFormatError) applier.drop(replica);
+    if (replica.broken !== undefined) return;
+    if (cause instanceof NewerFormatError) registry.suspend(replica, cause);
+    else registry.quarantine(replica, cause);
+    if (replica.leadership.isActive) waker.wakeFollowers(replica);
+    this.#detach(replica);
+  }
+
+  /** Fails all requests that wait for the replica and cancels its background work. */
+  #detach(replica: Replica): void {
+    const { reads, applier, receiver, failover, scheduler, leadership } = this.#deps;
+    replica.proposals.refuseWaiting();
+    reads.drop(replica);
+    applier.drop(replica);
+    receiver.forget(replica);
+    failover.forget(replica);
+    scheduler.forget(replica);
+    if (replica.leadership.isActive) leadership.end(replica);
+    else replica.proposals.losePending();
+    // The next turn sends the replies to the failed requests.
+    scheduler.requestTurn();
+  }
+
+  /** How long a starting store grants no vote: a promise from before the restart may still hold. */
+  #holdBackMs(): number {
+    const { tuning, rare } = this.#deps;
+    return tuning.promiseMs * (rare.take('hold-back-longer') ? 2 : 1);
+  }
+}

@@ -1,0 +1,106 @@
+import { Fifo } from '@flotilla/base';
+import type { RareBranches } from '@flotilla/ports';
+import type { RaftNode } from '@flotilla/raft';
+import type { Proposal, Refusal } from '../machine.ts';
+
+/** A proposal that is in the log and waits to be applied. */
+interface Pending {
+  readonly index: number;
+  readonly term: number;
+  readonly proposal: Proposal;
+}
+
+/** What a core is short of that takes no proposals. */
+const shortageOf = { overloaded: 'group-uncommitted', transferring: 'leader-transfer' } as const;
+
+interface Dependencies {
+  readonly rare: RareBranches;
+  readonly gid: number;
+  readonly raft: RaftNode;
+  /** Bytes proposed but not applied, shared by all groups of the store. */
+  readonly budget: { bytes: number };
+}
+
+/** Tracks a replica's proposals from admission until they are applied, rejected or lost. */
+export class ProposalQueue {
+  readonly #deps: Dependencies;
+  readonly #pending: Fifo<Pending> = new Fifo();
+  /** Proposals not yet passed to the Raft core. */
+  readonly waiting: Proposal[] = [];
+  waitingBytes = 0;
+
+  constructor(deps: Dependencies) {
+    this.#deps = deps;
+  }
+
+  /** Takes a proposal into the next batch; its bytes count from here on until its fate is known. */
+  enqueue(proposal: Proposal): void {
+    this.waiting.push(proposal);
+    this.waitingBytes += proposal.data.length;
+    this.#deps.budget.bytes += proposal.data.length;
+  }
+
+  /** Puts what waits into the log of a leader that may propose. */
+  proposeWaiting(): void {
+    if (this.waiting.length === 0) return;
+    const batch = this.waiting.splice(0, this.#deps.rare.take('propose-one') ? 1 : this.waiting.length);
+    let bytes = 0;
+    for (const { data } of batch) bytes += data.length;
+    this.waitingBytes -= bytes;
+    const outcome = this.#propose(batch, bytes);
+    if (!outcome.accepted) {
+      this.#deps.budget.bytes -= bytes;
+      const { reason } = outcome;
+      const what = `group ${this.#deps.gid} is ${reason}`;
+      const refusal: Refusal =
+        reason === 'overloaded' || reason === 'transferring'
+          ? { kind: 'overloaded', shortage: shortageOf[reason], retryAfterMs: 50, what }
+          : { kind: 'not-leader' };
+      for (const proposal of batch) proposal.refused(refusal);
+      return;
+    }
+    const first = outcome.index - batch.length + 1;
+    batch.forEach((proposal, at) => {
+      this.#pending.push({ index: first + at, term: outcome.term, proposal });
+    });
+  }
+
+  #propose(batch: readonly Proposal[], bytes: number): ReturnType<RaftNode['propose']> {
+    try {
+      for (const proposal of batch) proposal.prepare();
+      return this.#deps.raft.propose(batch.map((proposal) => proposal.data));
+    } catch (cause) {
+      // The core met damage as it read for a follower. The batch neither waits nor is pending: nobody else would end it.
+      this.#deps.budget.bytes -= bytes;
+      for (const proposal of batch) proposal.lost();
+      throw cause;
+    }
+  }
+
+  refuseWaiting(): void {
+    if (this.waiting.length === 0) return;
+    this.#deps.budget.bytes -= this.waitingBytes;
+    this.waitingBytes = 0;
+    for (const proposal of this.waiting.splice(0)) proposal.refused({ kind: 'not-leader' });
+  }
+
+  /** Leadership ended: what was proposed may still be committed by the next leader, nobody here can say. */
+  losePending(): void {
+    for (const pending of this.#pending.takeAll()) {
+      this.#deps.budget.bytes -= pending.proposal.data.length;
+      pending.proposal.lost();
+    }
+  }
+
+  /** Returns the proposal that became this entry, if any. Proposals whose entries were overwritten are lost. */
+  takePending(index: number, term: number): Proposal | undefined {
+    for (let head = this.#pending.peek(); head !== undefined; head = this.#pending.peek()) {
+      if (head.index > index) return undefined;
+      this.#pending.shift();
+      this.#deps.budget.bytes -= head.proposal.data.length;
+      if (head.index === index && head.term === term) return head.proposal;
+      head.proposal.lost();
+    }
+    return undefined;
+  }
+}
