@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { Changes, type ChangesOptions } from './changes.ts';
 
-test('a leader that has not applied what others left refuses no replacement for good', () => {
+test('a leader that has not applied earlier terms rejects a replacement as retryable', () => {
   const replicas = [{ raftId: 1, storeId: 's1' }];
   const config = { controller: { gid: 0, replicas }, groups: [], stores: [{ storeId: 's2' }] };
   const leader = { isLeader: true, isServing: false, machine: { config, hasAnswered: () => false } };

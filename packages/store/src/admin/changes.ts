@@ -26,7 +26,7 @@ import { replaceProblem, silentTargetText } from './replace-check.ts';
 import { type Answer, failure, success } from './replies.ts';
 import type { StoreReport } from './report.ts';
 
-/** What stores ask of each other besides what clients may ask. */
+/** Controller commands that only stores may send. */
 export type InternalCommand = Extract<
   ControllerCommand,
   {
@@ -43,7 +43,7 @@ export type InternalCommand = Extract<
   }
 >;
 
-/** Requests of clients that end as a command of the controller. */
+/** Client requests that become controller commands. */
 export type ChangeRequest = Extract<
   AdminRequest,
   {
@@ -61,7 +61,7 @@ export type ChangeRequest = Extract<
   }
 >;
 
-/** Those that are about replicas and not about shards. */
+/** Methods that change replicas rather than shards. */
 type MembersMethod = 'replace' | 'cancelReplace' | 'drain' | 'undrain';
 
 type Reports = ReadonlyMap<StoreId, StoreReport>;
@@ -72,11 +72,11 @@ export interface ChangesOptions {
   readonly codec: ColdCodec;
   readonly relay: Relay;
   readonly stampFor: (replica: Replica) => number;
-  /** Asks all stores; the map has those that answered. */
+  /** Surveys all stores. The map contains those that responded. */
   readonly reports: (done: (reports: Reports) => void) => void;
 }
 
-/** Changes of the cluster: carried out, or only planned, by the leader of the controller group. */
+/** Executes or previews cluster changes on the controller's leader. */
 export class Changes {
   readonly #options: ChangesOptions;
 
@@ -120,16 +120,16 @@ export class Changes {
       const { controller, groups } = machineOf(replica).config;
       return [controller, ...groups].find((group) => group.gid === gid);
     };
-    // As of before the others are asked: one that is made meanwhile is not the one that they speak of.
+    // Read before the survey, because the reports would not describe a replica that is created during it.
     const gone = groupOf(this.#leader())?.replicas.find((place) => place.storeId === from);
     this.#options.reports((reports) => {
       const replica = this.#leader();
-      // Until it has applied what others left, a leader would take a repeat for new, and might refuse what is under way.
+      // Until it has applied earlier terms, a leader could mistake a retry for a new request and reject it.
       if (replica?.isServing !== true) {
         reply(leaderChanged('its leader just changed'));
         return;
       }
-      // A repeat while it is under way finds a group in between, which says nothing; a later one gets the first answer.
+      // Skip the checks for a retry: the group is either mid-change, or the controller has the stored result.
       const isOpen = groupOf(replica)?.change !== undefined;
       const isLookedAt = !isOpen && !this.#isRepeat(replica, request);
       const problem = isLookedAt
@@ -139,17 +139,17 @@ export class Changes {
         reply(problem);
         return;
       }
-      // By the time this is applied the change that is open now may have ended.
+      // The change that is open now may have ended by the time this command is applied.
       const damaged = isLookedAt && from === to ? gone?.raftId : undefined;
       this.#carryOut(request, { kind: 'replace', gid, from, to, damaged }, author, undefined, reply);
     });
   }
 
-  /** Whoever may go has to be stopped first: a store that runs would register again at once, and be given replicas. */
+  /** The store must be stopped first, or it would register again immediately and receive replicas. */
   #forget(request: Extract<ChangeRequest, { method: 'forget' }>, author: string, reply: Answer): void {
     const replica = this.#leader();
     if (replica?.isServing !== true) {
-      reply(leaderChanged('its leader has just begun'));
+      reply(leaderChanged('its new leader is not ready yet'));
       return;
     }
     const { store } = request.params;
@@ -157,8 +157,8 @@ export class Changes {
     const { answer } = machineOf(replica).preview(command);
     const isNew = !this.#isRepeat(replica, request);
     if (isNew && answer.ok && answer.changed && this.#isConnected(store)) {
-      const what = `store ${store} is still connected: stop it for good first`;
-      reply(failure('store-connected', `${what}, or it would join again at once`));
+      const what = `store ${store} is still connected: stop it permanently first`;
+      reply(failure('store-connected', `${what}, or it will rejoin immediately`));
     } else this.#carryOut(request, command, author, undefined, reply);
   }
 
@@ -166,7 +166,7 @@ export class Changes {
     return machineOf(replica).hasAnswered(params.requestId);
   }
 
-  /** A command of this store itself or of another one, which has its own driver that repeats it. */
+  /** Handles a command from a store. The driver that sent it is responsible for retries. */
   internal(command: InternalCommand, author: string, hops: number, reply: Answer): void {
     const replica = this.#leader();
     if (replica !== undefined) {
@@ -234,7 +234,7 @@ export class Changes {
     reply: Answer,
   ): void {
     if (!replica.isServing) {
-      reply(leaderChanged('its leader has just begun'));
+      reply(leaderChanged('its new leader is not ready yet'));
       return;
     }
     const preview = machineOf(replica).preview(command);
@@ -256,7 +256,7 @@ export class Changes {
     return success({ configNumber, changed, message: message + warning, replicas: shown });
   }
 
-  /** `preview` is undefined if the change is made: then its config tells, also after a repeat. */
+  /** `preview` is undefined for an applied change. The plan then comes from its config, even on a retry. */
   #withPlan(
     replica: Replica,
     result: Omit<ChangeResult, 'plan'>,
@@ -271,7 +271,7 @@ export class Changes {
     } catch (cause) {
       // This runs inside apply, so the host quarantines the replica. The next leader answers the retry.
       const what = 'the change was made, but the controller replica cannot read its plan';
-      reply(failure('unknown-outcome', `${what}; ask again with the same request id`, 'backoff'));
+      reply(failure('unknown-outcome', `${what}; retry with the same request id`, 'backoff'));
       throw cause;
     }
     const config = preview?.after ?? machine.config;
@@ -279,7 +279,7 @@ export class Changes {
       reply(success({ ...result, plan: makeMovePlan(planned, { config, reports: known }) }));
     };
     if (reports !== undefined) finish(reports);
-    // Only what is there to be copied has a size.
+    // First assignments copy nothing, so no sizes are needed.
     else if (planned.every(({ from }) => from === 0)) finish(new Map());
     else this.#options.reports(finish);
   }
@@ -301,8 +301,8 @@ export class Changes {
           if (!('refused' in outcome)) {
             reply(outcome.ok ? success(outcome) : outcome);
           } else if (outcome.refused === 'lost') {
-            const what = 'the controller lost its leader meanwhile: the change may or may not have happened';
-            reply(failure('unknown-outcome', `${what}; ask again with the same request id`, 'backoff'));
+            const what = 'the controller lost its leader: the change may or may not have happened';
+            reply(failure('unknown-outcome', `${what}; retry with the same request id`, 'backoff'));
           } else {
             const { refused } = outcome;
             reply(leaderChanged(refused.kind === 'overloaded' ? refused.what : 'its leader just changed'));
@@ -320,7 +320,7 @@ export class Changes {
 
 type IsAsked = (replacement: Replacement) => boolean;
 
-/** Which of the replacements ahead a request is about; undefined for one that is about shards. */
+/** Returns a filter for the pending replacements that a request concerns; undefined for a shard request. */
 function replacementsFor(request: ChangeRequest): IsAsked | undefined {
   switch (request.method) {
     case 'replace':
@@ -335,14 +335,14 @@ function replacementsFor(request: ChangeRequest): IsAsked | undefined {
 }
 
 function leaderChanged(why: string): AdminReply {
-  return failure('no-leader', `the controller group cannot take the change now: ${why}`, 'backoff');
+  return failure('no-leader', `the controller group cannot accept the change now: ${why}`, 'backoff');
 }
 
 function machineOf(replica: Replica): ControllerGroup {
   return replica.machine as ControllerGroup;
 }
 
-/** What the change that made this config set in motion. */
+/** Returns the moves that this config started. */
 function movesOf(machine: ControllerGroup, configNumber: number): readonly PlannedMove[] {
   const after = machine.configAt(configNumber);
   const before = machine.configAt(configNumber - 1);

@@ -12,24 +12,24 @@ import {
 } from '@flotilla/wire';
 import { type Answer, failure, success } from './replies.ts';
 
-/** So long a leader waits to be confirmed: less than a store that passed the question on waits for it. */
+/** Timeout for confirming leadership. It is shorter than the timeout of a forwarding store. */
 const CONFIRM_MS = 2_000;
 
 export type ConfigsRequest = Extract<AdminRequest, { method: 'config' | 'configs' }>;
 
 export function leaderInDoubt(): AdminReply {
-  return failure('no-leader', 'the controller group changes its leader: try again', 'backoff');
+  return failure('no-leader', 'the controller group is changing its leader: try again', 'backoff');
 }
 
-/** True if the answer would say or imply that no config follows `newest`. */
+/** Whether the response would state or imply that no config follows `newest`. */
 export function asksForEnd({ method, params }: ConfigsRequest, newest: number): boolean {
   if (method === 'configs') return Math.max(1, params.from) + params.limit > newest;
   return params.number === undefined || params.number > newest;
 }
 
 /**
- * Which config is the newest, or that there is none of some number, is read like a key: on the lease, or after a round.
- * A leader that was deposed and has not heard of it would tell an old one, and deny for good those that came since.
+ * A linearizable read (lease or ReadIndex) for requests that depend on which config is the latest. Otherwise
+ * a deposed leader could return a stale config, or a non-retryable error for one that exists.
  */
 export function configRead(
   replica: Replica,
@@ -46,19 +46,19 @@ export function configRead(
     refused: () => reply(leaderInDoubt()),
     expired: (nowMs) => {
       if (nowMs - askedAtMs < CONFIRM_MS) return false;
-      // It is dropped without another word.
+      // The host drops an expired read without another callback.
       reply(leaderInDoubt());
       return true;
     },
   };
 }
 
-/** By what this replica has applied. */
+/** Builds the reply from this replica's applied state. */
 export function storedReply(machine: ControllerGroup, { method, params }: ConfigsRequest): AdminReply {
   return method === 'config' ? configReply(machine, params) : configsReply(machine, params);
 }
 
-/** One config, whole. */
+/** Returns one complete config. */
 function configReply(machine: ControllerGroup, { number }: AdminParams['config']): AdminReply {
   const config = number === undefined ? machine.config : machine.configAt(number);
   if (config === undefined) {
@@ -79,7 +79,7 @@ export function configAnswer(reply: Answer, protocol: number): Answer {
   };
 }
 
-/** What made each of some configs. */
+/** Returns a page of config change summaries. */
 function configsReply(machine: ControllerGroup, { from, limit }: AdminParams['configs']): AdminReply {
   const configs: ConfigSummary[] = [];
   let at = Math.max(1, from);

@@ -15,7 +15,7 @@ export interface Judgement {
   readonly headline: string;
 }
 
-/** What the problems come to, in one word and one sentence: nobody should have to read tables to be calm. */
+/** Summarizes the problems as a health state and a one-sentence headline. */
 export function judge({ config, groups, stores, problems: found }: Parts): Judgement {
   const problems = found.filter(({ severity }) => severity !== 'advice');
   const served = servedWords(config, groups);
@@ -31,7 +31,7 @@ export function judge({ config, groups, stores, problems: found }: Parts): Judge
   if (leaderless.length > 0) {
     facts.push(`${groupsWords(leaderless)} ${leaderless.length === 1 ? 'has' : 'have'} no leader`);
   }
-  // One that holds nothing is missed by nobody.
+  // A store without replicas does not affect health.
   const down = stores.filter(({ up, replicas }) => !up && replicas > 0).map(({ storeId }) => storeId);
   if (down.length > 0)
     facts.push(`${down.length === 1 ? 'store' : 'stores'} ${listed(down)} ${are(down.length)} down`);

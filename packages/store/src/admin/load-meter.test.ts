@@ -3,7 +3,7 @@ import { DataGroup } from '@flotilla/kv';
 import { expect, test } from 'vitest';
 import { LoadMeter } from './load-meter.ts';
 
-/** A replica whose counters a test turns. */
+/** A replica whose counters the test controls. */
 class FakeReplica {
   readonly group = { gid: 1 };
   isServing = true;
@@ -12,7 +12,7 @@ class FakeReplica {
   counts = new Map<number, { operations: number; bytes: number }>();
   machine = this.fresh();
 
-  /** Another machine counts from zero. */
+  /** Returns a new state machine with its counters at zero. */
   fresh(): DataGroup {
     const loads = (): object[] =>
       [...this.counts].map(([shard, counts]) => ({ shard, epoch: this.epoch, ...counts }));
@@ -25,7 +25,7 @@ function meterOf(...replicas: FakeReplica[]) {
   let now = 0;
   const meter = new LoadMeter({ replicas: () => replicas } as unknown as Host, () => now);
   return {
-    /** Lets seconds pass, in each of which the work is done. */
+    /** Advances time, calling `work` once per second. */
     run(seconds: number, work: () => void = () => {}): void {
       for (let second = 0; second < seconds; second++) {
         now += 1_000;
@@ -46,7 +46,7 @@ function count(replica: FakeReplica, shard: number, operations: number, bytesOfE
   });
 }
 
-test('work is counted per second, and the time of the group is shared out by it', () => {
+test('measures work per second and apportions apply time by it', () => {
   const replica = new FakeReplica();
   const meter = meterOf(replica);
   const work = (): void => {
@@ -77,7 +77,7 @@ test('large values and long scans are more work than as many small reads', () =>
   expect(large?.cpuMs).toBeGreaterThan(16 * (small?.cpuMs ?? 0));
 });
 
-test('a change shows slowly: after half a minute about two thirds of it', () => {
+test('the average reflects about two thirds of a change after 30 s', () => {
   const replica = new FakeReplica();
   const meter = meterOf(replica);
   meter.run(10, () => count(replica, 1, 100));
@@ -90,7 +90,7 @@ test('a change shows slowly: after half a minute about two thirds of it', () => 
   expect(meter.rate(replica, 1)?.work).toBeLessThan(1);
 });
 
-test('nothing is known of a replica that has just begun to lead, or whose state was replaced', () => {
+test('has no rate for a new leader or a replaced state machine', () => {
   const replica = new FakeReplica();
   const meter = meterOf(replica);
   const work = (): void => count(replica, 1, 100);
@@ -110,7 +110,7 @@ test('nothing is known of a replica that has just begun to lead, or whose state 
   expect(meter.rate(replica, 1)?.work).toBe(100);
 });
 
-test('a shard that has come, or come back, is not taken for a light one: its first whole period counts', () => {
+test('measures an arriving or returning shard from its first full period', () => {
   const replica = new FakeReplica();
   const meter = meterOf(replica);
   meter.run(14);
@@ -124,7 +124,7 @@ test('a shard that has come, or come back, is not taken for a light one: its fir
   }
 });
 
-test('a group that has given its last shard away is not busy any more', () => {
+test('a group without shards is no longer listed as busy', () => {
   const replica = new FakeReplica();
   const meter = meterOf(replica);
   meter.run(10, () => count(replica, 0, 100));

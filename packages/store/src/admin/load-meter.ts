@@ -3,33 +3,33 @@ import type { Host, Replica } from '@flotilla/host';
 import { DataGroup, type ShardLoad } from '@flotilla/kv';
 
 const PERIOD_MS = 5_000;
-/** What happened so long ago counts little more than a third of what happens now. */
+/** Time constant of the exponential moving average. */
 const MEMORY_MS = 30_000;
 
-/** A read or write that moves so many bytes takes twice the processor time of one that moves a few. */
+/** An operation of this size takes twice the CPU time of a small one. */
 const BYTES_PER_OPERATION = 4_096;
 
-/** What one shard costs the leader of its group. */
+/** The load that one shard puts on its group's leader. */
 export interface ShardRate {
   /**
-   * What the processor has to do for it, in small operations per second, on the average of the last half minute or so.
-   * Plans rest on it, because it is the same on a slow machine as on a fast one.
+   * CPU demand in small operations per second, averaged over about 30 s. The planner uses it because it does
+   * not depend on the speed of the machine.
    */
   readonly work: number;
-  /** Reads and writes per second in the last few seconds: what people watch. */
+  /** Reads and writes per second over the last few seconds, for display. */
   readonly operations: number;
-  /** Processor time for applying, ms per second: that of the group, shared out by work. */
+  /** The shard's share of the group's apply time, in ms per second, apportioned by work. */
   readonly cpuMs: number;
 }
 
-/** How busy a group is that is led here. */
+/** The load on a group that this store leads. */
 export interface GroupRate {
   readonly gid: number;
   /** Reads and writes per second. */
   readonly operations: number;
 }
 
-/** The counters of one replica as they were last looked at, and how fast they rose. */
+/** One replica's counters at the last sample, and their rates. */
 interface Sample {
   readonly machine: DataGroup;
   readonly applyMs: number;
@@ -37,14 +37,14 @@ interface Sample {
   readonly workRates: ReadonlyMap<number, number>;
   readonly operationRates: ReadonlyMap<number, number>;
   readonly workRate: number;
-  /** Both undefined after the first look. */
+  /** Both are undefined until the second sample. */
   readonly applyRate: number | undefined;
   readonly operationRate: number | undefined;
 }
 
 /**
- * How busy the shards are whose groups are led here. Counters of replicas are looked at every few seconds; what
- * they rose by goes into an average that forgets slowly. Nothing is known of a new leader, or a new shard, before the second look.
+ * Measures the load on the shards of groups that this store leads, as a moving average of counters sampled
+ * every few seconds. A new leader or shard has no rate until its second sample.
  */
 export class LoadMeter {
   readonly #host: Host;
@@ -67,18 +67,18 @@ export class LoadMeter {
     for (const replica of this.#host.replicas()) {
       const { machine } = replica;
       if (!replica.isServing || !(machine instanceof DataGroup)) continue;
-      // Most of a thousand groups have no shard, and a sample of each would be most of an idle store's garbage.
+      // Skip groups without shards: sampling a thousand of them would dominate an idle store's allocations.
       const [served] = machine.loads();
       if (served === undefined) continue;
       const former = this.#samples.get(replica);
-      // Another machine counts from the start.
+      // A new state machine restarts its counters.
       const base = former?.machine === machine ? former : undefined;
       samples.set(replica, sampleOf(replica, machine, base, elapsedMs));
     }
     this.#samples = samples;
   }
 
-  /** Undefined while nothing is known. The time of the group is shared out by work. */
+  /** Returns undefined until the shard has been measured. */
   rate(replica: Replica, shard: number): ShardRate | undefined {
     const sample = this.#samples.get(replica);
     const work = sample?.workRates.get(shard);
@@ -111,7 +111,7 @@ function sampleOf(
 ): Sample {
   assert(elapsedMs > 0, 'rates are measured over time');
   const fresh = 1 - Math.exp(-elapsedMs / MEMORY_MS);
-  /** The average so far, and what was measured since; the first measurement stands for all before it. */
+  /** Updates a moving average. The first measurement initializes it. */
   const averaged = (before: number | undefined, measured: number): number =>
     before === undefined ? measured : before + fresh * (measured - before);
   const perSecond = (rise: number): number => (Math.max(0, rise) * 1_000) / elapsedMs;
@@ -123,7 +123,7 @@ function sampleOf(
   for (const load of machine.loads()) {
     loads.set(load.shard, load);
     const before = former?.loads.get(load.shard);
-    // One that came since the last look would seem lighter than it is, and be exchanged for the next one, for ever.
+    // A shard that arrived since the last sample would be underestimated, causing endless rebalancing.
     if (before?.epoch !== load.epoch) continue;
     const latest = perSecond(load.operations - before.operations);
     const work = latest + perSecond(load.bytes - before.bytes) / BYTES_PER_OPERATION;

@@ -49,7 +49,7 @@ function serving(bytes: readonly number[]): ShardReport[] {
 }
 
 describe('a plan', () => {
-  test('sizes each shard by what its leader says, and nothing where nobody serves yet', () => {
+  test('takes shard sizes from leader reports and uses zero for unserved shards', () => {
     const reports = reportsOf(leader(1, serving([100, 200, 300])));
     const moves = [
       { shard: 0, from: 1, to: 2 },
@@ -63,7 +63,7 @@ describe('a plan', () => {
     });
   });
 
-  test('counts all moves and names the first', () => {
+  test('counts all moves but lists only the first ones', () => {
     const moves = Array.from({ length: PLAN_MOVES_MAX + 20 }, (_, shard) => ({ shard, from: 0, to: 2 }));
     const plan = makeMovePlan(moves, { config: configOf([]), reports: new Map() });
     expect(plan.count).toBe(PLAN_MOVES_MAX + 20);
@@ -74,7 +74,7 @@ describe('a plan', () => {
     expect(makeMovePlan([], { config: configOf([]), reports: new Map() }).seconds).toBe(0);
   });
 
-  test('takes its time from the pace of the policy and the stores that take in', () => {
+  test('estimates duration from the policy rate and the importing stores', () => {
     const gib = 1_000_000_000;
     const reports = reportsOf(leader(1, serving([gib, gib])));
     const seconds = (targets: readonly number[], policy: Partial<ClusterPolicy>, known = reports) => {
@@ -87,14 +87,14 @@ describe('a plan', () => {
     expect(seconds([2, 3], { moveBytesPerSecond: 10_000_000 })).toBe(201);
     const apart = reportsOf(leader(1, serving([gib, gib])), leader(3, []));
     expect(seconds([2, 3], { moveBytesPerSecond: 10_000_000 }, apart)).toBe(101);
-    // It takes as long as the store that has most to do.
+    // The busiest store determines the duration.
     const uneven = reportsOf(leader(1, serving([gib, 1])), leader(3, []));
     expect(seconds([2, 3], { moveBytesPerSecond: 10_000_000 }, uneven)).toBe(101);
   });
 });
 
 describe('loads for the controller', () => {
-  test('are those that the leaders measured, and none of a shard that nobody has', () => {
+  test('come from the leaders and are zero for unassigned shards', () => {
     const reports = reportsOf(leader(1, serving([100, 200])));
     expect(shardLoads(configOf([1, 1, 0]), reports)).toEqual([
       { work: 10, bytes: 100 },
@@ -109,7 +109,7 @@ describe('loads for the controller', () => {
     expect(loads[0]).toEqual(loads[1]);
   });
 
-  test('are missing as a whole while one of them is: idle and unknown are not the same', () => {
+  test('are omitted entirely while any shard is unmeasured', () => {
     const config = configOf([1, 1]);
     expect(shardLoads(config, reportsOf(leader(1, serving([100]))))).toEqual([]);
     const unmeasured = [...serving([100]), { shard: 1, bytes: 7, rate: undefined }];

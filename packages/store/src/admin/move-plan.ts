@@ -3,14 +3,14 @@ import type { PlannedMove, ShardLoad } from '@flotilla/controller';
 import { type ClusterConfig, type MovePlan, PLAN_MOVES_MAX } from '@flotilla/wire';
 import type { ShardReport, StoreReport } from './report.ts';
 
-/** Where nothing limits copying: what a store takes in per second. */
+/** The assumed copy rate into a store when the policy sets no limit. */
 const UNLIMITED_BYTES_PER_SECOND = 40_000_000;
-/** What a move takes besides copying: its steps in two logs, and the config at its end. */
+/** The fixed cost of a move: its steps in two logs and the final config change. */
 const MOVE_SECONDS = 0.1;
 
 type Reports = ReadonlyMap<StoreId, StoreReport>;
 
-/** By shard, what its group's leader says. */
+/** Returns the leaders' reports by shard. */
 function shardReports(reports: Reports): ReadonlyMap<number, ShardReport> {
   const found = new Map<number, ShardReport>();
   for (const { replicas } of reports.values()) {
@@ -20,8 +20,8 @@ function shardReports(reports: Reports): ReadonlyMap<number, ShardReport> {
 }
 
 /**
- * What all shards cost, as the controller takes it; empty while not all of them are measured, since a gap would look
- * idle. A shard that is between two groups has no leader that could say, and cannot be sent anywhere now.
+ * Returns the load of every shard for the controller, or nothing if any is unmeasured, since it would appear
+ * idle. A moving shard is exempt: it may have no leader to report it and cannot be reassigned now.
  */
 export function shardLoads(config: ClusterConfig, reports: Reports): readonly ShardLoad[] {
   const known = shardReports(reports);
@@ -35,8 +35,9 @@ export function shardLoads(config: ClusterConfig, reports: Reports): readonly Sh
 }
 
 /**
- * What moves come to, under the config that orders them. The time is an estimate for the store that has most to take in
- * as the leader of targets: its bytes at the pace of the policy, and a little for each move, as many at once as that allows.
+ * Estimates the size and duration of moves under the config that starts them. The duration is that of the
+ * store that imports most as a target leader: its bytes at the policy's rate, plus a fixed cost per move
+ * divided by the concurrency limit.
  */
 export function makeMovePlan(
   moves: readonly PlannedMove[],
@@ -64,7 +65,7 @@ export function makeMovePlan(
   };
 }
 
-/** By gid, the store that leads the group, or is the first to lead it. */
+/** Returns each group's current or initial leader, by gid. */
 function leadersOf({ groups }: ClusterConfig, reports: Reports): ReadonlyMap<number, StoreId | undefined> {
   const leaders = new Map(groups.map(({ gid, replicas }) => [gid, replicas[0]?.storeId]));
   for (const [storeId, { replicas }] of reports) {

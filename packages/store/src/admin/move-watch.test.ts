@@ -9,7 +9,7 @@ function move(state: MoveState, more: Partial<MoveProgress> = {}): MoveProgress 
   };
 }
 
-/** Shows a course of moves, one second after the other, and gives back what is stuck at its end. */
+/** Feeds the detector one sample per second and returns the moves that are stalled at the end. */
 function after(seconds: number, course: (second: number) => readonly MoveProgress[]) {
   let second = 0;
   const watch = new MoveWatch(
@@ -20,8 +20,8 @@ function after(seconds: number, course: (second: number) => readonly MoveProgres
   return watch.stuck();
 }
 
-describe('a move stands still', () => {
-  test('after a minute without a byte or a step, and not before', () => {
+describe('stall detection', () => {
+  test('reports a move after one minute without progress', () => {
     expect(after(59, () => [move('copying')])).toEqual([]);
     expect(after(60, () => [move('copying')])).toEqual([
       {
@@ -34,13 +34,13 @@ describe('a move stands still', () => {
     expect(after(300, (second) => [move('copying', { bytes: Math.floor(second / 40) })])).toEqual([]);
   });
 
-  test('also while it loses its turn and gets it back', () => {
+  test('reports a move that is repeatedly queued and readmitted', () => {
     const course = (second: number) => [move(second % 20 < 10 ? 'copying' : 'waiting')];
     expect(after(65, course)).toHaveLength(1);
     expect(after(75, course)).toHaveLength(1);
   });
 
-  test('not while it is paused, has ended, or waits while others have their turn', () => {
+  test('ignores moves that are paused, ended or queued behind running ones', () => {
     for (const state of ['paused', 'done', 'cancelled'] as const) {
       expect(after(200, () => [move(state)])).toEqual([]);
     }
@@ -50,7 +50,7 @@ describe('a move stands still', () => {
     expect(after(200, () => [waits])).toHaveLength(1);
   });
 
-  test('not as it gets its first turn after a long wait, or is cancelled before that', () => {
+  test('does not count the wait before the first admission or a cancellation', () => {
     for (const state of ['copying', 'cancelling'] as const) {
       const course = (second: number) => [
         move(second < 602 ? 'waiting' : state, { moveId: 9, bytes: 0 }),
@@ -61,7 +61,7 @@ describe('a move stands still', () => {
     }
   });
 
-  test('and of those that do fifty are named', () => {
+  test('reports at most 50 moves', () => {
     const many = Array.from({ length: 60 }, (_, shard) => move('copying', { shard }));
     expect(after(100, () => many)).toHaveLength(50);
   });

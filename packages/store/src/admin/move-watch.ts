@@ -1,12 +1,12 @@
 import type { MoveProgress, MoveState } from '@flotilla/wire';
 
 const PERIOD_MS = 5_000;
-/** Without progress for so long a move is worth a person's look. */
+/** A move without progress for this long is reported to the operator. */
 const STUCK_MS = 60_000;
-/** More of them say no more. */
+/** Maximum number of stalled moves reported. */
 const STUCK_MAX = 50;
 
-/** An open move that has not gone on for a while, though nobody holds it back. */
+/** An open, unpaused move that has made no recent progress. */
 export interface StuckMove {
   readonly moveId: number;
   readonly shard: number;
@@ -14,11 +14,11 @@ export interface StuckMove {
   readonly target: number;
   readonly isPastFreeze: boolean;
   readonly stillMs: number;
-  /** Why, as far as its driver knows; may be empty. */
+  /** The cause according to the driver; may be empty. */
   readonly problem: string;
 }
 
-/** States in the order in which a move goes through them by itself. */
+/** The normal sequence of states. */
 const stages: readonly MoveState[] = ['waiting', 'copying', 'catching-up', 'cutting-over', 'serving'];
 
 interface Seen {
@@ -28,8 +28,8 @@ interface Seen {
 }
 
 /**
- * Looks at the moves that are driven here now and then, and remembers since when each stands still. A move that
- * loses its turn and gets it back is no further than before.
+ * Samples the moves that this store drives and records when each last made progress. Being queued and
+ * admitted again does not count as progress.
  */
 export class MoveWatch {
   readonly #moves: () => readonly MoveProgress[];
@@ -52,7 +52,7 @@ export class MoveWatch {
     for (const move of moves) {
       const former = this.#seen.get(nameOf(move));
       const stage = Math.max(stages.indexOf(move.state), former?.stage ?? -1);
-      // The wait for its first turn is no time in which it stood still.
+      // Waiting for the first admission is not a stall.
       const isInLine = anyRuns && stage === 0 && move.state === 'waiting';
       const isStill = !isInLine && former?.stage === stage && former.bytes === move.bytes;
       seen.set(nameOf(move), { stage, bytes: move.bytes, sinceMs: isStill ? former.sinceMs : now });
@@ -68,7 +68,7 @@ export class MoveWatch {
     for (const move of moves) {
       const { moveId, shard, source, target, state, bytes, problem } = move;
       const seen = this.#seen.get(nameOf(move));
-      // Who waits may wait for its turn, as long as others have theirs.
+      // A queued move is not stalled while other moves are running.
       if (seen === undefined || seen.bytes !== bytes || (state === 'waiting' && anyRuns)) continue;
       const stillMs = Math.round(now - seen.sinceMs);
       if (stillMs < STUCK_MS) continue;

@@ -32,8 +32,8 @@ function pageOf(config: ClusterConfig, reports: readonly Partial<MovesReport>[],
   return makeMovesPage({ config, reports: known, all, after });
 }
 
-describe('a move of the config', () => {
-  test('is told by whoever drives it', () => {
+describe('a move in the config', () => {
+  test('shows the progress that its driver reports', () => {
     expect(pageOf(configOf(intent), [{ moves: [told()], leads: [1, 2] }])).toEqual({
       configNumber: 9,
       moves: [told()],
@@ -41,12 +41,12 @@ describe('a move of the config', () => {
     });
   });
 
-  test('that nobody drives waits, and says for whom', () => {
+  test('is shown as waiting, with the reason, if it has no driver', () => {
     const problemOf = (leads: readonly number[], wish = intent) =>
       pageOf(configOf(wish), [{ leads }]).moves[0];
     expect(problemOf([1, 2])).toMatchObject({
       ...{ moveId: 7, shard: 0, source: 1, target: 2, state: 'waiting', bytes: 0 },
-      problem: 'the leader of group 2 has not taken it up yet',
+      problem: 'the leader of group 2 has not started it yet',
     });
     expect(problemOf([1])?.problem).toBe('group 2 has no leader');
     expect(problemOf([2])?.problem).toBe('group 1 has no leader');
@@ -60,7 +60,7 @@ describe('a move of the config', () => {
     expect(homeless.moves[0]).toMatchObject({ source: 0, problem: 'group 2 has no leader' });
   });
 
-  test('shows at once what people ordered, unless it is past that', () => {
+  test('shows a pause or cancellation immediately unless it is past the freeze', () => {
     const paused = { ...intent, paused: true };
     const cancelling = { ...paused, phase: MovePhase.cancelling };
     const state = (wish: MoveIntent, now: MoveProgress['state']) =>
@@ -73,7 +73,7 @@ describe('a move of the config', () => {
     }
   });
 
-  test('is open, whatever a former driver says of its end', () => {
+  test('is open even if a former driver reports it as ended', () => {
     const [move] = pageOf(
       configOf(intent),
       [{ moves: [told({ state: 'cancelled' })], leads: [1, 2] }],
@@ -82,7 +82,7 @@ describe('a move of the config', () => {
     expect(move?.state).toBe('waiting');
   });
 
-  test('is told once, by the driver that is further', () => {
+  test('is listed once, with the most advanced report', () => {
     const reports = [
       { moves: [told({ state: 'waiting', bytes: 9 })] },
       { moves: [told({ bytes: 3 })] },
@@ -98,24 +98,24 @@ describe('a move of the config', () => {
 describe('a move that is not in the config', () => {
   const done = told({ state: 'done', moveId: 5 });
 
-  test('is listed if it has ended, on demand, once', () => {
+  test('is listed once when ended moves are requested', () => {
     const reports = [{ moves: [done] }, { moves: [told({ state: 'cancelled', moveId: 5 }), done] }];
     expect(pageOf(configOf(), reports).moves).toEqual([]);
     expect(pageOf(configOf(), reports, true).moves).toEqual([done]);
   });
 
-  test('is open if a newer config ordered it, and over if an older one did', () => {
+  test('is open only if a newer config started it', () => {
     const [older, newer] = [told({ moveId: 8 }), told({ moveId: 10 })];
     expect(pageOf(configOf(), [{ moves: [older, newer] }]).moves).toEqual([newer]);
   });
 
-  test('is still told to whoever watches its end, until its driver knows how it ended', () => {
+  test('stays in the full list until its driver learns the outcome', () => {
     const serving = told({ moveId: 8, state: 'serving' });
     expect(pageOf(configOf(), [{ moves: [serving] }], true).moves).toEqual([serving]);
   });
 });
 
-test('pages follow each other by move and shard, and name nothing twice when moves end in between', () => {
+test('pages are ordered by move and shard, without duplicates when moves end between requests', () => {
   const count = 2 * MOVES_PER_PAGE + 1;
   const intents = Array.from({ length: count }, (_, shard) => ({
     ...intent,

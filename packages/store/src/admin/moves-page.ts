@@ -13,13 +13,13 @@ import type { MovesReport } from './moves-report.ts';
 export interface MovesSeen {
   readonly config: ClusterConfig;
   readonly reports: ReadonlyMap<StoreId, MovesReport>;
-  /** Those that ended lately, too. */
+  /** Include recently ended moves. */
   readonly all: boolean;
 }
 
 /**
- * The moves of the cluster: what the config orders, told by the stores that drive it. The config says which moves
- * are open and what people want of them; the drivers say how far they are.
+ * Lists the cluster's moves. The config determines which are open, paused or cancelling; the drivers' reports
+ * supply their progress.
  */
 export function listMoves({ config, reports, all }: MovesSeen): readonly MoveProgress[] {
   const told = newest(reports);
@@ -34,14 +34,14 @@ export function listMoves({ config, reports, all }: MovesSeen): readonly MovePro
     moves.push(isOpen ? wanted(report, intent) : untold(shard, owner, intent, leads));
   }
   for (const report of told.values()) {
-    // Some drivers have heard of newer configs than this one. What else is not in it has ended, but its driver has not
-    // heard so yet: whoever watches it to its end has to ask once more.
+    // A driver may have a newer config than this one. Any other move that is missing from the config has
+    // ended, though its driver may not know yet, so a client that waits for the result must poll again.
     if (all || (!hasEnded(report) && report.moveId > config.number)) moves.push(report);
   }
   return moves.sort((left, right) => left.moveId - right.moveId || left.shard - right.shard);
 }
 
-/** The same for clients. `after`: where the last page ended; empty for the first. */
+/** Returns one page of {@link listMoves}. `after` is the previous page's cursor; empty for the first page. */
 export function makeMovesPage({ after, ...parts }: MovesSeen & { readonly after: string }): MovesPage {
   return page(parts.config.number, listMoves(parts), after);
 }
@@ -54,7 +54,7 @@ function hasEnded({ state }: MoveProgress): boolean {
   return state === 'done' || state === 'cancelled';
 }
 
-/** After a change of leader two stores may tell of one move: whoever is further took it over, or ended it. */
+/** After a leader change two stores may report the same move. The more advanced report wins. */
 function newest(reports: ReadonlyMap<StoreId, MovesReport>): Map<string, MoveProgress> {
   const told = new Map<string, MoveProgress>();
   const rank = (move: MoveProgress): number => ranks.indexOf(move.state);
@@ -71,7 +71,7 @@ function newest(reports: ReadonlyMap<StoreId, MovesReport>): Map<string, MovePro
   return told;
 }
 
-/** States that a driver tells, by how far they are. A move that is open again anywhere has not ended. */
+/** States in ascending precedence. A move that any store reports as open has not ended. */
 const ranks: readonly MoveState[] = [
   'cancelled',
   'done',
@@ -84,7 +84,7 @@ const ranks: readonly MoveState[] = [
   'serving',
 ];
 
-/** What people ordered shows at once, but for what no order reaches any more. */
+/** Shows a requested pause or cancellation immediately, unless the move is past its freeze. */
 function wanted(report: MoveProgress, intent: MoveIntent): MoveProgress {
   const isPastFreeze = report.state === 'cutting-over' || report.state === 'serving';
   const order = orderOf(intent);
@@ -96,13 +96,13 @@ function orderOf({ phase, paused }: MoveIntent): 'cancelling' | 'paused' | undef
   return paused ? 'paused' : undefined;
 }
 
-/** A move that nobody drives: nothing is known of it but what the config says. */
+/** Describes a move that no driver reported, from the config alone. */
 function untold(shard: number, source: number, intent: MoveIntent, leads: ReadonlySet<number>): MoveProgress {
   const { moveId, target } = intent;
   const gids = source === 0 ? [target] : [source, target];
   const missing = gids.filter((gid) => !leads.has(gid)).map((gid) => `group ${gid} has no leader`);
   const order = orderOf(intent);
-  const idle = order === 'paused' ? '' : `the leader of group ${target} has not taken it up yet`;
+  const idle = order === 'paused' ? '' : `the leader of group ${target} has not started it yet`;
   return {
     ...{ moveId, shard, source, target, state: order ?? 'waiting' },
     ...{ bytes: 0, totalBytes: 0, bytesPerSecond: 0, etaMs: undefined, pauseMs: undefined, ageMs: 0 },
@@ -110,7 +110,7 @@ function untold(shard: number, source: number, intent: MoveIntent, leads: Readon
   };
 }
 
-/** Pages name the last move of the page before, so that moves which come or go meanwhile shift none. */
+/** The cursor names the previous page's last move, so moves that start or end do not shift pages. */
 function page(configNumber: number, moves: readonly MoveProgress[], after: string): MovesPage {
   const [moveId = 0, shard = 0] = after.split('.').map(Number);
   const rest =

@@ -8,7 +8,7 @@ const plain: MoveProgress = {
   ...{ bytesPerSecond: 3, etaMs: undefined, pauseMs: undefined, ageMs: 4, problem: '' },
 };
 
-test('moves in every state arrive as they left, and so do the groups that are led', () => {
+test('moves in every state and the led groups survive a round trip', () => {
   const moves = moveStates.map((state, at) => {
     const odd = at % 2 === 1;
     return { ...plain, state, etaMs: odd ? at : undefined, pauseMs: odd ? undefined : at, problem: `${at}` };
@@ -17,18 +17,18 @@ test('moves in every state arrive as they left, and so do the groups that are le
   expect(decodeMovesReport(encodeMovesReport(report))).toEqual(report);
 });
 
-test('a move without anything optional is not taken for one that is cut off', () => {
+test('a move without optional fields is not mistaken for a truncated one', () => {
   const report = { moves: [plain, { ...plain, shard: 0 }], leads: [] };
   expect(decodeMovesReport(encodeMovesReport(report))).toEqual(report);
 });
 
-test('a long reason is cut and stays readable', () => {
+test('a long reason is truncated to well-formed text', () => {
   const problem = `${'x'.repeat(299)}\u{1f600}`;
   const [move] = decodeMovesReport(encodeMovesReport({ moves: [{ ...plain, problem }], leads: [] })).moves;
   expect(move?.problem).toBe(`${'x'.repeat(299)}\ufffd`);
 });
 
-test('no cut and no flipped byte of a report does more than fail to be read', () => {
+test('a truncated or corrupted report throws only DecodeError', () => {
   const bytes = encodeMovesReport({ moves: [plain, { ...plain, etaMs: 9 }], leads: [1] });
   for (let at = 0; at < bytes.length; at++) {
     expect(() => decodeMovesReport(bytes.subarray(0, at))).toThrow(DecodeError);

@@ -1,7 +1,7 @@
 import { Reader, Writer } from '@flotilla/base';
 import { limits, type MoveProgress, moveStates } from '@flotilla/wire';
 
-/** What one store says about moves: those that it drives, those that it drove lately, and which groups it leads. */
+/** A store's open and recently ended moves, and the groups that it leads. */
 export interface MovesReport {
   readonly moves: readonly MoveProgress[];
   /** gids. */
@@ -9,11 +9,11 @@ export interface MovesReport {
 }
 
 const PROBLEM_LENGTH_MAX = 300;
-/** More than a store drives and remembers: an intent for each shard, and those that ended lately. */
+/** Enough for one open move per shard plus the recently ended ones. */
 const MOVES_MAX = 2 * limits.shardCountMax;
 const MOVE_BYTES_MIN = 57;
 
-/** Hot-coded: thousands of moves would break the element limit of cold values. */
+/** Uses a binary encoding, because thousands of moves would exceed the control codec's element limit. */
 export function encodeMovesReport({ moves, leads }: MovesReport): Uint8Array {
   const out = new Writer(1024);
   out.u32(leads.length);
@@ -49,7 +49,7 @@ export function decodeMovesReport(bytes: Uint8Array): MovesReport {
       shard: from.u16(),
       source: from.u32(),
       target: from.u32(),
-      // A state that only a newer version knows: nothing that this one could call it.
+      // Fall back for a state that only a newer version defines.
       state: moveStates[from.u8()] ?? 'waiting',
       bytes: from.u53(),
       totalBytes: from.u53(),

@@ -9,7 +9,7 @@ interface Parts {
   readonly moves: readonly MoveProgress[];
 }
 
-/** The status with what each shard has and does, as the leaders of their groups say. */
+/** Extends the status with each shard's size and load, as reported by its leader. */
 export function makeOverview({ config, reports, status, moves }: Parts): ClusterOverview {
   const owners = config.shards.map(({ owner }) => owner);
   const operations = owners.map(() => 0);

@@ -2,16 +2,16 @@ import type { Histogram } from '@flotilla/base';
 
 const PERIOD_MS = 5_000;
 
-/** How long something took in the last few seconds, from a histogram that only grows. */
+/** Derives the latency of the last few seconds from a cumulative histogram. */
 export class Pace {
   readonly #totals: () => Histogram;
   readonly #now: () => number;
   #counts: readonly number[] = [];
   #sum = 0;
   #seenAt: number;
-  /** 0 while nothing was measured. */
+  /** 0 without samples. */
   meanMs = 0;
-  /** Of a hundred times, 99 took at most so long, to the precision of the histogram; 0 while nothing was measured. */
+  /** Rounded up to a bucket bound; 0 without samples. */
   p99Ms = 0;
 
   constructor(totals: () => Histogram, now: () => number) {
@@ -33,7 +33,7 @@ export class Pace {
   }
 }
 
-/** The bound below which so many lie. What is above all bounds is told as the last one. */
+/** Returns the bound of the bucket with the sample of this rank. Overflow is reported as the last bound. */
 function boundOf(counts: readonly number[], many: number, bounds: readonly number[]): number {
   let seen = 0;
   const at = counts.findIndex((count) => {

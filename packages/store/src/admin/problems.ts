@@ -9,7 +9,7 @@ import type { StoreReport } from './report.ts';
 
 const TEXT_MAX = 500;
 
-/** Says in words where what the stores tell differs from what should be, and what to do about it; critical first. */
+/** Returns the differences between reported and desired state, with remedies, most severe first. */
 export function findProblems(
   config: ClusterConfig,
   groups: readonly GroupStatus[],
@@ -32,7 +32,7 @@ export function findProblems(
   );
 }
 
-/** Reasons come from errors of whatever length. */
+/** Evidence can contain error messages of any length. */
 function clipped(problem: StatusProblem): StatusProblem {
   const { evidence } = problem;
   return evidence.length <= TEXT_MAX ? problem : { ...problem, evidence: `${evidence.slice(0, TEXT_MAX)} …` };

@@ -16,10 +16,10 @@ export interface RelayOptions {
   readonly config: () => ClusterConfig;
 }
 
-/** Passes a request on to the store that leads the group which it is about, as far as anybody knows. */
+/** Forwards an admin request to the last known leader of the group that it concerns. */
 export class Relay {
   readonly #options: RelayOptions;
-  /** Turns through the stores of a group while none is known to lead. */
+  /** Round-robin index into a group's stores, used while its leader is unknown. */
   #next = 0;
 
   constructor(options: RelayOptions) {
@@ -31,7 +31,7 @@ export class Relay {
     const { codec } = this.#options;
     const words = gid === 0 ? 'the controller group' : `group ${gid}`;
     if (target === undefined) {
-      reply(failure('no-leader', `no store that could lead ${words} is in reach: try again`, 'backoff'));
+      reply(failure('no-leader', `no store that could lead ${words} is reachable: try again`, 'backoff'));
       return;
     }
     const options = { hops, timeoutMs: FORWARD_MS };
@@ -39,16 +39,16 @@ export class Relay {
       if (outcome.kind === 'answer') {
         reply(readReply(codec, outcome.cold, target));
       } else if (outcome.kind === 'not-sent') {
-        const what = `${words} has no leader that store ${target} knows: try again`;
+        const what = `${words} has no leader known to store ${target}: try again`;
         reply(failure('no-leader', what, 'backoff'));
       } else {
-        const what = `store ${target}, which was asked to lead ${words} through this, did not answer`;
-        reply(failure('no-answer', `${what}: the change may or may not have happened; ask again`, 'backoff'));
+        const what = `store ${target} did not answer a forwarded request for ${words}`;
+        reply(failure('no-answer', `${what}: the change may or may not have happened; try again`, 'backoff'));
       }
     });
   }
 
-  /** For what only that store can tell: whoever asks is told at once if it does not answer. */
+  /** Forwards a request that only this store can serve. A missing response is not retryable. */
   passTo(store: StoreId, question: ColdValue, hops: number, reply: Answer): void {
     const { codec, forwarding, storeId } = this.#options;
     const options = { hops, timeoutMs: FORWARD_MS };

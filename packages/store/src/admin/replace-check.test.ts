@@ -5,7 +5,7 @@ import type { StoreReport } from './report.ts';
 
 const stores = ['s1', 's2', 's3'];
 
-/** A group on these stores; some of its replicas are damaged, and all stores answer. */
+/** Checks an in-place replacement in a group with some corrupt replicas, while all stores respond. */
 function problemOf(
   members: readonly string[],
   damaged: readonly string[],
@@ -30,7 +30,7 @@ function problemOf(
   return replaceProblem(config, reports, () => true, wish);
 }
 
-test('a damaged replica is replaced where it stands only while the others are a majority', () => {
+test('a corrupt replica is replaced in place only while the others form a quorum', () => {
   expect(problemOf(stores, ['s2'], 's2')).toBeUndefined();
   expect(problemOf(stores, [], 's2')).toMatchObject({ code: 'replica-sound' });
   for (const problem of [problemOf(stores, ['s2', 's3'], 's2'), problemOf(['s1'], ['s1'], 's1')]) {
@@ -41,13 +41,13 @@ test('a damaged replica is replaced where it stands only while the others are a 
   }
 });
 
-test('a replica that its store has not made yet is not taken for a damaged one', () => {
+test('a replica that is not created yet is not treated as corrupt', () => {
   expect(problemOf(stores, [], 's2', { absent: 's2' })).toMatchObject({
     code: 'replica-pending',
-    message: expect.stringContaining('is not made yet'),
+    message: expect.stringContaining('is not created yet'),
   });
 });
 
-test('a replica that went with the disk of its store is replaced where it stood', () => {
+test('a replica lost with its disk is replaced in place', () => {
   expect(problemOf(stores, [], 's2', { absent: 's2', newDisk: 's2' })).toBeUndefined();
 });

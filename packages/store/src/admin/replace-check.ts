@@ -5,8 +5,8 @@ import { failure } from './replies.ts';
 import type { StoreReport } from './report.ts';
 
 /**
- * What speaks against replacing a replica as the stores are now; undefined if nothing does. The controller decides by its
- * config alone, and cannot know who is up: a person should hear of it before, not wonder afterwards.
+ * Returns the reason to reject a replacement given the stores' current state, or undefined. The controller
+ * sees only its config and cannot know which stores are up, so this check runs first.
  */
 export function replaceProblem(
   config: ClusterConfig,
@@ -15,17 +15,17 @@ export function replaceProblem(
   { gid, from, to }: AdminParams['replace'],
 ): AdminReply | undefined {
   const group = [config.controller, ...config.groups].find((each) => each.gid === gid);
-  // What does not exist is refused by the controller, in its words; what is done already, it says so.
+  // The controller itself reports unknown names and completed replacements.
   const isMember = group?.replicas.some((place) => place.storeId === from) === true;
   if (!isMember || !config.stores.some((store) => store.storeId === to)) return undefined;
   const name = gid === 0 ? 'the controller group' : `group ${gid}`;
   if (!reports.has(to) && !isConnected(to)) {
     return failure(
       'store-down',
-      `store ${to} does not answer, so it can take no replica of ${name}: start it first`,
+      `store ${to} does not answer, so it cannot receive a replica of ${name}: start it first`,
     );
   }
-  // One that is connected and gave no report in time is busy, and most likely sound.
+  // A connected store that did not report in time is busy, and probably healthy.
   const isSound = (storeId: StoreId): boolean => {
     const report = reports.get(storeId);
     return report === undefined ? isConnected(storeId) : holdsSound(group, report);
@@ -34,32 +34,31 @@ export function replaceProblem(
   const lost = others.filter((id) => !isSound(id));
   if (from === to) {
     if (isSound(from) || isStillToCome(config, group, reports.get(from))) {
-      const [code, state] = isSound(from) ? ['replica-sound', 'sound'] : ['replica-pending', 'not made yet'];
+      const [code, state] = isSound(from) ? ['replica-sound', 'sound'] : ['replica-pending', 'not created yet'];
       return failure(
         code,
-        `the replica of ${name} on ${from} is ${state}: only a damaged one is replaced on its own store. Name another store`,
+        `the replica of ${name} on ${from} is ${state}: only a corrupt replica can be replaced in place. Name another store`,
       );
     }
-    // Its data go before anything is copied, and what they hold may be all that is left.
+    // The old replica is deleted before the copy starts, and it may hold the only remaining data.
     if (2 * (others.length - lost.length) > group.replicas.length) return undefined;
     const rest =
-      lost.length === 0 ? 'has no other replica' : `has no sound replica on ${lost.join(', ')} either`;
+      lost.length === 0 ? 'has no other replica' : `has no healthy replica on ${lost.join(', ')} either`;
     return failure(
       'quorum-endangered',
-      `${name} ${rest}, so nobody could give the new one its data: keep the data directory of ${from}`,
+      `${name} ${rest}, so a new replica could not be populated: keep the data directory of ${from}`,
     );
   }
   if (lost.length === 0 || !isSound(from)) return undefined;
   return failure(
     'quorum-endangered',
-    `${name} has no sound replica on ${lost.join(', ')} now, and needs the one on ${from}: start that store, or replace ` +
-      `that replica first: flotilla replace ${gid} --from ${lost[0]} --to ${to}`,
+    `${name} has no healthy replica on ${lost.join(', ')} now, and needs the one on ${from}: start that store, or replace ` + `that replica first: flotilla replace ${gid} --from ${lost[0]} --to ${to}`,
   );
 }
 
 /**
- * A further line for who drains a store: what goes to a store that is down waits there. Empty if all answer. It is no
- * refusal, since two stores that are down for good could then never be drained, each being where the other's go.
+ * Returns a warning if a drain sends replicas to a store that is down; otherwise empty. It is not an error,
+ * because two permanently failed stores that are each other's target could then never be drained.
  */
 export function silentTargetText(
   replacements: readonly Replacement[],
@@ -68,12 +67,12 @@ export function silentTargetText(
 ): string {
   const to = replacements.find((each) => !reports.has(each.to) && !isConnected(each.to))?.to;
   if (to === undefined) return '';
-  return `\nstore ${to} does not answer, and what goes there waits for it: start it, or send all elsewhere: flotilla drain ${to}`;
+  return `\nstore ${to} does not answer, so replicas assigned to it will wait: start it, or place them elsewhere: flotilla drain ${to}`;
 }
 
 /**
- * The store has the disk that the replica was given to, and has not heard of the group yet, or is just making it. It will
- * be sound, and a sound one never makes way for another: a replacement in its place would wait for ever.
+ * Whether the store still has the right data directory but has not created the replica yet. That replica will
+ * be healthy, and a healthy replica is never replaced in place, so the replacement would wait forever.
  */
 function isStillToCome(
   { stores }: ClusterConfig,

@@ -3,7 +3,7 @@ import type { ColdCodec, ColdValue } from '@flotilla/ports';
 import { expect, test } from 'vitest';
 import { encodeReply, success } from './replies.ts';
 
-test('an answer that no message can hold is told as a failure', () => {
+test('an oversized response becomes a failure', () => {
   const sent: ColdValue[] = [];
   const codec: ColdCodec = {
     encode: (value) => {
@@ -17,6 +17,6 @@ test('an answer that no message can hold is told as a failure', () => {
   encodeReply(codec, success({ list: new Array(200).fill(0) }));
   expect(sent).toEqual([
     { ok: true, result: { list: [1, 2] } },
-    { ok: false, code: 'too-large', message: 'the answer cannot be sent: too many elements', retry: 'never' },
+    { ok: false, code: 'too-large', message: 'the response cannot be sent: too many elements', retry: 'never' },
   ]);
 });

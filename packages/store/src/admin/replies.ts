@@ -8,29 +8,29 @@ export function failure(code: string, message: string, retry: AdminFailure['retr
   return { ok: false, code, message, retry };
 }
 
-/** A result of the shapes in `wire/admin.ts`: plain data, of which a type alias alone does not convince the compiler. */
+/** Wraps an admin result. Results are plain data, which the compiler cannot infer from their types. */
 export function success(result: object): AdminReply {
   return { ok: true, result: result as ColdValue };
 }
 
 export function objectOf(value: ColdValue): { readonly [key: string]: ColdValue } {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array || Array.isArray(value)) {
-    throw new DecodeError('a question between stores is an object');
+    throw new DecodeError('a request between stores must be an object');
   }
   return value as { readonly [key: string]: ColdValue };
 }
 
-/** An answer that is more than one message can hold is a fault of ours, and no reason to end a store. */
+/** An oversized response is a bug, but it becomes an error reply instead of crashing the store. */
 export function encodeReply(codec: ColdCodec, reply: AdminReply): Uint8Array {
   try {
     return codec.encode({ ...reply });
   } catch (cause) {
     if (!(cause instanceof UsageError)) throw cause;
-    return codec.encode({ ...failure('too-large', `the answer cannot be sent: ${cause.message}`) });
+    return codec.encode({ ...failure('too-large', `the response cannot be sent: ${cause.message}`) });
   }
 }
 
-/** Whoever asked gets an answer, also when the other store's cannot be read: it may be of a newer version. */
+/** Returns a failure if the other store's response cannot be decoded, for example because it is newer. */
 export function readReply(codec: ColdCodec, cold: Uint8Array, from: StoreId): AdminReply {
   try {
     const value = objectOf(codec.decode(cold));
@@ -38,6 +38,6 @@ export function readReply(codec: ColdCodec, cold: Uint8Array, from: StoreId): Ad
   } catch (cause) {
     if (!(cause instanceof DecodeError)) throw cause;
   }
-  const what = `the answer of store ${from} cannot be read: the change may or may not have happened`;
-  return failure('no-answer', `${what}; ask again`, 'backoff');
+  const what = `the response of store ${from} cannot be read: the change may or may not have happened`;
+  return failure('no-answer', `${what}; try again`, 'backoff');
 }

@@ -45,11 +45,11 @@ const report: StoreReport = {
   stuck: [{ moveId: 9, shard: 3, source: 1, target: 2, isPastFreeze: true, stillMs: 61_000, problem: 'why' }],
 };
 
-test('what a store says of its replicas, loads and stuck moves arrives as it left', () => {
+test('a store report survives a round trip', () => {
   expect(decodeReport(encodeReport(report))).toEqual(report);
 });
 
-test('no cut and no flipped byte of a report does more than fail to be read', () => {
+test('a truncated or corrupted report throws only DecodeError', () => {
   const bytes = encodeReport(report);
   for (let at = 0; at < bytes.length; at++) {
     expect(() => decodeReport(bytes.subarray(0, at))).toThrow(DecodeError);

@@ -10,16 +10,16 @@ import type { StuckMove } from './move-watch.ts';
 import type { ReplyFields } from './survey.ts';
 import { readVitals, type Vitals, writeVitals } from './vitals.ts';
 
-/** A shard that its group's leader serves, and what it costs. */
+/** The size and load of a shard, as reported by its leader. */
 export interface ShardReport {
   readonly shard: number;
-  /** Keys and values stored. */
+  /** Size of the stored keys and values. */
   readonly bytes: number;
-  /** Undefined while the leader has not measured yet: that is not the same as idle. */
+  /** Undefined until measured, which is different from idle. */
   readonly rate: ShardRate | undefined;
 }
 
-/** What one store says about its replica of one group. */
+/** A store's report on its replica of one group. */
 export interface ReplicaReport {
   readonly gid: number;
   readonly incarnation: number;
@@ -30,13 +30,13 @@ export interface ReplicaReport {
   readonly appliedIndex: number;
   /** Leaders only: match index by raft id. */
   readonly matches: ReadonlyMap<number, number>;
-  /** Leaders of data groups only: shards that it serves … */
+  /** Leaders of data groups only: the shards being served. */
   readonly serving: readonly ShardReport[];
-  /** … and shards that it has handed over and does not serve any more. */
+  /** Leaders of data groups only: the shards frozen for a move. */
   readonly frozen: readonly number[];
-  /** Empty while the replica is sound. */
+  /** Why the replica stopped; empty while it is healthy. */
   readonly broken: string;
-  /** What waits in it, and for whom, without anything getting done; empty while it gets on. */
+  /** What the replica is stalled on; empty while it makes progress. */
   readonly stuck: string;
 }
 
@@ -44,7 +44,7 @@ export interface StoreReport {
   readonly storeId: StoreId;
   readonly vitals: Vitals;
   readonly replicas: readonly ReplicaReport[];
-  /** Of the moves that are driven by this store. */
+  /** Stalled moves that this store drives. */
   readonly stuck: readonly StuckMove[];
 }
 
@@ -129,7 +129,7 @@ export function reportReply(report: StoreReport): ReplyFields {
   };
 }
 
-/** Reports are hot-coded: a thousand groups would break the element limit of cold values. */
+/** Uses a binary encoding, because a thousand groups would exceed the control codec's element limit. */
 export function encodeReport(report: StoreReport): Uint8Array {
   const out = new Writer(1024);
   out.bytes16(utf8Encode(report.storeId));

@@ -44,7 +44,7 @@ import { transfer } from './transfer.ts';
 import { transitionsPage } from './transitions.ts';
 import type { Vitals } from './vitals.ts';
 
-/** For so long further pages of moves are cut from the last survey: each one has all stores tell of all their moves. */
+/** How long later pages of moves reuse the last survey, which collects every move from every store. */
 const PAGING_MS = 1_000;
 
 export interface AdminRouterOptions {
@@ -61,7 +61,7 @@ export interface AdminRouterOptions {
   readonly config: () => ClusterConfig;
   readonly clusterId: () => string;
   readonly vitals: () => Vitals;
-  /** Open moves into groups that are led here, and those that ended lately. */
+  /** Open and recently ended moves into groups that this store leads. */
   readonly moves: () => readonly MoveProgress[];
   readonly loads: LoadMeter;
   readonly watch: MoveWatch;
@@ -70,8 +70,8 @@ export interface AdminRouterOptions {
 }
 
 /**
- * Admin requests: answered here if this store leads the group that they are about, else passed on to the
- * store that does. Each request passes through few stores and never waits for ever.
+ * Serves an admin request if this store leads the group concerned, and otherwise forwards it to the leader.
+ * Forwarding is bounded in hops and time.
  */
 export class AdminRouter {
   readonly #options: AdminRouterOptions;
@@ -93,7 +93,7 @@ export class AdminRouter {
     this.#upgrades = new UpgradeAdmin({ ...options, survey: this.#survey, changes: this.#changes });
   }
 
-  /** A client's request. False if it makes no sense; that is answered, too. */
+  /** Handles a client's request. Returns false, after replying with an error, if it is malformed. */
   fromClient(
     cold: Uint8Array,
     author: string,
@@ -112,11 +112,11 @@ export class AdminRouter {
   }
 
   overloaded(answer: (cold: Uint8Array) => void): void {
-    const what = 'this connection has too many requests in flight: wait for their answers';
+    const what = 'this connection has too many requests in flight: wait for their responses';
     this.#replyTo(answer)(failure('overloaded', what, 'backoff'));
   }
 
-  /** A question of another store: a client's request on its way, or one of the stores' own. */
+  /** Handles a request from another store: either a forwarded client request or an internal one. */
   fromStore(from: StoreId, cold: Uint8Array, hops: number, answer: (cold: Uint8Array) => void): void {
     const { codec } = this.#options;
     const reply = this.#replyTo(answer);
@@ -149,7 +149,9 @@ export class AdminRouter {
     }
   }
 
-  /** A command of this store itself, such as its registration. Repeated by its driver until the config shows it. */
+  /**
+   * Sends a command of this store, such as its registration. Its driver retries until the config reflects it.
+   */
   internal(command: InternalCommand, done: (reply: AdminReply) => void): void {
     this.#changes.internal(command, `store ${this.#options.storeId}`, 0, done);
   }
@@ -164,7 +166,7 @@ export class AdminRouter {
     this.#changes.balance(done);
   }
 
-  /** The whole cluster for a person who looks at it: one survey of its groups and one of its moves. */
+  /** Builds the console's cluster overview from one survey of groups and one of moves. */
   overview(done: (overview: ClusterOverview) => void): void {
     const { clusterId, config } = this.#options;
     this.#reports((reports) => {
@@ -177,7 +179,7 @@ export class AdminRouter {
     });
   }
 
-  /** What made the configs from that number on; none while the controller cannot be asked. */
+  /** Returns config change summaries starting at `from`; empty if the controller is unavailable. */
   history(from: number, done: (summaries: readonly ConfigSummary[]) => void): void {
     const request = { method: 'configs', params: { from, limit: CONFIG_SUMMARIES_MAX } } as const;
     this.#configs(request, `store ${this.#options.storeId}`, 0, (reply) => {
@@ -185,7 +187,7 @@ export class AdminRouter {
       try {
         if (reply.ok) summaries = parseAdminResult('configs', reply.result).configs;
       } catch (cause) {
-        // The store that was asked may be of a newer version.
+        // The responding store may run a newer version.
         if (!(cause instanceof DecodeError)) throw cause;
       }
       done(summaries);
@@ -242,7 +244,7 @@ export class AdminRouter {
       return;
     }
     let answer = leaderInDoubt();
-    // What is stored may prove damaged: then this replica stops, and nothing else.
+    // If the stored config is corrupt, only this replica stops.
     this.#options.host.attempt(replica, () => {
       answer = storedReply(machine, request);
     });
@@ -280,7 +282,7 @@ export class AdminRouter {
     else this.#relay.passTo(store, { ...request, author }, hops, reply);
   }
 
-  // What all stores are asked
+  // Surveys
 
   #ownReport(): StoreReport {
     const { storeId, host, vitals, loads, watch, health } = this.#options;
@@ -327,8 +329,8 @@ export class AdminRouter {
 }
 
 /**
- * What a request is told that fails before anything came of it. One at the very limit of a cold message can be read
- * and not be sent on, nor be put into the log: both say more than the client did.
+ * Returns the reply to a request that failed before it had any effect. A request at the size limit of a
+ * control message can be decoded but not forwarded or proposed, because both add fields.
  */
 function refusalFor(cause: unknown): AdminReply {
   if (cause instanceof DecodeError) {
@@ -340,9 +342,9 @@ function refusalFor(cause: unknown): AdminReply {
   throw cause;
 }
 
-/** What a store may ask of the controller's leader, in the same bytes as in the log and read as strictly. */
+/** Decodes a store's controller command, with the same encoding and validation as a log entry. */
 function commandOf(codec: ColdCodec, entry: ColdValue): InternalCommand {
-  if (!(entry instanceof Uint8Array)) throw new DecodeError('a command between stores is an entry');
+  if (!(entry instanceof Uint8Array)) throw new DecodeError('a command between stores must be an encoded entry');
   const { body, format } = readControllerEntryHead(entry);
   if (!isSupportedFormat(format))
     throw new DecodeError(`entry format ${format} is not supported`, { format });
@@ -359,6 +361,6 @@ function commandOf(codec: ColdCodec, entry: ColdValue): InternalCommand {
     case 'membersFailed':
       return command;
     default:
-      throw new DecodeError(`stores do not ask for ${command.kind}`);
+      throw new DecodeError(`a store cannot send the command ${command.kind}`);
   }
 }

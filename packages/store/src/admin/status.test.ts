@@ -14,7 +14,7 @@ import { makeStatus } from './status.ts';
 
 const SHARDS = 128;
 
-/** Group 1 on store s1 owns everything; `moving` is on its way to another group. */
+/** Group 1 on store s1 owns all shards; those in `moving` have a move intent. */
 function configOf(stores: number, moving: readonly number[] = []): ClusterConfig {
   const replicas = [{ raftId: 1, storeId: 's1', storeIncarnation: 'i' }];
   const group = (gid: number) => foundedGroup(gid, 1, replicas);
@@ -58,7 +58,7 @@ function statusOf(config: ClusterConfig, missing: readonly number[] = [], after 
   return makeStatus({ clusterId: 'c', config, reports: new Map([['s1', report]]), after });
 }
 
-test('a shard that is between two groups for a moment is no outage, one that does not move is', () => {
+test('an unserved shard is an outage unless it is moving', () => {
   expect(statusOf(configOf(1, [3]), [3])).toMatchObject({ health: 'healthy', problems: [] });
   const stuck = statusOf(configOf(1, [4]), [3]);
   expect(stuck.health).toBe('unavailable');
@@ -66,20 +66,20 @@ test('a shard that is between two groups for a moment is no outage, one that doe
   expect(stuck.headline).toContain('1 of 128 shards is not served');
 });
 
-test('all shards that are not served are counted, however few of them are listed', () => {
+test('counts all unserved shards even when the list is truncated', () => {
   const missing = Array.from({ length: 100 }, (_, shard) => shard);
   const { headline, groups } = statusOf(configOf(1), missing);
   expect(headline).toContain('100 of 128 shards are not served');
   expect(groups[1]?.shardsNotServing).toHaveLength(30);
 });
 
-test('a store that holds nothing may be down, and nobody misses it', () => {
+test('a down store without replicas does not affect health', () => {
   const { health, headline, stores } = statusOf(configOf(2));
   expect([health, stores[1]?.up]).toEqual(['healthy', false]);
   expect(headline).toMatch(/^Healthy: 1 store up, /);
 });
 
-test('stores and groups come in pages, and the whole in a sentence on each', () => {
+test('paginates stores and groups and repeats the headline on each page', () => {
   const config = configOf(26);
   const first = statusOf(config);
   expect([first.stores.length, first.groups.length, first.next]).toEqual([25, 2, '25']);
@@ -93,14 +93,14 @@ test('stores and groups come in pages, and the whole in a sentence on each', () 
   expect(statusOf(configOf(25)).next).toBe('');
 });
 
-/** As codecs count them: list items and object members, all the way down. */
+/** Counts list items and object members recursively, as the codecs do. */
 function elements(value: unknown): number {
   if (typeof value !== 'object' || value === null) return 0;
   const inner = Object.values(value).filter((each) => each !== undefined);
   return inner.reduce((sum: number, each) => sum + elements(each), inner.length);
 }
 
-test('the fullest page, in an outage of a large cluster, still fits one cold message', () => {
+test('the largest page in an outage of a large cluster fits in one control message', () => {
   const count = 60;
   const config = configOf(count);
   const place = (raftId: number) => ({ raftId, storeId: `s${raftId}`, storeIncarnation: 'i' });
@@ -121,7 +121,7 @@ test('the fullest page, in an outage of a large cluster, still fits one cold mes
   expect(elements({ ok: true, result: page })).toBeLessThanOrEqual(4_096);
 });
 
-test('a replica that lacks many entries is named, at the very bound', () => {
+test('reports a lagging replica exactly from the threshold', () => {
   const found = (match: number): string[] => {
     const config = configOf(2);
     const replicas = [
@@ -143,10 +143,10 @@ test('a replica that lacks many entries is named, at the very bound', () => {
     return problems.map(({ what }) => what);
   };
   expect(found(10_001)).toEqual([]);
-  expect(found(10_000)).toEqual(['the replica of group 1 on s2 lacks 10000 entries']);
+  expect(found(10_000)).toEqual(['the replica of group 1 on s2 is 10000 entries behind']);
 });
 
-test('a group that was just founded may have no leader yet, one that holds shards may not', () => {
+test('a leaderless group is an outage only if it owns shards', () => {
   const config = configOf(1);
   const fresh = { ...(config.groups[0] as (typeof config.groups)[number]), gid: 2 };
   const founded = statusOf({ ...config, groups: [...config.groups, fresh] });
@@ -157,10 +157,10 @@ test('a group that was just founded may have no leader yet, one that holds shard
   const shards = config.shards.map((shard, at) => (at === 0 ? { ...shard, owner: 2 } : shard));
   const serving = statusOf({ ...config, groups: [...config.groups, fresh], shards });
   expect(serving.headline).toBe('Unavailable: group 2 has no leader; 1 of 128 shards is not served.');
-  expect(serving.problems[0]?.evidence).toBe('a majority of its stores answers, and none of them leads it');
+  expect(serving.problems[0]?.evidence).toBe('a quorum of its stores responds, but none of them is the leader');
 });
 
-test('a slow disk is advice, at the very bound, and so is a slow state', () => {
+test('reports a slow log disk, exactly from the threshold, and slow checkpoints as advice', () => {
   const config = configOf(1);
   const sound = reportOf('s1', [leader(0, []), leader(1, [...config.shards.keys()])]);
   const found = (syncMs: number, isStateSlow = false): string[] => {
@@ -175,10 +175,10 @@ test('a slow disk is advice, at the very bound, and so is a slow state', () => {
   };
   expect(found(49.9)).toEqual([]);
   expect(found(50)).toEqual(['advice: the disk of store s1 is slow']);
-  expect(found(0, true)).toEqual(['advice: store s1 does not keep up with what is written']);
+  expect(found(0, true)).toEqual(['advice: store s1 cannot keep up with writes']);
 });
 
-test('a pod that is down is no command to start, but one that shows what keeps it from starting', () => {
+test('suggests kubectl describe instead of a start command for a pod that is down', () => {
   const config = configOf(2);
   const [first, second] = config.stores;
   const address = 'flotilla-1.flotilla-peers.shop.svc:7401';

@@ -17,9 +17,9 @@ import { judge } from './judgement.ts';
 import { findProblems } from './problems.ts';
 import type { ReplicaReport, StoreReport } from './report.ts';
 
-/** Groups, and stores: a page stays below the element limit of cold values, however bad things are. */
+/** Groups and stores per page. Keeps the worst-case page below the control codec's element limit. */
 const ITEMS_PER_PAGE = 25;
-/** Of each group. */
+/** Per group. */
 const SHARDS_SHOWN_MAX = 30;
 const MOVES_SHOWN_MAX = 100;
 const PROBLEMS_SHOWN_MAX = 50;
@@ -30,7 +30,7 @@ interface Survey {
   readonly reports: ReadonlyMap<StoreId, StoreReport>;
 }
 
-/** Puts what the stores say beside what the config wants, and says in words where the two differ. */
+/** Builds the cluster status by comparing the stores' reports with the config. */
 export function wholeStatus({ clusterId, config, reports }: Survey): Omit<StatusPage, 'next'> {
   const records = config.number === 0 ? [] : [config.controller, ...config.groups];
   const groups = records.map((record) => groupStatus(record, config, reports));
@@ -49,7 +49,7 @@ export function wholeStatus({ clusterId, config, reports }: Survey): Omit<Status
   };
 }
 
-/** The same for clients, in pages: stores and groups are many, and the rest stands on the first. */
+/** Returns one page of the status. Stores and groups are paginated; the other lists are on the first page. */
 export function makeStatus({ after, ...survey }: Survey & { readonly after: string }): StatusPage {
   const whole = wholeStatus(survey);
   const begin = after === '' ? 0 : Number(after);
@@ -97,7 +97,7 @@ function groupStatus(
   }
   const statusOf = ({ raftId, storeId }: ReplicaPlace): ReplicaStatus => {
     const report = reportOn(record, raftId, reports);
-    // Who still believes to lead in an older term does not.
+    // A replica that claims leadership in an older term has been deposed.
     const role = report?.role === 'leader' && report !== leader ? 'follower' : (report?.role ?? 'unknown');
     return { raftId, storeId, role, match: leader?.matches.get(raftId) ?? 0 };
   };
@@ -110,7 +110,7 @@ function groupStatus(
   config.shards.forEach(({ owner, intent }, shard) => {
     if (record.gid === 0 || owner !== record.gid) return;
     owned++;
-    // One on its way is between two groups for a moment: that is how a move ends.
+    // A moving shard is briefly unserved during a normal cutover.
     if (intent === undefined && !serving.has(shard)) notServing.push(shard);
   });
   return {
@@ -152,7 +152,7 @@ function storeStatus(
   };
 }
 
-/** Of shards that nobody uses it makes no sense to say which has the most to do. */
+/** Returns the busiest shards, excluding idle ones. */
 function hottest(groups: readonly GroupStatus[], reports: ReadonlyMap<StoreId, StoreReport>): HotShard[] {
   const found: (HotShard & { readonly work: number })[] = [];
   for (const { gid, leader } of groups) {

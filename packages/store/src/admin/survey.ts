@@ -5,9 +5,9 @@ import type { Forwarding } from '../forwarding.ts';
 import { objectOf } from './replies.ts';
 
 const REPORT_MS = 600;
-/** What a question through another store may take longer. */
+/** Extra timeout for a relayed request. */
 const RELAY_MS = 200;
-/** Through so many stores one is asked that this store does not reach. */
+/** Number of relays used for a store that is not directly reachable. */
 const HELPERS_MAX = 2;
 
 type Question = { readonly [name: string]: ColdValue };
@@ -23,15 +23,15 @@ export interface SurveyOptions {
   readonly config: () => ClusterConfig;
 }
 
-/** One store that is asked, perhaps through another. */
+/** A store to query, possibly through a relay. */
 interface Ask {
   readonly about: StoreId;
   readonly through: StoreId;
 }
 
 /**
- * Asks all stores the same and waits for those that answer soon. One that this store does not reach is asked
- * through others: a cut between two stores must not make either of them look dead.
+ * Sends the same request to all stores and collects the timely responses. Unreachable stores are queried
+ * through relays, so that a partition between two stores does not make either appear down.
  */
 export class Survey {
   readonly #options: SurveyOptions;
@@ -40,7 +40,7 @@ export class Survey {
     this.#options = options;
   }
 
-  /** `own`: what this store says. Who does not answer in time, or nothing that can be read, is left out. */
+  /** `own` is this store's report. Late and undecodable responses are omitted. */
   ask<T>(
     question: Question,
     own: T,
@@ -65,7 +65,7 @@ export class Survey {
     });
   }
 
-  /** For another store that does not reach `about` by itself; undefined if this one gets no answer either. */
+  /** Relays a request for a store that cannot reach `about`. Responds with undefined if that fails too. */
   passOn(
     question: ColdValue,
     about: StoreId,
@@ -93,7 +93,7 @@ export class Survey {
     for (const ask of asks) {
       const isFar = ask.about !== ask.through;
       const cold = codec.encode(isFar ? { ...question, about: ask.about } : question);
-      // Who passes it on waits as long for the answer as we would.
+      // The relay applies the same timeout as a direct request.
       const timeoutMs = isFar ? REPORT_MS + RELAY_MS : REPORT_MS;
       forwarding().ask(ask.through, cold, { hops: 0, timeoutMs }, (outcome) => {
         if (outcome.kind === 'answer') take(ask, outcome.cold);

@@ -6,7 +6,7 @@ import { type Answer, failure, success } from './replies.ts';
 const TRANSFER_MS = 3_000;
 const TRANSFER_POLL_MS = 20;
 
-/** Hands the leadership of a group that is led here to the replica on another store, and says how that ended. */
+/** Transfers leadership of a locally led group to another store and replies with the outcome. */
 export function transfer(
   world: { readonly host: Host; readonly links: PeerLinks; readonly timers: Timers },
   replica: Replica,
@@ -17,7 +17,7 @@ export function transfer(
   const target = replica.membership.raftIdOn(store);
   if (target === undefined) {
     const stores = replica.members.map((place) => place.storeId).join(', ');
-    const what = `store ${store} holds no replica of group ${gid}: it lives on ${stores}`;
+    const what = `store ${store} holds no replica of group ${gid}: its replicas are on ${stores}`;
     reply(failure('not-a-replica', what));
     return;
   }

@@ -1,7 +1,7 @@
 import type { Replica } from '@flotilla/host';
 import { TRANSITION_REPLICAS_PER_PAGE, type TransitionsPage } from '@flotilla/wire';
 
-/** What became of this store's replicas, by group; `after` is the last group of the page before. */
+/** Returns a page of this store's replica transitions. `after` is the last gid of the previous page. */
 export function transitionsPage(replicas: Iterable<Replica>, after: string): TransitionsPage {
   const last = after === '' ? -1 : Number(after);
   const rest = [...replicas]

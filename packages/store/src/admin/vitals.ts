@@ -2,7 +2,7 @@ import { type Reader, type StoreId, utf8Decode, utf8Encode, type Writer } from '
 import type { DiskSpace, PeerStatus } from '@flotilla/ports';
 import { limits, type StatusProblem } from '@flotilla/wire';
 
-/** What the space under a data directory still allows: all; no new replicas; no writes that take room. */
+/** Free space levels: unrestricted; no new replicas; no writes that consume space. */
 const diskRooms = ['enough', 'low', 'none'] as const;
 export type DiskRoom = (typeof diskRooms)[number];
 
@@ -11,15 +11,15 @@ export interface LinkReport {
   readonly storeId: StoreId;
   readonly isUp: boolean;
   readonly rttMs: number;
-  /** Since anything came from there. */
+  /** Time since the last message from the peer. */
   readonly silentMs: number;
-  /** Since the other end was last known to hear this one; 0 while the link is down. */
+  /** Time since the peer last acknowledged this store; 0 while the link is down. */
   readonly unansweredMs: number;
-  /** Why it is down. */
+  /** Why the link is down. */
   readonly trouble: string;
 }
 
-/** How a store does by itself, whatever its groups do. */
+/** The health of the store itself, independent of its groups. */
 export interface Vitals {
   readonly version: string;
   /** How far its clock is ahead of the median of all stores. */
@@ -27,18 +27,18 @@ export interface Vitals {
   readonly diskFreeBytes: number;
   readonly diskTotalBytes: number;
   readonly diskRoom: DiskRoom;
-  /** Its disk is slower than its state changes. */
+  /** Checkpoints cannot keep up with writes. */
   readonly isStateSlow: boolean;
-  /** How long its disk takes for a commit of the log, lately; 0 if there was none. */
+  /** Recent mean latency of a log commit; 0 without samples. */
   readonly syncMs: number;
-  /** From the log of a leader here to the commit by a majority, lately, for 99 of 100 writes; 0 if there was none. */
+  /** Recent p99 latency from a local leader's append to the quorum commit; 0 without samples. */
   readonly writeMs: number;
-  /** From the arrival of reads here to their answer, likewise. */
+  /** Recent p99 latency from a read's arrival to its response; 0 without samples. */
   readonly readMs: number;
   readonly links: readonly LinkReport[];
   /** Problems that the store has detected by itself. Encoded separately: see `reportReply`. */
   readonly conditions: readonly StatusProblem[];
-  /** Of its data directory. Also encoded separately; a store of protocol format 1 does not report it. */
+  /** Identifies the data directory. Also encoded separately; absent in protocol format 1. */
   readonly incarnation?: string;
 }
 

@@ -1,14 +1,14 @@
 import { bytesText, listed, timeWords } from '@flotilla/base';
 import { groupsWords, groupWords, type Scene } from './scene.ts';
 
-/** What works, and will not for ever or not as well as it could. */
+/** Clock skew from which advice is given. */
 
 const CLOCK_AHEAD_MS = 200;
-/** No lease outlives a longer round trip, and each read then asks a majority. */
+/** Above this, leases expire before they are renewed and every read needs a quorum round trip. */
 const ROUND_TRIP_MS = 100;
-/** Some times what a disk with a spindle needs. */
+/** Several times the sync latency of a spinning disk. */
 const SYNC_MS = 50;
-/** Entries that a replica lacks: for as long as it does, it is of no help if others fail. */
+/** Replica lag in entries. A replica this far behind cannot stand in when another one fails. */
 const BEHIND = 10_000;
 const ROOM_BYTES = 2 * 2 ** 30;
 
@@ -36,7 +36,7 @@ function versions({ reports, say }: Scene): void {
     severity: 'warning',
     what: `the stores run ${stores.size} versions`,
     evidence: parts.join('; '),
-    next: 'before 1.0 two versions may apply one entry differently: go back to the version that the cluster was founded with',
+    next: 'this is expected during a rolling upgrade: finish it or roll it back, so that all stores run one version',
     command: '',
   });
 }
@@ -44,13 +44,13 @@ function versions({ reports, say }: Scene): void {
 function clocks({ reports, say }: Scene): void {
   for (const [storeId, { vitals }] of reports) {
     const offMs = Math.abs(vitals.aheadMs);
-    // Beyond two seconds it is a problem of its own.
+    // Skew above two seconds is reported as a warning instead.
     if (offMs < CLOCK_AHEAD_MS || offMs > 2_000) continue;
     say({
       severity: 'advice',
       what: `the clock of store ${storeId} is ${timeWords(offMs)} ${vitals.aheadMs > 0 ? 'ahead' : 'behind'}`,
       evidence: 'compared with the median of the clocks of all stores',
-      next: 'look whether time is synchronised on that machine',
+      next: 'check time synchronisation on that machine',
       command: 'chronyc tracking',
     });
   }
@@ -64,15 +64,15 @@ function roundTrips({ reports, say }: Scene): void {
       say({
         severity: 'advice',
         what: `a round trip between stores ${from} and ${storeId} takes ${timeWords(rttMs)}`,
-        evidence: 'reads that cross it ask a majority each time, and writes wait for it',
-        next: 'if that is the distance, give all stores longer times: heartbeat, election timeout and lease',
+        evidence: 'writes across this link wait for it, and each read needs a quorum round trip',
+        next: 'if this latency is expected, increase the heartbeat interval and election timeout on all stores',
         command: 'flotilla help store',
       });
     }
   }
 }
 
-/** A store with that mark gets no new replicas, and nobody may remember why. */
+/** A draining store receives no new replicas, which is easy to forget. */
 function draining({ config, groups, reports, say }: Scene): void {
   for (const { storeId } of config.stores.filter((store) => store.draining)) {
     const held = groups.filter(({ replicas, incoming }) =>
@@ -81,9 +81,9 @@ function draining({ config, groups, reports, say }: Scene): void {
     if (held.length > 0) {
       say({
         severity: 'advice',
-        what: `store ${storeId} drains`,
-        evidence: `still there: ${groupsWords(held.map(({ gid }) => gid))}`,
-        next: 'watch it, or let the store stay',
+        what: `store ${storeId} is draining`,
+        evidence: `remaining replicas: ${groupsWords(held.map(({ gid }) => gid))}`,
+        next: 'watch its progress, or cancel the drain with --undo',
         command: `flotilla drain ${storeId}`,
       });
     } else {
@@ -91,8 +91,8 @@ function draining({ config, groups, reports, say }: Scene): void {
       say({
         severity: 'advice',
         what: `store ${storeId} is drained${isUp ? '' : ' and down'}`,
-        evidence: `it holds nothing, and is given nothing until flotilla drain ${storeId} --undo`,
-        next: isUp ? 'stop it for good, then' : 'if it does not come back',
+        evidence: `it has no replicas and receives none until you run flotilla drain ${storeId} --undo`,
+        next: isUp ? 'stop it permanently, then' : 'if it will not return',
         command: `flotilla forget ${storeId}`,
       });
     }
@@ -105,8 +105,8 @@ function slowDisks({ reports, say }: Scene): void {
     say({
       severity: 'advice',
       what: `the disk of store ${storeId} is slow`,
-      evidence: `it takes ${timeWords(vitals.syncMs)} for a commit of the log, on the average of the last seconds`,
-      next: 'a write waits for a majority of such disks; look at what else uses it',
+      evidence: `a log commit took ${timeWords(vitals.syncMs)} on average over the last few seconds`,
+      next: 'check what else uses the disk; every write waits for the disks of a quorum',
       command: 'iostat -x 1',
     });
   }
@@ -117,16 +117,16 @@ function slowStates({ reports, say }: Scene): void {
     if (!vitals.isStateSlow) continue;
     say({
       severity: 'advice',
-      what: `store ${storeId} does not keep up with what is written`,
+      what: `store ${storeId} cannot keep up with writes`,
       evidence:
-        'committed writes mostly wait for its disk; it leads only what no quicker store can, and makes those writers wait',
-      next: 'write less, or give it a disk with more operations a second',
+        'committed writes are waiting for its disk; it keeps leadership only when no faster replica is ' + 'available, and then throttles writes',
+      next: 'reduce the write rate, or use a disk with more IOPS',
       command: 'iostat -x 1',
     });
   }
 }
 
-/** Nothing is refused yet. The alert begins here, too. */
+/** An early warning, at the same threshold as the alert. Nothing is rejected yet. */
 function smallRoom({ reports, say }: Scene): void {
   for (const [storeId, { vitals }] of reports) {
     const { diskFreeBytes, diskRoom } = vitals;
@@ -134,8 +134,8 @@ function smallRoom({ reports, say }: Scene): void {
     say({
       severity: 'advice',
       what: `the disk of store ${storeId} has ${bytesText(diskFreeBytes)} left`,
-      evidence: 'below 512 MiB it takes no new replicas, below 256 MiB groups that it leads refuse writes',
-      next: 'give it room, delete what is not needed, or move shards to other groups',
+      evidence: 'below 512 MiB it accepts no new replicas; below 256 MiB the groups that it leads reject writes',
+      next: 'add disk space, delete unneeded data, or move shards to other groups',
       command: 'flotilla top',
     });
   }
@@ -147,9 +147,9 @@ function behind({ groups, say }: Scene): void {
       if (role === 'unknown' || role === 'leader' || commitIndex - match < BEHIND) continue;
       say({
         severity: 'advice',
-        what: `the replica of ${groupWords(gid)} on ${storeId} lacks ${commitIndex - match} entries`,
-        evidence: `its leader has committed ${commitIndex}, and it has confirmed ${match}`,
-        next: 'it catches up by itself; if the number grows, look at the disk and the network of that store',
+        what: `the replica of ${groupWords(gid)} on ${storeId} is ${commitIndex - match} entries behind`,
+        evidence: `the leader has committed index ${commitIndex}; the replica has acknowledged ${match}`,
+        next: 'it catches up automatically; if the lag grows, check the disk and network of that store',
         command: 'flotilla top',
       });
     }

@@ -3,7 +3,7 @@ import { isWaitingForUpgrade } from '@flotilla/host';
 import { leaderlessProblem, storesWithLostData, toleratedFailures } from './quorum.ts';
 import { groupsWords, groupWords, type Scene } from './scene.ts';
 
-/** What is wrong with groups and with the shards that they should serve. */
+/** Finds problems with groups and the shards that they own. */
 export function findInGroups(scene: Scene): void {
   const { groups, reports, say } = scene;
   for (const group of groups) {
@@ -13,7 +13,7 @@ export function findInGroups(scene: Scene): void {
         severity: 'critical',
         what: `group ${group.gid} does not serve ${group.shardsNotServing.length} of its ${group.shards} shards`,
         evidence: `its leader ${group.leader} holds no serving copy of ${listed(group.shardsNotServing)}`,
-        next: 'a new leader takes a moment: ask again, and look at the log of its store if this stays',
+        next: 'a new leader needs a moment: check again, and read the log of its store if this persists',
         command: 'flotilla status',
       });
     }
@@ -23,9 +23,9 @@ export function findInGroups(scene: Scene): void {
     if (stuck === '') continue;
     say({
       severity: gid === 0 || shards > 0 ? 'critical' : 'warning',
-      what: `${groupWords(gid)} gets nothing done`,
-      evidence: `on ${leader}, which leads it, it is ${stuck}`,
-      next: 'look at the disks and logs of the stores that are named',
+      what: `${groupWords(gid)} is making no progress`,
+      evidence: `its leader on ${leader} is ${stuck}`,
+      next: 'check the disks and logs of the named stores',
       command: 'flotilla top',
     });
   }
@@ -48,8 +48,8 @@ export function findInGroups(scene: Scene): void {
         what: `the replica of ${groupWords(gid)} on ${storeId} stopped`,
         evidence: broken,
         next: goesOn
-          ? 'the group goes on without it: give it a new one, after copying its data if you want to look into it'
-          : 'keep its data directory: the group has no leader, and this may be needed',
+          ? 'the group continues without it: replace it, copying its data first if you want to investigate'
+          : 'keep its data directory: the group has no leader, and the data may be needed for recovery',
         command: goesOn ? `flotilla replace ${gid} --from ${storeId} --to ${storeId}` : 'flotilla doctor',
       });
     }
@@ -59,16 +59,19 @@ export function findInGroups(scene: Scene): void {
     if (incoming === undefined || reports.has(incoming.storeId)) continue;
     say({
       severity: 'warning',
-      what: `${groupWords(gid)} waits for its new replica on ${incoming.storeId}`,
+      what: `${groupWords(gid)} is waiting for its new replica on ${incoming.storeId}`,
       evidence: `store ${incoming.storeId} does not answer`,
-      next: 'start that store, or let the replica go elsewhere',
+      next: 'start that store, or drain it to place the replica elsewhere',
       command: `flotilla drain ${incoming.storeId}`,
     });
   }
   homeless(scene);
 }
 
-/** A store came back without its data. Until it has been filled again, its groups bear one loss less than it seems. */
+/**
+ * A store restarted without its data. Until its replicas are rebuilt, their groups tolerate one failure
+ * fewer.
+ */
 function unfilled(scene: Scene): void {
   const { config, say } = scene;
   const recoverable = [config.controller, ...config.groups]
@@ -80,26 +83,26 @@ function unfilled(scene: Scene): void {
     say({
       severity: 'warning',
       what: `${storeId} has lost its replicas of ${groupsWords(gids)}`,
-      evidence: 'it came back with a blank disk, or with a replica less',
-      next: 'it is given new ones, a few at a time: stop no other store until then',
+      evidence: 'it restarted with an empty data directory or a missing replica',
+      next: 'they are being rebuilt, a few at a time: do not stop another store until that finishes',
       command: 'flotilla status',
     });
   }
 }
 
-/** A shard that no group has had yet is unfinished set-up, not an outage. */
+/** A shard that has never had an owner indicates incomplete setup, not an outage. */
 function homeless({ config, say }: Scene): void {
   const { shards, stores, groups } = config;
   const unowned = shards.filter(({ owner }) => owner === 0);
   if (unowned.length === 0 || config.number === 0) return;
   const what = `${unowned.length} of ${shards.length} shards belong to no group yet`;
   if (unowned.every(({ intent }) => intent !== undefined)) {
-    const evidence = 'each is on its way to its first one';
+    const evidence = 'each is being assigned to its first group';
     say({
       severity: 'warning',
       what,
       evidence,
-      next: 'it takes a moment: watch it',
+      next: 'wait for the assignments to finish',
       command: 'flotilla moves',
     });
     return;
@@ -110,7 +113,7 @@ function homeless({ config, say }: Scene): void {
     severity: 'warning',
     what,
     evidence: groups.length === 0 ? 'there is no data group' : '',
-    next: 'make a group that takes them',
+    next: 'create a group to own them',
     command: `flotilla join ${gid} --stores ${ids.join(',')}`,
   });
 }

@@ -3,7 +3,7 @@ import type { LinkReport } from '../vitals.ts';
 import type { Scene } from './scene.ts';
 import { SILENT_MS } from './stores.ts';
 
-/** One end of a connection, and what it says of the other. */
+/** A connection as reported by one of its ends. */
 interface End {
   readonly from: StoreId;
   readonly to: StoreId;
@@ -11,8 +11,8 @@ interface End {
 }
 
 /**
- * Stores that both run and do not hear each other, or only one the other. Groups get on as long as a majority is
- * connected; replicas on the wrong side of a cut fall behind without anybody being down.
+ * Finds full and one-way partitions between running stores. Groups continue while a quorum is connected, but
+ * partitioned replicas fall behind although no store is down.
  */
 export function findInLinks(scene: Scene): void {
   const { reports } = scene;
@@ -29,19 +29,19 @@ export function findInLinks(scene: Scene): void {
   }
 }
 
-/** It talks to us and does not hear us. */
+/** The peer's messages arrive, but it does not acknowledge this store's. */
 function isDeaf({ isUp, silentMs, unansweredMs }: LinkReport): boolean {
   return isUp && silentMs < SILENT_MS && unansweredMs >= SILENT_MS;
 }
 
-/** Each hears the other, so nothing is cut. */
+/** Messages arrive in both directions, so this is not a partition. */
 function slow({ from, to, link }: End, back: LinkReport, { say }: Scene): void {
   const seconds = Math.round(Math.min(link.unansweredMs, back.unansweredMs) / 1_000);
   say({
     severity: 'warning',
     what: `the network between stores ${from} and ${to} is very slow`,
-    evidence: `each hears the other, and neither has had an answer for ${seconds} s`,
-    next: 'look at the load and the losses of the network between their machines',
+    evidence: `both receive messages, but neither has had a response for ${seconds} s`,
+    next: 'check the network between their machines for congestion and packet loss',
     command: '',
   });
 }
@@ -50,24 +50,24 @@ function oneWay({ from, to, link }: End, { say }: Scene): void {
   say({
     severity: 'warning',
     what: `the network from store ${from} to store ${to} is cut in this direction only`,
-    evidence: `${from} hears ${to}, which has answered nothing for ${Math.round(link.unansweredMs / 1_000)} s`,
-    next: `look at routes and firewalls from the machine of ${from} to that of ${to}`,
+    evidence: `${from} receives messages from ${to}, but has had no response for ${Math.round(link.unansweredMs / 1_000)} s`,
+    next: `check routes and firewalls from ${from} to ${to}`,
     command: '',
   });
 }
 
 function cut(there: End, back: End, { config, say }: Scene): void {
   const isDown = ({ link }: End): boolean => !link.isUp && link.silentMs >= SILENT_MS;
-  // One that has just started is still about to connect: it has missed nobody for long.
+  // Require silence at both ends, because a store that has just started may still be connecting.
   if (!isDown(there) || !isDown(back)) return;
   const address = config.stores.find(({ storeId }) => storeId === there.to)?.address ?? '';
   const [host = '', port = ''] = address.split(/:(?=\d+$)/);
   const says = [there, back].filter(({ link }) => link.trouble !== '');
   say({
     severity: 'warning',
-    what: `stores ${there.from} and ${there.to} do not reach each other, though both run`,
+    what: `stores ${there.from} and ${there.to} are running but cannot reach each other`,
     evidence: says.map(({ from, link }) => `${from} says: ${link.trouble}`).join('; '),
-    next: `look at the network between their machines; from that of ${there.from}, try`,
+    next: `check the network between them; on the machine of ${there.from}, try`,
     command: `nc -vz ${host} ${port}`,
   });
 }

@@ -3,21 +3,21 @@ import type { ClusterConfig, GroupStatus } from '@flotilla/wire';
 import type { StuckMove } from '../move-watch.ts';
 import type { Scene } from './scene.ts';
 
-/** Moves that strand shards, and moves that stand still. */
+/** Finds moves that leave shards unavailable, and stalled moves. */
 export function findInMoves(scene: Scene): void {
   for (const [source, target, shards] of stranded(scene)) {
     const [are, them] = shards.length === 1 ? ['shard', 'it'] : ['shards', 'them'];
     scene.say({
       severity: 'critical',
-      what: `${are} ${listed(shards)} ${shards.length === 1 ? 'is' : 'are'} served by nobody`,
-      evidence: `group ${source} has handed ${them} over to group ${target.gid}, which has no leader`,
-      next: `bring group ${target.gid} back: the move then ends by itself`,
+      what: `${are} ${listed(shards)} ${shards.length === 1 ? 'is' : 'are'} not served by any group`,
+      evidence: `group ${source} has frozen ${them} for a move to group ${target.gid}, which has no leader`,
+      next: `restore the quorum of group ${target.gid}: the move then completes automatically`,
       command: '',
     });
   }
   for (const { stuck } of scene.reports.values()) {
     for (const move of stuck) {
-      // What has ended meanwhile is not stuck, whatever its last driver saw.
+      // Ignore a move that has ended since its driver reported it.
       if (scene.config.shards[move.shard]?.intent?.moveId === move.moveId) tellStuck(move, scene);
     }
   }
@@ -39,20 +39,20 @@ function adviceFor(
   { groups }: ClusterConfig,
 ): { readonly next: string; readonly command: string } {
   if (isPastFreeze) {
-    return { next: `it is past cancelling: look at the logs of the stores of group ${target}`, command: '' };
+    return { next: `it can no longer be cancelled: check the logs of the stores of group ${target}`, command: '' };
   }
   if (groups.some(({ gid, leaving }) => gid === source && leaving)) {
     return {
-      next: `it goes on when that is mended; group ${source} is leaving, so the shard cannot stay`,
+      next: `it resumes once the cause is fixed; group ${source} is leaving, so the shard cannot stay`,
       command: '',
     };
   }
-  // The id alone would name all moves that its config ordered.
+  // The ID alone would select every move that the same config started.
   const command = `flotilla cancel ${moveId}/${shard}`;
-  return { next: 'it goes on when that is mended; cancelled, the shard stays where it is', command };
+  return { next: 'it resumes once the cause is fixed; or cancel it to leave the shard where it is', command };
 }
 
-/** By source and target: shards whose source is frozen while nobody leads the target. */
+/** Returns frozen shards whose target has no leader, grouped by source and target. */
 function stranded({
   config,
   groups,

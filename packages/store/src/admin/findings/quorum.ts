@@ -66,8 +66,8 @@ export function leaderlessProblem({ gid, shards }: GroupStatus, scene: Scene): S
     // A new group has no leader at first, which is harmless while it owns no shards.
     severity: isEmpty ? 'advice' : 'critical',
     what: isEmpty ? `${what} yet` : what,
-    evidence: 'a majority of its stores answers, and none of them leads it',
-    next: 'an election takes up to two seconds: ask again',
+    evidence: 'a quorum of its stores responds, but none of them is the leader',
+    next: 'an election takes up to two seconds: check again',
     command: 'flotilla status',
   };
 }

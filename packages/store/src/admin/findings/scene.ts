@@ -2,7 +2,7 @@ import { listed, type StoreId } from '@flotilla/base';
 import type { ClusterConfig, GroupStatus, StatusProblem } from '@flotilla/wire';
 import type { StoreReport } from '../report.ts';
 
-/** What is looked at for problems: what should be, and what the stores that answered say. */
+/** The input to findings: the desired state and the reports of the stores that responded. */
 export interface Scene {
   readonly config: ClusterConfig;
   readonly groups: readonly GroupStatus[];
@@ -14,7 +14,7 @@ export function groupWords(gid: number): string {
   return gid === 0 ? 'the controller group' : `group ${gid}`;
 }
 
-/** `groups 1 and 2 and the controller group`, however many of them there are. */
+/** Formats any number of groups, as in `groups 1 and 2 and the controller group`. */
 export function groupsWords(gids: readonly number[]): string {
   const data = gids.filter((gid) => gid !== 0);
   const parts = data.length === 0 ? [] : [`${data.length === 1 ? 'group' : 'groups'} ${listed(data)}`];
@@ -23,8 +23,8 @@ export function groupsWords(gids: readonly number[]): string {
 }
 
 /**
- * The line that starts a store which is down. Only the person knows where its data lies. A pod is started by Kubernetes,
- * again and again: there the line shows what keeps it from that.
+ * Returns the command that restarts a store, with a placeholder for its data directory. Kubernetes restarts
+ * pods itself, so for a pod the command shows why it is not starting.
  */
 export function startCommand({ stores }: ClusterConfig, storeId: StoreId): string {
   const address = stores.find((store) => store.storeId === storeId)?.address ?? 'HOST:PORT';

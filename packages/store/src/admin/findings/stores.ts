@@ -4,10 +4,10 @@ import type { Vitals } from '../vitals.ts';
 import { groupsWords, type Scene, startCommand } from './scene.ts';
 
 const CLOCK_AHEAD_MAX_MS = 2_000;
-/** Pings go every second: after so long without an answer a link is not merely slow. */
+/** Pings are sent every second, so a link that is silent for this long has failed. */
 export const SILENT_MS = 4_000;
 
-/** What is wrong with stores as such: those that do not answer, and what the others say of themselves. */
+/** Finds unresponsive stores and the problems that stores report about themselves. */
 export function findInStores(scene: Scene): void {
   for (const { storeId } of scene.config.stores) {
     if (!scene.reports.has(storeId) && !hasLineageConflict(storeId, scene)) silent(storeId, scene);
@@ -37,7 +37,7 @@ function hasLineageConflict(storeId: StoreId, { reports }: Scene): boolean {
   );
 }
 
-/** A store that holds nothing may be down for good: nobody misses it. */
+/** Reports an unresponsive store, unless it has no replicas. */
 function silent(storeId: StoreId, scene: Scene): void {
   const { config, groups, say } = scene;
   const used = groups.filter(({ replicas }) => replicas.some((replica) => replica.storeId === storeId));
@@ -48,7 +48,7 @@ function silent(storeId: StoreId, scene: Scene): void {
     return group.leader !== '' && present - 1 < Math.floor(group.replicas.length / 2) + 1;
   });
   const facts = [`it holds replicas of ${groupsWords(used.map(({ gid }) => gid))}`];
-  if (atRisk.length > 0) facts.push(`${groupsWords(atRisk.map(({ gid }) => gid))} cannot lose one more`);
+  if (atRisk.length > 0) facts.push(`${groupsWords(atRisk.map(({ gid }) => gid))} cannot tolerate another failure`);
   const { how, next, trouble } = silence(storeId, scene);
   if (trouble !== '') facts.push(trouble);
   say({
@@ -60,26 +60,26 @@ function silent(storeId: StoreId, scene: Scene): void {
   });
 }
 
-/** What the connections of the others tell about a store that says nothing by itself. */
+/** Diagnoses an unresponsive store from the state of its peers' connections to it. */
 function silence(storeId: StoreId, { reports }: Scene): Record<'how' | 'next' | 'trouble', string> {
   const seen = [...reports].flatMap(([from, { vitals }]) =>
     vitals.links.filter((link) => link.storeId === storeId).map((link) => ({ from, link })),
   );
   const open = seen.filter(({ link }) => link.isUp);
   if (open.some(({ link }) => link.silentMs < SILENT_MS)) {
-    const next = 'ask again; if this stays, look at the load of its machine and at its log';
-    return { how: 'runs, but is too busy to answer', next, trouble: '' };
+    const next = 'check again; if this persists, check its log and the load on its machine';
+    return { how: 'is running but too busy to answer', next, trouble: '' };
   }
   if (open.length > 0) {
-    const next = 'let its process go on if something stopped it; else end it and start it again';
+    const next = 'resume its process if it is suspended; otherwise restart it';
     const stillMs = Math.min(...open.map(({ link }) => link.silentMs));
-    const trouble = `its connections are open, and nothing has come from it for ${timeWords(stillMs)}`;
+    const trouble = `its connections are open, but it has sent nothing for ${timeWords(stillMs)}`;
     return { how: 'hangs', next, trouble };
   }
   const told = seen.find(({ link }) => link.trouble !== '');
   return {
     how: 'does not answer',
-    next: 'start it again, with the settings that it had',
+    next: 'restart it with the same settings',
     trouble: told === undefined ? '' : `${told.from} says: ${told.link.trouble}`,
   };
 }
@@ -91,9 +91,9 @@ function room(storeId: StoreId, { diskRoom, diskFreeBytes, diskTotalBytes }: Vit
     severity: 'warning',
     what: isFull
       ? `the disk of store ${storeId} is full: groups that it leads refuse writes`
-      : `the disk of store ${storeId} is nearly full: it takes no new replicas`,
+      : `the disk of store ${storeId} is nearly full: it accepts no new replicas`,
     evidence: `${bytesText(diskFreeBytes)} of ${bytesText(diskTotalBytes)} are free under its data directory`,
-    next: 'give it room, delete what is not needed, or move shards to other groups; it goes on by itself',
+    next: 'add disk space, delete unneeded data, or move shards to other groups; it recovers automatically',
     command: '',
   });
 }
@@ -104,7 +104,7 @@ function clock(storeId: StoreId, { aheadMs }: Vitals, { say }: Scene): void {
     severity: 'warning',
     what: `the clock of store ${storeId} is ${timeWords(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead' : 'behind'}`,
     evidence: 'compared with the median of the clocks of all stores',
-    next: 'look at the time service of that machine, and let it bring the clock back slowly',
+    next: 'check the time service on that machine, and let it correct the clock gradually',
     command: 'chronyc tracking',
   });
 }
