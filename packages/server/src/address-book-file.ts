@@ -6,9 +6,8 @@ import { type AddressEntry, readAddressBook, writeAddressBook } from '@flotilla/
 import { decodeChecksummed, encodeChecksummed } from './datadir/checksummed.ts';
 
 /**
- * The address book on disk: where this store last knew its peers, so that a cluster whose seeds are all gone
- * still finds itself after a restart. Losing it costs nothing but a look at the seeds, so a damaged file is set
- * aside and told, never a reason to stay down.
+ * Persists peer addresses, so that a cluster can reconnect after a restart even if all seed addresses are
+ * gone. The store can fall back to the seeds, so a corrupt file is reported and replaced rather than fatal.
  *
  *   checksum u64 · format u8 · entries
  */
@@ -20,19 +19,21 @@ export function encodeAddressBook(entries: readonly AddressEntry[]): Uint8Array 
   return encodeChecksummed(FORMAT, (out) => writeAddressBook(out, entries));
 }
 
-/** Throws `DecodeError` for anything that was not written whole by {@link encodeAddressBook}. */
+/** Throws `DecodeError` for corrupt or truncated input. */
 export function decodeAddressBook(bytes: Uint8Array): AddressEntry[] {
   return decodeChecksummed(bytes, FORMAT, readAddressBook);
 }
 
 export class AddressBookFile {
-  /** What was known as this store last ran; its own line stands one version below that of this run. */
+  /** The entries from the previous run. This store's entry has version `ownVersion - 1`. */
   readonly entries: readonly AddressEntry[];
-  /** Version of the own address in this run: higher than in all runs before. */
+  /** The version of this store's address, higher than in any earlier run. */
   readonly ownVersion: number;
-  /** Why the file was of no use; undefined if it was fine or absent. */
+  /** Why the file could not be decoded; undefined if it was valid or absent. */
   readonly damage: string | undefined;
-  /** Why this run could not be noted: a store with a full disk has to start all the same, since deletes need it. */
+  /**
+   * The error from the initial write. A store must start even on a full disk, so that data can be deleted.
+   */
   readonly unsaved: Error | undefined;
   readonly #path: string;
   #waiting: Uint8Array | undefined;
@@ -43,20 +44,20 @@ export class AddressBookFile {
     const { entries, damage } = readBook(this.#path);
     this.damage = damage;
     const before = ownVersion(entries, own.storeId);
-    // Seconds since 1970 where the count is lost: peers keep the higher version, so a store that began again
-    // at 1 would not be found at its new address before it met them.
+    // Unix time covers a lost counter. Peers keep the highest version, so restarting at 1 would hide a new
+    // address from them.
     this.ownVersion = Math.max(before + 1, Math.floor(wallMs / 1_000));
     const others = entries.filter(({ storeId }) => storeId !== own.storeId);
     this.entries = [...others, { ...own, version: this.ownVersion - 1 }];
     try {
-      // Durable before anybody hears of it. If it cannot be, the clock alone gives the next run a higher version.
+      // Persist the version before advertising it. If this fails, the next run relies on the clock alone.
       this.#writeNow(encodeAddressBook([...others, { ...own, version: this.ownVersion }]));
     } catch (error) {
       this.unsaved = error as Error;
     }
   }
 
-  /** Replaces the entries in the background; of several that wait only the last is written. */
+  /** Writes in the background. Pending saves are coalesced into the latest. */
   save(entries: readonly AddressEntry[], failed: (error: Error) => void): void {
     this.#waiting = encodeAddressBook(entries);
     this.#writing ??= this.#writeWaiting(failed);
@@ -120,7 +121,7 @@ function readBook(path: string): { entries: readonly AddressEntry[]; damage: str
     throw error;
   }
   try {
-    // A plain array: a Buffer's `slice` shares memory.
+    // Copy to a plain array, because a Buffer's `slice` shares memory.
     return { entries: decodeAddressBook(new Uint8Array(bytes)), damage: undefined };
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;

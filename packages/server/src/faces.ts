@@ -8,7 +8,7 @@ import { ProcessMetrics } from './metrics/process-metrics.ts';
 import { SharedPage } from './metrics/shared-page.ts';
 import { storeMetrics } from './metrics/store-metrics.ts';
 
-/** What a running store tells about itself over HTTP. Read when somebody asks; nothing is counted twice. */
+/** The components that the HTTP handlers read on demand. */
 
 export interface FaceParts {
   readonly storeId: string;
@@ -19,7 +19,7 @@ export interface FaceParts {
   readonly fabric: Fabric;
   readonly node: StoreNode;
   readonly pages: StaticPages;
-  /** By the wall clock; undefined without TLS. */
+  /** Wall-clock expiry time; undefined without TLS. */
   readonly certificateEndsAtMs: () => number | undefined;
 }
 
@@ -39,7 +39,7 @@ export function httpFaces(parts: FaceParts): HttpFaces {
 function metricsOf({ node, disk, fabric, clock, certificateEndsAtMs }: FaceParts): string {
   const { ready } = node.readiness();
   const figures = node.figures();
-  // One that is about to join may go again, and nobody misses it.
+  // Exclude stores that have not joined yet, whose absence must not raise alerts.
   const peers = fabric.peers().filter(({ wanted }) => wanted);
   const endsAtMs = certificateEndsAtMs();
   const certificateLeftMs = endsAtMs === undefined ? undefined : endsAtMs - clock.wallMs();

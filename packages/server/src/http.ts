@@ -1,28 +1,28 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Gate } from './access/gate.ts';
 
-/** What the port answers to plain HTTP: probes, metrics, and facts for people and scripts. */
+/** The data behind the HTTP endpoints: probes, metrics, status and the console. */
 
 export interface HttpFaces {
-  /** Why this process should be started anew; empty while it is well. */
+  /** Reasons to restart this process; empty if it is healthy. */
   fatigue(): readonly string[];
-  /** Whether clients should come here; the reasons are for people. */
+  /** Whether the store can serve clients, with human-readable reasons if not. */
   readiness(): { readonly ready: boolean; readonly reasons: readonly string[] };
-  /** In the text format of Prometheus. */
+  /** In the Prometheus text format. */
   metrics(): Promise<string>;
   status(): unknown;
-  /** The console, by path; empty where none was given. */
+  /** Console files by path; may be empty. */
   readonly pages: StaticPages;
 }
 
-/** Files that are served as they are. Whoever starts a store brings them: a store knows no pages of its own. */
+/** Static files by URL path, supplied by the caller that starts the store. */
 export type StaticPages = ReadonlyMap<string, StaticPage>;
 export interface StaticPage {
   readonly contentType: string;
   readonly body: Uint8Array;
 }
 
-/** Open to everybody: probes and scrapers should not need what lets them write data. */
+/** Unauthenticated, so that probes and scrapers need no credentials, which would also allow writes. */
 const openPaths: readonly string[] = ['/startupz', '/livez', '/readyz', '/metrics'];
 
 type Handler = (faces: HttpFaces) => Promise<Answer> | Answer;
@@ -33,7 +33,7 @@ interface Answer {
   readonly body: string | Uint8Array;
 }
 
-/** A page gets everything from the store that served it, and nobody may show it inside of another one. */
+/** Allows same-origin resources only and forbids framing. */
 const pagePolicy =
   "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
   "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
@@ -43,10 +43,10 @@ const METRICS = 'text/plain; version=0.0.4; charset=utf-8';
 const JSON_TYPE = 'application/json; charset=utf-8';
 
 const routes: Readonly<Record<string, Handler>> = {
-  // That it answers is the answer: the data directory is open, which may take a while after a crash.
+  // Any response means that the data directory is open, which can take a while after a crash.
   '/startupz': () => probe('started', 'not started', []),
-  // The event loop turns and the disk answers. Never a quorum: a store that is restarted because others are down
-  // makes things worse.
+  // Checks only the event loop and the disk. Restarting a store because it lacks a quorum would make an
+  // outage worse.
   '/livez': (faces) => probe('ok', 'not alive', faces.fatigue()),
   '/readyz': (faces) => probe('ready', 'not ready', faces.readiness().reasons),
   '/metrics': async (faces) => ({ code: 200, contentType: METRICS, body: await faces.metrics() }),
@@ -57,14 +57,14 @@ const routes: Readonly<Record<string, Handler>> = {
   }),
 };
 
-/** A probe looks at the code, a person at the reasons. */
+/** The status code is for probes, and the body is for operators. */
 function probe(good: string, bad: string, reasons: readonly string[]): Answer {
   const isGood = reasons.length === 0;
   const lines = reasons.map((reason) => `- ${reason}\n`).join('');
   return { code: isGood ? 200 : 503, contentType: TEXT, body: `${isGood ? good : bad}\n${lines}` };
 }
 
-/** Never throws and never leaves a request without an answer. */
+/** Always responds and never throws. */
 export function serveHttp(
   faces: HttpFaces,
   gate: Pick<Gate, 'refusal'>,
@@ -74,13 +74,13 @@ export function serveHttp(
 ): void {
   const answer = (async (): Promise<Answer> => {
     if (request.method !== 'GET' && request.method !== 'HEAD') {
-      return { code: 405, contentType: TEXT, body: 'only GET is answered here\n' };
+      return { code: 405, contentType: TEXT, body: 'only GET and HEAD are allowed\n' };
     }
-    // With `?verbose`, as some ask, or without: whoever asks is told all.
+    // Query strings such as `?verbose` are ignored; responses are always verbose.
     const [path = ''] = (request.url ?? '').split('?');
     const refusal = openPaths.includes(path) ? undefined : gate.refusal(request);
     if (refusal !== undefined) {
-      // A browser then asks for the token, as a password.
+      // Makes a browser prompt for the token as a password.
       if (refusal.status === 401) response.setHeader('www-authenticate', 'Basic realm="flotilla"');
       return { code: refusal.status, contentType: TEXT, body: `${refusal.text}\n` };
     }
@@ -94,14 +94,14 @@ export function serveHttp(
     if (handler === undefined) {
       const documents = [...faces.pages].filter(([, each]) => each.contentType.startsWith('text/html'));
       const paths = [...Object.keys(routes), ...documents.map(([name]) => name)];
-      return { code: 404, contentType: TEXT, body: `here are ${paths.join(' ')}\n` };
+      return { code: 404, contentType: TEXT, body: `not found; available paths: ${paths.join(' ')}\n` };
     }
     return handler(faces);
   })();
   answer
     .catch((error: Error): Answer => {
       failed(error);
-      return { code: 500, contentType: TEXT, body: 'this failed; the log of the store says why\n' };
+      return { code: 500, contentType: TEXT, body: 'internal error; see the store log\n' };
     })
     .then(({ code, contentType, body }) => {
       response.writeHead(code, {

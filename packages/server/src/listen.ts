@@ -1,6 +1,6 @@
 import type { Listener, Network, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 
-/** The port of {@link Network} as a promise. */
+/** A promise wrapper for {@link Network.listen}. */
 export function openListener(
   network: Network,
   address: string,

@@ -6,28 +6,28 @@ import type { StaticPages } from './http.ts';
 import { onAskedToEnd } from './signals.ts';
 import { type RunningStore, startStore } from './start-store.ts';
 
-/** A store as a process of its own: signals, announcements, exit codes. */
+/** Runs a store as a process: signals, lifecycle events and exit codes. */
 
-/** A defect, or storage that cannot be trusted: whoever restarts processes should see that this one broke. */
+/** The exit code for an internal error or a storage failure. */
 export const EXIT_BROKEN = 70;
 
 const READY_POLL_MS = 100;
-/** Once it was ready only the log waits for a look, which goes through all groups. */
+/** A readiness check visits every group. After startup it only feeds the log, so it runs less often. */
 const READY_WATCH_MS = 1_000;
 
 export interface ProcessHooks {
-  /** Facts for whoever started the process: as an event, and in words. */
+  /** Reports a lifecycle event to the parent, in structured and text form. */
   readonly announce: (event: string, fields: Readonly<Record<string, unknown>>, text: string) => void;
-  /** Standard input, if the end of it means that the parent is gone. */
+  /** Standard input, if its EOF means that the parent has exited. */
   readonly parent: NodeJS.ReadStream | undefined;
-  /** The console, by path. */
+  /** Console files by path. */
   readonly pages: StaticPages;
 }
 
 /**
- * A store lives on short-lived buffers. Without the first flag V8 marks the whole heap after every 64 MiB of them, however
- * many are free again; the second keeps marking from taking every core. Unlike the sizes of the heap, they can be set
- * while it runs, and so hold however a store is started.
+ * A store allocates many short-lived buffers. Without the first flag, V8 runs a full mark after every 64 MiB
+ * of them, even if most were freed. The second keeps marking from using every core. Unlike heap sizes, these
+ * flags can be set at run time.
  */
 function tuneCollector(): void {
   setFlagsFromString('--external-memory-accounted-in-global-limit');
@@ -35,8 +35,8 @@ function tuneCollector(): void {
 }
 
 /**
- * What runs once a turn is called a few hundred times a second, and V8 would take a minute to optimize it. With a third
- * of its usual threshold a store that has just started needs a fifth less processor time for small batches.
+ * Per-turn code runs only a few hundred times a second, so V8 would take a minute to optimize it. A third of
+ * the default threshold saves a freshly started store about 20 % of CPU on small batches.
  */
 function tuneCompiler(): void {
   setFlagsFromString('--invocation-count-for-turbofan=1000');
@@ -70,7 +70,7 @@ export async function runStoreProcess(config: StoreConfig, hooks: ProcessHooks):
   return 0;
 }
 
-/** Logs each change of readiness, with the reasons; calls back at the first time of being ready. Returns its end. */
+/** Logs readiness changes and calls `firstReady` once. Returns a function that stops watching. */
 function watchReadiness(store: RunningStore, firstReady: (text: string) => void): () => void {
   let before = '';
   let announced = false;
@@ -88,7 +88,7 @@ function watchReadiness(store: RunningStore, firstReady: (text: string) => void)
   return () => clearTimeout(timer);
 }
 
-/** Resolves at the first request to end; an impatient second one ends the process at once. */
+/** Resolves on the first shutdown signal. A later SIGINT exits immediately. */
 function askedToEnd(): Promise<string> {
   return new Promise((resolve) => {
     onAskedToEnd(['SIGTERM', 'SIGINT'], {
@@ -100,7 +100,7 @@ function askedToEnd(): Promise<string> {
   });
 }
 
-/** Resolves when the parent is gone; never, where there is none that matters. */
+/** Resolves when the parent exits, or never if there is no parent to watch. */
 function endOf(parent: NodeJS.ReadStream | undefined): Promise<string> {
   return new Promise((resolve) => {
     if (parent === undefined) return;
@@ -109,16 +109,16 @@ function endOf(parent: NodeJS.ReadStream | undefined): Promise<string> {
   });
 }
 
-/** What nobody caught leaves a state that nobody understands: the process ends and says so. */
+/** Logs and exits on an uncaught error, after which the state cannot be trusted. */
 function guardProcess(log: LogSink): void {
   const stop = (error: unknown): void => {
     const stack = error instanceof Error ? error.stack : undefined;
     log.log('error', 'defect', { error: errorText(error), stack });
-    die(log, `a defect in flotilla: ${errorText(error)}`, EXIT_BROKEN);
+    die(log, `internal error (a bug in flotilla): ${errorText(error)}`, EXIT_BROKEN);
   };
   process.on('uncaughtException', stop);
   process.on('unhandledRejection', stop);
-  // A terminal that went away must not end a store; its end is decided by signals.
+  // Closing the terminal must not stop a store.
   process.on('SIGHUP', () => log.log('info', 'hangup-ignored', {}));
 }
 

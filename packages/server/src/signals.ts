@@ -1,13 +1,15 @@
-/** One Ctrl-C comes several times within this: from the terminal, and from each wrapper that passes it on. */
+/**
+ * Signals within this window count as one: the terminal and each wrapper process all deliver the same Ctrl-C.
+ */
 export const SAME_SIGNAL_MS = 1_000;
 
 export interface EndHooks {
   readonly asked: (signal: NodeJS.Signals) => void;
-  /** A later signal, which is no copy of the first. */
+  /** Called for a signal that arrives after the window. */
   readonly askedAgain: (signal: NodeJS.Signals) => void;
 }
 
-/** Listens for the signals that ask a process to end. Returns the end of the listening. */
+/** Listens for shutdown signals. Returns a function that removes the listeners. */
 export function onAskedToEnd(signals: readonly NodeJS.Signals[], hooks: EndHooks): () => void {
   let firstMs: number | undefined;
   const onSignal = (signal: NodeJS.Signals): void => {

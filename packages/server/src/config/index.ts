@@ -1,4 +1,4 @@
-/** Settings of a store process, without anything that a store process needs to run. */
+/** Store settings, importable without loading the server. */
 export type { ConfigSources, LoadedConfig } from './load.ts';
 export { loadConfig } from './load.ts';
 export type { LogLevelName, Setting, StoreConfig } from './settings.ts';

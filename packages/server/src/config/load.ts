@@ -13,10 +13,10 @@ import {
 } from './settings.ts';
 import { nearest } from './texts.ts';
 
-/** Flag over environment over file over default; a mistake says in which of them it stands. */
+/** Precedence: flag, environment, file, default. Errors name the source of the value. */
 
 export interface ConfigSources {
-  /** By the name of the setting, as text; switches may be true. */
+  /** Raw values by setting name. Boolean flags may be `true`. */
   readonly flags: Readonly<Record<string, string | boolean | undefined>>;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly file: { readonly path: string; readonly text: string } | undefined;
@@ -29,8 +29,8 @@ export interface LoadedConfig {
 }
 
 const required: Readonly<Partial<Record<keyof StoreConfig, string>>> = {
-  id: 'give the store a name that it keeps for ever, like s1',
-  data: 'name the directory that holds this store',
+  id: 'specify a permanent store ID, like s1',
+  data: 'specify the data directory',
 };
 
 interface Found {
@@ -42,9 +42,9 @@ function mistakesError(mistakes: readonly string[], details: ErrorDetails = {}):
   return new UsageError(mistakes.join('\n'), { ...details, mistakes });
 }
 
-/** Values of the file by key, each with its place. Throws for a file that is no map of settings. */
+/** Returns the file's values and their locations. Throws unless it is a mapping of known settings. */
 function readFile(path: string, text: string): ReadonlyMap<string, Found> {
-  // Seventy modules, which a store without such a file starts without.
+  // Loaded lazily, because the parser has about seventy modules.
   const yaml: typeof Yaml = createRequire(import.meta.url)('yaml');
   const { isMap, isScalar, LineCounter, parseDocument, visit } = yaml;
   const lines = new LineCounter();
@@ -52,16 +52,16 @@ function readFile(path: string, text: string): ReadonlyMap<string, Found> {
   const place = (offset: number): string => `${path}:${lines.linePos(offset).line}`;
   const [fault] = document.errors;
   if (fault !== undefined) {
-    throw mistakesError([`${place(fault.pos[0])}: this is not YAML: ${fault.message}`], { path });
+    throw mistakesError([`${place(fault.pos[0])}: invalid YAML: ${fault.message}`], { path });
   }
   const found = new Map<string, Found>();
   if (document.contents === null) return found;
   if (!isMap(document.contents)) {
-    throw mistakesError([`${path}:1: settings are wanted here, one a line, like "listen: 127.0.0.1:7401"`], {
+    throw mistakesError([`${path}:1: expected one setting per line, like "listen: 127.0.0.1:7401"`], {
       path,
     });
   }
-  // Settings read text, as from a flag. YAML would make store 7 of `007`, and zone 1.1 of `1.10`.
+  // Keep scalars as source text. YAML would turn the ID `007` into 7 and the zone `1.10` into 1.1.
   visit(document, {
     Scalar: (_key, node) => {
       if (node.value !== null) node.value = node.source;
@@ -75,7 +75,7 @@ function readFile(path: string, text: string): ReadonlyMap<string, Found> {
     const origin = `${place(offset)}: ${name}`;
     if (!known.includes(name)) {
       const near = nearest(name, known);
-      const advice = near === undefined ? `known are ${known.join(', ')}` : `did you mean ${near}?`;
+      const advice = near === undefined ? `valid settings are ${known.join(', ')}` : `did you mean ${near}?`;
       mistakes.push(`${origin}: no such setting; ${advice}`);
       continue;
     }
@@ -95,7 +95,7 @@ function find(
   if (flag !== undefined) return { value: String(flag), origin: `--${kebab(name)}` };
   const variable = environmentName(name);
   const environment = sources.environment[variable];
-  // Manifests set variables to nothing where they have nothing to say.
+  // Manifests often use an empty variable to mean unset.
   if (environment !== undefined && environment !== '') return { value: environment, origin: variable };
   const inFile = file.get(kebab(name));
   if (inFile !== undefined) return inFile;
@@ -103,7 +103,7 @@ function find(
   return fallback === undefined ? undefined : { value: fallback, origin: 'default' };
 }
 
-/** All settings, or a {@link UsageError} with one line for each mistake. */
+/** Throws a {@link UsageError} with one line per invalid setting. */
 export function loadConfig(sources: ConfigSources): LoadedConfig {
   const file = sources.file === undefined ? new Map() : readFile(sources.file.path, sources.file.text);
   const values: Record<string, unknown> = {};

@@ -12,8 +12,8 @@ import {
 } from './texts.ts';
 
 /**
- * Every setting of a store process, once. Flags (`--log-level`), environment (`FLOTILLA_LOG_LEVEL`), the keys
- * of the YAML file (`log-level`), defaults, checks and help all come from this table.
+ * The table of store settings. Flags (`--log-level`), environment variables (`FLOTILLA_LOG_LEVEL`), YAML keys
+ * (`log-level`), defaults, validation and help are all derived from it.
  */
 
 export type LogLevelName = 'debug' | 'info' | 'warn' | 'error';
@@ -21,24 +21,24 @@ export type LogLevelName = 'debug' | 'info' | 'warn' | 'error';
 export interface StoreConfig {
   readonly id: string;
   readonly listen: string;
-  /** Undefined: the address that is listened on. */
+  /** Defaults to `listen`. */
   readonly advertise: string | undefined;
   readonly data: string;
   readonly join: readonly string[];
-  /** A store that is not among them only joins. */
+  /** The stores that bootstrap the cluster. Any other store only joins. */
   readonly bootstrap: readonly string[];
   readonly shards: number;
   readonly zone: string;
   readonly logLevel: LogLevelName;
   readonly insecure: boolean;
-  /** All three or none. */
+  /** The three TLS files must be set together. */
   readonly tlsCert: string | undefined;
   readonly tlsKey: string | undefined;
   readonly tlsCa: string | undefined;
-  /** Undefined: no token is taken. */
+  /** Undefined disables token authentication. */
   readonly tokenFile: string | undefined;
   readonly connectionsPerAddress: number;
-  /** Empty: no web page may. */
+  /** Browser origins allowed to connect as clients. */
   readonly origins: readonly string[];
   readonly heartbeat: number;
   readonly electionTimeout: number;
@@ -49,19 +49,19 @@ export interface StoreConfig {
 }
 
 export interface Setting<T> {
-  /** Reads the text of a flag or variable, or the value of a YAML file. */
+  /** Parses a flag, variable or YAML value. */
   readonly schema: z.ZodType<T>;
-  /** What a person would write; undefined when it has to be given or something else steps in. */
+  /** The default in flag syntax; undefined if the setting is required, optional or derived. */
   readonly fallback: string | undefined;
-  /** Stands for the value in help; undefined for a switch. */
+  /** The value's name in help; undefined for a boolean flag. */
   readonly placeholder: string | undefined;
   readonly help: string;
 }
 
 type Scalar = z.ZodType<string>;
-const scalar: Scalar = z.string({ error: 'a single value is wanted here' });
+const scalar: Scalar = z.string({ error: 'expected a single value' });
 
-/** A schema out of a function that throws {@link UsageError}. */
+/** Wraps a parser that throws {@link UsageError} as a schema. */
 function parsed<T>(parse: (text: string) => T, from: Scalar = scalar): z.ZodType<T> {
   return from.transform((text, context) => {
     try {
@@ -75,7 +75,7 @@ function parsed<T>(parse: (text: string) => T, from: Scalar = scalar): z.ZodType
 }
 
 const listText: Scalar = z.union([z.string(), z.array(scalar).transform((items) => items.join(','))], {
-  error: 'a list is wanted here: a,b,c or one item a line',
+  error: 'expected a list: a,b,c or one item per line',
 });
 
 const someText = parsed((text) => {
@@ -101,7 +101,7 @@ const storeIds = parsed((text) => {
   if (twice !== undefined) throw new UsageError(`store ${twice} is named twice`);
   if (ids.length > limits.replicasPerGroup) {
     throw new UsageError(
-      `${ids.length} stores cannot found group ${CONTROLLER_GID}: name 1 to ${limits.replicasPerGroup}, the others join`,
+      `${ids.length} stores cannot bootstrap group ${CONTROLLER_GID}: list 1 to ${limits.replicasPerGroup} and let the others join`,
     );
   }
   return ids;
@@ -123,7 +123,7 @@ const origins = parsed((text) => {
   const list = text.split(',').flatMap((item) => (item.trim() === '' ? [] : [item.trim()]));
   const wrong = list.find((item) => !URL.canParse(item) || new URL(item).origin !== item);
   if (wrong === undefined) return list;
-  throw new UsageError(`"${wrong}" is not the origin of a web page: write it like https://shop.example`);
+  throw new UsageError(`"${wrong}" is not a web origin: use the form https://shop.example`);
 }, listText);
 
 const zone = parsed((text) => {
@@ -138,49 +138,49 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
     schema: parsed(parseStoreId),
     fallback: undefined,
     placeholder: 'ID',
-    help: 'permanent name of the store',
+    help: 'permanent ID of this store',
   },
   listen: {
     schema: address,
     fallback: '127.0.0.1:7401',
     placeholder: 'ADDRESS',
-    help: 'where peers, clients and probes reach this store',
+    help: 'listen address for peers, clients and HTTP',
   },
   advertise: {
     schema: address,
     fallback: undefined,
     placeholder: 'ADDRESS',
-    help: 'the address that others dial (default: the one that is listened on)',
+    help: 'address advertised to peers and clients; defaults to --listen',
   },
   data: {
     schema: someText,
     fallback: undefined,
     placeholder: 'DIR',
-    help: 'data directory, made if it is not there',
+    help: 'data directory, created if missing',
   },
   join: {
     schema: addresses,
     fallback: '',
     placeholder: 'ADDRESSES',
-    help: 'addresses of some stores of the cluster, parted by commas',
+    help: 'comma-separated addresses of other stores in the cluster',
   },
   bootstrap: {
     schema: storeIds,
     fallback: '',
     placeholder: 'IDS',
-    help: 'found a new cluster with these stores while all of them are blank; any other store only joins',
+    help: 'comma-separated IDs of the stores that create a new cluster, if all are empty; other stores only join',
   },
   shards: {
     schema: shardCount,
     fallback: '256',
     placeholder: 'N',
-    help: 'number of shards of a cluster that is founded now; never changes afterwards',
+    help: 'number of shards in a new cluster; cannot be changed later',
   },
   zone: {
     schema: zone,
     fallback: '',
     placeholder: 'NAME',
-    help: 'failure zone of this store, for the placement of replicas',
+    help: 'failure zone of this store, used for replica placement',
   },
   logLevel: {
     schema: logLevel,
@@ -192,7 +192,7 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
     schema: switchOn,
     fallback: 'false',
     placeholder: undefined,
-    help: 'allow to listen on other addresses than loopback without TLS',
+    help: 'allow listening on a non-loopback address without TLS',
   },
   tlsCert: {
     schema: secretPath,
@@ -210,50 +210,52 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
     schema: secretPath,
     fallback: undefined,
     placeholder: 'FILE',
-    help: 'certificates of the authorities that stores and clients have theirs from (PEM)',
+    help: 'CA certificates for verifying stores and clients (PEM)',
   },
   tokenFile: {
     schema: secretPath,
     fallback: undefined,
     placeholder: 'FILE',
-    help: 'tokens that let clients in, one a line',
+    help: 'client authentication tokens, one per line',
   },
   connectionsPerAddress: {
     schema: connectionCount,
     fallback: '1024',
     placeholder: 'N',
-    help: 'connections that one other machine may have open here',
+    help: 'maximum connections from one remote IP address',
   },
   origins: {
     schema: origins,
     fallback: '',
     placeholder: 'ORIGINS',
-    help: 'web pages that may connect as clients, like https://shop.example, parted by commas',
+    help: 'comma-separated browser origins allowed to connect, like https://shop.example',
   },
   heartbeat: {
     schema: duration,
     fallback: '50ms',
     placeholder: 'TIME',
-    help: 'time between heartbeats of a leader',
+    help: 'Raft heartbeat interval',
   },
   electionTimeout: {
     schema: duration,
     fallback: '1s',
     placeholder: 'TIME',
-    help: 'a silent leader is replaced after a random time between this and twice this',
+    help: 'Raft election timeout, randomized between this and twice this',
   },
   lease: {
     schema: switchOn,
     fallback: 'on',
     placeholder: 'ON|OFF',
-    help: 'off: every read asks a majority; needed where a suspended machine stops its monotonic clock, and so with heartbeats above 65ms',
+    help:
+      'serve reads from a leader lease; off confirms reads with a quorum, which is required ' +
+      'if suspend stops the monotonic clock or --heartbeat exceeds 65ms',
   },
   drainTimeout: {
     schema: duration,
-    // Docker kills what has not ended after ten.
+    // Docker sends SIGKILL after 10 s.
     fallback: '8s',
     placeholder: 'TIME',
-    help: 'how long SIGTERM may take to hand over leaders and finish requests',
+    help: 'time allowed after SIGTERM to transfer leadership and finish requests',
   },
   scrubInterval: {
     schema: duration,
@@ -281,17 +283,17 @@ export interface Mistake {
 }
 
 /**
- * Promise and lease are the same on all stores, whatever their heartbeats: a leader whose lease is longer than
- * the promise of a follower with other settings would serve stale reads.
+ * The lease and vote promise durations are fixed rather than derived from the heartbeat. A leader whose lease
+ * outlasted a differently configured follower's promise would serve stale reads.
  */
 const HEARTBEAT_WITH_LEASE_MS_MAX = 65;
 
-/** Stores far apart beat more slowly than a lease allows, and then each read asks a majority. */
+/** Whether heartbeats are frequent enough to renew a lease. Otherwise reads need a quorum round. */
 export function canHoldLease({ heartbeat }: StoreConfig): boolean {
   return heartbeat <= HEARTBEAT_WITH_LEASE_MS_MAX;
 }
 
-/** What only shows when all settings are seen together. */
+/** Validates constraints that involve several settings. */
 export function checkTogether(config: StoreConfig): readonly Mistake[] {
   const mistakes: Mistake[] = [];
   const { host } = parseAddress(config.listen);
@@ -301,16 +303,18 @@ export function checkTogether(config: StoreConfig): readonly Mistake[] {
     mistakes.push({ setting: tls[0] as keyof StoreConfig, text });
   }
   if (!isLoopback(host) && !config.insecure && tls.length === 0) {
-    const text = `${config.listen} can be reached from other machines, and nothing is encrypted or checked: give --tls-cert, --tls-key and --tls-ca, listen on 127.0.0.1, or say --insecure if the network is trusted`;
+    const text =
+      `${config.listen} can be reached from other machines without TLS: set --tls-cert, --tls-key and --tls-ca, ` +
+      'listen on 127.0.0.1, or pass --insecure if the network is trusted';
     mistakes.push({ setting: 'listen', text });
   }
   if (isWildcard(host) && config.advertise === undefined) {
-    const text = `nobody can dial ${config.listen}: name the address of this machine with --advertise`;
+    const text = `${config.listen} is a wildcard address: set --advertise to a reachable address of this machine`;
     mistakes.push({ setting: 'advertise', text });
   }
   const { id, bootstrap } = config;
   if (bootstrap.length > 0 && !bootstrap.includes(id) && config.join.length === 0) {
-    const text = `this store is ${id}, which is not among ${bootstrap.join(',')}: name it too, or --join them`;
+    const text = `this store is ${id}, which is not among ${bootstrap.join(',')}: add it to the list, or set --join`;
     mistakes.push({ setting: 'bootstrap', text });
   }
   if (config.heartbeat < 10 || config.heartbeat > 10_000) {
@@ -321,7 +325,8 @@ export function checkTogether(config: StoreConfig): readonly Mistake[] {
     mistakes.push({ setting: 'heartbeat', text });
   }
   if (config.electionTimeout < 12 * config.heartbeat || config.electionTimeout < 600) {
-    const text = 'use at least twelve heartbeats and 600ms: a few lost heartbeats must not cost a leader';
+    const text =
+      'use at least twelve heartbeats and 600ms, so that a few lost heartbeats do not trigger an election';
     mistakes.push({ setting: 'electionTimeout', text });
   } else if (config.electionTimeout > 600_000) {
     mistakes.push({ setting: 'electionTimeout', text: 'use at most 10m' });

@@ -3,8 +3,8 @@ import { isIPv6 } from 'node:net';
 import { UsageError } from '@flotilla/base';
 
 /**
- * How people write durations, addresses and tokens, in flags, environment, files and commands. Every function
- * takes text and throws {@link UsageError} with what would have been right.
+ * Parsers for durations, sizes, addresses and tokens. Each throws a {@link UsageError} that describes the
+ * expected syntax.
  */
 
 const units: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
@@ -13,7 +13,7 @@ const units: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, h:
 export function parseDuration(text: string): number {
   const match = /^(\d+(?:\.\d+)?)(ms|s|m|h)$/.exec(text.trim());
   const size = match === null ? Number.NaN : (units[match[2] as string] as number);
-  // 1.1 h are a little more than 3,960,000 ms, if one asks the processor. Only fractions of a ms are meant as such.
+  // Round away floating-point error (1.1 h would exceed 3,960,000 ms), but keep explicit fractions of a ms.
   const ms = size === 1 ? Number(match?.[1]) : Math.round(Number(match?.[1]) * size);
   if (!Number.isSafeInteger(Math.ceil(ms))) {
     throw new UsageError(`"${text}" is not a duration: write a number and ms, s, m or h, like 500ms or 5s`, {
@@ -23,7 +23,7 @@ export function parseDuration(text: string): number {
   return ms;
 }
 
-/** The shortest of the forms that {@link parseDuration} reads. */
+/** The exact inverse of {@link parseDuration}, using the largest unit that divides the value. */
 export function durationText(ms: number): string {
   for (const unit of ['h', 'm', 's']) {
     const size = units[unit] as number;
@@ -56,7 +56,7 @@ export function parseBytes(text: string): number {
   return bytes;
 }
 
-/** The shortest of the forms that {@link parseBytes} reads. */
+/** The exact inverse of {@link parseBytes}, using the largest unit that divides the value. */
 export function sizeText(bytes: number): string {
   for (const [unit, size] of Object.entries(sizes)) {
     if (bytes >= size && bytes % size === 0) return `${bytes / size}${unit}`;
@@ -89,7 +89,7 @@ function port(text: string, whole: string): number {
   throw badAddress(whole, `"${text}" is not a port (0 to 65535)`);
 }
 
-/** Forgiving: `7401`, `:7401`, `host`, `host:7401`, `[::1]:7401`, `::1`. */
+/** Accepts `7401`, `:7401`, `host`, `host:7401`, `[::1]:7401` and `::1`. */
 export function parseAddress(text: string): HostPort {
   const trimmed = text.trim();
   if (/^\d+$/.test(trimmed)) return { host: DEFAULT_HOST, port: port(trimmed, text) };
@@ -116,7 +116,7 @@ export function addressText({ host, port: number }: HostPort): string {
   return host.includes(':') ? `[${host}]:${number}` : `${host}:${number}`;
 }
 
-/** A list of addresses, parted by commas, with or without `flotilla://` before it; each one written out. */
+/** Normalizes a comma-separated address list with an optional `flotilla://` prefix. */
 export function parseAddresses(text: string): string[] {
   const list = text.trim().replace(/^flotilla:\/\//, '');
   const parts = list.replace(/\/$/, '').split(',');
@@ -128,19 +128,19 @@ export function isLoopback(host: string): boolean {
   return host === 'localhost' || host === '::1' || /^127(?:\.\d{1,3}){3}$/.test(host);
 }
 
-/** True for `0.0.0.0` and `::`: good for listening, useless for dialling. */
+/** True for `0.0.0.0` and `::`, which can be bound but not advertised. */
 export function isWildcard(host: string): boolean {
   return host === '0.0.0.0' || host === '::' || host === '0:0:0:0:0:0:0:0';
 }
 
 const TOKEN_CHARACTERS_MIN = 16;
-/** Several headers must still fit what a request may have of them. */
+/** Keeps a request within the HTTP header size limit. */
 const TOKEN_CHARACTERS_MAX = 1024;
 const TOKENS_MAX = 64;
 
 /**
- * The tokens of a file, one a line; empty lines and those that begin with # do not count. Several are valid at
- * once, so that clients can change from one to the next while the store runs.
+ * Parses one token per line, skipping empty lines and # comments. Multiple tokens allow rotation without a
+ * restart.
  */
 export function parseTokens(text: string): string[] {
   const lines = text.split('\n').map((line) => line.trim());
@@ -148,14 +148,14 @@ export function parseTokens(text: string): string[] {
     if (line === '' || line.startsWith('#')) return false;
     const isRight = /^[\x21-\x7e]+$/.test(line) && line.length >= TOKEN_CHARACTERS_MIN;
     if (isRight && line.length <= TOKEN_CHARACTERS_MAX) return true;
-    // The line is not quoted: what is wrong with a secret must not tell it to the log.
+    // Never quote the line, which would leak a secret into the log.
     throw new UsageError(
-      `line ${at + 1} is no token: use ${TOKEN_CHARACTERS_MIN} to ${TOKEN_CHARACTERS_MAX} letters, digits and ` +
-        'signs without spaces, like the output of "openssl rand -hex 32"',
+      `line ${at + 1} is not a valid token: use ${TOKEN_CHARACTERS_MIN} to ${TOKEN_CHARACTERS_MAX} printable ASCII ` +
+        'characters without spaces, like the output of "openssl rand -hex 32"',
     );
   });
   if (tokens.length > 0 && tokens.length <= TOKENS_MAX) return tokens;
-  throw new UsageError(`it holds ${tokens.length} tokens: give 1 to ${TOKENS_MAX}, one a line`);
+  throw new UsageError(`the file holds ${tokens.length} tokens: provide 1 to ${TOKENS_MAX}, one per line`);
 }
 
 /** Number of single-character edits (insert, delete, replace, swap of neighbours) between two words. */
@@ -197,19 +197,21 @@ export function nearest(word: string, candidates: readonly string[]): string | u
   return best;
 }
 
-/** The path of a file of secrets. Errors about a file quote its path, so the secret itself must not pass for one. */
+/** Rejects a secret passed in place of its path, because file errors would print it. */
 export function parseSecretPath(text: string): string {
-  const advice = 'write it to a file, and give the path of that';
+  const advice = 'write it to a file and pass the path';
   if (text.includes('\n') || text.includes('-----BEGIN')) {
-    throw new UsageError(`this looks like what a file holds: ${advice}`);
+    throw new UsageError(`this looks like file contents rather than a path: ${advice}`);
   }
   if (!mayBeToken(text) || existsSync(text)) return text;
   throw new UsageError(
-    `there is no such file, and its name may be a token, so it is not repeated: if it is one, ${advice}`,
+    `there is no such file, and the name is hidden because it may be a token: if so, ${advice}`,
   );
 }
 
-/** Paths as long as a token have a folder or an ending. Base 64 has slashes too, but mostly ends as no path does. */
+/**
+ * A long path normally has a slash or an extension. Base64 can contain slashes too, but usually ends in `=`.
+ */
 function mayBeToken(text: string): boolean {
   return text.length >= TOKEN_CHARACTERS_MIN && (!/[./\\]/.test(text) || text.endsWith('='));
 }

@@ -5,7 +5,9 @@ export function electionText(leader: string, gid: number, term: number): string 
   return `${leader} leads ${gid === 0 ? 'the controller group' : `group ${gid}`} in term ${term}`;
 }
 
-/** Leaders that the replicas of this store followed after that moment, by time: what happened while nobody looked. */
+/**
+ * Returns the leader changes that local replicas saw after `sinceMs`, oldest first, to backfill the timeline.
+ */
 export function electionsSince(
   replicas: Iterable<Pick<Replica, 'group' | 'seen' | 'storeOf'>>,
   sinceMs: number,

@@ -4,9 +4,9 @@ import { Timeline } from './timeline.ts';
 
 const PERIOD_MS = 1_000;
 const PAGES_MAX = 32;
-/** So many configs of the time before anybody looked are told. */
+/** Maximum configs backfilled into the timeline. */
 const CONFIGS_MAX = 100;
-/** A page that reads too slowly leaves views out; what happened meanwhile comes with the next one. */
+/** A slow browser skips views. Missed events are included in its next one. */
 const BUFFERED_MAX = 1_048_576;
 
 export interface FeedOptions {
@@ -14,32 +14,32 @@ export interface FeedOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly overview: (done: (overview: ClusterOverview) => void) => void;
-  /** Summaries of configs from that number on; none while the controller is out of reach. */
+  /** Fetches config summaries starting at `from`; empty if the controller is unreachable. */
   readonly configs: (from: number, done: (summaries: readonly ConfigSummary[]) => void) => void;
-  /** As far as this store remembers them. */
+  /** Limited to the history that this store retains. */
   readonly electionsSince: (ms: number) => readonly ClusterEvent[];
 }
 
 const MOVES_MAX = 200;
 
-/** Open moves, those that go on now before those that wait for their turn. */
+/** Returns active moves, running ones first. */
 function underWay(moves: readonly MoveProgress[]): readonly MoveProgress[] {
   const open = moves.filter(({ state }) => state !== 'done' && state !== 'cancelled');
   const waits = ({ state }: MoveProgress): number => Number(state === 'waiting');
   return open.sort((one, other) => waits(one) - waits(other)).slice(0, MOVES_MAX);
 }
 
-/** An open console. */
+/** A connected browser. */
 interface Page {
   readonly socket: Socket;
-  /** How many events and columns there were when it was last sent something. */
+  /** Positions in the event and load histories as of the last view sent. */
   events: number;
   loads: number;
 }
 
 /**
- * Shows the cluster to browsers: one survey a second for all of them, and none while nobody looks. What they send is
- * not listened to.
+ * Streams cluster views to browsers. All share one poll per second, which runs only while a browser is
+ * connected. Incoming messages are ignored.
  */
 export class ConsoleFeed {
   readonly #options: FeedOptions;
@@ -53,7 +53,7 @@ export class ConsoleFeed {
     this.#options = options;
   }
 
-  /** Takes the socket of a page; undefined refuses it. */
+  /** Returns undefined if too many browsers are connected. */
   accept(socket: Socket): SocketHandler | undefined {
     if (this.#pages.size >= PAGES_MAX) return undefined;
     const page: Page = { socket, events: 0, loads: 0 };
@@ -81,7 +81,7 @@ export class ConsoleFeed {
       this.#timer = undefined;
       if (this.#pages.size > 0) this.#look();
     });
-    // A store that does not answer makes a survey last longer than the pause between two.
+    // An unresponsive store can make a poll outlast the interval.
     if (this.#isAsking) return;
     this.#isAsking = true;
     overview((next) => {

@@ -1,8 +1,8 @@
-/** The newest of many things, for readers who come back now and then and want what they have not seen. */
+/** A bounded history that readers consume incrementally. */
 export class Recent<T> {
   readonly #max: number;
   #items: T[] = [];
-  /** How many there ever were: what a reader remembers of its last visit. */
+  /** Total items ever pushed. Readers use it as a cursor. */
   count = 0;
 
   constructor(max: number) {
@@ -19,7 +19,7 @@ export class Recent<T> {
     if (this.#items.length > this.#max) this.#items.shift();
   }
 
-  /** Those that came after the first `count`, as far as they are remembered. */
+  /** Returns the retained items after the cursor. */
   since(count: number): readonly T[] {
     return count >= this.count ? [] : this.#items.slice(count - this.count);
   }

@@ -2,14 +2,14 @@ import type { ClusterEvent, ClusterOverview, ConfigSummary, LoadColumn, MoveProg
 import { electionText } from './elections.ts';
 import { Recent } from './recent.ts';
 
-/** What happened in a cluster, from one survey to the next, and how much its shards had to do meanwhile. */
+/** Derives events and shard load history from successive cluster overviews. */
 
 const EVENTS_MAX = 200;
-/** Elections of the time before: they must leave room for configs. */
+/** Limits backfilled elections so that they do not evict config events. */
 const MISSED_MAX = 80;
-/** Ten minutes of columns, one every five seconds: so often stores measure their load. */
+/** Matches the interval at which stores measure load. The history covers ten minutes. */
 const COLUMN_MS = 5_000;
-/** Surveys come a few milliseconds early or late, and a column must not wait for another one. */
+/** Tolerates timer jitter, so that a column does not slip to the next poll. */
 const EARLY_MS = 250;
 const COLUMNS_MAX = 120;
 const BANDS_MAX = 256;
@@ -18,21 +18,21 @@ export class Timeline {
   readonly events: Recent<ClusterEvent> = new Recent(EVENTS_MAX);
   readonly loads: Recent<LoadColumn> = new Recent(COLUMNS_MAX);
   #last: ClusterOverview | undefined;
-  /** Moves whose end has been told. */
+  /** Finished moves that were already reported. */
   #ended: ReadonlySet<string> = new Set();
 
-  /** The newest config that is in it. */
+  /** The newest config recorded. */
   configNumber = 0;
-  /** When the last survey was taken in. */
+  /** Time of the last overview. */
   seenMs = 0;
   #missed: readonly ClusterEvent[] = [];
 
-  /** Somebody looks again, after a time of which only this is known. */
+  /** Backfills events from the time when no browser was connected. */
   resume(missed: readonly ClusterEvent[]): void {
     this.#missed = missed.slice(-MISSED_MAX);
   }
 
-  /** Takes a survey in. Of the first one only the state is known, and not how it came to that. */
+  /** Records an overview. The first one is only a baseline. */
   take(atMs: number, next: ClusterOverview): void {
     this.takeConfigs([]);
     this.seenMs = atMs;
@@ -50,7 +50,10 @@ export class Timeline {
     this.#load(atMs, next.operations);
   }
 
-  /** What people and stores changed, in order. Each end of a move makes a config as well, and is told as a move. */
+  /**
+   * Records config changes in order. Configs that complete a move are skipped, since the move has its own
+   * event.
+   */
   takeConfigs(summaries: readonly ConfigSummary[]): void {
     const found = [...this.#missed];
     this.#missed = [];
@@ -73,7 +76,7 @@ export class Timeline {
       const group = before.get(gid);
       if (leader === '' || (group?.leader === leader && group.term === term)) continue;
       const what = electionText(leader, gid, term);
-      // It may have been told with what was missed.
+      // The backfill may already include it.
       const isTold = this.events.since(0).some((event) => event.what === what);
       if (!isTold) this.events.push({ atMs, kind: 'election', what });
     }
@@ -81,7 +84,7 @@ export class Timeline {
 
   #load(atMs: number, operations: readonly number[]): void {
     const sinceMs = atMs - (this.loads.last?.atMs ?? 0);
-    // Less than nothing, if somebody has set the clock back.
+    // Negative if the clock was set back.
     if (sinceMs >= 0 && sinceMs < COLUMN_MS - EARLY_MS) return;
     const count = Math.min(operations.length, BANDS_MAX);
     const bands = new Array<number>(count).fill(0);
@@ -101,5 +104,5 @@ function moveText({ shard, source, target, state, pauseMs }: MoveProgress): stri
   if (state === 'cancelled') return `shard ${shard} stays: its move to group ${target} was cancelled`;
   const from = source === 0 ? '' : ` from group ${source}`;
   const pause = pauseMs === undefined || source === 0 ? '' : `; writes paused ${Math.round(pauseMs)} ms`;
-  return `shard ${shard} went${from} to group ${target}${pause}`;
+  return `shard ${shard} moved${from} to group ${target}${pause}`;
 }

@@ -21,9 +21,9 @@ export function decodeChecksummed<T>(bytes: Uint8Array, format: number, read: (f
   const high = from.u32();
   const hasher = new Xxh64();
   hasher.hash(bytes.subarray(8));
-  if (hasher.low !== low || hasher.high !== high) throw new DecodeError('its checksum does not fit');
+  if (hasher.low !== low || hasher.high !== high) throw new DecodeError('checksum mismatch');
   const found = from.u8();
-  if (found !== format) throw new DecodeError(`its format ${found} is not known here`);
+  if (found !== format) throw new DecodeError(`unknown format ${found}`);
   const content = read(from);
   from.expectEnd();
   return content;

@@ -5,7 +5,7 @@ import type { StoredLog } from '@flotilla/storage';
 import { MsgpackColdCodec } from '@flotilla/transport';
 import { EntryBody, entryBodyOf, entryParts, readEntryHead } from '@flotilla/wire';
 
-/** What an entry does, by name. A batch of a client has one part for each command. */
+/** One command in an entry. A client batch has several. */
 export interface PartReport {
   readonly name: string;
   readonly shard: number | undefined;
@@ -17,7 +17,7 @@ export interface EntryReport {
   readonly term: number;
   readonly bytes: number;
   readonly parts: readonly PartReport[];
-  /** Of the run that the entry was written with. */
+  /** Corruption of the stored run that contains this entry. */
   readonly damage: string | undefined;
 }
 
@@ -27,7 +27,7 @@ function part(name: string, shard?: number, key?: Uint8Array): PartReport {
   return { name, shard, key };
 }
 
-/** What cannot be read is refused alike by all replicas, and no damage. */
+/** An undecodable entry is not corruption: every replica rejects it in the same way. */
 export function partsOf(group: GroupName, { kind, data }: Entry): readonly PartReport[] {
   try {
     if (kind !== EntryKind.normal) {
@@ -48,9 +48,9 @@ export function partsOf(group: GroupName, { kind, data }: Entry): readonly PartR
   }
 }
 
-/** The entries from an index on; damage that hides entries is told in their place. */
+/** Yields the entries starting at `from`, with a placeholder for each unreadable run. */
 export function* entryReports(log: StoredLog, from: number): Generator<EntryReport> {
-  // Only the next run tells where a damaged one ends.
+  // The extent of a corrupt run is known only once the next run is read.
   let hidden: EntryReport | undefined;
   for (const { first, entries, damage } of log.runs()) {
     if (hidden !== undefined && first > from) yield hidden;

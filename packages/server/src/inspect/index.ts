@@ -1,4 +1,4 @@
-/** What a store that does not run has on its disk, in facts for people. Each package reads its own formats. */
+/** Reports on the data directory of a stopped store. Each package decodes its own formats. */
 export type { StoppedLogs, StoppedState, StoppedStore, StoredLog } from '@flotilla/storage';
 export { openStoppedLogs, openStoppedState } from '@flotilla/storage';
 export type { EntryReport } from './entry-report.ts';

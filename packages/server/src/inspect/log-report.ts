@@ -8,24 +8,24 @@ interface TermReport {
   bytes: number;
 }
 
-/** One log in numbers. */
+/** A summary of one group's log. */
 export interface LogReport {
   readonly gid: number;
   readonly incarnation: number;
-  /** Undefined without a replica record that can be read. */
+  /** Undefined if the replica record is missing or unreadable. */
   readonly raftId: number | undefined;
   readonly generation: number | undefined;
-  /** It must never run here again. */
+  /** The replica was removed and must not restart on this store. */
   readonly removed: boolean;
   readonly hardState: HardState | undefined;
-  /** What stands before the first entry is part of the state. */
+  /** Earlier entries have been compacted. */
   readonly first: number;
   /** One less than `first` if the log is empty. */
   readonly last: number;
   readonly terms: readonly TermReport[];
-  /** How often each command stands in the log. */
+  /** Counts by command name. */
   readonly commands: Readonly<Record<string, number>>;
-  /** Checksums that do not fit, gaps, and what else no sound log has. */
+  /** Checksum mismatches, gaps and other inconsistencies. */
   readonly damage: readonly string[];
 }
 
@@ -56,7 +56,7 @@ export function reportLog(log: StoredLog): LogReport {
     damage.push(error.message);
   }
   if (record?.removed === false && hardState !== undefined && hardState.commit > last) {
-    damage.push(`the log ends at ${last}, and entries up to ${hardState.commit} were committed`);
+    damage.push(`the log ends at ${last}, but entries up to ${hardState.commit} were committed`);
   }
   const term = [...terms.keys()].at(-1) ?? record?.start.term ?? 0;
   if (log.damage.length === 0 && term > (hardState?.term ?? 0)) {

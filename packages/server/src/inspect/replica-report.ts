@@ -11,12 +11,14 @@ export interface ShardReport {
   readonly epoch: number;
   readonly revision: number;
   readonly records: number;
-  /** Keys and values. */
+  /** Total size of keys and values. */
   readonly bytes: number;
   readonly sessions: number;
 }
 
-/** What is stored of one replica, in numbers. A group has several while a snapshot comes in, or its remains go. */
+/**
+ * A summary of one state generation. A group has several while receiving a snapshot or deleting old state.
+ */
 export interface ReplicaReport {
   readonly gid: number;
   readonly incarnation: number;
@@ -28,7 +30,7 @@ export interface ReplicaReport {
     readonly storeId: string;
     readonly isVoter: boolean;
   }[];
-  /** Of the controller group: number of the newest config. */
+  /** The newest config number; controller group only. */
   readonly configNumber: number | undefined;
   readonly shards: readonly ShardReport[];
   readonly damage: readonly string[];
@@ -37,8 +39,7 @@ export interface ReplicaReport {
 const stateNames = Object.keys(ShardState) as (keyof typeof ShardState)[];
 
 /**
- * One group after the other, so that each can be told before the next is read. Throws `CorruptionError` where groups are
- * out of reach.
+ * Yields each replica before reading the next. Throws `CorruptionError` if corruption hides further groups.
  */
 export function* replicaReports(stopped: StoppedState, gid?: number): Generator<ReplicaReport> {
   let damaged = 0;
@@ -46,8 +47,8 @@ export function* replicaReports(stopped: StoppedState, gid?: number): Generator<
   for (const replica of storedReplicas(state, gid)) {
     const damage: string[] = replica.broken === undefined ? [] : [replica.broken];
     const content = contentOf(replica, state, damage);
-    // One reason for each value would be a long list, and they all say the same.
-    if (damaged > 0) damage.push(`values that do not fit their checksum, or cannot be read: ${damaged}`);
+    // Report a count instead of one identical line per value.
+    if (damaged > 0) damage.push(`values that are unreadable or fail their checksum: ${damaged}`);
     damaged = 0;
     const { group, generation, meta } = replica;
     yield {
@@ -65,7 +66,7 @@ export function* replicaReports(stopped: StoppedState, gid?: number): Generator<
     };
   }
   if (damaged > 0)
-    throw new CorruptionError('the state of other groups cannot be read: its pages are damaged');
+    throw new CorruptionError('the state of other groups cannot be read: its pages are corrupt');
 }
 
 function contentOf(
@@ -75,21 +76,22 @@ function contentOf(
 ): Pick<ReplicaReport, 'configNumber' | 'shards'> {
   try {
     if (group.gid === CONTROLLER_GID) {
-      // Only what is read is held against its checksum.
+      // Checksums are verified on read, so read everything.
       state.scan(machine, prefixEnd(machine), () => true);
       return { configNumber: storedConfig(state, machine)?.number, shards: [] };
     }
     const shards = storedShards(state, machine);
     const torn = shards.filter(({ isWhole }) => !isWhole).map(({ shard }) => shard);
-    // Remains go in the order of their keys: the replica's record first, what the shards count last.
+    // Old state is deleted in key order, replica record first and shard counters last, so a mismatch is
+    // expected without that record.
     if (torn.length > 0 && meta !== undefined) {
       damage.push(
-        `records or sessions were lost; what is stored is not what these shards count: ${torn.join(', ')}`,
+        `records or sessions were lost; the counters of these shards do not match their data: ${torn.join(', ')}`,
       );
     }
     return { configNumber: undefined, shards: shards.map(shardReport) };
   } catch (error) {
-    // Of a newer version, or sound bytes in the wrong place.
+    // Data from a newer version, or a valid value under the wrong key.
     if (!(error instanceof FlotillaError || error instanceof InvariantError)) throw error;
     damage.push(error.message);
     return { configNumber: undefined, shards: [] };

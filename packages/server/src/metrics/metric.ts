@@ -1,14 +1,11 @@
 import { Histogram } from '@flotilla/base';
 
-/**
- * One metric: what it is called, what it means, and where its value stands. The parts of a store count in plain
- * fields; they are read while somebody scrapes, and at no other time.
- */
+/** A metric definition. Components count in plain fields, which are read only during a scrape. */
 export interface Metric<Source> {
   readonly name: string;
   readonly kind: 'counter' | 'gauge' | 'histogram';
   readonly help: string;
-  /** Its values are told apart by this label. There must be few of them: peers, reasons, never shards. */
+  /** Must have low cardinality: peers or reasons, never shards. */
   readonly label?: string;
   /** Histograms hold milliseconds and are shown in seconds. */
   readonly read: (source: Source) => Reading;
@@ -16,7 +13,7 @@ export interface Metric<Source> {
 
 export type Reading = number | Histogram | Iterable<readonly [labelValue: string | number, value: number]>;
 
-/** In the text format of Prometheus, version 0.0.4. */
+/** Renders the Prometheus text format, version 0.0.4. */
 export function expose<Source>(metrics: readonly Metric<Source>[], source: Source): string {
   let text = '';
   for (const { name, kind, help, label, read } of metrics) {

@@ -1,7 +1,7 @@
 import { ProcessMetrics } from './process-metrics.ts';
 import { metricAreas } from './store-metrics.ts';
 
-/** Of the many that describe a Node process, those that say how a store is. */
+/** The standard Node metrics most relevant to a store. */
 const processNames = [
   'process_resident_memory_bytes',
   'process_cpu_seconds_total',
@@ -25,7 +25,7 @@ seconds, with histogram buckets from 0.1 ms to 10 s.
 \`deploy/grafana/flotilla.json\` is a dashboard.
 `;
 
-/** The page for people: `docs/reference/metrics.md`. */
+/** Generates `docs/reference/metrics.md`. */
 export function metricsPage(): string {
   const sections = metricAreas.map(({ title, metrics }) => {
     const rows = metrics.map(({ name, kind, label, help }) => [

@@ -1,9 +1,9 @@
 import { collectDefaultMetrics, Registry } from 'prom-client';
 
-/** The delay of the event loop is sampled so often, ms: each sample wakes the process, even an idle one. */
+/** Sampling interval for event loop delay. Each sample wakes the process, even when idle. */
 export const LOOP_SAMPLE_MS = 20;
 
-/** Memory, processor, garbage collection and delay of the event loop, under the names that all Node programs use. */
+/** The standard Node metrics for memory, CPU, garbage collection and event loop delay. */
 export class ProcessMetrics {
   readonly #registry = new Registry();
 
@@ -15,7 +15,7 @@ export class ProcessMetrics {
     return this.#registry.metrics();
   }
 
-  /** Kind and meaning of one of them. */
+  /** Returns a metric's type and help text. */
   describe(name: string): { readonly kind: string; readonly help: string } | undefined {
     const found = this.#registry.getMetricsAsArray().find((metric) => metric.name === name);
     return found === undefined ? undefined : { kind: String(found.type), help: found.help };

@@ -1,11 +1,11 @@
 import type { Clock } from '@flotilla/ports';
 
-/** No scrape is made worse by this age, and a page costs about a hundredth of it. */
+/** Negligible for a scraper, and about 100 times the cost of rendering. */
 const AGE_MS_MAX = 100;
 
 /**
- * A page that anybody may ask for and that costs more to make than to ask for. One packet holds some two thousand
- * requests, and Node hands them over in one turn: all who ask at about the same time get the same page.
+ * Briefly caches an unauthenticated page that is expensive to render. One packet can pipeline about 2,000
+ * requests, which Node delivers in a single turn.
  */
 export class SharedPage {
   readonly #make: () => Promise<string>;

@@ -4,18 +4,18 @@ import type { Traffic } from '@flotilla/transport';
 import { moveStates } from '@flotilla/wire';
 import type { Metric, Reading } from './metric.ts';
 
-/** Everything that the metrics of a store are read from, as of one moment. */
+/** A snapshot of everything that the store metrics read. */
 export interface StoreReadings {
   readonly ready: boolean;
   readonly figures: StoreFigures;
   readonly disk: DiskSpace;
   readonly peers: readonly PeerStatus[];
   readonly traffic: Traffic;
-  /** Until the certificate of this store or that of its authority ends; undefined without TLS. */
+  /** Time until the store or CA certificate expires; undefined without TLS. */
   readonly certificateLeftMs: number | undefined;
 }
 
-/** What has ended is counted elsewhere. */
+/** Finished moves have their own counter. */
 const openStates = moveStates.filter((state) => state !== 'done' && state !== 'cancelled');
 
 export interface MetricArea {
@@ -26,7 +26,7 @@ export interface MetricArea {
 type Read = (readings: StoreReadings) => Reading;
 type Row = readonly [name: string, help: string, read: Read, label?: string];
 
-/** The kind follows from the name and from nothing else: `_total` only rises, the rest goes up and down. */
+/** Names ending in `_total` are counters. All others are gauges. */
 function area(title: string, rows: readonly Row[]): MetricArea {
   const metrics = rows.map(([name, help, read, label]): Metric<StoreReadings> => {
     const kind = name.endsWith('_total') ? 'counter' : 'gauge';
@@ -40,7 +40,7 @@ function times(title: string, rows: readonly Row[]): MetricArea {
   return { title, metrics: metrics.map((metric) => ({ ...metric, kind: 'histogram' })) };
 }
 
-/** A number for each store that is known, unless nobody knows it. */
+/** One series per peer, omitting unknown values. */
 function byPeer(numberOf: (peer: PeerStatus) => number | undefined): Read {
   return ({ peers }) =>
     peers.flatMap((peer) => {
@@ -55,90 +55,78 @@ function inSeconds(ms: number | undefined): number | undefined {
 
 export const metricAreas: readonly MetricArea[] = [
   area('Health', [
-    ['ready', 'One if this store is ready for clients, as /readyz says it.', ({ ready }) => Number(ready)],
-    [
-      'config_number',
-      'Number of the newest config that this store knows.',
-      ({ figures }) => figures.configNumber,
-    ],
-    ['replicas', 'Replicas on this store, sound or not.', ({ figures }) => figures.replicas],
+    ['ready', '1 if this store is ready for clients, as reported by /readyz.', ({ ready }) => Number(ready)],
+    ['config_number', 'Latest config number known to this store.', ({ figures }) => figures.configNumber],
+    ['replicas', 'Replicas on this store, including quarantined ones.', ({ figures }) => figures.replicas],
     [
       'replicas_quarantined',
-      'Replicas that take part in nothing any more because their data is damaged.',
+      'Replicas taken out of service because of corruption.',
       ({ figures }) => figures.quarantined,
     ],
     [
       'certificate_left_seconds',
-      'How long the certificates of this store are still good; without TLS there is no such line.',
+      'Time until the store or CA certificate expires; absent without TLS.',
       ({ certificateLeftMs }) => (certificateLeftMs === undefined ? [] : certificateLeftMs / 1_000),
     ],
     ['groups_led', 'Groups that this store leads.', ({ figures }) => figures.leaders],
     [
       'groups_without_leader',
-      'Groups with a replica here that knows no leader.',
+      'Groups whose local replica knows no leader.',
       ({ figures }) => figures.leaderless,
     ],
     [
       'groups_quiesced',
-      'Groups with a replica here that do without heartbeats, since they have nothing to do.',
+      'Idle groups on this store that have suspended heartbeats.',
       ({ figures }) => figures.quiesced,
     ],
     [
       'groups_stuck',
-      'Groups with a replica here that have had work for more than five seconds and got none of it done.',
+      'Groups whose local replica has pending work but made no progress for five seconds.',
       ({ figures }) => figures.stuck,
     ],
   ]),
   area('Consensus', [
     [
       'leader_changes_total',
-      'Times that a replica here got another leader or one of another term, itself included.',
+      'Leader changes seen by local replicas, including re-election in a new term.',
       ({ figures }) => figures.host.leaderChanges,
     ],
     [
       'elections_started_total',
-      'Times that a replica here began to ask for votes.',
+      'Elections started by local replicas.',
       ({ figures }) => figures.host.electionsStarted,
     ],
-    [
-      'elections_won_total',
-      'Times that a replica here became leader.',
-      ({ figures }) => figures.host.electionsWon,
-    ],
+    ['elections_won_total', 'Elections won by local replicas.', ({ figures }) => figures.host.electionsWon],
     [
       'replication_lag_entries',
-      'Entries that a store has not confirmed, in the group led here that is worst off there.',
+      'Entries not acknowledged by the peer; maximum over the groups led by this store.',
       ({ figures }) => figures.lagOf,
       'peer',
     ],
     [
       'apply_lag_entries',
-      'Committed entries that wait to be applied here, in the worst group.',
+      'Committed entries not yet applied; maximum over local replicas.',
       ({ figures }) => figures.applyLag,
     ],
     [
       'uncommitted_bytes',
-      'Proposed here and not applied yet, all groups together.',
+      'Bytes proposed on this store and not yet applied, summed over groups.',
       ({ figures }) => figures.host.uncommittedBytes,
     ],
-    [
-      'snapshots_sent_total',
-      'Snapshots that their receiver got whole.',
-      ({ figures }) => figures.host.snapshotsSent,
-    ],
+    ['snapshots_sent_total', 'Snapshots sent successfully.', ({ figures }) => figures.host.snapshotsSent],
     [
       'snapshots_failed_total',
-      'Snapshots that were sent from here and broke off or were refused.',
+      'Outgoing snapshots that failed or were rejected.',
       ({ figures }) => figures.host.snapshotsFailed,
     ],
     [
       'snapshots_installed_total',
-      'Snapshots installed here.',
+      'Snapshots installed on this store.',
       ({ figures }) => figures.host.snapshotsInstalled,
     ],
     [
       'snapshots_active',
-      'Snapshots on their way.',
+      'Snapshot transfers in progress.',
       ({ figures: { host } }) => [
         ['in', host.snapshotsReceiving],
         ['out', host.snapshotsSending],
@@ -149,47 +137,47 @@ export const metricAreas: readonly MetricArea[] = [
   times('Times', [
     [
       'election_seconds',
-      'How long a replica here knew no leader, until it knew one.',
+      'Time that a local replica spent without a leader.',
       ({ figures }) => figures.host.electionMs,
     ],
     [
       'commit_seconds',
-      'From the log of the leader to the commit by a majority; one write per group at a time is timed.',
+      'Time from leader append to quorum commit; samples one write per group at a time.',
       ({ figures }) => figures.host.commitMs,
     ],
     [
       'log_sync_seconds',
-      'One commit of the log, all groups together, until the disk has it.',
+      'Duration of a durable log commit, shared by all groups.',
       ({ figures }) => figures.host.logSyncMs,
     ],
     [
       'state_sync_seconds',
-      'One commit of the state until the disk has it; nobody waits for these.',
+      'Duration of a durable state commit, which runs in the background.',
       ({ figures }) => figures.host.stateSyncMs,
     ],
     [
       'apply_seconds',
-      'Applying one slice of committed entries of one group.',
+      'Time to apply one batch of committed entries of one group.',
       ({ figures }) => figures.host.applyMs,
     ],
     [
       'read_seconds',
-      'From the arrival of a batch of reads to its answer; one batch in 16 is timed.',
+      'Time from receiving a read batch to responding; samples 1 batch in 16.',
       ({ figures }) => figures.service.readMs,
     ],
   ]),
   area('Clients', [
-    ['client_connections', 'Clients that are connected.', ({ figures }) => figures.connections],
-    ['client_requests_in_flight', 'Batches taken and not answered yet.', ({ figures }) => figures.inFlight],
+    ['client_connections', 'Open client connections.', ({ figures }) => figures.connections],
+    ['client_requests_in_flight', 'Accepted batches awaiting a response.', ({ figures }) => figures.inFlight],
     [
       'writes_total',
-      'Commands that came in batches of writes to groups led here.',
+      'Write commands received for groups led by this store.',
       ({ figures }) => figures.service.writes,
     ],
-    ['reads_total', 'Single reads that came in batches.', ({ figures }) => figures.service.reads],
+    ['reads_total', 'Read operations received.', ({ figures }) => figures.service.reads],
     [
       'read_batches_total',
-      'Batches of reads by what their answer rests on: a lease, a majority that was asked, or nothing.',
+      'Read batches by consistency mechanism: lease, quorum (ReadIndex) or stale.',
       ({ figures: { host, service } }) => [
         ['lease', host.leaseReads],
         ['quorum', host.indexReads],
@@ -199,139 +187,135 @@ export const metricAreas: readonly MetricArea[] = [
     ],
     [
       'writes_refused_total',
-      'Batches of writes that were not taken, by reason. Clients try again.',
+      'Rejected write batches, by reason. Clients retry them.',
       ({ figures }) => Object.entries(figures.service.refused),
       'reason',
     ],
     [
       'writes_throttled_total',
-      'Writes that were told to come again, because their shard moves and its copy has to get ahead of them.',
+      'Writes throttled so that a shard move can catch up.',
       ({ figures }) => figures.writesThrottled,
     ],
     [
       'busy_group_operations',
-      'Reads and writes per second of the ten busiest groups led here, averaged over half a minute.',
+      'Operations per second of the ten busiest groups led by this store, averaged over 30 seconds.',
       ({ figures }) => figures.busiest.map(({ gid, operations }) => [gid, operations]),
       'group',
     ],
   ]),
-  area('Other stores', [
+  area('Peers', [
     [
       'peer_up',
-      'One if the connection for consensus works.',
+      '1 if the Raft connection to the peer is up.',
       byPeer((peer) => Number(peer.consensusUp)),
       'peer',
     ],
     [
       'peer_round_trip_seconds',
-      'The last round trip of a ping.',
+      'Latest ping round-trip time.',
       byPeer((peer) => inSeconds(peer.rttMs)),
       'peer',
     ],
     [
       'peer_clock_offset_seconds',
-      'How far the clock of that store is ahead of this one.',
+      "Offset of the peer's clock; positive if it is ahead of this store's.",
       byPeer((peer) => inSeconds(peer.clockOffsetMs)),
       'peer',
     ],
-    ['peer_queue_bytes', 'Waiting to be sent to that store.', byPeer((peer) => peer.queuedBytes), 'peer'],
-    [
-      'peer_frames_sent_total',
-      'Frames handed to sockets of other stores.',
-      ({ traffic }) => traffic.framesSent,
-    ],
-    [
-      'peer_frames_received_total',
-      'Frames received from other stores.',
-      ({ traffic }) => traffic.framesReceived,
-    ],
-    ['peer_sent_bytes_total', 'Bytes handed to sockets of other stores.', ({ traffic }) => traffic.bytesSent],
-    [
-      'peer_received_bytes_total',
-      'Bytes received from other stores.',
-      ({ traffic }) => traffic.bytesReceived,
-    ],
+    ['peer_queue_bytes', 'Bytes queued for the peer.', byPeer((peer) => peer.queuedBytes), 'peer'],
+    ['peer_frames_sent_total', 'Frames sent to peers.', ({ traffic }) => traffic.framesSent],
+    ['peer_frames_received_total', 'Frames received from peers.', ({ traffic }) => traffic.framesReceived],
+    ['peer_sent_bytes_total', 'Bytes sent to peers.', ({ traffic }) => traffic.bytesSent],
+    ['peer_received_bytes_total', 'Bytes received from peers.', ({ traffic }) => traffic.bytesReceived],
     [
       'peer_frames_dropped_total',
-      'Frames that found the queue of their lane full.',
+      'Outgoing frames dropped because the send queue was full.',
       ({ traffic }) => traffic.framesDropped,
     ],
     [
       'peer_frames_bad_total',
-      'Frames that closed their socket: checksum, length or format.',
+      'Frames with an invalid checksum, length or format; each closes its connection.',
       ({ traffic }) => traffic.framesBad,
     ],
-    ['peer_refusals_total', 'Handshakes that this store refused.', ({ traffic }) => traffic.refusals],
-    ['peer_dials_total', 'Sockets dialled to other stores.', ({ traffic }) => traffic.dials],
+    ['peer_refusals_total', 'Peer handshakes rejected by this store.', ({ traffic }) => traffic.refusals],
+    ['peer_dials_total', 'Connection attempts to peers.', ({ traffic }) => traffic.dials],
     [
       'inbox_bytes',
-      'Received from other stores and not looked at yet.',
+      'Bytes received from peers and not yet processed.',
       ({ figures }) => figures.host.inboxBytes,
     ],
     [
       'inbox_dropped_total',
-      'Frames of other stores that found the inbox full.',
+      'Incoming peer frames dropped because the inbox was full.',
       ({ figures }) => figures.host.inboxDropped,
     ],
     [
       'clock_ahead_seconds',
-      'How far the clock of this store is ahead of the median of all stores.',
+      "Offset of this store's clock from the cluster median; positive if ahead.",
       ({ figures }) => figures.clockAheadMs / 1_000,
     ],
   ]),
   area('Disk', [
     [
       'disk_free_bytes',
-      'Free space under the data directory, with what its files can use again, less 128 MiB that are kept for the log.',
+      'Free disk space, including reusable space in the data files, minus a 128 MiB log reserve.',
       ({ disk }) => disk.freeBytes(),
     ],
-    ['disk_size_bytes', 'Size of the file system under the data directory.', ({ disk }) => disk.totalBytes()],
+    [
+      'disk_size_bytes',
+      'Size of the file system that holds the data directory.',
+      ({ disk }) => disk.totalBytes(),
+    ],
     [
       'log_pending_seconds',
-      'How long the commit of the log under way has been waiting for the disk.',
+      'Age of the pending log commit.',
       ({ figures }) => figures.host.logPendingMs / 1_000,
     ],
     [
       'state_pending_seconds',
-      'How long the oldest commit of the state has been waiting for the disk.',
+      'Age of the oldest pending state commit.',
       ({ figures }) => figures.host.statePendingMs / 1_000,
     ],
-    ['state_pending_bytes', 'Applied here and not durable yet.', ({ figures }) => figures.host.stateBytes],
+    [
+      'state_pending_bytes',
+      'Bytes of applied state not yet durable.',
+      ({ figures }) => figures.host.stateBytes,
+    ],
     [
       'state_slow',
-      '1 while the disk is slower than the state changes, and others should lead.',
+      '1 while the disk cannot keep up with state changes, so leadership should move elsewhere.',
       ({ figures }) => Number(figures.host.isStateSlow),
     ],
   ]),
-  area('Moves of shards', [
+  area('Shard moves', [
     [
       'moves',
-      'Open moves into groups that this store leads, by state.',
+      'Active moves into groups led by this store, by state.',
       ({ figures }) => openStates.map((state) => [state, figures.moves.states.get(state) ?? 0]),
       'state',
     ],
     [
       'moves_stuck',
-      'Moves into groups led here that have stood still for a minute though nobody holds them back.',
+      'Moves into groups led by this store with no progress for a minute, excluding paused or queued moves.',
       ({ figures }) => figures.stuckMoves,
     ],
     [
       'moves_ended_total',
-      'Moves that ended while this store led their target.',
+      'Moves that finished while this store led the target group, by result.',
       ({ figures }) => Object.entries(figures.moves.ended),
       'result',
     ],
     [
       'move_bytes_total',
-      'Bytes of pages and changes taken into groups led here.',
+      'Bytes copied by moves into groups led by this store.',
       ({ figures }) => figures.moves.bytes,
     ],
-    ['move_restarts_total', 'Copies that had to begin again.', ({ figures }) => figures.moves.restarts],
+    ['move_restarts_total', 'Shard copies that were restarted.', ({ figures }) => figures.moves.restarts],
   ]),
-  times('Pauses of moves', [
+  times('Shard move cutover', [
     [
       'move_pause_seconds',
-      'How long writers of a moving shard waited: from asking the source to freeze to the activation in the target.',
+      'Write pause of a moving shard, from the freeze request to activation in the target group.',
       ({ figures }) => figures.moves.pauseMs,
     ],
   ]),
