@@ -5,7 +5,7 @@ import { NodeTimers } from '@flotilla/transport';
 import { digestOfLog, digestsOfState, PART_BYTES, type Promises } from './promises.ts';
 import { appliedKey } from './replica.ts';
 
-/** Starts on the image as a store would, and says what is wrong with it; undefined if all promises were kept. */
+/** Opens the image as a store would. Returns the violated guarantee, or undefined. */
 export async function problemOf(disk: string, promises: Promises): Promise<string | undefined> {
   const timers = new NodeTimers();
   let directory: DataDirectory;
@@ -34,13 +34,13 @@ function problemIn(
 ): string | undefined {
   if (promises.isEstablished && identity === undefined) return 'it has lost its identity';
   const damaged = logStore.damaged().map(groupNameText);
-  if (damaged.length > 0) return `log: damaged in ${damaged.join(', ')}`;
+  if (damaged.length > 0) return `log: corruption in ${damaged.join(', ')}`;
   const logs = logStore.replicas().map(({ group }) => [groupNameText(group), digestOfLog(logStore, group)]);
   const log = promises.problem('log', Object.fromEntries(logs));
   if (log !== undefined) return `log: ${log}`;
   const state = promises.problem('state', digestsOfState(stateStore, new Uint8Array([0]), undefined));
   if (state !== undefined) return `state: ${state}`;
-  // Both may be right and still not belong together: the log has to go on where the state ends.
+  // Log and state must also be consistent: the log must continue from the applied index.
   for (const { group, generation, removed, start } of logStore.replicas()) {
     const stored = removed ? undefined : stateStore.get(appliedKey(group.gid, generation));
     const applied = stored === undefined ? 0 : new DataView(stored.buffer, stored.byteOffset).getFloat64(0);
@@ -52,7 +52,7 @@ function problemIn(
   return undefined;
 }
 
-/** Commits something new. What LMDB believes to be free shows only now: pages that are in use would be written over. */
+/** Commits new data, which exposes a corrupt free list by overwriting live pages. */
 async function goOn({ logStore, stateStore }: DataDirectory, promises: Promises): Promise<void> {
   const group = { gid: 999, incarnation: 1 };
   const key = appliedKey(group.gid, 1);

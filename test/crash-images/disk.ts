@@ -7,7 +7,7 @@ const PAGE_BYTES = 4096;
 const SECTOR_BYTES = 512;
 const zeros = new Uint8Array(PAGE_BYTES);
 
-/** What is durable, and what was made of it since. A power cut leaves any of that. */
+/** A durable value and its unsynced versions. A power cut leaves any one of them. */
 class Cached<T> {
   #durable: T;
   #changes: { readonly at: number; readonly value: T }[] = [];
@@ -28,29 +28,29 @@ class Cached<T> {
     this.#changes.push({ at, value });
   }
 
-  /** Makes durable what was changed by events before `from`. */
+  /** Makes the changes of events before `from` durable. */
   sync(from: number): void {
     const changes = this.#changes.splice(0, this.#changes.findLastIndex(({ at }) => at < from) + 1);
     this.#durable = changes.at(-1)?.value ?? this.#durable;
   }
 
-  /** Draws what a power cut leaves; `chance` is that of changes to have reached the disk. */
+  /** Picks the version that survives a power cut. `chance` is the probability that it is an unsynced one. */
   cut(random: Prng, chance: number): T {
     if (this.isDurable || !random.chance(chance)) return this.#durable;
     return must(this.#changes[random.below(this.#changes.length)], 'a change').value;
   }
 }
 
-/** How an image is chosen from what may be found on the disk. */
+/** Selects which versions make up an image. */
 export interface Choice {
   of<T>(cached: Cached<T>): T;
   page(cached: Cached<Uint8Array>): Uint8Array;
 }
 
-/** Everything as the processes of the machine see it. */
+/** The latest versions, as running processes see them. */
 export const asSeen: Choice = { of: (cached) => cached.now, page: (cached) => cached.now };
 
-/** What a power cut leaves. Some disks write pages whole, others sectors, of which a page may then hold old and new ones. */
+/** The versions after a power cut. Half of the images have pages torn at a sector boundary. */
 export function powerCut(random: Prng): Choice {
   const chance = must([0, 0.1, 0.5, 0.9, 1][random.below(5)], 'a chance');
   const isTorn = random.chance(0.5);
@@ -67,10 +67,7 @@ export function powerCut(random: Prng): Choice {
   };
 }
 
-/**
- * A file as the system keeps it: its pages lie in memory and go to the disk one by one, at any moment and in any order,
- * each as it is then.
- */
+/** A file in the page cache. Its pages are written back individually, at any time and in any order. */
 class CachedFile {
   readonly #size = new Cached(0);
   readonly #pages = new Map<number, Cached<Uint8Array>>();
@@ -87,16 +84,16 @@ class CachedFile {
         data.subarray(Math.max(0, begin - offset), begin + PAGE_BYTES - offset),
         Math.max(0, offset - begin),
       );
-      // Room that was made ahead: most of the file, and nothing that an image would have to write.
+      // Preallocated zeros make up most of the file, and an image need not write them.
       this.#set(page, at, Buffer.compare(content, zeros) === 0 ? zeros : content);
-      // Only its own pages: what was written before stays on its way.
+      // A synchronous write syncs only its own pages.
       if (isDurable) page.sync(at + 1);
     }
     if (end > this.#size.now) this.#set(this.#size, at, end);
   }
 
   resize(at: number, bytes: number): void {
-    assert(bytes === 0 || bytes >= this.#size.now, 'files are emptied or made longer, never cut');
+    assert(bytes === 0 || bytes >= this.#size.now, 'partial truncation is not modelled');
     if (bytes === 0) for (const page of this.#pages.values()) this.#set(page, at, zeros);
     this.#set(this.#size, at, bytes);
   }
@@ -124,7 +121,7 @@ class CachedFile {
   }
 }
 
-/** A new name is durable once its folder was synced; that of the file alone does not promise it. */
+/** A new entry is durable only once its directory is synced. */
 class CachedFolder {
   readonly names = new Cached<ReadonlyMap<string, CachedFile | CachedFolder>>(new Map());
 
@@ -145,7 +142,7 @@ class CachedFolder {
   }
 }
 
-/** A disk that goes through the events of a trace, and can be stored as it would be found at any of them. */
+/** Replays the events of a trace and can write an image after any of them. */
 export class Disk {
   readonly #root = new CachedFolder();
   #at = 0;
@@ -175,7 +172,7 @@ export class Disk {
 
   #folderOf(path: string): CachedFolder {
     const folder = this.#find(dirname(path));
-    assert(folder instanceof CachedFolder, () => `${dirname(path)} is a folder`);
+    assert(folder instanceof CachedFolder, () => `${dirname(path)} is a directory`);
     return folder;
   }
 

@@ -2,27 +2,27 @@ import { fork } from 'node:child_process';
 import { join } from 'node:path';
 
 export interface Task {
-  /** Of the recording. */
+  /** Directory of the recording. */
   readonly folder: string;
   readonly seed: number;
   /** Numbers of power cuts. Image 0 is the disk at the end, which has to equal the real one. */
   readonly images: readonly number[];
-  /** Name of a disk that lies. */
+  /** Name of a disk fault to inject. */
   readonly sabotage?: string | undefined;
 }
 
-/** From the process that examines: what it turns to, and what is wrong with that. */
+/** Sent by the examiner process when it starts on an image and when it finds a problem. */
 export interface Report {
   readonly image: number;
   readonly problem?: string;
 }
 
-/** So long one image may take on a busy machine. Damaged trees can have circles. */
+/** Timeout per image, because a corrupt tree can contain cycles. */
 const IMAGE_MS_MAX = 60_000;
 
 /**
- * Examines images of a recording until one breaks a promise; undefined if none does. In a process of its own: LMDB trusts
- * its files, so a bad one may end the process that reads it.
+ * Returns the first image that violates a guarantee, or undefined. Uses a child process, because a corrupt
+ * file can crash LMDB.
  */
 export async function examine(task: Task): Promise<Required<Report> | undefined> {
   const child = fork(join(import.meta.dirname, 'examiner.ts'), {

@@ -10,12 +10,15 @@ import { recordingIn } from './record.ts';
 import { sabotages } from './sabotage.ts';
 import { readTrace } from './trace.ts';
 
-/** Goes through a recording once and stops at every event at which the power fails in one of the images. */
+/** Replays a recording once and checks each image at the event of its power cut. */
 
 const dataFiles = ['data/log/data.mdb', 'data/state/data.mdb', 'data/identity.json'];
 const LOCK_BYTES = 2_256;
 
-/** Lock files are changed through memory, which no trace shows. So what they hold after a power cut must not matter. */
+/**
+ * Lock files are written through a memory map, which the trace does not show, so their contents must not
+ * matter.
+ */
 function spoilLocks(path: string, random: Prng): void {
   const files = ['log', 'state'].map((name) => join(path, 'data', name, 'lock.mdb'));
   const noise = Uint8Array.from({ length: LOCK_BYTES }, () => random.u32());
@@ -30,13 +33,13 @@ async function run({ folder, seed, images, sabotage }: Task): Promise<void> {
   const recording = recordingIn(folder);
   const trace = readTrace(recording);
   const events =
-    sabotage === undefined ? trace : trace.map(must(sabotages[sabotage], () => `no disk ${sabotage}`));
+    sabotage === undefined ? trace : trace.map(must(sabotages[sabotage], () => `unknown sabotage ${sabotage}`));
   const founded = events.findIndex((event) => event.kind === 'note');
   const cuts = images
     .filter((image) => image > 0)
     .map((image) => {
       const random = new Prng(seed).fork(`image ${image}`);
-      // Few events make a data directory what it is, and each of them matters.
+      // Favour the few events that initialize the data directory.
       const from = random.chance(0.1) ? founded : events.length;
       return { image, random, after: 1 + random.below(from) };
     })
@@ -60,7 +63,7 @@ async function run({ folder, seed, images, sabotage }: Task): Promise<void> {
   if (!images.includes(0)) return;
   say({ image: 0 });
   disk.store(path, asSeen);
-  // Had a write gone around the calls that are recorded, all images would be of another disk.
+  // A write that bypassed the traced calls would invalidate all images.
   const isOther = (file: string): boolean =>
     !readFileSync(join(path, file)).equals(readFileSync(join(recording.disk, file)));
   const other = dataFiles.find(isOther);

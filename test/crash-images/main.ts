@@ -40,7 +40,7 @@ function count(given: string, option: string): number {
   return /^\d{1,10}$/.test(given) ? Number(given) : fail(`--${option} ${given} is not a number`);
 }
 
-/** Ends the process where a promise is broken, and says how to see that again. */
+/** If an image violates a guarantee, prints the replay command and exits. */
 async function hold(task: Task): Promise<void> {
   const failed = await examine(task);
   if (failed === undefined) return;
@@ -59,12 +59,12 @@ const images = count(values.images ?? IMAGES, 'images');
 if (sabotage !== undefined && !Object.hasOwn(sabotages, sabotage)) fail(`There is no sabotage ${sabotage}.`);
 if (recording !== undefined) {
   if (!existsSync(recording)) fail(`There is no recording ${recording}.`);
-  const image = count(values.image ?? fail('--recording goes with --image.'), 'image');
+  const image = count(values.image ?? fail('--recording requires --image.'), 'image');
   await hold({ folder: recording, seed, images: [image], sabotage });
-  console.log(`image ${image} holds`);
+  console.log(`image ${image} passed`);
   process.exit();
 }
-if (values.image !== undefined) fail('--image goes with --recording.');
+if (values.image !== undefined) fail('--image requires --recording.');
 const why = missing();
 if (why !== undefined) {
   console.log(`skipped: ${why}`);
@@ -76,10 +76,10 @@ for (let done = 0; done < images; done += IMAGES_EACH) {
   const now = seed + done / IMAGES_EACH;
   await record(folder, now, TURNS);
   const length = Math.min(IMAGES_EACH, images - done);
-  // Image 0 shows that the recording is whole. It is not, where the disk lies.
+  // Image 0 verifies that the recording is complete, which does not apply under sabotage.
   const numbers = Array.from({ length: length + 1 }, (_, at) => at).slice(sabotage === undefined ? 0 : 1);
   await hold({ folder, seed: now, images: numbers, sabotage });
   rmSync(folder, { recursive: true });
-  console.log(`seed ${now}: ${length} images hold`);
+  console.log(`seed ${now}: ${length} images passed`);
 }
-console.log(`${images} images hold, in ${((performance.now() - begun) / 1000).toFixed(0)} s`);
+console.log(`${images} images passed in ${((performance.now() - begun) / 1000).toFixed(0)} s`);

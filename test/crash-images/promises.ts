@@ -7,16 +7,16 @@ export type Parts = Readonly<Record<string, string>>;
 
 export type StoreName = 'log' | 'state';
 
-/** What the workload says of itself, between its writes to the disk. */
+/** Progress markers that the workload writes between its disk operations. */
 export type Note =
   | { readonly kind: 'established' }
-  /** Comes before the commit is handed over. Only the parts that it touches; '' where nothing is left. */
+  /** Precedes the commit. Lists only the changed parts, with '' for an empty one. */
   | { readonly kind: 'begun'; readonly store: StoreName; readonly number: number; readonly parts: Parts }
   | { readonly kind: 'acknowledged'; readonly store: StoreName; readonly number: number }
-  /** A generation of the state that nobody reads any more: it may be there, in part or not at all. */
+  /** A released generation of the state, which may be present, partly removed or absent. */
   | { readonly kind: 'released'; readonly part: string };
 
-/** Bytes of a key of the state before what the record is called: group and generation. */
+/** Length of a state key's prefix: group and generation. */
 export const PART_BYTES = 4;
 
 export function digestOfLog(log: LogStore, group: GroupName): string {
@@ -60,7 +60,7 @@ export function digestsOfState(state: StateView, from: Uint8Array, to: Uint8Arra
   return Object.fromEntries([...hashes].map(([part, hash]) => [part, hash.digest('hex')]));
 }
 
-/** What a power cut must leave, by the notes that came before it. */
+/** What must survive a power cut, given the preceding notes. */
 export class Promises {
   isEstablished = false;
   readonly #stores = { log: new StorePromises(), state: new StorePromises() };
@@ -73,7 +73,10 @@ export class Promises {
     else this.#stores[note.store].acknowledge(note.number);
   }
 
-  /** What is wrong with the content that was found; undefined if it is as of a commit that may be the last one. */
+  /**
+   * Returns undefined if the contents match the last acknowledged commit or a later one; otherwise the
+   * difference.
+   */
   problem(store: StoreName, found: Parts): string | undefined {
     return this.#stores[store].problem(found, this.#released);
   }
@@ -106,8 +109,7 @@ class StorePromises {
     }
     const last = this.#acknowledged + this.#open.length;
     return (
-      `it is as of no commit from ${this.#acknowledged}, the last acknowledged one, to ${last}, the last one begun; ` +
-      `from ${this.#acknowledged} it differs in ${wrong.join(', ')}`
+      `it matches no commit from ${this.#acknowledged} (last acknowledged) to ${last} (last begun); ` + `it differs from ${this.#acknowledged} in ${wrong.join(', ')}`
     );
   }
 }

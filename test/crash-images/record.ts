@@ -3,11 +3,11 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 
-/** A run of the workload with all that it asked of the disk. */
+/** One run of the workload and its disk operations. */
 export interface Recording {
-  /** Holds everything, and must not be moved: the trace names paths. */
+  /** The root directory. It must not be moved, because the trace contains absolute paths. */
   readonly folder: string;
-  /** Stands for the disk: whatever is below it is part of an image. */
+  /** The directory whose contents make up an image. */
   readonly disk: string;
   readonly notes: string;
   readonly trace: string;
@@ -21,20 +21,20 @@ export function recordingIn(folder: string): Recording {
 const calls =
   'openat,lseek,write,writev,pwrite64,pwritev,pwritev2,ftruncate,fsync,fdatasync,/^mkdir,/^rename,/^unlink';
 
-/** More than LMDB writes at once under this workload. Longer are only the zeros that make room in its files. */
+/** Exceeds the largest LMDB write in this workload. Only preallocated zeros may be longer. */
 const WRITE_BYTES_MAX = 128 * 1024;
 
-/** All threads, with the paths of open files, and nothing but calls. */
+/** Traces all threads, resolves descriptors to paths, and prints only system calls. */
 const options = `-f --seccomp-bpf -y -qq -e signal=none -s ${WRITE_BYTES_MAX} -e trace=${calls}`.split(' ');
 
-/** Why nothing can be recorded here; undefined if it can. */
+/** Returns why recording is unavailable, or undefined. */
 export function missing(): string | undefined {
   const { error, status, stderr } = spawnSync('strace', [...options, 'true'], { encoding: 'utf8' });
   if (error !== undefined) return 'strace is not installed (on Debian: apt install strace)';
   return status === 0 ? undefined : `strace cannot trace processes here: ${stderr.trim()}`;
 }
 
-/** Runs the workload on a blank disk. */
+/** Runs the workload on an empty disk. */
 export async function record(folder: string, seed: number, turns: number): Promise<void> {
   const { disk, notes, trace } = recordingIn(folder);
   mkdirSync(disk);

@@ -13,7 +13,7 @@ function drawBytes(random: Prng): Uint8Array {
   return bytes;
 }
 
-/** Key of the record that says up to which entry a generation is applied. */
+/** Key of a generation's applied index. */
 export function appliedKey(gid: number, generation: number): Uint8Array {
   return recordKey(gid, generation, 0);
 }
@@ -28,8 +28,8 @@ function recordKey(gid: number, generation: number, record: number): Uint8Array 
 }
 
 /**
- * One replica as a host would run it, reduced to what it asks of the disk: entries come, are replaced, applied once they
- * are durable, and dropped once the state that holds them is.
+ * Models the disk operations of one replica. Entries are appended, replaced, applied once durable, and
+ * compacted once the state that includes them is durable.
  */
 export class Replica {
   readonly #name: GroupName;
@@ -37,14 +37,14 @@ export class Replica {
   readonly #random: Prng;
   #record: ReplicaRecord;
   #term = 1;
-  /** Up to here the log is durable as it is now. */
+  /** The last durable index of the current log. */
   #stored = 0;
   #applied = 0;
-  /** Up to here the state is durable. */
+  /** The last applied index that is durable. */
   #kept = 0;
-  /** Raised when entries are replaced: an older acknowledgement says nothing of those that are there now. */
+  /** Incremented when entries are replaced, which invalidates earlier acknowledgements. */
   #cuts = 0;
-  /** Where the next page of a shard that moves in begins. */
+  /** Start of the next imported page. */
   #cursor = 10_000;
   #isBusy = false;
 
@@ -104,7 +104,7 @@ export class Replica {
     };
   }
 
-  /** Takes a snapshot from elsewhere: first the state of a new generation, then the log that names it. */
+  /** Installs a snapshot: first the state of a new generation, then the log record that refers to it. */
   async install(records: number): Promise<void> {
     if (this.#isBusy || this.#stored === 0) return;
     this.#isBusy = true;
@@ -121,7 +121,7 @@ export class Replica {
     await this.#replace(before);
   }
 
-  /** Leaves the store, and comes back under another raft id. */
+  /** Removes the replica and recreates it under a new raft id. */
   async remove(): Promise<void> {
     if (this.#isBusy || this.#stored === 0) return;
     this.#isBusy = true;

@@ -1,11 +1,11 @@
 import type { Event } from './trace.ts';
 
-/** Disks that do not do what they say. The checks have to notice each of them, or they prove nothing. */
+/** Disks that violate their durability guarantees. The checks must detect each of them. */
 export const sabotages: Readonly<Record<string, (event: Event, at: number) => Event>> = {
   'log-without-syncs': (event) => withoutSync(event, 'data/log/data.mdb'),
   'state-without-syncs': (event) => withoutSync(event, 'data/state/data.mdb'),
   'folders-without-syncs': (event) => withoutSync(event, 'data'),
-  /** The pages of a commit are durable, but not the one that says that it counts. */
+  /** The data pages of a commit are synced, but its meta page is not. */
   'late-commits': (event) => (event.kind === 'write' ? { ...event, isDurable: false } : event),
   'lost-writes': (event, at) =>
     event.kind === 'write' && !event.isDurable && at % 50 === 0

@@ -2,8 +2,8 @@ const chunkBytes = 256 * 1024;
 const ownBytes = 64 * 1024;
 
 /**
- * Hands out slices of large buffers for values that live a short while, as those on their way to LMDB, which reads them from
- * another thread until their transaction is written. A chunk is collected once all its slices are.
+ * Allocates short-lived values as slices of large buffers, such as the values that LMDB's writer thread reads
+ * until their transaction is written. A chunk is garbage collected with its last slice.
  */
 export class Arena {
   #chunk: Uint8Array = new Uint8Array(0);

@@ -1,7 +1,7 @@
 import type { CommitUrgency, TimerId, Timers } from '@flotilla/ports';
 import { checkpointLimits } from './limits.ts';
 
-/** When the commits that have gathered in the memory table are worth a checkpoint. */
+/** Decides when the commits in the memtable are due for a checkpoint. */
 export class CheckpointPace {
   readonly #timers: Timers;
   readonly #paceMs: number;
@@ -12,7 +12,7 @@ export class CheckpointPace {
   #isAwaited = false;
   #isLastPace = false;
 
-  /** `heldBytes`: what the table takes. `elapsed`: the time between two checkpoints is over. */
+  /** `heldBytes` returns the memtable's size. `elapsed` is called when the checkpoint interval ends. */
   constructor(timers: Timers, paceMs: number, heldBytes: () => number, elapsed: () => void) {
     this.#timers = timers;
     this.#paceMs = paceMs;
@@ -20,7 +20,7 @@ export class CheckpointPace {
     this.#elapsed = elapsed;
   }
 
-  /** Somebody waits for one of the commits. */
+  /** True if a caller is waiting for one of the commits. */
   get isAwaited(): boolean {
     return this.#isAwaited;
   }
@@ -30,7 +30,7 @@ export class CheckpointPace {
     return this.#isAwaited || this.#timer === undefined || this.#bytes >= checkpointLimits.writtenBytesMax;
   }
 
-  /** Of all keys and values since the last checkpoint began. */
+  /** Bytes of keys and values written since the last checkpoint began. */
   get writtenBytes(): number {
     return this.#bytes;
   }
@@ -41,7 +41,7 @@ export class CheckpointPace {
     if (urgency === 'timely') this.#isLastPace = true;
   }
 
-  /** A checkpoint takes all commits so far. */
+  /** Called when a checkpoint takes all commits so far. */
   begun(): void {
     this.stop();
     this.#bytes = 0;
@@ -50,13 +50,16 @@ export class CheckpointPace {
     this.#wait();
   }
 
-  /** Nothing waits for the pace until the next checkpoint has begun. */
+  /** Cancels the interval, so that a checkpoint is due immediately. */
   stop(): void {
     if (this.#timer !== undefined) this.#timers.clear(this.#timer);
     this.#timer = undefined;
   }
 
-  /** Pace after pace while the table is busy and spares the disk: `writtenBytesMax` ends that. */
+  /**
+   * Repeats the interval while the memtable is busy and absorbs overwrites, until `writtenBytesMax` is
+   * reached.
+   */
   #wait(): void {
     const formerBytes = this.#bytes;
     this.#timer = this.#timers.set(this.#paceMs, () => {

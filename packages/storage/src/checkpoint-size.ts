@@ -2,19 +2,19 @@ import type { TimerId, Timers } from '@flotilla/ports';
 import { checkpointLimits } from './limits.ts';
 
 /**
- * How many keys make a table full. In a large state each of them costs a page, and a volume with 3,000 operations a second
- * needs 38 s for the largest table. Writers that are faster than the disk would fill each table further than the last, and
- * then stand still for that long. So a table holds what the disk was seen to write in two steps of time (decision 51).
+ * Adapts the memtable's key limit to the disk. In a large state each key costs a page write, so a 3,000 IOPS
+ * volume needs 38 s for the largest memtable. Writers that outpace the disk would fill ever larger memtables
+ * and then stall for that long. The limit is therefore what the disk wrote in twice `stepMs` (decision 51).
  */
 export class CheckpointSize {
   readonly #timers: Timers;
   #keysMax = checkpointLimits.putsFirst;
-  /** Of tables after a full one that was quick. A disk that was never seen to be slow gets the largest at once. */
+  /** Growth factor after a fast checkpoint of a full memtable. Unbounded until a checkpoint has been slow. */
   #growth = Number.POSITIVE_INFINITY;
-  /** Of the checkpoints that are not durable, the one that is being written first. */
+  /** Key counts of the pending checkpoints, oldest first. */
   readonly #keyCounts: number[] = [];
   #steps = 0;
-  /** One transaction may take several checkpoints, and the later ones then seem to take no time. */
+  /** One transaction can contain several checkpoints, and the later ones then appear to take no time. */
   #isBehindSlow = false;
   #timer: TimerId = 0;
 
@@ -26,12 +26,12 @@ export class CheckpointSize {
     return this.#keysMax;
   }
 
-  /** A checkpoint goes to the disk, behind the others. */
+  /** Called when a checkpoint is queued. */
   begun(keyCount: number): void {
     if (this.#keyCounts.push(keyCount) === 1) this.#watch(keyCount);
   }
 
-  /** The oldest one is answered. */
+  /** Called when the oldest checkpoint completes. */
   ended(): void {
     this.#timers.clear(this.#timer);
     const wasFull = (this.#keyCounts.shift() ?? 0) >= this.#keysMax;
@@ -43,9 +43,9 @@ export class CheckpointSize {
     if (next !== undefined) this.#watch(next);
   }
 
-  /** Learns while the checkpoint lasts: the next table fills meanwhile. */
+  /** Lowers the limit during a slow checkpoint, because the next memtable is already filling. */
   #watch(keyCount: number): void {
-    // So few keys are not why a checkpoint takes long.
+    // The duration of such a small checkpoint does not depend on its key count.
     if (keyCount < this.#keysMax / 16) return;
     this.#timer = this.#timers.set(checkpointLimits.stepMs, () => {
       this.#steps++;

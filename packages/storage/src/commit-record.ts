@@ -2,8 +2,9 @@ import { EMPTY_BYTES } from '@flotilla/base';
 import type { LmdbTable } from './lmdb-environment.ts';
 
 /**
- * What each transaction leaves, of the log in the main table and of the state in `meta`: its number (float64, big endian),
- * and after it a note that holds until the next transaction. Part of the disk format.
+ * Key of the record that every transaction writes: in the main table for the log, in `meta` for the state.
+ * The value is the transaction number (big-endian float64) and a note that applies until the next
+ * transaction. Part of the disk format.
  */
 export const COMMIT_KEY: Uint8Array = new TextEncoder().encode('commit');
 const COUNTER_BYTES = 8;

@@ -28,7 +28,7 @@ import { syncFolder } from './sync-folder.ts';
 
 export interface DirectoryExpectations {
   readonly storeId: StoreId;
-  /** If the caller knows it already. */
+  /** Omitted if not known yet. */
   readonly clusterId?: string;
 }
 
@@ -40,30 +40,30 @@ export interface DirectoryOptions {
 /** An open data directory. This process holds its lock until `close`. */
 export interface DataDirectory {
   readonly path: string;
-  /** Durable from the first opening on: a founding may name it before the directory has heard of its cluster. */
+  /** Durable from the first open, because bootstrap can refer to it before the directory has a cluster ID. */
   readonly incarnation: string;
-  /** Undefined for a blank directory, until `establish`. */
+  /** Undefined for an uninitialized directory, until `establish`. */
   readonly identity: StoreIdentity | undefined;
-  /** Before the directory has an identity both stores are empty and take no commits. */
+  /** Until the directory has an identity, both stores are empty and reject commits. */
   readonly logStore: LmdbLogStore;
   readonly stateStore: LmdbStateStore;
   readonly disk: DiskSpace;
   readonly health: DirectoryHealth;
-  /** Gives a blank directory its identity, once; it is durable when the promise resolves. */
+  /** Durably assigns the identity of an uninitialized directory. May be called only once. */
   establish(clusterId: string): Promise<void>;
   /** Durably raises the storage format of an established directory. Older binaries then refuse to open it. */
   raiseFormat(format: number): Promise<void>;
-  /** Makes durable what was committed, closes all files and gives up the lock. */
+  /** Flushes all commits, closes the files and releases the lock. */
   close(): Promise<void>;
 }
 
 const SENTINEL_KEY = new TextEncoder().encode('sentinel');
 
 /**
- * Opens or creates the data directory of a store (rules L7 and L14). LMDB opens a zeroed or replaced file as an
- * empty database without a word, and a store that starts empty under its old name would vote twice. So the
- * identity stands in a file outside of LMDB and, as a sentinel, inside both environments: all three say the
- * same, or the directory is refused.
+ * Opens or creates the data directory of a store (rules L7 and L14). LMDB silently opens a zeroed or replaced
+ * file as an empty database, and a store that starts empty under its old identity could vote twice. The
+ * identity is therefore stored in a separate file and, as a sentinel record, in both environments. All three
+ * must agree.
  */
 export async function openDataDirectory(
   path: string,
@@ -149,12 +149,12 @@ class OpenDirectory implements DataDirectory {
       () => new LmdbStateStore(state.environment, state.meta, { ...common, vacantBytes, paceMs }),
     );
     this.health = new DirectoryHealth(path, this.incarnation, [log.environment, state.environment]);
-    // After all tables are open: it counts what they hold.
+    // Must follow the opening of all tables, because it counts their pages.
     this.disk = new SampledDiskSpace(path, () => state.environment.idleBytes());
   }
 
   async establish(clusterId: string): Promise<void> {
-    assert(this.identity === undefined && !this.#establishing, 'a data directory gets one identity, once');
+    assert(this.identity === undefined && !this.#establishing, 'the data directory already has an identity');
     const { storeId } = this.#expectations;
     const { incarnation } = this;
     const identity = { clusterId, storeId, incarnation, formatVersion: INITIAL_STORAGE_FORMAT };
@@ -164,14 +164,16 @@ class OpenDirectory implements DataDirectory {
     await this.finishEstablishing(identity);
   }
 
-  /** Safe to repeat: a crash between the two identity files leaves some of the sentinels. */
+  /**
+   * Idempotent, because a crash between the two writes of the identity file can leave only some sentinels.
+   */
   async finishEstablishing(identity: StoreIdentity): Promise<void> {
     const established: IdentityFile = { identity, state: 'established' };
     const sentinel = new TextEncoder().encode(encodeIdentity(established));
     for (const { environment, meta } of this.#environments) {
       const durable = await environment.batch(() => void meta.put(SENTINEL_KEY, sentinel));
       assert(durable, () => `${environment.path}: the sentinel was not stored`);
-      // From now on the file must be there, and LMDB makes only its content durable.
+      // The file must exist from now on, and LMDB does not sync its directory entry.
       await syncFolder(environment.path);
     }
     await writeIdentity(this.path, established);
@@ -179,7 +181,7 @@ class OpenDirectory implements DataDirectory {
   }
 
   async raiseFormat(format: number): Promise<void> {
-    assert(this.identity !== undefined, 'a blank data directory has no format to raise');
+    assert(this.identity !== undefined, 'cannot raise the format of an uninitialized data directory');
     assert(format <= STORAGE_FORMAT_VERSION, () => `storage format ${format} is not supported`);
     if (format <= this.identity.formatVersion) return;
     const identity = { ...this.identity, formatVersion: format };
@@ -204,7 +206,7 @@ class OpenDirectory implements DataDirectory {
 async function prepareFolder(path: string): Promise<void> {
   const made = mkdirSync(path, { recursive: true, mode: 0o700 });
   if (made !== undefined) {
-    // A name is durable only once the folder is in which it stands.
+    // A new directory is durable only once its parent is synced.
     const first = resolve(made);
     for (let at = resolve(path); at.startsWith(first); at = dirname(at)) await syncFolder(dirname(at));
   }
@@ -212,7 +214,7 @@ async function prepareFolder(path: string): Promise<void> {
   try {
     chmodSync(path, 0o700);
   } catch {
-    // A mounted volume may belong to somebody else; who may enter it is then decided there.
+    // A mounted volume may belong to another user, who then controls its permissions.
   }
 }
 
@@ -228,8 +230,7 @@ function compare(path: string, found: StoreIdentity, expected: DirectoryExpectat
   if (expected.clusterId !== undefined && found.clusterId !== expected.clusterId) {
     throw new DataDirectoryError(
       'other-cluster',
-      `${path} belongs to cluster "${found.clusterId}", not to "${expected.clusterId}". Check the addresses to ` +
-        'join and the directory; to use this store in the other cluster, give it a blank directory',
+      `${path} belongs to cluster "${found.clusterId}", not to "${expected.clusterId}". Check the join ` + 'addresses and the directory; to use this store in the other cluster, give it an empty directory',
       { directory: path, found: found.clusterId, expected: expected.clusterId },
     );
   }
@@ -257,12 +258,12 @@ function openEnvironment(
     throw cause instanceof DataDirectoryError ? cause : unreadable(path, name, cause);
   }
   checkSentinel(path, name, file, meta);
-  // A log counts its commits outside of `meta`.
+  // The log keeps its commit record outside `meta`.
   if (!established && commitCounter(environment.main) !== undefined) throw noIdentity(path, where);
   return { environment, meta };
 }
 
-/** Damage that keeps a store from opening is told with what to do about it. */
+/** Converts corruption during `open` to a `DataDirectoryError` with recovery advice. */
 function sound<Store>(path: string, name: string, open: () => Store): Store {
   try {
     return open();
@@ -274,8 +275,7 @@ function sound<Store>(path: string, name: string, open: () => Store): Store {
 function unreadable(path: string, name: string, cause: unknown): DataDirectoryError {
   return new DataDirectoryError(
     'unreadable',
-    `${join(path, name)} cannot be opened: ${String(cause)}. If the disk is damaged, move ${path} away: the store ` +
-      'then comes back blank and its replicas are rebuilt from the others',
+    `${join(path, name)} cannot be opened: ${String(cause)}. If the data is corrupt, move ${path} away: ` + 'the store then starts empty and its replicas are rebuilt from the other stores',
     { directory: path, environment: name },
     { cause },
   );
@@ -301,17 +301,14 @@ export function checkSentinel(
   if (typeof sentinel === 'string') {
     throw new DataDirectoryError(
       'sentinel-damaged',
-      `${where}: the mark that says whose data this is cannot be used: ${sentinel}. The disk changed it; move ` +
-        `${path} away: the store then comes back blank and its replicas are rebuilt from the others`,
+      `${where}: the store identity record is invalid: ${sentinel}. Move ` + `${path} away: the store then starts empty and its replicas are rebuilt from the other stores`,
       { directory: path, environment: name },
     );
   }
   if (sentinel.identity.incarnation !== file.identity.incarnation) {
     throw new DataDirectoryError(
       'other-incarnation',
-      `${where} holds data of incarnation ${sentinel.identity.incarnation}, but the identity file of ${path} ` +
-        `says ${file.identity.incarnation}. Parts of two data directories were mixed. Check the mounts, or move ` +
-        'the whole directory away: the store then comes back blank and its replicas are rebuilt from the others',
+      `${where} holds data of incarnation ${sentinel.identity.incarnation}, but the identity file of ${path} ` + `says ${file.identity.incarnation}. Parts of two data directories were mixed. Check the mounts, or move ` + 'the whole directory away: the store then starts empty and its replicas are rebuilt from the other stores',
       {
         directory: path,
         environment: name,
@@ -325,9 +322,7 @@ export function checkSentinel(
 export function noSentinel(where: string, identity: StoreIdentity): DataDirectoryError {
   return new DataDirectoryError(
     'sentinel-missing',
-    `the directory belongs to store "${identity.storeId}", but ${where} is empty: its file was lost, zeroed or ` +
-      'replaced. Starting like this could break promises that the store made. Move the ' +
-      'whole directory away: the store then comes back blank and its replicas are rebuilt from the others',
+    `the directory belongs to store "${identity.storeId}", but ${where} is empty: its file was lost, zeroed or ` + 'replaced. Starting could lose votes and acknowledged writes. Move the ' + 'whole directory away: the store then starts empty and its replicas are rebuilt from the other stores',
     { environment: where, storeId: identity.storeId, incarnation: identity.incarnation },
   );
 }
@@ -335,9 +330,7 @@ export function noSentinel(where: string, identity: StoreIdentity): DataDirector
 function noIdentity(path: string, where: string): DataDirectoryError {
   return new DataDirectoryError(
     'identity-missing',
-    `${where} holds data, but ${path} has no file identity.json that says whose. Move the ` +
-      'whole directory away: the store then comes back blank and its replicas are ' +
-      'rebuilt from the others',
+    `${where} holds data, but ${path} has no identity.json. Move the whole directory away: ` + 'the store then starts empty and its replicas are rebuilt from the other stores',
     { directory: path, environment: where },
   );
 }

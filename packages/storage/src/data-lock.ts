@@ -16,24 +16,24 @@ import { must } from '@flotilla/base';
 import { DataDirectoryError } from './errors.ts';
 
 /**
- * One process per data directory (rule L14). LMDB would let a second one in, and each would then work from
- * memory that the other makes wrong. A lock must vanish with its process even after kill -9, so it is a
- * listening socket, which the kernel closes, never a file that says so:
+ * Enforces one process per data directory (rule L14). LMDB would admit a second process, and each would
+ * invalidate the other's in-memory state. The lock must be released even after SIGKILL, so it consists of
+ * listening sockets:
  *
- * - on Linux a socket in the abstract name space, named by the directory's device and inode. Taking it is
- *   atomic and it is never stale, but other containers on the machine have a name space of their own;
- * - a socket in the directory itself, which all processes of the machine share. Each has a name of its own there, and
- *   shows it before it looks for others: of two that start at once at least one sees the other and gives up. Under
- *   one common name both could find it left over from a dead process, and the second would remove what the first
- *   has just put in its place. What does not answer stays dead, so anybody may remove it.
+ * - On Linux, an abstract socket named after the directory's device and inode. Binding is atomic and the
+ *   name is never stale, but other containers have their own namespace.
+ * - A uniquely named socket in the directory, visible to all local processes. Each process publishes its
+ *   socket before it checks for others, so at least one of two concurrent processes sees the other and
+ *   fails. With a shared name, both could find a stale socket, and one would remove the other's
+ *   replacement. A socket that refuses connections is permanently stale, and any process may remove it.
  *
- * The file `lock.json` only tells people who holds the lock; nothing trusts it.
+ * `lock.json` names the holder for error messages only.
  */
 export class DataLock {
   readonly #directory: string;
   readonly #folder: number;
   readonly #servers: Server[] = [];
-  /** Name of the own socket in the directory. */
+  /** Name of this process's socket in the directory. */
   #socket: string | undefined;
 
   private constructor(directory: string) {
@@ -62,8 +62,8 @@ export class DataLock {
   }
 
   /**
-   * For a look at a directory that must stay as it is. A running store is found wherever it runs on this machine; one
-   * that starts meanwhile is kept out only where the lock needs no file: on Linux, in the same container.
+   * Locks without modifying the directory. Detects any store that is running on this machine, but excludes
+   * one that starts later only on Linux and in the same container.
    */
   static async takeWithoutTrace(directory: string): Promise<DataLock> {
     const lock = new DataLock(directory);
@@ -87,16 +87,18 @@ export class DataLock {
     this.#servers.push(server);
   }
 
-  /** The socket gets its name when it listens already: nobody may take it for a dead one. */
+  /** Renames the socket into place once it is listening, so that no other process considers it stale. */
   async #show(): Promise<void> {
     const name = `lock-${randomUUID().slice(0, 8)}.sock`;
     const path = this.#pathOf(name);
-    this.#servers.push(must(await listen(`${path}.new`), 'a name that nobody else has'));
+    this.#servers.push(must(await listen(`${path}.new`), 'an unused socket name'));
     renameSync(`${path}.new`, path);
     this.#socket = name;
   }
 
-  /** A socket path has room for some 100 bytes; through the open directory it is always short. */
+  /**
+   * Socket paths are limited to about 100 bytes; a path through the directory's descriptor is always short.
+   */
   #pathOf(name: string): string {
     return process.platform === 'linux'
       ? `/proc/self/fd/${this.#folder}/${name}`
@@ -111,12 +113,11 @@ export class DataLock {
 }
 
 const STOP_IT =
-  'Two processes on one data directory would destroy it: stop that one first, or give this store a directory of its own';
+  'Two processes would corrupt the data directory: stop the other one first, or use a different directory';
 const ASK_IT =
-  'The files of a running store change while they are read: stop the store first, or ask it with flotilla status and ' +
-  'flotilla debug bundle';
+  'The files of a running store change while they are read: stop the store first, or use flotilla status and ' + 'flotilla debug bundle';
 
-/** A server that answers nothing: that it can be reached is the message. Undefined if the name is taken. */
+/** Listens and closes every connection immediately. Returns undefined if the name is in use. */
 function listen(path: string): Promise<Server | undefined> {
   return new Promise((resolve, reject) => {
     const server = createServer((socket) => socket.destroy());
@@ -153,7 +154,7 @@ function holderPath(directory: string): string {
   return join(directory, 'lock.json');
 }
 
-/** A store with a full disk has to start: deletes need it. */
+/** Ignores a full disk: the store must still start so that data can be deleted. */
 function writeHolder(directory: string, holder: string): void {
   try {
     writeFileSync(holderPath(directory), holder, { mode: 0o600 });
@@ -171,7 +172,7 @@ function inUse(directory: string, advice: string): DataDirectoryError {
     };
     holder = host === hostname() ? `pid ${pid}` : `pid ${pid} on ${host}`;
   } catch {
-    // It has not written its name yet.
+    // The holder has not written the file yet.
   }
   return new DataDirectoryError('in-use', `${directory} is already in use by ${holder}. ${advice}`, {
     directory,

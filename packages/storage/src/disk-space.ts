@@ -4,8 +4,8 @@ import { DataDirectoryError } from './errors.ts';
 import { idleLimits, storageTuning } from './limits.ts';
 
 /**
- * Free space under a path, sampled in the background. The timer keeps no process alive. Files do not shrink when
- * something is deleted: what the data's file can use again counts as free, or a full store would stay full for ever.
+ * Samples the free space under a path, without keeping the process alive. LMDB files never shrink, so
+ * reusable pages of the state file count as free; otherwise a full store could never recover.
  */
 export class SampledDiskSpace implements DiskSpace {
   readonly #idleBytes: () => number;
@@ -15,13 +15,13 @@ export class SampledDiskSpace implements DiskSpace {
   #isClosed = false;
   readonly #timer: NodeJS.Timeout;
 
-  /** `idleBytes`: how much of the file that grows with the data holds nothing. */
+  /** `idleBytes` returns the reusable space in the state file. */
   constructor(path: string, idleBytes: () => number) {
     this.#idleBytes = idleBytes;
     this.#take(statfsSync(path));
     this.#timer = setInterval(() => {
       statfs(path, (error, now) => {
-        // A sample that fails is skipped; the next commit tells whether the disk is gone.
+        // Skip a failed sample; the next commit detects a failed disk.
         if (error === null && !this.#isClosed) this.#take(now);
       });
     }, storageTuning.diskSampleMs).unref();
@@ -49,7 +49,7 @@ export class SampledDiskSpace implements DiskSpace {
     const beyondLogBytes = availableBytes - idleLimits.logKeptBytes;
     const idleBytes = Math.max(0, this.#idleBytes() - idleLimits.neededBytes);
     const roomBytes = Math.max(0, beyondLogBytes + idleBytes);
-    // The log has a file of its own, which needs room as well.
+    // The log is a separate file and cannot use the state file's free pages.
     const isScarce = availableBytes < idleLimits.availableBytesMin;
     this.#freeBytes = isScarce ? Math.min(availableBytes, roomBytes) : roomBytes;
     this.#vacantBytes = Math.max(0, beyondLogBytes);
@@ -57,7 +57,7 @@ export class SampledDiskSpace implements DiskSpace {
   }
 }
 
-/** File systems whose locks or memory maps are not those of one machine, by their magic numbers in Linux. */
+/** Linux magic numbers of file systems whose locks or memory maps are not local. */
 const networkFileSystems: ReadonlyMap<number, string> = new Map([
   [0x6969, 'NFS'],
   [0x517b, 'SMB'],
@@ -78,15 +78,14 @@ export function networkFileSystem(magic: number): string | undefined {
   return networkFileSystems.get(magic >>> 0);
 }
 
-/** Memory maps and syncs over a network do not keep the promises that LMDB rests on (rule L14). */
+/** Network file systems lack the memory map and sync guarantees that LMDB requires (rule L14). */
 export function refuseNetworkFileSystem(directory: string, magic: number = statfsSync(directory).type): void {
   if (process.platform !== 'linux') return;
   const name = networkFileSystem(magic);
   if (name === undefined) return;
   throw new DataDirectoryError(
     'network-file-system',
-    `${directory} lies on ${name}, a network file system, on which acknowledged writes can be lost. Put the ` +
-      'data directory on a local disk or a block volume',
+    `${directory} is on ${name}, a network file system, on which acknowledged writes can be lost. Put the ` + 'data directory on a local disk or a block volume',
     { directory, fileSystem: name },
   );
 }

@@ -16,7 +16,7 @@ export type DataDirectoryProblem =
   | 'changed-while-open'
   | 'unreadable';
 
-/** A data directory that must not be used as it is. Nothing in it was changed. */
+/** The data directory cannot be used in its current state. It was not modified. */
 export class DataDirectoryError extends FlotillaError {
   override readonly code = 'FLOTILLA_DATA_DIRECTORY';
   override readonly retry = 'never';

@@ -2,37 +2,39 @@ import { close, fdatasync, fstatSync, ftruncate, openSync, write } from 'node:fs
 import { join } from 'node:path';
 
 const mebibyte = 1024 * 1024;
-/** So much should lie ready behind the last used page. */
+/** Target for the preallocated space after the last used page. */
 const ROOM_BYTES = 8 * mebibyte;
-/** One such step for a look at most: a commit may have to wait for it, and for the steps of all other files on the disk. */
+/**
+ * Growth per check. Small, because a commit may wait for this step and for those of other files on the disk.
+ */
 const STEP_BYTES = mebibyte / 4;
-/** With less room than this, larger steps follow each other, and commits wait for them. */
+/** Below this much preallocated space, larger steps run consecutively and delay commits. */
 const URGENT_BYTES = 4 * mebibyte;
 const URGENT_STEP_BYTES = mebibyte;
 /** Far above any real file, and below the offsets that Node.js rejects. */
 const FILE_BYTES_MAX = 2 ** 50;
-/** Looking costs two calls into the system; no file uses up its room in this time. */
+/** Minimum interval between size checks, which cost two native calls. */
 const LOOK_MS = 50;
 
 /**
- * Linux caches a file in pieces (folios) as large as the write that made them, and goes through all blocks of a piece whenever
- * one of them is written or synced. In room that was written by the mebibyte, a small commit takes nearly twice the processor time.
+ * Linux caches a file in folios as large as the write that created them, and visits every block of a folio
+ * when one is written or synced. With 1 MiB writes, a small commit needs nearly twice the CPU time.
  */
 const zeros = new Uint8Array(32 * 1024);
 
 /**
- * Written room makes syncs quick, and has each new page written twice. Where nobody waits for them, or space is short, a hole
- * will do. It is needed because LMDB counts pages as used that it has freed without writing them: a file that ends before
- * them looks cut.
+ * Written zeros make syncs fast, but each new page is written twice. A sparse hole suffices if sync latency
+ * does not matter or space is low. The hole covers pages that LMDB allocated and freed without writing; a
+ * file that ends before them appears truncated.
  */
 export type RoomKind = 'written' | 'hole';
 
 /**
- * Keeps room behind the used part of an LMDB file. A sync that makes a file longer has to wait for the
- * journal of the file system, and that one for whatever else it holds; a sync inside the file does not. LMDB
- * itself grows its file page by page, at every commit.
+ * Preallocates space after the used part of an LMDB file, which LMDB would otherwise extend at every commit.
+ * A sync that extends a file waits for the file system's journal, including unrelated writes; a sync within
+ * the file does not.
  *
- * Steps run only while no transaction does: nobody else writes to the file then, so zeros cannot meet pages.
+ * Steps run only between transactions, so the zeros cannot overwrite pages.
  */
 export class FileRoom {
   readonly #fd: number;
@@ -51,7 +53,7 @@ export class FileRoom {
     this.#isReady = isReady;
   }
 
-  /** `soon`: at the next quiet moment. `now`: before the next transaction. */
+  /** `soon`: when the writer is idle. `now`: before the next transaction. */
   need(): 'none' | 'soon' | 'now' {
     if (this.#disabled || this.#closed) return 'none';
     const now = performance.now();
@@ -68,12 +70,15 @@ export class FileRoom {
     if (ahead < -FILE_BYTES_MAX) return 'none';
     if (ahead >= ROOM_BYTES || !this.#isReady()) return 'none';
     if (ahead < URGENT_BYTES) return 'now';
-    // Replicas use up their room at the same moment: if all made more right then, no majority would be quick.
+    // Randomized, because replicas run low at the same time and would otherwise slow down a whole quorum.
     const lack = (ROOM_BYTES - ahead) / (ROOM_BYTES - URGENT_BYTES);
     return this.#kind() === 'hole' || Math.random() < lack ? 'soon' : 'none';
   }
 
-  /** Adds one step and brings it to the disk, so that no commit has to. Room is a comfort: if it cannot be had, LMDB grows its file as ever. */
+  /**
+   * Extends the file by one step and syncs written zeros. A failure disables preallocation; LMDB then grows
+   * the file.
+   */
   grow(done: () => void): void {
     const from = Math.max(fstatSync(this.#fd).size, this.#usedBytes());
     const isUrgent = this.#need === 'now';
@@ -93,7 +98,10 @@ export class FileRoom {
     });
   }
 
-  /** `done` waits for all writes, also after one has failed: a late one could meet the pages of the next transaction. */
+  /**
+   * Waits for all writes even after a failure, because a late write could overwrite the next transaction's
+   * pages.
+   */
   #writeZeros(from: number, bytes: number, done: (failure: Error | null) => void): void {
     let open = bytes / zeros.length;
     let first: Error | null = null;

@@ -1,8 +1,8 @@
 import type { GroupName } from '@flotilla/base';
 
 /**
- * Map from group names without a string per look-up: by gid first, then along the few incarnations of that
- * gid that a store knows (nearly always one).
+ * A map keyed by group name that builds no string per lookup. It indexes by gid and then searches the
+ * incarnations, of which there is usually one.
  */
 export class GroupMap<T> {
   readonly #byGid = new Map<number, { readonly incarnation: number; readonly value: T }[]>();
@@ -14,7 +14,7 @@ export class GroupMap<T> {
     return undefined;
   }
 
-  /** Adds a group that is not there yet. */
+  /** The group must not be present yet. */
   add(group: GroupName, value: T): void {
     const slots = this.#byGid.get(group.gid);
     const slot = { incarnation: group.incarnation, value };

@@ -13,16 +13,16 @@ export const INITIAL_STORAGE_FORMAT = 1;
 export interface StoreIdentity {
   readonly clusterId: string;
   readonly storeId: StoreId;
-  /** Made anew for every blank data directory. */
+  /** Generated for every new data directory. */
   readonly incarnation: string;
   readonly formatVersion: number;
 }
 
 /**
- * The identity file. It is written three times: as `blank`, with an empty cluster id, when the directory is first
- * opened; as `establishing` before the sentinels are put into the two LMDB environments; as `established` afterwards.
- * Only the last one claims that data must be there. A file of its own for the incarnation could outlive the data, and
- * an empty store would come back under a name that has voted.
+ * The identity file passes through three states: `blank`, with an empty cluster ID, at the first open;
+ * `establishing` before the sentinels are written to the two LMDB environments; and `established` afterwards.
+ * Only the last requires the data to exist. The incarnation has no separate file, which could outlive the
+ * data and let an empty store return under an identity that has voted.
  */
 export interface IdentityFile {
   readonly identity: StoreIdentity;
@@ -42,7 +42,7 @@ export function encodeIdentity(file: IdentityFile): string {
   return `${JSON.stringify({ ...content, checksum: checksum(content) }, undefined, 2)}\n`;
 }
 
-/** What is wrong with the text, or the identity in it. */
+/** Returns the identity, or a description of why the text is invalid. */
 export function decodeIdentity(text: string): IdentityFile | string {
   let value: unknown;
   try {
@@ -52,7 +52,7 @@ export function decodeIdentity(text: string): IdentityFile | string {
   }
   if (typeof value !== 'object' || value === null) return 'it is not a JSON object';
   const { checksum: stored, ...content } = value as Record<string, unknown>;
-  if (stored !== checksum(content)) return 'its checksum does not fit its content';
+  if (stored !== checksum(content)) return 'its checksum does not match its content';
   const { clusterId, storeId, incarnation, formatVersion, state } = content;
   const sound =
     typeof clusterId === 'string' &&
@@ -61,11 +61,11 @@ export function decodeIdentity(text: string): IdentityFile | string {
     typeof incarnation === 'string' &&
     typeof formatVersion === 'number' &&
     (state === 'blank' || state === 'establishing' || state === 'established');
-  if (!sound) return 'a field is missing or has another type';
+  if (!sound) return 'a field is missing or has the wrong type';
   return { identity: { clusterId, storeId, incarnation, formatVersion }, state };
 }
 
-/** The file of a blank directory ties it to no store and no cluster, and vouches for no data. */
+/** The file of an uninitialized directory does not bind it to a store or cluster, and implies no data. */
 export function unlessBlank(file: IdentityFile | undefined): IdentityFile | undefined {
   return file?.state === 'blank' ? undefined : file;
 }
@@ -89,9 +89,7 @@ export async function readIdentity(directory: string): Promise<IdentityFile | un
   if (typeof file === 'string') {
     throw new DataDirectoryError(
       'identity-damaged',
-      `${path} says which store this directory belongs to, but ${file}. The disk or somebody changed it, so ` +
-        'the rest of the directory is not trusted either. Move ' +
-        'the directory away: the store then comes back blank and its replicas are rebuilt from the others',
+      `the identity file ${path} is invalid: ${file}. The rest of the directory cannot be trusted. Move ` + 'the directory away: the store then starts empty and its replicas are rebuilt from the other stores',
       { path, why: file },
     );
   }
@@ -106,7 +104,7 @@ export async function readIdentity(directory: string): Promise<IdentityFile | un
   return file;
 }
 
-/** Replaces the file so that a crash at any moment leaves the old or the new one, whole. */
+/** Replaces the file atomically and durably. */
 export async function writeIdentity(directory: string, file: IdentityFile): Promise<void> {
   const path = join(directory, FILE_NAME);
   const temporary = `${path}.tmp`;

@@ -6,10 +6,10 @@ export interface KeyRange {
   readonly to: Uint8Array;
 }
 
-/** Two shards move into a store at a time, and the pages of each join up. */
+/** A store imports two shards at a time, and the ranges of each shard's pages merge. */
 const RANGES_MAX = 16;
 
-/** A few ranges. One that begins where another ends makes that one longer. */
+/** A bounded list of ranges. A range that begins at the end of another extends it. */
 export class KeyRanges {
   readonly #ranges: KeyRange[] = [];
 
@@ -17,7 +17,7 @@ export class KeyRanges {
     return this.#ranges;
   }
 
-  /** False, and nothing changes, if it would be one too many. */
+  /** Returns false, without a change, if the list is full. */
   add(range: KeyRange): boolean {
     const at = this.#ranges.findIndex(({ to }) => equalBytes(to, range.from));
     const before = this.#ranges[at];
@@ -32,7 +32,7 @@ export class KeyRanges {
   }
 }
 
-/** What `walk` yields of [from, to) in either direction, without the ranges. It is never asked for these, which may be large. */
+/** Calls `walk` for the parts of [from, to) outside `ranges`, in either direction, and yields its results. */
 export function* outside<Pair>(
   ranges: readonly KeyRange[],
   from: Uint8Array,

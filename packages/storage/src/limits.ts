@@ -4,39 +4,51 @@ import type { TransactionLimits } from './lmdb-writer.ts';
 const mebibyte = 1024 * 1024;
 
 export interface StorageTuning {
-  /** Deletes of log runs that nothing refers to any more, taken along by each log transaction beyond as many as it puts. */
+  /** Unreferenced runs that each log transaction may delete in addition to one per put. */
   readonly garbageDeletesMax: number;
-  /** They get a transaction of their own when less than so much was written in so long. */
+  /** They get their own transaction if fewer than `garbageQuietBytesMax` were written in this interval. */
   readonly garbageDelayMs: number;
   readonly garbageQuietBytesMax: number;
-  /** Such a transaction ends with the compacted run that reaches this: commits wait behind it. */
+  /** Limits the compacted runs in such a transaction, because commits wait behind it. */
   readonly garbageBytesMax: number;
   /** Recent entries of all groups, kept in memory. */
   readonly entryCacheBytesMax: number;
   /**
-   * They stay for so long, or up to twice that: by then they are applied and sent. What outlives two collections of young
-   * objects is freed by a full one only, and hundreds of megabytes would wait for it.
+   * Entries stay cached for one to two such intervals, by which time they are applied and sent. Objects that
+   * survive two minor garbage collections are freed only by a full one, so longer retention costs hundreds of
+   * megabytes.
    */
   readonly entryCacheMs: number;
-  /** One transaction of background removal, and the pause between two: a sync of it delays the syncs of the log. */
+  /**
+   * Keys per background removal transaction, and the delay between two. Their syncs delay those of the log.
+   */
   readonly releaseKeysMax: number;
   readonly releaseDelayMs: number;
-  /** Large and cold records are dear to remove: beyond so many keys a transaction ends once it has used so many slices, … */
+  /**
+   * Large or uncached records are expensive to remove. Beyond this many keys, a transaction ends after
+   * `releaseSlices` time slices.
+   */
   readonly releaseKeysMin: number;
   readonly releaseSlices: number;
-  /** … unless the disk has less left than this. Snapshots that are abandoned can come faster than they would go then. */
+  /**
+   * Below this much free disk space `releaseSlices` does not apply, so that removal keeps up with abandoned
+   * snapshots.
+   */
   readonly releaseVacantBytesMin: number;
   readonly snapshotsMax: number;
-  /** A snapshot ends when it was not read for so long … */
+  /** A snapshot is closed if it is not read for this long. */
   readonly snapshotIdleMsMax: number;
-  /** … or before the pages that it keeps leave the disk less than so much. It may always keep the latter. */
+  /**
+   * A snapshot is closed before its pinned pages reduce free space below this. It may always pin
+   * `snapshotSpareBytes`.
+   */
   readonly snapshotVacantBytesMin: number;
   readonly snapshotSpareBytes: number;
-  /** What is written between two samples must fit into the reserve that the host keeps. */
+  /** The writes between two samples must not exceed the host's free space reserve. */
   readonly diskSampleMs: number;
 }
 
-/** Numbers that are safe to change between two starts. */
+/** Settings that are safe to change across restarts. */
 export const storageTuning: StorageTuning = {
   garbageDeletesMax: 256,
   garbageDelayMs: 100,
@@ -62,33 +74,40 @@ export const keyBytesMax = 1_900;
 /** Log commits begin at once, and stay below both limits (rule L10) unless a single commit is larger by itself. */
 export const logLimits: TransactionLimits = { bytesMax: 4 * mebibyte, putsMax: 2_000 };
 
-/** A memory table that reaches `bytesMax` or `putsMax` is sealed with the commit that did it. */
+/** A memtable is sealed after the commit that reaches `bytesMax` or `putsMax`. */
 export interface CheckpointLimits extends TransactionLimits {
-  /** Between the beginnings of two checkpoints, unless there is a reason for one. */
+  /** Default interval between the starts of two checkpoints. */
   readonly paceMs: number;
-  /** A checkpoint that takes two such steps makes tables smaller, down to `putsMin`; a full one within one, larger again. */
+  /**
+   * A checkpoint that takes two steps lowers the key limit, down to `putsMin`. A full one within one step
+   * raises it.
+   */
   readonly stepMs: number;
   readonly putsMin: number;
-  /** Of a table before a disk that has not shown its speed yet. */
+  /** Key limit until the disk's speed is known. */
   readonly putsFirst: number;
-  /** A table that has spared the disk so much, because keys were written again, … */
+  /** A checkpoint is deferred only if the memtable has absorbed this many bytes of overwrites. */
   readonly savedBytesMin: number;
-  /** … gathers for another pace if so much was put in the last one. */
+  /** A checkpoint is deferred only if this many bytes were written in the last interval. */
   readonly busyBytesMin: number;
-  /** But not with so many deletions: the first scan to meet them walks over all of them. */
+  /** This many tombstones prevent deferral, because the first scan to reach them visits all of them. */
   readonly deletionsMax: number;
-  /** Of all keys and values that were put, also where one replaced another: a crash applies them again. */
+  /**
+   * Limits the keys and values written between checkpoints, overwrites included, and thus the replay after a
+   * crash.
+   */
   readonly writtenBytesMax: number;
-  /** So much of filled ranges is written ahead of its checkpoint, in a sync that is too short to hold up the log. */
+  /** Bytes of filled ranges per early write, small enough that the sync does not delay the log. */
   readonly aheadBytesMin: number;
 }
 
 /**
- * Checkpoints are rare and large: nobody waits for them, and a page that is written once for many records costs less.
- * The pages of a shard that moves in are written ahead: the sync of 10 MiB at once holds up the syncs of the log.
+ * Checkpoints are infrequent and large: clients do not wait for them, and each page write then covers many
+ * records. The pages of an imported shard are written early, because syncing 10 MiB at once delays the syncs
+ * of the log.
  *
- * Each put of a large state may change a page of its own, and LMDB keeps 131,072 of them in memory: more than that it
- * would write while everybody waits.
+ * In a large state each put can dirty its own page. Beyond 131,072 dirty pages, LMDB spills them
+ * synchronously.
  */
 export const checkpointLimits: CheckpointLimits = {
   paceMs: 4_000,
@@ -104,7 +123,10 @@ export const checkpointLimits: CheckpointLimits = {
   aheadBytesMin: mebibyte / 2,
 };
 
-/** The value that reaches `bytesMax` still goes in. For a large value the copy costs more than the search that is saved. */
+/**
+ * The value that reaches `bytesMax` is still cached. Above `valueBytesMax`, copying costs more than the
+ * lookup.
+ */
 export const recordCacheLimits: {
   readonly bytesMax: number;
   readonly keysMax: number;
@@ -116,25 +138,28 @@ export const recordCacheLimits: {
 };
 
 /**
- * A scan asks at each `strideKeys`th deletion in a row whether it may leap: that costs about as much as so many steps. With
- * `rangesMax` bare ranges all are forgotten.
+ * A scan checks for a range to skip after every `strideKeys` consecutive tombstones; the check costs about
+ * that many steps. All ranges are dropped when there are `rangesMax`.
  */
 export const bareRangeLimits: { readonly strideKeys: number; readonly rangesMax: number } = {
   strideKeys: 8,
   rangesMax: 4_096,
 };
 
-/** With less free space than this, the log gets no written room ahead: the space is worth more than the speed. */
+/** Below this much free space, the log file is preallocated sparsely. */
 export const roomFreeBytesMin: number = 1024 * mebibyte;
 
 export const idleLimits: {
-  /** What lies idle inside the file of the states counts as free beyond what transactions need: they write each page anew. */
+  /** Free pages of the state file that are reserved for copy-on-write and do not count as free space. */
   readonly neededBytes: number;
-  /** With less left in the file system, no more than that is free: a store has to be short of room before it is deaf to data. */
+  /**
+   * Below this much file system space, free pages add nothing, so that a store reports low space before it
+   * rejects replicated data.
+   */
   readonly availableBytesMin: number;
   /**
-   * Of the file system, and not counted as free. A state that grows until its store is deaf has to stop well above
-   * `availableBytesMin`, or emptying it would not help (decision 6).
+   * File system space reserved for the log. The state must stop growing well above `availableBytesMin`, or
+   * deleting records would not let the store recover (decision 6).
    */
   readonly logKeptBytes: number;
 } = {
@@ -143,25 +168,28 @@ export const idleLimits: {
   logKeptBytes: 128 * mebibyte,
 };
 
-/** How long the event loop may be held up by one slice of a state transaction. */
+/** How long one slice of a state transaction may block the event loop. */
 export const stateSliceMs = 1;
 
-/** How long the loop then has for itself, … */
+/** The pause after each slice. */
 export const stateRestMs = 3;
 
-/** … for so long in one transaction: what is written meanwhile lies in memory. */
+/** A transaction stops pausing after this long, because concurrent writes accumulate in memory. */
 export const stateRestsMsMax = 1_500;
 
 /**
- * The pace of one store: by its name between 0.75 and 1.25 of the common one. Stores that were started together and
- * serve the same groups would otherwise write their states at the same moments, and no majority would be quick then.
+ * Returns a store's checkpoint interval: 0.75 to 1.25 times the default, derived from its ID. Stores that
+ * start together would otherwise checkpoint at the same time and slow down a whole quorum.
  */
 export function statePaceMsOf(storeId: string, hasher: Hasher): number {
   hasher.hash(new TextEncoder().encode(storeId));
   return Math.round(checkpointLimits.paceMs * (0.75 + (hasher.low % 1024) / 2048));
 }
 
-/** What a store of that pace writes ahead at a time. Replicas get the same pages together, and must not sync them together. */
+/**
+ * Returns the size of an early write. It varies by store, so that replicas do not sync the same pages
+ * simultaneously.
+ */
 export function portionBytesOf(paceMs: number): number {
   return Math.max(1, checkpointLimits.aheadBytesMin * (paceMs / checkpointLimits.paceMs));
 }

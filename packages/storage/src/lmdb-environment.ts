@@ -24,8 +24,8 @@ interface PageCounts {
 }
 
 /**
- * One LMDB environment, opened under rule L1: a commit is visible only after it is durable, an unflushed
- * meta page is never trusted, and nothing lies between the bytes we hand over and the bytes on disk.
+ * One LMDB environment, opened under rule L1: a commit is visible only after it is durable, an unflushed meta
+ * page is never trusted, and values are stored without encoding, compression or caching.
  */
 export class LmdbEnvironment {
   readonly path: string;
@@ -65,12 +65,15 @@ export class LmdbEnvironment {
     return mapFault(this.path, 2 * Math.max(neededBytes, this.#mapBytes));
   }
 
-  /** The table that names all others. Every transaction writes its one page, so a small record there costs nothing. */
+  /**
+   * The table that lists all others. Every transaction rewrites its single page, so a small record there is
+   * free.
+   */
   get main(): LmdbTable {
     return this.#root;
   }
 
-  /** A named table. There is a fixed handful of them, never one per group. */
+  /** Opens a named table. The set of tables is fixed and independent of the groups. */
   table(name: string): LmdbTable {
     const table = this.#root.openDB<Uint8Array, Uint8Array>(name, {
       ...tableOptions,
@@ -88,25 +91,25 @@ export class LmdbEnvironment {
     return describeFlags(nativeAddon.getEnvFlags(inside.env.address));
   }
 
-  /** Runs the puts of `write` as one transaction; the promise says true once it is durable. */
+  /** Runs the puts of `write` as one transaction. Resolves to true once it is durable. */
   batch(write: () => void): Promise<boolean> {
     return this.#root.batch(write);
   }
 
   /**
-   * Runs the puts of `write` as one transaction that is held open over turns of the event loop: each value that
-   * the generator yields lets the loop go on for so many ms, 0 for one turn. Reads meanwhile see what was put so far.
-   * Nobody else may write.
+   * Runs the puts of `write` as one transaction that stays open across turns of the event loop. The generator
+   * yields the length of each pause in ms, or 0 for one turn. LMDB reads during a pause see the puts so far.
+   * No other write may run concurrently.
    */
   async transaction(write: () => Generator<number>): Promise<boolean> {
     const { env } = this.#root as unknown as { readonly env: { abortTxn(): void; resumeWriting(): void } };
-    // At its exit a process waits for the thread of LMDB, and that one for the end of this transaction: without
-    // this a process with a fatal fault would stay for ever, silent, with its lock and its connections.
+    // An exiting process waits for LMDB's writer thread, which waits for this transaction. Without the abort,
+    // a fatal error would leave the process hanging with its lock and connections.
     const giveUp = (): void => {
       env.abortTxn();
       env.resumeWriting();
     };
-    // A child, because only a child can be given up: LMDB commits the rest of any other one that throws.
+    // Only a child transaction can be aborted. LMDB commits any other one even if its callback throws.
     await this.#root.childTransaction(async () => {
       process.once('exit', giveUp);
       try {
@@ -138,7 +141,7 @@ export class LmdbEnvironment {
     return (lastPageNumber + 1) * pageSize;
   }
 
-  /** Bytes of the file in which nothing is stored: most of what comes goes there before the file grows. */
+  /** Returns the bytes in free pages, which LMDB mostly reuses before it grows the file. */
   idleBytes(): number {
     // Statistics are read through the map, which raises SIGBUS if the file was truncated.
     if (this.file.check() !== undefined) return 0;
@@ -155,7 +158,7 @@ export class LmdbEnvironment {
     return Math.max(0, this.usedBytes() - pages * pageSize);
   }
 
-  /** Reads after this see everything durable now. */
+  /** Makes later reads see all durable commits. */
   refresh(): void {
     this.#root.resetReadTxn();
   }
@@ -178,7 +181,7 @@ export const tableOptions = {
   compression: false,
 } as const;
 
-/** LMDB reads all values into one buffer. Without this it copies each value of a range out of it. */
+/** Returns views of LMDB's shared read buffer. By default, a range copies each value. */
 export const fleeting = {
   encode: (value: Uint8Array): Uint8Array => value,
   decode: (shared: Uint8Array, bytes: number): Uint8Array =>
@@ -195,7 +198,7 @@ const fixedOptions = {
   useWritemap: false,
   noMemInit: false,
   noSubdir: false,
-  // We batch by ourselves. With this on, LMDB wraps every batch in one of its own, whose promise it drops: a
-  // failed commit would end the process as an unhandled rejection instead of being answered.
+  // `LmdbWriter` does the batching. With this option LMDB wraps each batch in its own and drops that promise,
+  // so a failed commit would be an unhandled rejection.
   eventTurnBatching: false,
 } as const;

@@ -11,24 +11,23 @@ import type { LogWrite, ReplicaRecord } from '@flotilla/ports';
 import { LogCache } from './log-cache.ts';
 import { groupKey, type RunHead } from './log-format.ts';
 
-/** A run is at most this long, unless one entry is longer: reading one entry reads its run. */
+/** Maximum size of a run with several entries. Reading one entry reads its whole run. */
 const RUN_BYTES_MAX = 256 * 1024;
 
-/** What the group needs from its store while a write is taken in. */
+/** The store operations that a group uses to apply a write. */
 export interface LogPlan {
   putReplica(group: LmdbLogGroup): void;
   putHardState(group: LmdbLogGroup): void;
   /** Returns the low half of the checksum of the run. */
   putRun(group: LmdbLogGroup, head: RunHead, entries: readonly Entry[]): number;
   deleteRun(group: LmdbLogGroup, epoch: number, first: number): void;
-  /** The run may go at any time after this commit. `bytes`: of one that was compacted away. */
+  /** The run may be deleted at any time after this commit. `bytes` is given for a compacted run. */
   abandonRun(group: LmdbLogGroup, epoch: number, first: number, bytes?: number): void;
   readRun(group: LmdbLogGroup, first: number): readonly Entry[];
 }
 
 /**
- * Index of one log: where its runs begin and at which indexes the term changes. The disk holds the runs, this
- * says what they mean. Everything here is ahead of the disk by the commits that are pending.
+ * In-memory index of one log: where its runs begin and where the term changes. It includes pending commits.
  */
 export class LmdbLogGroup {
   readonly name: GroupName;
@@ -39,7 +38,7 @@ export class LmdbLogGroup {
   last: number;
   payloadBytes = 0;
   damage: CorruptionError | undefined;
-  /** Runs found at open in a damaged group, to be abandoned when the replica is replaced. */
+  /** Runs of a corrupt group found at open, to be abandoned when the replica is replaced. */
   found: { readonly epoch: number; readonly first: number }[] = [];
   readonly cache: LogCache;
   #runs: { readonly first: number; readonly bytes: number; readonly sum: number }[] = [];
@@ -63,7 +62,7 @@ export class LmdbLogGroup {
     const { start } = this.record;
     if (index === start.index) return start.term;
     if (index < start.index || index > this.last) return undefined;
-    // Nearly every question is about the end of the log.
+    // Most lookups are near the end of the log.
     for (let at = this.#terms.length - 1; at >= 0; at--) {
       const span = must(this.#terms[at], 'a term');
       if (span.from <= index) return span.term;
@@ -93,7 +92,7 @@ export class LmdbLogGroup {
     return groupNameText(this.name);
   }
 
-  /** Takes over a run that is on the disk already, in order. */
+  /** Indexes a stored run. Runs must be added in order. */
   adopt(first: number, sum: number, entries: readonly Entry[]): void {
     let bytes = 0;
     for (const entry of entries) {
@@ -124,7 +123,7 @@ export class LmdbLogGroup {
       record.raftId > old.raftId ||
         (record.raftId === old.raftId && !old.removed) ||
         this.damage !== undefined,
-      () => `${this.text}: raft id ${record.raftId} cannot follow ${old.raftId}; ids are never used again`,
+      () => `${this.text}: raft id ${record.raftId} cannot follow ${old.raftId}; ids are never reused`,
     );
     let epoch = this.epoch;
     for (const run of this.#runs) plan.abandonRun(this, epoch, run.first);
@@ -164,7 +163,7 @@ export class LmdbLogGroup {
     let bytes = 0;
     for (let at = 0; at < entries.length; at++) {
       const entry = must(entries[at], 'an entry');
-      assert(entry.index === base + at, () => `${this.text}: entry ${entry.index} stands at ${base + at}`);
+      assert(entry.index === base + at, () => `${this.text}: found entry ${entry.index} at index ${base + at}`);
       if (at > from && bytes + entry.data.length > RUN_BYTES_MAX) {
         this.#putRun(entries.slice(from, at), bytes, plan);
         from = at;
@@ -192,12 +191,12 @@ export class LmdbLogGroup {
   }
 
   /**
-   * Removes all from `index` on. The run that is cut is written anew with what stays of it (never with what
-   * was compacted). Returns the lowest index whose stored form changes.
+   * Removes the entries from `index` on, and rewrites the affected run with its remaining uncompacted
+   * entries. Returns the lowest index whose stored form changes.
    */
   #truncate(index: number, plan: LogPlan): number {
     const at = this.#runAt(index);
-    const cut = must(this.#runs[at], 'the run that is cut');
+    const cut = must(this.#runs[at], 'the truncated run');
     const keepFirst = Math.max(cut.first, this.first);
     let keep: readonly Entry[] = [];
     if (keepFirst < index) {
@@ -249,7 +248,7 @@ export class LmdbLogGroup {
     const newest = this.#terms.at(-1);
     if (newest?.term === term) return;
     const before = newest?.term ?? this.record.start.term;
-    assert(term >= before, () => `${this.text}: the term falls from ${before} to ${term} at entry ${index}`);
+    assert(term >= before, () => `${this.text}: the term decreases from ${before} to ${term} at entry ${index}`);
     this.#terms.push({ from: index, term });
   }
 

@@ -29,9 +29,9 @@ import { LogGarbage } from './log-garbage.ts';
 import { type AbandonedRun, recoverLogs } from './log-recovery.ts';
 import { ReadPages } from './read-pages.ts';
 
-/** Of each run that a log consists of: its place in the index, in memory and on the disk. */
+/** Index overhead per run, in memory and on disk. */
 const RUN_COST_BYTES = 160;
-/** Runs that one question reads from the disk, a millisecond of work. Who wants more asks on from there. */
+/** Runs that one call reads from disk: about 1 ms of work. The caller continues with another call. */
 const RUNS_READ_MAX = 256;
 
 interface LogWork {
@@ -55,17 +55,17 @@ interface Operation {
 export interface LmdbLogOptions {
   readonly timers: Timers;
   readonly hasher: Hasher;
-  /** Commits are refused as a fault of the caller while this says false. */
+  /** While this returns false, a commit fails an assertion. */
   readonly ready?: () => boolean;
-  /** False while the disk has better use for its space than written room ahead of the file. */
+  /** Returns false while disk space is too low to preallocate with zeros. */
   readonly mayGrow?: () => boolean;
   readonly cacheBytesMax?: number;
 }
 
 /**
- * Logs of all groups in one LMDB environment. Memory holds an index of every log and the recent entries, so
- * that only followers far behind are served from the disk. Hard states and replica records have tables of
- * their own: side by side they fill few pages, and each commit of many groups rewrites all of them.
+ * The logs of all groups in one LMDB environment. An index of every log and the recent entries stay in
+ * memory, so only lagging followers cause disk reads. Hard states and replica records have separate tables,
+ * so that a commit of many groups rewrites few pages.
  */
 export class LmdbLogStore implements LogStore {
   readonly #environment: LmdbEnvironment;
@@ -82,7 +82,7 @@ export class LmdbLogStore implements LogStore {
   readonly #pages = new ReadPages<LmdbLogGroup>();
   /** Groups with cached entries; the one that was appended to least recently comes first. */
   readonly #recent = new Set<LmdbLogGroup>();
-  /** Left-over runs whose abandonment is part of a written transaction. */
+  /** Runs that a written transaction has made unreferenced. */
   readonly #garbage: LogGarbage;
   #garbageTimer: TimerId | undefined;
   #writtenBytes = 0;
@@ -167,7 +167,7 @@ export class LmdbLogStore implements LogStore {
     };
     let reads = 0;
     for (let index = lo + found.length; index < hi; ) {
-      // An entry that is larger by itself has used up the room: the next run would be read for nothing.
+      // An oversized entry has already exceeded the limit, so do not read the next run.
       if (bytes > bytesMax) return end();
       const cached = index >= log.cache.first;
       if (!cached && reads++ === RUNS_READ_MAX) return end();
@@ -218,7 +218,7 @@ export class LmdbLogStore implements LogStore {
 
   bytes(group: GroupName): number {
     const log = this.#groups.get(group);
-    // A log of many small commits takes memory that its entries do not show.
+    // With many small commits, the index is a significant part of the size.
     return log === undefined ? 0 : log.payloadBytes + RUN_COST_BYTES * log.runCount;
   }
 
@@ -227,12 +227,12 @@ export class LmdbLogStore implements LogStore {
     return this.#cacheBytes;
   }
 
-  /** Stored runs that nothing refers to any more and that wait for their removal. */
+  /** Number of unreferenced runs that await removal. */
   get leftOverRuns(): number {
     return this.#garbage.count;
   }
 
-  /** LMDB transactions since the environment was made. */
+  /** LMDB transactions since the environment was created. */
   get transactions(): number {
     return this.#writer.counter;
   }
@@ -272,8 +272,7 @@ export class LmdbLogStore implements LogStore {
     // A corrupt page pointer can lead to an older run with the same key and a valid checksum.
     if (run === undefined || run.sum !== log.sumOf(first)) {
       throw new CorruptionError(
-        `log of group ${log.text}: the entries from ${first} on were stored but are not there any more. ` +
-          'The replica must not vote or answer; it is to be replaced under a new raft id',
+        `log of group ${log.text}: the stored entries from ${first} on are missing. ` + 'The replica must not vote or serve requests, and must be replaced under a new raft id',
         { group: log.text, first },
       );
     }
@@ -332,7 +331,7 @@ export class LmdbLogStore implements LogStore {
     if (log.cache.bytes === 0) this.#recent.delete(log);
   }
 
-  /** With little traffic, left-overs get transactions of their own, with pauses. */
+  /** When traffic is low, removes unreferenced runs in paced background transactions. */
   #collectLater(): void {
     if (this.#garbage.count === 0 || this.#garbageTimer !== undefined || this.#writer.closing) return;
     const busyAtBytes = this.#writtenBytes + storageTuning.garbageQuietBytesMax;

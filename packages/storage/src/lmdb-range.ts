@@ -11,24 +11,24 @@ interface StoredPair {
 /** MDB_PAGE_NOTFOUND, MDB_CORRUPTED and MDB_INVALID. Any other error says nothing about the data. */
 const damageCodes: readonly unknown[] = [-30797, -30796, -30793];
 
-/** Runs a read of the table. Where LMDB meets a damaged page, that is told as any other damage is. */
+/** Runs a read of the table and converts LMDB's page errors to `CorruptionError`. */
 export function guardRead<T>(table: LmdbTable, read: () => T): T {
   try {
     return read();
   } catch (cause) {
     const { code, message } = cause as Error & { readonly code?: unknown };
     if (!damageCodes.includes(code)) throw cause;
-    // All reads of a turn share one transaction. The others shall not suffer from this one.
+    // All reads of a turn share one transaction, which this error has invalidated.
     table.resetReadTxn();
     throw new CorruptionError(
-      `LMDB cannot read on: ${message}; pages of the file are damaged`,
+      `LMDB read failed: ${message}; the file has corrupt pages`,
       {},
       { cause },
     );
   }
 }
 
-/** The same for each step of a walk, and for nothing that is done between them. */
+/** Applies `guardRead` to each step of an iteration, but not to the consumer. */
 export function* guardWalk<T>(table: LmdbTable, pairs: Iterable<T>): Generator<T> {
   const walk = guardRead(table, () => pairs[Symbol.iterator]());
   const next = (): IteratorResult<T> => walk.next();
@@ -40,11 +40,11 @@ export function* guardWalk<T>(table: LmdbTable, pairs: Iterable<T>): Generator<T
   }
 }
 
-/** What is stored under the key; valid until the next read of any table. */
+/** Returns the stored value, valid until the next read of any table. */
 export function readShared(table: LmdbTable, key: Uint8Array): Uint8Array | undefined {
   const bytes = guardRead(table, () => table.getBinaryFast(key));
   if (bytes === undefined) return undefined;
-  // What came is a buffer that LMDB uses for every read; only its length field tells how much of it is ours.
+  // LMDB reuses this buffer for every read and overrides its `length` with the size of the value.
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 

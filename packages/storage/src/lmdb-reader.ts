@@ -10,9 +10,9 @@ import { storedRange } from './lmdb-range.ts';
 import { checkMetaPages } from './meta-pages.ts';
 
 /**
- * One LMDB environment that is read and left as it is, to the last byte. LMDB wants to write a lock file even for
- * that, so it is shown a folder of its own, which holds nothing but a link to the data and is gone again as soon as
- * both files are open. Nobody else may use the environment meanwhile: the lock of the data directory sees to it.
+ * Reads an LMDB environment without modifying its directory. LMDB writes a lock file even in read-only mode,
+ * so it opens a temporary directory with a symbolic link to the data file. The caller must hold the data
+ * directory's lock, because no other process may use the environment concurrently.
  */
 export class LmdbReader {
   readonly path: string;
@@ -33,7 +33,7 @@ export class LmdbReader {
         ...tableOptions,
         path: folder,
         readOnly: true,
-        // As its store does: what was not brought to the disk whole is not believed.
+        // Like a running store, ignore commits that were not fully synced.
         safeRestore: true,
         overlappingSync: false,
         noSubdir: false,
@@ -45,7 +45,10 @@ export class LmdbReader {
     }
   }
 
-  /** Undefined if there is no table of that name. Ranges of a fleeting one hand out values that are good until the next read. */
+  /**
+   * Returns undefined if there is no such table. With `isFleeting`, range values are valid only until the
+   * next read.
+   */
   table(name: string, isFleeting = false): LmdbTable | undefined {
     const options = isFleeting ? { ...tableOptions, encoder: fleeting } : { ...tableOptions };
     return this.guard(() => {
@@ -58,7 +61,7 @@ export class LmdbReader {
     });
   }
 
-  /** Runs a read of a table; where LMDB fails, it throws `CorruptionError`. */
+  /** Runs a read and converts LMDB errors to `CorruptionError`. */
   guard<T>(read: () => T): T {
     try {
       return read();
@@ -67,7 +70,7 @@ export class LmdbReader {
     }
   }
 
-  /** Stored pairs of [from, to) in either direction. Throws `CorruptionError` where LMDB cannot go on. */
+  /** Yields the pairs of [from, to) in either direction. Throws `CorruptionError` if LMDB cannot continue. */
   *range(
     table: LmdbTable,
     from: Uint8Array,
@@ -80,9 +83,9 @@ export class LmdbReader {
         last = plainBytes(pair.key);
         yield { key: last, value: plainBytes(pair.value) };
       }
-      // Damaged pages can end a walk without a word; seen from the other end there is more then.
+      // A corrupt page can end the iteration silently, so compare with the first key from the other end.
       for (const { key } of storedRange(table, from, to, !reverse)) {
-        if (!equalBytes(key, last)) throw new Error('keys are out of reach');
+        if (!equalBytes(key, last)) throw new Error('some keys are unreachable');
         break;
       }
     } catch (error) {
@@ -103,7 +106,7 @@ export class LmdbReader {
     return (lastPageNumber + 1) * pageSize;
   }
 
-  /** What can be seen of the file as a whole; empty if nothing is wrong with it. */
+  /** Describes a truncation of the file; empty if there is none. */
   shortage(): string {
     try {
       this.guard(() => checkFileLength(this.#file));
@@ -119,7 +122,7 @@ export class LmdbReader {
 
   #unreadable(cause: unknown): CorruptionError {
     return new CorruptionError(
-      `${this.path} cannot be read on: ${(cause as Error).message}; pages of the file are damaged`,
+      `reading ${this.path} failed: ${(cause as Error).message}; the file has corrupt pages`,
       { environment: this.path },
       { cause },
     );

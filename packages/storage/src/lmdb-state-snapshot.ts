@@ -6,19 +6,24 @@ import type { LmdbEnvironment, LmdbTransaction } from './lmdb-environment.ts';
 import type { Visit } from './lmdb-range.ts';
 import type { RecordReader } from './state/record-reader.ts';
 
-/** Where a snapshot and its disk stand before a checkpoint, in bytes. */
+/** Space usage of a snapshot and its disk before a checkpoint, in bytes. */
 export interface SnapshotCost {
   /** The most that this checkpoint may write. */
   readonly checkpointBytes: number;
-  /** Left of what lay idle as the snapshot was opened, if each checkpoint since, and this one, writes the most. */
+  /**
+   * The snapshot's initial allowance, minus the worst case of each checkpoint up to and including this one.
+   */
   readonly spareBytes: number;
-  /** Of the file, since then. */
+  /** Growth of the file since the snapshot was opened. */
   readonly grownBytes: number;
   readonly idleBytes: number;
   readonly vacantBytes: number;
 }
 
-/** The last room of a disk is kept by the worst that may happen; above it counts what has happened. The file never shrinks. */
+/**
+ * Protects the disk's reserve against the worst case, because the file never shrinks. Above the reserve, only
+ * actual growth counts.
+ */
 export function isTooCostly({
   checkpointBytes,
   spareBytes,
@@ -32,9 +37,9 @@ export function isTooCostly({
 }
 
 /**
- * A read transaction held open. As long as it is, LMDB cannot reuse a single page that was freed since. So it ends when
- * nobody reads it for a while, or before it makes the file grow beyond what the disk can spare, whether its owner
- * likes it or not. One that is read may take as long as it needs: a large state takes hours over a slow link.
+ * Holds a read transaction open, which prevents LMDB from reusing any page freed since. The snapshot
+ * therefore closes itself when it is idle, or before the file outgrows the free disk space. It has no other
+ * time limit, because sending a large state over a slow link takes hours.
  */
 export class LmdbStateSnapshot implements StateSnapshot {
   readonly #reader: RecordReader;
@@ -43,7 +48,7 @@ export class LmdbStateSnapshot implements StateSnapshot {
   /** Written ahead of a checkpoint that this snapshot does not show. */
   readonly #ahead: readonly KeyRange[];
   #idleTimer: TimerId;
-  /** Of the file, as this was opened. */
+  /** Used size of the file when the snapshot was opened. */
   readonly #usedBytes: number;
   #spareBytes: number;
   #transaction: LmdbTransaction | undefined;
@@ -64,7 +69,7 @@ export class LmdbStateSnapshot implements StateSnapshot {
     this.#closed = options.closed;
     environment.refresh();
     this.#usedBytes = environment.usedBytes();
-    // Not their sum: what one snapshot made the file grow is idle for the next, and attempts must not add up.
+    // Not the sum: growth caused by one snapshot is free space for the next, so retries would accumulate.
     this.#spareBytes = Math.max(environment.idleBytes(), storageTuning.snapshotSpareBytes);
     // Nothing is read through this transaction: it keeps LMDB from reusing the pages of the reader's version.
     // It can be one commit newer than that version, which is safe: LMDB reuses only pages that were freed before the
@@ -73,11 +78,11 @@ export class LmdbStateSnapshot implements StateSnapshot {
     this.#idleTimer = this.#watchIdle();
   }
 
-  /** `usedBytes`: of the file, now. */
+  /** `usedBytes` is the current used size of the file. */
   beforeCheckpoint(usedBytes: number, cost: Omit<SnapshotCost, 'spareBytes' | 'grownBytes'>): void {
     this.#spareBytes -= cost.checkpointBytes;
     if (isTooCostly({ ...cost, spareBytes: this.#spareBytes, grownBytes: usedBytes - this.#usedBytes }))
-      this.#end('keeps more pages than the disk has room for');
+      this.#end('pins too many pages for the free disk space');
   }
 
   get(key: Uint8Array): Uint8Array | undefined {

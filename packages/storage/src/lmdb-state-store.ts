@@ -26,14 +26,14 @@ interface Release {
 export interface LmdbStateOptions {
   readonly timers: Timers;
   readonly hasher: Hasher;
-  /** Commits are refused as a fault of the caller while this says false. */
+  /** While this returns false, a commit fails an assertion. */
   readonly ready?: () => boolean;
-  /** What the disk has free for any file; endless if not given. */
+  /** Returns the free space in the file system. Unlimited by default. */
   readonly vacantBytes?: () => number;
   readonly paceMs?: number;
 }
 
-/** State of all replicas in one LMDB environment, behind memory tables. */
+/** The state of all replicas: memtables over one LMDB environment. */
 export class LmdbStateStore extends TableStateStore {
   readonly #file: LmdbStateFile;
 
@@ -51,9 +51,9 @@ export class LmdbStateStore extends TableStateStore {
 }
 
 /**
- * Writes each checkpoint in key order as one LMDB transaction, in slices. A crash leaves all of it or nothing. What goes
- * ahead of it goes into ranges that were empty, and every transaction names these until the checkpoint: so the last
- * checkpoint is always the file without the ranges that it names.
+ * Writes each checkpoint in key order as one atomic, time-sliced LMDB transaction. Early writes go only to
+ * empty ranges, which every commit record lists until the checkpoint. The last checkpoint is therefore always
+ * the file minus the listed ranges.
  */
 class LmdbStateFile implements StateFile {
   readonly #environment: LmdbEnvironment;
@@ -66,7 +66,7 @@ class LmdbStateFile implements StateFile {
   readonly #writer: LmdbWriter<TableWrite & WriterWork>;
   readonly #snapshots = new Set<LmdbStateSnapshot>();
   readonly #releases: Release[] = [];
-  /** As of the transaction that is being written. */
+  /** Ranges written early, as of the current transaction. */
   readonly #ahead = new KeyRanges();
   #releasing = false;
   /** What reads see; undefined after a commit, until it is needed. */
@@ -129,7 +129,7 @@ class LmdbStateFile implements StateFile {
   }
 
   write(write: TableWrite): void {
-    // A part is no larger than its table.
+    // The memtable's size is an upper bound for an early write.
     const { bytes, keyCount } = write.table;
     if (write.ahead === undefined && this.#snapshots.size > 0) this.#warnSnapshots(bytes, keyCount);
     this.#writer.submit({ ...write, bytes, puts: keyCount });
@@ -204,13 +204,13 @@ class LmdbStateFile implements StateFile {
     const environment = this.#environment;
     const idleBytes = environment.idleBytes();
     const usedBytes = environment.usedBytes();
-    // Each key may change a page of its own, but none twice.
+    // Each key may dirty a different page, but no page is copied twice.
     const checkpointBytes = tableBytes + Math.min(keyCount * environment.pageBytes(), usedBytes - idleBytes);
     const cost = { checkpointBytes, idleBytes, vacantBytes: this.#vacantBytes() };
     for (const snapshot of this.#snapshots) snapshot.beforeCheckpoint(usedBytes, cost);
   }
 
-  /** Inside a transaction that is held open over turns. The tables stay in front of it until it is durable. */
+  /** Runs in a transaction that spans turns. Reads use the memtables until it is durable. */
   *#write(writes: readonly TableWrite[]): Generator<number> {
     const slice = new Slice(stateSliceMs);
     const restsUntil = performance.now() + stateRestsMsMax;
@@ -226,12 +226,12 @@ class LmdbStateFile implements StateFile {
     }
   }
 
-  /** Only what was empty can be taken back by removing all that is in it. */
+  /** Accepts only an empty range, so that clearing it undoes the early write. */
   #claim(range: KeyRange): boolean {
     return this.#records.first(range.from, range.to) === undefined && this.#ahead.add(range);
   }
 
-  /** True if more is to come. */
+  /** Returns true if the time slice ended first. */
   #writeSlice(table: TableWrite['table'], next: () => number, slice: Slice): boolean {
     for (let item = next(); item !== NO_ITEM; item = next()) {
       const key = table.key(item);
@@ -243,7 +243,7 @@ class LmdbStateFile implements StateFile {
     return false;
   }
 
-  /** The loop belongs to those who wait for answers; nobody waits for this transaction, unless the next one is due. */
+  /** Pauses in favour of client requests, unless another transaction or a shutdown is waiting. */
   #restMs(until: number): number {
     return this.#writer.hasQueue || this.#writer.closing || performance.now() > until ? 0 : stateRestMs;
   }

@@ -4,7 +4,7 @@ import { commitCounter, putCommit } from './commit-record.ts';
 import { FileRoom, type RoomKind } from './file-room.ts';
 import type { LmdbEnvironment, LmdbTable } from './lmdb-environment.ts';
 
-/** One commit on its way to the disk. */
+/** One pending commit. */
 export interface WriterWork {
   readonly bytes: number;
   readonly puts: number;
@@ -13,19 +13,19 @@ export interface WriterWork {
 
 export interface WriterClient<Work extends WriterWork> {
   /**
-   * Puts the works, in order. Runs inside a transaction: it must not throw. A generator yields wherever the event
-   * loop may have its turn, with the transaction held open: how many ms it can spare.
+   * Writes the commits in order, inside a transaction. A generator may pause the open transaction by yielding
+   * a delay in ms, and aborts it by throwing. Any other implementation must not throw.
    */
   write(works: readonly Work[]): Generator<number> | undefined;
-  /** Asked at the end of every transaction: what to store with its number. */
+  /** Returns the note for the commit record, at the end of every transaction. */
   note?(): Uint8Array;
-  /** All of them are durable. Runs before their callbacks. */
+  /** Called when the commits are durable, before their callbacks. */
   durable?(works: readonly Work[]): void;
-  /** A transaction of its own that nobody waits for, asked for with `requestBackground`; yields as `write` does. */
+  /** Writes the transaction requested by `requestBackground`. Yields like `write`. */
   writeBackground(): Generator<number> | undefined;
 }
 
-/** How much one transaction takes, unless a single work is larger by itself. */
+/** Limits for a transaction with several commits. A single commit may exceed them. */
 export interface TransactionLimits {
   readonly bytesMax: number;
   readonly putsMax: number;
@@ -34,14 +34,14 @@ export interface TransactionLimits {
 const CAUSE_MS_MAX = 100;
 
 /**
- * Turns commits into LMDB transactions. One transaction runs at a time, and what is handed over meanwhile
- * goes into the next one. LMDB itself would queue several, but then this could happen:
+ * Batches commits into LMDB transactions and runs one at a time. If LMDB queued them itself, this could
+ * happen:
  *
- * 1. commit A is queued, commit B is queued behind it;
- * 2. the sync of A fails: A is gone;
- * 3. LMDB goes on with B, which succeeds: the disk now has B without A, a log with a hole.
+ * 1. Commits A and B are queued.
+ * 2. The sync of A fails, and A is lost.
+ * 3. B succeeds, which leaves a gap in the log.
  *
- * So B is not handed over before A is known to be durable, and after a failure nothing is written any more.
+ * The writer therefore submits B only once A is durable, and writes nothing after a failure.
  */
 export class LmdbWriter<Work extends WriterWork> {
   readonly #environment: LmdbEnvironment;
@@ -104,14 +104,14 @@ export class LmdbWriter<Work extends WriterWork> {
     return this.#closed || this.#closing !== undefined;
   }
 
-  /** Transactions of this environment since it was made. */
+  /** Transactions since the environment was created. */
   get counter(): number {
     return this.#counter;
   }
 
-  /** A commit now would be a fault of the caller otherwise. */
+  /** Asserts that the caller may commit. */
   assertOpen(): void {
-    assert(!this.#closed && this.#closing === undefined, 'a closed store takes no commits');
+    assert(!this.#closed && this.#closing === undefined, 'cannot commit to a closed store');
     assert(
       this.#ready?.() !== false,
       'the data directory has no identity yet; establish it before any commit',
@@ -136,7 +136,7 @@ export class LmdbWriter<Work extends WriterWork> {
 
   /** Writes what is queued and then ends; nothing is written after a failure. */
   close(): Promise<void> {
-    assert(!this.#closed && this.#closing === undefined, 'a store is closed once');
+    assert(!this.#closed && this.#closing === undefined, 'the store is already closed');
     return new Promise((resolve) => {
       this.#closing = resolve;
       this.#background = false;
@@ -152,7 +152,7 @@ export class LmdbWriter<Work extends WriterWork> {
     }
     const isDue = this.#queue.length > 0;
     if ((isDue || this.#background) && this.#failIfUnwritable()) return;
-    // Background work gets its turn between two transactions with commits, never twice in a row before one.
+    // While commits are queued, background transactions alternate with them.
     if (this.#background && (!isDue || !this.#backgroundLast)) {
       this.#background = false;
       this.#backgroundLast = true;
@@ -174,9 +174,9 @@ export class LmdbWriter<Work extends WriterWork> {
     return true;
   }
 
-  /** Makes room in the file between two transactions; true if that is under way now. */
+  /** Starts a preallocation step if one is due. Returns true if it did. */
   #grow(): boolean {
-    // One step between two transactions at most: commits are what somebody waits for.
+    // Queued commits wait for at most one step.
     const isDue = this.#queue.length === 0 || !this.#grewLast;
     const need = isDue && this.#closing === undefined ? this.#room.need() : 'none';
     this.#grewLast = need === 'now' || (need === 'soon' && this.#queue.length === 0);
@@ -228,8 +228,8 @@ export class LmdbWriter<Work extends WriterWork> {
   }
 
   #rejected(works: readonly Work[], counter: number, error: unknown): void {
-    // LMDB rejects first and tells the cause right afterwards, in a promise that must not go unhandled. Should
-    // it never come, the failure is reported without it: the process has to stop within a second (rule L5).
+    // LMDB rejects first and then delivers the cause in another promise, which must be handled. If the cause
+    // does not arrive, report the failure without it: the process must stop within a second (rule L5).
     let reported = false;
     const report = (cause: unknown): void => {
       if (reported) return;
@@ -251,8 +251,8 @@ export class LmdbWriter<Work extends WriterWork> {
     }
     this.#counter = counter;
     this.#client.durable?.(works);
-    // Callbacks first: what they commit goes into the next transaction together, and a snapshot that they open
-    // shows exactly the commit that they are told of.
+    // Run the callbacks first, so that their commits share the next transaction and a snapshot that they open
+    // shows exactly this commit.
     for (const work of works) work.done(undefined);
     this.#running = false;
     this.#pump();
@@ -264,7 +264,7 @@ export class LmdbWriter<Work extends WriterWork> {
       this.#environment.refresh();
       const found = commitCounter(this.#commitTable);
       if (found === counter) return undefined;
-      return new Error(`commit ${counter} to ${this.#environment.path} is not there: the file says ${found}`);
+      return new Error(`commit ${counter} to ${this.#environment.path} is missing: the file is at commit ${found}`);
     } catch (cause) {
       return new Error(`${this.#environment.path} cannot be read after commit ${counter}`, { cause });
     }

@@ -1,8 +1,8 @@
 import { type Entry, must } from '@flotilla/base';
 
 /**
- * The newest entries of one log, without gaps up to its last index. What is not durable yet cannot be read
- * from the disk, so those entries are pinned: `pins` holds the lowest index of each pending commit.
+ * A contiguous suffix of one log. Entries that are not durable cannot be read from disk, so they are pinned:
+ * `#pins` holds the lowest index of each pending commit.
  */
 export class LogCache {
   entries: Entry[] = [];
@@ -21,7 +21,7 @@ export class LogCache {
     this.#pins.push(index);
   }
 
-  /** Commits become durable in order, so the oldest pin goes. */
+  /** Removes the oldest pin, because commits become durable in order. */
   unpin(): void {
     this.#pins.shift();
   }
@@ -49,7 +49,7 @@ export class LogCache {
     for (const entry of entries) this.bytes += cost(entry);
   }
 
-  /** Drops entries below `index`, pinned or not: nobody reads them again. */
+  /** Drops the compacted entries below `index`, even if pinned. */
   dropBelow(index: number): void {
     this.#drop(Math.min(index, this.first + this.entries.length));
   }
@@ -65,7 +65,7 @@ export class LogCache {
     this.#drop(index);
   }
 
-  /** Drops the durable entries that were here at the last call already. */
+  /** Drops the durable entries that were already cached at the previous call. */
   age(): void {
     this.evict(this.bytes - this.#youngBytes);
     this.#youngBytes = 0;
@@ -78,14 +78,14 @@ export class LogCache {
   }
 }
 
-/** Payload and about what the engine needs for the entry, its view and a buffer of its own. */
+/** The payload plus the approximate heap overhead of the entry, its view and its buffer. */
 function cost(entry: Entry): number {
   return entry.data.length + 512;
 }
 
 /**
- * Data of entries are views into the frame that they came in, and the frame lives as long as any of them. Those that
- * fill most of it stay as they are; a few among much that was for others are copied, into one buffer.
+ * An entry's data is a view that keeps its whole network frame alive. Copies entries that occupy less than
+ * half of their frame into one new buffer.
  */
 function withoutFrames(entries: readonly Entry[]): readonly Entry[] {
   const own: Entry[] = [];

@@ -13,13 +13,13 @@ import {
 import type { Hasher, ReplicaRecord } from '@flotilla/ports';
 
 /**
- * Stored form of logs. Part of the disk format: a change needs a decision record and a new version.
+ * Disk format of the log. A change needs a decision record and a new version.
  *
- * Key   = gid (4), group incarnation (8), and for runs: epoch (4), first index (8); big endian, so that the
- *         runs of a log lie in order. The epoch counts the times that the log was begun anew; runs of
- *         another epoch than the replica record names are left-overs.
- * Value = xxh64 (8) over all that follows; version (1); kind (1); gid (4); incarnation (8); body.
- *         The names inside the checksum show a value that was written or read in the wrong place.
+ * Key   = gid (4), group incarnation (8), and for runs: epoch (4), first index (8). Big-endian, so that
+ *         runs sort by index. The epoch counts resets of the log; runs of an earlier epoch than the
+ *         replica record's are garbage.
+ * Value = xxh64 (8) of the rest; version (1); kind (1); gid (4); incarnation (8); body.
+ *         The checksummed group name detects misdirected reads and writes.
  */
 export const LOG_FORMAT_VERSION = 1;
 
@@ -31,7 +31,7 @@ export const RUN_KEY_BYTES = 24;
 const BODY_AT = 22;
 const RAFT_IDS_MAX = 1_000;
 
-/** Where a run stands, and what it follows: its predecessor's last term and the low half of its checksum. */
+/** A run's position, with its predecessor's last term and the low half of its predecessor's checksum. */
 export interface RunHead {
   readonly epoch: number;
   readonly first: number;
@@ -81,7 +81,7 @@ export function positionOfRunKey(key: Uint8Array): { readonly epoch: number; rea
   return { epoch: view.getUint32(GROUP_KEY_BYTES), first: countBigEndian(view, GROUP_KEY_BYTES + 4) };
 }
 
-/** The key that a value was written under, as the value tells it; undefined if its checksum does not fit. */
+/** Derives the original key from a value. Returns undefined on a checksum mismatch. */
 export function keyInside(hasher: Hasher, value: Uint8Array): Uint8Array | undefined {
   try {
     const from = openAny(value, hasher);
@@ -145,11 +145,11 @@ export function decodeRun(hasher: Hasher, key: Uint8Array, bytes: Uint8Array): R
     for (let index = first; index < first + count; index++) {
       const term = from.u53();
       const kind = from.u8();
-      if (kind > EntryKind.confChangeV2) throw new DecodeError(`${kind} is not a kind of entry`);
+      if (kind > EntryKind.confChangeV2) throw new DecodeError(`unknown entry kind ${kind}`);
       entries.push({ index, term, kind: kind as EntryKind, data: from.raw(from.u32()) });
     }
     from.expectEnd();
-    if (count === 0) throw new DecodeError('a run has at least one entry');
+    if (count === 0) throw new DecodeError('the run has no entries');
     return { epoch, first, prevTerm, prevSum, sum: sumOf(bytes), entries };
   });
 }
@@ -237,7 +237,7 @@ function seal(bytes: Uint8Array, hasher: Hasher): void {
   putU32(bytes, putU32(bytes, 0, hasher.low), hasher.high);
 }
 
-/** A reader behind the head of a value whose checksum, version, kind and group are as they must be. */
+/** Verifies checksum, version, kind and group. Returns a reader positioned at the body. */
 function open(bytes: Uint8Array, hasher: Hasher, kind: Kind, group: GroupName): Reader {
   const from = openAny(bytes, hasher);
   const kindFound = from.u8();
@@ -249,13 +249,13 @@ function open(bytes: Uint8Array, hasher: Hasher, kind: Kind, group: GroupName): 
   return from;
 }
 
-/** A reader behind the version of a value whose checksum fits. */
+/** Verifies checksum and version. Returns a reader positioned after the version. */
 function openAny(bytes: Uint8Array, hasher: Hasher): Reader {
   const from = new Reader(bytes);
   const low = from.u32();
   const high = from.u32();
   hasher.hash(bytes.subarray(8));
-  if (low !== hasher.low || high !== hasher.high) throw new DecodeError('the checksum does not fit');
+  if (low !== hasher.low || high !== hasher.high) throw new DecodeError('the checksum does not match');
   const version = from.u8();
   if (version !== LOG_FORMAT_VERSION) throw new DecodeError(`format ${version} is unknown`);
   return from;
@@ -267,8 +267,7 @@ function guard<T>(where: string, details: Readonly<Record<string, unknown>>, dec
   } catch (cause) {
     if (!(cause instanceof DecodeError)) throw cause;
     throw new CorruptionError(
-      `${where}: ${cause.message}; the disk returned other bytes than were written. ` +
-        'The replica must not vote or answer; it is to be replaced under a new raft id',
+      `${where}: ${cause.message}; the stored data is corrupt. ` + 'The replica must not vote or serve requests, and must be replaced under a new raft id',
       details,
       { cause },
     );

@@ -1,19 +1,19 @@
 import { storageTuning } from './limits.ts';
 import type { AbandonedRun } from './log-recovery.ts';
 
-/** A little more goes than comes, so that what waits gets less under any load. */
+/** Above 1, so that the backlog shrinks under any load. */
 const REMOVED_PER_WRITTEN = 1.125;
-/** Removal changes pages at the other end of a log, for one run as many as for a dozen: most small commits do without. */
+/** Removal dirties about as many pages for one run as for a dozen, so most small commits skip it. */
 const DUE_BYTES_MIN = 8_192;
 
 /**
- * Runs that nothing refers to any more, in the order in which they were left. While the log is written they go at the rate
- * at which new ones come, which then take their pages. At every commit LMDB works through its list of free pages: with a
- * whole compaction in that list, that took a twentieth of all processor time.
+ * A queue of unreferenced runs. Under load they are removed at the rate of new writes, which reuse their
+ * pages. LMDB processes its free list at every commit, so freeing a whole compaction at once costs about 5%
+ * of CPU time.
  */
 export class LogGarbage {
   readonly #runs: AbandonedRun[];
-  /** What may go; negative after a run that was larger. */
+  /** The removal budget; negative after an oversized run. */
   #dueBytes = 0;
 
   constructor(runs: AbandonedRun[]) {
@@ -28,7 +28,7 @@ export class LogGarbage {
     for (const run of runs) this.#runs.push(run);
   }
 
-  /** What goes with a transaction that writes so much, in so many puts. */
+  /** Takes the runs to remove in a transaction of this size. */
   takeFor(writtenBytes: number, puts: number): readonly AbandonedRun[] {
     this.#dueBytes += REMOVED_PER_WRITTEN * writtenBytes;
     if (this.#runs[0]?.bytes !== undefined && this.#dueBytes < DUE_BYTES_MIN) return [];
@@ -38,12 +38,12 @@ export class LogGarbage {
     return taken;
   }
 
-  /** What goes with a transaction of its own. */
+  /** Takes the runs to remove in a background transaction. */
   takeMany(): readonly AbandonedRun[] {
     return this.#take(storageTuning.garbageBytesMax, storageTuning.garbageDeletesMax);
   }
 
-  /** The oldest, until they come to so many bytes or runs. */
+  /** Takes the oldest runs until either limit is reached. */
   #take(bytesMax: number, countMax: number): readonly AbandonedRun[] {
     let count = 0;
     let left = bytesMax;

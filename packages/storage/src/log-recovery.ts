@@ -30,14 +30,14 @@ export interface AbandonedRun {
   readonly group: Uint8Array;
   readonly epoch: number;
   readonly first: number;
-  /** Of its entries, if it was compacted away: its log will need as much room again. */
+  /** Payload size of a compacted run, whose space the log will need again. */
   readonly bytes?: number | undefined;
 }
 
 /**
- * Reads the whole log environment once, as the store opens, and verifies every checksum (rules L5 and L8).
- * What does not fit makes its group damaged: never shorter, never absent. Throws `CorruptionError` if what is
- * missing may have been anybody's.
+ * Reads the whole log at startup and verifies every checksum (rules L5 and L8). A mismatch marks its group as
+ * corrupt; it never truncates or drops a log. Throws `CorruptionError` if missing data cannot be attributed
+ * to a group.
  */
 export function recoverLogs(
   hasher: Hasher,
@@ -45,14 +45,14 @@ export function recoverLogs(
 ): { readonly groups: GroupMap<LmdbLogGroup>; readonly garbage: AbandonedRun[] } {
   const groups = new GroupMap<LmdbLogGroup>();
   const garbage: AbandonedRun[] = [];
-  /** Groups one of whose values lies under the key of another, and nothing under its own. */
+  /** Groups with a value that is stored under a wrong key and missing under its own. */
   const robbed: GroupName[] = [];
   const noteStray = (table: LmdbTable, value: Uint8Array): void => {
     const home = keyInside(hasher, value);
     if (home === undefined || guardRead(table, () => table.doesExist(home))) return;
     const name = groupOfKey(home);
     const group = groups.get(name);
-    // Whoever was removed or replaced meanwhile needs it no more.
+    // A removed or replaced replica no longer needs the value.
     const isOver = table === tables.runs && positionOfRunKey(home).epoch < (group?.epoch ?? 0);
     if (!isOver && group?.record.removed !== true) robbed.push(name);
   };
@@ -80,7 +80,7 @@ export function recoverLogs(
     const group = groupFor(groups, groupOfKey(key), 'entries');
     const { epoch, first } = positionOfRunKey(key);
     const run = attempt(() => decodeRun(hasher, key, plainBytes(value)));
-    // Also among what nobody needs any more: a changed key may have brought it there.
+    // Check garbage too: a corrupt key can make a live run look unreferenced.
     if (run instanceof CorruptionError) noteStray(tables.runs, value);
     if (group.damage !== undefined) {
       remember(group, epoch, first);
@@ -121,9 +121,9 @@ export function recoverLogs(
 }
 
 /**
- * Every pair of a table, in order. LMDB has no checksums and trusts its pages. A damaged one can end a walk without a
- * word, and then it is unknown whose votes and entries lay behind it; a key out of order is found by no search, so
- * that a later write of the same key would stand beside it.
+ * Yields every pair of a table and verifies order and count, because LMDB trusts its pages. A corrupt page
+ * can end the iteration silently and hide any group's votes and entries. A search misses a key that is out of
+ * order, so a later write would duplicate it.
  */
 function* wholeTable(
   table: LmdbTable,
@@ -135,7 +135,7 @@ function* wholeTable(
   let last = EMPTY_BYTES;
   for (const pair of guardWalk(table, table.getRange())) {
     if (pair.key.length !== keyBytes || compareBytes(last, pair.key) >= 0) {
-      throw new CorruptionError(`a key among the ${what} was changed`);
+      throw new CorruptionError(`a key among the ${what} is corrupt`);
     }
     last = pair.key;
     count++;
@@ -146,7 +146,7 @@ function* wholeTable(
   }
 }
 
-/** Why the run cannot follow what was read before it; undefined if it can. */
+/** Returns why the run cannot follow its predecessor, or undefined if it can. */
 export function misfit(
   group: Pick<LmdbLogGroup, 'record' | 'epoch'>,
   run: Run,
@@ -154,29 +154,29 @@ export function misfit(
 ): string | undefined {
   const { start } = group.record;
   if (run.epoch !== group.epoch)
-    return `they are of epoch ${run.epoch}, the replica record names ${group.epoch}`;
+    return `they have epoch ${run.epoch}, but the replica record has epoch ${group.epoch}`;
   if (before === undefined) {
     if (run.first > start.index + 1) return `the log begins after ${start.index}`;
     if (run.first === start.index + 1 && run.prevTerm !== start.term)
       return `they follow an entry of term ${run.prevTerm}, the log begins after one of term ${start.term}`;
   } else {
     const last = must(before.entries.at(-1), 'an entry');
-    if (run.first !== last.index + 1) return `the entries before end at ${last.index}`;
+    if (run.first !== last.index + 1) return `the preceding entries end at ${last.index}`;
     if (run.prevTerm !== last.term)
       return `they follow an entry of term ${run.prevTerm}, entry ${last.index} has term ${last.term}`;
-    if (run.prevSum !== before.sum) return 'the run before is not the one that they were written after';
+    if (run.prevSum !== before.sum) return 'the checksum of the preceding run does not match the one they record';
   }
   let term = before === undefined ? 0 : must(before.entries.at(-1), 'an entry').term;
   for (const entry of run.entries) {
     if (entry.index === start.index && entry.term !== start.term)
       return `entry ${entry.index} has term ${entry.term}, the log begins after term ${start.term}`;
-    if (entry.term < term) return `the term falls from ${term} to ${entry.term} at entry ${entry.index}`;
+    if (entry.term < term) return `the term decreases from ${term} to ${entry.term} at entry ${entry.index}`;
     term = entry.term;
   }
   return undefined;
 }
 
-/** A group that left something behind without a readable replica record is damaged, not unknown. */
+/** A group with data but no readable replica record is corrupt, not unknown. */
 function groupFor(groups: GroupMap<LmdbLogGroup>, name: GroupName, what: string): LmdbLogGroup {
   const known = groups.get(name);
   if (known !== undefined) return known;
@@ -188,8 +188,7 @@ function groupFor(groups: GroupMap<LmdbLogGroup>, name: GroupName, what: string)
 function distrust(group: GroupName, what: string): CorruptionError {
   const text = groupNameText(group);
   return new CorruptionError(
-    `log of group ${text}: ${what}; a write was lost or came twice. ` +
-      'The replica must not vote or answer; it is to be replaced under a new raft id',
+    `log of group ${text}: ${what}; a write was lost or duplicated. ` + 'The replica must not vote or serve requests, and must be replaced under a new raft id',
     { group: text },
   );
 }

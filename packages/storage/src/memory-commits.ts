@@ -5,7 +5,7 @@ export interface MemoryWorld {
   readonly timers: Timers;
   /** How long the next sync takes; 0 completes it after the events of this turn. */
   readonly delayMs: () => number;
-  /** Nothing can be written while it says so. */
+  /** Writes fail while this returns true. */
   readonly isFull?: () => boolean;
   readonly rare?: RareBranches | undefined;
 }
@@ -16,8 +16,8 @@ interface PendingCommit {
 }
 
 /**
- * The disk of the in-memory stores: one sync at a time covers every commit that waits when it begins, and
- * they become durable whole and in order. This is how the real stores behave, without a disk.
+ * Simulates the disk of the in-memory stores. One sync runs at a time and covers every commit that is pending
+ * when it begins. Commits become durable atomically and in order.
  */
 export class MemoryCommits {
   readonly #world: MemoryWorld;
@@ -69,7 +69,7 @@ export class MemoryCommits {
     this.#complete();
   }
 
-  /** Ends this life: the first `keep` pending commits become durable, no callback comes any more. */
+  /** Simulates a crash: the first `keep` pending commits become durable, and no more callbacks run. */
   die(keep: number): void {
     this.assertAlive();
     assert(
@@ -85,7 +85,7 @@ export class MemoryCommits {
   }
 
   assertAlive(): void {
-    assert(!this.#dead, 'this store object ended with its process; use the one that the crash returned');
+    assert(!this.#dead, 'this store has crashed; use the one that the crash returned');
   }
 
   #begin(): void {

@@ -1,14 +1,14 @@
 import { assert, type Entry, groupNameText, type HardState, must } from '@flotilla/base';
 import type { LogWrite, ReplicaRecord } from '@flotilla/ports';
 
-/** Log of one group as plain values: what a log store must behave like, in the fewest words. */
+/** One group's log as plain values: the reference model of a log store. */
 export class MemoryLogGroup {
   record: ReplicaRecord;
   hardState: HardState | undefined;
   /** Indexes from `record.start.index + 1` on, without gaps. */
   entries: Entry[] = [];
   bytes = 0;
-  /** Index of an entry with a flipped bit, which only a read of it meets; or all, as after the next open. */
+  /** The index of a corrupt entry, which fails only reads of that entry; or `all`, as after a restart. */
   damaged: 'all' | number | undefined;
 
   constructor(record: ReplicaRecord) {
@@ -36,7 +36,7 @@ export class MemoryLogGroup {
     if (write.hardState !== undefined) this.hardState = write.hardState;
   }
 
-  /** As the next process finds it: it reads the whole log as it opens. */
+  /** Returns the log as found after a restart, which verifies all entries. */
   copy(): MemoryLogGroup {
     const copy = new MemoryLogGroup(this.record);
     copy.hardState = this.hardState;
@@ -52,7 +52,7 @@ export class MemoryLogGroup {
       record.raftId > old.raftId ||
         (record.raftId === old.raftId && !old.removed) ||
         this.damaged !== undefined,
-      () => `raft id ${record.raftId} cannot follow ${old.raftId}; ids are never used again`,
+      () => `raft id ${record.raftId} cannot follow ${old.raftId}; ids are never reused`,
     );
     if (record.raftId !== old.raftId || record.removed) this.hardState = undefined;
     this.record = record;

@@ -13,8 +13,8 @@ import { MemoryCommits, type MemoryWorld } from './memory-commits.ts';
 import { MemoryLogGroup } from './memory-log-group.ts';
 
 /**
- * Log store for simulations: what reads see (`applied`) and what a power cut leaves (`durable`) are two
- * values, and the distance between them is the list of pending commits.
+ * Log store for simulations. Reads see `#applied`, and a power cut leaves `#durable`. They differ by the
+ * pending commits.
  */
 export class MemoryLogStore implements LogStore {
   readonly #world: MemoryWorld;
@@ -87,23 +87,23 @@ export class MemoryLogStore implements LogStore {
     return this.#applied.get(group)?.bytes ?? 0;
   }
 
-  // What only the simulator calls.
+  // Simulator controls.
 
   get pendingCommits(): number {
     return this.#commits.pendingCount;
   }
 
-  /** Commits that became durable since the disk was blank. */
+  /** Commits that became durable since the disk was created. */
   get durableCommits(): number {
     return this.#durableCommits;
   }
 
-  /** The process dies, the machine stays up: everything handed to `commit` survives, no callback comes. */
+  /** Simulates a process crash: all commits survive, and no more callbacks run. */
   crash(): MemoryLogStore {
     return this.powerCut((pending) => pending);
   }
 
-  /** The machine dies: of the pending commits the first `keep(count)` survive, in order, the others do not. */
+  /** Simulates a power cut: only the first `keep(count)` pending commits survive. */
   powerCut(keep: (pendingCount: number) => number): MemoryLogStore {
     this.#commits.die(keep(this.#commits.pendingCount));
     const next = new MemoryLogStore(this.#world);
@@ -139,8 +139,8 @@ export class MemoryLogStore implements LogStore {
   }
 
   /**
-   * Flips a bit: in the entry at `index`, which the next read of it or the next start notices, or where it makes
-   * the whole log of the group unreadable at once.
+   * Corrupts the entry at `index`, which the next read of it or a restart detects. Without an index, the
+   * group's whole log becomes unreadable immediately.
    */
   corrupt(group: GroupName, index?: number): void {
     for (const level of [this.#applied, this.#durable]) {
@@ -172,5 +172,5 @@ function applyWrite(groups: GroupMap<MemoryLogGroup>, write: LogWrite): void {
 
 function damage(log: MemoryLogGroup): CorruptionError {
   const name = groupNameText(log.record.group);
-  return new CorruptionError(`log of group ${name}: a checksum does not fit (injected)`, { group: name });
+  return new CorruptionError(`log of group ${name}: a checksum does not match (injected)`, { group: name });
 }

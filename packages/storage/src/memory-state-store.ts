@@ -26,7 +26,7 @@ interface Change {
   readonly item: Item | undefined;
 }
 
-/** The engine takes long to make a buffer for each value that is lent. */
+/** Avoids allocating a buffer for each value that `get` returns. */
 const loans = new Arena();
 
 /** State store for simulations: an applied and a durable tree, and the changes that wait between them. */
@@ -44,10 +44,13 @@ export class MemoryStateStore implements StateStore {
   readonly #releases: { readonly from: string; readonly to: string; readonly after: number }[] = [];
   #releasing = false;
   #visiting = false;
-  /** What `get` returned last. It is spoilt by the next call, so that whoever keeps it fails here as on a disk. */
+  /**
+   * The last result of `get`. The next call overwrites it, so that a caller that retains it fails as it would
+   * in production.
+   */
   #lent: Uint8Array | undefined;
   #writeBack: (() => void) | undefined;
-  /** What is stored, whether its checksum fits or not: for observers, who must not stumble over damage. */
+  /** A view for observers that ignores corruption. */
   readonly raw: StateView = {
     get: (key) => this.#applied.get(keyText(key))?.value,
     scan: (from, to, visit, options) =>
@@ -142,13 +145,13 @@ export class MemoryStateStore implements StateStore {
 
   release(from: Uint8Array, to: Uint8Array): void {
     this.#commits.assertAlive();
-    // The open transaction may still write into the range; it must be gone first.
+    // The open transaction may write to the range, so it must become durable first.
     const after = this.#open.length > 0 ? this.#sealed + 1 : this.#sealed;
     this.#releases.push({ from: keyText(from), to: keyText(to), after });
     this.#releaseLater();
   }
 
-  // What only the simulator calls.
+  // Simulator controls.
 
   get pendingCommits(): number {
     return this.#commits.pendingCount;
@@ -159,12 +162,12 @@ export class MemoryStateStore implements StateStore {
     return this.#durable.size;
   }
 
-  /** The process dies, the machine stays up: all that was committed survives, the open transaction does not. */
+  /** Simulates a process crash: all commits survive, and the open transaction is lost. */
   crash(): MemoryStateStore {
     return this.powerCut((pending) => pending);
   }
 
-  /** The machine dies: of the pending commits the first `keep(count)` survive. */
+  /** Simulates a power cut: only the first `keep(count)` pending commits survive. */
   powerCut(keep: (pendingCount: number) => number): MemoryStateStore {
     this.#commits.die(keep(this.#commits.pendingCount));
     for (const snapshot of this.#snapshots) snapshot.close();
@@ -186,7 +189,7 @@ export class MemoryStateStore implements StateStore {
     this.#commits.resume();
   }
 
-  /** Flips a bit in the value of the key; the next write of the key heals it. */
+  /** Corrupts the key's value until it is overwritten. */
   corrupt(key: Uint8Array): void {
     const text = keyText(key);
     for (const items of [this.#applied, this.#durable]) {
@@ -200,7 +203,7 @@ export class MemoryStateStore implements StateStore {
     return { items: this.#durable.clone() };
   }
 
-  /** After the machine died: the disk comes back with what it held when the copy was made. */
+  /** Returns a store whose disk was restored from the copy. */
   rolledBackTo({ items }: StateCopy): MemoryStateStore {
     const next = new MemoryStateStore(this.#world);
     next.#durable = items.clone();
@@ -241,7 +244,7 @@ export class MemoryStateStore implements StateStore {
         this.#durable.delete(text);
       }
       if (texts.length < left) this.#releases.shift();
-      // An empty range costs something, too.
+      // An empty range also uses up budget.
       left -= texts.length + 1;
     }
   }
@@ -301,7 +304,7 @@ function applyChange(items: Items, change: Change): void {
 
 function sound(item: Item): Item {
   if (!item.damaged) return item;
-  throw new CorruptionError('state: the checksum of a value does not fit (injected)', {
+  throw new CorruptionError('state: the checksum of a value does not match (injected)', {
     key: hexEncode(item.key),
   });
 }
@@ -321,7 +324,7 @@ function walk(
 ): void {
   const low = keyText(from);
   const high = to === undefined ? undefined : keyText(to);
-  assert(high === undefined || low <= high, 'a scan goes from a lower key to a higher one');
+  assert(high === undefined || low <= high, 'the start of a scan must not be above its end');
   if (items.size === 0) return;
   if (reverse) {
     for (const [text, item] of items.entriesReversed(high, undefined, true)) {

@@ -5,13 +5,13 @@ import type { MemoryStateStore } from './memory-state-store.ts';
 import { NO_ITEM } from './table/key-index.ts';
 import { type StateFile, TableStateStore, type TableWrite } from './table/table-state-store.ts';
 
-/** Few keys and long rests, so that faults meet checkpoints that are half written. */
+/** Small slices and long pauses, so that faults hit partly written checkpoints. */
 const SLICE_KEYS = 16;
 const REST_MS = 10;
 
-/** The memory tables of production before a simulated disk. They end with their process; the disk stays. */
+/** The production memtables over a simulated disk. A crash loses the memtables and keeps the disk. */
 export class MemoryTableStore extends TableStateStore {
-  /** As {@link MemoryStateStore.raw}: never throws for damage, and what it shows may be kept. */
+  /** Like {@link MemoryStateStore.raw}: ignores corruption, and its results may be retained. */
   readonly raw: StateView;
   readonly #portionBytes: number;
 
@@ -27,13 +27,13 @@ export class MemoryTableStore extends TableStateStore {
     };
   }
 
-  /** Simulated shards are tiny: by their true size none would go ahead of its checkpoint. */
+  /** Inflates the size, because simulated shards are too small to trigger early writes. */
   override filled(from: Uint8Array, to: Uint8Array): void {
     super.filled(from, to, this.#portionBytes / 2);
   }
 }
 
-/** As LMDB is used: one transaction at a time, held open over turns, and reads see what it has so far. */
+/** Runs one transaction at a time, open across turns. Reads see its partial writes, as `StateFile` allows. */
 class MemoryFile implements StateFile {
   hasFailed = false;
   readonly #disk: MemoryStateStore;
@@ -62,10 +62,10 @@ class MemoryFile implements StateFile {
     this.#disk.release(from, to);
   }
 
-  /** It is never closed, and the disk asserts that its process lives. */
+  /** This file is never closed, and the disk asserts that it has not crashed. */
   assertOpen(): void {}
 
-  /** What goes ahead stays in the open transaction of the disk, which ends with its process. */
+  /** Early writes stay in the disk's open transaction, which a crash discards. */
   orphans(): readonly Uint8Array[] {
     return [];
   }

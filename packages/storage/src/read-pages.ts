@@ -1,6 +1,6 @@
 import type { Entry } from '@flotilla/base';
 
-/** Of all groups together, with what each entry takes beside its data. */
+/** Limit for all groups together, including per-entry overhead. */
 const BYTES_MAX = 16 * 1024 * 1024;
 const ENTRY_COST_BYTES = 512;
 
@@ -16,11 +16,11 @@ function costOf({ bytes, entries }: ReadPage): number {
 }
 
 /**
- * The last page that each log was asked for. A leader asks for the same one at each heartbeat while a follower cannot take
- * it, and small entries cost a read of their own each.
+ * Caches the last page read from each log. A leader requests the same page at every heartbeat while a
+ * follower cannot accept it, and each small entry can cost a separate read.
  */
 export class ReadPages<Log> {
-  /** The one that was asked for last comes last. */
+  /** Least recently stored first. */
   readonly #pages = new Map<Log, ReadPage>();
   #bytes = 0;
 
@@ -39,7 +39,7 @@ export class ReadPages<Log> {
     }
   }
 
-  /** The log was cut, compacted or replaced. */
+  /** Called when the log is truncated, compacted or replaced. */
   drop(log: Log): void {
     const page = this.#pages.get(log);
     if (page === undefined) return;

@@ -1,6 +1,6 @@
 /**
- * Measures how long a piece of work has held up the event loop. Looking at the clock costs as much as a small
- * step of work, so it is done every few steps only, or after a large one.
+ * Measures how long a task has blocked the event loop. Reading the clock costs as much as a small step, so it
+ * is read only every few steps or after a large one.
  */
 export class Slice {
   readonly #msMax: number;
@@ -12,13 +12,13 @@ export class Slice {
     this.begin();
   }
 
-  /** The loop has had its turn. */
+  /** Starts a new slice. */
   begin(): void {
     this.#begunAt = performance.now();
     this.#steps = 0;
   }
 
-  /** One more step is done, which moved so many bytes: true if the loop should have its turn now. */
+  /** Records a step that processed `bytes`. Returns true if the task should yield. */
   isOver(bytes = 0): boolean {
     if (++this.#steps % STEPS_PER_LOOK !== 0 && bytes < LARGE_STEP_BYTES) return false;
     return performance.now() - this.#begunAt >= this.#msMax;

@@ -14,7 +14,7 @@ export function sortedTree<V>(): SortedTree<V> {
   return new BTree<string, V>(undefined, compareText);
 }
 
-/** The same tree with keys only, in an order of the caller's. */
+/** The same tree with keys only and a custom order. */
 export type SortedSet<K> = sorted.default<K, undefined>;
 
 export function sortedSet<K>(compare: (left: K, right: K) => number): SortedSet<K> {

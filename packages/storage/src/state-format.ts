@@ -3,13 +3,13 @@ import type { Hasher } from '@flotilla/ports';
 import type { KeyRange } from './key-ranges.ts';
 
 /**
- * Stored form of state values: a checksum over key and value (4 bytes, little endian), then the value. The key
- * is part of it so that a value in the wrong place does not pass. Part of the disk format.
+ * Disk format of a state value: a checksum of key and value (4 bytes, little-endian), then the value.
+ * Including the key detects a misplaced value.
  */
 const SUM_BYTES = 4;
 /**
- * Of a key that does harm: enough to name group, replica and shard, and less than comes before the key of a user. Reasons
- * of damage travel: into logs, reports, and the answer of `/readyz` to everybody.
+ * Key bytes shown in errors: enough for group, replica and shard, but none of the user's key. These errors
+ * appear in logs, reports and the unauthenticated `/readyz` response.
  */
 const TOLD_KEY_BYTES = 20;
 
@@ -29,7 +29,7 @@ export function encodeState(
   return bytes;
 }
 
-/** The value inside, as a view. */
+/** Returns a view of the value. Throws `CorruptionError`. */
 export function decodeState(hasher: Hasher, key: Uint8Array, bytes: Uint8Array): Uint8Array {
   const value = verifiedState(hasher, key, bytes);
   if (value !== undefined) return value;
@@ -39,8 +39,7 @@ export function decodeState(hasher: Hasher, key: Uint8Array, bytes: Uint8Array):
 export function corruptRecord(key: Uint8Array): CorruptionError {
   const place = hexEncode(key.subarray(0, TOLD_KEY_BYTES));
   return new CorruptionError(
-    `state: the checksum of a value whose key begins with ${place} does not fit; the disk returned other bytes ` +
-      'than were written. The replica must not answer; it is to be replaced under a new raft id',
+    `state: the checksum of a value whose key begins with ${place} does not match; the stored data is ` + 'corrupt. The replica must not serve requests, and must be replaced under a new raft id',
     { place },
   );
 }
@@ -62,7 +61,7 @@ export function decodeAhead(hasher: Hasher, note: Uint8Array): readonly KeyRange
   const bounds = verifiedState(hasher, EMPTY_BYTES, note);
   if (bounds === undefined) {
     throw new CorruptionError(
-      'state: the record of the last commit is damaged, so it is not known which records belong to the last checkpoint',
+      'state: the record of the last commit is corrupt, so the contents of the last checkpoint are unknown',
       {},
     );
   }
@@ -73,7 +72,7 @@ export function decodeAhead(hasher: Hasher, note: Uint8Array): readonly KeyRange
   return ranges;
 }
 
-/** The value inside, if its checksum fits. */
+/** Returns a view of the value, or undefined on a checksum mismatch. */
 export function verifiedState(hasher: Hasher, key: Uint8Array, bytes: Uint8Array): Uint8Array | undefined {
   if (bytes.length < SUM_BYTES) return undefined;
   const value = bytes.subarray(SUM_BYTES);
@@ -93,7 +92,9 @@ function storedSum(bytes: Uint8Array): number {
   return low | ((bytes[3] as number) << 24);
 }
 
-/** Two hashes, since key and value do not lie side by side; the factor keeps them from trading places. */
+/**
+ * Combines two hashes, because key and value are not contiguous. The factor makes the combination asymmetric.
+ */
 function checksum(hasher: Hasher, key: Uint8Array, valueHash: number): number {
   return (Math.imul(hasher.hash(key), 0x9e3779b1) + valueHash) | 0;
 }

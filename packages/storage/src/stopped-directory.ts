@@ -16,29 +16,31 @@ import { type StoredLog, storedLogs } from './stored-logs.ts';
 import { TailJoiner } from './value-tails.ts';
 
 /**
- * A look into the data directory of a store that does not run, in which nothing is changed. Unlike
- * `openDataDirectory` it refuses only what is in use, of a newer version or nothing at all: a directory that no store
- * takes any more is the one that people want to see into. Each look opens one environment, so that damage to the other
- * one is not in its way.
+ * Read-only access to the data directory of a stopped store. Unlike `openDataDirectory`, it accepts a corrupt
+ * directory, and refuses only one that is in use, has a newer format or holds no store. It opens a single
+ * environment, so corruption of the other does not matter.
  *
- * LMDB trusts its pages. Some that are damaged end the process instead of the call, so whoever looks at a damaged file
- * does it in a process of its own, and prints as it goes.
+ * Some corrupt pages make LMDB crash the process. Callers should use a separate process and print results
+ * incrementally.
  */
 export interface StoppedStore {
-  /** Undefined if it has none that can be read. */
+  /** Undefined if the identity is missing or unreadable. */
   readonly identity: StoreIdentity | undefined;
-  /** What is wrong with the directory, or the environment as a whole. */
+  /** Problems with the directory or with the environment as a whole. */
   readonly damage: readonly string[];
   close(): Promise<void>;
 }
 
 export interface StoppedLogs extends StoppedStore {
-  /** All, or those that a group had under its id. Throws `CorruptionError` where groups are out of reach. */
+  /**
+   * Returns all logs, or those of every incarnation of `gid`. Throws `CorruptionError` if groups are
+   * unreachable.
+   */
   logs(gid?: number): Iterable<StoredLog>;
 }
 
 export interface StoppedState extends StoppedStore {
-  /** All that is sound. What is not is told to `damaged`. */
+  /** Returns a view of the intact records, and reports corruption to the callback. */
   view(damaged: (why: CorruptionError) => void): StateView;
 }
 
@@ -148,14 +150,14 @@ class State extends Environment implements StoppedState {
 
 const nothing: StateView = { get: () => undefined, scan: () => {} };
 
-/** Reads on behind damage. */
+/** Skips corrupt records. */
 class SoundView implements StateView {
   readonly #reader: LmdbReader;
   readonly #records: LmdbTable;
   readonly #tails: TailJoiner | undefined;
   readonly #hasher = new Xxh64();
   readonly #damaged: (why: CorruptionError) => void;
-  /** Written ahead of a checkpoint that never came. */
+  /** Ranges written ahead of a checkpoint that did not complete. */
   readonly #ahead: readonly KeyRange[];
 
   constructor(reader: LmdbReader, records: LmdbTable, damaged: (why: CorruptionError) => void) {
@@ -217,8 +219,7 @@ class SoundView implements StateView {
 function noStore(path: string): DataDirectoryError {
   return new DataDirectoryError(
     'no-store',
-    `${path} holds no data of a store: there is neither identity.json nor log nor state. Name the folder that the ` +
-      'store was started with (--data); flotilla dev keeps one for each store',
+    `${path} is not a data directory: it has no identity.json, log or state. Specify the directory that the ` + 'store was started with (--data); flotilla dev keeps one for each store',
     { directory: path },
   );
 }

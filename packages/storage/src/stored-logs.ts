@@ -24,24 +24,24 @@ import { attempt, misfit } from './log-recovery.ts';
 
 const GID_BYTES = 4;
 
-/** What is stored of the log of one group, for people who look at it. */
+/** The stored log of one group, for inspection. */
 export interface StoredLog {
   readonly group: GroupName;
-  /** Undefined if there is none, or none that can be read. */
+  /** Undefined if missing or unreadable. */
   readonly record: ReplicaRecord | undefined;
   readonly hardState: HardState | undefined;
-  /** What is wrong with either. */
+  /** Problems with the replica record or the hard state. */
   readonly damage: readonly string[];
-  /** All that is stored together, in order. */
+  /** Yields the stored runs in order. */
   runs(): Generator<StoredRun>;
 }
 
 /** Entries that were written at once, under one checksum. */
 export interface StoredRun {
   readonly first: number;
-  /** None if the checksum does not fit. */
+  /** Empty on a checksum mismatch. */
   readonly entries: readonly Entry[];
-  /** Why the entries cannot be believed, or do not follow what stands before them. */
+  /** Why the entries are corrupt or do not follow the preceding run. */
   readonly damage: string | undefined;
 }
 
@@ -52,8 +52,8 @@ export interface LogTables {
 }
 
 /**
- * The logs of a stopped store, with the checks of its start (see `log-recovery`). That one stops at the first damage of
- * a group, which must not vote then anyway; this one goes on, because what is left may tell what happened.
+ * Yields the logs of a stopped store, with the checks of `recoverLogs`. Unlike recovery, it continues after a
+ * group's first corruption, because the remaining entries help with diagnosis.
  */
 export function* storedLogs(
   reader: LmdbReader,
@@ -75,7 +75,7 @@ function gidKey(gid: number): Uint8Array {
   return groupKey({ gid, incarnation: 0 }).subarray(0, GID_BYTES);
 }
 
-/** Groups of which the table holds anything. */
+/** Returns the keys of the groups that occur in the table. */
 function groupKeys(
   reader: LmdbReader,
   table: LmdbTable,
@@ -126,11 +126,11 @@ function* storedRuns(
   replica: StoredReplica | undefined,
 ): Generator<StoredRun> {
   let before: Run | undefined;
-  /** Behind damage nobody knows what would have to follow. */
+  /** False after a corrupt run, whose successor cannot be checked against it. */
   let isChained = replica !== undefined;
   for (const { key, value } of reader.range(table, group, prefixEnd(group))) {
     const { epoch, first } = positionOfRunKey(key);
-    // Left over from a log that was begun anew, and removed by and by.
+    // Garbage from before a reset of the log.
     if (replica !== undefined && epoch < replica.epoch) continue;
     const run = attempt(() => decodeRun(hasher, key, value));
     if (isDamage(run)) {

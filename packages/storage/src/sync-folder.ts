@@ -1,8 +1,8 @@
 import { open } from 'node:fs/promises';
 
 /**
- * Makes the names in a folder durable. That a file was synced says nothing of its name: after a power cut it may be
- * gone, with all that is in it.
+ * Makes a directory's entries durable. Without this, a power cut can lose a new file even though it was
+ * synced.
  */
 export async function syncFolder(path: string): Promise<void> {
   const folder = await open(path, 'r');

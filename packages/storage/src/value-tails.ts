@@ -7,7 +7,10 @@ import { PAGE_HEADER_BYTES } from './btree/page.ts';
  * separate table (decision 59). Only its length marks a head; the checksum of the value covers both parts.
  */
 
-/** Beyond so many pages, the one that is saved is not worth a second search and a copy for each read. Part of the disk format. */
+/**
+ * For larger values, saving one page is not worth a second lookup and a copy per read. Part of the disk
+ * format.
+ */
 const HEAD_PAGES_MAX = 4;
 /** Tails share pages, which may be half empty: only a short one costs much less than a page of its own. */
 const TAILS_PER_PAGE = 4;
@@ -47,7 +50,7 @@ export class TailJoiner {
     // Copy the head first: the tail may be read into the same memory.
     const joined = this.#joined.take(stored.length + this.#pageBytes / TAILS_PER_PAGE);
     joined.set(stored);
-    // A value may fill its pages by itself. If its tail is lost instead, or too long, the checksum says so.
+    // A value can fill its pages without a tail. The checksum detects a lost or oversized tail.
     const tail = (this.#tailOf(key) ?? EMPTY_BYTES).subarray(0, joined.length - stored.length);
     joined.set(tail, stored.length);
     return joined.subarray(0, stored.length + tail.length);

@@ -4,18 +4,18 @@ import { bareRangeLimits } from '../limits.ts';
 import { sortedSet } from '../sorted-tree.ts';
 
 /**
- * Ranges in which scans have met nothing but deletions. A table keeps a deletion until its checkpoint, and whoever takes
- * from the head of a queue, or deletes a range twice, would walk over all of them each time. This saves time and changes
- * no result (decision 60).
+ * Ranges in which scans have found only tombstones. A memtable keeps tombstones until its checkpoint, so a
+ * client that consumes a queue or deletes a range twice would visit all of them each time. Skipping them
+ * changes no result (decision 60).
  */
 export class BareRanges {
   /** No two of them overlap. */
   readonly #ranges = sortedSet<KeyRange>((left, right) => compareBytes(left.from, right.from));
-  /** What the scan under way has passed since its last record. */
+  /** Tombstones that the current scan has passed since its last record. */
   #deletions = 0;
   #stretch: KeyRange | undefined;
 
-  /** The scan stands at a deleted key. Returns a bare range around it, beyond which the scan has to go on, or nothing. */
+  /** Called for each tombstone in a scan. May return an enclosing range, which the scan must then skip. */
   pass(key: Uint8Array): KeyRange | undefined {
     if (++this.#deletions % bareRangeLimits.strideKeys !== 0) return undefined;
     const known = this.#around(key);
@@ -24,14 +24,14 @@ export class BareRanges {
     return known;
   }
 
-  /** The scan has met a record, or its end. */
+  /** Called when the scan reaches a record or ends. */
   halt(): void {
     if (this.#stretch !== undefined) this.#join(this.#stretch);
     this.#stretch = undefined;
     this.#deletions = 0;
   }
 
-  /** Something is stored under this key from now on. */
+  /** Called when the key gets a value. */
   fill(key: Uint8Array): void {
     const range = this.#ranges.size === 0 ? undefined : this.#around(key);
     if (range === undefined) return;

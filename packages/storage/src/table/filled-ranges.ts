@@ -1,15 +1,15 @@
 import type { KeyRange } from '../key-ranges.ts';
 
-/** More than a full table has pages. What is forgotten goes with the checkpoint. */
+/** Exceeds the imported pages of a full memtable. Ranges without a hint are written by the checkpoint. */
 const HINTS_MAX = 1_024;
-/** More than a copy that gives way brings while a checkpoint is written. */
+/** Exceeds what a paced shard copy delivers during one checkpoint. */
 const FLOOD_PORTIONS = 3;
 
 interface Hint extends KeyRange {
   readonly bytes: number;
 }
 
-/** What the active table was told by `StateStore.filled`, handed out in portions that are worth a sync each. */
+/** Collects the `StateStore.filled` hints for the active memtable and batches them into early writes. */
 export class FilledRanges {
   readonly #portionBytes: number;
   readonly #open: Hint[] = [];
@@ -26,7 +26,10 @@ export class FilledRanges {
     return this.#portionsWaiting >= 1;
   }
 
-  /** Ranges come faster than portions go, and are most of the `writtenBytes` since the last checkpoint. */
+  /**
+   * True if ranges arrive faster than they are written and make up most of `writtenBytes` since the last
+   * checkpoint.
+   */
   floods(writtenBytes: number): boolean {
     return this.#portionsWaiting >= FLOOD_PORTIONS && this.#committedBytes > writtenBytes / 2;
   }
@@ -53,7 +56,7 @@ export class FilledRanges {
     return this.#waiting.splice(0, count);
   }
 
-  /** A checkpoint takes all but those of the open transaction. */
+  /** Drops the committed hints when a checkpoint begins. */
   sealed(): void {
     this.#waiting = [];
     this.#committedBytes = 0;

@@ -1,15 +1,15 @@
 import { Scratch } from '@flotilla/base';
 import { comparePacked, PACKED_WORDS_MAX, type PackedKey, packedWords, unpack } from './packed-key.ts';
 
-/** No item. Its place in the words holds the key of `probe`. */
+/** Never a stored item. This offset holds the key of `probe`. */
 export const NO_ITEM = 0;
 
 const BUCKETS_MIN = 1_024;
 
 /**
- * The keys of a memory table or of the cache, by hash. A key is known by its item: the place of its packed form in one array
- * of words, with a few fields for the owner right before it. So a hundred thousand keys are no work for the collector, and
- * a lookup touches two places in memory. Keys are never removed.
+ * Hash index of the keys of a memtable or the record cache. An item is the offset of a packed key in one word
+ * array, preceded by the owner's fields. The keys therefore cause no garbage collection work, and a lookup
+ * touches two memory locations. Individual keys are never removed.
  */
 export class KeyIndex {
   readonly #fieldCount: number;
@@ -28,12 +28,12 @@ export class KeyIndex {
     return this.#size;
   }
 
-  /** Of keys and fields. */
+  /** Size of the keys and fields. */
   get bytes(): number {
     return 4 * (this.#end - PACKED_WORDS_MAX);
   }
 
-  /** `NO_ITEM` if the key is not here. */
+  /** Returns `NO_ITEM` if the key is absent. */
   find(key: PackedKey): number {
     const buckets = this.#buckets;
     const mask = buckets.length - 2;
@@ -44,7 +44,7 @@ export class KeyIndex {
     }
   }
 
-  /** Adds a key that is not here. Its fields hold anything. */
+  /** Adds an absent key. Its fields are uninitialized. */
   add(key: PackedKey): number {
     const item = this.#end + this.#fieldCount;
     if (item + PACKED_WORDS_MAX > this.#words.length) {
@@ -76,13 +76,13 @@ export class KeyIndex {
     return comparePacked(this.#words, left, this.#words, right);
   }
 
-  /** What stands for any key in `compare`, until the next call. */
+  /** Returns a temporary item for use in `compare`, valid until the next call. */
   probe(key: PackedKey): number {
     this.#copy(key, NO_ITEM);
     return NO_ITEM;
   }
 
-  /** Forgets all keys. The memory is kept for the next ones, unless little of it was needed. */
+  /** Removes all keys. Keeps the memory unless most of it was unused. */
   clear(): void {
     if (this.#words.length > 8 * this.#end) this.#words = new Int32Array(4 * this.#end);
     const isRoomy = this.#buckets.length > 2 * BUCKETS_MIN + 32 * this.#size;

@@ -2,7 +2,7 @@ import { type SortedSet, sortedSet } from '../sorted-tree.ts';
 import { type KeyIndex, NO_ITEM } from './key-index.ts';
 import type { PackedKey } from './packed-key.ts';
 
-/** So many keys join the tree together, about a millisecond of work: one by one each would find it out of the cache. */
+/** Keys per batch of tree inserts, about 1 ms of work. Single inserts would each miss the CPU cache. */
 const BATCH = 1_024;
 
 /** The items of an index in the order of their keys, for scans and the checkpoint. */
@@ -11,7 +11,10 @@ export class KeyOrder {
   readonly #tree: SortedSet<number>;
   #unordered: number[] = [];
   #last = NO_ITEM;
-  /** From this item on, each key is above the one before it, as in a shard that is copied. A probe is below all items. */
+  /**
+   * From this item on, keys were added in ascending order, as in a shard copy. The probe item is always below
+   * it.
+   */
   #risingFrom = NO_ITEM;
 
   constructor(keys: KeyIndex) {
@@ -21,14 +24,17 @@ export class KeyOrder {
     );
   }
 
-  /** Items come as the index numbers them: each is above all before it. */
+  /** Items must be added in increasing order, as the index allocates them. */
   add(item: number): void {
     if (this.#last === NO_ITEM || this.#keys.compare(this.#last, item) > 0) this.#risingFrom = item;
     this.#last = item;
     if (this.#unordered.push(item) === BATCH) this.#complete();
   }
 
-  /** Items from `start` on, or with `reverse` those below it, backwards; undefined: all. No `add` meanwhile. */
+  /**
+   * Iterates from `start`, or with `reverse` backwards from below it. Undefined means all items. `add`
+   * invalidates the iterator.
+   */
   walk(start: PackedKey | undefined, reverse: boolean): Iterator<readonly [item: number, unused: undefined]> {
     this.#complete();
     const first = start === undefined ? undefined : this.#keys.probe(start);

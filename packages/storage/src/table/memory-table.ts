@@ -4,24 +4,24 @@ import { KeyOrder } from './key-order.ts';
 import { PackedKey } from './packed-key.ts';
 import { ValueCells } from './value-cells.ts';
 
-/** What stands with each key: where its value is, how long it is, and which transaction wrote it. */
+/** Fields of each key: the location and length of its value, and the transaction that wrote it. */
 const Field = { cell: 0, length: 1, transaction: 2 } as const;
 const FIELD_COUNT = 3;
 
-/** In place of a length: the key is deleted, … */
+/** Special length: a tombstone. */
 const DELETED = -1;
-/** … or the table says nothing about it, because its only write went to the next table. */
+/** Special length: no entry, because the key's only write moved to the next memtable. */
 const UNWRITTEN = -2;
 
-/** In place of a transaction: the file has this value already. */
+/** Special transaction: the value was written to the file early. */
 const AHEAD = -1;
 
 const packed = new PackedKey();
 
 /**
- * The newest write of each key since the last checkpoint began. A key that is written again takes no more memory, and
- * goes to the disk once. Only while a transaction is open are the values kept that it replaced: a checkpoint may begin
- * at any time, and must hold whole transactions.
+ * Holds the latest write of each key since the last checkpoint began, so overwrites cost no extra memory or
+ * disk writes. Replaced values are kept while their transaction is open, because a checkpoint can begin at
+ * any time and must contain only whole transactions.
  */
 export class MemoryTable {
   readonly #keys = new KeyIndex(FIELD_COUNT);
@@ -87,7 +87,7 @@ export class MemoryTable {
     this.#transaction++;
   }
 
-  /** Moves the open transaction into `next`. What stays is what was committed, and it does not change any more. */
+  /** Moves the open transaction to `next`. The committed writes remain and are immutable from now on. */
   seal(next: MemoryTable): void {
     const replaced = this.#replaced;
     for (let at = 0; at < this.#replacedEnd; at += 3) {
@@ -101,8 +101,8 @@ export class MemoryTable {
   }
 
   /**
-   * A function that gives item after item in key order, and `NO_ITEM` at the end: from `start` on, or with `reverse` those
-   * below it, backwards; undefined: all. The table must not change meanwhile.
+   * Returns a function that yields items in key order and then `NO_ITEM`: from `start`, or with `reverse`
+   * backwards from below it. Undefined means all items. The memtable must not change during the iteration.
    */
   walk(start: PackedKey | undefined, reverse: boolean): () => number {
     const items = this.#order.walk(start, reverse);
@@ -114,7 +114,7 @@ export class MemoryTable {
     };
   }
 
-  /** As `walk`: what the checkpoint of this table has to write. */
+  /** Like `walk`, over the items that the checkpoint must write. */
   remaining(): () => number {
     const next = this.walk(undefined, false);
     return () => {
@@ -125,8 +125,8 @@ export class MemoryTable {
   }
 
   /**
-   * As `walk`, but the table may change meanwhile: the committed values of the range. Whoever is given one puts it into the
-   * file at once, for it is not `remaining` any more unless its key is written again.
+   * Like `walk`, over the committed values of the range, but tolerates concurrent changes. The caller must
+   * write each item to the file immediately, because `remaining` omits it unless its key is written again.
    */
   ahead({ from, to }: KeyRange): () => number {
     const end = this.walk(packed.set(to), false)();
@@ -145,7 +145,7 @@ export class MemoryTable {
     };
   }
 
-  /** Makes a sealed table an empty one that has its memory already. */
+  /** Empties a sealed memtable and keeps its memory for reuse. */
   clear(): void {
     this.#keys.clear();
     this.#order.clear();

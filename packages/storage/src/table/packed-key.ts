@@ -2,11 +2,13 @@ import { randomFillSync } from 'node:crypto';
 import { keyBytesMax } from '../limits.ts';
 
 /**
- * Keys as 32-bit words: their length in bytes, then the bytes, four to a word, the first one highest, the last word
- * filled with zeros. Keys of one shard share some thirty bytes, which are passed four times as fast this way.
+ * Keys as 32-bit words: the length in bytes, then the bytes in big-endian words, padded with zeros. Keys of
+ * one shard share a prefix of about 30 bytes, which compares four times as fast this way.
  */
 
-/** A bound of a scan may be longer than any key. Cut to one byte more, it stands among keys where it stood. */
+/**
+ * A scan bound can be longer than any key. Truncating it to this length preserves its order among the keys.
+ */
 const PACKED_BYTES_MAX = keyBytesMax + 1;
 
 export function packedWords(keyBytes: number): number {
@@ -15,10 +17,10 @@ export function packedWords(keyBytes: number): number {
 
 export const PACKED_WORDS_MAX: number = packedWords(PACKED_BYTES_MAX);
 
-/** One for each half of a word. Clients choose keys: they must not know which ones collide. */
+/** One factor per half word. Random, so that clients cannot choose colliding keys. */
 const factors = randomFillSync(new Int32Array(2 * PACKED_WORDS_MAX));
 
-/** A key that is packed and hashed once, for all the tables in which it is looked for. */
+/** A key that is packed and hashed once for lookups in several memtables. */
 export class PackedKey {
   readonly words: Int32Array = new Int32Array(PACKED_WORDS_MAX);
   /** Multilinear, hence universal (Lemire and Kaser, "Strongly universal string hashing is fast"). */
@@ -51,7 +53,7 @@ function hashOf(words: Int32Array, count: number): number {
     const high = Math.imul(word >>> 16, factors[2 * at] as number);
     sum = (sum + high + Math.imul(word & 0xffff, factors[2 * at + 1] as number)) | 0;
   }
-  // Sums of keys that count up lie at even distances, which linear probing does not like.
+  // Sequential keys give evenly spaced sums, which cluster under linear probing.
   sum = Math.imul(sum ^ (sum >>> 16), 0x85ebca6b);
   return sum ^ (sum >>> 15);
 }

@@ -5,18 +5,20 @@ import { ValueCells } from './value-cells.ts';
 
 const Field = { cell: 0, length: 1 } as const;
 const FIELD_COUNT = 2;
-/** In place of a length: the key has no value, … */
+/** Special length: the key has no value. */
 const ABSENT = -1;
-/** … or the cache says nothing about it until it is written. */
+/** Special length: the value is not cached. */
 const UNKNOWN = -2;
-/** A full cache begins anew after so many misses for each of its keys. */
+/** A full cache is cleared after this many misses per cached key. */
 const MISSES_PER_KEY = 4;
 
 /**
- * The newest values of keys that were read (decision 44). It sees every write, so what it has needs no look at tables or disk.
+ * Caches the latest values of keys that were read (decision 44). It sees every write, so a hit needs no other
+ * lookup.
  *
- * Nothing is evicted one by one. When it is full it takes no more, and once that has cost enough misses it forgets all: so
- * it follows a working set that moves, and where that is far larger than the cache only one read in five pays for a copy.
+ * There is no per-key eviction. A full cache admits nothing and is cleared after enough misses. It thus
+ * follows a changing working set, and if that is much larger than the cache, only one read in five pays for a
+ * copy.
  */
 export class RecordCache {
   readonly #keys = new KeyIndex(FIELD_COUNT);
@@ -36,7 +38,7 @@ export class RecordCache {
     return length === ABSENT ? undefined : this.#values.view(keys.field(item, Field.cell), length);
   }
 
-  /** `get` has just missed this key, and this is its newest value, or undefined for none. */
+  /** Offers the latest value (undefined if absent) of a key that `get` has just missed. */
   offer(key: PackedKey, value: Uint8Array | undefined): void {
     const keys = this.#keys;
     if (keys.size >= recordCacheLimits.keysMax || this.bytes >= recordCacheLimits.bytesMax) {
@@ -47,14 +49,14 @@ export class RecordCache {
     this.#fill(item === NO_ITEM ? keys.add(key) : item, value);
   }
 
-  /** The key was put, or with undefined deleted. */
+  /** Records a put, or a delete if `value` is undefined. */
   written(key: PackedKey, value: Uint8Array | undefined): void {
     const keys = this.#keys;
     const item = keys.find(key);
     if (item === NO_ITEM) return;
     const length = keys.field(item, Field.length);
     if (length >= 0) this.#values.free(keys.field(item, Field.cell), length);
-    // One of the same length takes the cell that was just freed.
+    // A value of the same length reuses the cell that was just freed.
     const hasRoom = value === undefined || value.length === length || this.bytes < recordCacheLimits.bytesMax;
     if (hasRoom) this.#fill(item, value);
     else keys.setField(item, Field.length, UNKNOWN);

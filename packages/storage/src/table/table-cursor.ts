@@ -13,7 +13,10 @@ interface Part {
 
 const packedStart = new PackedKey();
 
-/** The newest write of each key of [from, to) over several tables, in either direction. They must not change meanwhile. */
+/**
+ * Merges the latest writes in [from, to) from several memtables, in either direction. They must not change
+ * during the iteration.
+ */
 export class TableCursor {
   readonly #parts: readonly Part[];
   readonly #end: Uint8Array | undefined;
@@ -51,7 +54,7 @@ export class TableCursor {
     return this.#current?.table.value(this.#current.item);
   }
 
-  /** Negative if the cursor stands before `key` in its direction, 0 at it, positive behind it or at the end. */
+  /** Negative if the cursor is before `key` in scan order, 0 at it, and positive after it or at the end. */
   compareTo(key: Uint8Array): number {
     const own = this.key;
     if (own === undefined) return 1;

@@ -10,9 +10,9 @@ import { TableCursor } from './table-cursor.ts';
 
 type Visit = Parameters<StateView['scan']>[2];
 
-/** What lies behind the tables. */
+/** The storage below the memtables. */
 export interface Stored extends Pick<StateView, 'get'> {
-  /** A scan that verifies only the values that are read: damage in one that a table hides harms nobody. */
+  /** Scans lazily: a corrupt value throws only from `read`, so one that a memtable shadows is harmless. */
   walk(
     from: Uint8Array,
     to: Uint8Array | undefined,
@@ -22,12 +22,12 @@ export interface Stored extends Pick<StateView, 'get'> {
 }
 
 /**
- * The memory tables in front of the disk, and the cache in front of them. Each table goes the same way: active, sealed while
- * its checkpoint is written, spare, and active again. So a store under steady load keeps their large arrays.
+ * The record cache and the memtables above the disk. Each memtable cycles through active, sealed (during its
+ * checkpoint) and spare, so that its large arrays are reused.
  */
 export class TableStack {
   #active = new MemoryTable();
-  /** What is not durable: the active table, then the sealed ones, the newest first. */
+  /** The active memtable, then the sealed ones, newest first. */
   readonly #pending: MemoryTable[] = [this.#active];
   readonly #cache = new RecordCache();
   #spare: MemoryTable | undefined;
@@ -42,14 +42,14 @@ export class TableStack {
     return this.#pending.length - 1;
   }
 
-  /** Memory of what is not durable. */
+  /** Memory used by writes that are not durable. */
   get pendingBytes(): number {
     let bytes = 0;
     for (const table of this.#pending) bytes += table.bytes;
     return bytes;
   }
 
-  /** The newest value, valid until the next call; what `stored` says if no table knows the key. */
+  /** Returns the latest value, valid until the next call. Falls back to `stored`. */
   get(key: Uint8Array, stored: Pick<Stored, 'get'>): Uint8Array | undefined {
     const packed = this.#key.set(key);
     const cached = this.#cache.get(packed);
@@ -59,12 +59,12 @@ export class TableStack {
     return value;
   }
 
-  /** The same past the cache, which learns nothing from it. */
+  /** Like `get`, but bypasses the cache. */
   peek(key: Uint8Array, stored: Pick<Stored, 'get'>): Uint8Array | undefined {
     return this.#find(key, this.#key.set(key), stored);
   }
 
-  /** Visits what is stored with what is not durable on top. */
+  /** Scans `stored` merged with the memtables. */
   scan(stored: Pick<Stored, 'walk'>, ...[from, to, visit, options]: Parameters<StateView['scan']>): void {
     const reverse = options?.reverse === true;
     let [low, high] = [from, to];
@@ -98,7 +98,7 @@ export class TableStack {
     return sealed;
   }
 
-  /** The disk has the oldest sealed table now. */
+  /** Called when the oldest sealed memtable is durable. */
   retire(): void {
     assert(this.sealedCount > 0, 'only a sealed table becomes durable');
     this.#spare = this.#pending.pop();
@@ -106,12 +106,12 @@ export class TableStack {
     this.#bare.clear();
   }
 
-  /** For whoever changes the disk past the tables. */
+  /** Must be called when the disk changes other than through the memtables. */
   dropCache(): void {
     this.#cache.clear();
   }
 
-  /** Goes on until the range ends or the visitor has enough; or until it stands in a bare range, which it returns. */
+  /** Scans until the range ends, the visitor stops, or it reaches a tombstone range, which it returns. */
   #walk(
     stored: Pick<Stored, 'walk'>,
     from: Uint8Array,

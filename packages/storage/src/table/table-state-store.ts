@@ -8,26 +8,26 @@ import { FilledRanges } from './filled-ranges.ts';
 import type { MemoryTable } from './memory-table.ts';
 import { type Stored, TableStack } from './table-stack.ts';
 
-/** A checkpoint on its way to the disk, or a part that goes ahead of it. */
+/** A checkpoint, or an early write of part of one. */
 export interface TableWrite {
   readonly table: Pick<MemoryTable, 'bytes' | 'keyCount' | 'key' | 'value' | 'remaining' | 'ahead'>;
   /**
-   * Undefined for the checkpoint. Of these ranges the file takes those that it likes, and until the checkpoint is durable
-   * neither a snapshot nor a restart shows them (decision 45).
+   * The ranges of an early write; undefined for a checkpoint. The file may skip any of them. Snapshots and
+   * restarts do not see them until the checkpoint is durable (decision 45).
    */
   readonly ahead: readonly KeyRange[] | undefined;
-  /** Somebody waits for it, or the next one is due already. */
+  /** True if a caller is waiting or the next write is already due. */
   readonly isUrgent: () => boolean;
   readonly done: (failure: Error | undefined) => void;
 }
 
-/** Where checkpoints go. Its reads may show any part of a checkpoint that is being written. */
+/** The destination of checkpoints. Its reads may show any part of a checkpoint in progress. */
 export interface StateFile extends Stored, Pick<StateStore, 'snapshot' | 'release'> {
-  /** Each becomes durable whole and in order, and none after a failure. */
+  /** Writes become durable atomically and in order, and none does after a failure. */
   write(write: TableWrite): void;
-  /** At a start: the keys that were written ahead of a checkpoint that never came. */
+  /** At startup, returns the keys written ahead of a checkpoint that did not complete. */
   orphans(): Iterable<Uint8Array>;
-  /** A commit now would be a fault of the caller otherwise. */
+  /** Asserts that the caller may commit. */
   assertOpen(): void;
   readonly hasFailed: boolean;
 }
@@ -38,8 +38,9 @@ interface Release extends KeyRange {
 }
 
 /**
- * State of all replicas in memory tables before a file (decision 41). Commits gather in the active table. A checkpoint
- * seals it and hands it to the file, while the next table fills. It knows no disk and no clock, and runs in the simulator.
+ * The state of all replicas, in memtables over a file (decision 41). Commits accumulate in the active
+ * memtable. A checkpoint seals it and writes it while the next one fills. This class uses only ports, so it
+ * runs in the simulator.
  */
 export class TableStateStore implements StateStore {
   readonly #file: StateFile;
@@ -48,7 +49,7 @@ export class TableStateStore implements StateStore {
   readonly #memory = new TableStack();
   readonly #filled: FilledRanges;
   readonly #releases: Release[] = [];
-  /** Of the keys and values of the open transaction. */
+  /** Size of the keys and values in the open transaction. */
   #openBytes = 0;
   /** Since the last checkpoint began. */
   #deletions = 0;
@@ -60,7 +61,7 @@ export class TableStateStore implements StateStore {
   #visiting = false;
   #writeBack: (() => void) | undefined;
 
-  /** `paceMs`: between the beginnings of two checkpoints, unless there is a reason for one. */
+  /** `paceMs` is the default interval between the starts of two checkpoints. */
   constructor(file: StateFile, timers: Timers, paceMs: number) {
     this.#file = file;
     this.#pace = new CheckpointPace(
@@ -71,7 +72,7 @@ export class TableStateStore implements StateStore {
     );
     this.#size = new CheckpointSize(timers);
     this.#filled = new FilledRanges(portionBytesOf(paceMs));
-    // The table hides them, and its checkpoint removes them: a start needs no write of its own.
+    // Tombstones hide the orphans until the next checkpoint removes them, so startup needs no write.
     for (const key of file.orphans()) this.#memory.write(key, undefined);
     this.#memory.active.commit();
   }
@@ -83,7 +84,7 @@ export class TableStateStore implements StateStore {
 
   scan(...[from, to, visit, options]: Parameters<StateView['scan']>): void {
     const order = to === undefined ? -1 : compareBytes(from, to);
-    assert(order <= 0, 'a scan goes from a lower key to a higher one');
+    assert(order <= 0, 'the start of a scan must not be above its end');
     this.#assertNotVisiting();
     if (order === 0) return;
     this.#visiting = true;
@@ -161,13 +162,13 @@ export class TableStateStore implements StateStore {
     return this.#memory;
   }
 
-  /** Hands all that was committed to the file, for the last time. */
+  /** Starts the final checkpoint. */
   protected flush(): void {
     if (this.#gathered.length > 0) this.#checkpoint();
     this.#pace.stop();
   }
 
-  /** What a visitor was shown lies in memory that the next read writes over. */
+  /** Another read would overwrite the buffers that the visitor holds. */
   #assertNotVisiting(): void {
     assert(!this.#visiting, 'the visitor of a scan must not use the store');
   }
@@ -196,9 +197,9 @@ export class TableStateStore implements StateStore {
   #writeIfDue(): void {
     if (this.#gathered.length === 0) return;
     const { sealedCount } = this.#memory;
-    // While the disk is busy with one table, the next loses nothing by gathering on.
+    // While a checkpoint is in progress, the next memtable may as well keep filling.
     const isDue = sealedCount === 0 && (this.#pace.isDue || this.#filled.floods(this.#pace.writtenBytes));
-    // After a failure the file answers with it at once.
+    // A failed file reports its failure immediately.
     if (this.#isFull || isDue || this.#file.hasFailed) this.#checkpoint();
     else if (sealedCount === 0 && !this.#isWritingAhead && this.#filled.isDue) this.#writeAhead();
   }
@@ -243,12 +244,12 @@ export class TableStateStore implements StateStore {
     });
   }
 
-  /** A range that went before the last write into it had reached the file would leave that write behind. */
+  /** Releases a range only once all writes to it are durable; a later write would survive the removal. */
   #releaseDurable(): void {
     for (let next = this.#releases[0]; next !== undefined; next = this.#releases[0]) {
       if (next.after > this.#durableTransaction) return;
       this.#releases.shift();
-      // Nothing of the range comes back into it while the file removes it: the port allows no more reads there.
+      // The range cannot reenter the cache during removal, because the port forbids further reads of it.
       this.#memory.dropCache();
       this.#file.release(next.from, next.to);
     }

@@ -2,20 +2,21 @@ import { EMPTY_BYTES } from '@flotilla/base';
 
 const CHUNK_BITS = 18;
 const CHUNK_BYTES = 1 << CHUNK_BITS;
-/** Cells are multiples of this, so that values of nearly the same length can follow each other in one. */
+/** Log2 of the cell size granularity, which lets values of similar length reuse a cell. */
 const GRAIN_BITS = 4;
-/** Longer values have memory of their own. */
+/** Longer values are allocated separately. */
 const SHARED_BYTES_MAX = CHUNK_BYTES / 16;
 
 /**
- * The values of a table or of the cache, outside the heap, each known by a number and its length. A freed cell serves the next
- * value of its size. Nothing is ever compacted: sooner or later the owner frees all cells at once.
+ * Off-heap storage for the values of a memtable or the record cache, addressed by cell number and length. A
+ * freed cell is reused for the next value of its size. There is no compaction, because the owner eventually
+ * frees all cells at once.
  */
 export class ValueCells {
-  /** Memory that is taken, freed cells included. */
+  /** Allocated memory, including freed cells. */
   bytes = 0;
   readonly #chunks: Uint8Array[] = [];
-  /** Of the chunks: to ask an array for its buffer is a call into the engine. */
+  /** The buffers of the chunks, cached because reading `buffer` is a runtime call. */
   readonly #buffers: ArrayBuffer[] = [];
   /** Where the next new cell begins, counted over all chunks. */
   #end = 0;
@@ -56,7 +57,7 @@ export class ValueCells {
     this.#free[grains].push(cell);
   }
 
-  /** Frees all cells. The chunks that they needed are kept for the next ones. */
+  /** Frees all cells and keeps the used chunks for reuse. */
   clear(): void {
     this.#chunks.length = Math.ceil(this.#end / CHUNK_BYTES);
     this.#buffers.length = this.#chunks.length;
