@@ -10,7 +10,7 @@ function configOf(number: number): ClusterConfig {
   return { number, cause: 'test', author: 'test', atMs: 0, controller, ...rest };
 }
 
-/** Remembers what it was asked to do. */
+/** A state store that records its calls. */
 function paperStore(): { store: StateStore; calls: string[]; ended: ((failure?: Error) => void)[] } {
   const calls: string[] = [];
   const ended: ((failure?: Error) => void)[] = [];
@@ -24,7 +24,7 @@ function paperStore(): { store: StateStore; calls: string[]; ended: ((failure?: 
   return { store: store as unknown as StateStore, calls, ended };
 }
 
-test('a config ends the transaction that it opens, also on a store where nothing else happens', () => {
+test('a new config is committed even on an idle store', () => {
   const { store, calls } = paperStore();
   const holder = new ConfigHolder(store, () => {});
   const told: number[] = [];

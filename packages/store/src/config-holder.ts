@@ -11,16 +11,16 @@ import {
   writeConfigDelta,
 } from '@flotilla/wire';
 
-/** Above every group's range in the state store: gid 0xffffffff is no group. */
+/** Sorts after every group's range in the state store, because 0xffffffff is not a valid gid. */
 const CONFIG_KEY = Uint8Array.of(0xff, 0xff, 0xff, 0xff, 0x01);
 
-/** One step of the config held here. */
+/** An update of the local config. */
 export interface ConfigChange {
   readonly config: ClusterConfig;
   readonly encoded: Uint8Array;
-  /** Number of the config before. */
+  /** The number of the previous config. */
   readonly from: number;
-  /** What turns that one into this one; undefined when there was none. */
+  /** The delta from the previous config; undefined if there was none. */
   readonly delta: Uint8Array | undefined;
 }
 
@@ -32,8 +32,8 @@ function deltaOf(former: ClusterConfig, config: ClusterConfig): Uint8Array | und
 }
 
 /**
- * The newest config that this store has seen. It is kept in the state store, so that a restart without any
- * controller in reach goes on with it: the data plane never waits for the controller.
+ * Holds the latest config that this store has seen. It is persisted in the state store, so that the store can
+ * restart and serve data while the controller is unreachable.
  */
 export class ConfigHolder {
   readonly #stateStore: StateStore;
@@ -42,7 +42,7 @@ export class ConfigHolder {
   #config: ClusterConfig = EMPTY_CONFIG;
   #encoded: Uint8Array = new Uint8Array(0);
 
-  /** `failed`: a commit of the state failed, and the process must end. */
+  /** `failed` is called when a state commit fails, and must end the process. */
   constructor(stateStore: StateStore, failed: (cause: Error) => void) {
     this.#stateStore = stateStore;
     this.#failed = failed;
@@ -75,7 +75,7 @@ export class ConfigHolder {
     return this.#config;
   }
 
-  /** Bytes of {@link config}; empty before the first. */
+  /** The encoding of {@link config}; empty until the first config arrives. */
   get encoded(): Uint8Array {
     return this.#encoded;
   }
@@ -84,7 +84,7 @@ export class ConfigHolder {
     this.#listeners.push(listener);
   }
 
-  /** Takes a config that is newer than the one held; older ones are old news. */
+  /** Adopts the config if it is newer than the current one. */
   offer(config: ClusterConfig): void {
     if (config.number <= this.#config.number) return;
     const former = this.#config;
@@ -92,8 +92,8 @@ export class ConfigHolder {
     writeConfig(out, config);
     this.#encoded = out.take();
     this.#config = config;
-    // Before any replica that rests on this config becomes durable. And in a transaction that ends, too, where
-    // nothing else happens: what was given up is deleted only behind the one that was open then.
+    // Write the config before any replica that depends on it becomes durable. Commit explicitly, because on
+    // an idle store the open transaction would otherwise block the deletion of discarded state.
     this.#stateStore.put(CONFIG_KEY, this.#encoded);
     this.#stateStore.commit((failure) => {
       if (failure !== undefined) this.#failed(failure);
@@ -102,7 +102,7 @@ export class ConfigHolder {
     for (const listener of this.#listeners) listener(change);
   }
 
-  /** Takes a delta if it fits the config held; false: ask for the whole, unless what we hold is newer. */
+  /** Applies a delta. Returns false if it is newer but has a different base, so the full config is needed. */
   offerDelta(bytes: Uint8Array): boolean {
     const delta = readConfigDelta(bytes);
     if (delta.number <= this.#config.number) return true;

@@ -18,7 +18,7 @@ export interface ControllerRequestParts {
   readonly done: (answer: ControllerAnswer | { readonly refused: Refusal | 'lost' }) => void;
 }
 
-/** One command on its way through the log of the controller group. */
+/** A proposal of one controller command. */
 export class ControllerProposal implements Proposal {
   readonly data: Uint8Array;
   readonly #parts: ControllerRequestParts;
@@ -54,7 +54,7 @@ export class ControllerProposal implements Proposal {
   }
 }
 
-/** An entry of a data group that a driver proposes: nobody waits for a reply, the state shows what came of it. */
+/** A driver's proposal to a data group. It has no reply: the driver reads the outcome from the state. */
 export class QuietProposal implements Proposal {
   readonly data: Uint8Array;
   readonly #stamp: () => void;

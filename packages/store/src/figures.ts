@@ -10,19 +10,19 @@ import type { Moves } from './moves/moves.ts';
 import type { RpcService } from './rpc/service.ts';
 import type { ServiceFigures } from './rpc/service-figures.ts';
 
-/** Groups that are named one by one, the busiest first. */
+/** Number of busiest groups that are reported individually. */
 const BUSIEST_MAX = 10;
 
 /**
- * What a store counts, measures and sees of itself, for metrics, status and consoles. Everything about groups is a
- * sum or the worst of them: a store may hold thousands.
+ * A store's counters and gauges, for metrics, status and the console. Group values are sums or maxima,
+ * because a store may host thousands of groups.
  */
 export interface StoreFigures {
   readonly host: HostFigures;
   readonly service: ServiceFigures;
   readonly moves: MoveFigures;
   readonly integrity: Readonly<IntegrityStats>;
-  /** Moves that stand still though nobody holds them back. */
+  /** Unpaused moves that are making no progress. */
   readonly stuckMoves: number;
   readonly writesThrottled: number;
   readonly configNumber: number;
@@ -33,16 +33,16 @@ export interface StoreFigures {
   readonly replicas: number;
   readonly leaders: number;
   readonly leaderless: number;
-  /** Those that do without heartbeats, since their group has nothing to do. */
+  /** Replicas of idle groups that have stopped heartbeats. */
   readonly quiesced: number;
   readonly quarantined: number;
-  /** Groups that have work and get nothing done. */
+  /** Groups that have pending work and are making no progress. */
   readonly stuck: number;
-  /** Committed entries that wait to be applied, in the worst group. */
+  /** The largest number of committed but unapplied entries in any group. */
   readonly applyLag: number;
-  /** Entries that followers lack, by their store: that of the worst group led here. */
+  /** By follower store, the largest lag in entries among the groups that this store leads. */
   readonly lagOf: ReadonlyMap<StoreId, number>;
-  /** Of those led here. */
+  /** Among the groups that this store leads. */
   readonly busiest: readonly GroupRate[];
 }
 
@@ -58,7 +58,7 @@ export interface FigureParts {
   readonly clockAheadMs: number;
 }
 
-/** One walk over all replicas. */
+/** Collects the stats in one pass over all replicas. */
 export function makeFigures(parts: FigureParts): StoreFigures {
   const { host, health, loads, watch, moves, service, configNumber, clockAheadMs } = parts;
   const lagOf = new Map<StoreId, number>();

@@ -7,7 +7,7 @@ import { type ForwardedQuestion, Forwarding, type ForwardOutcome } from './forwa
 const QUESTION = Uint8Array.of(1);
 const ANSWER = Uint8Array.of(2);
 
-/** Store `s1` asks store `s2`. Frames arrive, and time passes, only when the test says so. */
+/** Store `s1` sends requests to `s2`. The test controls frame delivery and time. */
 function scene() {
   const timers = new VirtualTime();
   const frames: { to: string; kind: number; body: Uint8Array }[] = [];
@@ -33,7 +33,7 @@ function scene() {
   };
 }
 
-test('a question that gets lost costs a second, and so does an answer, without a second execution', () => {
+test('a lost request or response is retransmitted after a second and executed once', () => {
   const { ask, lose, deliver, advance, asked, outcomes } = scene();
   ask();
   expect(lose()).toBe(1);
@@ -50,7 +50,7 @@ test('a question that gets lost costs a second, and so does an answer, without a
   expect(lose()).toBe(0);
 });
 
-test('a question that is being worked on is not begun again, and is given up in time', () => {
+test('a request in progress is not executed again, and times out', () => {
   const { ask, deliver, advance, asked, outcomes } = scene();
   ask();
   advance(2_499);
@@ -61,7 +61,7 @@ test('a question that is being worked on is not begun again, and is given up in 
   expect(outcomes).toEqual([{ kind: 'no-answer' }]);
 });
 
-test('the answers to the last 1,024 questions are kept, up to 8 KiB each; no other one is carried out again', () => {
+test('caches the last 1,024 responses of up to 8 KiB and never re-executes other requests', () => {
   const { ask, lose, deliver, advance, asked } = scene();
   for (let count = 0; count < 1_030; count++) ask();
   deliver();
@@ -77,12 +77,12 @@ test.each([
   [limits.storesMax - 1, 0],
   [limits.storesMax, 1],
 ])(
-  'that its questions were forgotten is known of as many stores as a cluster has: after %i others',
+  'tracks evicted requests for at most the maximum number of stores: %i other stores',
   (others, again) => {
     const { ask, deliver, advance, asked } = scene();
     ask();
     deliver();
-    // Only the first question is old enough to be repeated.
+    // Only the first request is old enough to be retransmitted.
     advance(500);
     for (let other = 0; other < others + 1_024; other++) {
       ask();
@@ -95,7 +95,7 @@ test.each([
   },
 );
 
-test('a question passes through three stores at most', () => {
+test('a request takes at most three hops', () => {
   const { ask, lose, outcomes } = scene();
   ask(2);
   ask(3);
@@ -103,14 +103,14 @@ test('a question passes through three stores at most', () => {
   expect(outcomes).toEqual([{ kind: 'not-sent' }]);
 });
 
-test('4,096 questions are open at most', () => {
+test('at most 4,096 requests are pending', () => {
   const { ask, lose, outcomes } = scene();
   for (let count = 0; count <= 4_096; count++) ask();
   expect(lose()).toBe(4_096);
   expect(outcomes).toEqual([{ kind: 'not-sent' }]);
 });
 
-test('open questions hold 32 MiB at most, and make room when they end', () => {
+test('pending requests hold at most 32 MiB and release it when they end', () => {
   const { ask, lose, advance, outcomes } = scene();
   const large = new Uint8Array(1_048_576);
   for (let count = 0; count <= 32; count++) ask(0, large);

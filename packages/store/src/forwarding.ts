@@ -10,25 +10,25 @@ import {
 } from '@flotilla/ports';
 import { FrameKind, limits } from '@flotilla/wire';
 
-/** A question passes through this many stores at most: whoever is asked may know somebody better once. */
+/** Maximum number of hops per request, which allows for a stale leader hint. */
 const HOPS_MAX = 3;
-/** Open questions, and their bytes together: they are kept to be repeated. */
+/** Limits on the count and total size of pending requests, which are retained for retransmission. */
 const PENDING_MAX = 4_096;
 const PENDING_BYTES_MAX = 33_554_432;
-/** A store whose inbox is full drops frames, and no link goes down to tell of it. */
+/** Retransmission interval. A store with a full inbox drops frames without closing the link. */
 const REPEAT_MS = 1_000;
-/** Questions of others that are remembered, with answers up to this size. A larger one that gets lost stays so. */
+/** Limits of the deduplication cache: requests, and bytes per response. A larger response is never resent. */
 const KEPT_MAX = 1_024;
 const KEPT_BYTES_MAX = 8_192;
-/** Each life of a store counts its questions from a random multiple of this. */
+/** Each process run numbers its requests from a random multiple of this. */
 const IDS_PER_LIFE = 2 ** 20;
 
-/** How a question to another store ended. */
+/** The outcome of a request to another store. */
 export type ForwardOutcome =
   | { readonly kind: 'answer'; readonly cold: Uint8Array }
-  /** It never left: nothing happened there. */
+  /** The request was not sent, so it had no effect. */
   | { readonly kind: 'not-sent' }
-  /** No answer came; it may have been carried out. */
+  /** No response arrived; the request may have been executed. */
   | { readonly kind: 'no-answer' };
 
 interface Pending {
@@ -51,8 +51,8 @@ export interface ForwardedQuestion {
 }
 
 /**
- * Questions between stores: cold bytes there, cold bytes back, or silence after a time. A question is repeated
- * until then, and carried out once: the refusal of a second attempt would deny what the first one has done.
+ * Control requests between stores. A request is retransmitted until it gets a response or times out, and is
+ * executed at most once: a second execution could report failure for something that the first one did.
  */
 export class Forwarding {
   readonly #links: PeerLinks;
@@ -61,9 +61,9 @@ export class Forwarding {
   readonly #rare: RareBranches;
   readonly #pending = new Map<number, Pending>();
   #pendingBytes = 0;
-  /** By store and id, oldest first. */
+  /** Received requests by store and ID, oldest first. */
   readonly #taken = new Map<string, Taken>();
-  /** The highest id of each store that has left {@link #taken}; of as many stores as a cluster has at most, the latest last. */
+  /** The highest evicted request ID per store, most recent last. Bounded by the maximum cluster size. */
   readonly #forgotten = new Map<StoreId, number>();
   #lastId: number;
 
@@ -78,7 +78,7 @@ export class Forwarding {
     this.#timers = timers;
     this.#onQuestion = onQuestion;
     this.#rare = rare;
-    // An answer to a question of this store's life before must not pass for the answer to one of now.
+    // A response to a request from before a restart must not match a new request.
     this.#lastId = random.u32() * IDS_PER_LIFE;
   }
 
@@ -125,7 +125,7 @@ export class Forwarding {
     wait(options.timeoutMs);
   }
 
-  /** True if the frame was one of ours. */
+  /** Returns true if the frame belongs to the forwarding protocol. */
   onFrame(storeId: StoreId, kind: number, body: Uint8Array): boolean {
     if (kind === FrameKind.adminForward) {
       this.#take(storeId, new Reader(body));

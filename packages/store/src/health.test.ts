@@ -31,7 +31,7 @@ beforeEach(() => {
   health = new Health(host, () => now);
 });
 
-/** Lets time pass as a store does, which looks every 50 ms. */
+/** Advances time with a tick every 50 ms, as a store does. */
 function run(ms: number, work: () => void = () => {}): void {
   for (const end = now + ms; now < end; ) {
     now += 50;
@@ -41,12 +41,12 @@ function run(ms: number, work: () => void = () => {}): void {
 }
 
 describe('a group', () => {
-  test('that has nothing to do is healthy, however long', () => {
+  test('stays healthy while idle', () => {
     run(3_600_000);
     expect(health.problemOf(replica)).toBeUndefined();
   });
 
-  test('that commits nothing of what it has is stuck after five seconds, and the missing stores are named', () => {
+  test('is stuck after five seconds without a commit, and names the missing stores', () => {
     raft.lastIndex = 11;
     run(5_400);
     expect(health.problemOf(replica)).toBeUndefined();
@@ -60,7 +60,7 @@ describe('a group', () => {
     expect(health.problemOf(replica)).toBeUndefined();
   });
 
-  test('that always has something open and gets on with it is healthy', () => {
+  test('is healthy with a permanent backlog as long as it makes progress', () => {
     raft.lastIndex = 1_000_000;
     run(60_000, () => {
       if (now % 4_000 === 0) raft.commitIndex++;
@@ -69,7 +69,7 @@ describe('a group', () => {
     expect(health.problemOf(replica)).toBeUndefined();
   });
 
-  test('that does not apply what is committed is stuck, also on a follower', () => {
+  test('is stuck if it does not apply committed entries, even on a follower', () => {
     replica.isLeader = false;
     raft.commitIndex = 12;
     run(6_000);
@@ -78,14 +78,14 @@ describe('a group', () => {
     );
   });
 
-  test('that a follower has lost touch with is not in order, though that follower has nothing to do', () => {
+  test('is unhealthy on an idle follower that has lost contact', () => {
     replica.isLeader = false;
     replica.stalenessMs = () => 5_000;
     expect(health.problemOf(replica)).toBeUndefined();
     replica.stalenessMs = () => 5_001;
     expect(health.problemOf(replica)).toBe('group 4.2 was last known to be up to date 5 s ago');
     replica.quiet.isQuiesced = true;
-    expect(health.problemOf(replica), 'it knows why it hears nothing').toBeUndefined();
+    expect(health.problemOf(replica), 'a quiesced follower expects no heartbeats').toBeUndefined();
     replica.quiet.isQuiesced = false;
     replica.stalenessMs = () => Number.POSITIVE_INFINITY;
     expect(health.problemOf(replica)).toBe('group 4.2 has not caught up since the start');
@@ -93,16 +93,16 @@ describe('a group', () => {
 });
 
 describe('a process', () => {
-  test('is to be started anew when its disk has not answered a commit of the log for more than ten seconds', () => {
+  test('fails liveness when a log commit is pending for more than ten seconds', () => {
     pending = { logPendingMs: 10_000, statePendingMs: 60_000 };
     expect(health.fatigue()).toEqual([]);
     pending = { logPendingMs: 10_001, statePendingMs: 12_000 };
-    expect(health.fatigue()).toEqual(['the disk has not answered a commit of the log for 10 s']);
+    expect(health.fatigue()).toEqual(['a log commit has been waiting for the disk for 10 s']);
   });
 
-  test('is to be started anew when it answers and its store stands still', () => {
+  test('fails liveness when its store stops ticking', () => {
     now += 10_001;
-    expect(health.fatigue()).toEqual(['the loop of this store has not turned for 10 s']);
+    expect(health.fatigue()).toEqual(['the event loop of this store has been stalled for 10 s']);
     health.tick();
     expect(health.fatigue()).toEqual([]);
   });

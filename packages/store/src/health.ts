@@ -3,13 +3,13 @@ import type { Host, Replica, ReplicaWatch } from '@flotilla/host';
 import { isWaitingForUpgrade } from '@flotilla/host';
 
 const PERIOD_MS = 500;
-/** Work that waits for so long without any of it getting done is stuck. */
+/** A replica with pending work and no progress for this long is stuck. */
 const STUCK_MS = 5_000;
-/** A state that may be older than this has lost touch with the group. */
+/** A replica whose state may be older than this has lost contact with its group. */
 const STALE_MS = 5_000;
-/** Committed entries that a replica may have left to apply and still pass for caught up. */
+/** Maximum number of unapplied entries for a replica to count as caught up. */
 const BEHIND_MAX = 1_000;
-/** A log commit that the disk has not answered for so long; twice that ends the process. */
+/** A log commit pending for this long fails the liveness check; twice as long ends the process. */
 const DISK_MS = 10_000;
 
 interface Seen {
@@ -19,15 +19,15 @@ interface Seen {
 }
 
 /**
- * Whether the replicas of this store get on. To be healthy is to make progress: to commit and apply what there is,
- * or to have nothing to do and to know that from a leader, or a quorum, that was heard a moment ago. A group whose
- * members are all there and which commits nothing is not healthy.
+ * Tracks whether this store's replicas make progress. A healthy replica commits and applies its pending work,
+ * or is idle and has had recent contact with its leader or a quorum. A group that commits nothing is
+ * unhealthy even if all its members are up.
  */
 export class Health {
   readonly #host: Host;
   readonly #watch: ReplicaWatch;
   readonly #now: () => number;
-  /** Of those that had work at the last look. */
+  /** Replicas that had pending work at the last sample. */
   #seen = new Map<Replica, Seen>();
   #lastAt: number;
 
@@ -54,7 +54,7 @@ export class Health {
     this.#seen = seen;
   }
 
-  /** How long work has been waiting in the group without any of it getting done, ms; 0 if it is not stuck. */
+  /** Returns how long the replica has had pending work without progress, or 0 if it is not stuck. */
   stuckMs(replica: Replica): number {
     const seen = this.#seen.get(replica);
     if (seen === undefined || !hasWork(replica)) return 0;
@@ -64,23 +64,23 @@ export class Health {
     return stillMs < STUCK_MS ? 0 : stillMs;
   }
 
-  /** `stuck for 7 s: entry 12 is not confirmed by s2`; empty while it gets on. */
+  /** Returns text such as `stuck for 7 s: entry 12 is not confirmed by s2`; empty if it is not stuck. */
   stuckWords(replica: Replica): string {
     const stuckMs = this.stuckMs(replica);
     return stuckMs === 0 ? '' : `stuck for ${timeWords(stuckMs)}: ${obstacleOf(replica)}`;
   }
 
-  /** Why this replica is not in order; undefined if it is. */
+  /** Returns why the replica is unhealthy, or undefined. */
   problemOf(replica: Replica): string | undefined {
     const { raft, applied, name } = replica;
     if (replica.broken !== undefined) return stoppedText(name, replica.broken);
     if (raft.leaderId === 0) return `group ${name} has no leader`;
     const stuck = this.stuckWords(replica);
     if (stuck !== '') return `group ${name} has been ${stuck}`;
-    if (replica.isLeader && !replica.isServing) return `group ${name} begins its term`;
+    if (replica.isLeader && !replica.isServing) return `group ${name} has a new leader that is not serving yet`;
     const behind = raft.commitIndex - applied.index;
     if (behind > BEHIND_MAX) return `group ${name} is ${behind} entries behind`;
-    // Its leader said that all is done, and the link to its store would have told of more.
+    // The leader declared the group idle, and new work or a failed link would have woken this replica.
     if (replica.quiet.isQuiesced) return undefined;
     const staleMs = replica.stalenessMs(this.#now());
     if (staleMs <= STALE_MS) return undefined;
@@ -88,15 +88,19 @@ export class Health {
     return `group ${name} was last known to be up to date ${timeWords(staleMs)} ago`;
   }
 
-  /** Why this process should be started anew. Never for lack of a quorum: a restart would make that worse. */
+  /**
+   * Returns the reasons to restart this process. Loss of quorum is never one, because a restart makes it
+   * worse.
+   */
   fatigue(): readonly string[] {
     const { logPendingMs } = this.#host.figures();
     const reasons: string[] = [];
     const stillMs = this.#now() - this.#lastAt;
-    if (stillMs > DISK_MS) reasons.push(`the loop of this store has not turned for ${timeWords(stillMs)}`);
-    // Not the state: a large checkpoint may take longer on a sound disk, and would come again after the restart.
+    if (stillMs > DISK_MS) reasons.push(`the event loop of this store has been stalled for ${timeWords(stillMs)}`);
+    // Ignore state commits: a large checkpoint can take longer on a healthy disk, and would recur after a
+    // restart.
     if (logPendingMs > DISK_MS)
-      reasons.push(`the disk has not answered a commit of the log for ${timeWords(logPendingMs)}`);
+      reasons.push(`a log commit has been waiting for the disk for ${timeWords(logPendingMs)}`);
     return reasons;
   }
 }
@@ -111,7 +115,7 @@ export function stoppedText(group: string, reason: string): string {
 function hasWork(replica: Replica): boolean {
   const { raft, applied } = replica;
   if (replica.broken !== undefined) return false;
-  // What a follower holds beyond the commit index is a matter of its leader.
+  // A follower's uncommitted entries are its leader's responsibility.
   return raft.commitIndex > applied.index || (replica.isLeader && raft.lastIndex > raft.commitIndex);
 }
 

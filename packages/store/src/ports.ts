@@ -6,34 +6,34 @@ import type { IntegrityTuning } from './integrity/tuning.ts';
 import type { MoveTuning } from './moves/move-tuning.ts';
 import type { StorageFormat } from './upgrade/store-format.ts';
 
-/** The world as a store sees it. */
+/** A store's interfaces to time, network and storage. */
 export interface StorePorts extends HostPorts {
   readonly codec: ColdCodec;
 }
 
 export interface StoreOptions {
   readonly storeId: StoreId;
-  /** Made anew for every blank data directory. */
+  /** Generated for each new data directory. */
   readonly incarnation: string;
-  /** Where others reach this store. */
+  /** The advertised address. */
   readonly address: string;
-  /** Higher at every start. */
+  /** Increases with every start. */
   readonly addressVersion: number;
   readonly zone: string;
-  /** Of the program, for people. */
+  /** The software version, for display. */
   readonly version: string;
-  /** Undefined for a blank store. */
+  /** Undefined until the store has bootstrapped or joined a cluster. */
   readonly clusterId: string | undefined;
-  /** Found a cluster together with these stores, this one among them. */
+  /** The stores with which to bootstrap a cluster, including this one. */
   readonly bootstrap: readonly StoreId[] | undefined;
-  /** Shards of a cluster that is founded here; fixed for ever. */
+  /** The shard count of a cluster bootstrapped by this store. It cannot change later. */
   readonly shardCount: number;
   readonly tuning?: Partial<HostTuning>;
-  /** Items of one page of a shard that moves away, unless a single item is larger. */
+  /** Maximum bytes of items in one page of an outgoing shard, unless a single item is larger. */
   readonly pieceBytes?: number;
   readonly moveTuning?: Partial<MoveTuning>;
   readonly integrityTuning?: Partial<IntegrityTuning>;
-  /** A blank store founded or joined a cluster: make that durable, then call `done`. */
+  /** Called when an empty store bootstraps or joins a cluster. Must persist the ID, then call `done`. */
   readonly onClusterId: (clusterId: string, done: () => void) => void;
   /** Without it, nothing keeps an older binary from opening the data after an upgrade. */
   readonly storageFormat?: StorageFormat;
@@ -43,6 +43,6 @@ export interface StoreOptions {
   readonly onFatal: (reason: string, exitCode: number) => void;
   /** Problems detected outside the store node, such as by the server process, for `status` and `doctor`. */
   readonly conditionSources?: readonly ConditionSource[];
-  /** For observers such as the simulator: an entry was applied here. */
+  /** Notifies observers, such as the simulator, of each applied entry. */
   readonly onApplied?: HostOptions['onApplied'];
 }

@@ -14,7 +14,7 @@ function bench(offsets: Readonly<Record<string, number | undefined>>) {
 
 const replica = {} as Replica;
 
-test('a clock within two seconds of the median stamps what it shows', () => {
+test('a clock within two seconds of the median is used unchanged', () => {
   for (const offset of [0, 1_999, -1_999]) {
     const { stamps } = bench({ s2: offset, s3: offset });
     expect(stamps.nowMs()).toBe(1_000_000);
@@ -22,7 +22,7 @@ test('a clock within two seconds of the median stamps what it shows', () => {
   }
 });
 
-test('one that is further ahead is held down to the median and two seconds; one that is behind stays behind', () => {
+test('a fast clock is capped at the median plus two seconds; a slow clock is not adjusted', () => {
   const ahead = bench({ s2: -60_000, s3: -60_000 });
   expect(ahead.stamps.nowMs()).toBe(1_000_000 - 58_000);
   expect(ahead.stamps.isTrusted).toBe(false);
@@ -31,13 +31,13 @@ test('one that is further ahead is held down to the median and two seconds; one 
   expect(behind.stamps.aheadMs).toBe(-60_000);
 });
 
-test('one wild clock among three moves nobody else, and a store without news of others trusts itself', () => {
+test('one faulty peer clock has no effect, and a store without samples trusts its own', () => {
   expect(bench({ s2: 0, s3: 3_600_000 }).stamps.nowMs()).toBe(1_000_000);
   expect(bench({ s2: 0, s3: -3_600_000 }).stamps.nowMs()).toBe(1_000_000);
   expect(bench({ s2: undefined }).stamps.nowMs()).toBe(1_000_000);
 });
 
-test('the second in which a store waits for another clock begins once it looks, however long its start took', () => {
+test('the wait for a peer clock starts at the first observation', () => {
   const time = new VirtualTime();
   const stamps = new Stamps(time, {} as PeerLinks);
   time.advance(5_000);
@@ -48,7 +48,7 @@ test('the second in which a store waits for another clock begins once it looks, 
   expect(stamps.isUncompared).toBe(false);
 });
 
-test('a clock that is put forward between two looks at the others stamps nothing of that', () => {
+test('a forward clock jump between observations is capped', () => {
   const { time, stamps } = bench({ s2: 0, s3: 0 });
   time.jumpWall(3_600_000);
   expect(stamps.nowMs()).toBe(1_002_000);
@@ -56,7 +56,7 @@ test('a clock that is put forward between two looks at the others stamps nothing
   expect(stamps.nowMs()).toBe(1_002_050);
 });
 
-test('stamps of a group never go back: not with the clock, and not behind what is applied', () => {
+test('timestamps of a group never decrease or fall behind applied entries', () => {
   const { time, stamps } = bench({});
   expect(stamps.next(replica, 0)).toBe(1_000_000);
   time.jumpWall(-5_000);
@@ -66,7 +66,7 @@ test('stamps of a group never go back: not with the clock, and not behind what i
   expect(stamps.next({} as Replica, 7)).toBe(995_000);
 });
 
-test('time in the logs that is ahead of all clocks goes on, a little slower, until they have caught up', () => {
+test('log time that is ahead of all clocks advances more slowly until they catch up', () => {
   const { time, stamps } = bench({});
   stamps.hear(1_100_000);
   expect(stamps.nowMs()).toBe(1_100_000);

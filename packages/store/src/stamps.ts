@@ -2,20 +2,20 @@ import type { StoreId } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
 import { type Clock, neverRare, type PeerLinks, type RareBranches } from '@flotilla/ports';
 
-/** How far ahead of the stores' median a stamp may be, ms. */
+/** How far a timestamp may be ahead of the median of all stores' clocks. */
 const AHEAD_MAX_MS = 2_000;
-/** Log time that is ahead of all clocks runs so fast, until they have caught up. */
+/** The rate at which log time advances while it is ahead of all clocks. */
 export const AHEAD_RATE = 0.9;
-/** A store that has heard no other clock so long after its start goes by its own. */
+/** A store that has no peer clock sample this long after starting trusts its own clock. */
 const COMPARE_MS_MAX = 1_000;
 
 /**
- * Log time: the leader's wall clock, held down to the median of all stores' clocks plus two seconds, and
- * never less than what it stamped before. One store with a wild clock cannot drag the cluster's time along.
+ * Log time: the leader's wall clock, capped at the median of all stores' clocks plus two seconds, and never
+ * decreasing. A single faulty clock therefore cannot advance the cluster's time.
  *
- * All clocks may have been ahead together, and were corrected since. Time in the logs does not go back with them: it
- * goes on from where it is, a little slower than they do. Else it would stand still for as long as they were ahead, and
- * every session that is opened meanwhile would count as expired.
+ * If all clocks were ahead and are then corrected, log time continues from its current value, slightly slower
+ * than the clocks. Otherwise it would stand still until they caught up, and every session opened in that
+ * period would count as expired.
  */
 export class Stamps {
   readonly #clock: Clock;
@@ -23,9 +23,9 @@ export class Stamps {
   readonly #rare: RareBranches;
   readonly #last = new WeakMap<Replica, number>();
   #aheadMs = 0;
-  /** Counted from the first look at the others: opening the replicas may take seconds before that. */
+  /** Counted from the first observation, because opening the replicas before it can take seconds. */
   #compareUntilMs: number | undefined;
-  /** What the median of all clocks shows when the monotonic one of this store shows 0. */
+  /** The median wall time at local monotonic time 0. */
   #medianMs = Number.POSITIVE_INFINITY;
   #storesOff: ReadonlySet<StoreId> = new Set();
   /** Log time that was ahead of the clock, and when that was seen. */
@@ -37,7 +37,7 @@ export class Stamps {
     this.#rare = rare;
   }
 
-  /** Takes the offsets of the connected stores; called now and then, not per entry. */
+  /** Samples the clock offsets of the connected stores. Called per tick, not per entry. */
   observe(storeIds: readonly StoreId[]): void {
     const offsets = new Map<StoreId, number>();
     for (const storeId of storeIds) {
@@ -64,7 +64,7 @@ export class Stamps {
     return this.nowMs() - Math.max(this.#clock.wallMs(), this.#medianMs + this.#clock.monoMs());
   }
 
-  /** Connected stores that are not to be trusted with the time. */
+  /** Connected stores whose clocks are skewed. */
   get storesOff(): ReadonlySet<StoreId> {
     return this.#storesOff;
   }
@@ -73,26 +73,26 @@ export class Stamps {
     return Math.abs(this.#aheadMs) <= AHEAD_MAX_MS;
   }
 
-  /** The store has just started, and is trusted only because it has not heard another clock yet. */
+  /** The store has just started and has not compared its clock with a peer's yet. */
   get isUncompared(): boolean {
     return this.#compareUntilMs === undefined || this.#clock.monoMs() < this.#compareUntilMs;
   }
 
-  /** The newest log time of a group here. */
+  /** Advances log time to at least the latest timestamp of a local group. */
   hear(stamp: number): void {
     if (stamp > this.nowMs()) this.#seen = { stamp, atMs: this.#clock.monoMs() };
   }
 
-  /** This store's time as stamps may show it, and new sessions. */
+  /** Returns the current log time, for entries and new sessions. */
   nowMs(): number {
     const monoMs = this.#clock.monoMs();
-    // By the monotonic clock: the other one may have been put forward since the others were looked at.
+    // The cap uses the monotonic clock, because the wall clock may have jumped since the last observation.
     const byClock = Math.min(this.#clock.wallMs(), this.#medianMs + monoMs + AHEAD_MAX_MS);
     const byLog = this.#seen.stamp + AHEAD_RATE * (monoMs - this.#seen.atMs);
     return Math.max(0, Math.floor(Math.max(byClock, byLog)));
   }
 
-  /** Next stamp of a group whose machine has applied everything up to `applied`. */
+  /** Returns a group's next timestamp, given that of its last applied entry. */
   next(replica: Replica, appliedStamp: number): number {
     const before = Math.max(appliedStamp, this.#last.get(replica) ?? 0);
     const stamp = this.#rare.take('stamp-of-before') ? before : Math.max(this.nowMs(), before);

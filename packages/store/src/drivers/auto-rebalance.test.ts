@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { AutoRebalance } from './auto-rebalance.ts';
 
-test('balance is looked at every 30 seconds, one look at a time, and only after all was at rest so long', () => {
+test('rebalances every 30 s, one run at a time, and only after 30 s without moves', () => {
   let now = 0;
   let isDue = true;
   let answer: (() => void) | undefined;
@@ -23,7 +23,7 @@ test('balance is looked at every 30 seconds, one look at a time, and only after 
   runTo(70);
   expect(looks).toEqual([30_000, 65_000]);
   answer?.();
-  // A move is open from 90 to 95: the time of rest begins anew.
+  // A move that is open from 90 s to 95 s restarts the period.
   runTo(90);
   isDue = false;
   runTo(95);

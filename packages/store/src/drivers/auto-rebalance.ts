@@ -2,15 +2,15 @@ const PERIOD_MS = 30_000;
 
 export interface AutoRebalanceOptions {
   readonly now: () => number;
-  /** True on the store that leads the controller group, while the policy wants it and no move is open. */
+  /** True on the controller's leader while the policy enables rebalancing and no move is open. */
   readonly isDue: () => boolean;
-  /** Moves what is out of balance, if anything is. */
+  /** Starts the moves needed to balance the load, if any. */
   readonly balance: (done: () => void) => void;
 }
 
 /**
- * Balances by load without being asked, where the policy says so. It looks only while all is at rest, and after that
- * has lasted a while: loads need time to show what the last moves brought.
+ * Rebalances by load when the policy enables it. Runs only after a full period without open moves, because
+ * load measurements need time to reflect the last moves.
  */
 export class AutoRebalance {
   readonly #options: AutoRebalanceOptions;

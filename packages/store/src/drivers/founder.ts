@@ -3,7 +3,7 @@ import type { Host } from '@flotilla/host';
 import { Lane, type LogSink, type PeerLinks, type Random } from '@flotilla/ports';
 import { FrameKind, type ReplicaPlace, readReplicas, writeReplicas } from '@flotilla/wire';
 
-/** The controller group as it was founded: told until there is a config, which names whoever belongs to it then. */
+/** The controller's initial membership. It is announced until the first config supersedes it. */
 interface Founding {
   readonly clusterId: string;
   readonly members: readonly ReplicaPlace[];
@@ -20,33 +20,34 @@ export interface FounderOptions {
   readonly clusterId: () => string;
   /** 0 while no config is known. */
   readonly configNumber: () => number;
-  /** Makes the cluster id of a blank store durable, then calls back. */
+  /** Persists the cluster ID of an empty store, then calls back. */
   readonly adopt: (clusterId: string, done: () => void) => void;
 }
 
 const CONTROLLER = { gid: 0, incarnation: 0 };
-/** Ticks without any config after which a founding that a crash interrupted is taken up again. */
+/** Ticks without a config after which a bootstrap interrupted by a crash is resumed. */
 const RESUME_TICKS = 60;
 
 /**
- * Founding a cluster, and joining one. The store that comes first in the sorted list of `--bootstrap` founds,
- * once all of them are connected and blank at the same time. It tells the others the cluster id and the
- * members with their incarnations; each creates its replica of the controller group only for its own
- * incarnation, so a store whose disk was wiped can never vote under its old raft id. Every other blank store
- * joins the first cluster that it meets.
+ * Bootstraps or joins a cluster. The first store in the sorted `--bootstrap` list starts the bootstrap once
+ * all listed stores are connected and empty. It announces the cluster ID and the members with their
+ * incarnations. A member creates its controller replica only if its incarnation matches, so a wiped store can
+ * never vote under its old Raft ID. Any other empty store joins the first cluster that it connects to.
  *
- * A data directory takes nothing before it has its cluster id, so a crash may come between the id and the
- * replica, and the others may have joined by then:
+ * The cluster ID is persisted before anything else, so a store may crash between storing the ID and creating
+ * its replica, and the others may have joined by then. Two rules recover from that:
  *
- * 1. Whoever has its replica tells all members until a config is known, whatever they belong to.
- * 2. The founder itself starts again if it did not join, no config reaches it for a while, and nobody else of
- *    that cluster is there. If it was wrong about that, nobody hears its replica: its incarnation is not theirs.
+ * 1. Every store with a controller replica repeats the announcement until it has a config, even to members
+ *    that have joined.
+ * 2. The first store restarts the bootstrap if it did not join, receives no config for a while, and sees no
+ *    cluster member outside the list. If the cluster does exist, its members ignore the new replica, because
+ *    the incarnation does not match.
  */
 export class Founder {
   readonly #options: FounderOptions;
   #adopting = false;
   #creating = false;
-  /** In this life the cluster id came from others. */
+  /** The cluster ID was adopted during this process run. */
   #joined = false;
   #idleTicks = 0;
 
@@ -54,13 +55,12 @@ export class Founder {
     this.#options = options;
   }
 
-  /** Looks whether there is something to do; called now and then. */
   tick(): void {
     const { host, clusterId, configNumber } = this.#options;
     if (this.#adopting || this.#creating) return;
     const replica = host.replica(0);
     if (replica !== undefined) {
-      // From the first config on others may be members, and whoever is blank joins by that.
+      // Once a config exists, membership may change and empty stores join through the config.
       if (configNumber() === 0) this.#tell({ clusterId: clusterId(), members: replica.members });
       return;
     }
@@ -78,7 +78,7 @@ export class Founder {
     const members = readReplicas(reader);
     reader.expectEnd();
     if (clusterId === '' || !members.some((member) => member.storeId === from)) {
-      throw new DecodeError('a founding that does not name its sender');
+      throw new DecodeError('a bootstrap announcement does not name its sender');
     }
     this.#take({ clusterId, members });
   }
@@ -104,7 +104,7 @@ export class Founder {
     const stores = [...new Set(bootstrap)].sort();
     if (stores[0] !== storeId) return;
     const own = clusterId();
-    // It may have founded before, and lost its disk since.
+    // This store may have bootstrapped a cluster earlier and then lost its disk.
     if (own === '' && links.expectsCluster()) return;
     for (const { storeId: id } of host.connectedPeers()) {
       if (!stores.includes(id) && links.clusterOf(id) !== '') return;
@@ -121,7 +121,7 @@ export class Founder {
     this.#take(founding);
   }
 
-  /** Creates the own replica, if the founding assigns one to this very incarnation. */
+  /** Creates the local replica if the announcement assigns one to this incarnation. */
   #take(founding: Founding): void {
     const { storeId, incarnation, host, clusterId, adopt } = this.#options;
     if (this.#adopting || this.#creating || host.replica(0) !== undefined) return;
@@ -150,7 +150,7 @@ export class Founder {
     const listeners = founding.members.filter((each) => {
       if (each.storeId === storeId) return false;
       const cluster = links.clusterOf(each.storeId);
-      // One that has joined by the cluster id alone still lacks its replica.
+      // A member that has adopted the cluster ID may still lack its replica.
       return cluster === '' || cluster === founding.clusterId;
     });
     if (listeners.length === 0) return;

@@ -32,7 +32,7 @@ function view(conf: Partial<ConfState>, rest: Partial<MemberView> = {}, settledC
   return { leaderId: 1, state, isPending: false, keepsUp: () => true, progress, ...rest };
 }
 
-/** In short: what is proposed, or what happens instead. */
+/** Summarizes the next step as text. */
 function stepText(change: typeof ordered, seen: MemberView): string {
   const step = nextMemberStep(change, seen);
   if (step.kind === 'report') return step.command;
@@ -45,26 +45,26 @@ const learning = { learners: [4] };
 const swapped = { voters: [1, 2, 4] };
 const taken = { ...ordered, cancelling: true };
 
-describe('a replacement goes on from the replicated state alone', () => {
+describe('a replacement continues from the replicated state alone', () => {
   test.each([
     ['the new replica becomes a learner', ordered, view({}), 'add-learner 4'],
     [
-      'it gets its vote and the old one goes, at once',
+      'the learner and the old voter are swapped in one change',
       ordered,
       view(learning),
       'joint-implicit: add-voter 4, remove 3',
     ],
     [
-      'nothing follows while both configurations decide',
+      'waits during the joint configuration',
       ordered,
       view({ ...swapped, votersOutgoing: [1, 2, 3] }),
       'wait',
     ],
-    ['that it is over is noted in the log', ordered, view(swapped), 'update 0'],
-    ['and only then it is reported', ordered, view(swapped, {}, 9), 'membersChanged'],
+    ['proposes a settling entry after the swap', ordered, view(swapped), 'update 0'],
+    ['reports only after the settling entry', ordered, view(swapped, {}, 9), 'membersChanged'],
     ['one change at a time', ordered, view({}, { isPending: true }), 'wait'],
     [
-      'nothing for an order that is older than what the group has done',
+      'ignores a change that is older than the state of the group',
       ordered,
       view(swapped, {}, 12),
       'wait',
@@ -74,18 +74,18 @@ describe('a replacement goes on from the replicated state alone', () => {
   });
 
   test.each([
-    ['a learner goes, and with it the change is over', view(learning), 'remove 4'],
-    ['without one it is over all the same, so that no other leader begins it', view({}), 'update 0'],
-    ['it is reported when it is noted', view({}, {}, 9), 'membersUnchanged'],
+    ['removing the learner settles the change', view(learning), 'remove 4'],
+    ['settles even without a learner, so that no other leader starts the change', view({}), 'update 0'],
+    ['reports after the settling entry', view({}, {}, 9), 'membersUnchanged'],
     ['a new voter stays: it is too late', view(swapped), 'update 0'],
-    ['and that is what is reported', view(swapped, {}, 9), 'membersChanged'],
-  ])('taken back: %s', (_, seen, expected) => {
+    ['reports a change that completed anyway', view(swapped, {}, 9), 'membersChanged'],
+  ])('cancelled: %s', (_, seen, expected) => {
     expect(stepText(taken, seen)).toBe(expected);
   });
 });
 
-describe('a learner gets no vote (R21)', () => {
-  test('before it keeps up', () => {
+describe('a learner is not promoted', () => {
+  test('before it has caught up', () => {
     expect(stepText(ordered, view(learning, { keepsUp: (match) => match >= 100 }))).toMatch(/add-voter/);
     expect(stepText(ordered, view(learning, { keepsUp: (match) => match >= 101 }))).toBe('wait');
   });
@@ -97,12 +97,12 @@ describe('a learner gets no vote (R21)', () => {
     },
   );
 
-  test('while the leader knows nothing of it', () => {
+  test('while the leader has no progress for it', () => {
     expect(stepText(ordered, view(learning, { progress: undefined }))).toBe('wait');
   });
 });
 
-test('a leader that is to go hands over first, if anybody could take over', () => {
+test('an outgoing leader transfers leadership first unless it is the only voter', () => {
   expect(stepText(ordered, view(learning, { leaderId: 3 }))).toBe('hand-away');
   const alone = { ...ordered, remove: 1 };
   expect(stepText(alone, view({ voters: [1], learners: [4] }))).toBe('joint-implicit: add-voter 4, remove 1');

@@ -3,52 +3,54 @@ import { encodeChangeNote, type MembershipState, settlingChange } from '@flotill
 import type { ConfChange, ProgressView } from '@flotilla/raft';
 import type { MemberChange } from '@flotilla/wire';
 
-/** What the leader of a group knows when it looks what comes next. */
+/** The leader's inputs to the next step of a membership change. */
 export interface MemberView {
   readonly leaderId: RaftId;
   /** As applied by the leader. */
   readonly state: MembershipState;
-  /** A change of members may be in its log and is not applied, or somebody else is about to lead. */
+  /** The log may contain an unapplied membership change, or a leadership transfer is in progress. */
   readonly isPending: boolean;
-  /** Whether a member that has the log up to there is only a moment behind. */
+  /** Whether a member with this match index is nearly caught up. */
   readonly keepsUp: (match: number) => boolean;
-  /** Of the new replica, once it is a member. */
+  /** The new replica's progress, once it is a member. */
   readonly progress: ProgressView | undefined;
 }
 
 export type MemberStep =
   | { readonly kind: 'wait' }
   | { readonly kind: 'propose'; readonly change: ConfChange }
-  /** The leader itself is to go: somebody else shall lead first. */
+  /** The leader is being removed and must transfer leadership first. */
   | { readonly kind: 'hand-away' }
   | { readonly kind: 'report'; readonly command: 'membersChanged' | 'membersUnchanged' };
 
 const WAIT: MemberStep = { kind: 'wait' };
 
 /**
- * The next step of an ordered change of members, from the replicated state alone: whoever leads next goes on there.
+ * Decides the next step of a membership change from replicated state alone, so that any leader can continue
+ * it:
  *
- *   add as a learner → wait until it has the log → swap in one joint change → note that the change is over → report
+ *   add learner → wait for catch-up → swap by joint consensus → commit a settling entry → report
  *
- * The note is what makes the report true for ever. Without it, for a change that is taken back:
+ * The settling entry makes the report final. Without it, a cancelled change could go wrong:
  *
- * 1. 1 leads and finds no learner 4; the config says "cancelling". It reports that nothing has changed.
- * 2. It was replaced as leader before: 2 leads, has an older config, makes 4 a learner, and swaps 3 for it.
- * 3. The next config names 1, 2, 3. The store of 4 sees that its replica is no member, and deletes it.
+ * 1. Leader 1 sees a cancelling config and no learner 4, and reports that nothing changed.
+ * 2. But 1 has been deposed. Leader 2, with an older config, adds 4 and swaps it for 3.
+ * 3. The next config lists 1, 2 and 3, so the store of 4 deletes a voter.
  *
- * And for one that went through, where the last step out of the joint configuration is known as committed to the leader
- * alone when 3 is deleted: if the leader's store is lost then, 4 needs 3 for an election, for ever. Whoever has the
- * note has heard of that commit, and a majority of the new members has the note before anybody reports.
+ * So could a completed change. If 3 is deleted while only the leader knows that the exit from the joint
+ * configuration has committed, and the leader is then lost, 4 needs the vote of 3 forever. A replica with the
+ * settling entry knows of that commit, and a quorum of the new members has the entry before the report is
+ * sent.
  */
 export function nextMemberStep(ordered: MemberChange, view: MemberView): MemberStep {
   const { id, add, remove, cancelling } = ordered;
   const { confState, members, settledChange } = view.state;
   const isVoter = confState.voters.includes(add.raftId);
-  // The config here is older than what the group has done.
+  // The local config is older than the group's state.
   if (settledChange > id) return WAIT;
   if (settledChange === id)
     return { kind: 'report', command: isVoter ? 'membersChanged' : 'membersUnchanged' };
-  // The leader leaves a joint configuration by itself.
+  // Raft leaves a joint configuration automatically.
   if (view.isPending || confState.votersOutgoing.length > 0) return WAIT;
   if (isVoter) return propose(settlingChange(id));
   const isMember = members.some((place) => place.raftId === add.raftId);
@@ -62,7 +64,7 @@ export function nextMemberStep(ordered: MemberChange, view: MemberView): MemberS
     return propose({ transition: 'auto', changes: [{ kind: 'add-learner', id: add.raftId }], context });
   }
   if (!isCaughtUp(view)) return WAIT;
-  // A single voter has nobody to lead before it goes: the new one takes over when it is gone.
+  // A sole voter has no transfer target; the new replica takes over after the swap.
   if (remove === view.leaderId && confState.voters.length > 1) return { kind: 'hand-away' };
   return propose({
     transition: 'joint-implicit',
@@ -74,7 +76,7 @@ export function nextMemberStep(ordered: MemberChange, view: MemberView): MemberS
   });
 }
 
-/** A voter that lacks much of the log would count for the majority, and could not help it. */
+/** A lagging voter would count towards the quorum size without being able to acknowledge new entries. */
 function isCaughtUp({ progress, keepsUp }: MemberView): boolean {
   if (progress?.state !== 'replicate' || !progress.recentActive) return false;
   return keepsUp(progress.match);

@@ -20,22 +20,22 @@ function registrations(known: Partial<StoreFacts> | undefined): number {
   return commands.length;
 }
 
-describe('a store registers', () => {
-  test('when the config does not know it, or another life of it', () => {
+describe('a store', () => {
+  test('registers when the config lacks it or has another incarnation', () => {
     expect(registrations(undefined)).toBe(1);
     expect(registrations({ incarnation: 'other' })).toBe(1);
   });
 
-  test('when it came up at another address or in another zone', () => {
+  test('registers when its address or zone has changed', () => {
     expect(registrations({ address: 'h:2' })).toBe(1);
     expect(registrations({ zone: 'y' })).toBe(1);
   });
 
-  test('not when it came up where it was, so that a restart makes no config', () => {
+  test('does not register after a restart at the same address', () => {
     expect(registrations({})).toBe(0);
   });
 
-  test('not against a newer record, which the controller would keep anyway', () => {
+  test('does not register over a newer record', () => {
     expect(registrations({ address: 'h:2', addressVersion: 8 })).toBe(0);
   });
 });

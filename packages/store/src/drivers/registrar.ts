@@ -4,7 +4,7 @@ import type { StoreFormat } from '../upgrade/store-format.ts';
 
 const REPEAT_MS = 500;
 
-/** Tells the controller who and where this store is, until the config says the same. */
+/** Registers this store's identity and address with the controller, retrying until the config has them. */
 export class Registrar {
   readonly #self: StoreFacts;
   readonly #config: () => ClusterConfig;
@@ -42,8 +42,8 @@ export class Registrar {
   }
 
   /**
-   * A restart at the same place is no news, though it raised the version of the address: a config for each
-   * start of each store would only fill the history.
+   * A restart at the same address needs no registration, although it raises the address version. A config for
+   * every restart would only clutter the history.
    */
   #isKnown(): boolean {
     const { storeId, incarnation, address, zone, addressVersion } = this.#self;

@@ -17,13 +17,13 @@ interface Here extends GroupName {
   readonly raftId?: number;
 }
 
-/** A host that does what it is told when the test says so. */
+/** A host whose operations complete when the test calls `finish`. */
 class FakeHost {
   here: Here[] = [];
   broken: Here[] = [];
   readonly done: string[] = [];
   readonly open: (() => void)[] = [];
-  /** Highest raft id that may not come back, by group. */
+  /** The highest Raft ID that must not be recreated, by group. */
   readonly gone = new Map<string, number>();
 
   replicas() {
@@ -80,8 +80,8 @@ function keeperOf(clusterId = 'c') {
   return { host, see };
 }
 
-describe('a store keeps', () => {
-  test('what the config gives to this life of it, and makes nothing twice', () => {
+describe('the reconciler', () => {
+  test('creates each replica assigned to this store incarnation once', () => {
     const { host, see } = keeperOf();
     see(configOf(3, [record(1, 2), record(2, 3, 'i0')]));
     see(configOf(4, [record(1, 2), record(2, 3, 'i0')]));
@@ -90,7 +90,7 @@ describe('a store keeps', () => {
     expect(host.finish()).toEqual([]);
   });
 
-  test('nothing of a group that a later config does not name, whether it is sound or not', () => {
+  test('removes healthy and corrupt replicas of a group that a later config omits', () => {
     const { host, see } = keeperOf();
     host.here = [
       { gid: 0, incarnation: 0 },
@@ -102,7 +102,7 @@ describe('a store keeps', () => {
     expect(host.here).toEqual([{ gid: 0, incarnation: 0 }]);
   });
 
-  test('what an older config, none, or a life without a cluster cannot know of', () => {
+  test('removes nothing with an older config, no config or no cluster ID', () => {
     const here = { gid: 1, incarnation: 7 };
     for (const number of [1, 6, 7]) {
       const { host, see } = keeperOf();
@@ -122,7 +122,7 @@ describe('a store keeps', () => {
 });
 
 describe('of two incarnations of a group', () => {
-  test('the old one goes first, and only then the new one is made', () => {
+  test('the old one is removed before the new one is created', () => {
     const { host, see } = keeperOf();
     host.here = [
       { gid: 0, incarnation: 0 },
@@ -132,7 +132,7 @@ describe('of two incarnations of a group', () => {
     expect(host.finish()).toEqual(['removed 1.2', 'made 1.8']);
   });
 
-  test('one that ends while it is being made is removed as soon as it is there', () => {
+  test('one that is dropped during its creation is removed afterwards', () => {
     const { host, see } = keeperOf();
     host.here = [{ gid: 0, incarnation: 0 }];
     see(configOf(8, [record(1, 8)]));
@@ -142,7 +142,7 @@ describe('of two incarnations of a group', () => {
   });
 });
 
-/** Group 1 as founded here and on s2, after whatever happened to it. */
+/** Group 1, created on s1 and s2, with the given overrides. */
 function changed(change: Partial<GroupRecord>): GroupRecord {
   const places = ['s1', 's2'].map((storeId, at) => ({ raftId: at + 1, storeId, storeIncarnation: 'i1' }));
   return { ...foundedGroup(1, 2, places), ...change };
@@ -163,28 +163,28 @@ describe('a replica that was replaced', () => {
     return host.finish();
   }
 
-  test('goes with the config that knows its id and does not name it, whether it is sound or not', () => {
+  test('is removed, healthy or not, by a config that has allocated its ID and omits it', () => {
     const group = changed({ replicas: elsewhere, nextRaftId: 5 });
     expect(fate(group)).toEqual(['removed 1.2']);
     expect(fate(group, here, false)).toEqual(['removed 1.2']);
     expect(fate(group, { ...here, raftId: 0 }, false)).toEqual(['removed 1.2']);
   });
 
-  test('stays while it is a member, is to become one, or is not known yet', () => {
+  test('is kept while it is a member, incoming, or newer than the config', () => {
     const change = { id: 9, add: newHere, remove: 4, cancelling: false };
     expect(fate(changed({}))).toEqual([]);
     expect(fate(changed({ replicas: elsewhere, nextRaftId: 6, change }), { ...here, raftId: 5 })).toEqual([]);
     expect(fate(changed({ replicas: elsewhere, nextRaftId: 5 }), { ...here, raftId: 5 })).toEqual([]);
   });
 
-  test('goes for the controller group as well', () => {
+  test('is removed from the controller group too', () => {
     const { host, see } = keeperOf();
     host.here = [controller];
     see(configOf(9, [], { ...record(0, 0), replicas: elsewhere, nextRaftId: 5 }));
     expect(host.finish()).toEqual(['removed 0.0']);
   });
 
-  test('comes back under a new id only', () => {
+  test('is recreated only under a new ID', () => {
     const { host, see } = keeperOf();
     host.here = [controller, here];
     see(configOf(20, [changed({ replicas: [...elsewhere, newHere], nextRaftId: 9 })]));
@@ -192,7 +192,7 @@ describe('a replica that was replaced', () => {
     expect(host.gone.get('1.2')).toBe(1);
   });
 
-  test('is not begun where the change is being taken back', () => {
+  test('is not created while the change is being cancelled', () => {
     const { host, see } = keeperOf();
     host.here = [controller];
     const change = { id: 9, add: newHere, remove: 4, cancelling: true };
@@ -201,16 +201,16 @@ describe('a replica that was replaced', () => {
   });
 });
 
-describe('a replica that another one on the same store is to replace', () => {
+describe('a replica that is being replaced in place', () => {
   const change = { id: 9, add: newHere, remove: 1, cancelling: false };
   const group = changed({ nextRaftId: 6, change });
 
   test.each([
-    ['goes if it is damaged', 1, false, group, ['removed 1.2', 'made 1.2 as 5']],
-    ['stays if it is sound: its vote may be needed', 1, true, group, []],
-    ['stays if its id cannot be read: it may be the new one', 0, false, group, []],
+    ['is removed if it is corrupt', 1, false, group, ['removed 1.2', 'made 1.2 as 5']],
+    ['is kept if it is healthy, because its vote may be needed', 1, true, group, []],
+    ['is kept if its ID is unreadable, because it may be the new one', 0, false, group, []],
     [
-      'stays if that is taken back',
+      'is kept if the change is cancelled',
       1,
       false,
       changed({ nextRaftId: 6, change: { ...change, cancelling: true } }),
@@ -225,7 +225,7 @@ describe('a replica that another one on the same store is to replace', () => {
     expect(host.finish()).toEqual(expected);
   });
 
-  test('goes as the change is taken back if its id cannot be read, and no id that may be its own comes back', () => {
+  test('is removed on cancellation if its ID is unreadable, and all allocated IDs are retired', () => {
     const { host, see } = keeperOf();
     host.here = [{ gid: 0, incarnation: 0 }];
     host.broken = [{ gid: 1, incarnation: 2, raftId: 0 }];

@@ -12,22 +12,22 @@ export interface ReplicaKeeperOptions {
   readonly config: () => ClusterConfig;
 }
 
-/** A replica that is here. */
+/** A replica on this store. */
 interface Kept {
   readonly group: GroupName;
-  /** 0 if not even its record can be read. */
+  /** 0 if its record is unreadable. */
   readonly raftId: RaftId;
   readonly isSound: boolean;
 }
 
 /**
- * Keeps here the replicas that the newest config gives to this incarnation of this store, and none that has ended:
- * with its group (decision 20), or because another one has taken its place. One thing at a time happens to a gid; then
- * the config of that moment counts.
+ * Creates the replicas that the latest config assigns to this store incarnation, and deletes those that were
+ * replaced or whose group was removed (decision 20). One operation runs per gid at a time; when it finishes,
+ * the latest config is reconciled again.
  */
 export class ReplicaKeeper {
   readonly #options: ReplicaKeeperOptions;
-  /** Gids whose replica is being made or removed. */
+  /** Gids whose replica is being created or removed. */
   readonly #busy = new Set<number>();
 
   constructor(options: ReplicaKeeperOptions) {
@@ -38,9 +38,9 @@ export class ReplicaKeeper {
   reconcile(): void {
     const { config, clusterId, host } = this.#options;
     const newest = config();
-    // Before the first config, and without a cluster, nobody has said what should be here.
+    // There is no desired state until the store has a cluster ID and a config.
     if (newest.number === 0 || clusterId() === '') return;
-    // The controller group too: a store may have joined before it was told of the founding.
+    // Include the controller: a store may have joined before it received the bootstrap announcement.
     const records = new Map([newest.controller, ...newest.groups].map((record) => [record.gid, record]));
     const here = new Map<number, Kept>();
     for (const { group, raftId, broken } of host.replicas()) {
@@ -55,19 +55,19 @@ export class ReplicaKeeper {
     for (const record of records.values()) if (!here.has(record.gid)) this.#make(record);
   }
 
-  /** The group lives on, with this replica or without it. */
+  /** Keeps or removes the replica of a group that still exists. */
   #keep(kept: Kept, record: GroupRecord): void {
     const named = namedPlaces(record);
     const next = this.#placeOf(named);
     if (hasEnded(kept, record, next)) {
-      // If its own id cannot be read, any that was given away may have been it.
+      // An unreadable Raft ID could be any of those allocated so far.
       this.#remove(kept.group, kept.raftId || record.nextRaftId - 1, 'replica-replaced');
     } else {
       this.#options.host.learnMembers(kept.group, named);
     }
   }
 
-  /** The newest place that is given to this life of this store. */
+  /** Returns the newest replica assigned to this store incarnation. */
   #placeOf(named: readonly ReplicaPlace[]): ReplicaPlace | undefined {
     const { storeId, incarnation } = this.#options;
     return named.findLast((place) => place.storeId === storeId && place.storeIncarnation === incarnation);
@@ -80,7 +80,7 @@ export class ReplicaKeeper {
     this.#busy.add(gid);
     log.log('info', event, { group: groupNameText(group), config: config().number });
     const ended = (refused: string | undefined): void => {
-      assert(refused === undefined, () => `a replica that is here can be removed: ${refused}`);
+      assert(refused === undefined, () => `removal of a local replica was refused: ${refused}`);
       this.#settled(gid);
     };
     host.destroy(group, ended, lastRaftId);
@@ -91,7 +91,7 @@ export class ReplicaKeeper {
     const { host, log } = this.#options;
     const own = this.#placeOf(namedPlaces(record));
     if (own === undefined || this.#busy.has(gid)) return;
-    // What is taken back need not begin.
+    // Do not create the replica of a change that is being cancelled.
     if (change?.cancelling === true && change.add.raftId === own.raftId) return;
     this.#busy.add(gid);
     host.create({ gid, incarnation }, own.raftId, founders, (refused) => {
@@ -104,21 +104,21 @@ export class ReplicaKeeper {
     });
   }
 
-  /** A config that came meanwhile may want something else. */
+  /** Reconciles again, because a newer config may have arrived during the operation. */
   #settled(gid: number): void {
     this.#busy.delete(gid);
     this.reconcile();
   }
 }
 
-/** Members of the group, and the one that is to become a member. */
+/** Returns the group's members and its incoming replica. */
 function namedPlaces({ replicas, change }: GroupRecord): readonly ReplicaPlace[] {
   return change === undefined ? replicas : [...replicas, change.add];
 }
 
 /**
- * A group stands in every config from the one that founded it to the one that dismantled it, and that number is its
- * incarnation. So a later config without this very incarnation shows its end; an earlier one shows nothing.
+ * A group appears in every config from its creation to its removal, and its incarnation is the number of the
+ * first. So a later config without this incarnation proves removal; an earlier config proves nothing.
  */
 function isDismantled(group: GroupName, record: GroupRecord | undefined, configNumber: number): boolean {
   if (group.gid === 0 || configNumber <= group.incarnation) return false;
@@ -126,13 +126,12 @@ function isDismantled(group: GroupName, record: GroupRecord | undefined, configN
 }
 
 /**
- * A replica is named by every config from the one that gave away its raft id to the one that took it out of the group.
- * So a config that knows the id (it is below the next one) and does not name it shows its end; an older config does not
- * know the id yet, and shows nothing.
+ * A replica appears in every config from the allocation of its Raft ID to its removal. So a config that has
+ * allocated the ID but does not list it proves removal; an older config proves nothing.
  *
- * A damaged replica also ends when another one on the same store is to take its place: it takes part in nothing, and only
- * one of a group can be here. If its id cannot be read it may be the new one, so that is taken back first; a later one has
- * a higher id, and finds the place free.
+ * A corrupt replica is also removed when its replacement is on the same store: it no longer participates, and
+ * a store holds one replica per group. If its ID is unreadable it could be the replacement itself, so that
+ * change must be cancelled first. A later replacement then has a higher ID and no conflict.
  */
 function hasEnded({ raftId, isSound }: Kept, record: GroupRecord, next: ReplicaPlace | undefined): boolean {
   const { change } = record;

@@ -6,8 +6,8 @@ import type { ConfigHolder } from '../config-holder.ts';
 const ASK_MS = 1_000;
 
 /**
- * Keeps stores at the newest config: whoever learns one pushes it to all that are connected, two stores that
- * meet compare, and each asks somebody now and then, in case a push was lost.
+ * Gossips the latest config. A store pushes each new config to its peers, compares config numbers with a peer
+ * when they connect, and polls periodically in case a push was lost.
  */
 export class ConfigSubscriber {
   readonly #links: PeerLinks;
@@ -49,7 +49,7 @@ export class ConfigSubscriber {
     if (peer !== undefined) this.ask(peer);
   }
 
-  /** Tells the other what we hold; it sends back what is newer. */
+  /** Sends the local config number. The peer responds if it has a newer config. */
   ask(storeId: StoreId): void {
     const out = new Writer(8);
     out.u53(this.#holder.config.number);

@@ -9,21 +9,21 @@ const PERIOD_MS = 1_000;
 export interface UpkeepOptions {
   readonly host: Host;
   readonly now: () => number;
-  /** Not behind the log time of any group here. */
+  /** The current log time, which is not behind that of any local group. */
   readonly nowStamp: () => number;
   readonly stampFor: (replica: Replica) => number;
   readonly rare?: RareBranches | undefined;
 }
 
 /**
- * What expired is removed by entries, so that all replicas lose the same. A leader proposes one such entry a second
- * and group, and none while nothing is due. Only where more is due than one entry takes the next one follows at once:
- * what expires faster would pile up for ever.
+ * Removes expired data through log entries, so that all replicas remove the same data. A leader proposes one
+ * such entry per group per second, and none while nothing is due. If one entry is not enough, the next
+ * follows immediately, so that expired data cannot accumulate.
  */
 export class UpkeepDriver {
   readonly #options: UpkeepOptions;
   readonly #watch: ReplicaWatch;
-  /** By gid: the log time at which something falls due in a group that is led here. It may sleep until then. */
+  /** By gid, the log time of the next expiry in each led group. The group may quiesce until then. */
   readonly #dueAt = new Map<number, number>();
   readonly #open = new Set<number>();
   /** Groups in which something was still due after the last entry. */
@@ -70,7 +70,8 @@ export class UpkeepDriver {
     }
     if (this.#open.has(gid)) return;
     const entry = this.#entryOf(replica, machine);
-    // What seemed due may have been deleted or renewed: then the machine has found its next time, without waking.
+    // If the due item was deleted or renewed, the state machine has found the next expiry without waking the
+    // group.
     this.#note(replica);
     if (entry === undefined) return;
     this.#open.add(gid);
@@ -82,7 +83,7 @@ export class UpkeepDriver {
     host.propose(replica, new QuietProposal(entry, prepare, settled));
   }
 
-  /** Looks at what is stored, which may prove damaged: then this replica stops, and nothing else. */
+  /** Reads stored state. If that is corrupt, only this replica stops. */
   #entryOf(replica: Replica, machine: DataGroup): Uint8Array | undefined {
     let entry: Uint8Array | undefined;
     this.#options.host.attempt(replica, () => {

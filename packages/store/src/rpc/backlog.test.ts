@@ -28,7 +28,7 @@ class FakeClient implements BackloggedClient {
   }
 }
 
-describe('what waits for all clients together', () => {
+describe('the reply backlog of all clients', () => {
   let clients: Set<FakeClient>;
   let backlog: Backlog;
   beforeEach(() => {
@@ -38,7 +38,7 @@ describe('what waits for all clients together', () => {
   const come = (count: number, bytes: number, reads: boolean) =>
     Array.from({ length: count }, () => new FakeClient(clients, bytes, reads));
 
-  test('may be 384 MiB, and beyond that those are cut that do not read', () => {
+  test('disconnects clients that do not read once it exceeds 384 MiB', () => {
     const readers = come(16, 16 * MIB, true);
     const [first, second] = come(2, 64 * MIB, false);
     backlog.sent(64 * MIB);
@@ -49,7 +49,7 @@ describe('what waits for all clients together', () => {
     expect(first?.idleLooks).toBe(2);
   });
 
-  test('is added up once for every 64 MiB that were sent', () => {
+  test('is recomputed after every 64 MiB sent', () => {
     come(1, 400 * MIB, false);
     backlog.sent(64 * MIB - 1);
     expect(clients.size).toBe(1);
@@ -57,7 +57,7 @@ describe('what waits for all clients together', () => {
     expect(clients.size).toBe(0);
   });
 
-  test('is large from 192 MiB on, until it has been read', () => {
+  test('is large while it exceeds 192 MiB', () => {
     const [client] = come(1, 192 * MIB, true) as [FakeClient];
     const isLarge = (waitingBytes: number): boolean => {
       client.waitingBytes = waitingBytes;
@@ -68,7 +68,7 @@ describe('what waits for all clients together', () => {
   });
 });
 
-describe('connections of clients', () => {
+describe('client connections', () => {
   const hasher = { low: 0, high: 0, hash: () => 0 };
   const connections = new Set<ClientConnection>();
   const backlog = new Backlog(connections);
@@ -80,7 +80,7 @@ describe('connections of clients', () => {
     onClosed: (closed: ClientConnection) => connections.delete(closed),
   };
 
-  /** Its socket only counts. */
+  /** Returns a connection whose socket only counts bytes. */
   function connected(reads: boolean, clusterId = '', vouch: Socket['vouch'] = () => {}): ClientConnection {
     let bufferedBytes = 0;
     const socket: Socket = {
@@ -120,7 +120,7 @@ describe('connections of clients', () => {
     connection.close('the test is over');
   });
 
-  test('that name the cluster are no strangers, whether they knew it before or have just heard it', () => {
+  test('are admitted once they send the cluster ID in a hello or a ping', () => {
     const vouched: string[] = [];
     const vouch = (standing: string): void => void vouched.push(standing);
     const stranger = connected(true, '', vouch);
@@ -138,7 +138,7 @@ describe('connections of clients', () => {
     expect(vouched).toEqual(['guest', 'guest']);
   });
 
-  test('that leave their replies unread cannot take all memory, and those that read stay', () => {
+  test('that do not read cannot exhaust memory or displace those that do', () => {
     const readers = Array.from({ length: 10 }, () => connected(true));
     const idle = Array.from({ length: 50 }, () => connected(false));
     const reply = new Uint8Array(MIB);

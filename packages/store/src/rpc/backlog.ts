@@ -1,23 +1,23 @@
-/** So many bytes may wait for all clients together; then those that do not read are cut off. */
+/** Limit on unread replies across all clients. Above it, clients that do not read are disconnected. */
 const BYTES_MAX = 402_653_184;
-/** From here on each client may have less waiting for it. */
+/** Above this total, the per-client limit is lowered. */
 const BYTES_MANY = BYTES_MAX / 2;
-/** What waits is added up anew whenever so much was sent. */
+/** The total is recomputed each time this many bytes have been sent. */
 const LOOK_BYTES = 67_108_864;
 
 export interface BackloggedClient {
-  /** Bytes that wait for it. */
+  /** Bytes buffered for this client. */
   readonly waitingBytes: number;
-  /** How many looks in a row it had read nothing. */
+  /** Consecutive samples in which the client read nothing. */
   readonly idleLooks: number;
   look(): void;
   cut(why: string): void;
 }
 
 /**
- * What all clients together have not read yet. Each of them may leave some megabytes unread for as long as it
- * likes; a few hundred that do would take all memory. Who has read nothing for longest goes first, and of those
- * that are alike the one that holds most.
+ * Bounds the unread replies of all clients together. Each client may leave several megabytes unread
+ * indefinitely, so a few hundred could exhaust memory. The client that has been idle longest is disconnected
+ * first; ties go to the largest buffer.
  */
 export class Backlog {
   readonly #clients: ReadonlySet<BackloggedClient>;
@@ -28,7 +28,7 @@ export class Backlog {
     this.#clients = clients;
   }
 
-  /** So much waits that clients that do read should have less of it, so that none of them is ever cut off. */
+  /** Whether to apply backpressure earlier, so that clients that do read are never disconnected. */
   get isLarge(): boolean {
     return this.#isLarge;
   }
@@ -54,7 +54,7 @@ export class Backlog {
     for (const client of worstFirst) {
       if (left <= BYTES_MAX) return;
       left -= client.waitingBytes;
-      client.cut('it does not read its replies, and too much waits for all clients together');
+      client.cut('it does not read its replies, and the reply buffers of all clients exceed their shared limit');
     }
   }
 }

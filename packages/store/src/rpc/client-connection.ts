@@ -27,17 +27,17 @@ import type { ConfigChange } from '../config-holder.ts';
 import type { Backlog, BackloggedClient } from './backlog.ts';
 
 const HELLO_MS = 3_000;
-/** A reply frame that has grown so far leaves before the turn ends. */
+/** A reply frame of this size is sent before the turn ends. */
 const REPLY_BYTES_SOFT = 262_144;
-/** A larger buffer of replies leaves with its frame: else each connection would keep the largest that it ever needed. */
+/** A larger reply buffer is released with its frame, so that a connection does not retain its peak size. */
 const KEPT_BYTES_MAX = 65_536;
-/** Reads are put off once more than this waits for their client, until it has read half of it. */
+/** Reads are deferred once a client has more than this unread, until it is down to half. */
 const CROWDED_BYTES = 8_388_608;
-/** The same while much waits for all clients together. */
+/** The same threshold while the total backlog of all clients is large. */
 const CROWDED_BYTES_MIN = 524_288;
 /**
- * A client that does not read its replies is cut off. One that does never comes here, whatever it asks for:
- * the last reads that were let in add 3 MiB to a crowd, and all other replies are small.
+ * A client with more than this unread is disconnected. A client that reads never reaches it: the last
+ * admitted reads add 3 MiB to the backpressure threshold, and all other replies are small.
  */
 const BUFFERED_BYTES_MAX = 16_777_216;
 
@@ -60,8 +60,8 @@ export interface ConnectionOwner {
 }
 
 /**
- * One client's socket. Replies of a turn gather in one frame. Whatever does not follow the protocol closes
- * this socket with a reason in the log, and nothing else happens.
+ * One client's connection. The replies of a turn are batched into one frame. A protocol violation is logged
+ * and closes only this connection.
  */
 export class ClientConnection implements SocketHandler, BackloggedClient {
   readonly #owner: ConnectionOwner;
@@ -70,14 +70,14 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
   readonly #replies: Writer = new Writer(1024);
   #state: 'greeting' | 'open' | 'closed' = 'greeting';
   #helloTimer: TimerId;
-  /** Number of the config that went to this client last. */
+  /** The number of the last config sent to this client. */
   #toldConfig = 0;
   #isCrowded = false;
   #sentBytes = 0;
-  /** Of those, as of the last look. */
+  /** Bytes that the client had read at the last sample. */
   #readBytes = 0;
   idleLooks = 0;
-  /** Batches taken and not answered. */
+  /** Requests that await a reply. */
   inFlight = 0;
   /** Negotiated in the handshake. Everything sent to this client must be valid in it. */
   protocol: number = protocol.min;
@@ -98,7 +98,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
     return this.#socket.remoteAddress;
   }
 
-  /** It asked for something that can be answered. */
+  /** Marks the client as having sent a valid request. */
   vouch(): void {
     this.#socket.vouch('customer');
   }
@@ -117,7 +117,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
         this.#greeted(kind, body);
         return;
       }
-      // New clients learn the name of the cluster from their welcome, and say it before they send anything large.
+      // A new client learns the cluster ID from the welcome and echoes it before sending anything large.
       if (kind === FrameKind.ping && body.length > 0 && this.#isCluster(body)) this.#socket.vouch('guest');
       this.#owner.onFrame(this, kind, body);
     } catch (cause) {
@@ -142,9 +142,9 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
   }
 
   /**
-   * True while so much waits for the client that its reads have to come again. It hears so behind all that
-   * waits, hence when it has read that. Whoever asks before half of it is gone is put off as well, or else new
-   * reads would take the room each time, and the same ones be put off for ever.
+   * Whether the client has so many unread replies that its reads must be retried. The rejection queues behind
+   * those replies, so the client retries only after reading them. The state lasts until half the threshold
+   * remains; otherwise new reads would take the freed capacity and starve the retries.
    */
   isCrowded(): boolean {
     const bytesMax = this.#owner.backlog.isLarge ? CROWDED_BYTES_MIN : CROWDED_BYTES;
@@ -163,7 +163,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
     this.#readBytes = readBytes;
   }
 
-  /** One batch is answered in {@link replies}. */
+  /** Records that one batch's reply has been written to {@link replies}. */
   replied(): void {
     this.inFlight--;
     if (this.#state !== 'open') {
@@ -175,7 +175,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
     else this.#owner.onReplies(this);
   }
 
-  /** Sends what gathered. */
+  /** Sends the buffered replies. */
   flush(): void {
     if (this.#state !== 'open' || this.#replies.length === FRAME_HEADER_BYTES) return;
     const isLarge = this.#replies.bytes.length > KEPT_BYTES_MAX;
@@ -192,7 +192,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
     if (isSlow || this.#rare.take('client-cut')) this.cut('it does not read its replies');
   }
 
-  /** The delta alone, if this client was last told the config that it starts from. */
+  /** Sends only the delta if the client has the config that it is based on. */
   pushConfig(change: ConfigChange): void {
     if (this.#state !== 'open' || this.#rare.take('client-config-skipped')) return;
     const isNext = change.delta !== undefined && this.#toldConfig === change.from;
@@ -224,7 +224,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
     const hello = readHello(body);
     const cluster = this.#owner.clusterId();
     if (hello.role !== Role.client) {
-      this.#refuse('wrong-role', 'this path takes clients only');
+      this.#refuse('wrong-role', 'this path accepts only clients');
     } else if (hello.protocolMin > protocol.max || hello.protocolMax < protocol.min) {
       const theirs = `${hello.protocolMin} to ${hello.protocolMax}`;
       this.#refuse(
@@ -242,7 +242,8 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
         `store ${this.#owner.storeId} belongs to cluster ${cluster}, the client to ${hello.clusterId}: check the endpoints`,
       );
     } else {
-      // Whoever names the cluster was here before. All clients come back at once after a restart, each with a full batch.
+      // A client that knows the cluster ID is reconnecting. After a restart all do so at once, with full
+      // batches.
       if (hello.clusterId === cluster) this.#socket.vouch('guest');
       this.#welcome(Math.min(hello.protocolMax, protocol.max));
     }

@@ -35,7 +35,7 @@ class SlowGroup extends DataGroup {
 
 interface Answer {
   readonly statuses: readonly Status[] | 'malformed';
-  /** Times that the client was found to make sense. */
+  /** How often the connection was credited with a valid request. */
   readonly vouched: number;
 }
 
@@ -72,7 +72,7 @@ function answerTo(kinds: readonly ReadKind[], junk = new Uint8Array(0), expiredB
   return { statuses: kinds.map(() => readResult(reply.results).status), vouched };
 }
 
-test('scans that take long leave the rest of their batch for another one', () => {
+test('slow scans defer the rest of their batch', () => {
   const { get, scan } = ReadKind;
   const { absent, notReady } = Status;
   const answersTo = (kinds: readonly ReadKind[]) => answerTo(kinds).statuses;
@@ -80,7 +80,7 @@ test('scans that take long leave the rest of their batch for another one', () =>
   expect(answersTo([get, get, get, scan, get])).toEqual([absent, absent, absent, absent, notReady]);
 });
 
-test('gets that take long leave the rest, too, once they have read 4 MiB of expired records', () => {
+test('slow gets defer the rest of their batch after 4 MiB of expired records', () => {
   const gets = new Array<ReadKind>(6).fill(ReadKind.get);
   const { absent, notReady } = Status;
   expect(answerTo(gets, undefined, 1_048_576).statuses).toEqual([
@@ -94,7 +94,7 @@ test('gets that take long leave the rest, too, once they have read 4 MiB of expi
   expect(answerTo(gets, undefined, 1_000).statuses).toEqual(gets.map(() => absent));
 });
 
-test('only reads that make sense let their client be read at full speed', () => {
+test('only valid reads lift the rate limit of a connection', () => {
   expect(answerTo([ReadKind.get])).toEqual({ statuses: [Status.absent], vouched: 1 });
   expect(answerTo([], new Uint8Array(1_000))).toEqual({ statuses: 'malformed', vouched: 0 });
   expect(answerTo([ReadKind.get], new Uint8Array(1))).toEqual({ statuses: 'malformed', vouched: 0 });

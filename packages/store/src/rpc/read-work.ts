@@ -17,16 +17,18 @@ import {
 import type { ClientConnection } from './client-connection.ts';
 import type { BatchOwner } from './write-batch.ts';
 
-/** Results of one batch of reads beyond this wait for another batch: a reply must fit its frame. */
+/** Reads beyond this many result bytes are deferred to another batch, so that the reply fits in a frame. */
 export const RESULT_BYTES_SOFT = 2_097_152;
-/** Scans of one batch may take so long, ms; what comes after them waits for another batch, too. */
+/** Time limit for the scans of one batch. The remaining reads are deferred. */
 const SLICE_MS = 8;
-/** The same holds for gets once they have read so much that had expired, which takes no room among the results. */
+/**
+ * The time limit also applies to gets after this many bytes of expired records, which add no result bytes.
+ */
 const EXPIRED_BYTES_UNTIMED = 4_194_304;
 
 /**
- * A client's batch of reads. It is walked anew at each evaluation: on the way it holds no decoded reads and
- * no results, so a batch that waits costs only its bytes.
+ * A client's batch of reads. It is decoded again at each evaluation, so a waiting batch costs only its
+ * encoded bytes.
  */
 export class ReadWork implements ReadBatch {
   readonly #owner: BatchOwner;
@@ -67,14 +69,14 @@ export class ReadWork implements ReadBatch {
     this.#evaluate(this.#connection.isCrowded() ? 0 : this.#bytesMax);
   }
 
-  /** Reads for which there is no room within so many bytes, or no time in this turn, are told to come again. */
+  /** Reads that exceed `bytesMax` or the time limit get a retryable status. */
   #evaluate(bytesMax: number): void {
     const out = new Writer(256);
     this.#out = out;
     const { machine } = this.#replica;
     try {
       if (!(machine instanceof DataGroup))
-        throw new DecodeError('the controller group answers no reads of keys');
+        throw new DecodeError('the controller group does not serve key reads');
       const lengthAt = beginResults(out, this.#head.request);
       const from = new Reader(this.#body, this.#bodyAt);
       const read = blankRead();
@@ -88,7 +90,7 @@ export class ReadWork implements ReadBatch {
           continue;
         }
         machine.read(read, out);
-        // As many other gets as a batch can hold take no longer than that, and are not worth a look at the clock each.
+        // A full batch of ordinary gets finishes within the limit, so they skip the clock read.
         if (read.kind === ReadKind.scan || machine.expiredBytesRead >= timedFrom)
           isLate = this.#owner.now() >= stopAt;
       }
@@ -103,7 +105,7 @@ export class ReadWork implements ReadBatch {
   }
 
   deliver(): void {
-    // All batches of a turn are evaluated before the first is told, so together they may be too much.
+    // All batches of a turn are evaluated before any is delivered, so together they may exceed the limit.
     if (this.#connection.isCrowded()) this.#evaluate(0);
     const { replies } = this.#connection;
     if (this.#out !== undefined) replies.raw(this.#out.bytes.subarray(0, this.#out.length));
@@ -121,8 +123,8 @@ export class ReadWork implements ReadBatch {
 
   expired(nowMs: number): boolean {
     if (nowMs < this.#deadline) return false;
-    // Its client has given up; the reply only keeps the count of open requests right.
-    writeBatchWait(this.#connection.replies, this.#head.request, BatchStatus.notNow, 0, 'its time ran out');
+    // The client has timed out; the reply only keeps the in-flight count correct.
+    writeBatchWait(this.#connection.replies, this.#head.request, BatchStatus.notNow, 0, 'its deadline expired');
     this.#connection.replied();
     return true;
   }

@@ -2,25 +2,25 @@ import { Histogram } from '@flotilla/base';
 import { type Refusal, type Shortage, shortages } from '@flotilla/host';
 
 const turnedAway = ['in-flight', 'expired', 'no-group'] as const;
-/** Why a batch did not get as far as a replica. */
+/** Why a batch was rejected before it reached a replica. */
 export type TurnedAway = (typeof turnedAway)[number];
 
 export type WriteRefusal = 'not-leader' | TurnedAway | Shortage;
 
-/** One batch of reads in so many is timed: the clock is not read for each. */
+/** Read latency is sampled, to avoid reading the clock for every batch. */
 const TIMED_ONE_IN = 16;
 
-/** What the service for clients has done since the start. */
+/** Counters of the client RPC service since the process started. */
 export class ServiceFigures {
-  /** Commands that came in batches … */
+  /** Individual write commands. */
   writes = 0;
-  /** … and single reads. */
+  /** Individual reads. */
   reads = 0;
-  /** Answered from whatever state is here. */
+  /** Read batches served at the stale level. */
   staleBatches = 0;
   /** Batches of writes that were not proposed, by reason. */
   readonly refused: Record<WriteRefusal, number> = zeros(['not-leader', ...turnedAway, ...shortages]);
-  /** From the arrival of a batch of reads to its answer. */
+  /** Time from the arrival of a read batch to its reply. */
   readonly readMs: Histogram = new Histogram();
   #readBatches = 0;
 

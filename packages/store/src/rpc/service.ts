@@ -39,7 +39,7 @@ export interface ServiceOptions
   readonly onAdmin: (connection: ClientConnection, body: Uint8Array) => void;
 }
 
-/** Takes the requests of clients: walks their batches, hands them to the host, gathers the replies. */
+/** Serves client requests: validates batches, passes them to the host and batches the replies. */
 export class RpcService implements BatchOwner {
   readonly figures: ServiceFigures = new ServiceFigures();
   readonly #options: ServiceOptions;
@@ -77,7 +77,7 @@ export class RpcService implements BatchOwner {
     return connection;
   }
 
-  /** The end of a turn: one reply frame per connection. */
+  /** Sends one reply frame per connection at the end of a turn. */
   flush(): void {
     for (const connection of this.#withReplies) connection.flush();
     this.#withReplies.clear();
@@ -87,7 +87,7 @@ export class RpcService implements BatchOwner {
     for (const connection of this.#connections) connection.pushConfig(change);
   }
 
-  /** Takes no new clients; those that are here keep their answers. */
+  /** Rejects new connections. Existing ones are still served. */
   beginDrain(): void {
     this.#draining = true;
   }
@@ -153,16 +153,17 @@ export class RpcService implements BatchOwner {
         connection.sendFrame(FrameKind.pong, body);
         break;
       default:
-      // A newer client may say things that this store need not understand.
+      // Ignore unknown frames, which a newer client may send.
     }
-    // What was refused at once has nobody else to send it: no turn may follow.
+    // Send immediate rejections now, because no turn may follow to flush them.
     this.flush();
   }
 
   #write(connection: ClientConnection, body: Uint8Array): void {
     const { request, gid, timeLeftMs } = readWriteHead(new Reader(body));
     connection.inFlight++;
-    // Also if it is refused: a client that seeks a leader with large batches must not be cut off for them.
+    // Even if the batch is rejected: a client that sends large batches while finding the leader is
+    // legitimate.
     if (this.#options.host.replica(gid) !== undefined) connection.vouch();
     const replica = this.#admit(connection, request, gid, timeLeftMs);
     if (typeof replica === 'string') {
@@ -235,7 +236,7 @@ export class RpcService implements BatchOwner {
       return;
     }
     this.#options.host.rouse(replica);
-    const why = `this replica may be ${Number.isFinite(staleness) ? Math.ceil(staleness) : 'any'} ms behind`;
+    const why = Number.isFinite(staleness) ? `this replica may be ${Math.ceil(staleness)} ms behind` : 'the staleness of this replica is unknown';
     writeBatchWait(connection.replies, request, BatchStatus.notNow, 50, why);
     connection.replied();
   }
@@ -244,7 +245,7 @@ export class RpcService implements BatchOwner {
     return this.#options.rare?.take(point) === true;
   }
 
-  /** The replica that the batch is for, or why it was answered without one. */
+  /** Returns the batch's replica, or rejects the batch and returns the reason. */
   #admit(
     connection: ClientConnection,
     request: number,

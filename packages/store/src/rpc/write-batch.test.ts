@@ -21,11 +21,11 @@ function batchOf(ops: readonly Op[]): WriteBatch {
   return new WriteBatch(nobody, nobody, nobody, 1, out.finish(), 0);
 }
 
-test('a batch of deletes alone may pass while the disk is nearly full', () => {
+test('a batch of only deletes is allowed on a nearly full disk', () => {
   expect(batchOf([Op.delete]).spares()).toBe(true);
   expect(batchOf([Op.delete, Op.deleteRange, Op.delete]).spares()).toBe(true);
 });
 
-test('one write among the deletes of a batch keeps all of it out while the disk is nearly full', () => {
+test('a batch with any other write is rejected on a nearly full disk', () => {
   for (const op of [Op.put, Op.append, Op.increment]) expect(batchOf([Op.delete, op]).spares()).toBe(false);
 });

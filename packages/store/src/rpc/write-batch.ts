@@ -11,18 +11,18 @@ import {
 } from '@flotilla/wire';
 import type { ClientConnection } from './client-connection.ts';
 
-/** What batches ask of the service. */
+/** What batches need from the service. */
 export interface BatchOwner {
   now(): number;
   stampFor(replica: Replica): number;
   writeNotLeader(out: Writer, request: number, replica: Replica): void;
   writeRefused(refusal: Refusal): void;
-  /** A batch has ended whose range deletes were taken for so many keys. */
+  /** Releases the keys reserved for a finished batch's range deletes. */
   rangesEnded(keys: number): void;
   readAnswered(arrivedAtMs: number): void;
 }
 
-/** A client's batch on its way through the log: the entry is the client's own bytes. */
+/** A proposal of a client's write batch. The entry is the client's bytes, without a copy. */
 export class WriteBatch implements Proposal {
   readonly data: Uint8Array;
   readonly #owner: BatchOwner;
@@ -80,7 +80,7 @@ export class WriteBatch implements Proposal {
 
   lost(): void {
     const { replies } = this.#connection;
-    // A state machine that stopped in the middle of this entry may have left half an answer.
+    // A state machine that stopped during this entry may have written a partial reply.
     if (this.#resultsAt >= 0) replies.length = this.#resultsAt - 5;
     writeBare(replies, this.#request, BatchStatus.unknown);
     this.#replied();
