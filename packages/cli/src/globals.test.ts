@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { readGlobals } from './globals.ts';
 
-test('an empty variable is no variable', () => {
+test('an empty variable counts as unset', () => {
   const names = ['ENDPOINTS', 'TLS_CA', 'TLS_CERT', 'TLS_KEY', 'TOKEN_FILE'];
   const empty = Object.fromEntries(names.map((name) => [`FLOTILLA_${name}`, '']));
   expect(readGlobals({}, empty)).toEqual(readGlobals({}, {}));
 });
 
-test('a secret in the place of its path is refused, and not repeated', () => {
+test('a secret passed as a path is rejected without being echoed', () => {
   const advice = 'this looks like what a file holds: write it to a file, and give the path of that';
   const key = '-----BEGIN PRIVATE KEY----- secret';
   expect(() => readGlobals({ tlsCa: 'ca.crt', tlsKey: key }, {})).toThrow(
@@ -19,7 +19,7 @@ test('a secret in the place of its path is refused, and not repeated', () => {
   }
 });
 
-test('the age of a stale read is left to the client unless it is given', () => {
+test('a stale read uses the default maximum age unless one is given', () => {
   expect(readGlobals({ read: 'stale' }, {}).read).toEqual({ read: 'stale' });
   expect(readGlobals({ read: 'stale=2s' }, {}).read).toEqual({ read: 'stale', maxAge: 2_000 });
 });

@@ -5,19 +5,16 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { ownInvocation, shellLine } from './child-command.ts';
 
-test.skipIf(process.platform === 'win32')(
-  'a file that takes only a part of the last write is an error',
-  () => {
-    const cwd = mkdtempSync(join(tmpdir(), 'flotilla-output-'));
-    onTestFinished(() => rmSync(cwd, { recursive: true }));
-    const line = `ulimit -f 1; ${shellLine(ownInvocation(['--help']))} > help.txt`;
-    // The limit would cut the files of the cache, too.
-    const env = { ...process.env, NODE_DISABLE_COMPILE_CACHE: '1' };
-    const { status, stderr } = spawnSync('sh', ['-c', line], { cwd, env, encoding: 'utf8' });
-    expect(stderr).toMatch(/^error: the output is not complete: the file may not grow any more \(EFBIG\)/);
-    expect(status).toBe(1);
-  },
-);
+test.skipIf(process.platform === 'win32')('a short final write to a file is an error', () => {
+  const cwd = mkdtempSync(join(tmpdir(), 'flotilla-output-'));
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  const line = `ulimit -f 1; ${shellLine(ownInvocation(['--help']))} > help.txt`;
+  // The limit would also truncate the compile cache.
+  const env = { ...process.env, NODE_DISABLE_COMPILE_CACHE: '1' };
+  const { status, stderr } = spawnSync('sh', ['-c', line], { cwd, env, encoding: 'utf8' });
+  expect(stderr).toMatch(/^error: the output is not complete: the file may not grow any more \(EFBIG\)/);
+  expect(status).toBe(1);
+});
 
 test.skipIf(process.platform !== 'linux')(
   'a command that has failed does not wait for the writer of a named pipe',

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { Database } from './database.ts';
 import { inputOf, runHere } from './testing/run-here.ts';
 
-// Whole commands, with a stand-in for the cluster.
+// Runs whole commands against a mock database.
 
 const put = vi.fn<Database['put']>();
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -20,7 +20,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-describe('U+FFFD, which Node puts for bytes that are no UTF-8,', () => {
+describe('U+FFFD, which Node substitutes for invalid UTF-8,', () => {
   test.each([
     [['put', 'caf\ufffd', 'v'], 'the key'],
     [['put', 'k', 'caf\ufffd'], 'the value'],
@@ -28,32 +28,32 @@ describe('U+FFFD, which Node puts for bytes that are no UTF-8,', () => {
     [['scan', 'caf\ufffd'], 'the prefix'],
     [['dump', 'caf\ufffd'], 'the prefix'],
     [['where', 'caf\ufffd'], 'the key'],
-  ])('is refused in %j before the cluster is asked', async (argv, what) => {
+  ])('is rejected in %j before connecting', async (argv, what) => {
     const { code, err } = await runHere(argv);
     expect(err).toMatch(new RegExp(`^error: ${what} is not UTF-8.*--hex.*--file`));
     expect(code).toBe(1);
     expect(Database.open).not.toHaveBeenCalled();
   });
 
-  test('is a character like any other in hexadecimal and in the lines of load', async () => {
+  test('is accepted in hexadecimal and in load input', async () => {
     await runHere(['put', 'efbfbd', '00', '--hex']);
     await runHere(['load', '-'], { stdin: inputOf([record('\ufffd')]) });
     expect(put.mock.calls.map(([key]) => key)).toEqual([bytes('\ufffd'), bytes('\ufffd')]);
   });
 });
 
-test('cas gives the key the time to live that it is told', async () => {
+test('cas passes the TTL', async () => {
   expect((await runHere(['cas', 'lock', 'me', 'me', '--ttl', '30s'])).code).toBe(0);
   expect(put).toHaveBeenCalledWith(bytes('lock'), bytes('me'), { ifValue: bytes('me'), ttl: 30_000 });
 });
 
-test('a write whose answer cannot be printed is not told as one that did not happen', async () => {
+test('a write whose result cannot be printed is not reported as not applied', async () => {
   const full = Object.assign(new Error('no space'), { code: 'ENOSPC' });
   const fullDisk = () => new Writable({ write: (_chunk, _encoding, done) => done(full) });
   const { code, err } = await runHere(['put', 'k', 'v', '--json'], { stdout: fullDisk() });
   expect([code, JSON.parse(err).error]).toMatchObject([1, { retry: 'never', outcome: 'unknown' }]);
   const plain = await runHere(['put', 'k', 'v'], { stdout: fullDisk() });
-  expect(plain.err).toMatch(/the disk is full .* that is done, so do not repeat it\n$/);
+  expect(plain.err).toMatch(/the disk is full .* was applied, so do not repeat it\n$/);
 });
 
 describe('standard error', () => {
@@ -71,7 +71,7 @@ describe('standard error', () => {
     }
   }
 
-  test('that is read slowly gets every line before the command ends, and few wait in memory', async () => {
+  test('delivers every line to a slow reader with bounded buffering', async () => {
     const stderr = new SlowReader();
     const stdin = inputOf(Array.from({ length: 500 }, () => 'nonsense'));
     await runHere(['load', '-', '--continue-on-error'], { stdin, stderr });
@@ -80,14 +80,14 @@ describe('standard error', () => {
     expect(stderr.queuedBytesMax).toBeLessThan(1_000);
   });
 
-  test('whose reader is gone keeps no command from ending', async () => {
+  test('does not block exit when closed', async () => {
     const stderr = new Writable({ write: (_chunk, _encoding, done) => done(new Error('EPIPE')) });
     const stdin = inputOf(['nonsense', 'nonsense', record('a')]);
     const { code, out } = await runHere(['load', '-', '--continue-on-error'], { stdin, stderr });
     expect([code, out]).toEqual([1, expect.stringMatching(/^stored 1 record /)]);
   });
 
-  test('that nobody reads keeps no store from ending', async () => {
+  test("does not block a store's exit when it is never read", async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     const stderr = new Writable({ write: () => void setImmediate(() => vi.runAllTimers()) });
     expect((await runHere(['--json', 'store', '--no-such-flag'], { stderr })).code).toBe(1);
@@ -96,7 +96,7 @@ describe('standard error', () => {
 
 describe('a load that ends early', () => {
   test.each([new UnavailableError('no leader'), new OverloadedError('the disk is full')])(
-    'does so at "$message" even if told to go on, and names the line to go on with',
+    'stops on "$message" despite --continue-on-error, and reports the resume line',
     async (outage) => {
       put.mockResolvedValueOnce({ version: 1 });
       put.mockImplementation(() => new Promise((_resolve, reject) => setImmediate(reject, outage)));
@@ -114,7 +114,7 @@ describe('a load that ends early', () => {
     },
   );
 
-  /** Has these lines, and then neither more nor an end. */
+  /** Yields these lines and then stays open. */
   function idleAfter(...lines: string[]): PassThrough {
     const stdin = new PassThrough();
     stdin.write(`${lines.join('\n')}\n`);
@@ -123,7 +123,7 @@ describe('a load that ends early', () => {
 
   const soon = () => new Promise<{ version: number }>((resolve) => setImmediate(resolve, { version: 1 }));
 
-  test('at Ctrl-C waits for the writes on their way, and says how far it got', async () => {
+  test('on Ctrl-C waits for writes in flight and reports the resume line', async () => {
     put.mockImplementationOnce(soon).mockImplementationOnce(() => {
       setImmediate(() => process.emit('SIGINT'));
       return soon();
@@ -134,7 +134,7 @@ describe('a load that ends early', () => {
     expect(JSON.parse(err).error.message).toMatch(/^the load was stopped by a signal\. Line 4 is the first/);
   });
 
-  test('at Ctrl-C does not count a line that was read and not yet sent', async () => {
+  test('on Ctrl-C does not count an unsent line', async () => {
     put.mockImplementationOnce(() => {
       setImmediate(() => process.emit('SIGINT'));
       return soon();
@@ -143,7 +143,7 @@ describe('a load that ends early', () => {
     expect(JSON.parse(out)).toMatchObject({ stored: 1, complete: false, resumeLine: 2 });
   });
 
-  test('at an input that cannot be read blames the input, and says how far it got', async () => {
+  test('on a read error names the input and the resume line', async () => {
     const stdin = new Readable({ read: () => {} });
     stdin.push(`${record('a')}\n{"key":`);
     put.mockImplementationOnce(() => {
@@ -155,14 +155,14 @@ describe('a load that ends early', () => {
     expect([code, out]).toEqual([1, expect.stringMatching(/^stored 1 record /)]);
   });
 
-  test('at a bad line or a failed write does not wait for another line', async () => {
+  test('on a bad line or failed write does not wait for more input', async () => {
     expect((await runHere(['load', '-'], { stdin: idleAfter('nonsense') })).code).toBe(1);
     put.mockImplementation(() => soon().then(() => Promise.reject(new UnavailableError('no leader'))));
     expect((await runHere(['load', '-'], { stdin: idleAfter(record('a')) })).code).toBe(3);
   });
 });
 
-test('a value from a directory is a mistake of the caller, and no defect', async () => {
+test('passing a directory to --file is a usage error', async () => {
   const { code, err } = await runHere(['put', 'k', '--file', '.']);
   expect([code, err]).toEqual([1, 'error: cannot use .: it is a directory (EISDIR)\n']);
 });

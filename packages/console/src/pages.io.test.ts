@@ -4,12 +4,12 @@ import { consolePages } from './index.ts';
 const pages = consolePages();
 const texts = new Map([...pages].map(([path, { body }]) => [path, new TextDecoder().decode(body)]));
 
-test('the page is one of few bytes', () => {
+test('the console is smaller than 150 kB', () => {
   const bytes = [...pages.values()].reduce((sum, { body }) => sum + body.length, 0);
   expect(bytes).toBeLessThan(150_000);
 });
 
-test('the page needs nothing from elsewhere, and everything that it names is there', () => {
+test('every referenced resource exists and none is external', () => {
   for (const [path, text] of texts) {
     const named = [...text.matchAll(/(?:src|href|from)\s*=?\s*["']([^"']+)["']/g)].map(
       ([, name = '']) => name,
@@ -22,7 +22,7 @@ test('the page needs nothing from elsewhere, and everything that it names is the
   }
 });
 
-test('no script and no style stands in the document, as its policy demands', () => {
+test('the document has no inline script or style, as its CSP requires', () => {
   const document = texts.get('/console') ?? '';
   expect(document).toContain('<script type="module" src=');
   expect(document).not.toMatch(/<style|\sstyle=|\son[a-z]+=|<script(?![^>]*\ssrc=)/);

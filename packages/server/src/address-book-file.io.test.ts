@@ -35,7 +35,7 @@ describe('the address book on disk', () => {
     expect(next.ownVersion).toBe(8);
   });
 
-  test('survives damage as an empty one whose version still rises', () => {
+  test('resets when corrupt, and still raises its own version', () => {
     const path = join(directory, 'address-book');
     new AddressBookFile(directory, own, 5_000_000);
     const bytes = readFileSync(path);
@@ -47,7 +47,7 @@ describe('the address book on disk', () => {
     expect(decodeAddressBook(new Uint8Array(readFileSync(path)))).toEqual([{ ...own, version: 5_001 }]);
   });
 
-  test('is of use also where it cannot be written, and the next run is still newer', () => {
+  test('is usable on a full disk, and the next run still has a higher version', () => {
     new AddressBookFile(directory, own, 5_000_000);
     symlinkSync('/dev/full', join(directory, 'address-book.new'));
     const book = new AddressBookFile(directory, own, 5_001_000);
@@ -58,7 +58,7 @@ describe('the address book on disk', () => {
     expect([book.ownVersion, next.ownVersion, next.unsaved]).toEqual([5_001, 5_002, undefined]);
   });
 
-  test('half a file is damage too', () => {
+  test('treats a truncated file as corrupt', () => {
     const path = join(directory, 'address-book');
     new AddressBookFile(directory, own, 0);
     writeFileSync(path, readFileSync(path).subarray(0, 5));

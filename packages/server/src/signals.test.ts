@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { onAskedToEnd } from './signals.ts';
 
-test('signals within a second of the first are its copies, and a later one asks again', () => {
+test('signals within a second of the first are ignored, and a later one is delivered', () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const heard: string[] = [];

@@ -9,7 +9,7 @@ import { type RunningStore, startStore } from './start-store.ts';
 
 let directory: string;
 let stores: RunningStore[];
-/** Sees each line as it is written. */
+/** Called for each log line. */
 let onLine: (event: string) => void;
 const lines: { level: LogLevel; event: string; fields: LogFields }[] = [];
 
@@ -55,8 +55,8 @@ async function ready(store: RunningStore): Promise<void> {
 
 const get = (store: RunningStore, path: string) => fetch(`http://${store.address}${path}`);
 
-describe('a store with everything real', () => {
-  test('founds a cluster, keeps data over a restart at another port, and keeps its identity', async () => {
+describe('a store with real adapters', () => {
+  test('bootstraps a cluster and keeps its data and identity across a restart on another port', async () => {
     const first = await start();
     await ready(first);
     const before = await connect(first.address);
@@ -69,7 +69,7 @@ describe('a store with everything real', () => {
     expect(second.node.clusterId).toBe(clusterId);
     await using after = await connect(second.address);
     expect((await after.get('kept'))?.text()).toBe('value');
-    // The controller hears of the new address soon after.
+    // The controller learns the new address shortly afterwards.
     let known: string[] = [];
     while (!known.includes(second.address)) {
       known = (await after.admin.config()).stores.map(({ address }) => address);
@@ -77,7 +77,7 @@ describe('a store with everything real', () => {
     expect(known).toEqual([second.address]);
   });
 
-  test('answers probes, metrics and questions on the port of its sockets', async () => {
+  test('serves probes, metrics and status on its WebSocket port', async () => {
     const store = await start();
     expect(await (await get(store, '/startupz')).text()).toBe('started\n');
     expect(await (await get(store, '/livez')).text()).toBe('ok\n');
@@ -94,7 +94,7 @@ describe('a store with everything real', () => {
     expect([head.status, await head.text()]).toEqual([200, '']);
   });
 
-  test('is alive but not ready while it waits for the other founders, and says why', async () => {
+  test('is live but not ready while it waits for the other bootstrap stores', async () => {
     const store = await start({ bootstrap: 's1,s2,s3' });
     expect((await get(store, '/livez')).status).toBe(200);
     const probe = await get(store, '/readyz');
@@ -102,13 +102,13 @@ describe('a store with everything real', () => {
     expect(await probe.text()).toBe('not ready\n- this store belongs to no cluster yet\n');
   });
 
-  test('that is still blank comes back as the incarnation that a founding may have named', async () => {
+  test('keeps its incarnation across a restart before bootstrap', async () => {
     for (let life = 0; life < 2; life++) await (await start({ bootstrap: 's1,s2,s3' })).stopNow();
     const [first, second] = lines.filter(({ event }) => event === 'store-started');
     expect(second?.fields).toMatchObject({ clusterId: '', incarnation: first?.fields.incarnation });
   });
 
-  test('joins where others found, though it was given their list', async () => {
+  test('joins if it is not in the bootstrap list', async () => {
     const first = await start();
     await ready(first);
     const second = await start({
@@ -129,11 +129,11 @@ describe('a store with everything real', () => {
       /cannot listen on 127\.0\.0\.1:\d+: another process uses the port/,
     );
     await expect(start()).rejects.toThrow(/in use/);
-    // The directory of the one that failed is free again.
+    // The failed start released its directory.
     await start(other);
   });
 
-  test('that stops in the middle of its founding has its identity all the same', async () => {
+  test('persists its identity when stopped during bootstrap', async () => {
     const stopped = new Promise<void>((resolve) => {
       onLine = (event) => {
         if (event === 'cluster-founding') void stores[0]?.stopNow().then(resolve);
@@ -147,7 +147,7 @@ describe('a store with everything real', () => {
     await ready(again);
   });
 
-  test('stops once, however often it is asked', async () => {
+  test('stops once when stop is called repeatedly', async () => {
     const store = await start();
     await ready(store);
     await Promise.all([store.stop(), store.stop(), store.stopNow()]);

@@ -32,29 +32,29 @@ import { hostTuningOf } from './tuning.ts';
 
 const { version } = createRequire(import.meta.url)('../package.json') as { readonly version: string };
 
-/** The composition root: the one place where the parts of a store meet the real world. */
+/** The composition root, which wires a store to the real clock, network and disk. */
 
 export interface StartHooks {
-  /** The process must end now with this exit code; nothing that the store says from here on would hold. */
+  /** The process must exit immediately with this code, because the store can no longer be trusted. */
   readonly onFatal: (reason: string, exitCode: number) => void;
   /** Default: JSON lines on standard error. */
   readonly log?: LogSink;
-  /** The console, by path. */
+  /** Console files by path. */
   readonly pages?: StaticPages;
 }
 
 export interface RunningStore {
   readonly node: StoreNode;
-  /** Where others reach it. */
+  /** The advertised address. */
   readonly address: string;
   readonly log: LogSink;
-  /** Hands over leaders, finishes requests, closes the data directory. */
+  /** Transfers leadership, finishes requests and closes the data directory. */
   stop(): Promise<void>;
-  /** The same at once: nobody is there any more who could take over. Also shortens a stop that has begun. */
+  /** Stops without draining, for when the whole cluster shuts down. Also cuts short a `stop` in progress. */
   stopNow(): Promise<void>;
 }
 
-/** Rejects with one clear error if the store cannot start; then nothing of it is left open. */
+/** If the store cannot start, closes the data directory and rejects. */
 export async function startStore(config: StoreConfig, hooks: StartHooks): Promise<RunningStore> {
   const { id: storeId } = config;
   const log = hooks.log ?? new PinoSink({ level: config.logLevel, storeId });
@@ -85,8 +85,8 @@ async function compose(
   const clock = new NodeClock();
   const lineage = new LineageFile(directory, log);
 
-  // The port first: its number may be chosen by the system, and the rest needs to know it. Until everything
-  // behind it stands, sockets are refused and their owners come back.
+  // Listen first, because the OS may choose the port and other components need it. Connections are refused
+  // until the handlers are installed.
   const doors: Doors = { accept: () => undefined, http: undefined, storeCount: () => 0 };
   const secrets = new Secrets({ config, timers, clock, log });
   const gate = new Gate({ identity: secrets.identity, tokens: secrets.tokens, clock, log });
@@ -111,8 +111,8 @@ async function compose(
   if (book.damage !== undefined) log.log('warn', 'address-book-damaged', { why: book.damage });
   if (book.unsaved !== undefined) log.log('warn', 'address-book-not-saved', { error: book.unsaved });
   const fatal = (reason: string, exitCode: number): void => {
-    // An exit waits for threads that may hang on the disk. Whoever is connected should not wait with it.
-    // A close frame has space for the first sentence only.
+    // Disconnect peers now, because exit may block on a hung disk. A close frame fits only the first
+    // sentence.
     fabric.stop('at-once', reason.split('. ')[0]);
     onFatal(reason, exitCode);
   };
@@ -152,7 +152,7 @@ async function compose(
     {
       clock,
       timers,
-      // Session and cluster ids are drawn from it, and nobody may guess those.
+      // Cryptographic, because session and cluster IDs must be unguessable.
       random: new NodeRandom(),
       hasher,
       codec: new MsgpackColdCodec(),
@@ -248,7 +248,7 @@ async function compose(
     timers.stop();
     await book.flushed();
     await lineage.flushed();
-    // A stop in the middle of a founding comes upon a directory that is half-way to its identity.
+    // A stop during bootstrap must wait for the identity to be written.
     await identityStored;
     await directory.close();
     log.log('info', 'store-stopped', {});

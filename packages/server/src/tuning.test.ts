@@ -12,8 +12,8 @@ function tuningOf(flags: Record<string, string>) {
   return { ...hostTuning, ...hostTuningOf(config) };
 }
 
-describe('numbers of elections and leases', () => {
-  test('are those of the host unless something is set', () => {
+describe('election and lease timings', () => {
+  test("default to the host's", () => {
     expect(tuningOf({})).toEqual(hostTuning);
   });
 
@@ -23,11 +23,11 @@ describe('numbers of elections and leases', () => {
     { heartbeat: '65ms', electionTimeout: '1s' },
     { heartbeat: '250ms', electionTimeout: '5s', lease: 'off' },
     { heartbeat: '10s', electionTimeout: '2m', lease: 'off' },
-  ])('fit each other whatever may be set: %o', (flags) => {
+  ])('are consistent for %o', (flags) => {
     expect(() => checkTuning(tuningOf(flags as unknown as Record<string, string>))).not.toThrow();
   });
 
-  test('a leader with a lease never counts on more than the shortest promise that any store gives', () => {
+  test('keep the lease shorter than the vote promise of any store', () => {
     const promises = ['10ms', '50ms', '65ms'].map((heartbeat) => tuningOf({ heartbeat }).promiseMs);
     const slow = tuningOf({ heartbeat: '250ms', electionTimeout: '5s', lease: 'off' });
     for (const heartbeat of ['10ms', '50ms', '65ms']) {

@@ -1,14 +1,14 @@
 import type { HostTuning } from '@flotilla/host';
 import type { StoreConfig } from './config/settings.ts';
 
-/** Promise and lease where heartbeats fit them; equal on all stores, because one rests on the other. */
+/** Identical on all stores, because a leader's lease relies on its followers' vote promises. */
 const PROMISE_MS = 150;
 const LEASE_MS = 135;
 const STALL_MS = 100;
 
 /**
- * The few numbers that a person sets, and those that follow from them. A promise may be longer than what
- * other stores expect, never shorter; without leases only the length of promises matters.
+ * Derives the host's timing from the user's settings. A vote promise may be longer than other stores assume,
+ * but never shorter.
  */
 export function hostTuningOf(
   config: Pick<StoreConfig, 'heartbeat' | 'electionTimeout' | 'lease'>,

@@ -7,7 +7,7 @@ import { type BenchTarget, benchKey, Operations } from './operations.ts';
 import { compareRows, parseBenchFile, resultOf } from './result.ts';
 import { hundredths, type WorkloadName, workloads } from './workloads.ts';
 
-/** Answers when it is told to; counts what it was asked. */
+/** A fake target that counts calls and has a configurable response. */
 class Target implements BenchTarget {
   readonly asked = { put: 0, get: 0, append: 0, scan: 0 };
   readonly keys = new Set<string>();
@@ -48,13 +48,13 @@ describe('keys', () => {
     return found;
   };
 
-  test('are all equally likely when they are uniform', () => {
+  test('are equally likely in a uniform distribution', () => {
     const found = drawn('uniform', 50);
     expect(Math.min(...found)).toBeGreaterThan(800);
     expect(Math.max(...found)).toBeLessThan(1_200);
   });
 
-  test('follow the law of Zipf, and the popular ones are not neighbours', () => {
+  test("follow Zipf's law, with popular keys spread apart", () => {
     const found = drawn('zipfian', 1_000);
     const popular = found
       .map((count, key) => ({ count, key }))
@@ -66,7 +66,7 @@ describe('keys', () => {
     expect(Math.abs(first.key - second.key)).toBeGreaterThan(1);
   });
 
-  test.each([1, 2, 3, 10, 64, 100])('all get their turn when %i of them follow the law of Zipf', (count) => {
+  test.each([1, 2, 3, 10, 64, 100])('are all chosen in a Zipfian distribution over %i keys', (count) => {
     expect(drawn('zipfian', count)).not.toContain(0);
   });
 
@@ -83,7 +83,7 @@ describe('keys', () => {
     expect(found.slice(1_000).some((count) => count > 0)).toBe(true);
   });
 
-  test('are the newest ones, also when more are added', () => {
+  test('favour the newest in the latest distribution, as keys are added', () => {
     expect(drawn('latest', 100).at(-1)).toBeGreaterThan(5_000);
     const choose = keyChoice('latest');
     const roll = dice(1);
@@ -94,11 +94,11 @@ describe('keys', () => {
   });
 });
 
-test('the shares of every workload come to a hundred', () => {
+test('the shares of every workload sum to 100', () => {
   for (const workload of Object.values(workloads)) expect(hundredths(workload)).toHaveLength(100);
 });
 
-test('a workload does what its shares say, and inserts new keys', async () => {
+test('a workload follows its shares and inserts new keys', async () => {
   const target = new Target();
   const operations = operationsOf('ycsb-d', 100);
   const roll = dice(3);
@@ -113,7 +113,7 @@ test('a workload does what its shares say, and inserts new keys', async () => {
   expect(both.asked.put).toBeGreaterThan(150);
 });
 
-test('a new key is read only when its insert and all before it have ended, well or not', async () => {
+test('a new key is read only after its insert and all earlier ones have settled', async () => {
   const target = new Target();
   const inserts: PromiseWithResolvers<void>[] = [];
   target.put = () => {
@@ -138,7 +138,7 @@ test('a new key is read only when its insert and all before it have ended, well 
 test.each([
   [0, 512],
   [1_048_576, 32],
-])('a preload of values of %i bytes writes %i at a time', async (valueBytes, writers) => {
+])('a preload of %i-byte values runs %i writes concurrently', async (valueBytes, writers) => {
   const target = new Target();
   const operations = new Operations({
     workload: workloads.get,
@@ -152,7 +152,7 @@ test.each([
 
 const plan: LoadPlan = { callers: 4, rate: undefined, seconds: 0.15, warmupSeconds: 0 };
 
-test('a closed loop keeps every caller busy and counts errors apart', async () => {
+test('a closed loop keeps every caller busy and counts errors separately', async () => {
   const target = new Target();
   let refused = 0;
   target.answer = async () => {
@@ -174,7 +174,7 @@ test('an open loop counts the time that an operation waited for a free caller', 
   const stall = new Promise<void>((resolve) => {
     release = resolve;
   });
-  // The first answers take as long as 50 further operations; those that were due meanwhile all noticed.
+  // Stall the first two operations, which delays everything scheduled meanwhile.
   target.answer = () => (target.asked.put <= 2 ? stall : immediate());
   const loaded = runLoad({ ...plan, callers: 2, rate: 1_000, seconds: 0.3 }, operationsOf('put'), [target]);
   const begin = performance.now();
@@ -182,7 +182,7 @@ test('an open loop counts the time that an operation waited for a free caller', 
   release();
   const { latencies, operations } = await loaded;
   expect(target.inFlightMax).toBe(2);
-  // All that was due was sent, and a good part of it was late through no fault of its own.
+  // The backlog was sent, and its queueing delay shows in the latencies.
   expect(operations).toBeGreaterThan(200);
   expect(latencies.percentileMs(80)).toBeGreaterThan(10);
 });
@@ -201,7 +201,7 @@ describe('an open loop', () => {
     return loaded;
   }
 
-  test('counts the wait of operations that a stall at the end kept from being sent', async () => {
+  test('records the wait of operations left unsent by a final stall', async () => {
     const stallAt = performance.now() + 700;
     const loaded = await loadOf({}, () => (performance.now() > stallAt ? after(400) : Promise.resolve()));
     expect([loaded.operations, loaded.unsent]).toEqual([704, 296]);
@@ -215,7 +215,7 @@ describe('an open loop', () => {
     expect(loaded.latencies.percentileMs(99)).toBeCloseTo(4_950, -1);
   });
 
-  test.each([0, 0.4, 0.6, 2])('tells whole seconds after a warm-up of %f s', async (warmupSeconds) => {
+  test.each([0, 0.4, 0.6, 2])('reports full seconds after a warm-up of %f s', async (warmupSeconds) => {
     const told: number[] = [];
     const loaded = runLoad(
       { ...plan, rate: 100, seconds: 2.2, warmupSeconds },
@@ -242,12 +242,12 @@ describe('an open loop', () => {
   });
 });
 
-test('a file that lacks a number which is compared is no result', () => {
+test('a result file that lacks a compared field is rejected', () => {
   const file = { result: { opsPerSecond: 1 }, latencies: new Latencies().encode() };
-  expect(() => parseBenchFile(JSON.stringify(file))).toThrow('it has no result');
+  expect(() => parseBenchFile(JSON.stringify(file))).toThrow('the result or the latencies are missing');
 });
 
-test('no percentile is above the greatest latency', () => {
+test('no percentile exceeds the maximum latency', () => {
   const latencies = new Latencies();
   latencies.add(123.456);
   expect([latencies.percentileMs(99.9), latencies.maxMs]).toEqual([123.456, 123.456]);

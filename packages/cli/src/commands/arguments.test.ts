@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { groupsOf, moveOf } from './arguments.ts';
 
-test('groups to join come with their stores beside them, or each with its own', () => {
+test('join takes stores from --stores or from gid=stores arguments', () => {
   expect(groupsOf(['3'], 's1,s2, s3')).toEqual({ 3: ['s1', 's2', 's3'] });
   expect(groupsOf(['3=s1,s2,s3', '4=s4'], undefined)).toEqual({ 3: ['s1', 's2', 's3'], 4: ['s4'] });
   const seven = ['s1', 's2', 's3', 's4', 's5', 's6', 's7'];
@@ -18,12 +18,12 @@ test.each([
   [['0=s1'], undefined, /0 is the controller group/],
   [['x=s1'], undefined, /"x" is not the id of a data group/],
   [['3=s1,s1'], undefined, /3=s1,s1 names s1 twice/],
-  [['3'], 's1,s2,s3,s4,s5,s6,s7,s8', /8 replicas are too many/],
-])('a mistake in join %j --stores %s is told', (args, stores, message) => {
+  [['3'], 's1,s2,s3,s4,s5,s6,s7,s8', /too many replicas \(8\)/],
+])('join %j --stores %s is rejected', (args, stores, message) => {
   expect(() => groupsOf(args, stores)).toThrow(message);
 });
 
-test('a move is named by its config, and by its shard if only one is meant', () => {
+test('a move ID is a config number with an optional shard', () => {
   expect([moveOf('17'), moveOf('17/4'), moveOf('17/0')]).toEqual([
     17,
     { moveId: 17, shard: 4 },

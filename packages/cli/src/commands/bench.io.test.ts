@@ -17,7 +17,7 @@ afterEach(() => {
   rmSync(directory, { recursive: true });
 });
 
-/** A cluster that answers every put soon, unless `onPut`, which is told its number, throws. */
+/** Mocks a cluster whose puts succeed unless `onPut` throws. */
 function serve(onPut: (number: number) => void = () => {}): void {
   let puts = 0;
   const put = async (): Promise<void> => {
@@ -27,7 +27,7 @@ function serve(onPut: (number: number) => void = () => {}): void {
   vi.spyOn(Database, 'open').mockResolvedValue({ put, close: async () => {} } as unknown as Database);
 }
 
-test('bench prints what it measured although the file for it cannot be written', async () => {
+test('bench prints its result even if --out cannot be written', async () => {
   serve();
   const { code, out, err } = await runHere(['bench', '--duration=100ms', '--warmup=0s', '--out', directory]);
   expect(out).toMatch(/^put, 128 callers, .* 0 errors/);
@@ -48,7 +48,7 @@ test.each([
   expect(err).toMatch(/"FLOTILLA_ABORTED".*stopped by a signal: the result is of the time until then/);
 });
 
-test('bench that is stopped in its warm-up does not pass that off as a result', async () => {
+test('bench reports no result if stopped during warm-up', async () => {
   serve((number) => number === 3 && process.emit('SIGINT'));
   const file = join(directory, 'result.json');
   const { code, out, err } = await runHere(['bench', '--warmup=1h', '--out', file]);
@@ -56,7 +56,7 @@ test('bench that is stopped in its warm-up does not pass that off as a result', 
   expect(err).toContain('stopped by a signal in its warm-up: nothing was measured');
 });
 
-test('the line of a second tells the errors of that second, if it had any', async () => {
+test('a progress line includes the errors of that second, if any', async () => {
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   serve((number) => {
     if (number <= 2) throw new UnavailableError('no leader');
@@ -64,7 +64,7 @@ test('the line of a second tells the errors of that second, if it had any', asyn
     else process.emit('SIGINT');
   });
   const { err } = await runHere(['bench', '--duration=1h', '--warmup=0s', '--callers=1']);
-  expect(err).toMatch(/^1 s: 0 operations, 2 errors, p50 .*\n2 s: 1 operations, p50 /m);
+  expect(err).toMatch(/^1 s: 0 operations, 2 errors, p50 .*\n2 s: 1 operation, p50 /m);
 });
 
 test.each([
@@ -72,7 +72,7 @@ test.each([
   ['get', 8, 'warning: these runs differ in their workload: put before, get after\n'],
   ['put', 64, 'warning: these runs differ in their callers: 8 before, 64 after\n'],
 ])(
-  'a comparison of put by 8 callers with %s by %i says what is not alike',
+  'comparing put with 8 callers to %s with %i warns of any difference',
   async (workload, callers, warning) => {
     const files = [
       { workload: 'put', callers: 8 },

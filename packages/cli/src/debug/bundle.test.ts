@@ -14,7 +14,7 @@ const sources = (change: Partial<BundleSources> = {}): BundleSources => ({
   ...change,
 });
 
-test('a bundle has all parts of a sound cluster, and of the history of configs the newest ones', async () => {
+test('a bundle of a healthy cluster has all parts and the latest configs', async () => {
   const bundle = await gatherBundle(sources());
   expect(bundle).toMatchObject({ moves: [{ moveId: 3 }], config: { number: 450 }, missing: [] });
   expect(bundle.configs).toHaveLength(200);
@@ -26,7 +26,7 @@ test('a bundle has all parts of a sound cluster, and of the history of configs t
   });
 });
 
-test('parts that cannot be had are named with the reason, and the others are there', async () => {
+test('unavailable parts are listed with the reason, and the others are included', async () => {
   const refuse = (why: string) => (): Promise<never> => Promise.reject(new Error(why));
   const asked: string[] = [];
   const bundle = await gatherBundle(
@@ -38,9 +38,9 @@ test('parts that cannot be had are named with the reason, and the others are the
     }),
   );
   expect(bundle.missing).toEqual([
+    'current config: no leader',
     'metrics of store s1: refused',
-    'store s2: it does not answer',
-    'the newest config: no leader',
+    'store s2: not responding',
   ]);
   expect(bundle.moves).toEqual([{ moveId: 3 }]);
   expect(asked).toEqual(['s1']);

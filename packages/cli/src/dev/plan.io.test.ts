@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { checkData, planDev } from './plan.ts';
 
-test('a store that was stopped while it was blank is not taken for one of another cluster', () => {
+test("a store stopped before bootstrap is not mistaken for another cluster's", () => {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-plan-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   for (const [storeId, clusterId] of Object.entries({ s1: 'c1', s2: '' })) {
@@ -14,7 +14,7 @@ test('a store that was stopped while it was blank is not taken for one of anothe
   expect(checkData(planDev({ directory, stores: 2, port: 7401, groups: 1, shards: 4 }))).toBe(true);
 });
 
-test('the first guide has a person kill one store of the default cluster, and none of another', () => {
+test('the kill command in the getting-started guide matches one store of the default cluster only', () => {
   const guide = readFileSync(new URL('../../../../docs/guide/getting-started.md', import.meta.url), 'utf8');
   const pattern = new RegExp(/pgrep -f '(.*?)'/.exec(guide)?.[1] as string);
   const found = [7401, 7501]

@@ -7,7 +7,7 @@ import { makeReady } from './readiness.ts';
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-/** How long a cluster takes to be ready whose only group is served by s1, while s2 registers after that time. */
+/** Returns the time to readiness when s1 serves the only group and s2 registers after `registersMs`. */
 async function readyMs(
   registersMs: number,
   finalizeUpgrade = async (): Promise<void> => {},
@@ -32,7 +32,7 @@ async function readyMs(
   return performance.now() - begin;
 }
 
-test('a cluster is not ready before it knows a store that holds no group yet', async () => {
+test('readiness waits for a store without replicas to register', async () => {
   expect(await readyMs(2_000)).toBe(2_000);
 });
 
@@ -46,6 +46,6 @@ test('an upgrade that stays blocked does not keep the cluster from being ready',
   expect(await readyMs(0, () => Promise.reject(new CommandFailure('moves are open')))).toBe(10_000);
 });
 
-test('a store that never registers does not keep a cluster that serves from being ready', async () => {
+test('readiness stops waiting for a store that never registers', async () => {
   expect(await readyMs(Number.POSITIVE_INFINITY)).toBe(10_000);
 });

@@ -11,13 +11,13 @@ import { Supervisor } from './supervisor.ts';
 
 vi.mock('node:child_process');
 
-/** Like a store, it ends when its standard input does. */
+/** Exits when its stdin closes, like a store. */
 class FakeChild extends EventEmitter {
   readonly stdin = new PassThrough().on('finish', () => this.emit('exit', 0));
   readonly stdout = new PassThrough();
 }
 
-test('a store whose log cannot be opened at its revival ends the cluster in good order, and says why', async () => {
+test("the cluster shuts down with an error if a restarting store's log cannot be opened", async () => {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-supervisor-'));
   vi.useFakeTimers({ toFake: ['setTimeout'] });
   onTestFinished(() => {

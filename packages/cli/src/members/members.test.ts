@@ -7,7 +7,7 @@ import { watchReplicas } from './watch.ts';
 const places = ['s1', 's2', 's3'].map((storeId, at) => ({ raftId: at + 1, storeId, storeIncarnation: 'i' }));
 const add = { raftId: 4, storeId: 's4', storeIncarnation: 'i' };
 
-/** Group 1 as it replaces s1, and group 2 that replaces nothing. */
+/** Group 1 is replacing its replica on s1. Group 2 has no change in progress. */
 function seen(
   cancelling: boolean,
   incoming: object | undefined,
@@ -25,18 +25,18 @@ function seen(
   return replicasUnderWay(config, status, watched).map(progressText);
 }
 
-test('what becomes of a replica is told by phase, with what its log lacks', () => {
+test('progress shows the phase and log lag of a replacement', () => {
   expect(seen(false, undefined)).toEqual(['group 1  s1 -> s4  waits for the new store']);
   expect(seen(false, { role: 'unknown', match: 0 })).toEqual(['group 1  s1 -> s4  waits for the new store']);
   expect(seen(false, { role: 'learner', match: 200 })).toEqual([
     'group 1  s1 -> s4  copying, 3,000 entries to go',
   ]);
   expect(seen(false, { role: 'follower', match: 3_200 })).toEqual(['group 1  s1 -> s4  joining']);
-  expect(seen(true, { role: 'learner', match: 0 })).toEqual(['group 1  s1 -> s4  taken back']);
+  expect(seen(true, { role: 'learner', match: 0 })).toEqual(['group 1  s1 -> s4  cancelling']);
   expect(seen(false, undefined, { gid: 2 })).toEqual([]);
 });
 
-test('of a store that drains all is told that it still holds, the controller included', () => {
+test("drain progress lists all remaining replicas, including the controller's", () => {
   expect(seen(false, undefined, { store: 's1' })).toEqual([
     'group 1  s1 -> s4  waits for the new store',
     'group 2  s1  waits for its turn',
@@ -48,7 +48,7 @@ test('of a store that drains all is told that it still holds, the controller inc
   ]);
 });
 
-test('a group without a majority is told with the stores that it misses, and an election is not', () => {
+test('a lost quorum is reported with the missing stores, but an election is not', () => {
   const groups = [{ gid: 1, replicas: places }];
   const config = { controller: { gid: 0, replicas: [] }, groups } as unknown as ClusterConfig;
   const told = (...roles: readonly string[]): readonly string[] => {
@@ -57,7 +57,7 @@ test('a group without a majority is told with the stores that it misses, and an 
     return replicasUnderWay(config, status, { store: 's1' }).map(progressText);
   };
   expect(told('candidate', 'unknown', 'unknown')).toEqual([
-    'group 1  s1  waits for a majority: it misses its replicas on s2, s3; flotilla doctor tells what to do',
+    'group 1  s1  waiting for a quorum: the replicas on s2, s3 are unavailable; see flotilla doctor',
   ]);
   expect(told('candidate', 'follower', 'unknown')).toEqual(['group 1  s1  waits for its turn']);
 });
@@ -87,7 +87,7 @@ async function watch(polls: readonly (readonly ReplicaProgress[] | Error)[], sto
   return { isOver: await watchReplicas(source, output), lines };
 }
 
-test('each phase is told once, whatever happens to leaders meanwhile, until nothing is left', async () => {
+test('each phase is printed once, and transient errors are retried', async () => {
   const passing = Object.assign(new Error('no leader'), { retry: 'backoff' });
   const polls = [
     [copying],
@@ -103,6 +103,6 @@ test('each phase is told once, whatever happens to leaders meanwhile, until noth
   await expect(watch([[copying], new Error('refused')])).rejects.toThrow('refused');
 });
 
-test('who ends it first is told that it is not over', async () => {
+test('an interrupted watch reports that it is incomplete', async () => {
   expect((await watch([[copying], [copying], [copying]], 2)).isOver).toBe(false);
 });

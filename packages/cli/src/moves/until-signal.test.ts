@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { untilSignal } from './until-signal.ts';
 
-test('the copy of a signal that a wrapper passes on does not kill, and one a second later does', async () => {
+test('a duplicate signal is absorbed for one second, then default handling resumes', async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const others = process.listenerCount('SIGHUP');

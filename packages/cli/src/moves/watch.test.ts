@@ -21,7 +21,7 @@ const move = (shard: number, change: Partial<MoveInput> = {}): MoveInput => ({
 
 const done = (shard: number, pauseMs = 38): MoveInput => move(shard, { state: 'done', bytes: 100, pauseMs });
 
-/** A cluster that tells one list after the other; an error in the place of a list is a failed poll. */
+/** Returns scripted poll results in order. An error is a failed poll. */
 class Script implements WatchSource {
   readonly stop = new AbortController();
   readonly signal = this.stop.signal;
@@ -52,7 +52,7 @@ class Script implements WatchSource {
 const passing = Object.assign(new Error('the controller has no leader'), { retry: 'backoff' });
 
 describe('the live view', () => {
-  test('draws in place, ends by itself when nothing is left, and leaves the last picture', async () => {
+  test('redraws in place, exits when all moves finish, and keeps the last frame', async () => {
     const terminal = new FakeTerminal();
     const script = new Script([
       [move(4, { bytes: 50 }), move(5, { state: 'waiting', totalBytes: 0 })],
@@ -75,7 +75,7 @@ describe('the live view', () => {
     expect([script.polls, terminal.isCursorShown]).toEqual([3, true]);
   });
 
-  test('draws nothing at all when no move is open', async () => {
+  test('draws nothing when no move is active', async () => {
     for (const list of [[], [done(4)]]) {
       const terminal = new FakeTerminal();
       const script = new Script([list]);
@@ -87,7 +87,7 @@ describe('the live view', () => {
     expect(terminal.screen[0]).toContain('17/4  1 -> 3  done');
   });
 
-  test('leaves out what had ended before, and takes in what begins later', async () => {
+  test('omits moves that finished earlier and includes ones that start later', async () => {
     const terminal = new FakeTerminal();
     const next = move(9, { moveId: 18 });
     const old = done(1);
@@ -106,7 +106,7 @@ describe('the live view', () => {
     ]);
   });
 
-  test('counts a move of which nobody tells any more as ended', async () => {
+  test('counts a move that disappears as ended', async () => {
     const terminal = new FakeTerminal();
     await watchLive(new Script([[move(4), move(5)], [done(5)]]), terminal);
     expect(terminal.screen).toEqual([
@@ -116,7 +116,7 @@ describe('the live view', () => {
     ]);
   });
 
-  test('ends at once and cleanly when a person has seen enough', async () => {
+  test('exits cleanly when interrupted', async () => {
     const terminal = new FakeTerminal();
     const script = new Script([[move(4)]]);
     script.onPause = (pauses) => {
@@ -138,7 +138,7 @@ describe('the live view', () => {
     expect(terminal.isCursorShown).toBe(true);
   });
 
-  test('outlives a change of leaders, and says on the screen that the picture is old', async () => {
+  test('survives a leader change and shows the poll error', async () => {
     const terminal = new FakeTerminal();
     const script = new Script([[move(4)], passing, passing, [done(4)]]);
     const notes: (string | undefined)[] = [];
@@ -149,7 +149,7 @@ describe('the live view', () => {
     expect(terminal.screen[0]).toContain('done');
   });
 
-  test('fails with what the cluster said when that stays so, and gives the cursor back', async () => {
+  test('fails on a persistent error and restores the cursor', async () => {
     const forGood = Object.assign(new Error('this store knows no moves'), { retry: 'never' });
     for (const [lists, polls] of [
       [[[move(4)], passing], 7],
@@ -163,7 +163,7 @@ describe('the live view', () => {
     }
   });
 
-  test('finds its first line again after the window became narrower', async () => {
+  test('accounts for wrapped lines after the window narrows', async () => {
     const terminal = new FakeTerminal();
     const ups: string[] = [];
     const write = terminal.write.bind(terminal);
@@ -173,7 +173,7 @@ describe('the live view', () => {
     };
     const script = new Script([[move(4), move(5)]]);
     script.onPause = (pauses) => {
-      // Both bars of 65 characters are broken in two; the summary is not.
+      // Both 65-character bars wrap; the summary does not.
       if (pauses === 2) terminal.columns = 40;
       if (pauses === 3) script.stop.abort();
     };
@@ -183,7 +183,7 @@ describe('the live view', () => {
 });
 
 describe('a stream of changes', () => {
-  test('tells each move once as it is, then each change, and ends when nothing is open', async () => {
+  test('reports each move and each change, and ends when all moves finish', async () => {
     const told: string[] = [];
     const script = new Script([
       [done(1), move(4, { bytes: 10 }), move(5)],
@@ -205,7 +205,7 @@ describe('a stream of changes', () => {
     ]);
   });
 
-  test('of no moves is empty', async () => {
+  test('is empty without moves', async () => {
     const told: MoveInput[] = [];
     await watchChanges(new Script([[]]), async (each) => void told.push(each));
     expect(told).toEqual([]);

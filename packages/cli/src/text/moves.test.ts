@@ -26,7 +26,7 @@ const done = (shard: number, pauseMs: number): MoveInput =>
   move(shard, { state: 'done', bytes: 42 * MIB, bytesPerSecond: 0, etaMs: undefined, pauseMs });
 
 describe('a snapshot of moves', () => {
-  test('has one line for each, in columns and without titles', () => {
+  test('has one aligned line per move and no header', () => {
     const moves = [
       move(4),
       move(117, {
@@ -50,19 +50,19 @@ describe('a snapshot of moves', () => {
     ]);
   });
 
-  test('of no moves has no lines, and one of idle moves no empty columns', () => {
+  test('is empty without moves, and omits empty columns', () => {
     expect(snapshotLines([])).toEqual([]);
     expect(snapshotLines([waiting(5)])).toEqual(['17/5  1 -> 3  waiting']);
   });
 
-  test('keeps what a store says on its line', () => {
+  test('strips control characters from the problem text', () => {
     const [line] = snapshotLines([{ ...waiting(5), problem: 'group 3\nhas no \x1b[31mleader' }]);
     expect(line).toBe('17/5  1 -> 3  waiting  group 3 has no  [31mleader');
   });
 });
 
 describe('a plan', () => {
-  test('gathers shards by the way they go', () => {
+  test('groups shards by source and target', () => {
     const plan = {
       moves: [
         ...[9, 3, 1, 2].map((shard) => ({ shard, from: 1, to: 3, bytes: 10 * MIB })),
@@ -83,7 +83,7 @@ describe('a plan', () => {
     ]);
   });
 
-  test('says when it lists a part only', () => {
+  test('notes when it is truncated', () => {
     const plan = { moves: [{ shard: 1, from: 1, to: 3, bytes: 7 }], count: 1024, bytes: 9000, seconds: 125 };
     expect(planLines(plan).at(-1)).toBe(
       '1,024 shards (the first 1 of them are listed), 8.8 KiB, about 2 min 5 s if the stores have time to spare',
@@ -92,7 +92,7 @@ describe('a plan', () => {
 });
 
 describe('the summary of moves', () => {
-  test('counts them, adds up rates, and tells the longest pause so far', () => {
+  test('shows counts, the total rate and the longest pause', () => {
     const moves = [
       move(1),
       move(2),
@@ -107,7 +107,7 @@ describe('the summary of moves', () => {
     expect(summaryLine([waiting(3)], 0)).toBe('1 move: 1 waiting');
   });
 
-  test('looks at each move a few times only, however many wait', () => {
+  test('visits each move a constant number of times', () => {
     let looks = 0;
     const watched = {
       ...move(0),
@@ -120,7 +120,7 @@ describe('the summary of moves', () => {
     expect(looks).toBeLessThan(10);
   });
 
-  test('tells how long it took when nothing is left', () => {
+  test('shows the elapsed time when all moves have finished', () => {
     const ended = move(2, { state: 'ended', bytesPerSecond: 0 });
     expect(summaryLine([done(5, 1200), { ...waiting(6), state: 'cancelled' }, ended], 14_000)).toBe(
       '3 moves: 1 done, 1 cancelled, 1 ended unseen; took 14 s; longest pause of writes 1.2 s',
@@ -129,7 +129,7 @@ describe('the summary of moves', () => {
 });
 
 describe('the live view', () => {
-  test('shows a bar for each move that is open, and the pause of each that is done', () => {
+  test('shows a bar for each running move and the pause of each finished one', () => {
     const moves = [
       move(4),
       { ...waiting(5), problem: 'group 3 has no leader, and nobody can say when it will have one again' },
@@ -159,7 +159,7 @@ describe('the live view', () => {
     );
   });
 
-  test('of many moves shows those under way, fills up with idle ones and counts the rest', () => {
+  test('lists running moves, then idle ones, and counts the overflow', () => {
     const moves = [
       ...Array.from({ length: 12 }, (_, at) => done(at, at)),
       move(12),
@@ -172,11 +172,11 @@ describe('the live view', () => {
       '17/14  1 -> 3  waiting',
       '17/15  1 -> 3  waiting',
       'and 35 waiting',
-      '51 moves: 12 done, 2 under way, 37 waiting; 32 MiB/s; about 50 s left; longest pause of writes 11 m',
+      '51 moves: 12 done, 2 in progress, 37 waiting; 32 MiB/s; about 50 s left; longest write pause 11 ms',
     ]);
   });
 
-  test('of many idle moves shows first those with a problem, and counts paused ones as paused', () => {
+  test('lists idle moves with a problem first, and counts paused ones separately', () => {
     const moves = [
       ...Array.from({ length: 30 }, (_, at) => waiting(at)),
       { ...waiting(30), state: 'paused' },

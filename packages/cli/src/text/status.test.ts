@@ -3,7 +3,7 @@ import { status, store } from '../testing/status.ts';
 import { configLines, rangesText } from './config.ts';
 import { statusLines } from './status.ts';
 
-test('what is wrong stands first in status, how that is known, and how to mend it', () => {
+test('status lists problems first, with evidence and fixes', () => {
   const problems = [
     {
       severity: 'critical' as const,
@@ -35,14 +35,14 @@ test('what is wrong stands first in status, how that is known, and how to mend i
   ]);
 });
 
-test('the tables of status put what is wrong first and mark leaders', () => {
+test('status tables list down stores first and mark leaders', () => {
   const lines = statusLines(status({ stores: [store('s1'), store('s10'), store('s2', false)] }));
   const storeLines = lines.slice(lines.findIndex((line) => line.startsWith('STORE')) + 1);
   expect(storeLines.slice(0, 3).map((line) => line.split(/ +/)[0])).toEqual(['s2', 's1', 's10']);
   expect(lines.find((line) => line.trim().startsWith('1 '))).toMatch(/s1\* \(10\) {2}s2 \(10\)/);
 });
 
-test('moves under way are counted beside the tables, not listed, and nothing is wrong with them', () => {
+test('status shows only the count of active moves', () => {
   const moves = Array.from({ length: 21 }, (_, shard) => ({ shard }));
   expect(statusLines(status({ moves })).filter((line) => line.includes('mov'))).toEqual([
     'moving 21 shards: see flotilla moves',
@@ -51,7 +51,7 @@ test('moves under way are counted beside the tables, not listed, and nothing is 
   expect(statusLines(status()).join(' ')).not.toContain('mov');
 });
 
-test('a config shows who owns what, in ranges', () => {
+test('a config shows shard ownership as ranges', () => {
   expect([rangesText([0, 1, 2, 5, 7, 8]), rangesText([]), rangesText([3])]).toEqual(['0-2,5,7-8', '', '3']);
   const replicas = [{ raftId: 1, storeId: 's1' }];
   const owned = (owner: number) => ({ owner, epoch: 1, intent: undefined });

@@ -6,24 +6,24 @@ import { tableLines } from './table.ts';
 
 const bytes = (...values: number[]) => Uint8Array.from(values);
 
-describe('bytes for people', () => {
-  test('are text where that loses nothing, else hexadecimal under another name', () => {
+describe('formatted bytes', () => {
+  test('are text if valid UTF-8, and otherwise hexadecimal in a separate field', () => {
     expect(jsonField('key', bytes(0xc3, 0xbc))).toEqual({ key: 'ü' });
     expect(jsonField('key', bytes(0xff))).toEqual({ keyHex: 'ff' });
     expect(jsonField('value', bytes())).toEqual({ value: '' });
     expect(jsonField('value', bytes(0x61), true)).toEqual({ valueHex: '61' });
-    // A byte order mark is a part of the text and must come back.
+    // A byte order mark must survive the round trip.
     expect(bytesOfText(String(jsonField('key', bytes(0xef, 0xbb, 0xbf, 0x61)).key), 'k')).toEqual(
       bytes(0xef, 0xbb, 0xbf, 0x61),
     );
   });
 
-  test('of a record come with both versions', () => {
+  test('of a record include both versions', () => {
     const record = { key: bytes(0x61), value: bytes(0xfe), version: 3, createVersion: 2 };
     expect(jsonRecord(record)).toEqual({ key: 'a', valueHex: 'fe', version: 3, createVersion: 2 });
   });
 
-  test('never break a line or a terminal', () => {
+  test('contain no raw control characters', () => {
     expect([shown(bytes(0x61, 0x20)), shown(bytes(0x0a)), shown(bytes(0xff)), shown(bytes(0x1b))]).toEqual([
       'a ',
       '"\\n"',
@@ -32,7 +32,7 @@ describe('bytes for people', () => {
     ]);
   });
 
-  test('are read from hexadecimal in any usual writing', () => {
+  test('are parsed from hexadecimal with an optional prefix, in either case', () => {
     expect(bytesOfHex('0x00FF', 'key')).toEqual(bytes(0, 255));
     expect(bytesOfHex('', 'key')).toEqual(bytes());
     expect(() => bytesOfHex('xyz', 'the key')).toThrow(/the key "xyz" is not hexadecimal/);
@@ -64,7 +64,7 @@ describe('numbers for people', () => {
 });
 
 describe('tables', () => {
-  test('align their columns and end without blanks', () => {
+  test('align columns and have no trailing spaces', () => {
     const lines = tableLines(
       [{ title: 'STORE' }, { title: 'LEADS', align: 'right' }, { title: 'ZONE' }],
       [
@@ -83,7 +83,7 @@ describe('progress', () => {
       '[==============>               ] 50 %  10,412 records  5,206/s  2.0 s left',
     );
   });
-  test('fits narrow terminals and streams without an end', () => {
+  test('handles narrow terminals and an unknown total', () => {
     expect(progressLine(state, 'records', 30).length).toBeLessThan(30);
     expect(progressLine({ ...state, total: 0 }, 'records', 80)).toBe('10,412 records  5,206/s');
   });

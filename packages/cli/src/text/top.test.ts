@@ -10,7 +10,7 @@ const busy = status({
   })),
 });
 
-test('the screen has the state first, then stores, groups and shards by what they have to do', () => {
+test('top shows health, then stores, then groups and shards by load', () => {
   const lines = topLines(busy, { columns: 120, rows: 100 });
   expect(lines.slice(0, 4)).toEqual([
     'Healthy: 3 stores up.',
@@ -26,7 +26,7 @@ test('the screen has the state first, then stores, groups and shards by what the
   expect(lines.at(-20)?.trim().split(/ {2,}/)).toEqual(['0', '2', '100', '1.2 %', '2.0 KiB']);
 });
 
-test('the screen never has more lines or longer ones than the terminal, and loses the longest list first', () => {
+test('top fits the terminal by truncating the longest list first', () => {
   for (let rows = 1; rows < 45; rows++) {
     for (const columns of [20, 60]) {
       const lines = topLines(busy, { columns, rows });
@@ -39,7 +39,7 @@ test('the screen never has more lines or longer ones than the terminal, and lose
   expect(lines.filter((line) => /^s\d/.test(line))).toHaveLength(3);
 });
 
-test('trouble stands where the state stood, and what is out of order below it', () => {
+test('a poll error replaces the headline, with problems listed below', () => {
   const problem = {
     severity: 'warning' as const,
     what: 'store s2 hangs',
@@ -55,14 +55,14 @@ test('trouble stands where the state stood, and what is out of order below it', 
   expect(lines).toContain('s2     down');
 });
 
-test('the doctor tells what was found with what mends it, and what was measured', () => {
+test('doctor shows findings, fixes and measurements', () => {
   const problem = { severity: 'advice' as const, what: 'a', evidence: 'b', next: 'c', command: 'd' };
   expect(doctorLines(status({ problems: [problem] }))).toEqual([
     ...['Healthy: 3 stores up.', '', 'Advice: A.', '  B.', '  C:', '    d', '', 'Measured:'],
-    '  stores: 3 of 3 answer',
-    '  replicas: 9 of 9 take part',
-    '  clocks: s1 is the furthest off, by 0 ms',
-    '  disks: s1 has the least room, 1.0 GiB; the slowest commit of the log takes 1.3 ms, on s1',
+    '  stores: 3 of 3 up',
+    '  replicas: 9 of 9 active',
+    '  clocks: s1 has the largest offset, 0 ms',
+    '  disks: s1 has the least free space, 1.0 GiB; the slowest log commit takes 1.3 ms, on s1',
     '  network: the slowest round trip takes 0.40 ms, from s1',
     '  versions: 0.1.0',
     '  moves: none under way',

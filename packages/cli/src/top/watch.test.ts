@@ -4,7 +4,7 @@ import { status } from '../testing/status.ts';
 import type { StatusInput } from '../text/status.ts';
 import { watchTop } from './watch.ts';
 
-/** Answers one after the other; an error in the place of a status is a failed look. The last one ends the watch. */
+/** Returns scripted poll results in order, then aborts. An error is a failed poll. */
 function sourceOf(answers: readonly (StatusInput | Error)[], onPause: () => void = () => {}) {
   const stop = new AbortController();
   let at = 0;
@@ -23,7 +23,7 @@ function sourceOf(answers: readonly (StatusInput | Error)[], onPause: () => void
   };
 }
 
-test('the screen is drawn in place, also while nobody answers, and the cursor comes back', async () => {
+test('top redraws through an outage and restores the cursor', async () => {
   const terminal = new FakeTerminal();
   const heads: (string | undefined)[] = [];
   const answers = [status(), new Error('no leader'), status({ headline: 'Healthy again.' })];
@@ -33,19 +33,19 @@ test('the screen is drawn in place, also while nobody answers, and the cursor co
   );
   expect(heads).toEqual([
     'Healthy: 3 stores up.',
-    'no answer from the cluster, and this is old: no leader',
+    'no response from the cluster; showing stale data: no leader',
     'Healthy again.',
   ]);
   expect(terminal.isCursorShown).toBe(true);
 });
 
-test('a cluster that never answered is an error', async () => {
+test('a failed first poll is an error', async () => {
   const terminal = new FakeTerminal();
   await expect(watchTop(sourceOf([new Error('nobody there')]), terminal)).rejects.toThrow('nobody there');
   expect(terminal.writes).toBe(0);
 });
 
-test('each status is told once, and not after the reader went away', async () => {
+test('each status is reported once, until the output closes', async () => {
   const told: string[] = [];
   const answers = [status({ headline: '1' }), new Error('passing'), status({ headline: '2' }), status()];
   const source = { ...sourceOf(answers), isRead: () => told.length < 2 };

@@ -12,7 +12,7 @@ function stored(line: string): [string, string] {
   return [text(key), text(value)];
 }
 
-describe('a line of load', () => {
+describe('a load line', () => {
   test('stores a string as it is and anything else as its JSON text', () => {
     expect(stored('{"key":"a","value":"x\\ny"}')).toEqual(['a', 'x\ny']);
     expect(stored('{"key":"a","value":{"b":[1,null,true]}}')).toEqual(['a', '{"b":[1,null,true]}']);
@@ -25,7 +25,7 @@ describe('a line of load', () => {
     expect(stored('{ "key": "a", "value": { "b" : [ 1.0 , " x " ] } }')[1]).toBe('{"b":[1.0," x "]}');
   });
 
-  test('takes the last of two equal members, as every JSON parser does, and none from deeper down', () => {
+  test('uses the last duplicate member and ignores nested ones', () => {
     const line = '{"value":1.0,"more":{"value":2.0},"key":"a","value":{"value":3.0},"z":[{"value":4.0}]}';
     expect(stored(line)[1]).toBe('{"value":3.0}');
     expect(memberText('{"a":[1,{"b":2}],"b":"}\\"{"}', 'b')).toBe('"}\\"{"');
@@ -41,9 +41,9 @@ describe('a line of load', () => {
     ['{', /^not JSON/],
     ['[1]', /^not a JSON object/],
     ['null', /^not a JSON object/],
-    ['{"value":1}', /no "key"/],
+    ['{"value":1}', /"key" is missing/],
     ['{"key":1,"value":1}', /"key" is not a string/],
-    ['{"key":"a"}', /no "value"/],
+    ['{"key":"a"}', /"value" is missing/],
     ['{"key":"","value":1}', /the key is empty/],
     ['{"keyHex":"0","value":1}', /not hexadecimal/],
     ['{"key":"\\ud800","value":1}', /half a surrogate pair/],
@@ -51,10 +51,12 @@ describe('a line of load', () => {
     expect(() => parseRecordLine(line)).toThrow(reason);
   });
 
-  test('is measured at the limit and one byte beyond it, in bytes and not in characters', () => {
+  test('is checked against the size limits in bytes, not characters', () => {
     const line = (key: string, value: string) => JSON.stringify({ key, value });
     expect(parseRecordLine(line('k'.repeat(1024), 'v'.repeat(1_048_576))).value.length).toBe(1_048_576);
-    expect(() => parseRecordLine(line('k'.repeat(1025), 'v'))).toThrow(/key has 1025 bytes: at most 1024/);
+    expect(() => parseRecordLine(line('k'.repeat(1025), 'v'))).toThrow(
+      /key has 1025 bytes: the limit is 1024/,
+    );
     expect(() => parseRecordLine(line('ü'.repeat(513), 'v'))).toThrow(/key has 1026 bytes/);
     expect(() => parseRecordLine(line('k', 'v'.repeat(1_048_577)))).toThrow(/value has 1048577 bytes/);
   });
@@ -71,7 +73,7 @@ async function linesOf(chunks: AsyncIterable<Uint8Array>, max?: number): Promise
 }
 
 describe('lines of a stream', () => {
-  test('are the same wherever the chunks end, with and without a last newline', async () => {
+  test('are independent of chunk boundaries and need no final newline', async () => {
     const whole = 'ab\r\ncde\n\nf';
     for (let cut = 0; cut <= whole.length; cut++) {
       const lines = await linesOf(chunksOf(whole.slice(0, cut), whole.slice(cut)));
@@ -81,14 +83,14 @@ describe('lines of a stream', () => {
     }
   });
 
-  test('that are too long or no UTF-8 are told by number, and the next ones are fine', async () => {
+  test('that are too long or not UTF-8 are reported without affecting later ones', async () => {
     const lines = await linesOf(chunksOf('12345', '678', '9\n', 'a\xff\nok\n'), 8);
     expect(lines.map((line) => line.text)).toEqual([undefined, undefined, 'ok']);
     expect(lines[0]?.fault).toMatch(/longer than 8 bytes/);
     expect(lines[1]?.fault).toBe('not UTF-8');
   });
 
-  test('at the limit are taken', async () => {
+  test('at the length limit are accepted', async () => {
     const lines = await linesOf(chunksOf('1234', '5678\n', '123456789'), 8);
     expect(lines.map((line) => line.text)).toEqual(['12345678', undefined]);
   });
@@ -105,7 +107,7 @@ class Store {
     await new Promise<void>((resolve) => {
       this.waiting.push(resolve);
       this.inFlightMax = Math.max(this.inFlightMax, this.waiting.length);
-      // The newest first: whoever relies on the order of sending is found out.
+      // Complete in reverse order to expose any reliance on send order.
       if (!this.held) setImmediate(() => this.waiting.pop()?.());
     });
     if (this.refuse.has(text(key))) throw new Error(`no ${text(key)} today`);
@@ -136,7 +138,7 @@ describe('load', () => {
     expect(store.inFlightMax).toBe(16);
   });
 
-  test('lets the last line of a key win, however the writes overtake each other', async () => {
+  test('lets the last line of a key win when writes complete out of order', async () => {
     const store = new Store();
     const lines = Array.from({ length: 60 }, (_, at) => line(`k${at % 3}`, `v${at}`));
     await load(store, lines);
@@ -147,7 +149,7 @@ describe('load', () => {
     ]);
   });
 
-  test('holds no more bytes in flight than allowed, but always one record', async () => {
+  test('respects the byte limit but always admits one record', async () => {
     const store = new Store();
     const lines = Array.from({ length: 20 }, (_, at) => line(`k${at}`, 'v'.repeat(100)));
     await load(store, lines, { bytesMax: 250 });
@@ -164,7 +166,7 @@ describe('load', () => {
     expect(store.values.size).toBe(0);
   });
 
-  test('ends at the first bad line and says its number', async () => {
+  test('stops at the first bad line and reports its number', async () => {
     const store = new Store();
     const { summary, failures } = await load(store, [line('a', '1'), '', 'nonsense', line('b', '2')]);
     expect(failures).toHaveLength(1);
@@ -173,7 +175,7 @@ describe('load', () => {
     expect(store.values.has('b')).toBe(false);
   });
 
-  test('goes on after bad lines and refused writes if told so', async () => {
+  test('skips bad lines and rejected writes with continueOnError', async () => {
     const store = new Store();
     store.refuse.add('c');
     const lines = [line('a', '1'), 'nonsense', line('c', '3'), line('d', '4')];
@@ -183,7 +185,7 @@ describe('load', () => {
     expect(summary.writeFailure?.report.message).toContain('no c today');
   });
 
-  test('ends as its writes did, and in doubt if one of them may have happened', async () => {
+  test('reports an unknown outcome if any failed write may have been applied', async () => {
     const errors: Record<string, Error> = {
       a: new OverloadedError('full'),
       b: new DeadlineError('late', { outcome: 'unknown' }),
@@ -198,7 +200,7 @@ describe('load', () => {
     expect(exitCode).toBe(ExitCode.unavailable);
     expect(report).toMatchObject({ code: 'FLOTILLA_DEADLINE', retry: 'backoff', outcome: 'unknown' });
     expect(report.message).toMatch(
-      /^3 lines of a file may not have been stored\. Line 1 .* Load the file again/,
+      /^3 lines of a file may not have been stored\. Line 1 .* load the file again/,
     );
   });
 });

@@ -9,12 +9,12 @@ import { TokenList } from './tokens.ts';
 const good = 'a-token-of-a-good-length';
 const next = 'the-one-that-comes-after';
 
-describe('the file of tokens', () => {
-  test('has one token a line, comments and empty lines', () => {
+describe('the token file', () => {
+  test('has one token per line and allows comments and empty lines', () => {
     expect(parseTokens(`# clients\n${good}\r\n\n  ${next}  \n`)).toEqual([good, next]);
   });
 
-  test('takes tokens of 16 to 1,024 characters, and never quotes a wrong one', () => {
+  test('accepts tokens of 16 to 1,024 characters, and never quotes an invalid one', () => {
     const lengths = [16, 1024].map((length) => 'x'.repeat(length));
     expect(parseTokens(lengths.join('\n'))).toEqual(lengths);
     for (const wrong of ['secret'.padEnd(15, 'x'), 'secret'.padEnd(1025, 'x'), 'secret secret secret']) {
@@ -26,11 +26,11 @@ describe('the file of tokens', () => {
   test('holds 1 to 64 tokens', () => {
     const many = Array.from({ length: 65 }, (_, at) => `${good}-${at}`);
     expect(parseTokens(many.slice(1).join('\n'))).toHaveLength(64);
-    expect(() => parseTokens(many.join('\n'))).toThrow('it holds 65 tokens');
-    expect(() => parseTokens('# nothing yet\n')).toThrow('it holds 0 tokens');
+    expect(() => parseTokens(many.join('\n'))).toThrow('the file holds 65 tokens');
+    expect(() => parseTokens('# nothing yet\n')).toThrow('the file holds 0 tokens');
   });
 
-  test('lets in each of its tokens and nothing that is only alike', () => {
+  test('accepts only exact matches', () => {
     const list = new TokenList(`${good}\n${next}`);
     const tried = [good, next, good.slice(1), `${good}x`, good.toUpperCase(), ''];
     expect(tried.map((token) => list.has(token))).toEqual([true, true, false, false, false, false]);
@@ -38,7 +38,7 @@ describe('the file of tokens', () => {
 });
 
 describe('failed attempts', () => {
-  test('five within a minute cost a minute, and only their own sender', () => {
+  test('block only their sender, for a minute, after five within a minute', () => {
     const attempts = new Attempts();
     for (let ms = 0; ms < 4; ms++) attempts.failed('a', ms);
     expect(attempts.waitMs('a', 4)).toBe(0);
@@ -48,14 +48,14 @@ describe('failed attempts', () => {
     expect(attempts.waitMs('a', 119_999)).toBe(0);
   });
 
-  test('five over more than a minute cost nothing', () => {
+  test('do not block when spread over more than a minute', () => {
     const attempts = new Attempts();
     for (let ms = 0; ms < 4; ms++) attempts.failed('a', ms);
     attempts.failed('a', 60_000);
     expect(attempts.waitMs('a', 60_000)).toBe(0);
   });
 
-  test('are remembered of 4,096 senders, those that failed last', () => {
+  test('are tracked for the 4,096 most recent senders', () => {
     const attempts = new Attempts();
     const failed = (sender: string) => {
       for (let count = 0; count < 5; count++) attempts.failed(sender, 0);
@@ -68,7 +68,7 @@ describe('failed attempts', () => {
   });
 });
 
-describe('the gate', () => {
+describe('authentication', () => {
   const time = new VirtualTime();
   const lines: string[] = [];
   const makeGate = (tokens?: string) => {
@@ -84,11 +84,11 @@ describe('the gate', () => {
     ({ headers: { authorization }, socket: { remoteAddress } }) as unknown as IncomingMessage;
   const basic = (pair: string) => `Basic ${Buffer.from(pair).toString('base64')}`;
 
-  test('is open where nothing was set up', () => {
+  test('is disabled without TLS or tokens', () => {
     expect(makeGate().refusal(ask())).toBeUndefined();
   });
 
-  test('wants a token, as a bearer or as the password of a browser', () => {
+  test('accepts a bearer token or a Basic auth password', () => {
     const gate = makeGate(good);
     expect(gate.refusal(ask(`Bearer ${good}`))).toBeUndefined();
     expect(gate.refusal(ask(`bearer ${good}`))).toBeUndefined();
@@ -101,7 +101,7 @@ describe('the gate', () => {
     }
   });
 
-  test('makes a sender wait after five wrong tokens, and nobody who has a right one, wherever it comes from', () => {
+  test('blocks a sender after five invalid tokens, but always accepts a valid one', () => {
     const gate = makeGate(good);
     const statuses = Array.from({ length: 6 }, () => gate.refusal(ask(`Bearer ${next}`))?.status);
     expect(statuses).toEqual([401, 401, 401, 401, 401, 429]);
@@ -113,7 +113,7 @@ describe('the gate', () => {
     expect(gate.refusal(ask(`Bearer ${next}`))?.status).toBe(401);
   });
 
-  test('does not take a request without a token for a guess', () => {
+  test('does not count a missing token as a failed attempt', () => {
     const gate = makeGate(good);
     for (let count = 0; count < 10; count++) gate.refusal(ask());
     expect(gate.refusal(ask(`Bearer ${good}`))).toBeUndefined();

@@ -27,7 +27,7 @@ describe('log lines', () => {
     expect(Number.isNaN(Date.parse(String(time)))).toBe(false);
   });
 
-  test('of lower levels are left out', () => {
+  test('below the log level are omitted', () => {
     const { lines, sink } = sinkOf('warn');
     sink.log('info', 'quiet', {});
     sink.log('warn', 'loud', {});
@@ -40,7 +40,7 @@ describe('log lines', () => {
     expect(lines[0]?.error).toBe('no answer: because refused');
   });
 
-  test('of one event that repeats without end are thinned out and counted', () => {
+  test('of a repeating event are rate-limited and counted', () => {
     const { lines, sink, time } = sinkOf();
     for (let at = 0; at < 50; at++) sink.log('warn', 'again', { at });
     sink.log('warn', 'other', {});
@@ -50,14 +50,14 @@ describe('log lines', () => {
     expect(lines.at(-1)).toMatchObject({ at: 50, repeatsDropped: 30 });
   });
 
-  test('of errors are never thinned out', () => {
+  test('at error level are never rate-limited', () => {
     const { lines, sink } = sinkOf();
     for (let at = 0; at < 50; at++) sink.log('error', 'broken', { at });
     expect(lines).toHaveLength(50);
   });
 });
 
-/** A sink before a destination that takes `room` bytes, and then fails with that code. */
+/** A sink whose destination accepts `room` bytes and then fails with `code`. */
 function cloggedSink(code: string) {
   const destination = { room: 0, refusals: 0, opensAfter: Number.POSITIVE_INFINITY, text: '' };
   const sink = new PinoSink({
@@ -81,42 +81,36 @@ function cloggedSink(code: string) {
   return { destination, sink, lines };
 }
 
-describe('log lines that are not taken', () => {
+describe('log lines that cannot be written', () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());
 
-  test.each(['EAGAIN', 'ENOSPC', 'EIO', 'EPIPE'])(
-    'for %s come later by themselves, whole and in order',
-    (code) => {
-      const { destination, sink, lines } = cloggedSink(code);
-      destination.room = 10;
-      for (const event of ['first', 'second']) sink.log('error', event, {});
-      vi.advanceTimersByTime(1_000);
-      destination.opensAfter = 0;
-      vi.runAllTimers();
-      expect(lines().map(({ event }) => event)).toEqual(['first', 'second']);
-    },
-  );
+  test.each(['EAGAIN', 'ENOSPC', 'EIO', 'EPIPE'])('after %s are retried, intact and in order', (code) => {
+    const { destination, sink, lines } = cloggedSink(code);
+    destination.room = 10;
+    for (const event of ['first', 'second']) sink.log('error', event, {});
+    vi.advanceTimersByTime(1_000);
+    destination.opensAfter = 0;
+    vi.runAllTimers();
+    expect(lines().map(({ event }) => event)).toEqual(['first', 'second']);
+  });
 
-  test.each([0, 1, 5])(
-    'wait up to a mebibyte behind the one that was begun; %i more push out the oldest, and are counted',
-    (more) => {
-      const { destination, sink, lines } = cloggedSink('EAGAIN');
-      const sample = cloggedSink('EAGAIN');
-      sample.destination.opensAfter = 0;
-      sample.sink.log('error', 'line', { text: '' });
-      const textOf = (at: number): string => String(at).padEnd(1024 - sample.destination.text.length);
-      destination.room = 10;
-      const texts = Array.from({ length: 1 + 1024 + more }, (_, at) => textOf(at));
-      for (const text of texts) sink.log('error', 'line', { text });
-      destination.opensAfter = 0;
-      vi.runAllTimers();
-      const count = more === 0 ? [] : [{ event: 'log-lines-dropped', lines: more }];
-      expect(lines()).toMatchObject([...texts.toSpliced(1, more).map((text) => ({ text })), ...count]);
-    },
-  );
+  test.each([0, 1, 5])('queue up to 1 MiB; %i more evict the oldest and are counted', (more) => {
+    const { destination, sink, lines } = cloggedSink('EAGAIN');
+    const sample = cloggedSink('EAGAIN');
+    sample.destination.opensAfter = 0;
+    sample.sink.log('error', 'line', { text: '' });
+    const textOf = (at: number): string => String(at).padEnd(1024 - sample.destination.text.length);
+    destination.room = 10;
+    const texts = Array.from({ length: 1 + 1024 + more }, (_, at) => textOf(at));
+    for (const text of texts) sink.log('error', 'line', { text });
+    destination.opensAfter = 0;
+    vi.runAllTimers();
+    const count = more === 0 ? [] : [{ event: 'log-lines-dropped', lines: more }];
+    expect(lines()).toMatchObject([...texts.toSpliced(1, more).map((text) => ({ text })), ...count]);
+  });
 
-  test('come out at the exit if their reader catches up', () => {
+  test('are flushed at exit if the reader catches up', () => {
     const { destination, sink, lines } = cloggedSink('EAGAIN');
     destination.opensAfter = 3;
     sink.log('error', 'fatal', {});
@@ -124,7 +118,7 @@ describe('log lines that are not taken', () => {
     expect(lines()).toMatchObject([{ event: 'fatal' }]);
   });
 
-  test('give way to the last words at the exit if their reader is slow', () => {
+  test('are trimmed to the newest at exit if the reader is slow', () => {
     const { destination, sink, lines } = cloggedSink('EAGAIN');
     for (let at = 0; at < 100; at++) sink.log('error', 'line', { text: 'x'.repeat(1_000) });
     sink.log('error', 'fatal', {});
@@ -138,7 +132,7 @@ describe('log lines that are not taken', () => {
   test.each([
     ['EAGAIN', 51],
     ['ENOSPC', 1],
-  ])('for %s hold up the exit for %i tries and no more', (code, tries) => {
+  ])('after %s delay the exit for at most %i attempts', (code, tries) => {
     const { destination, sink } = cloggedSink(code);
     sink.log('error', 'fatal', {});
     destination.refusals = 0;

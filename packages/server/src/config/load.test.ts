@@ -14,13 +14,13 @@ function mistakeOf(sources: Partial<ConfigSources>): string {
     if (error instanceof UsageError) return error.message;
     throw error;
   }
-  return 'no mistake was found';
+  return 'no error was thrown';
 }
 
 const yaml = (text: string) => ({ path: 'store.yaml', text });
 
-describe('settings of a store', () => {
-  test('a flag wins over the environment, that over the file, that over the default', () => {
+describe('store settings', () => {
+  test('precedence is flag, environment, file, default', () => {
     const file = yaml('data: from-file\nlisten: 127.0.0.1:1\nzone: z\n');
     const environment = { FLOTILLA_LISTEN: ':2', FLOTILLA_DATA: 'from-environment' };
     const { config, origins } = load({ flags: { listen: '3' }, environment, file });
@@ -36,7 +36,7 @@ describe('settings of a store', () => {
     ]);
   });
 
-  test('lists are written with commas or, in the file, one item a line', () => {
+  test('lists are comma-separated or YAML sequences', () => {
     const { config } = load({
       flags: { data: 'd', bootstrap: 's1,s2' },
       file: yaml('join:\n  - a\n  - b:1\n'),
@@ -45,7 +45,7 @@ describe('settings of a store', () => {
     expect(config.bootstrap).toEqual(['s1', 's2']);
   });
 
-  test('what looks like a number or a truth in the file is taken as it is written', () => {
+  test('YAML numbers and booleans keep their source text', () => {
     const file = yaml(
       'id: 007\ndata: 01\nzone: 1.10\nbootstrap: [007, 1e3, True]\nshards: 16\nlease: False\n',
     );
@@ -59,35 +59,37 @@ describe('settings of a store', () => {
     });
   });
 
-  test('a switch is on by its bare flag and takes words elsewhere', () => {
+  test('a boolean is set by a bare flag or a keyword', () => {
     expect(load({ flags: { data: 'd', insecure: true } }).config.insecure).toBe(true);
     expect(load({ flags: { data: 'd' }, environment: { FLOTILLA_LEASE: 'off' } }).config.lease).toBe(false);
     expect(load({ file: yaml('data: d\nlease: false') }).config.lease).toBe(false);
   });
 
-  test('a mistake in the file names file, line and field', () => {
+  test('a file error names the file, line and field', () => {
     const file = yaml('data: d\n\nlisten: a:b\n');
     expect(mistakeOf({ file })).toMatch(/^store\.yaml:3: listen: "a:b" is not an address/);
   });
 
-  test('an unknown field in the file is told with the nearest known one', () => {
+  test('an unknown field suggests the closest setting', () => {
     expect(mistakeOf({ file: yaml('data: d\nlistne: 1\n') })).toBe(
       'store.yaml:2: listne: no such setting; did you mean listen?',
     );
   });
 
-  test('a file that is not YAML, or no map, is told with its line', () => {
+  test('invalid YAML or a wrong structure is reported with its line', () => {
     expect(mistakeOf({ file: yaml('data: d\n\tlisten: 1') })).toMatch(/^store\.yaml:2: this is not YAML/);
     expect(mistakeOf({ file: yaml('- a\n') })).toMatch(/^store\.yaml:1: settings are wanted here/);
-    expect(mistakeOf({ file: yaml('data:\n  a: 1\n') })).toMatch(/^store\.yaml:1: data: a single value/);
+    expect(mistakeOf({ file: yaml('data:\n  a: 1\n') })).toMatch(
+      /^store\.yaml:1: data: expected a single value/,
+    );
   });
 
-  test('a mistake in the environment names the variable', () => {
+  test('an environment error names the variable', () => {
     const environment = { FLOTILLA_SHARDS: '0', FLOTILLA_DATA: 'd' };
     expect(mistakeOf({ environment })).toBe('FLOTILLA_SHARDS: "0" is not a number of shards: use 1 to 4096');
   });
 
-  test('all mistakes are told at once, each on its line', () => {
+  test('all errors are reported together, one per line', () => {
     const flags = { id: '-', heartbeat: '50', logLevel: 'loud' };
     const lines = mistakeOf({ flags }).split('\n');
     expect(lines.map((line) => line.split(/[: ]/)[0])).toEqual([
@@ -98,13 +100,13 @@ describe('settings of a store', () => {
     ]);
   });
 
-  test('listening where others can reach it needs a word that this is meant', () => {
+  test('a non-loopback address without TLS requires --insecure', () => {
     const flags = { data: 'd', listen: '10.1.2.3:7401' };
     expect(mistakeOf({ flags })).toMatch(/^--listen: 10\.1\.2\.3:7401 can be reached from other machines/);
     expect(load({ flags: { ...flags, insecure: true } }).config.listen).toBe('10.1.2.3:7401');
   });
 
-  test('with TLS no such word is needed, and TLS is all three files', () => {
+  test('TLS needs all three files and makes --insecure unnecessary', () => {
     const flags = { data: 'd', listen: '10.1.2.3:7401', tlsCert: 's1.crt', tlsKey: 's1.key' };
     expect(load({ flags: { ...flags, tlsCa: 'ca.crt' } }).config.tlsCa).toBe('ca.crt');
     expect(mistakeOf({ flags })).toBe(
@@ -114,7 +116,7 @@ describe('settings of a store', () => {
     expect(mistakeOf({ flags: { data: 'd' }, environment })).toMatch(/^FLOTILLA_TLS_CA: TLS needs all three/);
   });
 
-  test('a secret in the place of its path is refused, and not repeated', () => {
+  test('a secret passed as a path is rejected without being echoed', () => {
     for (const name of ['TLS_CERT', 'TLS_KEY', 'TLS_CA', 'TOKEN_FILE']) {
       for (const text of ['-----BEGIN PRIVATE KEY----- secret', 'secret\nsecret']) {
         expect(mistakeOf({ flags: { data: 'd' }, environment: { [`FLOTILLA_${name}`]: text } })).toBe(
@@ -124,14 +126,14 @@ describe('settings of a store', () => {
     }
   });
 
-  test('one address may be allowed 1 to 4,096 connections', () => {
+  test('connections per address range from 1 to 4,096', () => {
     const allow = (connectionsPerAddress: string) => ({ flags: { data: 'd', connectionsPerAddress } });
     expect(load({ flags: { data: 'd' } }).config.connectionsPerAddress).toBe(1024);
     for (const count of [1, 4096]) expect(load(allow(`${count}`)).config.connectionsPerAddress).toBe(count);
     for (const count of ['0', '4097', 'many']) expect(mistakeOf(allow(count))).toMatch(/use 1 to 4096$/);
   });
 
-  test('web pages are listed as browsers name them, without a path', () => {
+  test('origins must have a scheme and no path', () => {
     const listed = (text: string) => load({ flags: { data: 'd', origins: text } }).config.origins;
     expect(listed('https://a.example, http://localhost:3000')).toEqual([
       'https://a.example',
@@ -143,19 +145,19 @@ describe('settings of a store', () => {
     }
   });
 
-  test('a wildcard address needs one that can be dialled', () => {
+  test('a wildcard address requires --advertise', () => {
     const flags = { data: 'd', listen: '0.0.0.0:7401', insecure: true };
-    expect(mistakeOf({ flags })).toMatch(/^--advertise: nobody can dial 0\.0\.0\.0:7401/);
+    expect(mistakeOf({ flags })).toMatch(/^--advertise: 0\.0\.0\.0:7401 is a wildcard address/);
   });
 
-  test('a store founds only clusters that it is part of, with one to seven stores, each named once', () => {
+  test('--bootstrap lists one to seven distinct stores, including this one', () => {
     const found = (bootstrap: string) => mistakeOf({ flags: { data: 'd', id: 's9', bootstrap } });
     expect(found('s1,s2')).toMatch(/^--bootstrap: this store is s9, which is not among s1,s2/);
     expect(found('s9,s9')).toBe('--bootstrap: store s9 is named twice');
     expect(found('s1,s2,s3,s4,s5,s6,s7,s9')).toMatch(/^--bootstrap: 8 stores cannot found group 0/);
   });
 
-  test('one list of founders serves all stores: whoever is not named only joins', () => {
+  test('a store outside the bootstrap list is accepted with --join', () => {
     const flags = { data: 'd', id: 's4', bootstrap: 's1,s2,s3' };
     expect(mistakeOf({ flags })).toMatch(/^--bootstrap: .* s1,s2,s3: name it too, or --join them$/);
     expect(load({ flags: { ...flags, join: 's1:7401' } }).config.join).toEqual(['s1:7401']);
@@ -166,7 +168,7 @@ describe('settings of a store', () => {
     expect(mistakeOf({ flags })).toMatch(/^--election-timeout: use at least twelve heartbeats/);
   });
 
-  test('a heartbeat that outlasts a lease ends leases, unless they are asked for', () => {
+  test('a slow heartbeat disables leases by default and conflicts with --lease on', () => {
     const flags = { data: 'd', heartbeat: '250ms', electionTimeout: '5s' };
     const { config, origins } = load({ flags });
     expect(config).toMatchObject({ heartbeat: 250, electionTimeout: 5_000, lease: false });
@@ -174,9 +176,9 @@ describe('settings of a store', () => {
     expect(mistakeOf({ flags: { ...flags, lease: 'on' } })).toMatch(/^--heartbeat: a lease lasts 135ms/);
   });
 
-  test('a variable that is set to nothing is not set', () => {
+  test('an empty variable counts as unset', () => {
     const flags = { data: 'd', listen: '10.1.2.3:7401' };
-    expect(mistakeOf({ flags, environment: { FLOTILLA_INSECURE: '' } })).toMatch(/^--listen: .* encrypted/);
+    expect(mistakeOf({ flags, environment: { FLOTILLA_INSECURE: '' } })).toMatch(/^--listen: .* without TLS/);
     const environment = { FLOTILLA_HEARTBEAT: '', FLOTILLA_TLS_CA: '' };
     expect(load({ flags: { data: 'd' }, environment }).config).toMatchObject({
       heartbeat: 50,
@@ -184,10 +186,10 @@ describe('settings of a store', () => {
     });
   });
 
-  test('what has to be given is asked for', () => {
+  test('missing required settings are reported', () => {
     expect(mistakeOf({ flags: { id: undefined } })).toBe(
-      '--id is missing: give the store a name that it keeps for ever, like s1\n' +
-        '--data is missing: name the directory that holds this store',
+      '--id is missing: specify a permanent store ID, like s1\n' +
+        '--data is missing: specify the data directory',
     );
   });
 

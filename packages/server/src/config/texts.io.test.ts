@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parseSecretPath } from './texts.ts';
 
-test('a token in the place of its path is refused, and not repeated', () => {
+test('a token passed as a path is rejected without being echoed', () => {
   for (const token of ['0123456789abcdef', 'AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBka/xwdHh8=']) {
     expect(() => parseSecretPath(token)).toThrow(/^there is no such file, and its name may be a token/);
     expect(() => parseSecretPath(token)).not.toThrow(token);
   }
 });
 
-test('what looks like a path, or names a file, passes for one', () => {
+test('a plausible path or an existing file is accepted', () => {
   const before = process.cwd();
   const folder = mkdtempSync(join(tmpdir(), 'flotilla-texts-'));
   onTestFinished(() => {

@@ -18,7 +18,7 @@ describe('durations', () => {
     expect(read).toEqual([500, 5_000, 120_000, 3_600_000, 1_500, 5_000, 3_960_000, 0.5]);
   });
 
-  test.each(['5', '', 's', '-5s', '5 s', '5sec', '1e3ms', '99999999999999h'])('"%s" is none', (text) => {
+  test.each(['5', '', 's', '-5s', '5 s', '5sec', '1e3ms', '99999999999999h'])('"%s" is rejected', (text) => {
     expect(() => parseDuration(text)).toThrow(UsageError);
   });
 
@@ -40,9 +40,12 @@ describe('sizes', () => {
     expect(read).toEqual([100, 16_000_000, 16_777_216, 65_536, 1_500_000_000, 1_073_741_824, 2_000]);
   });
 
-  test.each(['16', '', 'MB', '-1MB', '1 MB', '1e3B', '16mbit', '9999999999GB'])('"%s" is none', (text) => {
-    expect(() => parseBytes(text)).toThrow(UsageError);
-  });
+  test.each(['16', '', 'MB', '-1MB', '1 MB', '1e3B', '16mbit', '9999999999GB'])(
+    '"%s" is rejected',
+    (text) => {
+      expect(() => parseBytes(text)).toThrow(UsageError);
+    },
+  );
 
   test('are written back in their shortest form', () => {
     const sizes = [0, 1, 1_000, 1_024, 16_000_000, 16_777_216, 1_500_000_000, 2 ** 31, 1_234_567];
@@ -68,7 +71,7 @@ describe('addresses', () => {
   });
 
   test.each(['', ':', 'host:', 'host:port', 'host:70000', 'a:b:c', 'ho st', 'http://host', '-x:1', '999999'])(
-    '"%s" is none, and the message shows a right one',
+    '"%s" is rejected with an example',
     (text) => {
       expect(() => parseAddress(text)).toThrow(/Write host:port, like/);
     },
@@ -80,22 +83,22 @@ describe('addresses', () => {
     expect(() => parseAddresses('a,,b')).toThrow(UsageError);
   });
 
-  test('on loopback are those that only this machine reaches', () => {
+  test('are classified as loopback or not', () => {
     expect(['127.0.0.1', '127.9.9.9', 'localhost', '::1'].every(isLoopback)).toBe(true);
     expect(['0.0.0.0', '10.0.0.1', '127.evil.example', '::'].some(isLoopback)).toBe(false);
   });
 });
 
-describe('a word that nobody knows', () => {
+describe('an unknown word', () => {
   const words = ['status', 'store', 'scan', 'put', 'get'];
-  test('is taken for the nearest known one', () => {
+  test('matches the closest candidate', () => {
     expect([nearest('sttaus', words), nearest('Scan', words), nearest('pt', words)]).toEqual([
       'status',
       'scan',
       'put',
     ]);
   });
-  test('is left alone when nothing is near', () => {
+  test('has no match if no candidate is close', () => {
     expect([nearest('frobnicate', words), nearest('xyz', words)]).toEqual([undefined, undefined]);
   });
 });

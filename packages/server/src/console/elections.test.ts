@@ -2,7 +2,7 @@ import type { Replica } from '@flotilla/host';
 import { expect, test } from 'vitest';
 import { electionsSince } from './elections.ts';
 
-test('each leader that a replica has followed is an event, and only what came after the last look is told', () => {
+test('each leader change after the given time becomes one event', () => {
   const seen = (...transitions: readonly [atMs: number, term: number, leaderId: number][]) => ({
     transitions: transitions.map(([atMs, term, leaderId]) => ({ atMs, term, leaderId })),
   });

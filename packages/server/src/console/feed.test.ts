@@ -24,7 +24,7 @@ beforeEach(() => {
   });
 });
 
-/** A page that remembers what it was sent. */
+/** Connects a fake browser that records its views. */
 function open() {
   const views: ClusterView[] = [];
   const socket = {
@@ -36,7 +36,7 @@ function open() {
   return { views, socket, handler };
 }
 
-test('all pages share one survey a second, and nobody asks while nobody looks', () => {
+test('browsers share one poll per second, which stops when none is connected', () => {
   time.advance(5_000);
   expect(surveys).toBe(0);
   const pages = [open(), open()];
@@ -49,7 +49,7 @@ test('all pages share one survey a second, and nobody asks while nobody looks', 
   expect(open().views).toHaveLength(1);
 });
 
-test('a page gets the past once, and what a slow one missed comes with the next view', () => {
+test('a browser receives the history once, and a slow one catches up with the next view', () => {
   const first = open();
   expect(first.views[0]?.events.map(({ what }) => what)).toEqual([
     's1 leads group 1 in term 2',
@@ -64,7 +64,7 @@ test('a page gets the past once, and what a slow one missed comes with the next 
   expect(first.views[1]?.loads).toHaveLength(1);
 });
 
-test('so many pages and no more are served', () => {
+test('at most 32 browsers are accepted', () => {
   const pages = Array.from({ length: 33 }, open);
   expect(pages.map(({ handler }) => handler !== undefined)).toEqual([...Array(32).fill(true), false]);
 });

@@ -22,7 +22,7 @@ function move(state: MoveState, pauseMs?: number): MoveProgress {
   return { moveId: 9, shard: 4, source: 1, target: 3, state, pauseMs } as MoveProgress;
 }
 
-test('what changes from one survey to the next is told once, and the state found first is no event', () => {
+test('each change between overviews is recorded once, and the initial state is not', () => {
   const timeline = new Timeline();
   timeline.take(1, overviewOf({ health: 'degraded', moves: [move('done', 12)] }));
   expect(timeline.events.since(0)).toEqual([]);
@@ -34,11 +34,11 @@ test('what changes from one survey to the next is told once, and the state found
   expect(timeline.events.since(0)).toEqual([
     { atMs: 2, kind: 'health', what: 'healthy' },
     { atMs: 4, kind: 'election', what: 's2 leads group 1 in term 3' },
-    { atMs: 5, kind: 'move', what: 'shard 4 went from group 1 to group 3; writes paused 12 ms' },
+    { atMs: 5, kind: 'move', what: 'shard 4 moved from group 1 to group 3; writes paused 12 ms' },
   ]);
 });
 
-test('configs are told once with their own time, but for the ends of moves', () => {
+test('configs are recorded once with their own timestamp, except move completions', () => {
   const timeline = new Timeline();
   const config = (number: number, cause: string) => ({ number, cause, author: 'a', atMs: number * 10 });
   timeline.takeConfigs([config(1, 'join 1'), config(2, 'done move 1 of shard 4')]);
@@ -50,7 +50,7 @@ test('configs are told once with their own time, but for the ends of moves', () 
   ]);
 });
 
-test('loads are kept every five seconds, and of many shards several share a band without losing any', () => {
+test('load is sampled every five seconds, and bands preserve the total', () => {
   const timeline = new Timeline();
   const operations = Array.from({ length: 1_000 }, (_, shard) => shard);
   for (let atMs = 100_000; atMs <= 110_000; atMs += 1_000) timeline.take(atMs, overviewOf({ operations }));
@@ -60,7 +60,7 @@ test('loads are kept every five seconds, and of many shards several share a band
   expect(loads[0]?.bands.reduce((sum, load) => sum + load, 0)).toBe(499_500);
 });
 
-test('a reader gets what it has not seen, as far as that is remembered', () => {
+test('a reader gets the retained items after its cursor', () => {
   const recent = new Recent<number>(3);
   for (let item = 1; item <= 3; item++) recent.push(item);
   expect([recent.since(0), recent.since(2), recent.since(3)]).toEqual([[1, 2, 3], [3], []]);

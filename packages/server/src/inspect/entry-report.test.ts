@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { entryReports } from './entry-report.ts';
 
-test('a page of entries that begins behind a damaged run does not go back to it', () => {
+test('a listing that starts after a corrupt run omits it', () => {
   const entry = (index: number) => ({ index, term: 1, kind: 0 as const, data: new Uint8Array() });
   const runs = function* () {
     yield { first: 1, entries: [entry(1)], damage: undefined };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { reportLog } from './log-report.ts';
 
-test('a log whose hard state is older than its entries is damaged', () => {
+test('a log whose hard state is older than its entries is corrupt', () => {
   const group = { gid: 3, incarnation: 9 };
   const entry = { index: 1, term: 2, kind: 0 as const, data: new Uint8Array() };
   const runs = function* () {

@@ -19,14 +19,14 @@ const rulesPath = 'deploy/prometheus/rules.yaml';
 const { groups } = parse(text(rulesPath)) as { groups: { rules: Alert[] }[] };
 const alerts = groups.flatMap(({ rules }) => rules);
 
-/** Name to kind and label, as `docs/reference/metrics.md` tells them. */
+/** The type and label of each metric in `docs/reference/metrics.md`. */
 const documented = new Map(
   [...text('docs/reference/metrics.md').matchAll(/^\| `(\w+)` +\| (\w+)(?: by `(\w+)`)? +\|/gm)].map(
     ([, name = '', kind = '', label]) => [name, { kind, label }] as const,
   ),
 );
 
-/** What is wrong with the metrics and labels that an expression names. */
+/** Reports unknown metrics and labels in an expression. */
 function problemsOf(expression: string): string[] {
   const problems: string[] = [];
   const named = [...expression.matchAll(/\b((?:flotilla|process|nodejs)_\w+)(?:\{(\w+))?/g)];
@@ -42,7 +42,7 @@ function problemsOf(expression: string): string[] {
   return problems;
 }
 
-/** Alerts that compare one metric with a number, judged here; the others need a Prometheus. */
+/** Evaluates simple threshold expressions. Returns undefined for those that need Prometheus. */
 function fires(expression: string, value: number): boolean | undefined {
   const [, wrap, sign, limit] =
     /^(abs\(|max by \([\w, ]+\) \()?\w+\)? ([<>]) ([\d.]+)$/.exec(expression) ?? [];
@@ -52,13 +52,13 @@ function fires(expression: string, value: number): boolean | undefined {
 }
 
 describe('the alert rules', () => {
-  test('name only metrics and labels that stores have', () => {
+  test('use only existing metrics and labels', () => {
     expect(alerts.flatMap(({ expr }) => problemsOf(expr))).toEqual([]);
     expect(problemsOf('flotilla_gropus_stuck > 0')).toHaveLength(1);
     expect(problemsOf('flotilla_groups_stuck{peer="s1"} > 0')).toHaveLength(1);
   });
 
-  test('have each a page of its own that begins with the one command to run, and no page is left over', () => {
+  test('map one to one to runbooks, each starting with a command', () => {
     const pages = alerts.map(({ annotations }) => annotations.runbook);
     const index = text('docs/runbooks/README.md');
     for (const page of pages) {
@@ -69,7 +69,7 @@ describe('the alert rules', () => {
     expect(pages.map((page) => page.replace('docs/runbooks/', '')).sort()).toEqual(there.sort());
   });
 
-  test('have a severity and a summary, and wait unless nothing can pass by itself', () => {
+  test('have a severity, a summary and, for transient conditions, a delay', () => {
     for (const { alert, labels, annotations, for: wait } of alerts) {
       expect(['critical', 'warning']).toContain(labels.severity);
       expect(annotations.summary.length).toBeGreaterThan(20);
@@ -77,7 +77,7 @@ describe('the alert rules', () => {
     }
   });
 
-  // By alert: what a store that is well shows, and one that is not.
+  // Alert, healthy value, unhealthy value.
   test.each([
     ['FlotillaGroupWithoutLeader', 0, 1],
     ['FlotillaGroupStuck', 0, 1],
@@ -95,7 +95,7 @@ describe('the alert rules', () => {
 
   const promtool = (...args: readonly string[]) => spawnSync('promtool', args, { encoding: 'utf8' });
   test.skipIf(promtool('--version').error !== undefined)(
-    'are taken by promtool, and fire in its tests when they should (skipped where it is not installed)',
+    'pass the promtool checks and tests (skipped without promtool)',
     () => {
       const checked = promtool('check', 'rules', join(root, rulesPath));
       expect([checked.status, checked.stderr]).toEqual([0, '']);
@@ -105,7 +105,7 @@ describe('the alert rules', () => {
   );
 });
 
-test('the dashboard asks only for metrics and labels that stores have', () => {
+test('the dashboard uses only existing metrics and labels', () => {
   const board = JSON.parse(text('deploy/grafana/flotilla.json')) as {
     panels: { title: string; targets?: { expr: string }[] }[];
   };

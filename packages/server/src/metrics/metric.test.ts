@@ -5,12 +5,12 @@ import { expose, type Metric, type Reading } from './metric.ts';
 const shown = (read: () => Reading, more: Partial<Metric<undefined>> = {}): string[] =>
   expose([{ name: 'depth', kind: 'gauge', help: 'How deep.', read, ...more }], undefined).split('\n');
 
-describe('the text of a scrape', () => {
+describe('the exposition format', () => {
   test('has help, type and value of a number', () => {
     expect(shown(() => 2.5)).toEqual(['# HELP depth How deep.', '# TYPE depth gauge', 'depth 2.5', '']);
   });
 
-  test('has a line for each value of a label, and keeps quotes and line ends out of the format', () => {
+  test('has one line per label value, with special characters escaped', () => {
     const readings: Reading = [
       ['s1', 1],
       ['a"b\\c\nd', 2],
@@ -22,7 +22,7 @@ describe('the text of a scrape', () => {
     ]);
   });
 
-  test('shows a histogram of milliseconds in seconds, each bucket with all below it', () => {
+  test('renders histograms in seconds with cumulative buckets', () => {
     const histogram = new Histogram([1, 25]);
     for (const ms of [1, 2, 3, 100]) histogram.observe(ms);
     expect(shown(() => histogram, { kind: 'histogram' }).slice(1)).toEqual([

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { metricsPage } from './page.ts';
 import { storeMetrics } from './store-metrics.ts';
 
-test('docs/reference/metrics.md says what the code measures', async () => {
+test('docs/reference/metrics.md matches the metric definitions', async () => {
   await expect(metricsPage()).toMatchFileSnapshot('../../../../docs/reference/metrics.md');
 });
 

@@ -2,7 +2,7 @@ import { VirtualTime } from '@flotilla/base';
 import { expect, test } from 'vitest';
 import { SharedPage } from './shared-page.ts';
 
-test('a page is made once for all who ask within 100 ms, and anew for the next one', async () => {
+test('a page is cached for 100 ms', async () => {
   const time = new VirtualTime();
   let made = 0;
   const page = new SharedPage(async () => `page ${++made}`, time);
