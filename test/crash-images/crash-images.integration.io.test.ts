@@ -7,7 +7,7 @@ import { missing, record } from './record.ts';
 import { sabotages } from './sabotage.ts';
 
 const why = missing();
-if (why !== undefined) console.log(`no images of power cuts: ${why}`);
+if (why !== undefined) console.log(`skipping crash images: ${why}`);
 
 const seed = 1;
 const images = Array.from({ length: 20 }, (_, at) => at + 1);
@@ -15,7 +15,7 @@ const images = Array.from({ length: 20 }, (_, at) => at + 1);
 // Slow where many tests run at once.
 const timeout = 120_000;
 
-describe.skipIf(why !== undefined)('on what a power cut leaves of real data files', { timeout }, () => {
+describe.skipIf(why !== undefined)('real data files after a power cut', { timeout }, () => {
   let folder: string;
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'flotilla-crash-'));
@@ -23,14 +23,14 @@ describe.skipIf(why !== undefined)('on what a power cut leaves of real data file
   }, timeout);
   afterAll(() => rmSync(folder, { recursive: true }));
 
-  test('acknowledged commits are whole, later ones whole or absent, and both stores fit together', async () => {
+  test('acknowledged commits survive, later ones are atomic, and log and state are consistent', async () => {
     expect(await examine({ folder, seed, images: [0, ...images] })).toBeUndefined();
   });
 
-  test.each(Object.keys(sabotages))('a disk that lies is noticed: %s', async (sabotage) => {
+  test.each(Object.keys(sabotages))('detects the disk fault %s', async (sabotage) => {
     const failed = await examine({ folder, seed, images, sabotage });
     expect(failed?.problem).toBeDefined();
-    // A code would be a fault of the checks; LMDB ends a process by a signal.
+    // An exit code means a bug in the checks; an LMDB crash gives a signal.
     expect(failed?.problem).not.toMatch(/ended with \d/);
   });
 });

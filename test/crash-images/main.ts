@@ -10,11 +10,11 @@ import { sabotages } from './sabotage.ts';
 /** `npm run crash-images`: power cuts on real data files, at any moment. */
 
 const usage = `usage: npm run crash-images -- [options]
-records what busy stores write to their disk, and starts on what a power cut would have left of it
+Record the disk writes of a busy store, then check the files that power cuts would leave.
   --images N          power cuts (default 300)
-  --seed N            of the first recording (default 1); each is good for 200 of them
-  --sabotage NAME     a disk that lies, which has to be noticed: ${Object.keys(sabotages).join(', ')}
-  --recording FOLDER  takes one that a failure has left, with --seed and --image; the image stays in the folder`;
+  --seed N            seed of the first recording (default 1); each recording gives 200 images
+  --sabotage NAME     inject a disk fault that the checks must detect: ${Object.keys(sabotages).join(', ')}
+  --recording FOLDER  replay a failed recording, with --seed and --image; the image is kept there`;
 
 const IMAGES = '300';
 const IMAGES_EACH = 200;

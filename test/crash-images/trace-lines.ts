@@ -1,4 +1,4 @@
-/** A line of strace: who called, the text without what stands in quotes, and that as the bytes it stands for. */
+/** One line of strace output: the thread, the text with string contents removed, and the decoded strings. */
 export interface Line {
   readonly thread: string;
   readonly text: string;
@@ -10,7 +10,7 @@ const escapes = new Map(
   [...'ntrvf'].map((letter, at) => [letter.charCodeAt(0), [10, 9, 13, 11, 12][at] as number]),
 );
 
-/** Byte by byte, because nearly all of them stand in quotes, tens of megabytes. */
+/** Parses bytes rather than text, because the trace is tens of megabytes of mostly quoted data. */
 export function* linesOf(trace: Buffer): Generator<Line> {
   for (let begin = 0; begin < trace.length; ) {
     const end = trace.indexOf(NEW_LINE, begin);
@@ -37,7 +37,7 @@ function quoteIn(trace: Buffer, from: number, end: number): number {
 
 let scratch = new Uint8Array(4096);
 
-/** Bytes up to the closing quote, and where that is. */
+/** Returns the decoded bytes and the position of the closing quote. */
 function unquote(trace: Buffer, from: number): { readonly bytes: Uint8Array; readonly close: number } {
   let length = 0;
   let at = from;
@@ -56,7 +56,7 @@ function unquote(trace: Buffer, from: number): { readonly bytes: Uint8Array; rea
       scratch[length++] = escapes.get(code) ?? code;
       continue;
     }
-    // Up to three octal digits, fewer where the next character is none.
+    // An octal escape has one to three digits.
     let value = code - ZERO;
     for (let digits = 1; digits < 3; digits++) {
       const next = trace[at + 1] as number;

@@ -4,7 +4,7 @@ import type { Note } from './promises.ts';
 import type { Recording } from './record.ts';
 import { type Line, linesOf } from './trace-lines.ts';
 
-/** What happened to the disk and what the workload said of it, in the order of the machine. Paths are below the disk. */
+/** A disk operation or a workload note, in trace order. Paths are relative to the disk's root. */
 export type Event =
   | { readonly kind: 'note'; readonly note: Note }
   | { readonly kind: 'folder'; readonly path: string }
@@ -16,10 +16,10 @@ export type Event =
       readonly path: string;
       readonly offset: number;
       readonly data: Uint8Array;
-      /** Durable with its own pages when it returned. */
+      /** True for a synchronous write. */
       readonly isDurable: boolean;
     }
-  /** Makes durable what had ended when the sync began: events before number `from`. */
+  /** Covers the events that completed before the sync began: those below index `from`. */
   | { readonly kind: 'sync'; readonly path: string; readonly from: number };
 
 interface OpenFile {
@@ -27,7 +27,7 @@ interface OpenFile {
   position: number;
 }
 
-/** Reads what strace wrote: a line for each call, or two where other threads did something meanwhile. */
+/** Parses strace output. A call takes one line, or two if another thread's call interrupts it. */
 export function readTrace(recording: Recording): readonly Event[] {
   const reader = new TraceReader(recording);
   for (const line of linesOf(readFileSync(recording.trace))) reader.take(line);
@@ -63,11 +63,11 @@ class TraceReader {
     }
   }
 
-  /** `text` is the call without what stands in quotes: `pwrite64(26</tmp/x/data.mdb>, "", 4096, 8192) = 4096`. */
+  /** `text` is the call without string contents: `pwrite64(26</tmp/x/data.mdb>, "", 4096, 8192) = 4096`. */
   #call(text: string, quoted: readonly Uint8Array[], from: number): void {
     const [, name, given, result] = /^(\w+)\((.*)\) += (.*)$/.exec(text) ?? [];
     if (name === undefined || given === undefined || result === undefined)
-      throw new Error(`no call: ${text}`);
+      throw new Error(`cannot parse system call: ${text}`);
     if (result.startsWith('-')) return;
     const [path, to] = quoted.map((each) => Buffer.from(each).toString());
     if (name === 'openat') this.#opened(given, result);
@@ -98,9 +98,8 @@ class TraceReader {
 
   #unlinked(path: string | undefined): void {
     const inside = this.#inside(path);
-    // Only the socket of the lock goes, which is no file of an image.
-    if (inside?.endsWith('.sock') === false)
-      throw new Error(`${path} was removed, which is not followed here`);
+    // Only the lock socket is ever removed, and images do not include it.
+    if (inside?.endsWith('.sock') === false) throw new Error(`${path} was removed, which is not modelled`);
   }
 
   /** A call on an open file. */
@@ -137,7 +136,7 @@ class TraceReader {
   }
 }
 
-/** The trace holds only the beginning of long writes. That is enough for room made ahead, which is all zeros. */
+/** The trace truncates long writes, which is acceptable only for preallocated zeros. */
 function written(data: readonly Uint8Array[], bytes: number): Uint8Array {
   const begin = Buffer.concat(data);
   if (begin.length >= bytes) return begin.subarray(0, bytes);

@@ -12,8 +12,8 @@ import {
 } from './promises.ts';
 
 /**
- * Both stores of a data directory, and beside them their counterparts in memory, which say what each commit has to
- * leave. Notes of that go to a file of their own: as writes of the same process they stand in the same trace, in order.
+ * Mirrors every write to the real stores in in-memory stores, which give the expected result of each commit.
+ * The results are written to a notes file, so that they appear in order in the same trace.
  */
 export class Witness {
   readonly log: MemoryLogStore;
@@ -58,7 +58,7 @@ export class Witness {
   }
 
   filled(from: Uint8Array, to: Uint8Array): void {
-    // By their true size, few ranges would go ahead of their checkpoint.
+    // Inflate the size, or few ranges would be written early.
     this.#real.stateStore.filled(from, to, 200_000);
   }
 
@@ -72,7 +72,7 @@ export class Witness {
     return this.#commit('state', parts, (done) => this.#real.stateStore.commit(done, urgency));
   }
 
-  /** Gives up a part of the state. */
+  /** Releases a part of the state. */
   release(prefix: Uint8Array): void {
     this.note({ kind: 'released', part: hexEncode(prefix) });
     this.#real.stateStore.release(prefix, prefixEnd(prefix) as Uint8Array);

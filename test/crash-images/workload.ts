@@ -13,9 +13,9 @@ import { Witness } from './witness.ts';
  */
 
 const GROUPS = 12;
-/** Log commits that may wait for the disk at once. */
+/** Maximum number of pending log commits. */
 const OPEN_COMMITS = 3;
-/** Pauses between background steps are this much shorter than in a store, so that many steps fit a short run. */
+/** Divides all timer delays, so that a short run includes many background steps. */
 const HASTE = 50;
 
 const [path, notes, seed, turns] = process.argv.slice(2).map((text) => must(text, 'four arguments'));
@@ -44,7 +44,7 @@ function commitState(): Promise<void> {
   });
 }
 
-/** One life of the store, from its start to its orderly end. */
+/** Runs the store from startup to a clean shutdown. */
 async function live(count: number): Promise<void> {
   const directory = await openDataDirectory(path as string, { storeId: 's1' }, { timers });
   if (directory.identity === undefined) {
@@ -60,7 +60,7 @@ async function live(count: number): Promise<void> {
     const replica = replicas[random.below(GROUPS)] as Replica;
     if (random.chance(0.05)) others.push(replica.install(random.below(2_000)));
     if (random.chance(0.02)) others.push(replica.remove());
-    // A reader keeps pages from being used again.
+    // An open snapshot prevents page reuse.
     if (random.chance(0.05)) timers.set(random.below(5_000), closing(directory.stateStore.snapshot()));
     if (open.length > OPEN_COMMITS) await open.shift();
     else await new Promise(setImmediate);

@@ -7,16 +7,21 @@ const { paceMs, busyBytesMin, savedBytesMin, writtenBytesMax } = checkpointLimit
 const steady = Array.from({ length: 100 }, () => busyBytesMin);
 
 test.each([
-  ['of which few replace others wait for one pace', steady, busyBytesMin - savedBytesMin + 1, 1],
-  ['that replace others, but are few, wait for one pace', [busyBytesMin - 1], 0, 1],
-  ['that replace others gather until a pace has brought few', [busyBytesMin, busyBytesMin, 1], 0, 3],
+  ['with few overwrites wait for one interval', steady, busyBytesMin - savedBytesMin + 1, 1],
+  ['with overwrites at a low rate wait for one interval', [busyBytesMin - 1], 0, 1],
   [
-    'that go on replacing others gather until it would take too long to apply them again',
+    'with overwrites are deferred until an interval has little traffic',
+    [busyBytesMin, busyBytesMin, 1],
+    0,
+    3,
+  ],
+  [
+    'with continuous overwrites are deferred until the replay limit',
     steady,
     busyBytesMin - savedBytesMin,
     writtenBytesMax / busyBytesMin - 1,
   ],
-  ['that would take too long to apply again do not wait', [writtenBytesMax], 0, 0],
+  ['that reach the replay limit do not wait', [writtenBytesMax], 0, 0],
 ])('writes %s', (_, bytesOfEachPace, heldBytes, paces) => {
   const time = new VirtualTime();
   const pace = new CheckpointPace(
@@ -37,7 +42,7 @@ test.each([
   expect([pace.isDue, waited]).toEqual([true, paces]);
 });
 
-test('a timely commit waits for the end of the pace that it came in, and the next table gathers again', () => {
+test('a timely commit is due at the end of its interval, and the next memtable is deferred again', () => {
   const time = new VirtualTime();
   const pace = new CheckpointPace(
     time,

@@ -6,7 +6,7 @@ import { type StateFile, TableStateStore, type TableWrite } from './table/table-
 
 const TURN_MS = 50;
 
-/** Tables before a disk on which each key costs one operation, and writers that stop when they are told to. */
+/** Memtables over a disk that needs one operation per key, with writers that respect backpressure. */
 function onDisk(keysPerSecond: number) {
   const time = new VirtualTime();
   const disk = { keysPerSecond, freeAt: 0, keyCounts: [] as number[] };
@@ -19,7 +19,7 @@ function onDisk(keysPerSecond: number) {
   const store = new TableStateStore(file, time, checkpointLimits.paceMs);
   const key = new Uint8Array(4);
   let written = 0;
-  /** Returns the longest time in which nothing could be written. */
+  /** Returns the longest write stall. */
   const load = (putsPerSecond: number, seconds: number): number => {
     let stillMs = 0;
     let longestMs = 0;
@@ -38,26 +38,26 @@ function onDisk(keysPerSecond: number) {
   return { disk, load, written: () => written };
 }
 
-test('writers that outrun a slow disk get all it can do, and never stand still for long', () => {
+test('writers that outpace a slow disk get its full throughput without long stalls', () => {
   const { load, written } = onDisk(3_000);
   expect(load(5_000, 120)).toBeLessThan(5_000);
   expect(written()).toBeGreaterThan(115 * 3_000);
 });
 
-test('a store that starts with a backlog before a very slow disk does not meet the largest table', () => {
+test('a startup backlog on a very slow disk does not fill the largest memtable', () => {
   const { load } = onDisk(300);
-  // The host ends after three minutes, and would begin with the same backlog again.
+  // The host exits after a three-minute stall, and would restart with the same backlog.
   expect(load(100_000, 300)).toBeLessThan(90_000);
 });
 
-test('on a quick disk only the first full table is small', () => {
+test('on a fast disk only the first full memtable is small', () => {
   const { disk, load } = onDisk(200_000);
   load(80_000, 3);
-  // The very first is due by the pace.
+  // The first checkpoint is due immediately.
   expect(disk.keyCounts).toEqual([4_000, 20_000, 116_000]);
 });
 
-test('a burst on a disk that has become slow meets one long checkpoint, and short ones from then on', () => {
+test('after a disk slows down, a burst causes one long checkpoint and then short ones', () => {
   const { disk, load } = onDisk(200_000);
   load(40_000, 1);
   disk.keysPerSecond = 3_000;
@@ -65,7 +65,7 @@ test('a burst on a disk that has become slow meets one long checkpoint, and shor
   expect(load(40_000, 30)).toBeLessThan(2 * checkpointLimits.stepMs);
 });
 
-test('a disk that stalls under a few keys does not make tables smaller', () => {
+test('a disk stall during a small checkpoint does not shrink the memtables', () => {
   const { disk, load } = onDisk(200_000);
   load(40_000, 1);
   load(0, 10);
@@ -75,11 +75,11 @@ test('a disk that stalls under a few keys does not make tables smaller', () => {
   load(0, 120);
   disk.keyCounts.length = 0;
   load(40_000, 2);
-  // One may be due by the pace.
+  // The interval may trigger one.
   expect(disk.keyCounts.length).toBeLessThanOrEqual(1);
 });
 
-test('tables are as large as ever when the disk is quick again', () => {
+test('memtables return to full size when the disk is fast again', () => {
   const { disk, load } = onDisk(1_000);
   load(5_000, 60);
   expect(disk.keyCounts.at(-1)).toBeLessThan(5_000);
@@ -88,7 +88,7 @@ test('tables are as large as ever when the disk is quick again', () => {
   expect(disk.keyCounts.at(-1)).toBeGreaterThanOrEqual(checkpointLimits.putsMax);
 });
 
-test('a checkpoint that is answered together with a slow one does not count as quick', () => {
+test('a checkpoint that completes together with a slow one does not count as fast', () => {
   const time = new VirtualTime();
   const size = new CheckpointSize(time);
   size.begun(size.keysMax);

@@ -18,7 +18,7 @@ const group = { gid: 1, incarnation: 1 };
 const confState = { voters: [1], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 const replica = { group, raftId: 1, generation: 1, start: { index: 0, term: 0, confState }, removed: false };
 
-/** From the third byte of a group's key to the kind in the value behind it. */
+/** Offset from the third byte of a group's key to the kind byte of its value. */
 const KEY_TO_KIND = 19;
 
 let temporary: TemporaryDirectory;
@@ -53,7 +53,7 @@ async function established(): Promise<string> {
   return directory.incarnation;
 }
 
-test('a blank directory has no identity and takes no commits until it is established', async () => {
+test('a new directory has no identity and rejects commits until it is established', async () => {
   const directory = await open();
   expect(directory.identity).toBeUndefined();
   expect(directory.logStore.replicas()).toEqual([]);
@@ -64,7 +64,7 @@ test('a blank directory has no identity and takes no commits until it is establi
   await directory.close();
 });
 
-test('a blank directory that was opened and left is still blank, and keeps its incarnation for good', async () => {
+test('an uninitialized directory keeps its incarnation across opens and initialization', async () => {
   const first = await open();
   await first.close();
   expect(await established()).toBe(first.incarnation);
@@ -73,7 +73,7 @@ test('a blank directory that was opened and left is still blank, and keeps its i
   await directory.close();
 });
 
-test('a blank directory may go to another store and any cluster, as another incarnation', async () => {
+test('another store of any cluster can use an uninitialized directory, with a new incarnation', async () => {
   const first = await open();
   await first.close();
   const directory = await open({ storeId: 's2', clusterId: 'c-2' });
@@ -82,7 +82,7 @@ test('a blank directory may go to another store and any cluster, as another inca
   await directory.close();
 });
 
-test('data is refused under the identity file of its blank days', async () => {
+test('data is refused under the identity file from before initialization', async () => {
   await (await open()).close();
   const file = join(path, 'identity.json');
   const blank = readFileSync(file);
@@ -91,7 +91,7 @@ test('data is refused under the identity file of its blank days', async () => {
   expect((await problem(open())).problem).toBe('identity-missing');
 });
 
-test('an established directory comes back with its identity and its data', async () => {
+test('an established directory reopens with its identity and data', async () => {
   await established();
   const directory = await open({ clusterId: 'c-1' });
   expect(directory.identity).toMatchObject(identity);
@@ -100,7 +100,7 @@ test('an established directory comes back with its identity and its data', async
   await directory.close();
 });
 
-test('only the owner may enter the directory', async () => {
+test('only the owner can access the directory', async () => {
   await established();
   expect(statSync(path).mode & 0o777).toBe(0o700);
 });
@@ -116,14 +116,14 @@ test('the directory of another store or cluster is refused, naming both', async 
   await (await open()).close();
 });
 
-test('a store may not establish the identity of another one', async () => {
+test('a directory cannot be established for an unexpected cluster', async () => {
   const directory = await open({ clusterId: 'c-9' });
   await expect(directory.establish(identity.clusterId)).rejects.toThrow(/"c-1".*"c-9"/);
   await directory.close();
 });
 
 test.each(['log', 'state'])(
-  'an identity whose %s environment was lost is refused, and stays refused (S10)',
+  'a directory whose %s environment is missing is refused on every open',
   async (name) => {
     await established();
     rmSync(join(path, name), { recursive: true });
@@ -132,7 +132,7 @@ test.each(['log', 'state'])(
   },
 );
 
-test.each(['log', 'state'])('an identity whose %s environment is blank is refused (S10)', async (name) => {
+test.each(['log', 'state'])('a directory whose %s environment is empty is refused', async (name) => {
   await established();
   const other = temporaryDirectory();
   const blank = await openDataDirectory(other.path, { storeId: 's1' }, { timers: realTimers });
@@ -148,27 +148,24 @@ test.each([
   ['log', 1],
   ['state', 1],
   ['log', 0],
-])(
-  'a %s whose meta page %i was zeroed is refused: it may have named the last commit (S10)',
-  async (name, page) => {
-    await established();
-    const environment = new LmdbEnvironment(join(path, name));
-    const pageBytes = environment.pageBytes();
-    await environment.close();
-    const file = join(path, name, 'data.mdb');
-    writeFileSync(file, readFileSync(file).fill(0, page * pageBytes, (page + 1) * pageBytes));
-    const refused = await problem(open());
-    expect(refused.problem).toBe('unreadable');
-    expect(refused.message).toMatch(/has no valid LMDB header.*move .* away/);
-  },
-);
+])('a %s file whose meta page %i was zeroed is refused', async (name, page) => {
+  await established();
+  const environment = new LmdbEnvironment(join(path, name));
+  const pageBytes = environment.pageBytes();
+  await environment.close();
+  const file = join(path, name, 'data.mdb');
+  writeFileSync(file, readFileSync(file).fill(0, page * pageBytes, (page + 1) * pageBytes));
+  const refused = await problem(open());
+  expect(refused.problem).toBe('unreadable');
+  expect(refused.message).toMatch(/has no valid LMDB header.*move .* away/);
+});
 
 test.each([
   ['half a page of hard states', 2, (page: Buffer) => page.fill(0, 2048)],
   ['half a page of entries', 3, (page: Buffer) => page.fill(0, 2048)],
-  // Group 150 becomes 32,918, in the midst of the others.
+  // Group 150 becomes 32,918, which is out of order.
   ['the order of keys', 2, (page: Buffer, at: number) => page.writeUInt8(0x80, at - KEY_TO_KIND)],
-])('a log that lost %s is refused: nobody knows whose votes went with it', async (_what, kind, damage) => {
+])('a log that lost %s is refused, because the affected groups are unknown', async (_what, kind, damage) => {
   const directory = await open();
   await directory.establish(identity.clusterId);
   const writes = Array.from({ length: 300 }, (_, at) => {
@@ -182,14 +179,14 @@ test.each([
 
   const file = join(path, 'log', 'data.mdb');
   const bytes = readFileSync(file);
-  // As the head of a value names its kind and group 150, see `log-format`.
+  // The value header with this kind and group 150; see `log-format`.
   const at = bytes.lastIndexOf(Uint8Array.of(1, kind, 150, 0, 0, 0, 1, 0, 0, 0));
   const page = at - (at % 4096);
   damage(bytes.subarray(page, page + 4096), at - page);
   writeFileSync(file, bytes);
   const refused = await problem(open());
   expect(refused.problem).toBe('unreadable');
-  expect(refused.message).toMatch(/log cannot be opened: .*\. If the disk is damaged, move .* away/);
+  expect(refused.message).toMatch(/log cannot be opened: .*\. If the data is corrupt, move .* away/);
 });
 
 test('data without an identity is refused', async () => {
@@ -198,7 +195,7 @@ test('data without an identity is refused', async () => {
   expect((await problem(open())).problem).toBe('identity-missing');
 });
 
-test('so is a log that was written to, even where nothing else is left', async () => {
+test('a used log without an identity or sentinel is refused', async () => {
   const log = openLog(path);
   await new Promise((resolve) => log.commit([], resolve));
   await log.close();
@@ -216,7 +213,7 @@ test('environments of two incarnations are never mixed', async () => {
   expect(error.message).toMatch(new RegExp(`${incarnation}.*bb02`));
 });
 
-test('an identity file that is cut or changed is refused with a clear error', async () => {
+test('a truncated or modified identity file is refused with a clear error', async () => {
   const incarnation = await established();
   const file = join(path, 'identity.json');
   const text = readFileSync(file, 'utf8');
@@ -252,7 +249,7 @@ test('a newer storage format is refused and not touched', async () => {
   expect(error.problem).toBe('newer-format');
 });
 
-test('a crash while the identity was being established is finished by the next start', async () => {
+test('the next start completes an initialization that a crash interrupted', async () => {
   await (await open()).close();
   await writeIdentity(path, {
     identity: { ...identity, incarnation: 'aa01', formatVersion: 1 },
@@ -266,7 +263,7 @@ test('a crash while the identity was being established is finished by the next s
   await again.close();
 });
 
-test('a second opening is refused while the first one lasts, and not any longer', async () => {
+test('a second open is refused until the first is closed', async () => {
   const first = await open();
   const error = await problem(open());
   expect(error.problem).toBe('in-use');
@@ -275,7 +272,7 @@ test('a second opening is refused while the first one lasts, and not any longer'
   await (await open()).close();
 });
 
-test('the lock of a process that was killed is gone with it', async () => {
+test('the lock is released when its process is killed', async () => {
   const script = `
     const { DataLock } = await import(${JSON.stringify(join(import.meta.dirname, 'data-lock.ts'))});
     await DataLock.take(process.argv[1]);
@@ -295,14 +292,14 @@ test('the lock of a process that was killed is gone with it', async () => {
   await (await open()).close();
 });
 
-test('of two containers that find the lock of a dead process at once, one at most gets it', async () => {
+test('at most one of two containers acquires a stale lock concurrently', async () => {
   await (await open()).close();
-  // The name outlives who listened, as after a power cut.
+  // A socket file without a listener, as after a power cut.
   const dead = createServer().listen(join(path, 'dead'));
   await once(dead, 'listening');
   linkSync(join(path, 'dead'), join(path, 'lock-1.sock'));
   dead.close();
-  // Elsewhere than on Linux there is no name space but the directory, which is all that containers share.
+  // Other platforms use no abstract socket, so only the directory is shared, as between containers.
   const platform = vi.spyOn(process, 'platform', 'get').mockReturnValue('darwin');
   onTestFinished(() => platform.mockRestore());
   const takers = await Promise.allSettled([DataLock.take(path), DataLock.take(path)]);
@@ -314,9 +311,9 @@ test('of two containers that find the lock of a dead process at once, one at mos
   await lock.release();
 });
 
-test('a full disk keeps nobody from opening the directory', async () => {
+test('the directory opens on a full disk', async () => {
   await established();
-  // Whatever is written there meets no space.
+  // Writes to /dev/full fail with ENOSPC.
   rmSync(join(path, 'lock.json'));
   symlinkSync('/dev/full', join(path, 'lock.json'));
   const directory = await open();
@@ -330,7 +327,7 @@ test('network file systems are refused by name', () => {
   expect(() => refuseNetworkFileSystem('/data', 0xff534d42)).toThrow(/CIFS.*local disk/s);
 });
 
-test('what was deleted is idle in its file, and counts as free beyond what transactions need', async () => {
+test('freed pages count as free space beyond the reserve for transactions', async () => {
   const environment = new LmdbEnvironment(join(temporary.path, 'state'));
   const table = environment.table('records');
   const bytes = 32 * 1024 * 1024;
@@ -352,7 +349,7 @@ test('what was deleted is idle in its file, and counts as free beyond what trans
   expect(free).toEqual([0, 0, 5e9]);
 });
 
-test('disk space is known from the first moment on', async () => {
+test('disk space is known immediately after opening', async () => {
   const directory = await open();
   expect(directory.disk.totalBytes()).toBeGreaterThan(directory.disk.freeBytes());
   expect(directory.disk.freeBytes()).toBeGreaterThan(0);

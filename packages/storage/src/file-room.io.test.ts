@@ -51,7 +51,7 @@ async function grow(room: FileRoom): Promise<void> {
   while (room.need() !== 'none') await new Promise<void>((done) => room.grow(done));
 }
 
-test('room is made up to 8 MiB behind the used pages, the second half in small steps, and what the file holds stays as it is', async () => {
+test('preallocates 8 MiB, the second half in small steps, and preserves the data', async () => {
   const { environment, size } = open();
   const table = environment.table('records');
   const value = new Uint8Array(4096).fill(7);
@@ -74,7 +74,7 @@ test('room is made up to 8 MiB behind the used pages, the second half in small s
   expect(size() - environment.usedBytes()).toBeGreaterThanOrEqual(8 * mebibyte);
   const grown = size();
   await put(500, 1_000);
-  // The new pages lie in the room: the file did not become longer.
+  // The new pages use preallocated space.
   expect(size()).toBe(grown);
   environment.refresh();
   for (let at = 0; at < 1_000; at++) {
@@ -82,7 +82,7 @@ test('room is made up to 8 MiB behind the used pages, the second half in small s
   }
 });
 
-test('a step is written in small pieces, and after one has failed it still waits for all others and is the last', () => {
+test('a step is written in chunks; a failure waits for all of them and disables preallocation', () => {
   const { environment, size } = open();
   const room = roomOf(environment);
   const pieces: { bytes: number; at: number; end: (failure: Error | null) => void }[] = [];
@@ -104,7 +104,7 @@ test('a step is written in small pieces, and after one has failed it still waits
   expect(room.need()).toBe('none');
 });
 
-test('a step is the likelier the more room is lacking, and certain with less than half of it', () => {
+test('a step becomes more likely as space runs out, and certain below half the target', () => {
   const { environment, size } = open();
   let ahead = 0;
   const room = roomOf(environment, 'written', () => size() - ahead);
@@ -125,7 +125,7 @@ test('a hole makes the file longer and takes no space', async () => {
   expect(statSync(join(environment.path, 'data.mdb')).blocks * 512).toBeLessThan(mebibyte);
 });
 
-test('no room is made before the store is ready, nor after the end', async () => {
+test('nothing is preallocated before the store is ready or after it is closed', async () => {
   const { environment } = open();
   const room = new FileRoom(
     environment.path,

@@ -8,7 +8,7 @@ function within(key: number, from: Uint8Array, to: Uint8Array | undefined): bool
   return key >= (from[0] as number) && key < (to?.[0] ?? KEYS.length);
 }
 
-test('a walk outside of ranges meets all other keys in order, and none inside, however the ranges overlap', () => {
+test('outside visits exactly the keys outside the ranges, in order, even if the ranges overlap', () => {
   const random = new Prng(1);
   const range = (): { from: Uint8Array; to: Uint8Array } => {
     const from = random.below(KEYS.length);

@@ -55,7 +55,7 @@ async function fill(): Promise<void> {
   await store.close();
 }
 
-/** Changes stored values behind the back of the store. `change` returns undefined to delete. */
+/** Changes stored values directly. `change` returns undefined to delete. */
 async function tamper(
   environmentName: string,
   tableName: string,
@@ -99,7 +99,7 @@ async function expectDamaged(): Promise<void> {
     CorruptionError,
   );
   expect(store.entries(other, 1, 10, 10_000)).toEqual(entriesOf(1, 9));
-  // Replacing the replica heals the place, also for the next start.
+  // Replacing the replica clears the corruption, also after a restart.
   await commit(store, { group, replica: { ...replicaOf(group), raftId: 2 } });
   expect(store.damaged()).toEqual([]);
   expect(store.span(group)).toEqual({ first: 1, last: 0 });
@@ -112,18 +112,18 @@ async function expectDamaged(): Promise<void> {
   await again.close();
 }
 
-describe('damage found at open silences the group, and only that group', () => {
+describe('corruption found at open disables only the affected group', () => {
   test.each([
     ['the first', 0],
     ['a middle', 1],
     ['the last', 2],
-  ])('a flipped bit in %s run (S4, S5)', async (_title, run) => {
+  ])('a flipped bit in %s run', async (_title, run) => {
     await fill();
     await tamper('log', 'runs', (value, at) => (at === run ? flip(value, 8 * 70) : value));
     await expectDamaged();
   });
 
-  test('a flipped bit in the hard state (S6)', async () => {
+  test('a flipped bit in the hard state', async () => {
     await fill();
     await tamper('log', 'hard', (value, at) => (at === 0 ? flip(value, 8 * 30 + 2) : value));
     await expectDamaged();
@@ -144,19 +144,19 @@ describe('damage found at open silences the group, and only that group', () => {
     await expectDamaged();
   });
 
-  test('a run that was lost from the middle (S8)', async () => {
+  test('a lost middle run', async () => {
     await fill();
     await tamper('log', 'runs', (value, at) => (at === 1 ? undefined : value));
     await expectDamaged();
   });
 
-  test('a first run that was lost (S8)', async () => {
+  test('a lost first run', async () => {
     await fill();
     await tamper('log', 'runs', (value, at) => (at === 0 ? undefined : value));
     await expectDamaged();
   });
 
-  test('a value that was stored under the key of another one (S7)', async () => {
+  test('a value stored under the wrong key', async () => {
     await fill();
     const values: Uint8Array[] = [];
     await tamper('log', 'runs', (value) => {
@@ -167,7 +167,7 @@ describe('damage found at open silences the group, and only that group', () => {
     await expectDamaged();
   });
 
-  test('a run that was written after another predecessor than the one that is there (S8)', async () => {
+  test('a run whose predecessor is stale', async () => {
     const store = openLog(directory.path);
     for (const name of [group, other]) {
       await commit(store, {
@@ -188,7 +188,7 @@ describe('damage found at open silences the group, and only that group', () => {
     await commit(changed, { group, entries: replaced }, { group: other, entries: entriesOf(5, 9) });
     await commit(changed, { group, entries: entriesOf(5, 5) });
     await changed.close();
-    // The disk forgets the second write of the first run: old bytes with a checksum that fits them.
+    // The disk loses the second write of the first run, which leaves old data with a valid checksum.
     await tamper('log', 'runs', (value, at) => (at === 0 ? old : value));
     await expectDamaged();
   });
@@ -197,36 +197,33 @@ describe('damage found at open silences the group, and only that group', () => {
     ['replicas', 0, 0],
     ['hard', 0, 0],
     ['runs', 2, 0],
-    // Into an epoch that is over, whose runs nobody needs.
+    // Moves the run to an obsolete epoch.
     ['runs', 0, 1],
-  ])(
-    'a changed key among the %s, also of the group that the value belongs to',
-    async (name, which, epoch) => {
-      await fill();
-      const environment = new LmdbEnvironment(join(directory.path, 'log'));
-      const table = environment.table(name);
-      const { key, value } = must([...table.getRange()][which], 'a pair');
-      const changed = Uint8Array.from(key);
-      if (epoch === 0) changed[GROUP_KEY_BYTES - 1] = group.incarnation + 2;
-      else changed[GROUP_KEY_BYTES + 3] = 0;
-      await environment.batch(() => {
-        table.remove(key);
-        table.put(changed, value);
-      });
-      await environment.close();
-      const store = openLog(directory.path);
-      const phantom = { ...group, incarnation: group.incarnation + 2 };
-      expect(new Set(store.damaged())).toEqual(new Set(epoch === 0 ? [group, phantom] : [group]));
-      const hardState = { term: 1, vote: 0, commit: 0 };
-      await commit(store, { group, replica: { ...replicaOf(group), raftId: 2 }, hardState });
-      await store.close();
-      const again = openLog(directory.path);
-      expect(again.damaged()).toEqual(epoch === 0 ? [phantom] : []);
-      await again.close();
-    },
-  );
+  ])('a corrupt key in table %s also marks the group that owns the value', async (name, which, epoch) => {
+    await fill();
+    const environment = new LmdbEnvironment(join(directory.path, 'log'));
+    const table = environment.table(name);
+    const { key, value } = must([...table.getRange()][which], 'a pair');
+    const changed = Uint8Array.from(key);
+    if (epoch === 0) changed[GROUP_KEY_BYTES - 1] = group.incarnation + 2;
+    else changed[GROUP_KEY_BYTES + 3] = 0;
+    await environment.batch(() => {
+      table.remove(key);
+      table.put(changed, value);
+    });
+    await environment.close();
+    const store = openLog(directory.path);
+    const phantom = { ...group, incarnation: group.incarnation + 2 };
+    expect(new Set(store.damaged())).toEqual(new Set(epoch === 0 ? [group, phantom] : [group]));
+    const hardState = { term: 1, vote: 0, commit: 0 };
+    await commit(store, { group, replica: { ...replicaOf(group), raftId: 2 }, hardState });
+    await store.close();
+    const again = openLog(directory.path);
+    expect(again.damaged()).toEqual(epoch === 0 ? [phantom] : []);
+    await again.close();
+  });
 
-  test('any flipped bit of any run is noticed', async () => {
+  test('a flipped bit is detected at any position in a run', async () => {
     await fill();
     for (let round = 0; round < 60; round++) {
       const environmentPath = directory.path;
@@ -268,7 +265,7 @@ describe('state', () => {
     await store.close();
   }
 
-  test('a flipped bit makes reads of that key throw and spares the others', async () => {
+  test('a flipped bit in a value fails only the reads of its key', async () => {
     await fillState();
     for (let bit = 0; bit < 34 * 8; bit += 13) {
       await tamper('state', 'records', (value, at) => (at === 2 ? flip(value, bit) : value));
@@ -282,7 +279,7 @@ describe('state', () => {
       const snapshot = store.snapshot();
       expect(() => snapshot?.get(key(2))).toThrow(CorruptionError);
       snapshot?.close();
-      // A write heals the key, before and after it is durable.
+      // An overwrite makes the key readable, even before it is durable.
       store.put(key(2), new Uint8Array([7]));
       expect(store.get(key(2))).toEqual(new Uint8Array([7]));
       expect(() => store.scan(key(0), undefined, visit)).not.toThrow();
@@ -291,7 +288,7 @@ describe('state', () => {
     }
   });
 
-  test('a damaged page costs the keys in it, and no read beside it', async () => {
+  test('a corrupt page fails reads of its keys, but not of distant keys', async () => {
     const wide = (at: number): Uint8Array => Uint8Array.of(1, at >> 8, at & 255, 2, 3, 4);
     const filled = openState(directory.path);
     for (let at = 0; at < 1_000; at++) filled.put(wide(at), new Uint8Array(100).fill(at));
@@ -300,7 +297,7 @@ describe('state', () => {
     const path = join(directory.path, 'state', 'data.mdb');
     const bytes = readFileSync(path);
     const key = bytes.lastIndexOf(wide(500));
-    // No kind of page that a search may come to.
+    // Marks the leaf as an overflow page.
     bytes.writeUInt16LE(4, key - (key % 4096) + 18);
     writeFileSync(path, bytes);
 
@@ -323,7 +320,7 @@ describe('state', () => {
     await store.close();
   });
 
-  test('a value under the key of another one is noticed (S7), and so is a value that was cut', async () => {
+  test('misplaced and truncated values are detected', async () => {
     await fillState();
     const values: Uint8Array[] = [];
     await tamper('state', 'records', (value) => {

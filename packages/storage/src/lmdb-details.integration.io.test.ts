@@ -43,7 +43,7 @@ async function runCount(): Promise<number> {
   return count;
 }
 
-test('runs that compaction and replacement leave behind are removed, also by the next start', async () => {
+test('compacted and replaced runs are removed, also after a restart', async () => {
   const store = openLog(directory.path);
   const commit = (write: Parameters<typeof store.commit>[0][0]): Promise<unknown> =>
     new Promise((resolve) => store.commit([write], resolve));
@@ -69,7 +69,7 @@ test('runs that compaction and replacement leave behind are removed, also by the
   expect(await runCount()).toBe(0);
 });
 
-test('a log without written room does not look cut when it has freed its last pages unwritten', async () => {
+test('a sparse log whose last pages were freed unwritten does not appear truncated', async () => {
   const environment = new LmdbEnvironment(join(directory.path, 'log'));
   const options = { timers: new VirtualTime(), hasher: new Xxh64(), mayGrow: () => false };
   const store = new LmdbLogStore(environment, options);
@@ -87,7 +87,7 @@ test('a log without written room does not look cut when it has freed its last pa
   expect(statSync(join(environment.path, 'data.mdb')).blocks * 512).toBeLessThan(MIB);
 });
 
-test('a log that closes while a commit leaves runs behind keeps no timer', async () => {
+test('closing the log during a compaction leaves no timer', async () => {
   const timers = new VirtualTime();
   const environment = new LmdbEnvironment(join(directory.path, 'log'));
   const store = new LmdbLogStore(environment, { timers, hasher: new Xxh64() });
@@ -98,7 +98,7 @@ test('a log that closes while a commit leaves runs behind keeps no timer', async
   expect(timers.waiting).toBe(0);
 });
 
-test('entries leave the memory after a while, however few they are', async () => {
+test('cached entries expire even if the cache is not full', async () => {
   const store = openLog(directory.path);
   await new Promise((resolve) => store.commit([{ group, replica, entries: [entry(1, 10)] }], resolve));
   expect(store.cacheBytes).toBeGreaterThan(0);
@@ -125,7 +125,7 @@ test('entries are evicted from memory once they are durable, and read back from 
   await store.close();
 });
 
-test('the cache counts what it holds through truncation, compaction and replacement', async () => {
+test('the cache size stays accurate through truncation, compaction and replacement', async () => {
   const store = openLog(directory.path);
   const commit = (write: Parameters<typeof store.commit>[0][0]): Promise<unknown> =>
     new Promise((resolve) => store.commit([write], resolve));
@@ -141,7 +141,7 @@ test('the cache counts what it holds through truncation, compaction and replacem
   await store.close();
 });
 
-test('an entry in memory keeps no frame that brought much more for others', async () => {
+test('a small cached entry does not retain a large frame', async () => {
   const store = openLog(directory.path);
   await new Promise((resolve) => store.commit([{ group, replica }], resolve));
   const frame = new Uint8Array(1_000_000).fill(7);
@@ -152,7 +152,7 @@ test('an entry in memory keeps no frame that brought much more for others', asyn
   const buffersOf = (first: number, last: number): ArrayBufferLike[] =>
     store.entries(group, first, last + 1, 1e9).map(({ data }) => data.buffer);
 
-  // Also when they are stored as several runs, each of them a small part of the frame.
+  // Entries that fill most of the frame are not copied, even if they are stored as several runs.
   const most = [part(1, 0, 200_000), part(2, 200_000, 400_000), part(3, 400_000, 600_000)];
   await new Promise((resolve) => store.commit([{ group, entries: most }], resolve));
   expect(buffersOf(1, 3).every((buffer) => buffer === frame.buffer)).toBe(true);
@@ -186,7 +186,7 @@ function openVirtual(timers: VirtualTime, vacantBytes = Number.POSITIVE_INFINITY
   });
 }
 
-test('a snapshot ends by itself when nobody reads it for a minute', async () => {
+test('a snapshot closes itself after a minute without reads', async () => {
   const timers = new VirtualTime();
   const store = openVirtual(timers);
   const snapshot = store.snapshot();
@@ -202,53 +202,50 @@ test('a snapshot ends by itself when nobody reads it for a minute', async () => 
 });
 
 test.each([
-  ['what the disk can spare', storageTuning.snapshotVacantBytesMin + 96 * MIB, 96 * MIB],
-  ['a little where it can spare nothing', 300 * MIB, storageTuning.snapshotSpareBytes],
-])(
-  'snapshots under writes make the file grow by %s, however many are tried',
-  async (_, roomBytes, grownBytes) => {
-    const environment = new LmdbEnvironment(join(directory.path, 'state'));
-    const vacantBytes = (): number => roomBytes - environment.usedBytes();
-    // Checksums of hundreds of megabytes would take most of the time.
-    const hasher = { hash: () => 0, high: 0, low: 0 };
-    const options = { timers: new VirtualTime(), hasher, vacantBytes };
-    const store = new LmdbStateStore(environment, environment.table('meta'), options);
-    const rewrite = (): Promise<unknown> => {
-      for (let at = 0; at < 8; at++) store.put(Uint8Array.of(1, at), new Uint8Array(MIB));
-      return new Promise((resolve) => store.commit(resolve, 'soon'));
+  ['the space above the reserve', storageTuning.snapshotVacantBytesMin + 96 * MIB, 96 * MIB],
+  ['the minimum allowance on a nearly full disk', 300 * MIB, storageTuning.snapshotSpareBytes],
+])('repeated snapshots under writes grow the file by %s', async (_, roomBytes, grownBytes) => {
+  const environment = new LmdbEnvironment(join(directory.path, 'state'));
+  const vacantBytes = (): number => roomBytes - environment.usedBytes();
+  // Checksums of hundreds of megabytes would take most of the time.
+  const hasher = { hash: () => 0, high: 0, low: 0 };
+  const options = { timers: new VirtualTime(), hasher, vacantBytes };
+  const store = new LmdbStateStore(environment, environment.table('meta'), options);
+  const rewrite = (): Promise<unknown> => {
+    for (let at = 0; at < 8; at++) store.put(Uint8Array.of(1, at), new Uint8Array(MIB));
+    return new Promise((resolve) => store.commit(resolve, 'soon'));
+  };
+  await rewrite();
+  for (let attempt = 0; attempt < 3; attempt++) {
+    const snapshot = store.snapshot();
+    const readAll = async (): Promise<void> => {
+      for (let left = 20; left > 0; left--) {
+        snapshot?.get(Uint8Array.of(1, 0));
+        await rewrite();
+      }
     };
-    await rewrite();
-    for (let attempt = 0; attempt < 3; attempt++) {
-      const snapshot = store.snapshot();
-      const readAll = async (): Promise<void> => {
-        for (let left = 20; left > 0; left--) {
-          snapshot?.get(Uint8Array.of(1, 0));
-          await rewrite();
-        }
-      };
-      await expect(readAll()).rejects.toThrow(/more pages than the disk has room for/);
-      // The data itself, and what two checkpoints need in any case.
-      expect(Math.abs(environment.usedBytes() - grownBytes)).toBeLessThan(25 * MIB);
-    }
-    await store.close();
-  },
-);
+    await expect(readAll()).rejects.toThrow(/too many pages for the free disk space/);
+    // The data itself, and what two checkpoints need in any case.
+    expect(Math.abs(environment.usedBytes() - grownBytes)).toBeLessThan(25 * MIB);
+  }
+  await store.close();
+});
 
 test.each([
-  ['ends when it has made the file grow, and more lies idle than is free', 1, 5_000, true],
-  ['goes on while less does', 3_000, 3_999, false],
-  ['goes on while the file has not grown, whatever it might have cost', 0, 5_000, false],
+  ['closes if the file has grown and its free pages exceed the free disk space', 1, 5_000, true],
+  ['stays open while the free pages are below the free disk space', 3_000, 3_999, false],
+  ['stays open while the file has not grown', 0, 5_000, false],
 ])('a snapshot on a large disk %s', (_, grownMiB, idleMiB, isEnded) => {
   const worst = { checkpointBytes: 400 * MIB, spareBytes: -1, vacantBytes: 4_000 * MIB };
   expect(isTooCostly({ ...worst, grownBytes: grownMiB * MIB, idleBytes: idleMiB * MIB })).toBe(isEnded);
 });
 
-test('a snapshot is not blamed for a file that grows a little while much lies idle in it', () => {
+test('a snapshot within its allowance stays open although the file grows', () => {
   const cost = { checkpointBytes: MIB, grownBytes: MIB, idleBytes: 5_000 * MIB, vacantBytes: 4_000 * MIB };
   expect(isTooCostly({ ...cost, spareBytes: 4_900 * MIB })).toBe(false);
 });
 
-test('a snapshot shows nothing of a transaction that is open over turns', async () => {
+test('a snapshot shows nothing of an open transaction', async () => {
   const timers = new VirtualTime();
   const store = openVirtual(timers);
   const key = (at: number): Uint8Array => new Uint8Array([at >> 16, (at >> 8) & 255, at & 255, 1]);
@@ -266,7 +263,7 @@ test('a snapshot shows nothing of a transaction that is open over turns', async 
     const snapshot = store.snapshot();
     const scanned: number[] = [];
     snapshot?.scan(key(0), key(1), (_, value) => scanned.push(value[0] as number) < 0);
-    // Durable may come between the commit and its callback: both ways of reading must say the same.
+    // The commit can become durable before its callback runs, but get and scan must agree.
     seen.add(`${snapshot?.get(key(0))?.[0]} ${scanned[0]}`);
     snapshot?.close();
     await new Promise(setImmediate);
@@ -277,7 +274,7 @@ test('a snapshot shows nothing of a transaction that is open over turns', async 
   await store.close();
 }, 60_000);
 
-test('state transactions keep their pace, unless there is much to write', async () => {
+test('a checkpoint waits for its interval unless the memtable is full', async () => {
   const timers = new VirtualTime();
   const store = openVirtual(timers);
   const put = (at: number): void =>
@@ -299,7 +296,7 @@ test('state transactions keep their pace, unless there is much to write', async 
   await store.close();
 });
 
-test('a table that is full goes to the disk without the transaction that is open by then', async () => {
+test('the checkpoint of a full memtable excludes the open transaction', async () => {
   const store = openVirtual(new VirtualTime());
   const key = new Uint8Array([1]);
   const commit = (): Promise<unknown> => new Promise((resolve) => store.commit(resolve));
@@ -322,14 +319,14 @@ function releasedLeft(store: LmdbStateStore): number {
   return count;
 }
 
-test('a released range goes in one wait for the pace, however many slices it takes', async () => {
+test('removing a released range in several transactions does not wait for checkpoints', async () => {
   const timers = new VirtualTime();
   const store = openVirtual(timers);
   const keyOf = (at: number): Uint8Array => new Uint8Array([7, at >> 8, at & 255]);
   for (let at = 0; at < 3 * storageTuning.releaseKeysMax; at++) store.put(keyOf(at), new Uint8Array(8));
   await new Promise((resolve) => store.commit(resolve));
   store.release(new Uint8Array([7]), new Uint8Array([8]));
-  // Somebody writes all the time, so that a commit always waits.
+  // Keep a commit pending, as under continuous writes.
   store.put(new Uint8Array([9]), new Uint8Array(8));
   store.commit(() => {});
   const left = (): number => releasedLeft(store);
@@ -348,13 +345,13 @@ test.each<[string, (store: LmdbStateStore) => void]>([
     (store) => store.release(new Uint8Array([7]), new Uint8Array([8])),
   ],
   [
-    'scans have many deletions to walk over',
+    'the memtable has many tombstones',
     (store) => {
       for (let at = 0; at < checkpointLimits.deletionsMax; at++)
         store.delete(new Uint8Array([7, at >> 8, at & 255]));
     },
   ],
-])('a busy table gathers past its pace, but not while %s', async (_, disturb) => {
+])('the checkpoint of a busy memtable is deferred, except while %s', async (_, disturb) => {
   const timers = new VirtualTime();
   const store = openVirtual(timers);
   const busyPace = (): void => {
@@ -375,13 +372,13 @@ test.each<[string, (store: LmdbStateStore) => void]>([
 
 const { releaseVacantBytesMin } = storageTuning;
 
-// The clock is looked at after every 32 keys.
+// The clock is read after every 32 keys.
 test.each([
   ['cheap', 4_096, 0, releaseVacantBytesMin],
-  ['removed at 256 a slice', 2_560, stateSliceMs / 8, releaseVacantBytesMin],
-  ['dear', 1_024, stateSliceMs, releaseVacantBytesMin],
-  ['dear and the disk is short of room', 4_096, stateSliceMs, releaseVacantBytesMin - 1],
-])('where released keys are %s, one transaction takes %i', async (_, count, lookMs, vacantBytes) => {
+  ['removed at 256 per slice', 2_560, stateSliceMs / 8, releaseVacantBytesMin],
+  ['expensive', 1_024, stateSliceMs, releaseVacantBytesMin],
+  ['expensive and disk space is low', 4_096, stateSliceMs, releaseVacantBytesMin - 1],
+])('if released keys are %s, one transaction removes %i', async (_, count, lookMs, vacantBytes) => {
   const timers = new VirtualTime();
   const store = openVirtual(timers, vacantBytes);
   const stored = 2 * storageTuning.releaseKeysMax;
@@ -402,7 +399,7 @@ test.each([
   await again.close();
 });
 
-test('many small released ranges go in one transaction', async () => {
+test('one transaction removes many small released ranges', async () => {
   const timers = new VirtualTime();
   const store = openVirtual(timers);
   for (let at = 0; at < 200; at++) store.put(new Uint8Array([7, at, 1]), new Uint8Array(8));
@@ -414,7 +411,7 @@ test('many small released ranges go in one transaction', async () => {
   await store.close();
 });
 
-test('a state commit that somebody waits for does not wait for the pace', async () => {
+test('an urgent state commit does not wait for the checkpoint interval', async () => {
   const store = openVirtual(new VirtualTime());
   let answered = 0;
   const commit = (urgency?: 'soon'): void => {
@@ -428,7 +425,7 @@ test('a state commit that somebody waits for does not wait for the pace', async 
   await store.close();
 });
 
-test('what is queued is written when the store closes', async () => {
+test('closing the store writes the queued commits', async () => {
   const timers = new VirtualTime();
   const store = openVirtual(timers);
   const answers: unknown[] = [];
@@ -443,7 +440,7 @@ test('what is queued is written when the store closes', async () => {
   await again.close();
 });
 
-test('keys that LMDB cannot hold are a fault of the caller', async () => {
+test('empty and oversized keys fail an assertion', async () => {
   const store = openVirtual(new VirtualTime());
   expect(() => store.put(new Uint8Array(), new Uint8Array())).toThrow(/1 to 1900 bytes/);
   expect(() => store.put(new Uint8Array(1_901), new Uint8Array())).toThrow(/1 to 1900 bytes/);
@@ -456,7 +453,7 @@ test('keys that LMDB cannot hold are a fault of the caller', async () => {
   await store.close();
 });
 
-test('a transaction over turns that throws leaves nothing', async () => {
+test('a sliced transaction that throws is rolled back', async () => {
   const environment = new LmdbEnvironment(join(directory.path, 'state'));
   const table = environment.table('records');
   const broken = environment.transaction(function* () {

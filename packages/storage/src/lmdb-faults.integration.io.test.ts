@@ -7,10 +7,7 @@ import { LmdbEnvironment } from './lmdb-environment.ts';
 import { describeFlags } from './lmdb-flags.ts';
 import { openLog, openState, type TemporaryDirectory, temporaryDirectory } from './lmdb-harness.ts';
 
-/**
- * Faults on real files, in processes of their own. `ulimit -f` lets writes beyond a size fail as a disk error
- * would, without any help from the system.
- */
+/** Faults on real files, in child processes. `ulimit -f` makes writes beyond a size fail like disk errors. */
 
 let directory: TemporaryDirectory;
 beforeEach(() => {
@@ -54,7 +51,7 @@ const untilFailure = `
   let acked = 0;
   let failures = 0;
   const again = () => commit(20_000, (failure, mine) => {
-    if (failure === undefined && failures > 0) console.log('an answer without failure after one with');
+    if (failure === undefined && failures > 0) console.log('a commit succeeded after a failure');
     if (failure === undefined) acked = mine;
     else failures++;
     if (failures < 6) again();
@@ -84,7 +81,7 @@ function runUntilDiskFails(writer: string): { acked: number; message: string } {
   return JSON.parse(stdout) as { acked: number; message: string };
 }
 
-test('a failed log commit fails it and every later one; what was acknowledged is there afterwards (S1)', async () => {
+test('after a failed log commit all later ones fail, and acknowledged ones survive', async () => {
   const { acked, message } = runUntilDiskFails(logWriter);
   expect(acked).toBeGreaterThan(20);
   expect(message).toMatch(/commit \d+ to .*log failed: Error: (File too large|Input\/output error)/);
@@ -97,7 +94,7 @@ test('a failed log commit fails it and every later one; what was acknowledged is
   await store.close();
 });
 
-test('a failed state commit fails it and every later one, and leaves no part of itself (S1)', async () => {
+test('a failed state commit leaves no partial writes, and all later ones fail', async () => {
   const { acked } = runUntilDiskFails(stateWriter);
   expect(acked).toBeGreaterThan(10);
   const store = openState(directory.path);
@@ -134,7 +131,7 @@ test('acknowledged commits of log and state survive kill -9 under load', async (
     child.stderr.on('data', (data: Buffer) => {
       errors += data.toString();
     });
-    // The moment varies, counted from the first answer: a busy machine takes its time to start a process.
+    // Time the kill from the first acknowledgement, because startup is slow on a busy machine.
     const closed = once(child, 'close');
     await Promise.race([once(child.stdout, 'data'), closed]);
     setTimeout(() => child.kill('SIGKILL'), 150 + round * 130);
@@ -196,7 +193,7 @@ test('a commit is not visible in the file before it is durable', async () => {
   await store.close();
 });
 
-test('a process that must end does so in the middle of a state transaction, of which nothing is left', async () => {
+test('the process can exit during a state transaction, which is rolled back', async () => {
   const script = `
     ${stateWriter}
     for (let at = 0; at < 60_000; at++)

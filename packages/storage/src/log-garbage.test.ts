@@ -12,7 +12,7 @@ function runs(size: { readonly bytes?: number }): AbandonedRun[] {
   }));
 }
 
-test('compacted runs go a little faster than new ones come, whatever was written while there were none', () => {
+test('compacted runs are removed slightly faster than new ones are written, without saved-up budget', () => {
   const garbage = new LogGarbage([]);
   garbage.takeFor(1e9, 1);
   garbage.add(runs({ bytes: 10_000 }));
@@ -20,7 +20,7 @@ test('compacted runs go a little faster than new ones come, whatever was written
   expect(taken.map(({ first }) => first)).toEqual(Array.from({ length: 90 }, (_, first) => first));
 });
 
-test('small runs go together, with few of the commits', () => {
+test('small runs are removed in batches', () => {
   const garbage = new LogGarbage(runs({ bytes: 200 }));
   const counts = Array.from({ length: 400 }, () => garbage.takeFor(200, 1).length).filter(
     (count) => count > 0,
@@ -29,7 +29,7 @@ test('small runs go together, with few of the commits', () => {
   expect(Math.min(...counts)).toBeGreaterThan(40);
 });
 
-test('the runs of a replica that is gone cost nothing of what is due', () => {
+test('the runs of a removed replica use no byte budget', () => {
   expect(new LogGarbage(runs({})).takeFor(1, 0)).toHaveLength(storageTuning.garbageDeletesMax);
 });
 
@@ -37,7 +37,7 @@ test('a transaction of many groups removes more runs than it writes', () => {
   expect(new LogGarbage(runs({ bytes: 100 })).takeFor(60_000, 600).length).toBeGreaterThan(600);
 });
 
-test('the large runs that a bulk load leaves go in many small transactions', () => {
+test('large runs are removed in many small transactions', () => {
   const garbage = new LogGarbage(runs({ bytes: storageTuning.garbageBytesMax / 4 }));
   expect(garbage.takeMany()).toHaveLength(4);
   expect(new LogGarbage(runs({ bytes: 2 * storageTuning.garbageBytesMax })).takeMany()).toHaveLength(1);

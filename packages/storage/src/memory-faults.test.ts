@@ -19,7 +19,7 @@ function filledLog(timers: VirtualTime, answers: unknown[]): MemoryLogStore {
   return store;
 }
 
-test('a power cut keeps a prefix of the pending commits, and no callback comes any more', () => {
+test('a power cut keeps a prefix of the pending commits and runs no callbacks', () => {
   for (let kept = 0; kept <= 4; kept++) {
     const timers = new VirtualTime();
     const answers: unknown[] = [];
@@ -33,7 +33,7 @@ test('a power cut keeps a prefix of the pending commits, and no callback comes a
     timers.advance(1_000);
     expect(answers).toEqual([]);
     expect(next.span(group)).toEqual({ first: 1, last: kept });
-    expect(() => store.span(group)).toThrow(/ended with its process/);
+    expect(() => store.span(group)).toThrow(/this store has crashed/);
   }
 });
 
@@ -69,7 +69,7 @@ test('after a failed commit all later ones fail and nothing of them is durable',
   expect(store.crash().span(group)).toEqual({ first: 1, last: 0 });
 });
 
-test('a stalled disk answers once it goes on', () => {
+test('a stalled disk completes its commits when resumed', () => {
   const timers = new VirtualTime();
   const answers: unknown[] = [];
   const store = filledLog(timers, answers);
@@ -81,7 +81,7 @@ test('a stalled disk answers once it goes on', () => {
   expect(answers).toEqual([1, 2, 3, 4]);
 });
 
-test('damage of one entry hits reads of it, damage of the log every read, until the replica is replaced', () => {
+test('a corrupt entry fails its own reads, and a corrupt log all reads until the replica is replaced', () => {
   const timers = new VirtualTime();
   const store = filledLog(timers, []);
   timers.advance(100);
@@ -98,7 +98,7 @@ test('damage of one entry hits reads of it, damage of the log every read, until 
   expect(next.span(group)).toEqual({ first: 1, last: 0 });
 });
 
-test('a power cut of the state drops the open transaction and keeps transactions whole', () => {
+test('a power cut drops the open state transaction and keeps commits atomic', () => {
   const timers = new VirtualTime();
   const store = new MemoryStateStore({ timers, delayMs: () => 5 });
   for (let round = 1; round <= 3; round++) {
@@ -113,7 +113,7 @@ test('a power cut of the state drops the open transaction and keeps transactions
   expect(next.get(new Uint8Array([2, 3]))).toBeUndefined();
 });
 
-test('a damaged value throws until it is written again', () => {
+test('a corrupt value throws until it is overwritten', () => {
   const timers = new VirtualTime();
   const store = new MemoryStateStore({ timers, delayMs: () => 0 });
   store.put(key, new Uint8Array([1]));

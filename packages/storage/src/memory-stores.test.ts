@@ -38,7 +38,7 @@ function stateHarness(delayMs: () => number): Promise<StateStoreHarness> {
   });
 }
 
-logStoreContract('memory, at once', () => logHarness(() => 0));
+logStoreContract('memory, without a delay', () => logHarness(() => 0));
 logStoreContract('memory, with a delay', () => logHarness(() => 3));
-stateStoreContract('memory, at once', () => stateHarness(() => 0));
+stateStoreContract('memory, without a delay', () => stateHarness(() => 0));
 stateStoreContract('memory, with a delay', () => stateHarness(() => 3));

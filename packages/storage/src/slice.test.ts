@@ -4,7 +4,7 @@ import { Slice } from './slice.ts';
 test.each([
   [128, 32],
   [1_048_576, 1],
-])('a slice without time left ends after steps of %i bytes: %i of them', (bytes, steps) => {
+])('with steps of %i bytes, an expired slice ends after step %i', (bytes, steps) => {
   const slice = new Slice(0);
   let count = 1;
   while (!slice.isOver(bytes)) count++;

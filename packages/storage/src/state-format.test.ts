@@ -2,7 +2,7 @@ import { CorruptionError, hexEncode, utf8Encode, Xxh64 } from '@flotilla/base';
 import { expect, test } from 'vitest';
 import { decodeState, encodeState } from './state-format.ts';
 
-test('the reason of damage tells where it is, and nothing of the key that a user chose', () => {
+test('a corruption error gives the location but not the user key', () => {
   const hasher = new Xxh64();
   const place = Uint8Array.from({ length: 27 }, (_, at) => at);
   const key = Uint8Array.of(...place, ...utf8Encode('secret'));

@@ -78,7 +78,7 @@ function everything(): unknown {
   });
 }
 
-/** Looks at the directory, which must stay as it is. */
+/** Inspects the directory and asserts that it is unchanged. */
 async function look<S extends StoppedStore, T>(
   open: (path: string) => Promise<S>,
   see: (stopped: S) => T,
@@ -91,7 +91,7 @@ async function look<S extends StoppedStore, T>(
   return seen;
 }
 
-/** Changes stored values behind the back of the store. `change` returns undefined to delete. */
+/** Changes stored values directly. `change` returns undefined to delete. */
 async function tamper(
   environmentName: string,
   tableName: string,
@@ -120,14 +120,14 @@ function shortly(runs: Iterable<StoredRun>): unknown[] {
   return [...runs].map(({ first, entries, damage }) => [first, entries.length, damage]);
 }
 
-function countState(stopped: StoppedState): { readonly sound: number; readonly damaged: number } {
-  const count = { sound: 0, damaged: 0 };
-  const state = stopped.view(() => count.damaged++);
-  state.scan(new Uint8Array(0), undefined, () => ++count.sound > 0);
+function countState(stopped: StoppedState): { readonly intact: number; readonly corrupt: number } {
+  const count = { intact: 0, corrupt: 0 };
+  const state = stopped.view(() => count.corrupt++);
+  state.scan(new Uint8Array(0), undefined, () => ++count.intact > 0);
   return count;
 }
 
-test('a stopped store shows its identity, logs and state, and not one byte changes', async () => {
+test('inspection shows the identity, logs and state of a stopped store without modifying it', async () => {
   await fill();
   await look(openStoppedLogs, (stopped) => {
     expect(stopped.identity).toMatchObject({ clusterId: 'c', storeId: 's1' });
@@ -146,7 +146,7 @@ test('a stopped store shows its identity, logs and state, and not one byte chang
   });
   await look(openStoppedState, (stopped) => {
     expect(stopped.damage).toEqual([]);
-    expect(countState(stopped)).toEqual({ sound: 2_000, damaged: 0 });
+    expect(countState(stopped)).toEqual({ intact: 2_000, corrupt: 0 });
     const state = stopped.view(() => {});
     expect(state.get(stateKey(700))).toEqual(new Uint8Array(100).fill(700));
     expect(state.get(stateKey(2_000))).toBeUndefined();
@@ -156,61 +156,61 @@ test('a stopped store shows its identity, logs and state, and not one byte chang
   });
 });
 
-describe('a damaged directory shows what is left of it', () => {
+describe('inspection of a corrupt directory shows', () => {
   beforeEach(fill);
 
-  test('entries behind a run that was changed, and behind one that was lost', async () => {
+  test('the entries after a corrupt or lost run', async () => {
     await tamper('log', 'runs', (value, at) => (at === 1 ? flipped(value) : at === 4 ? undefined : value));
     await look(openStoppedLogs, (stopped) => {
       const [first, second] = [...stopped.logs()];
       expect(shortly(first?.runs() ?? [])).toEqual([
         [1, 4, undefined],
-        [5, 0, expect.stringContaining('the checksum does not fit')],
+        [5, 0, expect.stringContaining('the checksum does not match')],
         [9, 1, undefined],
       ]);
       expect(shortly(second?.runs() ?? [])).toEqual([
         [1, 4, undefined],
-        [9, 1, 'entries from 9 on: the entries before end at 4'],
+        [9, 1, 'entries from 9 on: the preceding entries end at 4'],
       ]);
     });
   });
 
-  test('the entries of a group whose replica record was changed or lost', async () => {
+  test('the entries of a group whose replica record is corrupt or lost', async () => {
     await tamper('log', 'replicas', (value, at) => (at === 0 ? flipped(value) : undefined));
     await look(openStoppedLogs, (stopped) => {
       const [first, second] = [...stopped.logs()];
-      expect(first?.damage).toEqual([expect.stringContaining('the checksum does not fit')]);
+      expect(first?.damage).toEqual([expect.stringContaining('the checksum does not match')]);
       expect(second?.damage).toEqual(['there is no replica record: a write was lost']);
       expect(shortly(second?.runs() ?? [])).toHaveLength(3);
     });
   });
 
-  test('the values beside one that was changed', async () => {
+  test('the values next to a corrupt one', async () => {
     await tamper('state', 'records', (value, at) => (at === 7 ? flipped(value) : value));
-    expect(await look(openStoppedState, countState)).toEqual({ sound: 1_999, damaged: 1 });
+    expect(await look(openStoppedState, countState)).toEqual({ intact: 1_999, corrupt: 1 });
   });
 
-  test('the state, when the log is gone or is no database', async () => {
+  test('the state if the log is missing or invalid', async () => {
     const log = join(directory.path, 'log', 'data.mdb');
     writeFileSync(log, new Uint8Array(100_000).fill(7));
     await look(openStoppedLogs, (stopped) => {
       expect(stopped.damage).toEqual([expect.stringMatching(/data\.mdb has no valid LMDB header/)]);
       expect([...stopped.logs()]).toEqual([]);
     });
-    expect(await look(openStoppedState, countState)).toEqual({ sound: 2_000, damaged: 0 });
+    expect(await look(openStoppedState, countState)).toEqual({ intact: 2_000, corrupt: 0 });
     unlinkSync(log);
     const { damage } = await look(openStoppedLogs, (stopped) => stopped);
     expect(damage).toEqual([expect.stringMatching(/its file was lost, zeroed or replaced/)]);
-    expect(await look(openStoppedState, countState)).toEqual({ sound: 2_000, damaged: 0 });
+    expect(await look(openStoppedState, countState)).toEqual({ intact: 2_000, corrupt: 0 });
   });
 
-  test('a file that was cut is named before anything of it is read', async () => {
+  test('a truncation before any record is read', async () => {
     truncateSync(join(directory.path, 'state', 'data.mdb'), 20 * 4096);
     const { damage } = await look(openStoppedState, (stopped) => stopped);
     expect(damage).toEqual([expect.stringMatching(/data\.mdb is truncated: it has 81920 bytes/)]);
   });
 
-  test('a page full of rubbish hides values without a word, and they are missed', async () => {
+  test('that a corrupt page hides values', async () => {
     const path = join(directory.path, 'state', 'data.mdb');
     const bytes = readFileSync(path);
     // The leaf with that key, wherever LMDB has put it.
@@ -218,18 +218,18 @@ describe('a damaged directory shows what is left of it', () => {
     bytes.fill(0xa5, at - (at % 4096), at - (at % 4096) + 4096);
     writeFileSync(path, bytes);
     await look(openStoppedState, (stopped) => {
-      const { sound, damaged } = countState(stopped);
-      expect(sound).toBeLessThan(2_000);
-      expect(damaged).toBe(1);
+      const { intact, corrupt } = countState(stopped);
+      expect(intact).toBeLessThan(2_000);
+      expect(corrupt).toBe(1);
       expect(stopped.view(() => {}).get(stateKey(3))).toEqual(new Uint8Array(100).fill(3));
     });
   });
 
-  test('the rest, when the identity file was changed', async () => {
+  test('the logs if the identity file is corrupt', async () => {
     writeFileSync(join(directory.path, 'identity.json'), '{}');
     await look(openStoppedLogs, (stopped) => {
       expect(stopped.identity).toBeUndefined();
-      expect(stopped.damage[0]).toContain('its checksum does not fit its content');
+      expect(stopped.damage[0]).toContain('its checksum does not match its content');
       expect([...stopped.logs()]).toHaveLength(2);
     });
   });

@@ -24,7 +24,7 @@ function open(): void {
   page = environment.pageBytes();
 }
 
-/** Nothing is in a memory table or in the cache afterwards. */
+/** Reopening empties the memtables and the cache. */
 async function reopen(meanwhile?: () => Promise<void>): Promise<void> {
   await store.close();
   await meanwhile?.();
@@ -46,7 +46,7 @@ function bytesOf(length: number, salt = 0): Uint8Array {
   return Uint8Array.from({ length }, (_, at) => (at % 251) + salt);
 }
 
-/** Value after value under `keyOf`, durably; undefined deletes. */
+/** Durably writes each value under `keyOf` its index; undefined deletes. */
 async function write(values: readonly (Uint8Array | undefined)[]): Promise<void> {
   for (const [at, value] of values.entries()) {
     if (value === undefined) store.delete(keyOf(at));
@@ -81,16 +81,13 @@ function tailCount(): number {
   return (environment.table('tails').getStats() as { readonly entryCount: number }).entryCount;
 }
 
-test.each([1, 2, 4])(
-  'values of the size of %i pages take hardly more of the file than that',
-  async (pages) => {
-    const before = environment.usedBytes();
-    await write(Array.from({ length: 200 }, () => bytesOf(pages * page)));
-    expect((environment.usedBytes() - before) / page / 200).toBeLessThan(pages + 0.1);
-  },
-);
+test.each([1, 2, 4])('values of %i pages have less than a tenth of a page of overhead', async (pages) => {
+  const before = environment.usedBytes();
+  await write(Array.from({ length: 200 }, () => bytesOf(pages * page)));
+  expect((environment.usedBytes() - before) / page / 200).toBeLessThan(pages + 0.1);
+});
 
-test('values of all lengths around a cut come back whole from the store, a snapshot and a stopped directory', async () => {
+test('values around the split lengths are read intact from the store, a snapshot and a stopped directory', async () => {
   const values = [1, 2, 4, 5].flatMap((pages) =>
     [-1, 0, 1, page / 4, page / 4 + 1].map((beyond) =>
       bytesOf(pages * page - OVERHEAD_BYTES + beyond, beyond),
@@ -110,7 +107,7 @@ test('values of all lengths around a cut come back whole from the store, a snaps
   expectToHold(must(store.snapshot(), 'a snapshot'), values);
 });
 
-test('a tail goes with its value, also in a store that has written none since its start', async () => {
+test('a tail is removed with its value, also after a restart', async () => {
   await write([bytesOf(page), bytesOf(page), bytesOf(page), bytesOf(page)]);
   await reopen();
   const values = [bytesOf(page - OVERHEAD_BYTES, 1), bytesOf(10), bytesOf(2 * page, 2)];
@@ -123,7 +120,7 @@ test('a tail goes with its value, also in a store that has written none since it
 test.each([
   ['writes', () => write([bytesOf(20)])],
   ['releases', () => release(keyOf(0), keyOf(1))],
-])('once the last tail has gone, %s do not look for tails any more', async (_what, change) => {
+])('once no tails remain, %s skip the tail table', async (_what, change) => {
   const tables = vi.spyOn(LmdbEnvironment.prototype, 'table');
   await reopen();
   const tails = tables.mock.results[tables.mock.calls.findIndex(([name]) => name === 'tails')];
@@ -143,7 +140,7 @@ test('the tails of a released range are removed with it', async () => {
   expect(tailCount()).toBe(1);
 });
 
-test('a snapshot keeps the tails that it was opened on, while and after they are replaced', async () => {
+test('a snapshot keeps its tails during and after an overwrite', async () => {
   const values = [bytesOf(page), bytesOf(page, 1)];
   await write(values);
   const snapshot = must(store.snapshot(), 'a snapshot');
@@ -164,7 +161,7 @@ test.each([
   ['lost', undefined],
   ['changed', new Uint8Array(OVERHEAD_BYTES)],
   ['too long', new Uint8Array(70_000)],
-])('a tail that is %s is damage of that value and no other', async (_how, tail) => {
+])('a tail that is %s corrupts only its own value', async (_how, tail) => {
   await write([bytesOf(page), bytesOf(page, 1)]);
   const tails = environment.table('tails');
   await environment.batch(

@@ -23,7 +23,7 @@ function contents(view: StateView): Record<number, number | undefined> {
   return found;
 }
 
-/** A store whose time stands still, so that it makes the checkpoints that it is told to. */
+/** A store on virtual time, so that the test controls its checkpoints. */
 class Bench {
   readonly timers = new VirtualTime();
   readonly hasher = new Xxh64();
@@ -53,7 +53,7 @@ class Bench {
     this.store.commit(() => {});
   }
 
-  /** Until the transactions that `begin` asks for are durable. */
+  /** Waits until the transactions that `begin` causes are durable. */
   async written(begin: () => void, more = 1): Promise<void> {
     const count = this.#transactions.mock.calls.length;
     begin();
@@ -67,7 +67,7 @@ class Bench {
     return [...this.#environment.table('records').getKeys({ start: byte(0) })].map((key) => key[0]);
   }
 
-  /** What a crash now would leave. */
+  /** Copies the file as a crash would leave it, and returns the path. */
   image(): string {
     const path = join(this.#environment.path, '..', 'image');
     cpSync(join(this.#environment.path, 'data.mdb'), join(path, 'state', 'data.mdb'));
@@ -81,7 +81,7 @@ beforeEach(() => {
 });
 afterEach(() => directory.remove());
 
-/** Keys 9 and 14 are in a checkpoint, and those from 10 to 13 have gone ahead of the next. */
+/** Keys 9 and 14 are checkpointed, and keys 10 to 13 are written early. */
 async function ahead(): Promise<Bench> {
   const bench = new Bench(directory.path);
   for (const key of [9, 14]) bench.store.put(byte(key), byte(0));
@@ -100,7 +100,7 @@ test('filled ranges reach the file before their checkpoint, and nothing else doe
   expect((await ahead()).keysInFile()).toEqual([9, 10, 11, 12, 13, 14]);
 });
 
-test('what has piled up beside other writes goes in portions', async () => {
+test('a backlog is written in batches if other writes dominate', async () => {
   const bench = await ahead();
   bench.store.put(byte(2), new Uint8Array(8 * checkpointLimits.aheadBytesMin));
   await bench.written(() => {
@@ -109,20 +109,20 @@ test('what has piled up beside other writes goes in portions', async () => {
   expect(bench.keysInFile()).toEqual([9, 10, 11, 12, 13, 14, 20, 21, 22]);
 });
 
-test('a copy that outruns its portions and has the store to itself gets a checkpoint', async () => {
+test('a backlog triggers a checkpoint if the copy dominates the writes', async () => {
   const bench = await ahead();
   await bench.written(() => bench.fill(20, 21, 3 * checkpointLimits.aheadBytesMin));
   expect(contents(new Bench(bench.image()).store)).toMatchObject({ 1: 1, 10: 1, 20: 1 });
 });
 
-test('a checkpoint that is asked for while a portion is on its way has that portion', async () => {
+test('a checkpoint includes an early write that is in progress', async () => {
   const bench = await ahead();
   bench.fill(20, 21);
   await bench.checkpoint();
   expect(contents(new Bench(bench.image()).store)).toMatchObject({ 20: 1 });
 });
 
-test('the checkpoint does not write them again', async () => {
+test('the checkpoint does not repeat early writes', async () => {
   const bench = await ahead();
   const put = vi.spyOn(RecordWriter.prototype, 'put');
   onTestFinished(() => put.mockRestore());
@@ -131,7 +131,7 @@ test('the checkpoint does not write them again', async () => {
   expect(put).toHaveBeenCalledTimes(2);
 });
 
-test('a snapshot does not show them, also after their checkpoint has come', async () => {
+test('a snapshot hides early writes, even after their checkpoint', async () => {
   const bench = await ahead();
   const snapshot = must(bench.store.snapshot(), 'a snapshot');
   await bench.checkpoint();
@@ -140,13 +140,13 @@ test('a snapshot does not show them, also after their checkpoint has come', asyn
   expect(bench.store.snapshot()?.get(byte(10))).toEqual(byte(1));
 });
 
-test('a look into the directory of a crashed store does not show them', async () => {
+test('inspection of a crashed store hides early writes', async () => {
   const stopped = await openStoppedState((await ahead()).image());
   expect(contents(stopped.view(() => expect.unreachable()))).toEqual(checkpointed);
   await stopped.close();
 });
 
-test('a crash takes them back, and the next checkpoint removes those that were not written again', async () => {
+test('a crash undoes early writes, and the next checkpoint removes those that were not rewritten', async () => {
   const next = new Bench((await ahead()).image());
   expect(contents(next.store)).toEqual(checkpointed);
   next.store.put(byte(11), byte(2));
@@ -155,14 +155,14 @@ test('a crash takes them back, and the next checkpoint removes those that were n
   expect(contents(new Bench(next.image()).store)).toEqual({ ...checkpointed, 11: 2 });
 });
 
-test('so does a second crash, after a transaction that was no checkpoint', async () => {
+test('early writes stay undone after a background transaction and a second crash', async () => {
   const next = new Bench((await ahead()).image());
   next.store.release(byte(14), byte(15));
   await next.written(() => next.timers.advance(storageTuning.releaseDelayMs));
   expect(contents(new Bench(next.image()).store)).toEqual({ 9: 0 });
 });
 
-test('the checkpoint keeps them, with what has happened to them since', async () => {
+test('the checkpoint keeps early writes and applies later changes to them', async () => {
   const bench = await ahead();
   bench.store.put(byte(10), byte(2));
   bench.store.delete(byte(11));
@@ -176,7 +176,7 @@ test('a range that was not empty waits for its checkpoint', async () => {
   expect(contents(new Bench(bench.image()).store)).toEqual(checkpointed);
 });
 
-test('what the open transaction wrote into the range goes neither ahead nor with the checkpoint', async () => {
+test('early writes and the checkpoint exclude the open transaction', async () => {
   const bench = await ahead();
   await bench.written(() => {
     bench.store.filled(byte(22), byte(23), 0);
@@ -188,7 +188,7 @@ test('what the open transaction wrote into the range goes neither ahead nor with
   expect([20, 21, 22].map((key) => store.get(byte(key))?.[0])).toEqual([1, 1, undefined]);
 });
 
-test('of very many ranges sixteen go ahead, and the checkpoint has all', async () => {
+test('at most 16 ranges are written early, and the checkpoint writes the others', async () => {
   const bench = await ahead();
   for (let key = 20; key < 60; key += 2) await bench.written(() => bench.fill(key, key + 1));
   expect(bench.keysInFile()).toHaveLength(6 + 15);
@@ -196,12 +196,12 @@ test('of very many ranges sixteen go ahead, and the checkpoint has all', async (
   expect(bench.keysInFile()).toHaveLength(7 + 20);
 });
 
-test('a damaged bound removes nothing: the store does not open', async () => {
+test('a corrupt range bound prevents the store from opening', async () => {
   const environment = new LmdbEnvironment(join((await ahead()).image(), 'state'));
   const meta = environment.table('meta');
   const note = noteOf(meta.get(COMMIT_KEY)).fill(15, -1);
   await environment.batch(() => putCommit(meta, commitCounter(meta) ?? 0, note));
   const options = { timers: new VirtualTime(), hasher: new Xxh64() };
-  expect(() => new LmdbStateStore(environment, meta, options)).toThrow('last commit is damaged');
+  expect(() => new LmdbStateStore(environment, meta, options)).toThrow('last commit is corrupt');
   await environment.close();
 });

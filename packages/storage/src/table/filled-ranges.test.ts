@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { FilledRanges } from './filled-ranges.ts';
 
-/** So many hints of one byte each, committed. */
+/** Returns `count` committed hints of one byte each. */
 function told(count: number, portionBytes: number): FilledRanges {
   const ranges = new FilledRanges(portionBytes);
   for (let at = 0; at < count; at++) ranges.add(Uint8Array.of(1), Uint8Array.of(2), 1);
@@ -13,7 +13,7 @@ test('no more than 1,024 hints are kept', () => {
   expect(told(2_000, 2_000).takePortion()).toHaveLength(1_024);
 });
 
-test('a flood is three portions that wait, of a copy that was most of all writes with what has gone ahead', () => {
+test('a backlog needs three waiting batches and a copy that makes up most writes, early ones included', () => {
   const ranges = told(40, 10);
   expect(ranges.takePortion()).toHaveLength(10);
   expect([ranges.floods(79), ranges.floods(80)]).toEqual([true, false]);

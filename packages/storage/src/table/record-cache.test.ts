@@ -7,7 +7,7 @@ const { bytesMax, keysMax, valueBytesMax } = recordCacheLimits;
 const packed = new PackedKey();
 const key = (number: number): PackedKey => packed.set(Uint8Array.of(number >> 16, number >> 8, number));
 
-test('a key that was read follows its writes, and one that was only written takes no room', () => {
+test('writes update a cached key but do not add one', () => {
   const cache = new RecordCache();
   cache.written(key(1), Uint8Array.of(1));
   expect(cache.bytes).toBe(0);
@@ -20,7 +20,7 @@ test('a key that was read follows its writes, and one that was only written take
   expect(cache.get(key(1))).toEqual(Uint8Array.of(4));
 });
 
-test('a value that is too large is not taken, and ends the one before it', () => {
+test('an oversized value is not cached and invalidates the previous one', () => {
   const cache = new RecordCache();
   cache.offer(key(1), new Uint8Array(valueBytesMax + 1));
   expect(cache.get(key(1))).toBe('miss');
@@ -30,7 +30,7 @@ test('a value that is too large is not taken, and ends the one before it', () =>
   expect(cache.get(key(1))).toBe('miss');
 });
 
-test('a full cache keeps what it has until four misses for each key, and then takes what is read now', () => {
+test('a full cache is cleared after four misses per key', () => {
   const cache = new RecordCache();
   const value = Uint8Array.of(1);
   for (let at = 1; at < 5 * keysMax; at++) cache.offer(key(at), value);
@@ -40,7 +40,7 @@ test('a full cache keeps what it has until four misses for each key, and then ta
   expect([cache.get(key(1)), cache.get(key(0))]).toEqual(['miss', value]);
 });
 
-test('values that grow do not take the cache beyond its bytes, and none of them stays as it was', () => {
+test('growing values neither exceed the size limit nor leave stale values', () => {
   const cache = new RecordCache();
   const numbers = Array.from({ length: (2 * bytesMax) / valueBytesMax }, (_, at) => at);
   for (const at of numbers) cache.offer(key(at), Uint8Array.of(1));
@@ -52,7 +52,7 @@ test('values that grow do not take the cache beyond its bytes, and none of them 
   );
 });
 
-test('a key without a value is known as such, until it gets one that the cache cannot take', () => {
+test('absence is cached, and an oversized write invalidates it', () => {
   const cache = new RecordCache();
   expect(cache.get(key(1))).toBe('miss');
   cache.offer(key(1), undefined);
@@ -63,7 +63,7 @@ test('a key without a value is known as such, until it gets one that the cache c
   expect(cache.get(key(1))).toBeUndefined();
 });
 
-test('an absent key that is written while the cache is full is not taken for absent', () => {
+test('a write to a full cache invalidates a cached absence', () => {
   const cache = new RecordCache();
   cache.offer(key(0), undefined);
   for (let at = 1; cache.bytes < bytesMax; at++) cache.offer(key(at), new Uint8Array(valueBytesMax));

@@ -24,7 +24,7 @@ function isIn(key: Uint8Array, from: Uint8Array, to: Uint8Array | undefined): bo
   return compareBytes(from, key) <= 0 && (to === undefined || compareBytes(key, to) < 0);
 }
 
-/** `stored`: what lies behind the tables, in that direction. */
+/** `stored` holds the records on disk, in scan order. */
 function scanned(
   stack: TableStack,
   from: Uint8Array,
@@ -50,7 +50,7 @@ function numbered(number: number): Uint8Array {
   return Uint8Array.of(7, number >> 16, number >> 8, number);
 }
 
-/** A stack, and beside it plain maps that say what it must hold. */
+/** A stack and a reference model made of plain maps. */
 class Twin {
   readonly #stack = new TableStack();
   readonly #random: Prng;
@@ -64,7 +64,7 @@ class Twin {
     this.#random = random;
   }
 
-  /** Zeros at the end, and bytes with the sign bit, are what packing into words could get wrong. */
+  /** Trailing zeros and bytes with the sign bit are the edge cases of key packing. */
   #key(): Uint8Array {
     const byte = (): number => [0, 0, 0x7f, 0xff][this.#random.below(4)] as number;
     return Uint8Array.from({ length: 1 + this.#random.below(6) }, byte);
@@ -79,7 +79,7 @@ class Twin {
     value?.fill(1);
   }
 
-  /** Long rows of deletions are what scans leap over. */
+  /** Creates consecutive tombstones for scans to skip. */
   deleteRange(): void {
     const [from, to] = [hexEncode(this.#key()), hexEncode(this.#key())];
     for (const key of this.#all.keys()) {
@@ -148,7 +148,7 @@ test.each([1, 2, 3, 4])(
   },
 );
 
-test.each([1, 2, 3, 4])('scans find what is put among deletions that they leap over (seed %i)', (seed) => {
+test.each([1, 2, 3, 4])('scans find keys written into skipped tombstone ranges (seed %i)', (seed) => {
   const weights = { write: 40, deleteRange: 4, scan: 4 * seed, commit: 6, seal: 1, retire: 1 };
   takeSteps(new Prng(seed), weights, 3_000);
 });
@@ -159,7 +159,7 @@ describe.each([false, true])('scans over deleted keys (backwards: %s)', (reverse
   let stack: TableStack;
   let steps = 0;
 
-  /** A disk with every number below `COUNT`, which counts the keys that it shows. */
+  /** A disk with every number below `COUNT`, which counts the keys visited. */
   const walk: Stored['walk'] = (from, to, backwards, visit) => {
     const keys = Array.from({ length: COUNT }, (_, at) => numbered(at)).filter((key) => isIn(key, from, to));
     for (const key of backwards ? keys.reverse() : keys) {
@@ -187,7 +187,7 @@ describe.each([false, true])('scans over deleted keys (backwards: %s)', (reverse
     stack = new TableStack();
   });
 
-  test('whoever takes from the head of a queue does not walk over what was taken before', () => {
+  test('consuming a queue does not revisit earlier tombstones', () => {
     for (let taken = 0; taken < 500; taken++) {
       const head = numbered(reverse ? COUNT - 1 - taken : taken);
       expect(first()).toEqual(head);
@@ -196,7 +196,7 @@ describe.each([false, true])('scans over deleted keys (backwards: %s)', (reverse
     }
   });
 
-  test('several ranges in turn are walked once each', () => {
+  test('each of several ranges is traversed only once', () => {
     deleteAll();
     const starts = [0, 1_500, 500, 1_000];
     for (const from of starts) first(from, from + 400);
@@ -206,7 +206,7 @@ describe.each([false, true])('scans over deleted keys (backwards: %s)', (reverse
     }
   });
 
-  test('a key that comes and goes among them does not make them long again', () => {
+  test('putting and deleting a key in a tombstone range keeps scans short', () => {
     deleteAll();
     first();
     for (let at = 0; at < COUNT; at += 37) {
@@ -218,10 +218,10 @@ describe.each([false, true])('scans over deleted keys (backwards: %s)', (reverse
     }
   });
 
-  test('a range that is cut into more parts than are remembered is forgotten', () => {
+  test('a range that is split beyond the range limit is dropped', () => {
     deleteAll();
     first();
-    // Between the stored keys, and from the bottom up: each cuts the last part in two.
+    // Ascending keys between two stored ones: each splits the last range.
     for (let at = 0; at < bareRangeLimits.rangesMax; at++) {
       const key = Uint8Array.of(...numbered(COUNT - 100), at >> 8, at & 255, 1);
       stack.write(key, key);
@@ -232,7 +232,7 @@ describe.each([false, true])('scans over deleted keys (backwards: %s)', (reverse
   });
 });
 
-test('tables that grow, shrink and are used again find all their keys, in order', () => {
+test('reused memtables of varying size find all their keys in order', () => {
   const stack = new TableStack();
   for (const count of [20_000, 10, 10, 10, 5_000, 10, 20_000]) {
     const numbers = Array.from({ length: count }, (_, at) => at);
@@ -248,7 +248,7 @@ test('tables that grow, shrink and are used again find all their keys, in order'
   }
 });
 
-test('rising keys find their places among those before them, wherever they fall back', () => {
+test('interleaved ascending key sequences are sorted correctly', () => {
   const stack = new TableStack();
   const written: string[] = [];
   for (const first of [2, 0, 9_001, 1]) {
@@ -262,19 +262,16 @@ test('rising keys find their places among those before them, wherever they fall 
   }
 });
 
-test.each([100, 100_000])(
-  'a value of %i bytes that is written again and again takes no more memory',
-  (bytes) => {
-    const stack = new TableStack();
-    for (let round = 0; round < 300; round++) {
-      stack.write(numbered(1), new Uint8Array(bytes));
-      if (round % 10 === 0) stack.active.commit();
-    }
-    expect(stack.pendingBytes).toBeLessThan(4 * bytes);
-  },
-);
+test.each([100, 100_000])('overwriting a value of %i bytes uses no additional memory', (bytes) => {
+  const stack = new TableStack();
+  for (let round = 0; round < 300; round++) {
+    stack.write(numbered(1), new Uint8Array(bytes));
+    if (round % 10 === 0) stack.active.commit();
+  }
+  expect(stack.pendingBytes).toBeLessThan(4 * bytes);
+});
 
-test('what was read is not asked of the disk again, until the cache is dropped', () => {
+test('a value is read from disk only once until the cache is dropped', () => {
   const stack = new TableStack();
   stack.peek(numbered(1), { get: () => numbered(3) });
   stack.get(numbered(1), { get: () => numbered(2) });
@@ -283,13 +280,13 @@ test('what was read is not asked of the disk again, until the cache is dropped',
   expect(stack.get(numbered(1), nothingStored)).toBeUndefined();
 });
 
-test('a key that the disk does not have is not asked of it again', () => {
+test('an absent key is looked up on disk only once', () => {
   const stack = new TableStack();
   stack.get(numbered(1), nothingStored);
-  expect(stack.get(numbered(1), { get: () => expect.unreachable('the disk was asked') })).toBeUndefined();
+  expect(stack.get(numbered(1), { get: () => expect.unreachable('the disk was read') })).toBeUndefined();
 });
 
-test('a bound that is longer than any key stands behind the key with which it begins', () => {
+test('a bound longer than any key sorts after its prefix', () => {
   const stack = new TableStack();
   stack.write(new Uint8Array(keyBytesMax), numbered(1));
   const bound = new Uint8Array(keyBytesMax + 50);
