@@ -1,14 +1,14 @@
-# From the root of the repository: docker build -f deploy/Dockerfile -t flotilla:0.1.0 .
+# From the repository root: docker build -f deploy/Dockerfile -t flotilla:0.1.0 .
 FROM node:24-trixie-slim AS build
 WORKDIR /source
 COPY . .
 RUN npm run image -- /image
 
-# The C library, and neither a shell nor a package manager. Node comes with the image tree, so its version is exact.
+# Provides libc without a shell or package manager. The pinned Node binary comes from the build stage.
 FROM gcr.io/distroless/cc-debian13:nonroot
 COPY --from=build /image /
 USER 65532:65532
 EXPOSE 7401
 ENTRYPOINT ["/usr/local/bin/node", "/app/dist/main.js"]
-# For engines without probes of their own, and stores without TLS; Kubernetes ignores it.
+# For container engines without their own probes. Does not support TLS; Kubernetes ignores it.
 HEALTHCHECK --start-period=60s CMD ["/usr/local/bin/node", "--eval", "fetch('http://127.0.0.1:7401/livez').then(({ ok }) => process.exit(ok ? 0 : 1))"]

@@ -6,7 +6,7 @@ metadata:
     app.kubernetes.io/name: flotilla
 spec:
   maxUnavailable: 1
-  # A pod that is not ready may still vote. It may go while it is the only one, so that it does not hold up its node.
+  # An unready pod may still vote, so it can be evicted only while it is the sole unready pod.
   unhealthyPodEvictionPolicy: IfHealthyBudget
   selector:
     matchLabels:

@@ -1,5 +1,5 @@
-# Who reaches a store may read and change everything. Those are: other stores, pods of this namespace that carry the
-# label `flotilla-client: "true"`, and Prometheus in the namespace `monitoring`.
+# Without TLS or tokens, network access to a store grants full access. This policy allows other stores, pods in this
+# namespace labelled `flotilla-client: "true"`, and Prometheus in the `monitoring` namespace.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,4 +1,4 @@
-# Names for single pods, `flotilla-0.flotilla-peers`. They hold before a pod is ready: stores must find each other first.
+# Per-pod DNS names (`flotilla-0.flotilla-peers`), published early because stores need their peers to become ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -16,8 +16,8 @@ spec:
       port: 7401
       targetPort: store
 ---
-# Where clients begin: any store. From there they learn the names of all. Also those that are not ready, since a single
-# group without a majority makes all its stores so: a client dials again if it meets one that does not answer.
+# The seed address from which clients discover all stores. It includes unready pods, because one group without a
+# quorum makes all of its stores unready. Clients reconnect if a store does not respond.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,5 +1,5 @@
-# Every pod gets the same environment and knows from its name who it is. Settings are variables and not arguments,
-# because an overlay can then change a single one.
+# All pods share one environment and take their store ID from the pod name. Settings are variables rather than
+# arguments so that an overlay can patch them individually.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -10,11 +10,11 @@ metadata:
 spec:
   replicas: 3
   serviceName: flotilla-peers
-  # The first three found the cluster together: none of them can become ready alone.
+  # The first three pods bootstrap the cluster together; none can become ready alone.
   podManagementPolicy: Parallel
   selector:
     matchLabels: *labels
-  # A store whose volume is gone comes back as a new incarnation without replicas. Nothing deletes one by itself.
+  # Never delete volumes automatically: a store that loses its volume loses all of its replicas.
   persistentVolumeClaimRetentionPolicy:
     whenDeleted: Retain
     whenScaled: Retain
@@ -34,10 +34,10 @@ spec:
         prometheus.io/port: "7401"
         prometheus.io/path: /metrics
     spec:
-      # Handing over leaders and finishing requests takes at most ten seconds, also without a majority.
+      # Transferring leadership and finishing requests takes at most ten seconds, even without a quorum.
       terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
-      # The variables that Kubernetes makes for the service `flotilla` would begin with FLOTILLA_, like settings.
+      # Service link variables for `flotilla` would share the FLOTILLA_ prefix with the settings.
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
@@ -47,7 +47,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
-      # Nodes that take no such pods, like those of the control plane, do not count as empty places.
+      # Nodes that cannot run these pods, such as control plane nodes, are excluded from the skew.
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
@@ -74,7 +74,7 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
-            # Kubernetes 1.35 copies this label from the node; before that the zone stays empty.
+            # Kubernetes 1.35 copies this label from the node. On earlier versions the zone is empty.
             - name: FLOTILLA_ZONE
               valueFrom:
                 fieldRef:
@@ -83,16 +83,16 @@ spec:
               value: /var/lib/flotilla
             - name: FLOTILLA_LISTEN
               value: 0.0.0.0:7401
-            # Clients get this address too, so it has to be good in every namespace.
+            # Clients use this address too, so it must resolve from every namespace.
             - name: FLOTILLA_ADVERTISE
               value: $(FLOTILLA_ID).flotilla-peers.$(POD_NAMESPACE).svc:7401
-            # Later pods have these two as well: they are not named, so they only join.
+            # Pods that are not in this list only join.
             - name: FLOTILLA_BOOTSTRAP
               value: flotilla-0,flotilla-1,flotilla-2
-            # One by one. Behind the name of the service alone, a pod may always find itself first.
+            # List the pods individually: the service name could always resolve to the pod itself.
             - name: FLOTILLA_JOIN
               value: flotilla-0.flotilla-peers:7401,flotilla-1.flotilla-peers:7401,flotilla-2.flotilla-peers:7401
-            # Here the network policy decides who may do what; `components/tls` adds certificates.
+            # Access control relies on the network policy; `components/tls` adds certificates.
             - name: FLOTILLA_INSECURE
               value: "true"
           ports:
@@ -109,15 +109,14 @@ spec:
             httpGet:
               path: /readyz
               port: store
-            # No other pod is stopped before stores and clients find this one at its new address: answers about names
-            # may be 30 s old, and a dial to the old one has to end. It serves meanwhile. `minReadySeconds` would not
-            # do: evictions ignore it, and so do many versions of Kubernetes beside `Parallel`.
+            # Delays the next pod's shutdown until peers and clients can reach this pod's new IP: DNS results may be
+            # cached for 30 s, and connection attempts to the old IP must time out. The store serves meanwhile.
+            # `minReadySeconds` is ignored by evictions and, with `Parallel`, by many Kubernetes versions.
             initialDelaySeconds: 40
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
-          # Whether the process works, never whether the others are there: a store that is restarted because a majority
-          # is missing makes things worse.
+          # Checks only this process. Restarting a store because it lacks a quorum would make an outage worse.
           livenessProbe:
             httpGet:
               path: /livez
@@ -125,7 +124,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # No limit for the processor: being throttled in the middle of a turn costs leases and leaderships.
+          # No CPU limit: throttling stalls the event loop, which expires leases and triggers elections.
           resources:
             requests:
               cpu: "1"

@@ -1,4 +1,4 @@
-# The dashboard as a ConfigMap, with the label by which Grafana's usual sidecar finds it.
+# The dashboard as a ConfigMap, labelled for discovery by the Grafana sidecar.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 configMapGenerator:

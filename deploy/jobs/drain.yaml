@@ -1,4 +1,4 @@
-# Brings all replicas of a store to others, so that its pod can go for good. Write the store into the arguments.
+# Moves all replicas off a store so that its pod can be removed. Set the store ID in the arguments.
 #   kubectl create -f deploy/jobs/drain.yaml
 apiVersion: batch/v1
 kind: Job

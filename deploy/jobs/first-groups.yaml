@@ -1,4 +1,4 @@
-# Two groups over the first three stores: a new cluster has no group that could take a key. Once for each cluster.
+# Creates two data groups on the first three stores. Run it once: a new cluster cannot store keys until then.
 #   kubectl create -f deploy/jobs/first-groups.yaml
 apiVersion: batch/v1
 kind: Job

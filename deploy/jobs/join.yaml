@@ -1,4 +1,4 @@
-# Gives the cluster another group, on stores that have none yet. Write its number and its stores into the arguments.
+# Adds a data group on new stores. Set the group ID and stores in the arguments.
 #   kubectl create -f deploy/jobs/join.yaml
 apiVersion: batch/v1
 kind: Job

@@ -1,4 +1,4 @@
-# Moves all shards away from a group and dissolves it. Write its number into the arguments.
+# Removes a data group after moving its shards away. Set the group ID in the arguments.
 #   kubectl create -f deploy/jobs/leave.yaml
 apiVersion: batch/v1
 kind: Job

@@ -1,4 +1,4 @@
-# The alerts as a ConfigMap, for a Prometheus that takes its rules from those with this label.
+# The alert rules as a ConfigMap, for a Prometheus that discovers rules by this label.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 configMapGenerator:

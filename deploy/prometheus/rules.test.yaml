@@ -1,5 +1,5 @@
-# `promtool test rules deploy/prometheus/rules.test.yaml`: alerts that look at more than one moment. Those that compare one
-# number are tested without a Prometheus.
+# Run with `promtool test rules deploy/prometheus/rules.test.yaml`. Covers the alerts with range queries; simple
+# thresholds are tested without Prometheus.
 rule_files: [rules.yaml]
 evaluation_interval: 1m
 tests:
@@ -19,7 +19,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: s1 }
             exp_annotations:
-              summary: The disk of s1 needs 460ms for a commit, and all writes wait for it
+              summary: Log commits on s1 take 460ms, which delays all writes
               runbook: docs/runbooks/disk-slow.md
 
   - name: writers that are sent away are an alert, unless a follower sends them to the leader
@@ -34,7 +34,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: s1, reason: disk-full }
             exp_annotations:
-              summary: "s1 sends writers away: disk-full"
+              summary: "s1 is rejecting writes: disk-full"
               runbook: docs/runbooks/writes-refused.md
 
   - name: four new leaders a minute for three replicas are an alert, and one in ten minutes is none
@@ -50,7 +50,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: s1 }
             exp_annotations:
-              summary: Groups on s1 change their leaders again and again
+              summary: Groups on s1 are changing leaders frequently
               runbook: docs/runbooks/leaders-unstable.md
 
   - name: a store that handed over its leaders and was drained is no alert
@@ -75,7 +75,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, namespace: a }
             exp_annotations:
-              summary: No store of the cluster answers Prometheus any more
+              summary: Prometheus cannot scrape any store of the cluster
               runbook: docs/runbooks/all-stores-down.md
 
   - name: a snapshot that fails every twenty minutes is an alert, and ten that fail together are none
@@ -90,5 +90,5 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, instance: s1 }
             exp_annotations:
-              summary: "Snapshots from s1 fail again and again: a replica stays behind"
+              summary: "Snapshots from s1 keep failing: a replica cannot catch up"
               runbook: docs/runbooks/snapshots-fail.md

@@ -1,4 +1,4 @@
-# Few, and each is worth waking somebody for or looking at the same day. Every alert has a page that begins with the one command to run.
+# Every alert needs action the same day or sooner, and links to a runbook.
 groups:
   - name: flotilla
     rules:
@@ -7,7 +7,7 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "Groups on {{ $labels.instance }} have no leader: their keys can be neither read nor written"
+          summary: "Groups on {{ $labels.instance }} have no leader: their keys are unavailable"
           runbook: docs/runbooks/group-without-leader.md
 
       - alert: FlotillaGroupStuck
@@ -15,7 +15,7 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "Groups on {{ $labels.instance }} have a leader and get nothing done"
+          summary: "Groups on {{ $labels.instance }} have a leader but make no progress"
           runbook: docs/runbooks/group-stuck.md
 
       - alert: FlotillaStoreUnreachable
@@ -23,16 +23,16 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "No store reaches {{ $labels.peer }}: the groups on it have one replica less"
+          summary: "{{ $labels.peer }} is unreachable from all peers: its groups have reduced redundancy"
           runbook: docs/runbooks/store-unreachable.md
 
       - alert: FlotillaAllStoresDown
-        # All other alerts need a store that tells. `absent` would be silent while another cluster is well.
+        # The other alerts need a live store. `absent` would not fire while another cluster is up.
         expr: count by (namespace, job) (last_over_time(flotilla_ready[1d])) unless count by (namespace, job) (flotilla_ready)
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "No store of the cluster answers Prometheus any more"
+          summary: "Prometheus cannot scrape any store of the cluster"
           runbook: docs/runbooks/all-stores-down.md
 
       - alert: FlotillaStoreNotReady
@@ -40,23 +40,23 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} runs and does not get ready: no other store should be stopped meanwhile"
+          summary: "{{ $labels.instance }} is running but not ready: do not stop another store"
           runbook: docs/runbooks/store-not-ready.md
 
       - alert: FlotillaReplicaQuarantined
         expr: flotilla_replicas_quarantined > 0
         labels: { severity: critical }
         annotations:
-          summary: "Data on {{ $labels.instance }} is damaged: a replica there takes part in nothing any more"
+          summary: "Data on {{ $labels.instance }} is corrupt: a replica is quarantined"
           runbook: docs/runbooks/replica-quarantined.md
 
       - alert: FlotillaDiskAlmostFull
-        # Below 512 MiB a store takes no replicas, below 256 MiB no writes.
+        # A store rejects new replicas below 512 MiB and writes below 256 MiB.
         expr: flotilla_disk_free_bytes < 2147483648
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B left on its disk, and takes no writes soon"
+          summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk space left and will soon reject writes"
           runbook: docs/runbooks/disk-almost-full.md
 
       - alert: FlotillaDiskSlow
@@ -64,34 +64,34 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "The disk of {{ $labels.instance }} needs {{ $value | humanizeDuration }} for a commit, and all writes wait for it"
+          summary: "Log commits on {{ $labels.instance }} take {{ $value | humanizeDuration }}, which delays all writes"
           runbook: docs/runbooks/disk-slow.md
 
       - alert: FlotillaWritesRefused
-        # Who asked a follower, or a store without a sound replica, goes elsewhere: that is no refusal to worry about.
+        # Excludes routine redirects from followers and from stores without a usable replica.
         expr: sum by (instance, reason) (rate(flotilla_writes_refused_total{reason!~"not-leader|no-group"}[5m])) > 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} sends writers away: {{ $labels.reason }}"
+          summary: "{{ $labels.instance }} is rejecting writes: {{ $labels.reason }}"
           runbook: docs/runbooks/writes-refused.md
 
       - alert: FlotillaLeadersUnstable
-        # A store that was drained meanwhile has seen the changes of replicas that it has no more.
+        # Uses the peak replica count, because a drained store has counted changes of replicas it no longer holds.
         expr: increase(flotilla_leader_changes_total[15m]) > 5 * max_over_time(flotilla_replicas[15m])
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Groups on {{ $labels.instance }} change their leaders again and again"
+          summary: "Groups on {{ $labels.instance }} are changing leaders frequently"
           runbook: docs/runbooks/leaders-unstable.md
 
       - alert: FlotillaSnapshotsFail
-        # The wait is longer than the window, so that those which one restart breaks off are no alert, however many.
+        # `for` exceeds the window, so the failures caused by a single restart never fire.
         expr: increase(flotilla_snapshots_failed_total[30m]) > 0
         for: 45m
         labels: { severity: warning }
         annotations:
-          summary: "Snapshots from {{ $labels.instance }} fail again and again: a replica stays behind"
+          summary: "Snapshots from {{ $labels.instance }} keep failing: a replica cannot catch up"
           runbook: docs/runbooks/snapshots-fail.md
 
       - alert: FlotillaMoveStuck
@@ -99,23 +99,23 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Shards on their way to groups that {{ $labels.instance }} leads stand still"
+          summary: "Shard moves into groups led by {{ $labels.instance }} are stalled"
           runbook: docs/runbooks/move-stuck.md
 
       - alert: FlotillaClockOff
-        # Beyond two seconds the time of its stamps is held down, and expiry is no longer on time.
+        # Beyond two seconds, the store's timestamps are capped and TTL expiry becomes inaccurate.
         expr: abs(flotilla_clock_ahead_seconds) > 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off the others"
+          summary: "The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off the cluster median"
           runbook: docs/runbooks/clock-off.md
 
       - alert: FlotillaCertificateExpires
-        # Two weeks. A store whose certificate has ended reaches no other one.
+        # Two weeks. A store with an expired certificate cannot connect to its peers.
         expr: flotilla_certificate_left_seconds < 1209600
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: "The certificate of {{ $labels.instance }} ends in {{ $value | humanizeDuration }}"
+          summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           runbook: docs/runbooks/certificate-expires.md

@@ -1,7 +1,7 @@
-# Stores that prove who they are, and clients with a certificate or a token, as docs/operations/security.md describes them. Each pod
-# finds its own certificate by its name. Before it is applied:
+# Mutual TLS between stores, and certificate or token authentication for clients (docs/operations/security.md). Each
+# pod selects its certificate by name. Create the secret first:
 #   kubectl create secret generic flotilla-tls $(printf -- '--from-file=%s ' ca.crt tokens flotilla-*)
-# The key of the authority (ca.key) stays out of it.
+# Do not include the CA key (ca.key).
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:
@@ -12,7 +12,7 @@ patches:
         path: /spec/template/spec/volumes
         value:
           - name: tls
-            # 0440: for the group of the pod and nobody else.
+            # 0440: not world-readable.
             secret: { secretName: flotilla-tls, defaultMode: 288 }
       - op: add
         path: /spec/template/spec/containers/0/volumeMounts/-

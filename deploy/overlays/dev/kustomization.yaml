@@ -1,4 +1,4 @@
-# A cluster to try things on: three small stores that may share one node, such as that of kind or minikube.
+# A development cluster: three small stores that may share one node, as in kind or minikube.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

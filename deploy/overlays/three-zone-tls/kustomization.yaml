@@ -1,4 +1,4 @@
-# The same for networks that strangers share: encrypted, with a certificate for each store.
+# The three-zone deployment with TLS, for untrusted networks.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

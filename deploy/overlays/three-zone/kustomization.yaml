@@ -1,4 +1,4 @@
-# Production over three zones: whichever is lost, two of the first three stores remain.
+# Production across three zones: two of the first three stores survive the loss of any zone.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -8,7 +8,7 @@ test('an empty variable counts as unset', () => {
 });
 
 test('a secret passed as a path is rejected without being echoed', () => {
-  const advice = 'this looks like what a file holds: write it to a file, and give the path of that';
+  const advice = 'this looks like file contents rather than a path: write it to a file and pass the path';
   const key = '-----BEGIN PRIVATE KEY----- secret';
   expect(() => readGlobals({ tlsCa: 'ca.crt', tlsKey: key }, {})).toThrow(
     new RegExp(`^--tls-key: ${advice}$`),

@@ -12,7 +12,7 @@ test.skipIf(process.platform === 'win32')('a short final write to a file is an e
   // The limit would also truncate the compile cache.
   const env = { ...process.env, NODE_DISABLE_COMPILE_CACHE: '1' };
   const { status, stderr } = spawnSync('sh', ['-c', line], { cwd, env, encoding: 'utf8' });
-  expect(stderr).toMatch(/^error: the output is not complete: the file may not grow any more \(EFBIG\)/);
+  expect(stderr).toMatch(/^error: the output is incomplete: the file is too large \(EFBIG\)/);
   expect(status).toBe(1);
 });
 

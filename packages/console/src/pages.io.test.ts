@@ -27,3 +27,9 @@ test('the document has no inline script or style, as its CSP requires', () => {
   expect(document).toContain('<script type="module" src=');
   expect(document).not.toMatch(/<style|\sstyle=|\son[a-z]+=|<script(?![^>]*\ssrc=)/);
 });
+
+test('sizes and rates are rounded before the unit and precision are chosen', async () => {
+  const { rateText, sizeText } = await import(new URL('../static/text.js', import.meta.url).href);
+  expect([1023, 10_239, 2 ** 20 - 1].map(sizeText)).toEqual(['1023 B', '10 KiB', '1.0 MiB']);
+  expect([9.9, 9.99].map(rateText)).toEqual(['9.9/s', '10/s']);
+});

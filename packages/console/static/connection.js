@@ -6,10 +6,10 @@ const SILENT_MS = 10_000;
 
 /**
  * Keeps a WebSocket open to the store that served this page, reconnecting as needed.
- * @param {(view: ClusterView, isFirst: boolean) => void} show a socket's first view has the full history
- * @param {(isLive: boolean) => void} tell
+ * @param {(view: ClusterView, isFirst: boolean) => void} onView a socket's first view has the full history
+ * @param {(isLive: boolean) => void} onStatus
  */
-export function connect(show, tell) {
+export function connect(onView, onStatus) {
   const address = new URL('/console/live', location.href);
   address.protocol = location.protocol === 'https:' ? 'wss:' : 'ws:';
   const socket = new WebSocket(address, 'flotilla.v1');
@@ -20,13 +20,13 @@ export function connect(show, tell) {
   socket.onmessage = ({ data }) => {
     clearTimeout(silence);
     silence = setTimeout(() => socket.close(), SILENT_MS);
-    tell(true);
-    show(JSON.parse(text.decode(data)), isFirst);
+    onStatus(true);
+    onView(JSON.parse(text.decode(data)), isFirst);
     isFirst = false;
   };
   socket.onclose = () => {
     clearTimeout(silence);
-    tell(false);
-    setTimeout(connect, RETRY_MS, show, tell);
+    onStatus(false);
+    setTimeout(connect, RETRY_MS, onView, onStatus);
   };
 }

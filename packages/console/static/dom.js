@@ -14,14 +14,14 @@ export function byId(id) {
 /**
  * @template {keyof HTMLElementTagNameMap} Tag
  * @param {Tag} tag
- * @param {{ class?: string, data?: Record<string, string | undefined>, style?: Record<string, string> }} [looks]
+ * @param {{ class?: string, data?: Record<string, string | undefined>, style?: Record<string, string> }} [attributes]
  * @param {...(string | Node)} children
  * @returns {HTMLElementTagNameMap[Tag]}
  */
-export function make(tag, looks = {}, ...children) {
+export function make(tag, attributes = {}, ...children) {
   const element = document.createElement(tag);
-  if (looks.class) element.className = looks.class;
-  dress(element, looks);
+  if (attributes.class) element.className = attributes.class;
+  setAttributes(element, attributes);
   element.append(...children);
   return element;
 }
@@ -29,9 +29,9 @@ export function make(tag, looks = {}, ...children) {
 /**
  * Sets data attributes and custom properties, skipping unchanged ones.
  * @param {HTMLElement} element
- * @param {{ data?: Record<string, string | undefined>, style?: Record<string, string> }} looks
+ * @param {{ data?: Record<string, string | undefined>, style?: Record<string, string> }} attributes
  */
-export function dress(element, { data = {}, style = {} }) {
+export function setAttributes(element, { data = {}, style = {} }) {
   for (const [name, value] of Object.entries(data)) {
     if (element.dataset[name] === value) continue;
     if (value === undefined) delete element.dataset[name];
@@ -46,11 +46,11 @@ export function dress(element, { data = {}, style = {} }) {
  * Re-renders a list only if its inputs changed, which preserves scroll position and text selection. Restores
  * button focus.
  * @param {HTMLElement} list
- * @param {unknown} facts the data that the content depends on
+ * @param {unknown} inputs the data that the content depends on
  * @param {() => readonly Node[]} items
  */
-export function refill(list, facts, items) {
-  const name = JSON.stringify(facts);
+export function renderIfChanged(list, inputs, items) {
+  const name = JSON.stringify(inputs);
   if (shown.get(list) === name) return;
   shown.set(list, name);
   const focus = document.activeElement;

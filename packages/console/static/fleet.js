@@ -1,12 +1,12 @@
 /** @import { ClusterView, GroupStatus, ReplicaStatus, StoreStatus } from '@flotilla/wire' */
-import { byId, make, refill } from './dom.js';
-import { looksOf } from './palette.js';
+import { byId, make, renderIfChanged } from './dom.js';
+import { groupAttributes } from './palette.js';
 import { rateText, sizeText } from './text.js';
 
 /** The replica matrix: one column per store and one row per group. */
 
 /** Lag, in entries, above which a replica is marked. Some entries are always in flight. */
-const BEHIND = 1_000;
+const LAG_ENTRIES_MAX = 1_000;
 
 /**
  * @param {ClusterView} view
@@ -14,7 +14,7 @@ const BEHIND = 1_000;
  */
 export function showFleet({ status }, { chosen, choose }) {
   const { stores, groups } = status;
-  const facts = [
+  const inputs = [
     stores.map(({ storeId, address, up, zone, diskFreeBytes }) => [
       storeId,
       address,
@@ -31,7 +31,7 @@ export function showFleet({ status }, { chosen, choose }) {
     ]),
     chosen,
   ];
-  refill(byId('fleet'), facts, () => [
+  renderIfChanged(byId('fleet'), inputs, () => [
     make(
       'thead',
       {},
@@ -51,7 +51,7 @@ function marksOf({ replicas, commitIndex }) {
  * @param {number} commitIndex
  */
 function markOf({ role, match }, commitIndex) {
-  return role === 'follower' && match > 0 && match < commitIndex - BEHIND ? 'behind' : role;
+  return role === 'follower' && match > 0 && match < commitIndex - LAG_ENTRIES_MAX ? 'behind' : role;
 }
 
 /** @param {StoreStatus} store */
@@ -78,7 +78,12 @@ function storeHead({ storeId, up, address, zone, diskFreeBytes }) {
 function groupRow(group, stores, isChosen, choose) {
   const { gid, replicas, commitIndex, shards, operations } = group;
   const name = gid === 0 ? 'controller' : `${gid}`;
-  const button = make('button', { class: 'group' }, make('i', { class: 'swatch', ...looksOf(gid) }), name);
+  const button = make(
+    'button',
+    { class: 'group' },
+    make('i', { class: 'swatch', ...groupAttributes(gid) }),
+    name,
+  );
   if (gid === 0) button.disabled = true;
   else button.append(make('span', { class: 'quiet' }, `${shards} ${shards === 1 ? 'shard' : 'shards'}`));
   button.type = 'button';

@@ -25,7 +25,7 @@ export function colourOf(gid) {
  * Returns the attributes that give an element a group's colour.
  * @param {number} gid
  */
-export function looksOf(gid) {
+export function groupAttributes(gid) {
   const { hue, ink, isStriped } = colourOf(gid);
   return { data: { striped: isStriped ? 'yes' : undefined }, style: { '--hue': hue, '--ink': ink } };
 }

@@ -1,6 +1,6 @@
 /** @import { ClusterView, MoveProgress } from '@flotilla/wire' */
-import { byId, dress, make } from './dom.js';
-import { colourOf, looksOf } from './palette.js';
+import { byId, make, setAttributes } from './dom.js';
+import { colourOf, groupAttributes } from './palette.js';
 import { rateText, sizeText } from './text.js';
 
 /** One cell per shard, coloured by group. A moving shard fills with its target's colour. */
@@ -21,14 +21,14 @@ export function showShards(next, chosen) {
   const { owners, moves } = view;
   if (cells.length !== owners.length) build(owners.length);
   const moving = new Map(moves.map((move) => [move.shard, move]));
-  dress(map, { data: { chosen: chosen === undefined ? undefined : 'yes' } });
+  setAttributes(map, { data: { chosen: chosen === undefined ? undefined : 'yes' } });
   owners.forEach((owner, shard) => {
     const cell = cells[shard];
     if (cell === undefined) return;
     const move = moving.get(shard);
-    const { data, style } = looksOf(owner);
+    const { data, style } = groupAttributes(owner);
     const isChosen = owner === chosen || move?.target === chosen;
-    dress(cell, {
+    setAttributes(cell, {
       data: {
         ...data,
         owner: `${owner}`,
@@ -54,7 +54,7 @@ const AREA = 150_000;
 /** @param {number} count */
 function build(count) {
   const size = Math.max(4, Math.min(34, Math.floor(Math.sqrt(AREA / count)) - 3));
-  dress(map, { style: { '--cell': `${size}px`, '--gap': size < 14 ? '1px' : '3px' } });
+  setAttributes(map, { style: { '--cell': `${size}px`, '--gap': size < 14 ? '1px' : '3px' } });
   cells = Array.from({ length: count }, (_, shard) => {
     const cell = make('div', { class: 'shard' }, size >= 20 ? `${shard}` : '');
     cell.id = `shard-${shard}`;
@@ -86,14 +86,14 @@ function describe() {
   const { owners, operations, bytes, moves } = view;
   const owner = owners[selected] ?? 0;
   const move = moves.find(({ shard }) => shard === selected);
-  const facts = [
+  const details = [
     `shard ${selected}`,
     owner === 0 ? 'unassigned' : `group ${owner}`,
     sizeText(bytes[selected] ?? 0),
     rateText(operations[selected] ?? 0),
   ];
-  if (move !== undefined) facts.push(`moving to group ${move.target}: ${move.state}, ${shareOf(move)} %`);
-  line.textContent = facts.join(' · ');
+  if (move !== undefined) details.push(`moving to group ${move.target}: ${move.state}, ${shareOf(move)} %`);
+  line.textContent = details.join(' · ');
 }
 
 map.addEventListener('pointerover', ({ target }) => {

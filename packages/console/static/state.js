@@ -1,6 +1,6 @@
 /** @import { ClusterView, StatusProblem } from '@flotilla/wire' */
-import { byId, make, refill } from './dom.js';
-import { looksOf } from './palette.js';
+import { byId, make, renderIfChanged } from './dom.js';
+import { groupAttributes } from './palette.js';
 import { shareOf } from './shards.js';
 import { sentence, sizeText } from './text.js';
 
@@ -16,8 +16,8 @@ export function showState({ status, storeId, moves }) {
   document.title = `${health === 'healthy' ? '' : `${health}: `}Flotilla`;
   byId('cluster').textContent =
     `cluster ${clusterId.slice(0, 8)} · config ${configNumber} · seen from ${storeId}`;
-  refill(byId('problems'), problems, () => problems.map(problemCard));
-  refill(byId('moves'), moves, () =>
+  renderIfChanged(byId('problems'), problems, () => problems.map(problemCard));
+  renderIfChanged(byId('moves'), moves, () =>
     moves.length === 0 ? [make('li', { class: 'empty' }, 'No moves in progress.')] : moves.map(moveLine),
   );
 }
@@ -44,8 +44,8 @@ function moveLine(move) {
   bar.max = 100;
   bar.value = shareOf(move);
   bar.ariaLabel = `shard ${shard}`;
-  const from = source === 0 ? 'new' : make('i', { class: 'swatch', ...looksOf(source) });
-  const to = make('i', { class: 'swatch', ...looksOf(target) });
+  const from = source === 0 ? 'new' : make('i', { class: 'swatch', ...groupAttributes(source) });
+  const to = make('i', { class: 'swatch', ...groupAttributes(target) });
   const way = make('span', { class: 'group' }, `${shard}`, from, '→', to);
   const rate = state === 'copying' ? `, ${sizeText(bytesPerSecond)}/s` : '';
   return make(

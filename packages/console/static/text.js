@@ -15,15 +15,15 @@ export function countText(value) {
 
 /** @param {number} perSecond */
 export function rateText(perSecond) {
-  return `${perSecond > 0 && perSecond < 10 ? perSecond.toFixed(1) : whole.format(perSecond)}/s`;
+  return `${perSecond > 0 && Number(perSecond.toFixed(1)) < 10 ? perSecond.toFixed(1) : whole.format(perSecond)}/s`;
 }
 
 /** @param {number} bytes */
 export function sizeText(bytes) {
   let value = bytes;
   let unit = 0;
-  for (; value >= 1024 && unit < 4; unit++) value /= 1024;
-  return `${unit > 0 && value < 10 ? value.toFixed(1) : Math.round(value)} ${['B', 'KiB', 'MiB', 'GiB', 'TiB'][unit]}`;
+  for (; Math.round(value) >= 1024 && unit < 5; unit++) value /= 1024;
+  return `${unit > 0 && Number(value.toFixed(1)) < 10 ? value.toFixed(1) : Math.round(value)} ${['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'][unit]}`;
 }
 
 /** @param {number} ms */

@@ -1,5 +1,5 @@
 /** @import { ClusterEvent, ClusterView, LoadColumn } from '@flotilla/wire' */
-import { byId, make, refill } from './dom.js';
+import { byId, make, renderIfChanged } from './dom.js';
 import { heatRamp } from './palette.js';
 import { rateText, timeText } from './text.js';
 
@@ -88,7 +88,7 @@ function showAxis() {
 }
 
 function showEvents() {
-  refill(byId('events'), events, () =>
+  renderIfChanged(byId('events'), events, () =>
     events.length === 0
       ? [make('li', { class: 'empty' }, 'Elections, moves and config changes appear here.')]
       : events.toReversed().map(({ atMs, kind, what }) => {

@@ -52,7 +52,8 @@ export async function runStoreProcess(config: StoreConfig, hooks: ProcessHooks):
   const asked = askedToEnd();
   const parentGone = endOf(hooks.parent);
   const store = await startStore(config, {
-    ...{ log, pages: hooks.pages },
+    log,
+    pages: hooks.pages,
     onFatal: (reason, code) => die(log, reason, code),
   });
   const { address } = store;

@@ -205,7 +205,9 @@ async function compose(
     },
   );
   const feed = new ConsoleFeed({
-    ...{ storeId, clock, timers },
+    storeId,
+    clock,
+    timers,
     overview: (done) => node.overview(done),
     configs: (from, done) => node.history(from, done),
     electionsSince: (ms) => electionsSince(node.host.replicas(), ms),

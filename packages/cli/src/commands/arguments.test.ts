@@ -11,11 +11,11 @@ test('join takes stores from --stores or from gid=stores arguments', () => {
 test.each([
   [['3'], undefined, /group 3 has no stores: add --stores s1,s2,s3, or write 3=s1,s2,s3/],
   [['3=s1', '4'], undefined, /group 4 has no stores/],
-  [['3=s1'], 's1', /--stores and 3=s1 exclude each other/],
+  [['3=s1'], 's1', /--stores and 3=s1 are mutually exclusive/],
   [['3', '4'], 's1', /--stores is for one group/],
   [['3=s1', '3=s2'], undefined, /group 3 is named twice/],
   [['3='], undefined, /3=: "" is not a store id/],
-  [['0=s1'], undefined, /0 is the controller group/],
+  [['0=s1'], undefined, /0 is reserved for the controller group/],
   [['x=s1'], undefined, /"x" is not the id of a data group/],
   [['3=s1,s1'], undefined, /3=s1,s1 names s1 twice/],
   [['3'], 's1,s2,s3,s4,s5,s6,s7,s8', /too many replicas \(8\)/],

@@ -45,7 +45,7 @@ test.each([
   expect([code, JSON.parse(out)]).toMatchObject([1, { errors: 0 }]);
   expect(JSON.parse(out).operations).toBeGreaterThanOrEqual(3);
   expect(JSON.parse(readFileSync(file, 'utf8')).result).toEqual(JSON.parse(out));
-  expect(err).toMatch(/"FLOTILLA_ABORTED".*stopped by a signal: the result is of the time until then/);
+  expect(err).toMatch(/"FLOTILLA_ABORTED".*stopped by a signal: the result is partial/);
 });
 
 test('bench reports no result if stopped during warm-up', async () => {
@@ -53,7 +53,7 @@ test('bench reports no result if stopped during warm-up', async () => {
   const file = join(directory, 'result.json');
   const { code, out, err } = await runHere(['bench', '--warmup=1h', '--out', file]);
   expect([code, out, existsSync(file)]).toEqual([1, '', false]);
-  expect(err).toContain('stopped by a signal in its warm-up: nothing was measured');
+  expect(err).toContain('stopped by a signal during warm-up: nothing was measured');
 });
 
 test('a progress line includes the errors of that second, if any', async () => {

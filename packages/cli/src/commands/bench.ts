@@ -117,7 +117,7 @@ async function compare(output: Output, [before, after]: readonly [string, string
 function secondText({ number, operations, errors, latencies }: Second): string {
   const [half, most] = [latencies.percentileMs(50).toFixed(1), latencies.percentileMs(99).toFixed(1)];
   const failed = errors > 0 ? `, ${plural(errors, 'error')}` : '';
-  return `${number} s: ${countText(operations)} operations${failed}, p50 ${half} ms, p99 ${most} ms`;
+  return `${number} s: ${plural(operations, 'operation')}${failed}, p50 ${half} ms, p99 ${most} ms`;
 }
 
 function resultText(result: BenchResult): string {

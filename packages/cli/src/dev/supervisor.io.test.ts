@@ -45,10 +45,10 @@ test("the cluster shuts down with an error if a restarting store's log cannot be
   s2.emit('exit', undefined, 'SIGKILL');
   vi.runOnlyPendingTimers();
 
-  const why = `cannot use ${logDirectory}: a file of that name is in the way (EEXIST)`;
+  const why = `cannot use ${logDirectory}: the file already exists (EEXIST)`;
   await expect(running).rejects.toMatchObject({
     exitCode: 1,
-    message: expect.stringContaining(`store s2 could not be started again: ${why}`),
+    message: expect.stringContaining(`store s2 could not be restarted: ${why}`),
   });
   expect(s1.stdin.writableEnded).toBe(true);
 });

@@ -26,8 +26,10 @@ function seen(
 }
 
 test('progress shows the phase and log lag of a replacement', () => {
-  expect(seen(false, undefined)).toEqual(['group 1  s1 -> s4  waits for the new store']);
-  expect(seen(false, { role: 'unknown', match: 0 })).toEqual(['group 1  s1 -> s4  waits for the new store']);
+  expect(seen(false, undefined)).toEqual(['group 1  s1 -> s4  waiting for the new store']);
+  expect(seen(false, { role: 'unknown', match: 0 })).toEqual([
+    'group 1  s1 -> s4  waiting for the new store',
+  ]);
   expect(seen(false, { role: 'learner', match: 200 })).toEqual([
     'group 1  s1 -> s4  copying, 3,000 entries to go',
   ]);
@@ -38,13 +40,13 @@ test('progress shows the phase and log lag of a replacement', () => {
 
 test("drain progress lists all remaining replicas, including the controller's", () => {
   expect(seen(false, undefined, { store: 's1' })).toEqual([
-    'group 1  s1 -> s4  waits for the new store',
-    'group 2  s1  waits for its turn',
+    'group 1  s1 -> s4  waiting for the new store',
+    'group 2  s1  queued',
   ]);
   expect(seen(false, undefined, { store: 's2' })).toEqual([
-    'controller  s2  waits for its turn',
-    'group 1  s2  waits for its turn',
-    'group 2  s2  waits for its turn',
+    'controller  s2  queued',
+    'group 1  s2  queued',
+    'group 2  s2  queued',
   ]);
 });
 
@@ -59,7 +61,7 @@ test('a lost quorum is reported with the missing stores, but an election is not'
   expect(told('candidate', 'unknown', 'unknown')).toEqual([
     'group 1  s1  waiting for a quorum: the replicas on s2, s3 are unavailable; see flotilla doctor',
   ]);
-  expect(told('candidate', 'follower', 'unknown')).toEqual(['group 1  s1  waits for its turn']);
+  expect(told('candidate', 'follower', 'unknown')).toEqual(['group 1  s1  queued']);
 });
 
 const copying: ReplicaProgress = { gid: 1, from: 's1', to: 's4', phase: 'copying', lag: 9 };

@@ -1,4 +1,4 @@
-import { countText } from '@flotilla/base';
+import { plural } from '@flotilla/base';
 import type { ClusterConfig, ClusterStatus } from '@flotilla/client';
 
 /** The phase of a replica replacement, derived from the config and status. */
@@ -77,7 +77,7 @@ const phaseWords: Readonly<Record<ReplicaPhase, string>> = {
 export function progressText({ gid, from, to, phase, lag, missing }: ReplicaProgress): string {
   const name = gid === 0 ? 'controller' : `group ${gid}`;
   const way = to === '' ? from : `${from} -> ${to}`;
-  const left = phase === 'copying' && lag !== undefined ? `, ${countText(lag)} entries to go` : '';
+  const left = phase === 'copying' && lag !== undefined ? `, ${plural(lag, 'entry', 'entries')} to go` : '';
   const why =
     missing === undefined
       ? ''

@@ -65,12 +65,12 @@ describe('the live view', () => {
     expect(screens[0]).toEqual([
       '17/4  1 -> 3  copying  50 %  [==============>               ]',
       '17/5  1 -> 3  waiting',
-      '2 moves: 1 under way, 1 waiting',
+      '2 moves: 1 in progress, 1 waiting',
     ]);
     expect(terminal.screen).toEqual([
       '17/4  1 -> 3  done                                    writes paused 38 ms',
       '17/5  1 -> 3  done                                    writes paused 41 ms',
-      '2 moves: 2 done; took 0.6 s; longest pause of writes 41 ms',
+      '2 moves: 2 done; took 0.6 s; longest write pause 41 ms',
     ]);
     expect([script.polls, terminal.isCursorShown]).toEqual([3, true]);
   });
@@ -112,7 +112,7 @@ describe('the live view', () => {
     expect(terminal.screen).toEqual([
       '17/4  1 -> 3  ended',
       '17/5  1 -> 3  done                                     writes paused 38 ms',
-      '2 moves: 1 done, 1 ended unseen; took 0.3 s; longest pause of writes 38 ms',
+      '2 moves: 1 done, 1 ended (result unknown); took 0.3 s; longest write pause 38 ms',
     ]);
   });
 
@@ -144,7 +144,7 @@ describe('the live view', () => {
     const notes: (string | undefined)[] = [];
     script.onPause = () => notes.push(terminal.screen[2]);
     await watchLive(script, terminal);
-    const note = 'no answer from the cluster: the controller has no leader';
+    const note = 'no response from the cluster: the controller has no leader';
     expect(notes).toEqual([undefined, note, note]);
     expect(terminal.screen[0]).toContain('done');
   });

@@ -78,7 +78,8 @@ export function entryLines(entries: readonly EntryReport[], withKeys: boolean): 
 
 export function entryJson({ parts, ...entry }: EntryReport, withKeys: boolean): Record<string, unknown> {
   const commands = parts.map(({ name, shard, key }) => ({
-    ...{ name, shard },
+    name,
+    shard,
     ...(withKeys && key !== undefined ? jsonField('key', key) : {}),
   }));
   return { ...entry, commands };
@@ -112,8 +113,13 @@ function shardTable(shards: ReplicaReport['shards']): string[] {
       { title: 'SESSIONS', align: 'right' },
     ],
     shards.map(({ shard, state, epoch, revision, records, bytes, sessions }) => [
-      ...[String(shard), state, String(epoch), String(revision), countText(records)],
-      ...[bytesText(bytes), countText(sessions)],
+      String(shard),
+      state,
+      String(epoch),
+      String(revision),
+      countText(records),
+      bytesText(bytes),
+      countText(sessions),
     ]),
   );
 }

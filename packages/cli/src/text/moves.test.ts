@@ -79,14 +79,14 @@ describe('a plan', () => {
       '   1   3      4   40 MiB  1-3,9',
       '   2   3      2  1.0 KiB  40-41',
       '',
-      '7 shards, 40 MiB, about 3.0 s if the stores have time to spare',
+      '7 shards, 40 MiB, about 3.0 s on lightly loaded stores',
     ]);
   });
 
   test('notes when it is truncated', () => {
     const plan = { moves: [{ shard: 1, from: 1, to: 3, bytes: 7 }], count: 1024, bytes: 9000, seconds: 125 };
     expect(planLines(plan).at(-1)).toBe(
-      '1,024 shards (the first 1 of them are listed), 8.8 KiB, about 2 min 5 s if the stores have time to spare',
+      '1,024 shards (the first 1 of them are listed), 8.8 KiB, about 2 min 5 s on lightly loaded stores',
     );
   });
 });
@@ -102,7 +102,7 @@ describe('the summary of moves', () => {
       done(6, 38),
     ];
     expect(summaryLine(moves, 4000)).toBe(
-      '6 moves: 2 done, 2 under way, 1 waiting, 1 paused; 32 MiB/s; about 2.8 s left; longest pause of writes 38 ms',
+      '6 moves: 2 done, 2 in progress, 1 waiting, 1 paused; 32 MiB/s; about 2.8 s left; longest write pause 38 ms',
     );
     expect(summaryLine([waiting(3)], 0)).toBe('1 move: 1 waiting');
   });
@@ -123,7 +123,7 @@ describe('the summary of moves', () => {
   test('shows the elapsed time when all moves have finished', () => {
     const ended = move(2, { state: 'ended', bytesPerSecond: 0 });
     expect(summaryLine([done(5, 1200), { ...waiting(6), state: 'cancelled' }, ended], 14_000)).toBe(
-      '3 moves: 1 done, 1 cancelled, 1 ended unseen; took 14 s; longest pause of writes 1.2 s',
+      '3 moves: 1 done, 1 cancelled, 1 ended (result unknown); took 14 s; longest write pause 1.2 s',
     );
   });
 });
@@ -132,23 +132,23 @@ describe('the live view', () => {
   test('shows a bar for each running move and the pause of each finished one', () => {
     const moves = [
       move(4),
-      { ...waiting(5), problem: 'group 3 has no leader, and nobody can say when it will have one again' },
+      { ...waiting(5), problem: 'group 3 has no leader, and the move is blocked until the group elects one' },
       done(6, 38),
       move(7, { problem: 'the source is slow' }),
     ];
     expect(liveLines(moves, 2000, '', { columns: 110, rows: 24 })).toEqual([
       '17/4  1 -> 3  copying  42 %  [============>                 ]  16 MiB/s  1.5 s left',
-      '17/5  1 -> 3  waiting        group 3 has no leader, and nobody can say when it will have one again',
+      '17/5  1 -> 3  waiting        group 3 has no leader, and the move is blocked until the group elects one',
       '17/6  1 -> 3  done                                                       writes paused 38 ms',
       '17/7  1 -> 3  copying  42 %  [============>                 ]  16 MiB/s  1.5 s left  the source is slow',
-      '4 moves: 1 done, 2 under way, 1 waiting; 32 MiB/s; about 2.8 s left; longest pause of writes 38 ms',
+      '4 moves: 1 done, 2 in progress, 1 waiting; 32 MiB/s; about 2.8 s left; longest write pause 38 ms',
     ]);
   });
 
   test('shortens its bars, then drops them, then cuts its lines: nothing is wider than the terminal', () => {
     const moves = [move(4), waiting(5), done(6, 38)];
     for (let columns = 1; columns < 120; columns++) {
-      const lines = liveLines(moves, 2000, 'no answer from the cluster', { columns, rows: 24 });
+      const lines = liveLines(moves, 2000, 'no response from the cluster', { columns, rows: 24 });
       for (const line of lines) expect(line.length).toBeLessThan(columns);
     }
     expect(liveLines([move(4)], 0, '', { columns: 60, rows: 24 })[0]).toBe(
@@ -196,7 +196,7 @@ describe('the live view', () => {
       }
     }
     expect(liveLines(moves, 0, '', { columns: 80, rows: 6 }).slice(3, 4)).toEqual([
-      'and 27 under way, 2 waiting',
+      'and 27 in progress, 2 waiting',
     ]);
   });
 });

@@ -16,7 +16,7 @@ test('status lists problems first, with evidence and fixes', () => {
       severity: 'warning' as const,
       what: 'the disk is full',
       evidence: '',
-      next: 'give it room',
+      next: 'give it more space',
       command: '',
     },
   ];
@@ -30,7 +30,7 @@ test('status lists problems first, with evidence and fixes', () => {
     '    flotilla store --id s2',
     '',
     'The disk is full.',
-    '  Give it room.',
+    '  Give it more space.',
     '',
   ]);
 });

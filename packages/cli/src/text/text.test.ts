@@ -1,4 +1,3 @@
-import { bytesText, countText, plural, timeText } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
 import { bytesOfHex, bytesOfText, jsonField, jsonRecord, shown } from './bytes.ts';
 import { progressLine } from './progress.ts';
@@ -36,30 +35,7 @@ describe('formatted bytes', () => {
     expect(bytesOfHex('0x00FF', 'key')).toEqual(bytes(0, 255));
     expect(bytesOfHex('', 'key')).toEqual(bytes());
     expect(() => bytesOfHex('xyz', 'the key')).toThrow(/the key "xyz" is not hexadecimal/);
-    expect(() => bytesOfText('\ud800', 'the key')).toThrow(/half a surrogate pair/);
-  });
-});
-
-describe('numbers for people', () => {
-  test('have parts, units and plurals', () => {
-    expect([countText(1234567), countText(12), plural(1, 'shard'), plural(0, 'shard')]).toEqual([
-      '1,234,567',
-      '12',
-      '1 shard',
-      '0 shards',
-    ]);
-    expect([bytesText(0), bytesText(1023), bytesText(1536), bytesText(5 * 1024 ** 3)]).toEqual([
-      '0 B',
-      '1023 B',
-      '1.5 KiB',
-      '5.0 GiB',
-    ]);
-    expect([timeText(1_234), timeText(12_345), timeText(125_000), timeText(3_900_000)]).toEqual([
-      '1.2 s',
-      '12 s',
-      '2 min 5 s',
-      '1 h 5 min',
-    ]);
+    expect(() => bytesOfText('\ud800', 'the key')).toThrow(/a lone surrogate/);
   });
 });
 

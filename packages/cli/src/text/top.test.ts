@@ -6,7 +6,11 @@ import { topLines } from './top.ts';
 const busy = status({
   groups: [group(0), group(1, { operations: 40 }), group(2, { operations: 1_200 })],
   hottest: Array.from({ length: 20 }, (_, at) => ({
-    ...{ shard: at, gid: 2, operations: 100 - at, cpuMs: 12, bytes: 2_048 },
+    shard: at,
+    gid: 2,
+    operations: 100 - at,
+    cpuMs: 12,
+    bytes: 2_048,
   })),
 });
 
@@ -19,7 +23,16 @@ test('top shows health, then stores, then groups and shards by load', () => {
     'STORE  STATE  LEADS  OPS/S    READS  WRITES  LOG SYNC  ROUND TRIP  CLOCK  DISK FREE',
   ]);
   expect(lines.find((line) => line.startsWith('s1'))?.split(/ {2,}/)).toEqual([
-    ...['s1', 'up', '1', '1,240', '0.50 ms', '5.0 ms', '1.3 ms', '0.40 ms', '0 ms', '1.0 GiB'],
+    's1',
+    'up',
+    '1',
+    '1,240',
+    '0.50 ms',
+    '5.0 ms',
+    '1.3 ms',
+    '0.40 ms',
+    '0 ms',
+    '1.0 GiB',
   ]);
   const groups = lines.slice(lines.findIndex((line) => line.includes('LEADER')) + 1);
   expect(groups.slice(0, 3).map((line) => line.trim().split(' ')[0])).toEqual(['2', '1', 'controller']);
@@ -58,16 +71,23 @@ test('a poll error replaces the headline, with problems listed below', () => {
 test('doctor shows findings, fixes and measurements', () => {
   const problem = { severity: 'advice' as const, what: 'a', evidence: 'b', next: 'c', command: 'd' };
   expect(doctorLines(status({ problems: [problem] }))).toEqual([
-    ...['Healthy: 3 stores up.', '', 'Advice: A.', '  B.', '  C:', '    d', '', 'Measured:'],
+    'Healthy: 3 stores up.',
+    '',
+    'Advice: A.',
+    '  B.',
+    '  C:',
+    '    d',
+    '',
+    'Measured:',
     '  stores: 3 of 3 up',
     '  replicas: 9 of 9 active',
     '  clocks: s1 has the largest offset, 0 ms',
     '  disks: s1 has the least free space, 1.0 GiB; the slowest log commit takes 1.3 ms, on s1',
     '  network: the slowest round trip takes 0.40 ms, from s1',
     '  versions: 0.1.0',
-    '  moves: none under way',
+    '  moves: none in progress',
   ]);
-  expect(doctorLines(status())[2]).toBe('Nothing was found that needs a hand.');
+  expect(doctorLines(status())[2]).toBe('No problems found.');
   const idle = status({ stores: [{ ...store('s1'), syncMs: 0 }] });
-  expect(doctorLines(idle).find((line) => line.includes('disks'))).toMatch(/; nothing was written lately$/);
+  expect(doctorLines(idle).find((line) => line.includes('disks'))).toMatch(/; no recent writes$/);
 });

@@ -71,9 +71,13 @@ function storeSection({ stores, groups }: StatusInput): Section {
       ({ storeId, up, leaders, readMs, writeMs, syncMs, roundTripMs, clockAheadMs, diskFreeBytes }) =>
         up
           ? [
-              ...[storeId, 'up', String(leaders), countText(load(storeId))],
+              storeId,
+              'up',
+              String(leaders),
+              countText(load(storeId)),
               ...[readMs, writeMs, syncMs, roundTripMs].map(latencyText),
-              ...[`${clockAheadMs > 0 ? '+' : ''}${Math.round(clockAheadMs)} ms`, bytesText(diskFreeBytes)],
+              `${clockAheadMs > 0 ? '+' : ''}${Math.round(clockAheadMs)} ms`,
+              bytesText(diskFreeBytes),
             ]
           : [storeId, 'down'],
     ),
@@ -106,8 +110,11 @@ function shardSection({ hottest }: StatusInput): Section {
   return section(
     right('SHARD', 'GROUP', 'OPS/S', 'CPU', 'SIZE'),
     hottest.map(({ shard, gid, operations, cpuMs, bytes }) => [
-      ...[String(shard), String(gid), countText(operations)],
-      ...[`${(cpuMs / 10).toFixed(1)} %`, bytesText(bytes)],
+      String(shard),
+      String(gid),
+      countText(operations),
+      `${(cpuMs / 10).toFixed(1)} %`,
+      bytesText(bytes),
     ]),
   );
 }

@@ -41,7 +41,9 @@ test('top redraws through an outage and restores the cursor', async () => {
 
 test('a failed first poll is an error', async () => {
   const terminal = new FakeTerminal();
-  await expect(watchTop(sourceOf([new Error('nobody there')]), terminal)).rejects.toThrow('nobody there');
+  await expect(watchTop(sourceOf([new Error('connection refused')]), terminal)).rejects.toThrow(
+    'connection refused',
+  );
   expect(terminal.writes).toBe(0);
 });
 

@@ -46,7 +46,7 @@ describe('a load line', () => {
     ['{"key":"a"}', /"value" is missing/],
     ['{"key":"","value":1}', /the key is empty/],
     ['{"keyHex":"0","value":1}', /not hexadecimal/],
-    ['{"key":"\\ud800","value":1}', /half a surrogate pair/],
+    ['{"key":"\\ud800","value":1}', /a lone surrogate/],
   ])('%s is refused with a reason', (line, reason) => {
     expect(() => parseRecordLine(line)).toThrow(reason);
   });

@@ -1,8 +1,6 @@
-import { plural } from '@flotilla/base';
+import { listed, plural } from '@flotilla/base';
 import type { UpgradeStatus } from '@flotilla/client';
 import { tableLines } from '../text/table.ts';
-
-const GROUPS_SHOWN = 8;
 
 export function upgradeHeadline({
   state,
@@ -18,9 +16,7 @@ export function upgradeHeadline({
       return `Ready: the cluster uses format ${format}; flotilla upgrade finalize switches it to format ${targetFormat}`;
     case 'finalizing': {
       const switched = `${groups - pendingGroups.length} of ${plural(groups, 'group')}`;
-      const shown = pendingGroups.slice(0, GROUPS_SHOWN).join(', ');
-      const more = pendingGroups.length > GROUPS_SHOWN ? ', …' : '';
-      return `Finalizing: ${switched} switched to format ${format}; waiting for group ${shown}${more}`;
+      return `Finalizing: ${switched} switched to format ${format}; waiting for ${pendingGroups.length === 1 ? 'group' : 'groups'} ${listed(pendingGroups)}`;
     }
     case 'finalized':
       return `Finalized: the cluster uses format ${format}`;

@@ -18,7 +18,7 @@ describe('the token file', () => {
     const lengths = [16, 1024].map((length) => 'x'.repeat(length));
     expect(parseTokens(lengths.join('\n'))).toEqual(lengths);
     for (const wrong of ['secret'.padEnd(15, 'x'), 'secret'.padEnd(1025, 'x'), 'secret secret secret']) {
-      expect(() => parseTokens(`${good}\n${wrong}`)).toThrow(/^line 2 is no token: use 16 to 1024 /);
+      expect(() => parseTokens(`${good}\n${wrong}`)).toThrow(/^line 2 is not a valid token: use 16 to 1024 /);
       expect(() => parseTokens(wrong)).not.toThrow(/secret/);
     }
   });
@@ -96,7 +96,7 @@ describe('authentication', () => {
     for (const none of [undefined, '', 'Bearer', 'Digest x', good]) {
       expect(gate.refusal(ask(none))).toEqual({
         status: 401,
-        text: 'this needs a token, or a certificate of this cluster',
+        text: 'authentication requires a token, or a certificate of this cluster',
       });
     }
   });

@@ -77,8 +77,8 @@ describe('store settings', () => {
   });
 
   test('invalid YAML or a wrong structure is reported with its line', () => {
-    expect(mistakeOf({ file: yaml('data: d\n\tlisten: 1') })).toMatch(/^store\.yaml:2: this is not YAML/);
-    expect(mistakeOf({ file: yaml('- a\n') })).toMatch(/^store\.yaml:1: settings are wanted here/);
+    expect(mistakeOf({ file: yaml('data: d\n\tlisten: 1') })).toMatch(/^store\.yaml:2: invalid YAML/);
+    expect(mistakeOf({ file: yaml('- a\n') })).toMatch(/^store\.yaml:1: expected one setting per line/);
     expect(mistakeOf({ file: yaml('data:\n  a: 1\n') })).toMatch(
       /^store\.yaml:1: data: expected a single value/,
     );
@@ -120,7 +120,7 @@ describe('store settings', () => {
     for (const name of ['TLS_CERT', 'TLS_KEY', 'TLS_CA', 'TOKEN_FILE']) {
       for (const text of ['-----BEGIN PRIVATE KEY----- secret', 'secret\nsecret']) {
         expect(mistakeOf({ flags: { data: 'd' }, environment: { [`FLOTILLA_${name}`]: text } })).toBe(
-          `FLOTILLA_${name}: this looks like what a file holds: write it to a file, and give the path of that`,
+          `FLOTILLA_${name}: this looks like file contents rather than a path: write it to a file and pass the path`,
         );
       }
     }
@@ -141,7 +141,7 @@ describe('store settings', () => {
     ]);
     expect(listed('')).toEqual([]);
     for (const origins of ['https://a.example/', 'a.example', '*', 'null']) {
-      expect(mistakeOf({ flags: { data: 'd', origins } })).toMatch(/is not the origin of a web page/);
+      expect(mistakeOf({ flags: { data: 'd', origins } })).toMatch(/is not a web origin/);
     }
   });
 
@@ -154,12 +154,12 @@ describe('store settings', () => {
     const found = (bootstrap: string) => mistakeOf({ flags: { data: 'd', id: 's9', bootstrap } });
     expect(found('s1,s2')).toMatch(/^--bootstrap: this store is s9, which is not among s1,s2/);
     expect(found('s9,s9')).toBe('--bootstrap: store s9 is named twice');
-    expect(found('s1,s2,s3,s4,s5,s6,s7,s9')).toMatch(/^--bootstrap: 8 stores cannot found group 0/);
+    expect(found('s1,s2,s3,s4,s5,s6,s7,s9')).toMatch(/^--bootstrap: 8 stores cannot bootstrap group 0/);
   });
 
   test('a store outside the bootstrap list is accepted with --join', () => {
     const flags = { data: 'd', id: 's4', bootstrap: 's1,s2,s3' };
-    expect(mistakeOf({ flags })).toMatch(/^--bootstrap: .* s1,s2,s3: name it too, or --join them$/);
+    expect(mistakeOf({ flags })).toMatch(/^--bootstrap: .* s1,s2,s3: add it to the list, or set --join$/);
     expect(load({ flags: { ...flags, join: 's1:7401' } }).config.join).toEqual(['s1:7401']);
   });
 

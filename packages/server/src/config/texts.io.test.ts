@@ -6,7 +6,9 @@ import { parseSecretPath } from './texts.ts';
 
 test('a token passed as a path is rejected without being echoed', () => {
   for (const token of ['0123456789abcdef', 'AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBka/xwdHh8=']) {
-    expect(() => parseSecretPath(token)).toThrow(/^there is no such file, and its name may be a token/);
+    expect(() => parseSecretPath(token)).toThrow(
+      /^there is no such file, and the name is hidden because it may be a token/,
+    );
     expect(() => parseSecretPath(token)).not.toThrow(token);
   }
 });

@@ -50,7 +50,15 @@ describe('sizes', () => {
   test('are written back in their shortest form', () => {
     const sizes = [0, 1, 1_000, 1_024, 16_000_000, 16_777_216, 1_500_000_000, 2 ** 31, 1_234_567];
     expect(sizes.map(sizeText)).toEqual([
-      ...['0B', '1B', '1KB', '1KiB', '16MB', '16MiB', '1500MB', '2GiB', '1234567B'],
+      '0B',
+      '1B',
+      '1KB',
+      '1KiB',
+      '16MB',
+      '16MiB',
+      '1500MB',
+      '2GiB',
+      '1234567B',
     ]);
     for (const size of sizes) expect(parseBytes(sizeText(size))).toBe(size);
   });

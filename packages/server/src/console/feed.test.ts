@@ -13,7 +13,9 @@ beforeEach(() => {
   surveys = 0;
   const status = { configNumber: 1, health: 'healthy', groups: [] } as unknown as ClusterOverview['status'];
   feed = new ConsoleFeed({
-    ...{ storeId: 's1', clock: time, timers: time },
+    storeId: 's1',
+    clock: time,
+    timers: time,
     overview: (done) => {
       surveys++;
       done({ status, owners: [1], operations: [5], bytes: [9], moves: [] });

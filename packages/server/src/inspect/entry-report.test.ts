@@ -5,7 +5,7 @@ test('a listing that starts after a corrupt run omits it', () => {
   const entry = (index: number) => ({ index, term: 1, kind: 0 as const, data: new Uint8Array() });
   const runs = function* () {
     yield { first: 1, entries: [entry(1)], damage: undefined };
-    yield { first: 2, entries: [], damage: 'the checksum does not fit' };
+    yield { first: 2, entries: [], damage: 'checksum mismatch' };
     yield { first: 5, entries: [entry(5), entry(6)], damage: undefined };
   };
   const log = {
