@@ -112,7 +112,7 @@ describe('the live view', () => {
     expect(terminal.screen).toEqual([
       '17/4  1 -> 3  ended',
       '17/5  1 -> 3  done                                     writes paused 38 ms',
-      '2 moves: 1 done, 1 ended (result unknown); took 0.3 s; longest write pause 38 ms',
+      '2 moves: 1 done, 1 ended (unknown); took 0.3 s; longest write pause 38 ms',
     ]);
   });
 

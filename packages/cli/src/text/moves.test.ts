@@ -123,7 +123,7 @@ describe('the summary of moves', () => {
   test('shows the elapsed time when all moves have finished', () => {
     const ended = move(2, { state: 'ended', bytesPerSecond: 0 });
     expect(summaryLine([done(5, 1200), { ...waiting(6), state: 'cancelled' }, ended], 14_000)).toBe(
-      '3 moves: 1 done, 1 cancelled, 1 ended (result unknown); took 14 s; longest write pause 1.2 s',
+      '3 moves: 1 done, 1 cancelled, 1 ended (unknown); took 14 s; longest write pause 1.2 s',
     );
   });
 });

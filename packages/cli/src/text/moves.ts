@@ -156,7 +156,7 @@ function countsText(moves: readonly MoveInput[]): string {
   const counts = [
     [count('done'), 'done'],
     [count('cancelled'), 'cancelled'],
-    [count('ended'), 'ended (result unknown)'],
+    [count('ended'), 'ended (unknown)'],
     [underWay, 'in progress'],
     [count('waiting'), 'waiting'],
     [count('paused'), 'paused'],
