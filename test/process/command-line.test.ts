@@ -36,7 +36,7 @@ describe('help', () => {
     expect(code).toBe(0);
     for (const command of commands) expect(out).toMatch(new RegExp(`^ {2}${command}\\b`, 'm'));
     expect(out.split('\n').at(-1)).toBe(
-      'Exit codes: 0 done, 1 wrong usage or refused, 2 cluster degraded, 3 unavailable.',
+      'Exit codes: 0 success, 1 usage error or request rejected, 2 cluster degraded, 3 unavailable.',
     );
   });
 
@@ -68,31 +68,31 @@ describe('a mistake', () => {
     [['sttaus'], /unknown command 'sttaus' \(Did you mean status\?\)/],
     [['get', 'a', '--jsno'], /unknown option '--jsno' \(Did you mean --json\?\)/],
     [['get'], /missing required argument 'key'/],
-    [['put', 'a'], /the value is missing: write it after the key, or use --file FILE/],
-    [['put', 'a', 'b', '--file', '-'], /a value and --file exclude each other/],
+    [['put', 'a'], /the value is missing: pass it after the key, or use --file FILE/],
+    [['put', 'a', 'b', '--file', '-'], /a value and --file are mutually exclusive/],
     [['put', '', 'b'], /the key is empty: a key has 1 to 1024 bytes/],
     [['put', 'xyz', '00', '--hex'], /the key "xyz" is not hexadecimal/],
     [['get', 'a', '--timeout', '5'], /--timeout: "5" is not a duration: write a number and ms, s, m or h/],
     [['get', 'a', '--read', 'eventual'], /--read: "eventual" is not a read level/],
     [['get', 'a', '--endpoints', 'a:b:c'], /--endpoints: "a:b:c" is not an address/],
-    [['incr', 'a', '1.5'], /"1.5" is not a whole number of 64 bits/],
-    [['incr', 'a', '9223372036854775808'], /is not a whole number of 64 bits/],
-    [['join', '0', '--stores', 's1'], /0 is the controller group/],
+    [['incr', 'a', '1.5'], /"1.5" is not a 64-bit integer/],
+    [['incr', 'a', '9223372036854775808'], /is not a 64-bit integer/],
+    [['join', '0', '--stores', 's1'], /0 is reserved for the controller group/],
     [['join', '1'], /group 1 has no stores: add --stores s1,s2,s3, or write 1=s1,s2,s3 for each group/],
-    [['join', '1=s1', '--stores', 's1'], /--stores and 1=s1 exclude each other/],
+    [['join', '1=s1', '--stores', 's1'], /--stores and 1=s1 are mutually exclusive/],
     [['join', '1', '--stores', 's1,,s2'], /--stores: "" is not a store id/],
     [['join', '1', '--stores', 's1,s1'], /--stores names s1 twice/],
     [['move', 'x', '1'], /"x" is not a shard/],
     [['cancel', '17-4'], /"17-4" is not a move: use 17 for all moves of config 17, or 17\/4/],
     [['policy', '--auto', 'yes'], /--auto: "yes" is neither on nor off/],
-    [['policy', '--move-rate', '16'], /--move-rate: "16" is not a rate: write bytes a second, like 16MB/],
+    [['policy', '--move-rate', '16'], /--move-rate: "16" is not a rate: use bytes per second, like 16MB/],
     [['policy', '--moves-per-store', '65'], /--moves-per-store: "65" is not a whole number from 1 to 64/],
     [['bench', '--workload', 'writes'], /--workload: "writes" is unknown: use put, get, .* or ycsb-f/],
     [['bench', '--callers', '0'], /--callers: "0" is not a whole number from 1 to 65536/],
-    [['load', '/no/such/file.jsonl'], /cannot use \/no\/such\/file.jsonl: there is no such file/],
+    [['load', '/no/such/file.jsonl'], /cannot use \/no\/such\/file.jsonl: no such file or directory/],
     [['dev', '--stores', '0'], /--stores: "0" is not a whole number from 1 to 32/],
     [['dev', '--groups', '3', '--shards', '2'], /--groups 3 is more than --shards 2/],
-    [['dev', '--port', '65535'], /--port 65535 leaves no room for 3 stores/],
+    [['dev', '--port', '65535'], /--port 65535 is too high for 3 stores/],
   ] as const)('in flotilla %j is told in one clear line, exit code 1', async (args, message) => {
     const { code, out, err } = await call(args);
     expect(err).toMatch(message);
@@ -140,7 +140,7 @@ describe('settings of a store', () => {
     const { code, err } = await flotilla(['store', '--id', 's1', '--data', 'x', '--listen', '0.0.0.0:7401']);
     expect(code).toBe(1);
     expect(err).toMatch(/--listen: 0\.0\.0\.0:7401 can be reached from other machines/);
-    expect(err).toMatch(/--advertise: nobody can dial 0\.0\.0\.0:7401/);
+    expect(err).toMatch(/--advertise: 0\.0\.0\.0:7401 is a wildcard address/);
   });
 });
 
@@ -167,7 +167,7 @@ describe('a port that is taken', () => {
     server.close();
     expect([code, out]).toEqual([1, '']);
     expect(err).toBe(
-      `error: cannot listen on 127.0.0.1:${port + 1}: something listens there already, perhaps another flotilla dev. Stop it, or choose other ports with --port.`,
+      `error: cannot listen on 127.0.0.1:${port + 1}: address already in use, possibly by another flotilla dev. Free the ports, or choose others with --port.`,
     );
   });
 });

@@ -166,7 +166,7 @@ describe('many keys', () => {
     const scan = commandLine(['scan', '""', '--endpoints', cluster.endpoints.join(',')]);
     const full = runShell(`sh -c '${scan} > /dev/full'`);
     expect((await full.exit).code).toBe(1);
-    expect(full.err.join()).toMatch(/^error: the output is not complete: the disk is full \(ENOSPC\)/);
+    expect(full.err.join()).toMatch(/^error: the output is incomplete: the disk is full \(ENOSPC\)/);
   });
 
   test('dump writes what load reads, whatever the bytes', async () => {
@@ -193,7 +193,7 @@ describe('many keys', () => {
     writeFileSync(file, `${lines.join('\n')}\n`);
     const stopped = await cluster.run(['load', file]);
     expect(stopped.code).toBe(1);
-    expect(stopped.err).toContain(`error: ${file}:2: there is no "value"`);
+    expect(stopped.err).toContain(`error: ${file}:2: "value" is missing`);
     expect((await cluster.run(['get', 'load/4'])).code).toBe(1);
     const whole = await cluster.run(['load', file, '--continue-on-error']);
     expect(whole.code).toBe(1);

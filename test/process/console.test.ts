@@ -100,7 +100,7 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     await picture('moving');
     expect((await cluster.run(['policy', '--move-rate', 'unlimited'])).code).toBe(0);
     await page.locator('.shard[data-owner="3"]').nth(20).waitFor();
-    await page.locator('#events li', { hasText: 'went from group' }).first().waitFor();
+    await page.locator('#events li', { hasText: 'moved from group' }).first().waitFor();
   });
 
   test('names a store that is lost, with the line that brings it back', async () => {

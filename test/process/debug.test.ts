@@ -78,7 +78,7 @@ test('a debug bundle holds what a maintainer asks for, no data, and names the st
   expect(result).toEqual({
     file: partly,
     bytes: statSync(partly).size,
-    missing: ['store s3: it does not answer'],
+    missing: ['store s3: not responding'],
   });
   expect(read(partly).bundle).toMatchObject({ status: { health: 'degraded' }, missing: result?.missing });
 });

@@ -97,9 +97,7 @@ describe('flotilla dev', () => {
     const { directory, port } = cluster;
     const { code, err } = await flotilla(devArgs(directory, port, 1));
     expect(code).toBe(1);
-    expect(JSON.parse(err).error.message).toMatch(
-      /something listens there already, perhaps another flotilla dev/,
-    );
+    expect(JSON.parse(err).error.message).toMatch(/address already in use, possibly by another flotilla dev/);
     await cluster.stop();
   });
 
@@ -124,7 +122,7 @@ describe('flotilla dev', () => {
     const { code, err } = await flotilla(devArgs(one.directory, one.port, 3));
     expect(code).toBe(1);
     expect(JSON.parse(err).error.message).toMatch(
-      /s2 belongs to cluster \w+, but .*s1 to cluster \w+: move the one that is wrong out of the way/,
+      /s2 belongs to cluster \w+, but .*s1 to cluster \w+: move one of them elsewhere/,
     );
   });
 
@@ -169,8 +167,8 @@ describe('flotilla dev', () => {
     const second = await Cluster.start({ directory, stores: 1, args });
     expect(second.dev.err.slice(0, 3)).toEqual([
       `flotilla dev: continuing with 1 store and the data in ${directory}`,
-      'warning: --groups is for a new cluster: this one keeps the groups that it has',
-      'warning: --shards is for a new cluster: this one keeps the shards that it has',
+      'warning: --groups applies only to a new cluster and is ignored',
+      'warning: --shards applies only to a new cluster and is ignored',
     ]);
     await second.stop();
   });

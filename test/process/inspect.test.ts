@@ -84,7 +84,7 @@ test('the log of a stopped store tells terms, commands and entries, and nothing 
 
   const words = await flotilla(['inspect', 'log', stopped, '1']);
   expect(words.out).toMatch(/^group 1, incarnation \d+$/m);
-  expect(words.out).toContain('every checksum fits, and nothing is missing');
+  expect(words.out).toContain('all checksums match, and no entries are missing');
   expect(words.out).toMatch(/^ +1 +\d+ +0 {2}beginTerm$/m);
   expect(words.out).not.toContain('secret');
   const keys = await flotilla(['inspect', 'log', stopped, '1', '--keys']);
@@ -119,25 +119,25 @@ test('a damaged directory is told as far as it can be read, what is wrong with i
   const found = await flotilla(['inspect', 'state', changed]);
   expect(found.code).toBe(2);
   expect(found.out).toMatch(/^ {2}DAMAGED: records or sessions were lost; .*: \d+/m);
-  expect(found.out).toMatch(/^ {2}DAMAGED: values that do not fit their checksum, or cannot be read: \d+$/m);
+  expect(found.out).toMatch(/^ {2}DAMAGED: values that are unreadable or fail their checksum: \d+$/m);
   expect(found.out.match(/ serving /g)).toHaveLength(64);
   expect(found.out).not.toContain('secret');
   expect((await flotilla(['inspect', 'log', changed])).code).toBe(0);
   expect(everything(changed)).toEqual(before);
   const severed = await flotilla(['inspect', 'state', damagedCopy(Page.branch, KEY, 0xa5)]);
   expect(severed.code).toBe(2);
-  expect(severed.err).toContain('error: the state of other groups cannot be read: its pages are damaged');
+  expect(severed.err).toContain('error: the state of other groups cannot be read: its pages are corrupt');
   // LMDB ends the process that meets such a page.
   const blank = await flotilla(['inspect', 'state', damagedCopy(Page.leaf, LOST, 0)]);
   expect(blank.code).toBe(2);
   expect(blank.out).toMatch(/^controller group/m);
-  expect(blank.err).toMatch(/error: .*pages of the state are damaged so badly that reading ended there/);
+  expect(blank.err).toMatch(/error: .*corrupt state pages stopped the inspection/);
 });
 
 test('a group that the store does not have is told, with exit code 1', async () => {
   for (const what of ['log', 'state']) {
     const { code, err } = await flotilla(['inspect', what, stopped, '9']);
-    const why = 'error: the store has nothing of group 9: leave the number out to see all groups';
+    const why = 'error: the store has no data for group 9: omit the group ID to see all groups';
     expect([code, err]).toEqual([1, why]);
   }
 });
@@ -148,5 +148,5 @@ test('a folder without a store is refused and stays empty', async () => {
   expect([code, err]).toEqual([1, expect.stringContaining('holds no data of a store')]);
   expect(readdirSync(folder)).toEqual([]);
   const nothing = await flotilla(['inspect', 'disk', folder]);
-  expect(nothing.err).toBe('error: "disk" is nothing to look at: write inspect log, or inspect state');
+  expect(nothing.err).toBe('error: cannot inspect "disk": use inspect log or inspect state');
 });

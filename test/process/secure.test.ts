@@ -84,11 +84,11 @@ describe('a command and a store with TLS', () => {
     const ca = ['--tls-ca', file('ca.crt')];
     const failures = [
       [[], 3, /as one with TLS does/],
-      [ca, 1, /this needs a token, or a certificate of this cluster.*give this client a token/],
-      [[...ca, '--token-file', file('wrong')], 1, /the token is not valid here/],
-      [[...ca, '--token-file', file('ca.crt')], 1, /ca\.crt: line 1 is no token/],
-      [['--tls-cert', file('me.crt'), '--tls-key', file('me.key')], 1, /need --tls-ca too/],
-      [['--tls-ca', file('nowhere')], 1, /nowhere: there is no such file/],
+      [ca, 1, /authentication requires a token, or a certificate of this cluster.*give this client a token/],
+      [[...ca, '--token-file', file('wrong')], 1, /the token is not valid or has been revoked/],
+      [[...ca, '--token-file', file('ca.crt')], 1, /ca\.crt: line 1 is not a valid token/],
+      [['--tls-cert', file('me.crt'), '--tls-key', file('me.key')], 1, /require --tls-ca/],
+      [['--tls-ca', file('nowhere')], 1, /nowhere: no such file or directory/],
     ] as const;
     for (const [args, code, message] of failures) {
       const result = await run(['get', 'greeting', '--timeout', '20s', ...args]);

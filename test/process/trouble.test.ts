@@ -72,7 +72,7 @@ describe('doctor, status and top', () => {
       /the network from store s1 to store s2 is cut in this direction/i,
     );
     expect(code).toBe(2);
-    expect(out).toContain('stores: 3 of 3 answer');
+    expect(out).toContain('stores: 3 of 3 up');
     doors.release();
     await diagnosis(/^Healthy/);
   });

@@ -103,9 +103,11 @@ describe('a cluster with TLS and tokens', () => {
     expect(await attempt({ endpoints, tls: { ca: Buffer.from(ca), ...made } })).toBe('welcome');
 
     const without = await attempt({ endpoints, tls: { ca } });
-    expect(without).toMatch(/^FLOTILLA_REFUSED unauthenticated: .*this needs a token, or a certificate/);
+    expect(without).toMatch(
+      /^FLOTILLA_REFUSED unauthenticated: .*authentication requires a token, or a certificate/,
+    );
     const wrong = await attempt({ endpoints: first.address, tls: { ca }, token: nextToken });
-    expect(wrong).toMatch(/^FLOTILLA_REFUSED unauthenticated: .*the token is not valid here/);
+    expect(wrong).toMatch(/^FLOTILLA_REFUSED unauthenticated: .*the token is not valid or has been revoked/);
     const other = await authority.issue(['flotilla://c2/client/shop']);
     expect(await attempt({ endpoints: first.address, tls: { ca, ...other } })).toMatch(
       /needs one for flotilla:\/\/c2/,
@@ -116,7 +118,7 @@ describe('a cluster with TLS and tokens', () => {
   test('a store with the certificate of another one does not start', async () => {
     await certify('s1', 'flotilla://c1/store/s2');
     await expect(start('s1')).rejects.toThrow(
-      'the certificate speaks for store s2, and this is store s1: it needs the URI flotilla://c1/store/s1',
+      'the certificate identifies store s2, but this is store s1: it needs the URI flotilla://c1/store/s1',
     );
     await certify('s1', 'flotilla://c1/client/s1');
     await expect(start('s1')).rejects.toThrow('speaks for client s1');
