@@ -1,0 +1,54 @@
+import type { Histogram } from '@flotilla/base';
+import { hostTuning } from '@flotilla/host';
+import type { StoreContext } from '../../node/context.ts';
+import type { Stamps } from '../../stamps.ts';
+import { type ConditionSource, collectConditions } from '../conditions.ts';
+import { Pace } from '../pace.ts';
+import { makeVitals, type Vitals } from '../vitals.ts';
+
+export interface VitalsSources {
+  readonly logClock: Stamps;
+  readonly readMs: () => Histogram;
+  readonly conditions: readonly ConditionSource[];
+}
+
+/** Tracks recent latencies and builds the vitals that this store reports to status requests. */
+export class VitalsCollector {
+  readonly #context: StoreContext;
+  readonly #sources: VitalsSources;
+  readonly #syncLatency: Pace;
+  readonly #writeLatency: Pace;
+  readonly #readLatency: Pace;
+
+  constructor(context: StoreContext, sources: VitalsSources) {
+    const { host, now } = context;
+    this.#context = context;
+    this.#sources = sources;
+    this.#syncLatency = new Pace(() => host.figures().logSyncMs, now);
+    this.#writeLatency = new Pace(() => host.figures().commitMs, now);
+    this.#readLatency = new Pace(sources.readMs, now);
+  }
+
+  tick(): void {
+    this.#syncLatency.tick();
+    this.#writeLatency.tick();
+    this.#readLatency.tick();
+  }
+
+  collect(): Vitals {
+    const { host, ports, options } = this.#context;
+    return makeVitals({
+      incarnation: options.incarnation,
+      version: options.version,
+      aheadMs: this.#sources.logClock.aheadMs,
+      isStateSlow: host.figures().isStateSlow,
+      syncMs: this.#syncLatency.meanMs,
+      writeMs: this.#writeLatency.p99Ms,
+      readMs: this.#readLatency.p99Ms,
+      disk: ports.disk,
+      tuning: { ...hostTuning, ...options.tuning },
+      peers: ports.links.peers(),
+      conditions: collectConditions(this.#sources.conditions),
+    });
+  }
+}

@@ -1,0 +1,27 @@
+import type { StoreId } from '@flotilla/base';
+import type { Host, Replica } from '@flotilla/host';
+import type { ClusterConfig } from '@flotilla/wire';
+import type { InternalCommand } from '../admin/changes.ts';
+import type { Answer } from '../admin/replies.ts';
+import type { StoreOptions, StorePorts } from '../ports.ts';
+
+/** The dependencies that a store's components share. */
+export interface StoreContext extends Pick<StorePorts, 'codec' | 'hasher' | 'links' | 'log' | 'timers'> {
+  readonly storeId: StoreId;
+  readonly incarnation: string;
+  readonly ports: StorePorts;
+  readonly options: StoreOptions;
+  readonly host: Host;
+  readonly rare: StorePorts['rare'];
+  /** Monotonic milliseconds. */
+  readonly now: () => number;
+  /** The latest known config; its number is 0 until the first one arrives. */
+  readonly config: () => ClusterConfig;
+  /** Empty until the store has bootstrapped or joined a cluster. */
+  readonly clusterId: () => string;
+  readonly isStopped: () => boolean;
+  /** Returns the timestamp for the replica's next entry. */
+  readonly stampFor: (replica: Replica) => number;
+  /** Sends a command to the controller. After a failure its outcome may be unknown. */
+  readonly command: (command: InternalCommand, done: Answer) => void;
+}

@@ -1,0 +1,50 @@
+import type { ClusterConfig } from '@flotilla/wire';
+import { FirstConfig } from '../bootstrap/first-config.ts';
+import { AutoRebalance } from '../drivers/auto-rebalance.ts';
+import { MemberDriver } from '../drivers/member-driver.ts';
+import { Registrar } from '../drivers/registrar.ts';
+import { UpkeepDriver } from '../drivers/upkeep.ts';
+import type { StoreComponents } from './components.ts';
+import type { StoreContext } from './context.ts';
+import { LogTimeObserver } from './log-time-observer.ts';
+
+/** A component with periodic work. */
+export interface Driver {
+  tick(): void;
+}
+
+/** Returns a store's drivers in the order in which they run on each tick. */
+export function createDrivers(context: StoreContext, components: StoreComponents): readonly Driver[] {
+  const { options, host, config, now } = context;
+  const { storeId, incarnation, address, addressVersion, zone } = options;
+  const { logClock, format, integrity, admin } = components;
+  return [
+    new LogTimeObserver(host, logClock),
+    components.peers,
+    components.logTime,
+    new FirstConfig({ ...context, store: options, formatMax: format.max }),
+    components.upgrades,
+    components.bootstrapper,
+    components.subscriber,
+    new Registrar({ ...context, self: { storeId, incarnation, address, addressVersion, zone }, format }),
+    components.moves,
+    // Transfer leadership first: a replica cannot take over while it has an unapplied membership change.
+    components.leaderPlacement,
+    new MemberDriver({ ...context, mayRestartRebuild: (gid) => integrity.mayRestartRebuild(gid) }),
+    integrity,
+    new UpkeepDriver({ ...context, nowStamp: () => logClock.nowMs() }),
+    components.loads,
+    components.moveStalls,
+    components.health,
+    components.vitals,
+    new AutoRebalance({
+      now,
+      isDue: () => host.replica(0)?.isServing === true && mayBalance(config()),
+      balance: (done) => admin.balance(done),
+    }),
+  ];
+}
+
+function mayBalance({ policy, shards }: ClusterConfig): boolean {
+  return policy.auto && shards.every(({ intent }) => intent === undefined);
+}

@@ -1,0 +1,25 @@
+import type { Host, ReplicaWatch } from '@flotilla/host';
+import { DataGroup } from '@flotilla/kv';
+import type { Stamps } from '../stamps.ts';
+
+/** Feeds the log clock with the peers' clock offsets and the latest timestamp of any local group. */
+export class LogTimeObserver {
+  readonly #host: Host;
+  readonly #logClock: Stamps;
+  readonly #watch: ReplicaWatch;
+  #newestTime = 0;
+
+  constructor(host: Host, logClock: Stamps) {
+    this.#host = host;
+    this.#logClock = logClock;
+    this.#watch = host.watch();
+  }
+
+  tick(): void {
+    this.#logClock.observe([...this.#host.connectedPeers()].map((peer) => peer.storeId));
+    for (const { machine } of this.#watch()) {
+      if (machine instanceof DataGroup) this.#newestTime = Math.max(this.#newestTime, machine.newestTime);
+    }
+    this.#logClock.hear(this.#newestTime);
+  }
+}

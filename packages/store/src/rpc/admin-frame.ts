@@ -1,0 +1,20 @@
+import { Writer } from '@flotilla/base';
+import { FrameKind, limits, readAdmin, writeAdmin } from '@flotilla/wire';
+import type { AdminRouter } from '../admin/router.ts';
+import type { ClientConnection } from './client-connection.ts';
+
+/** Passes a client's admin frame to the router and sends the reply. */
+export function serveAdminFrame(router: AdminRouter, connection: ClientConnection, body: Uint8Array): void {
+  const { request, cold: payload } = readAdmin(body);
+  connection.inFlight++;
+  const reply = (response: Uint8Array): void => {
+    const out = new Writer(16 + response.length);
+    writeAdmin(out, request, response);
+    connection.inFlight--;
+    connection.sendFrame(FrameKind.adminReply, out.take());
+  };
+  // Each request may fan out to all stores, so the in-flight limit applies here too.
+  if (connection.inFlight > limits.inFlightRequests) router.overloaded(reply);
+  else if (router.fromClient(payload, connection.remoteAddress, connection.protocol, reply))
+    connection.vouch();
+}
