@@ -86,10 +86,23 @@ export function makeFigures(parts: FigureParts): StoreFigures {
     }
   }
   return {
-    ...{ host: host.figures(), service: service.figures, moves: moves.figures },
-    ...{ stuckMoves: watch.stuck().length, writesThrottled: moves.throttle.refused },
-    ...{ configNumber, clockAheadMs, connections: service.connections, inFlight: service.inFlight },
-    ...{ replicas, leaders, leaderless, quiesced, quarantined, stuck, applyLag, lagOf },
+    host: host.figures(),
+    service: service.figures,
+    moves: moves.figures,
+    stuckMoves: watch.stuck().length,
+    writesThrottled: moves.throttle.refused,
+    configNumber,
+    clockAheadMs,
+    connections: service.connections,
+    inFlight: service.inFlight,
+    replicas,
+    leaders,
+    leaderless,
+    quiesced,
+    quarantined,
+    stuck,
+    applyLag,
+    lagOf,
     integrity: parts.integrity,
     busiest: loads.busiest(BUSIEST_MAX),
   };

@@ -76,24 +76,21 @@ test('caches the last 1,024 responses of up to 8 KiB and never re-executes other
 test.each([
   [limits.storesMax - 1, 0],
   [limits.storesMax, 1],
-])(
-  'tracks evicted requests for at most the maximum number of stores: %i other stores',
-  (others, again) => {
-    const { ask, deliver, advance, asked } = scene();
+])('tracks evicted requests for at most the maximum number of stores: %i other stores', (others, again) => {
+  const { ask, deliver, advance, asked } = scene();
+  ask();
+  deliver();
+  // Only the first request is old enough to be retransmitted.
+  advance(500);
+  for (let other = 0; other < others + 1_024; other++) {
     ask();
-    deliver();
-    // Only the first request is old enough to be retransmitted.
-    advance(500);
-    for (let other = 0; other < others + 1_024; other++) {
-      ask();
-      deliver(`other${other}`);
-    }
-    const before = asked.length;
-    advance(500);
-    deliver();
-    expect(asked.length - before).toBe(again);
-  },
-);
+    deliver(`other${other}`);
+  }
+  const before = asked.length;
+  advance(500);
+  deliver();
+  expect(asked.length - before).toBe(again);
+});
 
 test('a request takes at most three hops', () => {
   const { ask, lose, outcomes } = scene();

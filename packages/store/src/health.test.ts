@@ -23,8 +23,16 @@ beforeEach(() => {
   now = 100_000;
   raft = { leaderId: 1, commitIndex: 10, lastIndex: 10, matchOf: (id) => (id === 3 ? 10 : 11) };
   replica = {
-    ...{ raft, members, raftId: 1, name: '4.2', broken: undefined, isLeader: true, isServing: true },
-    ...{ applied: { index: 10, term: 1 }, quiet: { isQuiesced: false }, stalenessMs: () => 20 },
+    raft,
+    members,
+    raftId: 1,
+    name: '4.2',
+    broken: undefined,
+    isLeader: true,
+    isServing: true,
+    applied: { index: 10, term: 1 },
+    quiet: { isQuiesced: false },
+    stalenessMs: () => 20,
   } as unknown as typeof replica;
   pending = { logPendingMs: 0, statePendingMs: 0 };
   const host = { watch: () => () => [replica], figures: () => pending } as unknown as Host;

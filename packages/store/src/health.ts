@@ -77,7 +77,8 @@ export class Health {
     if (raft.leaderId === 0) return `group ${name} has no leader`;
     const stuck = this.stuckWords(replica);
     if (stuck !== '') return `group ${name} has been ${stuck}`;
-    if (replica.isLeader && !replica.isServing) return `group ${name} has a new leader that is not serving yet`;
+    if (replica.isLeader && !replica.isServing)
+      return `group ${name} has a new leader that is not serving yet`;
     const behind = raft.commitIndex - applied.index;
     if (behind > BEHIND_MAX) return `group ${name} is ${behind} entries behind`;
     // The leader declared the group idle, and new work or a failed link would have woken this replica.
@@ -96,7 +97,8 @@ export class Health {
     const { logPendingMs } = this.#host.figures();
     const reasons: string[] = [];
     const stillMs = this.#now() - this.#lastAt;
-    if (stillMs > DISK_MS) reasons.push(`the event loop of this store has been stalled for ${timeWords(stillMs)}`);
+    if (stillMs > DISK_MS)
+      reasons.push(`the event loop of this store has been stalled for ${timeWords(stillMs)}`);
     // Ignore state commits: a large checkpoint can take longer on a healthy disk, and would recur after a
     // restart.
     if (logPendingMs > DISK_MS)

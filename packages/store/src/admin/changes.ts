@@ -295,7 +295,10 @@ export class Changes {
     let proposal: ControllerProposal;
     try {
       proposal = new ControllerProposal({
-        ...{ codec, command, requestId, author },
+        codec,
+        command,
+        requestId,
+        author,
         stamp: () => stampFor(replica),
         done: (outcome) => {
           if (!('refused' in outcome)) {

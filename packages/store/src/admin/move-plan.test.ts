@@ -59,7 +59,9 @@ describe('a plan', () => {
     ];
     expect(makeMovePlan(moves, { config: configOf([]), reports })).toEqual({
       moves: moves.map((move, at) => ({ ...move, bytes: [100, 300, 0, 0][at] })),
-      ...{ count: 4, bytes: 400, seconds: 1 },
+      count: 4,
+      bytes: 400,
+      seconds: 1,
     });
   });
 

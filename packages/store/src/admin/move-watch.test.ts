@@ -4,8 +4,19 @@ import { MoveWatch } from './move-watch.ts';
 
 function move(state: MoveState, more: Partial<MoveProgress> = {}): MoveProgress {
   return {
-    ...{ moveId: 7, shard: 1, source: 1, target: 2, state, bytes: 100, totalBytes: 500, bytesPerSecond: 0 },
-    ...{ etaMs: undefined, pauseMs: undefined, ageMs: 0, problem: 'why', ...more },
+    moveId: 7,
+    shard: 1,
+    source: 1,
+    target: 2,
+    state,
+    bytes: 100,
+    totalBytes: 500,
+    bytesPerSecond: 0,
+    etaMs: undefined,
+    pauseMs: undefined,
+    ageMs: 0,
+    problem: 'why',
+    ...more,
   };
 }
 
@@ -25,8 +36,13 @@ describe('stall detection', () => {
     expect(after(59, () => [move('copying')])).toEqual([]);
     expect(after(60, () => [move('copying')])).toEqual([
       {
-        ...{ moveId: 7, shard: 1, source: 1, target: 2 },
-        ...{ isPastFreeze: false, stillMs: 60_000, problem: 'why' },
+        moveId: 7,
+        shard: 1,
+        source: 1,
+        target: 2,
+        isPastFreeze: false,
+        stillMs: 60_000,
+        problem: 'why',
       },
     ]);
     expect(after(61, () => [move('cutting-over')])).toMatchObject([{ isPastFreeze: true }]);

@@ -20,8 +20,19 @@ function configOf(...intents: readonly (MoveIntent | undefined)[]): ClusterConfi
 
 function told(more: Partial<MoveProgress> = {}): MoveProgress {
   return {
-    ...{ moveId: 7, shard: 0, source: 1, target: 2, state: 'copying', bytes: 5, totalBytes: 10 },
-    ...{ bytesPerSecond: 1, etaMs: 5, pauseMs: undefined, ageMs: 5, problem: '', ...more },
+    moveId: 7,
+    shard: 0,
+    source: 1,
+    target: 2,
+    state: 'copying',
+    bytes: 5,
+    totalBytes: 10,
+    bytesPerSecond: 1,
+    etaMs: 5,
+    pauseMs: undefined,
+    ageMs: 5,
+    problem: '',
+    ...more,
   };
 }
 
@@ -45,7 +56,12 @@ describe('a move in the config', () => {
     const problemOf = (leads: readonly number[], wish = intent) =>
       pageOf(configOf(wish), [{ leads }]).moves[0];
     expect(problemOf([1, 2])).toMatchObject({
-      ...{ moveId: 7, shard: 0, source: 1, target: 2, state: 'waiting', bytes: 0 },
+      moveId: 7,
+      shard: 0,
+      source: 1,
+      target: 2,
+      state: 'waiting',
+      bytes: 0,
       problem: 'the leader of group 2 has not started it yet',
     });
     expect(problemOf([1])?.problem).toBe('group 2 has no leader');

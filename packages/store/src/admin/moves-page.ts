@@ -104,8 +104,17 @@ function untold(shard: number, source: number, intent: MoveIntent, leads: Readon
   const order = orderOf(intent);
   const idle = order === 'paused' ? '' : `the leader of group ${target} has not started it yet`;
   return {
-    ...{ moveId, shard, source, target, state: order ?? 'waiting' },
-    ...{ bytes: 0, totalBytes: 0, bytesPerSecond: 0, etaMs: undefined, pauseMs: undefined, ageMs: 0 },
+    moveId,
+    shard,
+    source,
+    target,
+    state: order ?? 'waiting',
+    bytes: 0,
+    totalBytes: 0,
+    bytesPerSecond: 0,
+    etaMs: undefined,
+    pauseMs: undefined,
+    ageMs: 0,
     problem: missing.length === 0 ? idle : missing.join(', and '),
   };
 }

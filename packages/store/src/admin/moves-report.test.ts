@@ -4,8 +4,18 @@ import { expect, test } from 'vitest';
 import { decodeMovesReport, encodeMovesReport } from './moves-report.ts';
 
 const plain: MoveProgress = {
-  ...{ moveId: 7, shard: 4095, source: 0, target: 2, state: 'waiting', bytes: 1, totalBytes: 2 },
-  ...{ bytesPerSecond: 3, etaMs: undefined, pauseMs: undefined, ageMs: 4, problem: '' },
+  moveId: 7,
+  shard: 4095,
+  source: 0,
+  target: 2,
+  state: 'waiting',
+  bytes: 1,
+  totalBytes: 2,
+  bytesPerSecond: 3,
+  etaMs: undefined,
+  pauseMs: undefined,
+  ageMs: 4,
+  problem: '',
 };
 
 test('moves in every state and the led groups survive a round trip', () => {

@@ -21,7 +21,7 @@ function problemOf(
   } as unknown as ClusterConfig;
   const reports = new Map(
     members.map((storeId, at) => {
-      const broken = damaged.includes(storeId) ? 'a checksum does not fit' : '';
+      const broken = damaged.includes(storeId) ? 'checksum mismatch' : '';
       const held = storeId === absent ? [] : [{ gid: 1, incarnation: 1, raftId: at + 1, broken }];
       return [storeId, { storeId, replicas: held }];
     }),

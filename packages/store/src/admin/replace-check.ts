@@ -34,7 +34,9 @@ export function replaceProblem(
   const lost = others.filter((id) => !isSound(id));
   if (from === to) {
     if (isSound(from) || isStillToCome(config, group, reports.get(from))) {
-      const [code, state] = isSound(from) ? ['replica-sound', 'sound'] : ['replica-pending', 'not created yet'];
+      const [code, state] = isSound(from)
+        ? ['replica-sound', 'healthy']
+        : ['replica-pending', 'not created yet'];
       return failure(
         code,
         `the replica of ${name} on ${from} is ${state}: only a corrupt replica can be replaced in place. Name another store`,
@@ -52,7 +54,8 @@ export function replaceProblem(
   if (lost.length === 0 || !isSound(from)) return undefined;
   return failure(
     'quorum-endangered',
-    `${name} has no healthy replica on ${lost.join(', ')} now, and needs the one on ${from}: start that store, or replace ` + `that replica first: flotilla replace ${gid} --from ${lost[0]} --to ${to}`,
+    `${name} has no healthy replica on ${lost.join(', ')} now, and needs the one on ${from}: start that store, or replace ` +
+      `that replica first: flotilla replace ${gid} --from ${lost[0]} --to ${to}`,
   );
 }
 

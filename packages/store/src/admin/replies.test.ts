@@ -17,6 +17,11 @@ test('an oversized response becomes a failure', () => {
   encodeReply(codec, success({ list: new Array(200).fill(0) }));
   expect(sent).toEqual([
     { ok: true, result: { list: [1, 2] } },
-    { ok: false, code: 'too-large', message: 'the response cannot be sent: too many elements', retry: 'never' },
+    {
+      ok: false,
+      code: 'too-large',
+      message: 'the response cannot be sent: too many elements',
+      retry: 'never',
+    },
   ]);
 });

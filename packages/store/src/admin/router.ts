@@ -344,7 +344,8 @@ function refusalFor(cause: unknown): AdminReply {
 
 /** Decodes a store's controller command, with the same encoding and validation as a log entry. */
 function commandOf(codec: ColdCodec, entry: ColdValue): InternalCommand {
-  if (!(entry instanceof Uint8Array)) throw new DecodeError('a command between stores must be an encoded entry');
+  if (!(entry instanceof Uint8Array))
+    throw new DecodeError('a command between stores must be an encoded entry');
   const { body, format } = readControllerEntryHead(entry);
   if (!isSupportedFormat(format))
     throw new DecodeError(`entry format ${format} is not supported`, { format });

@@ -25,11 +25,17 @@ function configOf(stores: number, moving: readonly number[] = []): ClusterConfig
     controller: group(0),
     groups: [group(1)],
     shards: Array.from({ length: SHARDS }, (_, shard) => ({
-      ...{ owner: 1, epoch: 1, pinned: false },
+      owner: 1,
+      epoch: 1,
+      pinned: false,
       intent: moving.includes(shard) ? intent : undefined,
     })),
     stores: Array.from({ length: stores }, (_, at) => ({
-      ...{ storeId: `s${at + 1}`, incarnation: 'i', address: 'h:1', addressVersion: 1, zone: '' },
+      storeId: `s${at + 1}`,
+      incarnation: 'i',
+      address: 'h:1',
+      addressVersion: 1,
+      zone: '',
       draining: false,
     })),
     policy: defaultPolicy,
@@ -39,8 +45,17 @@ function configOf(stores: number, moving: readonly number[] = []): ClusterConfig
 
 function leader(gid: number, serving: readonly number[]): ReplicaReport {
   return {
-    ...{ gid, incarnation: 1, raftId: 1, role: 'leader', term: 1, commitIndex: 1, appliedIndex: 1 },
-    ...{ matches: new Map(), frozen: [], broken: '', stuck: '' },
+    gid,
+    incarnation: 1,
+    raftId: 1,
+    role: 'leader',
+    term: 1,
+    commitIndex: 1,
+    appliedIndex: 1,
+    matches: new Map(),
+    frozen: [],
+    broken: '',
+    stuck: '',
     serving: serving.map((shard) => ({ shard, bytes: 0, rate: undefined })),
   };
 }
@@ -109,7 +124,9 @@ test('the largest page in an outage of a large cluster fits in one control messa
   const groups = Array.from({ length: count }, (_, at) => ({ ...foundedGroup(at + 1, 1, members), change }));
   const intent = { moveId: 2, target: 1, phase: MovePhase.moving, paused: false, next: 0 };
   const shards = Array.from({ length: 4_000 }, (_, shard) => ({
-    ...{ owner: 1 + (shard % count), epoch: 1, pinned: false },
+    owner: 1 + (shard % count),
+    epoch: 1,
+    pinned: false,
     intent: shard < 200 ? intent : undefined,
   }));
   const rate = { work: 1, operations: 1, cpuMs: 1 };
@@ -157,7 +174,9 @@ test('a leaderless group is an outage only if it owns shards', () => {
   const shards = config.shards.map((shard, at) => (at === 0 ? { ...shard, owner: 2 } : shard));
   const serving = statusOf({ ...config, groups: [...config.groups, fresh], shards });
   expect(serving.headline).toBe('Unavailable: group 2 has no leader; 1 of 128 shards is not served.');
-  expect(serving.problems[0]?.evidence).toBe('a quorum of its stores responds, but none of them is the leader');
+  expect(serving.problems[0]?.evidence).toBe(
+    'a quorum of its stores responds, but none of them is the leader',
+  );
 });
 
 test('reports a slow log disk, exactly from the threshold, and slow checkpoints as advice', () => {

@@ -137,7 +137,10 @@ function storeStatus(
 ): StoreStatus {
   const vitals = report?.vitals;
   return {
-    ...{ storeId, incarnation, address, zone },
+    storeId,
+    incarnation,
+    address,
+    zone,
     up: report !== undefined,
     replicas: groups.filter((group) => group.replicas.some((replica) => replica.storeId === storeId)).length,
     leaders: groups.filter((group) => group.leader === storeId).length,

@@ -69,7 +69,11 @@ export function makeVitals({ disk, tuning, peers, ...measured }: VitalsParts): V
       .filter(({ wanted }) => wanted)
       .slice(0, limits.storesMax)
       .map(({ storeId, consensusUp, rttMs = 0, silentMs, unansweredMs = 0, trouble }) => ({
-        ...{ storeId, isUp: consensusUp, rttMs, silentMs, unansweredMs },
+        storeId,
+        isUp: consensusUp,
+        rttMs,
+        silentMs,
+        unansweredMs,
         trouble: trouble.slice(0, TROUBLE_MAX),
       })),
   };

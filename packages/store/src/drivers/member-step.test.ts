@@ -63,12 +63,7 @@ describe('a replacement continues from the replicated state alone', () => {
     ['proposes a settling entry after the swap', ordered, view(swapped), 'update 0'],
     ['reports only after the settling entry', ordered, view(swapped, {}, 9), 'membersChanged'],
     ['one change at a time', ordered, view({}, { isPending: true }), 'wait'],
-    [
-      'ignores a change that is older than the state of the group',
-      ordered,
-      view(swapped, {}, 12),
-      'wait',
-    ],
+    ['ignores a change that is older than the state of the group', ordered, view(swapped, {}, 12), 'wait'],
   ])('%s', (_, change, seen, expected) => {
     expect(stepText(change, seen)).toBe(expected);
   });

@@ -32,7 +32,13 @@ const MIB = 1_048_576;
 const { catchUpBytes, caughtUpBytes, closeBytes } = moveTuning;
 const hasher = new Xxh64();
 const order: MoveOrder = {
-  ...{ moveId: 17, shard: 4, source: 1, target: 2, epoch: 3, isPaused: false, isCancelling: false },
+  moveId: 17,
+  shard: 4,
+  source: 1,
+  target: 2,
+  epoch: 3,
+  isPaused: false,
+  isCancelling: false,
 };
 const places = ['s1', 's2'].map((storeId, at) => ({ raftId: at + 1, storeId, storeIncarnation: 'a' }));
 const source = foundedGroup(1, 1, places);
@@ -86,7 +92,9 @@ beforeEach(() => {
       now: () => now,
       tuning: moveTuning,
     } as unknown as MoveWorld,
-    ...{ calls, pace, facts },
+    calls,
+    pace,
+    facts,
     propose: (piece, settle) => void proposed.push({ piece, settle }),
     wake: () => void wakes++,
   });
@@ -284,21 +292,18 @@ describe('a copy', () => {
     ['is behind', { verdict: Verdict.behind, revision: 3 }, 20],
     ['is busy', { verdict: Verdict.busy, retryAfterMs: 70 }, 70],
     ['sends a corrupt page', { ...page(), page: new Uint8Array(50) } as MoveReply, 20],
-  ])(
-    'temporarily falls back to the source leader when a follower %s',
-    (_what, reply, ms) => {
-      copier.copy('page', source, start);
-      answer(reply);
-      copier.copy('page', source, start);
-      expect(asked).toMatchObject([{ to: 's1' }]);
-      answer(page());
-      apply();
-      now += ms - 1;
-      copier.copy('page', source, start);
-      expect(asked.pop()?.to).toBe('s1');
-      expect(facts.isSourceUnsure).toBe(false);
-    },
-  );
+  ])('temporarily falls back to the source leader when a follower %s', (_what, reply, ms) => {
+    copier.copy('page', source, start);
+    answer(reply);
+    copier.copy('page', source, start);
+    expect(asked).toMatchObject([{ to: 's1' }]);
+    answer(page());
+    apply();
+    now += ms - 1;
+    copier.copy('page', source, start);
+    expect(asked.pop()?.to).toBe('s1');
+    expect(facts.isSourceUnsure).toBe(false);
+  });
 
   test('reconfirms an export that the leader does not recognize', () => {
     for (let turn = 0; turn < 2; turn++) {

@@ -8,7 +8,13 @@ import type { MoveOrder } from './move-order.ts';
 import type { MoveWorld } from './move-world.ts';
 
 const order: MoveOrder = {
-  ...{ moveId: 17, shard: 4, source: 0, target: 2, epoch: 1, isPaused: false, isCancelling: false },
+  moveId: 17,
+  shard: 4,
+  source: 0,
+  target: 2,
+  epoch: 1,
+  isPaused: false,
+  isCancelling: false,
 };
 const scene = { replica: {} as Replica } as GroupScene;
 

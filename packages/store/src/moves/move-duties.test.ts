@@ -6,9 +6,21 @@ import { moveTuning } from './move-tuning.ts';
 import type { MoveWorld } from './move-world.ts';
 
 const empty: ShardStatus = {
-  ...{ shard: 0, state: ShardState.absent, fence: 0, hintGid: 0, hintEpoch: 0, moveId: 17, epoch: 3 },
-  ...{ generation: 5, revision: 90, timeFloor: 0, recordCount: 0, recordBytes: 0, rowCount: 0 },
-  ...{ openExport: undefined, staging: undefined },
+  shard: 0,
+  state: ShardState.absent,
+  fence: 0,
+  hintGid: 0,
+  hintEpoch: 0,
+  moveId: 17,
+  epoch: 3,
+  generation: 5,
+  revision: 90,
+  timeFloor: 0,
+  recordCount: 0,
+  recordBytes: 0,
+  rowCount: 0,
+  openExport: undefined,
+  staging: undefined,
 };
 
 const dutyOf = (shard: ShardStatus, config: ClusterConfig): MoveEntry | undefined =>

@@ -6,7 +6,13 @@ import type { MoveOrder } from './move-order.ts';
 import { EndedMoves, progressOf, stateOf } from './move-progress.ts';
 
 const order: MoveOrder = {
-  ...{ moveId: 17, shard: 4, source: 1, target: 2, epoch: 3, isPaused: false, isCancelling: false },
+  moveId: 17,
+  shard: 4,
+  source: 1,
+  target: 2,
+  epoch: 3,
+  isPaused: false,
+  isCancelling: false,
 };
 
 let lines: string[];
@@ -40,7 +46,11 @@ describe('move progress', () => {
     log.totalBytes = 10_000;
     for (let second = 1; second <= 4; second++) log.took(1_000, 1_000 + second * 1_000);
     expect(progressOf(order, 'copying', log, 4_000, 5_000)).toMatchObject({
-      ...{ bytes: 4_000, totalBytes: 10_000, bytesPerSecond: 1_000, etaMs: 6_000, ageMs: 4_000 },
+      bytes: 4_000,
+      totalBytes: 10_000,
+      bytesPerSecond: 1_000,
+      etaMs: 6_000,
+      ageMs: 4_000,
     });
     expect(figures.bytes).toBe(4_000);
     const waiting = progressOf(order, 'waiting', log, 0, 5_000);

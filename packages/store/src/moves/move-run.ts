@@ -78,7 +78,10 @@ export class MoveRun {
     this.#facts = new MoveFacts(log, world.now());
     this.#brake = new WriterBrake(calls);
     this.#copier = new Copier(order, {
-      ...{ world, calls, pace, wake },
+      world,
+      calls,
+      pace,
+      wake,
       facts: this.#facts,
       propose: (piece, done) => this.#propose(piece.step, done),
     });
@@ -171,7 +174,11 @@ export class MoveRun {
     const { r0, frozen, freezeSentAtMs, isSourceUnsure } = this.#facts;
     return {
       moveId: this.order.moveId,
-      ...{ shard, isHeldBack, r0, frozen, isSourceUnsure },
+      shard,
+      isHeldBack,
+      r0,
+      frozen,
+      isSourceUnsure,
       isFreezeInDoubt: freezeSentAtMs !== undefined,
       openBytes: this.#copier.openBytes,
       isCatchingUp: this.#copier.isCatchingUp,

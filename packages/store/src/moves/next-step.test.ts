@@ -10,9 +10,21 @@ const middle = Uint8Array.of(1, 7);
 
 function shard(fields: Partial<ShardStatus>): ShardStatus {
   return {
-    ...{ shard: 4, state: ShardState.absent, fence: 0, hintGid: 0, hintEpoch: 0, moveId: 0, epoch: 0 },
-    ...{ generation: 0, revision: 0, timeFloor: 0, recordCount: 0, recordBytes: 0, rowCount: 0 },
-    ...{ openExport: undefined, staging: undefined },
+    shard: 4,
+    state: ShardState.absent,
+    fence: 0,
+    hintGid: 0,
+    hintEpoch: 0,
+    moveId: 0,
+    epoch: 0,
+    generation: 0,
+    revision: 0,
+    timeFloor: 0,
+    recordCount: 0,
+    recordBytes: 0,
+    rowCount: 0,
+    openExport: undefined,
+    staging: undefined,
     ...fields,
   };
 }
@@ -29,16 +41,19 @@ function copying(pos: number, isComplete = false, moveId = 17): ShardStatus {
 }
 
 const base: MoveView = {
-  ...{ moveId: 17, shard: undefined, isHeldBack: false, r0: undefined, frozen: undefined },
-  ...{
-    isFreezeInDoubt: false,
-    isSourceUnsure: false,
-    openBytes: undefined,
-    isCatchingUp: false,
-    isClosingIn: false,
-    isImporting: false,
-  },
-  ...{ holdsLease: true, hasCommitted: true },
+  moveId: 17,
+  shard: undefined,
+  isHeldBack: false,
+  r0: undefined,
+  frozen: undefined,
+  isFreezeInDoubt: false,
+  isSourceUnsure: false,
+  openBytes: undefined,
+  isCatchingUp: false,
+  isClosingIn: false,
+  isImporting: false,
+  holdsLease: true,
+  hasCommitted: true,
 };
 const small = limits.freezeBytes;
 const large = limits.freezeBytes + 1;
@@ -97,11 +112,7 @@ const rows: readonly (readonly [string, Partial<MoveView>, Partial<NextStep>])[]
     { do: 'page' },
   ],
   ['suspended: only poll', { shard: copying(40), isHeldBack: true }, { do: 'look' }],
-  [
-    'index trimmed past the copy: restart',
-    { shard: copying(40), r0: 41 },
-    { do: 'begin-import', base: 41 },
-  ],
+  ['index trimmed past the copy: restart', { shard: copying(40), r0: 41 }, { do: 'begin-import', base: 41 }],
   ['index trimmed up to the copy: continue', { shard: copying(40), r0: 40 }, { do: 'page' }],
   ['trimmed and suspended: only poll', { shard: copying(40), r0: 41, isHeldBack: true }, { do: 'look' }],
   [
@@ -147,7 +158,11 @@ const rows: readonly (readonly [string, Partial<MoveView>, Partial<NextStep>])[]
   ],
   // Past the freeze
   ['frozen: the last changes', { shard: complete, frozen: facts }, { do: 'changes' }],
-  ['frozen and fully copied: activate', { shard: copying(90, true), frozen: facts }, { do: 'activate', facts }],
+  [
+    'frozen and fully copied: activate',
+    { shard: copying(90, true), frozen: facts },
+    { do: 'activate', facts },
+  ],
   [
     'frozen, fully copied and suspended: activate',
     { shard: copying(90, true), frozen: facts, isHeldBack: true },
@@ -166,7 +181,11 @@ const rows: readonly (readonly [string, Partial<MoveView>, Partial<NextStep>])[]
   // Final catch-up
   ['a freeze could be shorter: more changes', closing, { do: 'changes' }],
   ['a small delta is pending: wait', { ...closing, isImporting: true }, { do: 'wait' }],
-  ['freeze in doubt during the final catch-up: resend', { ...closing, isFreezeInDoubt: true }, { do: 'freeze' }],
+  [
+    'freeze in doubt during the final catch-up: resend',
+    { ...closing, isFreezeInDoubt: true },
+    { do: 'freeze' },
+  ],
 ];
 
 describe('the next step of a move', () => {

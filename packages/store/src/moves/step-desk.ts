@@ -56,7 +56,9 @@ export class StepDesk {
 
   take(group: GroupName, step: MoveEntry, answer: (reply: MoveStepReply) => void): void {
     if (!takenSteps.has(step.step)) {
-      throw new DecodeError(`move step ${step.step} cannot be requested by another store`, { step: step.step });
+      throw new DecodeError(`move step ${step.step} cannot be requested by another store`, {
+        step: step.step,
+      });
     }
     const { host, stampFor } = this.#options;
     const replica = host.replica(group.gid);

@@ -50,17 +50,14 @@ describe('the throttle', () => {
 test.each([
   [2_000_000, 4_000],
   [100_000, 10_000],
-])(
-  'a large write under a tiny limit that started at %i blocks other writes for %i ms',
-  (firstRate, ms) => {
-    let now = 0;
-    const throttle = new Throttle(() => now);
-    throttle.request(1, 7, firstRate);
-    const admitted = [0, ms - 100, ms].map((atMs) => {
-      now = atMs;
-      throttle.request(1, 7, 1_000);
-      return throttle.admitsFor(1)?.(7, 1_000_000);
-    });
-    expect(admitted).toEqual([true, false, true]);
-  },
-);
+])('a large write under a tiny limit that started at %i blocks other writes for %i ms', (firstRate, ms) => {
+  let now = 0;
+  const throttle = new Throttle(() => now);
+  throttle.request(1, 7, firstRate);
+  const admitted = [0, ms - 100, ms].map((atMs) => {
+    now = atMs;
+    throttle.request(1, 7, 1_000);
+    return throttle.admitsFor(1)?.(7, 1_000_000);
+  });
+  expect(admitted).toEqual([true, false, true]);
+});

@@ -14,7 +14,13 @@ import { WriterBrake } from './writer-brake.ts';
 
 const source = foundedGroup(1, 1, []);
 const order: MoveOrder = {
-  ...{ moveId: 17, shard: 4, source: 1, target: 2, epoch: 3, isPaused: false, isCancelling: false },
+  moveId: 17,
+  shard: 4,
+  source: 1,
+  target: 2,
+  epoch: 3,
+  isPaused: false,
+  isCancelling: false,
 };
 
 test('renews the limit periodically and rediscovers the leader when it changes', () => {

@@ -73,10 +73,17 @@ describe('client connections', () => {
   const connections = new Set<ClientConnection>();
   const backlog = new Backlog(connections);
   const owner = {
-    ...{ hasher, backlog, timers: new VirtualTime(), log: { log: () => {} } },
-    ...{ storeId: 's1', clusterId: () => 'c', wallMs: () => 0, newSession: () => EMPTY_BYTES },
+    hasher,
+    backlog,
+    timers: new VirtualTime(),
+    log: { log: () => {} },
+    storeId: 's1',
+    clusterId: () => 'c',
+    wallMs: () => 0,
+    newSession: () => EMPTY_BYTES,
     config: () => ({ number: 1, encoded: EMPTY_BYTES }),
-    ...{ onFrame: () => {}, onReplies: () => {} },
+    onFrame: () => {},
+    onReplies: () => {},
     onClosed: (closed: ClientConnection) => connections.delete(closed),
   };
 
@@ -90,21 +97,28 @@ describe('client connections', () => {
       get bufferedBytes() {
         return bufferedBytes;
       },
-      ...{ remoteAddress: 'somewhere:1', close: () => {}, terminate: () => {}, vouch },
+      remoteAddress: 'somewhere:1',
+      close: () => {},
+      terminate: () => {},
+      vouch,
     };
     const connection = new ClientConnection(owner, socket);
     connections.add(connection);
     const out = new Writer();
     beginFrame(out);
     writeHello(out, {
-      ...{
-        role: Role.client,
-        protocolMin: protocol.min,
-        protocolMax: protocol.max,
-        formatMin: 0,
-        formatMax: 0,
-      },
-      ...{ clusterId, storeId: '', incarnation: '', run: 0, address: '', lane: 0, addressBook: [] },
+      role: Role.client,
+      protocolMin: protocol.min,
+      protocolMax: protocol.max,
+      formatMin: 0,
+      formatMax: 0,
+      clusterId,
+      storeId: '',
+      incarnation: '',
+      run: 0,
+      address: '',
+      lane: 0,
+      addressBook: [],
       meantFor: '',
     });
     connection.onMessage(sealFrame(out, FrameKind.hello, hasher));

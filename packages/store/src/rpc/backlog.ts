@@ -54,7 +54,9 @@ export class Backlog {
     for (const client of worstFirst) {
       if (left <= BYTES_MAX) return;
       left -= client.waitingBytes;
-      client.cut('it does not read its replies, and the reply buffers of all clients exceed their shared limit');
+      client.cut(
+        'it does not read its replies, and the reply buffers of all clients exceed their shared limit',
+      );
     }
   }
 }

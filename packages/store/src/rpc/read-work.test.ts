@@ -57,10 +57,16 @@ function answerTo(kinds: readonly ReadKind[], junk = new Uint8Array(0), expiredB
     connection as unknown as ClientConnection,
     {
       head: {
-        ...{ request: 1, gid: 1, level: ReadLevel.linearizable },
-        ...{ maxAgeMs: 0, timeLeftMs: 1_000, count: kinds.length },
+        request: 1,
+        gid: 1,
+        level: ReadLevel.linearizable,
+        maxAgeMs: 0,
+        timeLeftMs: 1_000,
+        count: kinds.length,
       },
-      ...{ body: out.finish(), at: 0, bytesMax: 1_000_000 },
+      body: out.finish(),
+      at: 0,
+      bytesMax: 1_000_000,
     },
     0,
   );

@@ -124,7 +124,13 @@ export class ReadWork implements ReadBatch {
   expired(nowMs: number): boolean {
     if (nowMs < this.#deadline) return false;
     // The client has timed out; the reply only keeps the in-flight count correct.
-    writeBatchWait(this.#connection.replies, this.#head.request, BatchStatus.notNow, 0, 'its deadline expired');
+    writeBatchWait(
+      this.#connection.replies,
+      this.#head.request,
+      BatchStatus.notNow,
+      0,
+      'its deadline expired',
+    );
     this.#connection.replied();
     return true;
   }

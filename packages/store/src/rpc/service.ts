@@ -236,7 +236,9 @@ export class RpcService implements BatchOwner {
       return;
     }
     this.#options.host.rouse(replica);
-    const why = Number.isFinite(staleness) ? `this replica may be ${Math.ceil(staleness)} ms behind` : 'the staleness of this replica is unknown';
+    const why = Number.isFinite(staleness)
+      ? `this replica may be ${Math.ceil(staleness)} ms behind`
+      : 'the staleness of this replica is unknown';
     writeBatchWait(connection.replies, request, BatchStatus.notNow, 50, why);
     connection.replied();
   }

@@ -119,7 +119,8 @@ function slowStates({ reports, say }: Scene): void {
       severity: 'advice',
       what: `store ${storeId} cannot keep up with writes`,
       evidence:
-        'committed writes are waiting for its disk; it keeps leadership only when no faster replica is ' + 'available, and then throttles writes',
+        'committed writes are waiting for its disk; it keeps leadership only when no faster replica is ' +
+        'available, and then throttles writes',
       next: 'reduce the write rate, or use a disk with more IOPS',
       command: 'iostat -x 1',
     });
@@ -134,7 +135,8 @@ function smallRoom({ reports, say }: Scene): void {
     say({
       severity: 'advice',
       what: `the disk of store ${storeId} has ${bytesText(diskFreeBytes)} left`,
-      evidence: 'below 512 MiB it accepts no new replicas; below 256 MiB the groups that it leads reject writes',
+      evidence:
+        'below 512 MiB it accepts no new replicas; below 256 MiB the groups that it leads reject writes',
       next: 'add disk space, delete unneeded data, or move shards to other groups',
       command: 'flotilla top',
     });

@@ -39,7 +39,10 @@ function adviceFor(
   { groups }: ClusterConfig,
 ): { readonly next: string; readonly command: string } {
   if (isPastFreeze) {
-    return { next: `it can no longer be cancelled: check the logs of the stores of group ${target}`, command: '' };
+    return {
+      next: `it can no longer be cancelled: check the logs of the stores of group ${target}`,
+      command: '',
+    };
   }
   if (groups.some(({ gid, leaving }) => gid === source && leaving)) {
     return {

@@ -48,7 +48,8 @@ function silent(storeId: StoreId, scene: Scene): void {
     return group.leader !== '' && present - 1 < Math.floor(group.replicas.length / 2) + 1;
   });
   const facts = [`it holds replicas of ${groupsWords(used.map(({ gid }) => gid))}`];
-  if (atRisk.length > 0) facts.push(`${groupsWords(atRisk.map(({ gid }) => gid))} cannot tolerate another failure`);
+  if (atRisk.length > 0)
+    facts.push(`${groupsWords(atRisk.map(({ gid }) => gid))} cannot tolerate another failure`);
   const { how, next, trouble } = silence(storeId, scene);
   if (trouble !== '') facts.push(trouble);
   say({
