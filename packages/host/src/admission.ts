@@ -8,7 +8,7 @@ function overloaded(shortage: Shortage, what: string, retryAfterMs: number): Ref
   return { kind: 'overloaded', shortage, what, retryAfterMs };
 }
 
-/** Why a proposal cannot be taken now; overload is refused early, before it costs anything. */
+/** Write backpressure. Returns why a proposal must be rejected now, before it uses any resources. */
 export function refusalOf(
   replica: Replica,
   proposal: Pick<Proposal, 'data' | 'spares'>,
@@ -26,7 +26,7 @@ export function refusalOf(
   if (replica.broken !== undefined || !replica.isLeader) return { kind: 'not-leader' };
   if ((room.isShort || !room.hasQuorum(replica)) && !proposal.spares()) {
     const whose = room.isShort ? 'the disk of the leader is' : 'the disks of most replicas are';
-    return overloaded('disk-full', `${whose} full: delete something, or make room for more`, 1000);
+    return overloaded('disk-full', `${whose} full: delete data or add disk space`, 1000);
   }
   const isFull = store.rare?.take('proposal-refused') === true;
   if (isFull || replica.proposals.waitingBytes + bytes > tuning.groupUncommittedBytesMax) {
@@ -38,8 +38,8 @@ export function refusalOf(
   if (replica.raft.commitIndex - replica.applied.index > tuning.applyLagMax) {
     return overloaded('apply-lag', `group ${gid} applies too slowly`, 50);
   }
-  // What ends a move, or relieves this store, waits like all that came before.
+  // Proposals that finish a move or free space on this store are queued regardless.
   if (store.isApplyBehind && !proposal.spares())
-    return overloaded('apply-lag', 'the disk of the leader is too slow for what is written', 250);
+    return overloaded('apply-lag', 'the disk of the leader is too slow for the write rate', 250);
   return undefined;
 }

@@ -5,10 +5,13 @@ import type { Replica } from './replica.ts';
 import { StoreWindow } from './store-window.ts';
 import type { HostTuning } from './tuning.ts';
 
-/** How long an append that a follower does not take is held back at most. */
+/** Maximum backoff for an append that a follower does not accept. */
 const REPEAT_MS_MAX = 5_000;
 
-/** Where an append began, whether the one before began there too, when it left, and how long the same one waits. */
+/**
+ * An append's first index, whether it repeated the previous one, its send time, and the backoff before a
+ * repeat.
+ */
 interface LastAppend {
   readonly term: number;
   readonly index: number;
@@ -24,29 +27,32 @@ export interface AppendHistory {
   readonly emptyAt: Map<RaftId, number>;
 }
 
-/** Leaders that wait, in order, each with the follower that it has entries for. */
+/** Waiting leaders in arrival order, each with the follower that it has entries for. */
 type Line = Map<Replica, RaftId>;
 
-/** The link to one store, and who waits for it. */
+/** Flow control state of the link to one store. */
 interface Way {
-  /** What the link held when it was first asked in this turn; undefined before. */
+  /** The link's queue size, sampled at most once per turn. */
   queuedBytes: number | undefined;
-  /** Entries of this turn. Cores make them while the inbox is read, long before the link sees any. */
+  /**
+   * Entry bytes produced in this turn. Cores produce them while the inbox is read, before the link sees them.
+   */
   madeBytes: number;
   readonly window: StoreWindow;
-  /** Those whose entries were not committed when they asked: a client may wait for this very follower. */
+  /** Leaders with uncommitted entries: a client may be waiting for this follower. */
   readonly current: Line;
-  /** Those whose follower catches up. */
+  /** Leaders whose follower is catching up. */
   readonly behind: Line;
 }
 
 /**
- * All groups share the link to a store, and each core knows only its own window. So a core asks here before it reads
- * entries for a follower, and waits in line while that link is backed up (decision 54), or the log behind it (decision 58).
+ * Paces appends per peer store. All groups share the link, but each Raft core knows only its own window. A
+ * core therefore checks here before it reads entries for a follower, and is queued while the link (decision
+ * 54) or the peer's log (decision 58) is congested.
  *
- * There are two lines, which take turns: else each small append of a group that keeps up would wait for a full one of
- * every group that does not. Nothing tells when a link has drained, and no timer asks: what left is answered, and each
- * answer or tick brings a turn.
+ * Two queues are served alternately. Otherwise each small append of an up-to-date group would wait for a
+ * full-size append of every lagging group. No drain event or timer is needed, because every response and tick
+ * starts a turn.
  */
 export class AppendPacer {
   readonly #links: PeerLinks;
@@ -55,7 +61,7 @@ export class AppendPacer {
   readonly #now: () => number;
   readonly #rare: RareBranches;
   readonly #ways = new Map<StoreId, Way>();
-  /** The core that asks next was called from its line, for one append. */
+  /** The next caller was resumed from its queue and may send one append. */
   #isCalled = false;
 
   constructor(
@@ -79,12 +85,12 @@ export class AppendPacer {
     };
   }
 
-  /** The links have what this turn made. Where there is room, those that wait make appends for the next one. */
+  /** Called after the outbox is flushed. Resumes queued leaders on links that have capacity. */
   endTurn(): void {
     this.#ways.forEach(this.#reopen);
   }
 
-  /** Who waited for that store asks again when it answers a heartbeat. */
+  /** Discards the store's queues. The leaders retry when it responds to a heartbeat. */
   drop(store: StoreId): void {
     this.#ways.delete(store);
   }
@@ -95,9 +101,9 @@ export class AppendPacer {
   }
 
   /**
-   * Appends without entries mostly say that the commit index rose. Under load the next entries say so as well,
-   * and heartbeats do in any case, so a few of them are enough; each one costs two frames and an answer. Those
-   * that probe a follower are the same to look at: they pass at the same pace, and are repeated until answered.
+   * Rate-limits appends without entries, each of which costs two frames and a response. Most only announce a
+   * new commit index, as heartbeats and later entries also do. Probes look the same and get the same limit;
+   * Raft repeats them until the follower responds.
    */
   admitsEmpty(replica: Replica, to: RaftId): boolean {
     const now = this.#now();
@@ -109,7 +115,7 @@ export class AppendPacer {
     return true;
   }
 
-  // Made once: it runs in every turn.
+  // Allocated once, because it runs in every turn.
   readonly #reopen = (way: Way, store: StoreId): void => {
     way.queuedBytes = undefined;
     way.madeBytes = 0;
@@ -121,8 +127,9 @@ export class AppendPacer {
   };
 
   /**
-   * An append that begins where the last one began is a repeat. A core wants one at each heartbeat, perhaps of a megabyte
-   * from its disk, and a follower without room takes none of them: so they pass less and less often.
+   * An append that starts at the same index as the last one is a repeat. The core produces one per heartbeat,
+   * possibly reading a megabyte from disk, and a follower with a full disk drops them all. Repeats therefore
+   * back off.
    */
   #admits(replica: Replica, to: RaftId, index: number): boolean {
     const now = this.#now();
@@ -145,13 +152,14 @@ export class AppendPacer {
       replica.appends.withEntries.get(to),
       'the append that was just admitted',
     );
-    // A repeat is not written twice, and the answer to the first would pass for its own and free all between them.
-    // What finds no link is lost at once: it takes no room, and the same append for a store that is back is no repeat.
+    // A repeat is not added to the window: it is not written twice, and the response to the original would
+    // release everything sent in between. An append to a disconnected store is lost, so it uses no window and
+    // resending it is not a repeat.
     if (!this.#links.isUp(store)) replica.appends.withEntries.delete(to);
     else if (!isRepeat) way.window.add(replica, to, index, bytes);
   }
 
-  /** Who cannot go now stands in line afterwards. */
+  /** Returns whether the leader may send now, and queues it otherwise. */
   #takesTurn(replica: Replica, to: RaftId, index: number): boolean {
     if (this.#isCalled) {
       this.#isCalled = false;
@@ -160,7 +168,7 @@ export class AppendPacer {
     const store = replica.storeOf(to);
     if (store === undefined) return true;
     const way = this.#way(store);
-    // Room that comes while others wait is theirs.
+    // Leaders that are already queued go first.
     if (!isAwaited(way) && this.#hasRoom(way, store)) return true;
     if (!way.current.has(replica) && !way.behind.has(replica)) {
       (index > replica.raft.commitIndex ? way.current : way.behind).set(replica, to);
@@ -168,7 +176,10 @@ export class AppendPacer {
     return false;
   }
 
-  /** One append each, until the line has had half of the largest: a full one is mostly a little short of that. */
+  /**
+   * Grants one append per leader, up to half the message limit in total: a full append is usually just under
+   * the limit.
+   */
   #serve(way: Way, line: Line): void {
     const bytesEnd = way.madeBytes + this.#tuning.messageBytesMax / 2;
     for (const [replica, to] of line) {

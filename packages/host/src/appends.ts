@@ -8,9 +8,11 @@ export interface LogWriteState {
 }
 
 /**
- * The durable part of what a core wants appended; undefined if its responses only wait for what was queued
- * before. A new commit index alone is not worth a sync: a crash may take it, but then nothing that was written
- * later is left either (why that matters stands at `mustSync` of raft's Ready). So it goes with the next write.
+ * Builds the log write for a storage append message. Returns undefined if its responses only wait for earlier
+ * writes.
+ *
+ * A new commit index alone needs no sync and is deferred to the next write. A crash may lose it, but then no
+ * later write survives either; see `mustSync` of the Raft Ready for why that matters.
  */
 export function makeLogWrite(
   replica: Replica,
@@ -26,7 +28,7 @@ export function makeLogWrite(
     const { staged } = replica.staging;
     if (staged === undefined || staged.meta.index !== snapshot.index) {
       throw new CorruptionError(
-        `group ${replica.name}: a snapshot at ${snapshot.index} that was never staged`,
+        `group ${replica.name}: the snapshot at index ${snapshot.index} was never staged`,
       );
     }
     replica.staging.beginInstall();

@@ -25,7 +25,7 @@ function applierOn(stateStore: StateStore, more: object = {}): Applier {
   });
 }
 
-/** A replica with one message of so many entries, each of which writes `perEntry` bytes that stay pending. */
+/** A replica with one message of `count` entries, each of which writes `perEntry` bytes that stay pending. */
 function partly(count: number) {
   const pending = { bytes: 0, perEntry: 0, isCongested: false };
   const answers: unknown[] = [];
@@ -44,7 +44,9 @@ function partly(count: number) {
   });
   const applyQueue = [{ entries, responses: ['applied'] }];
   const replica = {
-    ...{ applyQueue, applied: { index: 0 }, raft: { step: (answer: unknown) => answers.push(answer) } },
+    applyQueue,
+    applied: { index: 0 },
+    raft: { step: (answer: unknown) => answers.push(answer) },
     applyEntry: () => {
       pending.bytes += pending.perEntry;
     },
@@ -57,7 +59,7 @@ function partly(count: number) {
   return { applyQueue, answers, run, pending };
 }
 
-test('a message that writes much is applied in parts, and its answer comes after the last one', () => {
+test('a message with large writes is applied in parts and acknowledged after the last one', () => {
   const { applyQueue, answers, run, pending } = partly(5);
   pending.bytes = hostTuning.stateBytesPendingMax;
   run();
@@ -73,7 +75,7 @@ test('a message that writes much is applied in parts, and its answer comes after
   expect([applyQueue.length, answers.length]).toEqual([0, 1]);
 });
 
-test('nothing is applied while the disk of the state is behind', () => {
+test('nothing is applied while the state store is congested', () => {
   const { answers, run, pending } = partly(1);
   pending.isCongested = true;
   run();
@@ -83,7 +85,7 @@ test('nothing is applied while the disk of the state is behind', () => {
   expect(answers).toEqual(['applied']);
 });
 
-test('a log is not dropped beyond what its core knows to be applied, whatever is durable', () => {
+test('compaction stops at the applied index of the Raft core, even if more is durable', () => {
   const answers: (() => void)[] = [];
   const dropped: unknown[] = [];
   const stateStore = {
@@ -105,7 +107,10 @@ test('a log is not dropped beyond what its core knows to be applied, whatever is
   });
   const applied = { index: 0 };
   const replica = {
-    ...{ applyQueue: [{ entries, responses: [] }], applied, durableIndex: 0, raft: { appliedIndex: 0 } },
+    applyQueue: [{ entries, responses: [] }],
+    applied,
+    durableIndex: 0,
+    raft: { appliedIndex: 0 },
     applyEntry: ({ index }: Entry) => {
       applied.index = index;
     },
@@ -119,7 +124,7 @@ test('a log is not dropped beyond what its core knows to be applied, whatever is
   expect([replica.durableIndex, dropped]).toEqual([3, []]);
 });
 
-test('while the log is written a leader applies at once, and a follower after its acknowledgement', () => {
+test('during a log write a leader applies immediately, and a follower after its acknowledgement', () => {
   const events: string[] = [];
   const stateStore = { beforeCommit: () => {}, pendingBytes: 0 } as unknown as StateStore;
   const applier = applierOn(stateStore, {
@@ -132,13 +137,13 @@ test('while the log is written a leader applies at once, and a follower after it
     applier.add(replica as unknown as Replica);
   }
   applier.run(0);
-  // The next commit has begun by then: a follower that is never idle must not wait for ever.
+  // The next commit has already started. A follower that is never idle must still apply.
   applier.releaseHeld();
   applier.run(0);
   expect(events).toEqual(['leader', 'a turn is due', 'follower']);
 });
 
-test('a replica that goes writes back what belongs to the records that it has applied', () => {
+test('a dropped replica writes back its cached state', () => {
   const applier = applierOn({ beforeCommit: () => {}, pendingBytes: 0 } as unknown as StateStore);
   const entries = [{ index: 1, term: 1, kind: EntryKind.normal, data: new Uint8Array(10) }];
   const done: string[] = [];
@@ -154,7 +159,7 @@ test('a replica that goes writes back what belongs to the records that it has ap
   expect(done).toEqual(['applied', 'written back']);
 });
 
-/** A store that answers when it is told to, and replicas that apply one entry at a time. */
+/** A state store whose commits complete on demand, and replicas that apply one entry at a time. */
 function gathering(more: object = {}) {
   const urgencies: string[] = [];
   const answers: (() => void)[] = [];
@@ -196,7 +201,7 @@ function gathering(more: object = {}) {
   return { applier, stateStore, answers, urgencies, durable, replicaNamed };
 }
 
-test('a commit waits for the disk from when its store has stopped gathering', () => {
+test('the pending time of a commit starts when the state store stops buffering', () => {
   const { applier, stateStore, replicaNamed } = gathering();
   replicaNamed('a')();
   applier.tick(60_000);
@@ -206,7 +211,7 @@ test('a commit waits for the disk from when its store has stopped gathering', ()
   expect(applier.pendingMs(61_000)).toBe(1_000);
 });
 
-test('of commits that have gathered the last one tells each replica once, and none of what came later', () => {
+test('buffered commits notify each replica once and exclude later entries', () => {
   const { applier, stateStore, answers, durable, replicaNamed } = gathering();
   const [applyInA, applyInB] = [replicaNamed('a'), replicaNamed('b')];
   for (const apply of [applyInA, applyInB, applyInA]) apply();
@@ -218,7 +223,7 @@ test('of commits that have gathered the last one tells each replica once, and no
   expect([durable.at(-1), applier.bytesPending]).toEqual(['a 3', 0]);
 });
 
-test('a commit is timely where work waits for it, and once half of what a crash may take is used up', () => {
+test('a commit is timely if work waits for it or half of the replay budget is used', () => {
   const { urgencies, replicaNamed } = gathering({ tuning: { ...hostTuning, replayBytesMax: 80 } });
   const apply = replicaNamed('a');
   for (const each of [apply, replicaNamed('b', { awaitsDurable: true }), apply, apply]) each();
@@ -229,7 +234,7 @@ test.each([
   [0, 91],
   [hostTuning.logKeepBytes, 100],
 ])(
-  'a log far beyond its limit, beside 640 others of %i bytes, is cut to half of that at once',
+  'an oversized log, beside 640 others of %i bytes, is compacted to half its limit in one step',
   (otherBytes, compactTo) => {
     const writes: unknown[] = [];
     const { answers, replicaNamed } = gathering({

@@ -11,7 +11,7 @@ import type { Committer } from './committer.ts';
 import type { Replica } from './replica.ts';
 import type { HostTuning } from './tuning.ts';
 
-/** How far a replica had applied, and on which state. */
+/** A replica's applied index, and the generation that it refers to. */
 interface Stand {
   readonly generation: number;
   readonly index: number;
@@ -19,24 +19,24 @@ interface Stand {
 
 interface StateCommit {
   readonly since: number;
-  /** Of the entries that it holds. */
+  /** Total size of the entries in the commit. */
   readonly bytes: number;
-  /** What is durable when it is answered. Undefined if a later commit tells that. */
+  /** The positions that become durable with this commit. Undefined if they were merged into a later one. */
   stands: Map<Replica, Stand> | undefined;
 }
 
 /**
- * Applies what was committed, in slices, and makes the state durable behind it. Replies do not wait for that:
- * what a crash takes is applied again from the log. So the log is kept up to what the state has durable.
+ * Applies committed entries in slices and persists the state asynchronously. Replies do not wait for that,
+ * because a restart replays the log, which is retained back to the durable state.
  *
- * Machines keep in memory what many commands change (session rows, counters of shards). It is written back once for
- * all slices of one state transaction: those are few, at each tick and at every so-many-th entry of a log. The latter
- * stands at the same indexes on all replicas, so that there are moments at which their stored states can be compared.
+ * State machines cache frequently changed data (session rows, shard counters) and write it back once per
+ * state transaction. A transaction ends at each tick and every `stateCommitEntries` entries. The latter
+ * indexes are the same on all replicas, so their stored states can be compared there.
  */
 export class Applier {
-  /** One slice of one group. */
+  /** Duration of one slice of one group. */
   readonly applyMs: Histogram = new Histogram();
-  /** From handing a commit of the state to the disk until it is durable. */
+  /** Time from submitting a state commit until it is durable. */
   readonly syncMs: Histogram = new Histogram();
   readonly #logStore: LogStore;
   readonly #stateStore: StateStore;
@@ -52,21 +52,24 @@ export class Applier {
   readonly #replicas: () => Iterable<Replica>;
   readonly #rare: RareBranches;
   readonly #queue = new Set<Replica>();
-  /** Followers that join the queue when the next acknowledgements have left, theirs or earlier ones. */
+  /** Followers that join the queue after the next log commit has been acknowledged. */
   readonly #held = new Set<Replica>();
-  /** Applied something that their memory has not written back. */
+  /** Replicas whose state machine has cached changes to write back. */
   readonly #unwritten = new Set<Replica>();
-  /** Applied something since the last state commit, which took so many bytes of entries. */
+  /** Replicas that applied entries since the last state commit, and the size of those entries. */
   readonly #uncommitted = new Set<Replica>();
   #bytesOpen = 0;
-  /** Applied and not durable, those of the open transaction included. */
+  /** Entry bytes applied but not durable, including the open transaction. */
   #bytesPending = 0;
-  /** They are answered in order. */
+  /** State commits in progress. They complete in order. */
   readonly #unanswered: StateCommit[] = [];
   #answeredAt = 0;
-  /** When the store was last seen to keep them from its disk. */
+  /** When the state store was last seen buffering commits instead of writing them. */
   #gatheredAt = 0;
-  /** Since when each has waited in the queue without room, until it has applied what was committed then. */
+  /**
+   * Since when each replica has been stalled by backpressure. Cleared once it has applied what was committed
+   * then.
+   */
   readonly #waits = new Map<Replica, { readonly since: number; readonly index: number }>();
   #stopped = false;
 
@@ -76,12 +79,12 @@ export class Applier {
     readonly disk: Pick<DiskSpace, 'vacantBytes'>;
     readonly tuning: HostTuning;
     readonly committer: Committer;
-    /** Runs the work; a fault of the replica's own data stops that replica and nothing else. */
+    /** See `ReplicaRunner.guard`. */
     readonly guard: (replica: Replica, work: () => void) => void;
-    /** The core of the replica was told: it may have more to hand out. */
+    /** Called after the Raft core learned of applied entries, when it may have another Ready. */
     readonly applied: (replica: Replica) => void;
     readonly onApplied: ((replica: Replica, entry: Entry) => void) | undefined;
-    /** There is room again, or work left: a turn is due. */
+    /** Requests a turn, because apply can continue. */
     readonly resume: () => void;
     readonly failed: (cause: Error) => void;
     readonly now: () => number;
@@ -111,15 +114,16 @@ export class Applier {
   }
 
   /**
-   * A busy follower learns of a commit with the next entries. All writers wait for those to be durable, so they go to the
-   * disk first, and it applies while its leader works on the acknowledgement. Its reads pay for that with one sync.
+   * Schedules the replica for apply. A busy follower learns of a commit together with the next entries.
+   * Writers wait for those entries, so the follower persists them first and applies while the leader
+   * processes the acknowledgement. This delays its reads by one sync.
    */
   add(replica: Replica): void {
     if (replica.isLeader || !this.#committer.hasJustTaken(replica)) this.#queue.add(replica);
     else this.#held.add(replica);
   }
 
-  /** A log commit has been acknowledged. */
+  /** Called after a log commit has been acknowledged. */
   releaseHeld(): void {
     if (this.#held.size === 0) return;
     for (const replica of this.#held) this.#queue.add(replica);
@@ -127,11 +131,12 @@ export class Applier {
     this.#resume();
   }
 
-  /** Nothing of this replica is applied any more. What it applied takes up room until the next commit all the same. */
+  /** Stops applying for the replica. Its applied bytes remain pending until the next commit. */
   drop(replica: Replica): void {
     this.#dequeue(replica);
     this.#held.delete(replica);
-    // A crash may bring back one that is about to go: its records must not be durable without what belongs to them.
+    // A crash may undo the removal, so the replica's records must not become durable without its cached
+    // state.
     if (this.#unwritten.delete(replica) && replica.broken === undefined)
       this.#guard(replica, () => replica.flush());
     replica.applyQueue.length = 0;
@@ -141,21 +146,21 @@ export class Applier {
     this.#stopped = true;
   }
 
-  /** Applied and not durable yet. */
+  /** Entry bytes applied but not yet durable. */
   get bytesPending(): number {
     return this.#bytesPending;
   }
 
   /**
-   * For how long a state commit has been waiting and none was answered, ms; 0 if none waits. Several may wait for one
-   * another where there is much to write, and a disk that gets on with them is not stuck. Nor is one that was not asked.
+   * How long state commits have been pending without progress; 0 if none is pending. The time restarts when a
+   * commit completes and while the store buffers commits, because the disk is not stuck in either case.
    */
   pendingMs(now: number): number {
     const since = this.#unanswered[0]?.since;
     return since === undefined ? 0 : now - Math.max(since, this.#answeredAt, this.#gatheredAt);
   }
 
-  /** The disk of the state has held its entries up for long, and still does: more of them might not be answered in time. */
+  /** Whether the state disk has stalled the replica for so long that further proposals might time out. */
   isBehind(replica: Replica): boolean {
     const since = this.#waits.get(replica)?.since;
     return since !== undefined && !this.hasRoom && this.#now() - since > this.#tuning.applyWaitMsMax;
@@ -166,15 +171,17 @@ export class Applier {
     return this.#queue.size > 0 && this.hasRoom;
   }
 
-  /** False while the state has to make something durable before it takes more. */
+  /** False while the state store must persist data before it accepts more. */
   get hasRoom(): boolean {
     const { replayBytesMax, stateBytesPendingMax } = this.#tuning;
     if (this.#stateStore.isCongested === true) return false;
-    // Small entries may have written much.
+    // Both limits are needed, because small entries can cause large writes.
     return this.#bytesPending < replayBytesMax && this.#stateStore.pendingBytes < stateBytesPendingMax;
   }
 
-  /** One slice over all groups that have something, bounded in bytes and time. Returns what is left of `msMax`. */
+  /**
+   * Applies one slice across the queued groups, bounded in bytes and time. Returns the remainder of `msMax`.
+   */
   run(msMax: number): number {
     if (!this.hasWork || this.#rare.take('apply-later')) return msMax;
     const isOne = this.#rare.take('apply-one-group');
@@ -184,7 +191,7 @@ export class Applier {
     const isOver = (): boolean => !this.hasRoom || this.#now() > stopAt;
     for (const replica of [...this.#queue]) {
       if (bytes >= this.#tuning.applyBytesPerTurn || (bytes > 0 && (isOne || isOver()))) break;
-      // Whoever is not done with its message comes last the next time.
+      // Round robin: an unfinished replica goes last next time.
       this.#queue.delete(replica);
       this.#queue.add(replica);
       this.#guard(replica, () => {
@@ -195,17 +202,18 @@ export class Applier {
       this.applyMs.observe(endedAt - begunAt);
       begunAt = endedAt;
       if (replica.applyQueue.length === 0 || replica.broken !== undefined) this.#queue.delete(replica);
-      // An empty queue says less: a core hands out a backlog piece by piece.
+      // An empty queue does not prove that the replica caught up, because the core delivers a backlog in
+      // batches.
       const wait = this.#waits.get(replica);
       if (wait !== undefined && replica.applied.index >= wait.index) this.#waits.delete(replica);
     }
-    // Without room nothing more is applied, and only what is durable makes room.
+    // Apply is stalled until a commit completes.
     if (!this.hasRoom) this.#commit('soon');
     else if (this.#rare.take('state-commit-at-once')) this.commit();
     return stopAt - this.#now();
   }
 
-  /** Everything that the replica was handed: its state is about to be replaced as a whole. */
+  /** Applies everything queued for the replica, before a snapshot replaces its state. */
   finish(replica: Replica): void {
     const begunAt = this.#now();
     while (replica.applyQueue.length > 0) this.#applyOne(replica);
@@ -219,7 +227,7 @@ export class Applier {
     this.#waits.delete(replica);
   }
 
-  /** One storage message of the replica, or its part before an entry at which `isOver` says so. Returns its bytes. */
+  /** Applies one storage message, stopping early if `isOver` returns true. Returns the bytes applied. */
   #applyOne(replica: Replica, isOver: () => boolean = () => false): number {
     const message = replica.applyQueue.shift();
     if (message === undefined) return 0;
@@ -243,7 +251,10 @@ export class Applier {
     return bytes;
   }
 
-  /** Part of every state transaction, whoever ends it: records without what belongs to them must not become durable. */
+  /**
+   * Runs before every state commit, from any caller: records must not become durable without the cached
+   * state.
+   */
   #writeBack(): void {
     let begunAt = this.#now();
     for (const replica of this.#unwritten) {
@@ -255,7 +266,6 @@ export class Applier {
     }
   }
 
-  /** At each heartbeat. */
   tick(now: number): void {
     if (this.#stateStore.isGathering === true) this.#gatheredAt = now;
     if (this.#queue.size > 0 && !this.hasRoom) {
@@ -269,13 +279,14 @@ export class Applier {
   /** Ends the state transaction, if anything was applied since the last one. */
   commit(): void {
     if (this.#uncommitted.size === 0) return;
-    // Entries that write little, such as failed conditions, use up the room without the store knowing.
+    // Entries that write little, such as failed conditions, fill the replay budget without the state store
+    // noticing.
     const isFilling = this.#bytesPending >= this.#tuning.replayBytesMax / 2;
     const isAwaited = [...this.#uncommitted].some((replica) => replica.awaitsDurable);
     this.#commit(isFilling || isAwaited ? 'timely' : 'relaxed');
   }
 
-  /** One that is wanted soon takes along what was committed before, also if there is nothing new. */
+  /** An urgent commit also expedites earlier ones, even if it is empty. */
   #commit(urgency: CommitUrgency): void {
     const stands = this.#takeGathered() ?? new Map<Replica, Stand>();
     for (const replica of this.#uncommitted) {
@@ -287,7 +298,10 @@ export class Applier {
     this.#stateStore.commit((failure) => this.#answered(failure), urgency);
   }
 
-  /** A thousand commits may be answered at once: then the last one speaks for all, and each log is compacted once. */
+  /**
+   * Buffered commits complete together. Merging their positions into the last one compacts each log only
+   * once.
+   */
   #takeGathered(): StateCommit['stands'] {
     const last = this.#unanswered.at(-1);
     if (last === undefined || this.#stateStore.isGathering !== true) return undefined;
@@ -302,7 +316,7 @@ export class Applier {
       this.#failed(failure);
       return;
     }
-    const { since, bytes, stands } = must(this.#unanswered.shift(), 'the commit that is answered');
+    const { since, bytes, stands } = must(this.#unanswered.shift(), 'the state commit that completed');
     this.#bytesPending -= bytes;
     this.#answeredAt = this.#now();
     this.syncMs.observe(this.#answeredAt - Math.max(since, this.#gatheredAt));
@@ -323,7 +337,7 @@ export class Applier {
     }
   }
 
-  /** The limit of one log. */
+  /** The size limit of one log. */
   #keepBytes(): number {
     const { logKeepBytes, logsKeepBytes } = this.#tuning;
     const sizes = [...this.#replicas()].map(({ group }) => this.#logStore.bytes(group));
@@ -332,8 +346,9 @@ export class Applier {
   }
 
   /**
-   * The limit of a log that members need behind their snapshots. It grows with those, so that one of any size is followed by
-   * the log as long as it is sent faster than the group writes. Its file never shrinks: it leaves the disk more than it takes.
+   * The size limit of a log retained for followers after a snapshot. It grows with the snapshot, so any
+   * snapshot succeeds if it is sent faster than the group writes. It is capped by the free space, because the
+   * log file never shrinks.
    */
   #holdBytes({ retention }: Replica): number {
     const { logHoldBytes, diskFullBytes } = this.#tuning;
@@ -341,8 +356,8 @@ export class Applier {
   }
 
   /**
-   * Cuts a log that grew beyond its limit to half of that, never past what the state has made durable, nor, unless it
-   * grew beyond all measure, past what members still need behind a snapshot.
+   * Compacts an oversized log to half its limit. It keeps entries that are not durable in the state and, up
+   * to the retention limit, those that followers need after a snapshot.
    */
   #compact(replica: Replica, keepBytes: number): void {
     const isEarly = this.#rare.take('log-compacted-early');
@@ -351,10 +366,11 @@ export class Applier {
     const { first, last } = this.#logStore.span(replica.group);
     const kept = isEarly ? 0 : Math.ceil(((last - first) * keepBytes) / (2 * bytes));
     const heldFrom = replica.retention.droppableTo(replica, last - kept);
-    // What an earlier stream has held does not count against the next one.
+    // Entries retained for an earlier snapshot do not count against this one.
     const isHeld = !isEarly && bytes * (last - heldFrom) <= this.#holdBytes(replica) * (last - first + 1);
     const most = isHeld ? heldFrom : last - kept;
-    // The core may know of less than what is durable, while a message is applied in parts, and still reads from there.
+    // While a message is partly applied, the core's applied index may be below the durable one, and it reads
+    // from there.
     const compactTo = Math.min(replica.durableIndex, replica.raft.appliedIndex, most);
     if (compactTo < first) return;
     this.#committer.add({ replica, write: { group: replica.group, compactTo }, responses: [] });

@@ -28,8 +28,8 @@ import type { ReplicaShelf } from './shelf.ts';
 import type { HostTuning } from './tuning.ts';
 
 /**
- * Messages of other stores on their way into the cores. Whoever sends must be who the group's members say,
- * in the incarnation that they say; and a promise given to a leader stands before anybody else's wish.
+ * Validates Raft messages from other stores and steps them into the cores. The sender's store and incarnation
+ * must match the group's membership, and vote requests are rejected while a promise to a leader holds.
  */
 export class Arrivals {
   readonly #clock: Clock;
@@ -47,7 +47,7 @@ export class Arrivals {
   constructor(options: {
     readonly clock: Clock;
     readonly disk: DiskSpace;
-    /** True for an entry that goes on while the disk is nearly full. */
+    /** Whether an entry is accepted even when the disk is nearly full. */
     readonly spares: (group: GroupName, data: Uint8Array) => boolean;
     readonly links: PeerLinks;
     readonly shelf: ReplicaShelf;
@@ -55,7 +55,7 @@ export class Arrivals {
     readonly tuning: HostTuning;
     readonly rounds: Rounds;
     readonly quiescence: Quiescence;
-    /** Of a store that is connected now. */
+    /** Undefined unless the store is connected. */
     readonly incarnationOf: (storeId: StoreId) => string | undefined;
     readonly stepCore: (replica: Replica, message: Message) => void;
     readonly rare?: RareBranches | undefined;
@@ -102,7 +102,7 @@ export class Arrivals {
     if (isMember && replica.raftId === refusal.to) this.#failover.refused(replica, refusal.remainingMs);
   }
 
-  /** The replica of the group, if that sender is who the group's members say it is. */
+  /** Returns the group's local replica if the sender matches the membership. */
   hearing(group: GroupName, from: RaftId, storeId: StoreId): Replica | undefined {
     const replica = this.#shelf.find(group);
     if (replica === undefined || replica.broken !== undefined) return undefined;
@@ -111,7 +111,10 @@ export class Arrivals {
     return isSender ? replica : undefined;
   }
 
-  /** Into the core; then, if the leader of the core's own term spoke, the promise, before anything else. */
+  /**
+   * Steps the message. If it came from the current leader, renews the vote promise before any response is
+   * sent.
+   */
   step(replica: Replica, message: Message): void {
     this.#stepCore(replica, message);
     if (replica.broken !== undefined || !replica.isFromLeader(message)) return;
@@ -142,7 +145,7 @@ export class Arrivals {
         if (!message.reject && this.#failover.yields(replica)) return;
         break;
       case MessageKind.timeoutNow:
-        // It counts in exactly the term in which it was sent: later it would break somebody else's promise.
+        // Valid only in the term in which it was sent. Later it would break a promise to another leader.
         if (message.term !== replica.raft.term) return;
         if (replica.raft.commitIndex > replica.raft.appliedIndex) {
           replica.transfer.defer(message, replica.raft.lastIndex);
@@ -152,11 +155,11 @@ export class Arrivals {
       case MessageKind.snap:
       case MessageKind.heartbeat:
       case MessageKind.heartbeatResp:
-        // These come as streams and in beats only.
+        // These are valid only in snapshot streams and heartbeat frames.
         return;
       case MessageKind.prop:
       case MessageKind.transferLeader:
-        // Nobody passes these on here: an entry that no leader has stamped would stop every replica.
+        // Stores never forward these. An entry without a leader's timestamp would stop every replica.
         return;
       default:
     }
@@ -164,8 +167,9 @@ export class Arrivals {
   }
 
   /**
-   * A commit must never meet a full disk, and the leader only knows its own. So entries that need room are lost here, as
-   * on any network, until there is some: Raft repeats them. Beats go on, and with them promise and leader.
+   * A log commit must never hit a full disk, and the leader sees only its own. A follower therefore drops
+   * entries that need space until it has some, and Raft resends them. Heartbeats continue, so the leader
+   * keeps its lease.
    */
   #isUnheard(group: GroupName, { kind, entries }: Message): boolean {
     if (entries.length > 0 && this.#disk.freeBytes() < this.#tuning.diskReserveBytes) {
@@ -176,9 +180,12 @@ export class Arrivals {
     return asksForVote && this.#rare.take('vote-request-unheard');
   }
 
-  /** Refuses a candidate while a promise holds, and says how long; the own term stays as it is. */
+  /**
+   * Rejects a candidate while a promise holds, and sends it the remaining time. The local term does not
+   * change.
+   */
   #isPromised(replica: Replica, message: Message, storeId: StoreId): boolean {
-    // The one campaign that a leader asked for by TimeoutNow passes: that leader has given up its lease.
+    // A campaign started by TimeoutNow is exempt, because the leader has forfeited its lease.
     if (equalBytes(message.context, CAMPAIGN_TRANSFER)) return false;
     const remainingMs = replica.promise.remaining(message.from, this.#clock.monoMs());
     if (remainingMs === 0) return false;
@@ -189,7 +196,7 @@ export class Arrivals {
   }
 }
 
-/** As the core decides it; asked before, because its answer goes straight to the candidate. */
+/** Predicts the core's decision, whose response goes directly to the candidate. */
 function wouldGrantPreVote({ raft }: Replica, { term, index, logTerm }: Message): boolean {
   if (raft.leaderId !== 0 || term <= raft.term) return false;
   return logTerm > raft.lastTerm || (logTerm === raft.lastTerm && index >= raft.lastIndex);

@@ -2,26 +2,31 @@ import { EMPTY_BYTES } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
 import { BeatAge } from './beat-age.ts';
 
-/** A follower that hears rounds; the answer to `answered` had arrived as each was sent. */
+/** A follower that receives rounds. Each heartbeat confirms the response to round `answered`. */
 function follower() {
   const age = new BeatAge();
   const beat = {
     group: { gid: 1, incarnation: 1 },
-    ...{ from: 2, to: 1, commit: 7, leaderCommit: 7, quiesceAt: 0, context: EMPTY_BYTES },
+    from: 2,
+    to: 1,
+    commit: 7,
+    leaderCommit: 7,
+    quiesceAt: 0,
+    context: EMPTY_BYTES,
   };
   return (round: number, answered: number, now: number, term = 1): number =>
     age.sentAfter({ ...beat, term, answered }, round, now);
 }
 
-describe('a beat was sent after the follower heard', () => {
-  test('the newest round whose answer its leader had', () => {
+describe('the lower bound on the send time of a heartbeat', () => {
+  test('is the receive time of the newest confirmed round', () => {
     const hear = follower();
     expect(hear(1, 0, 1_000)).toBe(Number.NEGATIVE_INFINITY);
     expect(hear(2, 1, 1_050)).toBe(1_000);
     expect(hear(3, 2, 1_100)).toBe(1_050);
   });
 
-  test('nothing newer, when it waited in the socket of a paused process with many others', () => {
+  test('does not advance for heartbeats queued in the socket of a paused process', () => {
     const hear = follower();
     hear(1, 0, 1_000);
     hear(2, 1, 1_050);
@@ -29,7 +34,7 @@ describe('a beat was sent after the follower heard', () => {
     expect(hear(50, 3, 9_010)).toBe(9_000);
   });
 
-  test('a round that was answered on a slow link while others came', () => {
+  test('advances on a slow link with several rounds in flight', () => {
     const hear = follower();
     hear(1, 0, 1_000);
     for (const round of [2, 3, 4]) hear(round, 0, 1_000 + 50 * round);
@@ -38,7 +43,7 @@ describe('a beat was sent after the follower heard', () => {
     expect(hear(7, 5, 1_350)).toBe(1_250);
   });
 
-  test('nothing of an earlier leader, whose rounds may have had higher numbers', () => {
+  test('resets for a new leader, whose round numbers may be lower', () => {
     const hear = follower();
     hear(900, 0, 1_000);
     hear(901, 900, 1_050);

@@ -1,17 +1,17 @@
 import type { Beat } from '@flotilla/wire';
 
 /**
- * How old a heartbeat may be that a follower reads now. It may have waited for seconds: on its way, or in the socket of a
- * process that was paused. Clocks of two machines are never compared, so the follower remembers when it heard one round,
- * and waits for a beat that says that its answer to that has arrived. Whatever took how long: the leader sent this beat,
- * and all that follow it, after that moment.
+ * Bounds the age of a received heartbeat, which may have spent seconds in transit or in the socket of a
+ * paused process. Clocks of different machines are never compared. Instead, the follower records when it
+ * received a round and waits for a heartbeat that confirms its response. The leader sent that heartbeat, and
+ * all later ones, after the recorded time.
  */
 export class BeatAge {
-  /** The round whose answer is to arrive, and when it was heard. */
+  /** The round whose response awaits confirmation, and when that round was received. */
   #awaited = { term: 0, round: 0, heardAt: Number.NEGATIVE_INFINITY };
   #sentAfter = Number.NEGATIVE_INFINITY;
 
-  /** The newest moment, by the clock that `now` was read from, after which this beat was certainly sent. */
+  /** Returns the latest local time that certainly precedes the sending of this heartbeat. */
   sentAfter({ term, answered }: Beat, round: number, now: number): number {
     // Each leader counts its own rounds, and each term has one leader.
     const isNewTerm = term !== this.#awaited.term;
@@ -23,8 +23,9 @@ export class BeatAge {
 }
 
 /**
- * The leader's side, for one follower. That one takes the commit index of a beat for all that was committed as it gave the
- * answer that the beat names. This is true only if nobody else led until that answer had arrived.
+ * The leader's side, for one follower. The follower assumes that a heartbeat's commit index covers everything
+ * committed when it sent the response that the heartbeat confirms. That holds only if no other leader existed
+ * until the response arrived.
  */
 export class BeatAnswers {
   #newest = { round: 0, arrivedAt: Number.NEGATIVE_INFINITY };
@@ -35,9 +36,12 @@ export class BeatAnswers {
     this.#newest = { round, arrivedAt: now };
   }
 
-  /** The round that the next beat names, 0 for none, and whether that beat may tell the commit index. */
+  /**
+   * Returns the round that the next heartbeat confirms (0 for none), and whether it may carry the commit
+   * index.
+   */
   next(unrivalledUntil: number): { readonly round: number; readonly isProven: boolean } {
-    // One that is not proven yet stays: without a lease the newest is too new each time.
+    // Keeps an unproven round. Without a lease, the newest round would always be too recent to prove.
     if (this.#isProven || this.#newest.arrivedAt < unrivalledUntil) this.#named = this.#newest;
     this.#isProven = this.#named.arrivedAt < unrivalledUntil;
     return { round: this.#named.round, isProven: this.#isProven };

@@ -44,13 +44,20 @@ function follower() {
       const out = new Writer(128);
       writeBeats(out, round, [
         {
-          ...{ group, from, to: 1, term, commit: 0, leaderCommit: 7, answered: 0, quiesceAt: 0 },
+          group,
+          from,
+          to: 1,
+          term,
+          commit: 0,
+          leaderCommit: 7,
+          answered: 0,
+          quiesceAt: 0,
           context: EMPTY_BYTES,
         },
       ]);
       beats.onBeats('s2', out.finish());
     },
-    /** The round that the answer to a heartbeat names. */
+    /** Returns the round that a heartbeat response echoes. */
     answer: (to: number, term: number): number | undefined => {
       departures.send(asReplica, plainMessage(MessageKind.heartbeatResp, 1, to, term));
       return acks.pop()?.round;
@@ -58,8 +65,8 @@ function follower() {
   };
 }
 
-describe('the answer to a beat', () => {
-  test('names its round to the leader and in the term that it came from, and to nobody else', () => {
+describe('a heartbeat response', () => {
+  test('echoes a round only to the leader and term that sent it', () => {
     const { hear, answer } = follower();
     hear(2, 5, 9);
     expect(answer(2, 5)).toBe(9);
@@ -67,14 +74,14 @@ describe('the answer to a beat', () => {
     expect(answer(2, 4)).toBe(0);
   });
 
-  test('does not name the round of somebody who leads no more, and loses none to it', () => {
+  test('ignores the rounds of a deposed leader', () => {
     const { hear, answer, commits } = follower();
     hear(3, 4, 8);
     expect(answer(3, 4)).toBe(0);
     hear(2, 5, 9);
     hear(3, 4, 10);
     expect(answer(2, 5)).toBe(9);
-    // Nor does its commit index say how new the state here is.
+    // The deposed leader's commit index does not affect staleness either.
     expect(commits).toEqual([7]);
   });
 });

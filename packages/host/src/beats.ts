@@ -46,8 +46,8 @@ export class HeartbeatState {
 }
 
 /**
- * Heartbeats of all groups between two stores travel in one frame, and so do their answers. An answer echoes
- * the round only of groups whose replica took the promise: that is what the leader's lease rests on.
+ * Handles coalesced heartbeats: all groups between two stores share one frame, as do the responses. A
+ * response echoes the round only if the replica gave its vote promise, on which the leader's lease depends.
  */
 export class BeatHandler {
   readonly #find: (group: GroupName, from: RaftId, storeId: StoreId) => Replica | undefined;
@@ -57,9 +57,9 @@ export class BeatHandler {
   readonly #now: () => number;
 
   constructor(options: {
-    /** The replica that may hear this sender about this group. */
+    /** Returns the group's local replica if the sender is a member. */
     readonly find: (group: GroupName, from: RaftId, storeId: StoreId) => Replica | undefined;
-    /** Steps the message and takes the promise if it came from the leader of the replica's term. */
+    /** Steps the message, and renews the vote promise if it came from the current leader. */
     readonly step: (replica: Replica, message: Message) => void;
     readonly rounds: Rounds;
     readonly quiescence: Quiescence;
@@ -83,7 +83,7 @@ export class BeatHandler {
         context: beat.context,
       };
       this.#step(replica, message);
-      // Older rounds of the same leader may still wait for their answer: the newest covers them.
+      // Older rounds from the same leader may still await a response. The newest round covers them.
       if (!replica.isFromLeader(message)) continue;
       this.#quiescence.heard(replica, beat);
       replica.heartbeats.echo = { to: beat.from, term: beat.term, round };

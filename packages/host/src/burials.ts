@@ -18,13 +18,14 @@ interface Burial {
 }
 
 /**
- * Replicas on their way out. First the tombstone, then the state: after a crash in between, the next start gives
- * the state up; the other way round a log would be left that points at nothing, which looks like damage.
+ * Removes replicas from storage: first it writes the tombstone, then it releases the state. After a crash in
+ * between, the next start releases the state. The reverse order would leave a log without a state, which
+ * looks like corruption.
  */
 export class Burials {
   readonly #ports: HostPorts;
   readonly #failed: (what: string, cause: Error) => void;
-  /** Groups whose tombstone is not durable yet, and who waits for that. */
+  /** Removals whose tombstone is not yet durable, by gid. */
   readonly #open = new Map<number, Burial>();
   #stopped = false;
 
@@ -42,15 +43,16 @@ export class Burials {
   }
 
   /**
-   * Nobody writes anything of this replica any more. `raftId`: the highest one that must not come back; `generation`:
-   * the last one under which something of it may be stored.
+   * The replica must have stopped writing. `raftId` is the highest ID that must not be reused, and
+   * `generation` is the last one that may hold its data.
    */
   begin(group: GroupName, raftId: RaftId, generation: number): void {
     this.#open.set(group.gid, { group, generation, waiting: [] });
     const confState = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
     const tombstone: ReplicaRecord = {
       group,
-      // Where not even the record can be read any id will do, if the group has ended: nobody asks for it again.
+      // If the record is unreadable and the group is gone, any ID works, because the group is never created
+      // again.
       raftId: Math.max(raftId, 1),
       generation,
       start: { index: 0, term: 0, confState },
@@ -63,7 +65,7 @@ export class Burials {
     });
   }
 
-  /** At once for a group of which nothing is here but its tombstone, or not even that. */
+  /** Calls `done` when the removal is durable, or immediately if none is in progress. */
   whenOver(group: GroupName, done: () => void): void {
     const open = this.#open.get(group.gid);
     if (open !== undefined && sameGroup(open.group, group)) open.waiting.push(done);
@@ -71,10 +73,10 @@ export class Burials {
   }
 
   #end(group: GroupName): void {
-    const { generation, waiting } = must(this.#open.get(group.gid), 'a burial ends once');
+    const { generation, waiting } = must(this.#open.get(group.gid), 'a removal completes only once');
     this.#open.delete(group.gid);
     this.releaseRemains(group, generation);
-    // A range is released behind the transaction that is open now, which nobody else may ever end.
+    // A range is released only after the open transaction commits, and no other commit may be coming.
     this.#ports.stateStore.commit((failure) => {
       if (failure !== undefined && !this.#stopped) this.#failed('a commit of the state failed', failure);
     });
@@ -83,8 +85,8 @@ export class Burials {
   }
 
   /**
-   * Gives up what is left of the state of a removed replica, unless nothing is. Only up to its last generation: it is
-   * removed later, when another replica of the group may have begun with the next one.
+   * Releases any remaining state of a removed replica, but only up to its last generation: deletion is
+   * asynchronous, and a new replica may be using the next generation by then.
    */
   releaseRemains(group: GroupName, generation: number): void {
     const { stateStore } = this.#ports;
@@ -97,7 +99,7 @@ export class Burials {
         return false;
       });
     } catch (cause) {
-      // What cannot be read is there.
+      // Unreadable data counts as present.
       if (!(cause instanceof CorruptionError)) throw cause;
       isEmpty = false;
     }

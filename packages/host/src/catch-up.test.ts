@@ -3,10 +3,10 @@ import { LogRetention } from './catch-up.ts';
 import type { Replica } from './replica.ts';
 
 test.each([
-  ['far behind keeps what it lacks', 900, 992, 900, true],
-  ['that lacks few entries, but more than the log would keep, keeps them too', 940, 992, 940, true],
-  ['that lacks no more than the log keeps is a member like all others', 992, 992, 992, false],
-])('a member behind a snapshot %s', (_, match, usualTo, to, isHeld) => {
+  ['is retained for a follower that is far behind', 900, 992, 900, true],
+  ['is retained for a follower whose short lag exceeds the normal limit', 940, 992, 940, true],
+  ['is released once the lag is within the normal limit', 992, 992, 992, false],
+])('after a snapshot, the log %s', (_, match, usualTo, to, isHeld) => {
   const progress = new Map([[2, { state: 'replicate', match }]]);
   const raft = { status: () => ({ progress, firstIndex: 1 }) };
   const trail = { keepsUp: (reached: number) => reached >= 936 };

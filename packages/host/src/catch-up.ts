@@ -3,9 +3,9 @@ import type { ProgressView } from '@flotilla/raft';
 import type { Replica } from './replica.ts';
 
 /**
- * Up to where a leader may drop its log for the sake of members that were sent a snapshot. What came after a snapshot must
- * still be there when that is installed. Else a member of a large group, in which much is written, would need one snapshot
- * after the other for ever. `usualTo`: what would be dropped if there were none.
+ * Retains a leader's log for followers that were sent a snapshot. The entries after the snapshot must still
+ * exist when it is installed. Otherwise a follower of a large, busy group would need one snapshot after
+ * another.
  */
 export class LogRetention {
   /** The snapshot bytes sent to each follower that has not caught up yet. */
@@ -35,9 +35,9 @@ export class LogRetention {
     for (const id of this.followers.keys()) {
       const member = progress.get(id);
       const reached = member === undefined ? 0 : reachedBy(member);
-      // A moment behind may be more than the log keeps, if much is written.
+      // At a high write rate, even a short lag may exceed what the log normally keeps.
       const isThere = member?.state === 'replicate' && replica.trail.keepsUp(reached) && reached >= usualTo;
-      // Without the entry that comes next it needs another snapshot in any case.
+      // A follower whose next entry is already compacted needs another snapshot anyway.
       if (isThere || reached + 1 < firstIndex) this.followers.delete(id);
       else to = Math.min(to, reached);
     }
@@ -45,7 +45,7 @@ export class LogRetention {
   }
 }
 
-/** The entry behind which the log goes on for this member. */
+/** The index after which this follower needs the log. */
 function reachedBy({ state, match, next, pendingSnapshot }: ProgressView): number {
   if (state === 'snapshot') return pendingSnapshot;
   return state === 'probe' ? next - 1 : match;

@@ -14,7 +14,7 @@ function leader() {
   return { raft, trail, tick };
 }
 
-test('who is 250 ms behind always keeps up, and who is more than 500 ms behind never does', () => {
+test('a follower 250 ms behind always keeps up, and one more than 500 ms behind never does', () => {
   const { raft, trail, tick } = leader();
   for (let at = 0; at < 20; at++) {
     tick();
@@ -22,7 +22,7 @@ test('who is 250 ms behind always keeps up, and who is more than 500 ms behind n
   }
 });
 
-test('what was noted in an earlier leadership counts for nothing', () => {
+test('samples from an earlier term are ignored', () => {
   const { raft, trail, tick } = leader();
   Object.assign(raft, { term: 3, commitIndex: 1_000 });
   for (let at = 0; at < 5; at++) {

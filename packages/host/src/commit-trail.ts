@@ -2,9 +2,10 @@ import type { RaftNode } from '@flotilla/raft';
 import type { HostTuning } from './tuning.ts';
 
 /**
- * Where the commit index of a leader stood a short while ago: between a quarter and half of an election timeout. Members
- * are judged by that, since a number of entries says nothing: a distant one lacks thousands of them under load, and has
- * them a round trip later. Half a timeout leaves the other half to a hand-over that has to wait for as much.
+ * Remembers a leader's commit index from a quarter to half of an election timeout ago, to measure follower
+ * lag in time. An entry count would mislead: under load a distant follower lacks thousands of entries but has
+ * them one round trip later. Half a timeout leaves the other half for a leadership transfer to wait out the
+ * lag.
  */
 export class CommitTrail {
   readonly #raft: Pick<RaftNode, 'term' | 'commitIndex'>;
@@ -19,7 +20,7 @@ export class CommitTrail {
     this.#ticksPerMark = Math.ceil(electionMs / heartbeatMs / 4);
   }
 
-  /** At each tick of a leader. One that has quiesced needs none: all members have all there is. */
+  /** Called at each leader tick. A quiesced leader needs none, because all members have the whole log. */
   tick(): void {
     const { term, commitIndex } = this.#raft;
     if (term === this.#term && ++this.#ticks < this.#ticksPerMark) return;
@@ -29,10 +30,10 @@ export class CommitTrail {
     this.#ticks = 0;
   }
 
-  /** Who has the log up to `match` is only a moment behind: it may get a vote and take a leadership over. */
+  /** Whether a follower at `match` is close enough to be promoted or to take over leadership. */
   keepsUp(match: number): boolean {
     const { term, commitIndex } = this.#raft;
-    // The marks of an earlier leadership may be of any age.
+    // Samples from an earlier term may be arbitrarily old.
     return match >= (term === this.#term ? this.#older : commitIndex);
   }
 }

@@ -45,7 +45,7 @@ function work(gid: number, bytes = 1, broken?: string): AppendWork {
 
 const gidsOf = (writes: readonly LogWrite[]): number[] => writes.map((write) => write.group.gid);
 
-test('one commit runs at a time; what comes meanwhile becomes the next, in order', () => {
+test('one commit runs at a time, and later writes form the next one in order', () => {
   const { committer, commits, durable } = bench();
   committer.add(work(1));
   committer.start();
@@ -60,7 +60,7 @@ test('one commit runs at a time; what comes meanwhile becomes the next, in order
   expect(commits.map(({ writes }) => gidsOf(writes))).toEqual([[1], [2, 1]]);
 });
 
-test('an empty queue commits nothing, and responses alone wait for what was queued before them', () => {
+test('an empty queue commits nothing, and responses without a write wait for earlier writes', () => {
   const { committer, commits, durable } = bench();
   committer.start();
   expect(commits).toHaveLength(0);
@@ -75,7 +75,7 @@ test('an empty queue commits nothing, and responses alone wait for what was queu
   expect(durable.map((list) => list.length)).toEqual([1, 1]);
 });
 
-test('a commit is split in order at its limits of bytes and of writes, and one work always goes', () => {
+test('commits are split in order at the byte and write limits, and hold at least one write', () => {
   const byBytes = bench({ ...hostTuning, commitBytesMax: 1_000 });
   for (const bytes of [600, 300, 600, 5_000, 1]) byBytes.committer.add(work(bytes, bytes));
   for (let at = 0; at < 4; at++) {
@@ -93,7 +93,7 @@ test('a commit is split in order at its limits of bytes and of writes, and one w
   expect(byCount.commits.map(({ writes }) => gidsOf(writes))).toEqual([[1, 2], [3, 4], [5]]);
 });
 
-test('how long a commit is pending is counted from its own start', () => {
+test('the pending time of a commit is measured from its own start', () => {
   const { committer, commits, wait } = bench();
   wait(100);
   expect(committer.pendingMs(100)).toBe(0);
@@ -104,7 +104,7 @@ test('how long a commit is pending is counted from its own start', () => {
   expect(committer.pendingMs(400)).toBe(0);
 });
 
-test('a failure is told once, with nothing durable', () => {
+test('a failure is reported once, and nothing is reported durable', () => {
   const { committer, commits, durable, failures } = bench();
   committer.add(work(1));
   committer.start();
@@ -113,7 +113,7 @@ test('a failure is told once, with nothing durable', () => {
   expect(durable).toHaveLength(0);
 });
 
-test('what a broken replica still wanted is not written, so that its damage does not refuse the others', () => {
+test('the write of a corrupt replica is skipped, so that it cannot fail the commit', () => {
   const { committer, commits } = bench();
   committer.add(work(1, 1, 'a checksum does not fit'));
   committer.add(work(2));
@@ -121,7 +121,7 @@ test('what a broken replica still wanted is not written, so that its damage does
   expect(commits.map(({ writes }) => gidsOf(writes))).toEqual([[2]]);
 });
 
-test('damage that only the commit meets is a failure of the store; a mistake of ours stays one', () => {
+test('corruption during a commit fails the store, and an invariant violation propagates', () => {
   const damaged = bench();
   damaged.committer.add(work(1));
   damaged.refuse(new CorruptionError('a run is gone'));
@@ -133,7 +133,7 @@ test('damage that only the commit meets is a failure of the store; a mistake of 
   expect(() => wrong.committer.start()).toThrow('a gap');
 });
 
-test('after a commit of much the next one waits a moment for more, after one of a little it does not', () => {
+test('the next commit is delayed after a large commit but not after a small one', () => {
   const { committer, commits, wait } = bench();
   const { gatherBytesMin, gatherMs } = hostTuning;
   committer.add(work(1));
@@ -152,7 +152,7 @@ test('after a commit of much the next one waits a moment for more, after one of 
   expect(commits[2]?.writes.length).toBe(2);
 });
 
-test('work that is much already does not wait for more', () => {
+test('a large batch is not delayed', () => {
   const { committer, commits } = bench();
   committer.add(work(1, hostTuning.gatherBytesMin));
   committer.start();
@@ -162,7 +162,7 @@ test('work that is much already does not wait for more', () => {
   expect(commits.length).toBe(2);
 });
 
-test('work that finds the disk idle is committed at once, however large the last commit was', () => {
+test('a write to an idle disk is committed immediately, regardless of the previous commit', () => {
   const { committer, commits } = bench();
   committer.add(work(1, hostTuning.gatherBytesMin));
   committer.start();
@@ -172,7 +172,7 @@ test('work that finds the disk idle is committed at once, however large the last
   expect(commits.length).toBe(2);
 });
 
-test('a stopped committer begins nothing any more, also when it was about to', () => {
+test('a stopped committer starts no commit, including a delayed one', () => {
   const { committer, commits, wait } = bench();
   committer.add(work(1, hostTuning.gatherBytesMin));
   committer.start();

@@ -4,22 +4,22 @@ import { entriesBytes } from '@flotilla/raft';
 import type { Replica } from './replica.ts';
 import type { HostTuning } from './tuning.ts';
 
-/** Storage work of one core: a write, and the messages that may leave once it is durable. */
+/** A log write of one replica, and the messages that may be sent once it is durable. */
 export interface AppendWork {
   readonly replica: Replica;
-  /** Undefined when the responses only wait for what was queued before. */
+  /** Undefined if the responses only wait for earlier writes. */
   readonly write: LogWrite | undefined;
   readonly responses: readonly Message[];
 }
 
 /**
- * One log commit at a time for all groups. While one is being synced, the work of later turns gathers and
- * becomes the next: an idle store commits at once, a busy one commits in batches. Where the disk would never rest, because
- * work waits at the end of a commit of more than a few commands, that work waits a moment for more: on a fast disk what
- * is done around a commit costs more than the sync itself.
+ * Group commit for the log: one commit at a time for all groups. Writes that arrive during a sync form the
+ * next commit, so an idle store commits immediately and a busy one batches. If writes are already queued when
+ * a sizeable commit ends, they wait briefly for more, because on a fast disk the overhead of a commit exceeds
+ * the cost of its sync.
  */
 export class Committer {
-  /** From handing a commit to the disk until it is durable. */
+  /** Time from submitting a commit until it is durable. */
   readonly syncMs: Histogram = new Histogram();
   readonly #logStore: LogStore;
   readonly #tuning: HostTuning;
@@ -57,7 +57,7 @@ export class Committer {
     if (!this.#stopped) this.#queue.push(work);
   }
 
-  /** Nothing is begun any more. */
+  /** Discards the queued writes and accepts no more. */
   stop(): void {
     this.#stopped = true;
     this.#queue = [];
@@ -84,13 +84,13 @@ export class Committer {
     return this.#tuning.gatherMs - (this.#now() - this.#endedAt);
   }
 
-  /** The last work that was added has entries of this replica, and its commit has not begun. */
+  /** Whether the most recently queued write has entries of this replica and has not been submitted. */
   hasJustTaken(replica: Replica): boolean {
     const last = this.#queue.at(-1);
     return last?.replica === replica && last.write?.entries !== undefined;
   }
 
-  /** How long the commit under way has been pending, ms; 0 if there is none. */
+  /** How long the current commit has been pending; 0 if there is none. */
   pendingMs(now: number): number {
     return this.#startedAt === undefined ? 0 : now - this.#startedAt;
   }
@@ -100,7 +100,7 @@ export class Committer {
     const work = this.#take();
     const writes: LogWrite[] = [];
     for (const { replica, write } of work) {
-      // What a broken replica wanted is never acknowledged, and its damaged log would refuse it.
+      // A stopped replica's write is never acknowledged, and its corrupt log would reject it.
       if (write !== undefined && replica.broken === undefined) writes.push(write);
     }
     if (writes.length === 0) {
@@ -113,7 +113,8 @@ export class Committer {
       this.#logStore.commit(writes, (failure) => {
         this.#startedAt = undefined;
         this.#endedAt = this.#now();
-        // What comes next is from those who waited for this commit, and nobody would join them.
+        // The next writes come from the clients that waited for this commit, so a delay would not enlarge the
+        // batch.
         if (this.#queue.length === 0) this.#lastBytes = 0;
         this.syncMs.observe(this.#endedAt - startedAt);
         if (failure === undefined) this.#durable(work);
@@ -121,12 +122,13 @@ export class Committer {
       });
     } catch (cause) {
       if (!(cause instanceof CorruptionError)) throw cause;
-      // Reads of the log may show a part of these writes already: only a new start knows what is there.
+      // Some of these writes may already be visible to reads. Only a restart can establish the log's
+      // contents.
       this.#failed(cause);
     }
   }
 
-  /** As much of the queue, in order, as one transaction may hold. */
+  /** Takes the longest prefix of the queue that one transaction may hold. */
   #take(): AppendWork[] {
     let bytes = 0;
     let writes = 0;

@@ -9,7 +9,10 @@ import type { SnapshotSender } from './snapshot-sender.ts';
 
 const NO_ECHO = { to: 0, term: 0, round: 0 };
 
-/** Messages of the cores on their way to other stores: heartbeats and their answers by frame, snapshots as streams. */
+/**
+ * Sends Raft messages to other stores. Heartbeats and their responses are coalesced, and snapshots are
+ * streamed.
+ */
 export class Departures {
   readonly #outbox: Outbox;
   readonly #sender: SnapshotSender;
@@ -73,7 +76,7 @@ export class Departures {
     const { round, isProven } = replica.heartbeats
       .responsesOf(to)
       .next(this.#reader.unrivalledUntil(replica));
-    // Before the first commit of its term the commit index of a leader may lie below what clients were told.
+    // Until a leader commits in its own term, its commit index may not cover all acknowledged writes.
     const isTold = isProven && raft.firstCommitOfTermDone && !this.#rare.take('commit-not-told');
     const leaderCommit = isTold ? raft.commitIndex : 0;
     return {
@@ -90,7 +93,7 @@ export class Departures {
   }
 }
 
-/** The leader has a majority with the others that are further. */
+/** Whether the leader has a quorum without this follower, using those that are further ahead. */
 function isSpare({ raft, raftId, confState }: Replica, to: RaftId): boolean {
   const { progress } = raft.status();
   const matchOf = (id: RaftId): number => progress.get(id)?.match ?? 0;

@@ -6,12 +6,12 @@ import type { Replica } from './replica.ts';
 import type { HostTuning } from './tuning.ts';
 
 /**
- * Whose disks have room for more data. Each store sees only its own and tells the others when it is short of room, well
- * before it has to be deaf to entries that need some. An entry for which most members have no room would block the log
- * of its group, and with it the deletes and moves that make room.
+ * Tracks which stores have free disk space. Each store reports a shortage to its peers well before it has to
+ * drop entries. An entry that no quorum can store would block the group's log, including the deletes and
+ * moves that free space.
  */
 export class DiskRoom {
-  /** Which of the others are short of room. */
+  /** Which peers are short of space. */
   readonly shortage: Notice;
   readonly #disk: Pick<DiskSpace, 'freeBytes'>;
   readonly #links: PeerLinks;
@@ -25,17 +25,18 @@ export class DiskRoom {
     this.#tuning = tuning;
   }
 
-  /** This store takes no more data. It needs clearly more room to take some again: leaderships go by this, too. */
+  /** Whether this store rejects new data. It has hysteresis, because leader placement also depends on it. */
   get isShort(): boolean {
     const { diskFullBytes } = this.#tuning;
     this.#wasShort = this.#disk.freeBytes() < (this.#wasShort ? 1.25 * diskFullBytes : diskFullBytes);
     return this.#wasShort;
   }
 
-  /** Enough members of the group would take data from this leader, which has room itself. */
+  /** Whether a quorum has space for new data, assuming that this leader has. */
   hasQuorum(replica: Replica): boolean {
     if (!this.shortage.holdsAnywhere) return true;
-    // Of those that are not there nobody knows whether they have room, and the others may lose theirs meanwhile.
+    // Disconnected stores do not count: their free space is unknown, and the others may fill up before they
+    // return.
     const takes = (id: RaftId): boolean => {
       if (id === replica.raftId) return true;
       const storeId = replica.storeOf(id);

@@ -1,20 +1,20 @@
 import type { HostTuning } from './tuning.ts';
 
-/** So long no tick takes to come, unless the process was stopped. */
+/** A longer gap between ticks means that the process was paused. */
 const PAUSE_MS = 1_000;
 
-/** For how long commits of the log, and of the state, have been waiting for their disk, ms. */
+/** How long the log commit and the state commit have been pending, in ms. */
 export interface Waits {
   readonly log: number;
   readonly state: number;
 }
 
-/** Counts the waits only while this process runs: nothing that is under way can end while it is stopped. */
+/** Measures disk wait times, excluding process pauses, during which no commit can complete. */
 export class DiskWaits {
   readonly #tuning: HostTuning;
   #tickedAt = 0;
   #waits: Waits = { log: 0, state: 0 };
-  /** Time in which the state had no room, less the time in which it had some. */
+  /** Time during which the state store was congested, minus the time during which it was not. */
   #crowdedMs = 0;
   #isStateSlow = false;
 
@@ -22,7 +22,7 @@ export class DiskWaits {
     this.#tuning = tuning;
   }
 
-  /** At each tick, with the waits as the clock has them. */
+  /** Called at each tick with the uncorrected wait times. */
   tick(now: number, { log, state }: Waits, stateHasRoom: boolean): void {
     const { stateSlowMs } = this.#tuning;
     const ranMs = Math.min(now - this.#tickedAt, PAUSE_MS);
@@ -31,26 +31,31 @@ export class DiskWaits {
       log: Math.min(log, this.#waits.log + ranMs),
       state: Math.min(state, this.#waits.state + ranMs),
     };
-    // Tables shrink until each commit is short, however slow the disk is: then it shows only in the lack of room.
+    // Memtables shrink until each commit is short, so a slow disk may show only as congestion.
     const crowdedMs = Math.max(this.#crowdedMs + (stateHasRoom ? -ranMs : ranMs), 0);
     this.#crowdedMs = this.#waits.state > stateSlowMs ? stateSlowMs : Math.min(crowdedMs, stateSlowMs);
     if (this.#crowdedMs === stateSlowMs) this.#isStateSlow = true;
     else if (this.#crowdedMs === 0) this.#isStateSlow = false;
   }
 
-  /** The wait of a commit for which any other store should lead; undefined if there is none. */
+  /** The wait of a commit that is slow enough to give up all leaderships; undefined if there is none. */
   get slowMs(): number | undefined {
     const { log, state } = this.#waits;
     if (log > this.#tuning.commitSlowMs) return log;
     return state > this.#tuning.stateSlowMs ? state : undefined;
   }
 
-  /** The state is slower than what is written, or hangs. It takes as long to be trusted again (decision 57). */
+  /**
+   * Whether the state store hangs or lags the write rate. Recovery takes as long as detection (decision 57).
+   */
   get isStateSlow(): boolean {
     return this.#isStateSlow;
   }
 
-  /** Why the process has to end. Nobody waits for the state, but apply stops behind a commit of it that never ends. */
+  /**
+   * Why the process must exit, if a commit is stuck. No client waits for a state commit, but a stuck one
+   * blocks apply.
+   */
   get whyStuck(): string | undefined {
     const { log, state } = this.#waits;
     if (log > this.#tuning.commitStuckMs) return `a log commit has been pending for ${Math.round(log)} ms`;

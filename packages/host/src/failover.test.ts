@@ -65,7 +65,7 @@ function bench(rank = 0) {
 }
 
 describe('after the connection to the leader dropped', () => {
-  test('it is forgotten as the promise ends, and votes are asked for 150 ms and 10 ms a rank after the drop', () => {
+  test('a follower forgets it when the promise ends, and campaigns after 150 ms plus 10 ms per rank', () => {
     for (const rank of [0, 1, 4]) {
       const { time, actor, replica, failover } = bench(rank);
       time.advance(1_000);
@@ -76,7 +76,7 @@ describe('after the connection to the leader dropped', () => {
     }
   });
 
-  test('a promise that outlasts the 150 ms holds the own campaign back as well', () => {
+  test('a promise that outlasts the 150 ms also delays the campaign', () => {
     const { time, actor, replica, failover } = bench();
     actor.promisedUntil = 400;
     failover.dropped('s1', [replica]);
@@ -84,7 +84,7 @@ describe('after the connection to the leader dropped', () => {
     expect(actor.did).toEqual(['forget 400', 'campaign 400']);
   });
 
-  test('a round of the leader that is accepted meanwhile cancels both', () => {
+  test('a heartbeat from the leader cancels the failover', () => {
     const { time, actor, replica, failover } = bench();
     actor.promisedUntil = 100;
     failover.dropped('s1', [replica]);
@@ -106,7 +106,7 @@ describe('after the connection to the leader dropped', () => {
     expect(actor.did).toEqual([]);
   });
 
-  test('a leader by then does not campaign, and a stopped host does nothing at all', () => {
+  test('a replica that became leader does not campaign, and a stopped host does nothing', () => {
     const { time, actor, replica, failover } = bench();
     failover.dropped('s1', [replica]);
     actor.isLeader = true;
@@ -122,14 +122,14 @@ describe('after the connection to the leader dropped', () => {
   });
 });
 
-describe('a refusal', () => {
+describe('a vote rejection', () => {
   const leaderless = (rank = 0) => {
     const all = bench(rank);
     all.actor.leader = 0;
     return all;
   };
 
-  test('is followed by another try as it runs out, twice, and then by the election timeout', () => {
+  test('causes at most two retries, each when the promise expires', () => {
     const { time, actor, replica, failover } = leaderless(1);
     for (let at = 0; at < 4; at++) {
       failover.refused(replica, 30);
@@ -143,7 +143,7 @@ describe('a refusal', () => {
     expect(actor.did).toHaveLength(3);
   });
 
-  test('of several voters for one campaign costs one try, and the longest promise counts', () => {
+  test('by several voters costs one retry, after the longest promise', () => {
     const { time, actor, replica, failover } = leaderless();
     for (const ms of [20, 90, 50, 10]) failover.refused(replica, ms);
     time.advance(500);
@@ -151,7 +151,7 @@ describe('a refusal', () => {
     expect(actor.failover.refusalsLeft).toBe(1);
   });
 
-  test('that names no number, or a longer time than any promise, does no harm', () => {
+  test('with an invalid duration is ignored, and an excessive duration is capped', () => {
     const { time, actor, replica, failover } = leaderless();
     for (const ms of [Number.NaN, -5, Number.NEGATIVE_INFINITY]) failover.refused(replica, ms);
     time.advance(1_000);
@@ -162,7 +162,7 @@ describe('a refusal', () => {
     expect(actor.did).toEqual(['campaign 1150']);
   });
 
-  test('is nothing to somebody who has a leader or leads', () => {
+  test('is ignored by a replica that has a leader or is one', () => {
     const { time, actor, replica, failover } = leaderless();
     actor.leader = 2;
     failover.refused(replica, 30);
@@ -175,7 +175,7 @@ describe('a refusal', () => {
 });
 
 describe('a vote for another candidate', () => {
-  test('puts the own turn off by as long as a promise lasts', () => {
+  test('postpones the scheduled campaign by the promise duration', () => {
     const { time, actor, replica, failover } = bench(1);
     failover.dropped('s1', [replica]);
     time.advance(155);
@@ -184,7 +184,7 @@ describe('a vote for another candidate', () => {
     expect(actor.did).toEqual(['forget 0', 'campaign 315']);
   });
 
-  test('plans nothing where nothing was planned', () => {
+  test('schedules no new campaign', () => {
     const { time, actor, replica, failover } = bench();
     actor.leader = 0;
     failover.voted(replica);
@@ -194,7 +194,7 @@ describe('a vote for another candidate', () => {
 });
 
 describe('a pre-vote for another candidate', () => {
-  test('puts off the own one that is planned, whoever asks', () => {
+  test('postpones the scheduled campaign, for any candidate', () => {
     for (const candidate of [1, 3]) {
       const { time, actor, replica, failover } = bench(1);
       failover.dropped('s1', [replica]);
@@ -206,7 +206,7 @@ describe('a pre-vote for another candidate', () => {
     }
   });
 
-  test('of a lower raft id ends the own one that is under way, and it is tried again later', () => {
+  test('with a lower Raft ID aborts the running pre-vote, which is retried later', () => {
     const { time, actor, replica, failover } = bench(1);
     failover.dropped('s1', [replica]);
     time.advance(165);
@@ -219,7 +219,7 @@ describe('a pre-vote for another candidate', () => {
     expect(failover.yields(replica)).toBe(false);
   });
 
-  test('of a higher raft id leaves the own one alone', () => {
+  test('with a higher Raft ID does not affect the running pre-vote', () => {
     const { time, actor, replica, failover } = bench(1);
     failover.dropped('s1', [replica]);
     time.advance(165);
@@ -229,7 +229,7 @@ describe('a pre-vote for another candidate', () => {
     expect(actor.did).toEqual(['forget 0', 'campaign 160']);
   });
 
-  test('means nothing to somebody who neither asks nor plans to', () => {
+  test('has no effect without a running or scheduled campaign', () => {
     const { time, actor, replica, failover } = bench();
     actor.leader = 0;
     failover.preVoted(replica, 1);
@@ -238,7 +238,7 @@ describe('a pre-vote for another candidate', () => {
   });
 });
 
-test('a replica that starts asks as its hold-back ends, in the order of its group', () => {
+test('a starting replica campaigns after its startup delay, in rank order', () => {
   const { time, actor, replica, failover } = bench(2);
   actor.leader = 0;
   failover.started(replica, 150);
@@ -246,7 +246,7 @@ test('a replica that starts asks as its hold-back ends, in the order of its grou
   expect(actor.did).toEqual(['campaign 170']);
 });
 
-test('a replica of a group that is being founded asks three times, the first of the group long before the others', () => {
+test('a replica of a new group campaigns three times, and the first member has a head start', () => {
   for (const [rank, first] of [
     [0, 50],
     [1, 340],
@@ -262,7 +262,7 @@ test('a replica of a group that is being founded asks three times, the first of 
   }
 });
 
-test('a replica of a group that is being founded stops asking as it hears a leader', () => {
+test('a replica of a new group stops campaigning when a leader contacts it', () => {
   const { time, actor, replica, failover } = bench(0);
   failover.founded(replica);
   time.advance(60);

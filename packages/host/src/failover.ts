@@ -3,10 +3,13 @@ import { neverRare, type Random, type RareBranches, type TimerId, type Timers } 
 import type { Replica } from './replica.ts';
 import type { HostTuning } from './tuning.ts';
 
-/** How often a candidate asks again as soon as a refusal runs out, before it waits for its election timeout. */
+/**
+ * How many times a candidate retries as soon as a voter's promise expires, before it waits for the election
+ * timeout.
+ */
 const REFUSALS_MAX = 2;
 
-/** How often a replica of a group that is being founded asks for votes, and how far apart, ms. */
+/** Number and spacing of the campaigns of a replica in a new group. */
 const FOUNDING_TRIES = 3;
 const FOUNDING_RETRY_MS = 80;
 
@@ -22,9 +25,9 @@ export class FailoverState {
 }
 
 /**
- * Elections without waiting for silence. When the connection to a leader's store drops, its followers forget
- * it as their promise ends and ask for votes one after the other, the lowest raft id first. One timer serves
- * all groups: it stands at the earliest due time.
+ * Starts elections without waiting for the election timeout. When the connection to a leader's store drops,
+ * its followers forget the leader as their promises expire and campaign in order of Raft ID. All groups share
+ * one timer, set to the earliest deadline.
  */
 export class Failover {
   readonly #timers: Timers;
@@ -34,7 +37,7 @@ export class Failover {
   readonly #act: (replica: Replica, work: () => void) => void;
   readonly #rare: RareBranches;
   readonly #due = new Set<Replica>();
-  /** Of groups that are being founded: how often each replica still asks. */
+  /** Remaining campaigns of each replica in a new group. */
   readonly #tries = new WeakMap<Replica, number>();
   #stopped = false;
   #timer: TimerId | undefined;
@@ -45,7 +48,7 @@ export class Failover {
     readonly random: Random;
     readonly tuning: HostTuning;
     readonly now: () => number;
-    /** Runs work on the replica's core, which may meet damaged data of its own, and sees to what comes of it. */
+    /** See `ReplicaRunner.act`. */
     readonly act: (replica: Replica, work: () => void) => void;
     readonly rare?: RareBranches | undefined;
   }) {
@@ -57,7 +60,7 @@ export class Failover {
     this.#rare = options.rare ?? neverRare;
   }
 
-  /** The connection to that store is gone. */
+  /** Called when the connection to a store drops. */
   dropped(storeId: StoreId, replicas: Iterable<Replica>): void {
     const now = this.#now();
     for (const replica of replicas) {
@@ -67,15 +70,17 @@ export class Failover {
     }
   }
 
-  /** A replica that starts knows no leader: it asks as soon as it may, unless it hears one first. */
+  /**
+   * A starting replica knows no leader. It campaigns as early as allowed, unless a leader contacts it first.
+   */
   started(replica: Replica, mayAskAt: number): void {
     this.#plan(replica, mayAskAt, 0);
   }
 
   /**
-   * A replica of a group that is being founded. The others create theirs at about the same time, and who has none
-   * yet does not answer; so it asks a few times. The first of the group gets so much time ahead that a store which
-   * only heard of the group earlier does not lead it for that.
+   * Schedules the first election of a new group. The other replicas may not exist yet, so each one tries
+   * several times. The first member gets a head start, so that a store does not win merely because it
+   * received the config earlier.
    */
   founded(replica: Replica): void {
     const grace = this.#tuning.heartbeatMs;
@@ -84,14 +89,15 @@ export class Failover {
     this.#plan(replica, this.#now() + (replica.isAlone ? 0 : grace + turn * replica.failoverRank(0)), 0);
   }
 
-  /** A voter refused because of a promise that lasts so much longer. */
+  /** Called when a voter rejected the campaign because its promise lasts another `remainingMs`. */
   refused(replica: Replica, remainingMs: number): void {
     if (replica.broken !== undefined || replica.isLeader || replica.raft.leaderId !== 0) return;
-    // Whatever the other says: no promise lasts longer than this, and none is a number that is none.
+    // The value comes from a peer: ignore NaN and negative values, and cap it at the longest possible
+    // promise.
     if (!(remainingMs >= 0) || this.#rare.take('refusal-unheard')) return;
     const from = this.#now() + Math.min(remainingMs, this.#tuning.promiseMs);
     if (replica.failover.campaignAt !== undefined) {
-      // Each voter may refuse the same campaign: together they cost one try, and the longest promise counts.
+      // Several voters may reject the same campaign. That costs one retry, after the longest promise.
       if (from > replica.failover.campaignAt) this.#plan(replica, from, 0);
       return;
     }
@@ -100,12 +106,12 @@ export class Failover {
     this.#plan(replica, from, 0);
   }
 
-  /** The replica takes part in nothing any more. */
+  /** Called when the replica stops. */
   forget(replica: Replica): void {
     this.#due.delete(replica);
   }
 
-  /** A leader was heard: nothing to do any more. */
+  /** Cancels the scheduled campaign after a message from a leader. */
   heard(replica: Replica): void {
     this.#tries.delete(replica);
     replica.failover.refusalsLeft = REFUSALS_MAX;
@@ -120,13 +126,13 @@ export class Failover {
   }
 
   /**
-   * Our vote went to another candidate: its turn first. While that vote becomes durable and travels, our own
-   * turn would come, in 10 ms a rank:
+   * Postpones the campaign of this replica, A, after it voted for another candidate. Ranks are only 10 ms
+   * apart, so this could happen otherwise:
    *
-   *   1. B asks for term 8; we grant it, and our disk takes 12 ms to store the vote.
-   *   2. Our turn comes. B does not lead yet, so it grants our pre-vote for term 9.
-   *   3. B has our vote and leads in term 8. We are a candidate in term 9, which B ignores for its lease, and our
-   *      answer to its first append makes it step down. Nobody leads, and both wait for the election timeout.
+   * 1. B campaigns for term 8. A grants its vote and takes 12 ms to persist it.
+   * 2. A's campaign starts. B is not leader yet, so it grants the pre-vote for term 9.
+   * 3. B receives the vote and leads term 8. Because of its lease, it ignores A's vote request for term 9.
+   * 4. A's response to the first append makes B step down, and both wait for the election timeout.
    */
   voted(replica: Replica): void {
     if (replica.failover.campaignAt === undefined) return;
@@ -134,9 +140,9 @@ export class Failover {
   }
 
   /**
-   * Our pre-vote went to another candidate. Where a frame takes longer than the gap between two ranks, several
-   * ask at once; each would get the other's pre-vote and vote for itself, and nobody would be elected before
-   * the election timeout. So who has not asked yet waits, and of those who have, the lower raft id goes on.
+   * Called after granting a pre-vote. If the network delay exceeds the gap between ranks, several replicas
+   * campaign at once, grant each other's pre-votes and split the vote. To prevent that, a replica that has
+   * not started waits, and among those that have, only the lowest Raft ID continues.
    */
   preVoted(replica: Replica, candidate: RaftId): void {
     const now = this.#now();
@@ -147,7 +153,7 @@ export class Failover {
     this.#plan(replica, now + this.#tuning.promiseMs, 0);
   }
 
-  /** Pre-votes that arrive now would start a campaign that was given up in favour of another one. */
+  /** Whether the replica has yielded to another candidate and must ignore granted pre-votes. */
   yields(replica: Replica): boolean {
     return replica.failover.yieldsUntil > this.#now();
   }
@@ -165,7 +171,7 @@ export class Failover {
     const late = this.#rare.take('failover-later') ? this.#tuning.promiseMs : 0;
     const wait = this.#tuning.failoverRankMs * rank + late;
     const jitter = (this.#random.below(1000) / 1000) * this.#tuning.failoverJitterMs;
-    // Nobody else votes in a group of one: there is nobody to whom a promise could matter.
+    // A sole voter has no other leader whose lease could depend on its promise.
     const mayAskAt = replica.isAlone ? from : Math.max(from, replica.promise.until);
     replica.failover.campaignAt = mayAskAt + wait + jitter;
     this.#due.add(replica);
@@ -205,7 +211,7 @@ export class Failover {
   #run(): void {
     const now = this.#now();
     for (const replica of [...this.#due]) {
-      // A leader that was forgotten gets no vote from us by mistake: the promise has ended by now.
+      // Forgetting the leader is safe, because the promise has expired by now.
       if (replica.failover.forgetAt !== undefined && replica.failover.forgetAt <= now) {
         replica.failover.forgetAt = undefined;
         this.#act(replica, () => replica.raft.forgetLeader());

@@ -14,8 +14,8 @@ export function isWaitingForUpgrade(reason: string): boolean {
 }
 
 /**
- * True for errors that say that a replica's own data cannot be trusted, or not be understood by this version:
- * they end that replica and nothing else. All others are mistakes of ours and end the process.
+ * Whether the error means that a replica's data is corrupt or too new for this version. Such an error stops
+ * only that replica. Any other error is a bug and terminates the process.
  */
 export function isReplicaFault(
   cause: unknown,

@@ -10,42 +10,39 @@ import type { SnapshotReceiver } from './snapshot-receiver.ts';
 import type { SnapshotSender } from './snapshot-sender.ts';
 import type { Witness } from './witness.ts';
 
-/**
- * What a host has counted and measured since it was made, and what waits in it now. Plain numbers that its parts
- * keep anyway; who wants rates looks twice. Times in ms.
- */
+/** Counters and histograms since the host was created, and current queue sizes. Times are in ms. */
 export interface HostFigures {
-  /** Batches of reads that were answered on a lease … */
+  /** Read batches served under a lease. */
   readonly leaseReads: number;
-  /** … and those for which a majority was asked. */
+  /** Read batches that needed a read index from a quorum. */
   readonly indexReads: number;
   readonly electionsStarted: number;
   readonly electionsWon: number;
   readonly leaderChanges: number;
   readonly electionMs: Histogram;
   readonly commitMs: Histogram;
-  /** Of the log: from handing a commit to the disk until it is durable. */
+  /** Time from submitting a log commit until it is durable. */
   readonly logSyncMs: Histogram;
   readonly stateSyncMs: Histogram;
-  /** One slice of committed entries of one group. */
+  /** Time to apply one slice of one group. */
   readonly applyMs: Histogram;
-  /** How long the commits under way have been waiting for the disk. */
+  /** How long the current commits have been pending. */
   readonly logPendingMs: number;
   readonly statePendingMs: number;
-  /** The state is slower than what is written, so this store leads only what no quicker one can. */
+  /** The state store lags the write rate, so this store leads only where no faster replica is available. */
   readonly isStateSlow: boolean;
   readonly inboxBytes: number;
-  /** Frames that found the inbox full. */
+  /** Frames dropped because the inbox was full. */
   readonly inboxDropped: number;
-  /** Proposed and not applied yet, all groups together. */
+  /** Bytes proposed but not yet applied, across all groups. */
   readonly uncommittedBytes: number;
-  /** Applied and not durable yet. */
+  /** Bytes applied but not yet durable. */
   readonly stateBytes: number;
   readonly snapshotsSending: number;
   readonly snapshotsReceiving: number;
   readonly snapshotsSent: number;
   readonly snapshotsInstalled: number;
-  /** Broken off or refused, as seen by the sender. */
+  /** Outgoing snapshots that were aborted or rejected. */
   readonly snapshotsFailed: number;
 }
 

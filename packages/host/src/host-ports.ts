@@ -16,7 +16,7 @@ import type { MachineFactory } from './machine.ts';
 import type { Replica } from './replica.ts';
 import type { HostTuning } from './tuning.ts';
 
-/** The world as a host sees it. */
+/** The host's interfaces to its environment. */
 export interface HostPorts {
   readonly clock: Clock;
   readonly timers: Timers;
@@ -33,17 +33,17 @@ export interface HostPorts {
 export interface HostOptions {
   readonly machines: MachineFactory;
   readonly tuning?: Partial<HostTuning>;
-  /** True for an entry that a follower takes even while its disk is nearly full. Asked only then. */
+  /** Whether a follower accepts the entry although its disk is nearly full. Called only in that case. */
   readonly spares: (group: GroupName, data: Uint8Array) => boolean;
-  /** The process must end now: nothing that it promises from here on would be true. */
+  /** The process must exit immediately, because it can no longer guarantee durability. */
   readonly onFatal: (reason: string, exitCode: number) => void;
-  /** Everything of a turn is done: the moment to send replies. */
+  /** Called at the end of each turn, when replies should be sent. */
   readonly onTurnEnd?: () => void;
-  /** Frames between stores that are not the host's. */
+  /** Receives the peer frames that the host does not handle. */
   readonly onFrame?: (storeId: StoreId, lane: Lane, kind: number, body: Uint8Array) => void;
   readonly onPeer?: (storeId: StoreId, isUp: boolean) => void;
   readonly onLeadership?: (replica: Replica, leads: boolean) => void;
   readonly onApplied?: (replica: Replica, entry: Entry) => void;
-  /** True for errors of a state machine that stop its replica and nothing else. */
+  /** Identifies state machine errors that stop only their replica. */
   readonly isReplicaFault?: (cause: unknown) => boolean;
 }

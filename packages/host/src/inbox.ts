@@ -8,7 +8,7 @@ export interface InboxFrame {
   readonly body: Uint8Array;
 }
 
-/** Frames that arrived since the last turn. A full inbox drops: Raft and streams repeat what matters. */
+/** Frames received since the last turn. A full inbox drops frames; Raft and snapshot streams retry. */
 export class Inbox {
   readonly #queue: BoundedQueue<InboxFrame>;
   dropped = 0;

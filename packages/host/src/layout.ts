@@ -14,15 +14,15 @@ import { readConfState, readReplicas, writeConfState, writeReplicas } from '@flo
 import type { MembershipState } from './membership.ts';
 
 /**
- * Where a replica's state lies in the state store: gid u32, group incarnation u64, generation u32 (big
- * endian), then an area: the host's own record, or the state machine's keys. A group snapshot copies the
- * whole range of one generation, so no value may hold the prefix.
+ * A replica's keys in the state store start with gid u32, group incarnation u64 and generation u32 (big
+ * endian). An area byte follows, for the host's metadata or the state machine's keys. A snapshot copies one
+ * generation into another, so values must not contain the prefix.
  */
 
 export const PREFIX_BYTES = 16;
-/** Keys of a replica behind the prefix: what any state store takes, and more than any state machine needs. */
+/** Maximum key length after the prefix. Every state store supports it, and no state machine needs as much. */
 export const SUFFIX_BYTES_MAX = 1_536;
-/** No group has the highest id: the keys from here on are not those of replicas. */
+/** End of the replica key space. No group has the highest gid. */
 export const REPLICAS_END: Uint8Array = Uint8Array.of(0xff, 0xff, 0xff, 0xff);
 const AREA_META = 0;
 const AREA_MACHINE = 1;
@@ -41,7 +41,7 @@ export function generationPrefix(group: GroupName, generation: number): Uint8Arr
   return prefix;
 }
 
-/** Generation in a key of the state store. */
+/** Extracts the generation from a state store key. */
 export function generationOf(key: Uint8Array): number {
   return u32BigAt(key, 12);
 }
@@ -50,7 +50,7 @@ export function metaKey(group: GroupName, generation: number): Uint8Array {
   return withArea(group, generation, AREA_META);
 }
 
-/** Says why the state of this generation must not be used any more. */
+/** The key of the quarantine marker, whose value is the reason. */
 export function brokenKey(group: GroupName, generation: number): Uint8Array {
   return Uint8Array.of(...metaKey(group, generation), 1);
 }
@@ -66,7 +66,7 @@ function withArea(group: GroupName, generation: number, area: number): Uint8Arra
   return key;
 }
 
-/** The host's record of a replica's state: becomes durable in one transaction with what was applied. */
+/** The host's metadata for a replica. It is committed atomically with the applied data. */
 export interface ReplicaMeta extends MembershipState {
   readonly appliedIndex: number;
   readonly appliedTerm: number;
@@ -74,10 +74,10 @@ export interface ReplicaMeta extends MembershipState {
 
 const META_FORMAT = 2;
 
-/** Where configuration and members begin in a record: after format, index and term. */
+/** Offset of the membership in a record, after format, index and term. */
 const META_HEAD_BYTES = 17;
 
-/** Encodes the records of one replica: who belongs to it changes rarely, and the record is written all the time. */
+/** Encodes a replica's metadata. It caches the encoded membership, which rarely changes between writes. */
 export class MetaEncoder {
   #state: MembershipState | undefined;
   #membership: Uint8Array = EMPTY_BYTES;

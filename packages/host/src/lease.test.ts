@@ -3,8 +3,8 @@ import { LeaderLease, Rounds, VotePromise } from './lease.ts';
 
 const NEVER = Number.NEGATIVE_INFINITY;
 
-describe('a promise', () => {
-  test('refuses everybody but the leader that got it, until it ends', () => {
+describe('a vote promise', () => {
+  test('rejects every candidate except the promised leader until it expires', () => {
     const promise = new VotePromise(NEVER);
     expect(promise.holds(0)).toBe(false);
     promise.give(1, 150);
@@ -28,7 +28,7 @@ describe('a promise', () => {
     expect(promise.until).toBe(200);
   });
 
-  test('to nobody in particular, after a restart, holds against everybody, also against a leader just heard', () => {
+  test('rejects every candidate just after a restart, including the current leader', () => {
     const promise = new VotePromise(150);
     expect(promise.remaining(1, 20)).toBe(130);
     expect(promise.holds(149)).toBe(true);
@@ -48,7 +48,7 @@ describe('a lease', () => {
     return lease;
   };
 
-  test('rests on the newest round that a majority of the voters has answered', () => {
+  test('starts at the newest round acknowledged by a quorum', () => {
     const lease = leading();
     const voters = [[1, 2, 3, 4, 5], []];
     expect(lease.quorumStamp(1, 100, voters)).toBe(NEVER);
@@ -68,7 +68,7 @@ describe('a lease', () => {
     { voters: [1, 2, 3, 4, 5], others: 2 },
     { voters: [1, 2, 3, 4, 5, 6], others: 3 },
     { voters: [1, 2, 3, 4, 5, 6, 7], others: 3 },
-  ])('of $voters needs answers of $others others', ({ voters, others }) => {
+  ])('with voters $voters needs $others acknowledgements', ({ voters, others }) => {
     const lease = leading();
     for (let count = 0; count <= others; count++) {
       if (count > 0) lease.answered(count + 1, 3, 70);
@@ -76,7 +76,7 @@ describe('a lease', () => {
     }
   });
 
-  test('while joint needs a majority of both sets; the older of the two counts', () => {
+  test('in a joint configuration needs both quorums, and the older round counts', () => {
     const lease = leading();
     const joint = [
       [1, 2, 3],
@@ -98,7 +98,7 @@ describe('a lease', () => {
     expect(lease.quorumStamp(1, 100, [[1, 4, 5]])).toBe(NEVER);
   });
 
-  test('never takes an answer of another term, and an older answer changes nothing', () => {
+  test('ignores acknowledgements of other terms and older rounds', () => {
     const lease = leading(3);
     lease.answered(2, 2, 99);
     lease.answered(2, 4, 99);
@@ -108,7 +108,7 @@ describe('a lease', () => {
     expect(lease.quorumStamp(1, 100, [[1, 2, 3]])).toBe(60);
   });
 
-  test('of a new term begins with nothing', () => {
+  test('does not carry over to a new term', () => {
     const lease = leading(3);
     lease.answered(2, 3, 60);
     lease.begin(5);
@@ -117,7 +117,7 @@ describe('a lease', () => {
     expect(lease.quorumStamp(1, 100, [[1, 2, 3]])).toBe(NEVER);
   });
 
-  test('that was forfeited does not come back in its term; how fresh the state is remains known', () => {
+  test('stays forfeited for the term, while acknowledgements still bound staleness', () => {
     const lease = leading(3);
     lease.answered(2, 3, 60);
     lease.forfeit();
@@ -131,7 +131,7 @@ describe('a lease', () => {
 });
 
 describe('rounds', () => {
-  test('know their stamp until many later ones were opened', () => {
+  test('keep their timestamp until the ring buffer wraps', () => {
     const rounds = new Rounds();
     const first = rounds.open(10);
     for (let at = 1; at < 8_192; at++) rounds.open(10 + at);
@@ -141,7 +141,7 @@ describe('rounds', () => {
     expect(rounds.stampOf(first + 8_192)).toBe(1_000);
   });
 
-  test('that were never opened have no stamp, whatever an answer says', () => {
+  test('that were never opened have no timestamp', () => {
     const rounds = new Rounds();
     const round = rounds.open(10);
     for (const never of [0, -1, round + 1, 2 ** 53 - 1]) expect(rounds.stampOf(never)).toBeUndefined();

@@ -1,13 +1,16 @@
 import type { RaftId } from '@flotilla/base';
 
 /**
- * The two halves of the lease (see ARCHITECTURE.md). A follower promises to keep away from elections for a
- * while; the leader counts, on its own clock and from before it asked, how long a quorum has promised.
+ * The two sides of the leader lease (see ARCHITECTURE.md). A follower promises not to vote or campaign for a
+ * fixed time. The leader measures a quorum's promises on its own clock, starting before it sent the
+ * heartbeat.
  */
 
-/** Follower's side, of one replica. All times are of this store's monotonic clock. */
+/** The follower's side. All times are on the local monotonic clock. */
 export class VotePromise {
-  /** Until then the replica refuses everybody: a promise from before a restart may still hold. */
+  /**
+   * Until then the replica rejects every candidate, because a promise from before a restart may still hold.
+   */
   readonly #holdBackUntil: number;
   #until: number = Number.NEGATIVE_INFINITY;
   #to: RaftId | undefined;
@@ -16,14 +19,14 @@ export class VotePromise {
     this.#holdBackUntil = holdBackUntil;
   }
 
-  /** A later promise replaces the former; it never ends earlier, because clock readings do not go back. */
+  /** Replaces the previous promise, but never shortens it. */
   give(leader: RaftId, until: number): void {
     if (until < this.#until) return;
     this.#to = leader;
     this.#until = until;
   }
 
-  /** When this replica may campaign again, if it hears nobody until then. */
+  /** When this replica may campaign again, unless the promise is renewed. */
   get until(): number {
     return Math.max(this.#until, this.#holdBackUntil);
   }
@@ -33,8 +36,8 @@ export class VotePromise {
   }
 
   /**
-   * How long a vote for `candidate` is out of the question; 0 when it is not. The leader that was promised may
-   * have it, but not during the hold-back: the promise that the restart forgot was perhaps given to another.
+   * Returns how long a vote for `candidate` is forbidden, or 0. The promised leader is exempt, except just
+   * after a restart, when a forgotten promise to another leader may still hold.
    */
   remaining(candidate: RaftId, now: number): number {
     const until = candidate === this.#to ? this.#holdBackUntil : this.until;
@@ -42,7 +45,7 @@ export class VotePromise {
   }
 }
 
-/** Leader's side, of one term. */
+/** The leader's side, for one term. */
 export class LeaderLease {
   readonly #answered = new Map<RaftId, number>();
   #term = 0;
@@ -55,23 +58,34 @@ export class LeaderLease {
     this.#forfeited = false;
   }
 
-  /** From before TimeoutNow leaves until the term ends there is no lease, whether the transfer works or not. */
+  /**
+   * Called before TimeoutNow is sent. Disables the lease for the rest of the term, even if the transfer
+   * fails.
+   */
   forfeit(): void {
     this.#forfeited = true;
   }
 
-  /** `stamp`: clock reading from before the frame of the echoed round was built. */
+  /**
+   * Records a follower's response. `stamp` was read before the heartbeat frame of the echoed round was built.
+   */
   answered(from: RaftId, term: number, stamp: number): void {
     if (term !== this.#term) return;
     if (stamp > (this.#answered.get(from) ?? Number.NEGATIVE_INFINITY)) this.#answered.set(from, stamp);
   }
 
-  /** Stamp of the newest round that a quorum of every given voter set has promised; none once forfeited. */
+  /**
+   * Timestamp of the newest round promised by a quorum of every voter set; -Infinity once the lease is
+   * forfeited.
+   */
   quorumStamp(self: RaftId, now: number, voterSets: readonly (readonly RaftId[])[]): number {
     return this.#forfeited ? Number.NEGATIVE_INFINITY : this.heardStamp(self, now, voterSets);
   }
 
-  /** Stamp of the newest round that a quorum has answered: at that moment nobody else led. No lease by itself. */
+  /**
+   * Timestamp of the newest round acknowledged by a quorum. No other leader existed then, but this alone is
+   * no lease.
+   */
   heardStamp(self: RaftId, now: number, voterSets: readonly (readonly RaftId[])[]): number {
     let oldest = now;
     for (const voters of voterSets) {
@@ -86,22 +100,25 @@ export class LeaderLease {
   }
 }
 
-/** More than a store can open in the time of a lease: an answer to a forgotten round gives none, and its reads open more. */
+/**
+ * Exceeds the rounds that a store can open during one lease. A forgotten round grants no lease, so reads
+ * would open more.
+ */
 const ROUNDS_KEPT = 8_192;
 
-/** Rounds of one store: each beat frame has a number, whose stamp is read before the frame is built. */
+/** Numbers the heartbeat rounds of a store, and records a timestamp for each before its frames are built. */
 export class Rounds {
   readonly #stamps = new Float64Array(ROUNDS_KEPT);
   #last = 0;
 
-  /** Opens a round at this clock reading. */
+  /** Opens a round and returns its number. */
   open(now: number): number {
     this.#last++;
     this.#stamps[this.#last % ROUNDS_KEPT] = now;
     return this.#last;
   }
 
-  /** Undefined for rounds never opened or long gone. */
+  /** Undefined for a round that was never opened or has been overwritten. */
   stampOf(round: number): number | undefined {
     if (round <= 0 || round > this.#last || round <= this.#last - ROUNDS_KEPT) return undefined;
     return this.#stamps[round % ROUNDS_KEPT];

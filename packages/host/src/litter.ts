@@ -11,15 +11,15 @@ import type { StateStore } from '@flotilla/ports';
 import { decodeMeta, generationPrefix, groupPrefix, metaKey, REPLICAS_END } from './layout.ts';
 
 /**
- * Removes what is left of replicas whose creation came to nothing: their state is written before their log, so a
- * store that ends in between keeps a record that nothing points at. If the group is dismantled before the store
- * comes back, nobody makes the replica again and nobody removes it. What anything was ever applied to stays,
- * whatever the log says: damage is not absence. True if there was anything.
+ * Removes the state left by interrupted replica creations, and returns whether there was any. The state is
+ * written before the log, so a crash in between leaves an unreferenced metadata record. If the group is
+ * removed before the store restarts, nothing else deletes it. A state with applied entries is always kept,
+ * because its missing log may indicate corruption.
  *
- * It goes with the transaction that is open, and is not released for later: the replica may be made again at once,
- * and what is released later would take its state along.
+ * The record is deleted in the open transaction, not released: the replica may be recreated immediately, and
+ * a deferred deletion would remove its new state.
  *
- * `unborn`: the generation with which a replica of the group would begin; undefined if there is one.
+ * `unborn` returns the generation of the group's next replica, or undefined if a replica exists.
  */
 export function removeLitter(
   stateStore: StateStore,
@@ -43,7 +43,7 @@ export function removeLitter(
   }
 }
 
-/** The first group of which something is stored from that key on. What cannot be read ends the search. */
+/** Returns the first group with data at or after the key. Corruption ends the search. */
 function firstGroup(stateStore: StateStore, from: Uint8Array): GroupName | undefined {
   let group: GroupName | undefined;
   try {
@@ -58,7 +58,7 @@ function firstGroup(stateStore: StateStore, from: Uint8Array): GroupName | undef
   return group;
 }
 
-/** Nothing is there but the host's record, to which nothing was applied. */
+/** Whether the range holds only a metadata record with applied index 0. */
 function isUnborn(stateStore: StateStore, begin: Uint8Array, end: Uint8Array, record: Uint8Array): boolean {
   let isBlank = false;
   try {

@@ -1,27 +1,27 @@
 import type { GroupName, Writer } from '@flotilla/base';
 
 /**
- * A state machine as the host drives it. Everything that it is lies in the state store under its prefix;
- * what it keeps in memory besides can be thrown away and loaded again at any point.
+ * A replicated state machine. All its data is in the state store under its prefix; anything in memory is a
+ * cache that can be discarded and reloaded.
  */
 export interface GroupMachine {
   load(): void;
-  /** Total and deterministic. Results go to `out` where somebody waits for them. */
+  /** Must be total and deterministic. Writes the results to `out` if a local caller waits for them. */
   apply(index: number, data: Uint8Array, out: Writer | undefined): void;
-  /** Writes back what memory holds; called before the store's transaction ends. */
+  /** Writes back cached changes. Called before the state transaction commits. */
   flush(): void;
   /**
-   * Everything up to this index survives a crash, and so does what came of it: ranges that it dropped may be
-   * released now. Comes after `load`, too.
+   * The effects of all entries up to this index are durable, so the ranges that they dropped may be released.
+   * Also called after `load`.
    */
   durable(index: number): void;
-  /** It has work to do at the next `durable`. */
+  /** Whether work is waiting for the next call of `durable`. */
   readonly awaitsDurable?: boolean;
 }
 
 export type MachineFactory = (group: GroupName, prefix: Uint8Array) => GroupMachine;
 
-/** What a store has too much of, or too little. */
+/** The causes of backpressure. */
 export const shortages = [
   'disk-full',
   'group-uncommitted',
@@ -32,7 +32,7 @@ export const shortages = [
 ] as const;
 export type Shortage = (typeof shortages)[number];
 
-/** Why a proposal or a read was not taken. Nothing of it happened. */
+/** Why a proposal or a read was rejected. It had no effect. */
 export type Refusal =
   | { readonly kind: 'not-leader' }
   | {
@@ -42,14 +42,17 @@ export type Refusal =
       readonly what: string;
     };
 
-/** One entry that waits for its fate. Exactly one of the last three is called, once. */
+/** An entry that awaits its outcome. Exactly one of `applied`, `refused` and `lost` is called, once. */
 export interface Proposal {
   readonly data: Uint8Array;
-  /** True for what goes on while the disk is nearly full: deletes, upkeep, configs. Asked only then. */
+  /**
+   * Whether it is allowed on a nearly full or slow disk, as deletes, expiry and configs are. Called only
+   * then.
+   */
   spares(): boolean;
-  /** Called as late as possible, on the leader that will replicate the entry: the moment to stamp it. */
+  /** Called on the leader just before the entry is appended, to assign its timestamp. */
   prepare(): void;
-  /** Where the results of the entry go; called right before it is applied. */
+  /** Returns the writer for the entry's results. Called just before apply. */
   out(): Writer | undefined;
   applied(index: number): void;
   refused(refusal: Refusal): void;
@@ -61,9 +64,9 @@ export interface Proposal {
 export interface ReadBatch {
   /** Evaluates on the applied state; may be called again if the lease was lost meanwhile. */
   evaluate(): void;
-  /** What the last evaluation found may be told. */
+  /** Sends the result of the last evaluation. */
   deliver(): void;
   refused(refusal: Refusal): void;
-  /** True when nobody waits any more. */
+  /** Whether the caller has stopped waiting. */
   expired(nowMs: number): boolean;
 }

@@ -6,7 +6,7 @@ import { Inbox, type InboxFrame } from './inbox.ts';
 import type { SnapshotReceiver } from './snapshot-receiver.ts';
 import type { SnapshotSender } from './snapshot-sender.ts';
 
-/** Frames of other stores: kept until the turn, then handed to whom their kind says. */
+/** Queues frames from other stores until the next turn, then dispatches them by kind. */
 export class Mail {
   readonly inbox: Inbox;
   readonly #log: LogSink;
@@ -22,7 +22,7 @@ export class Mail {
     readonly arrivals: Arrivals;
     readonly receiver: SnapshotReceiver;
     readonly sender: SnapshotSender;
-    /** Takes the kinds that are not the host's. */
+    /** Receives the frames that the host does not handle. */
     readonly onFrame: ((storeId: StoreId, lane: Lane, kind: number, body: Uint8Array) => void) | undefined;
     readonly rare?: RareBranches | undefined;
   }) {
@@ -35,17 +35,17 @@ export class Mail {
     this.#rare = options.rare ?? neverRare;
   }
 
-  /** False if there is no room: the frame is lost, as on any network. */
+  /** Returns false if the inbox is full and the frame was dropped. */
   take(frame: InboxFrame): boolean {
     return !this.#rare.take('inbox-full') && this.inbox.push(frame);
   }
 
-  /** Frames that the last turn left. */
+  /** Whether the last turn left frames in the inbox. */
   get hasMore(): boolean {
     return this.inbox.length > 0;
   }
 
-  /** One frame that cannot be read harms nothing but itself. */
+  /** Dispatches the queued frames. A malformed frame is logged and skipped. */
   open(): void {
     for (let frame = this.inbox.shift(); frame !== undefined; frame = this.inbox.shift()) {
       try {

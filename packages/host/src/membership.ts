@@ -3,13 +3,13 @@ import { type ConfChange, membersOf } from '@flotilla/raft';
 import { type ReplicaPlace, readReplicas, sameReplicas, writeReplicas } from '@flotilla/wire';
 
 /**
- * What an entry that changes the members of a group says besides the raft ids: it is written into the change's
- * context, so that all replicas learn it at the same index.
+ * Metadata of a membership change. It is stored in the entry's context, so all replicas learn it at the same
+ * index.
  */
 export interface ChangeNote {
-  /** Where those run that come in. */
+  /** Locations of the added members. */
   readonly places: readonly ReplicaPlace[];
-  /** Number of the ordered change that is over with this entry; 0 for none. */
+  /** ID of the controller's change that this entry completes; 0 for none. */
   readonly settles: number;
 }
 
@@ -20,7 +20,7 @@ export function encodeChangeNote({ places, settles }: ChangeNote): Uint8Array {
   return out.finish();
 }
 
-/** Leaders leave a joint configuration by themselves, and write nothing into that. */
+/** The entry that automatically leaves a joint configuration has an empty context. */
 function decodeChangeNote(context: Uint8Array): ChangeNote {
   if (context.length === 0) return { places: [], settles: 0 };
   const from = new Reader(context);
@@ -28,16 +28,16 @@ function decodeChangeNote(context: Uint8Array): ChangeNote {
   return { settles, places: readReplicas(from) };
 }
 
-/** Part of the replicated state: equal on all replicas that have applied the same. */
+/** Replicated state: identical on all replicas at the same applied index. */
 export interface MembershipState {
   readonly confState: ConfState;
-  /** Where each member of the configuration runs; ascending raft ids. */
+  /** The location of each member, in ascending order of Raft ID. */
   readonly members: readonly ReplicaPlace[];
-  /** Number of the newest ordered change that is over, however it ended: nothing is done for it any more. */
+  /** ID of the controller's latest change that has completed or been cancelled. */
   readonly settledChange: number;
 }
 
-/** The state of a group before its first entry, on every replica that it ever has. */
+/** The membership before a group's first entry. Replicas that are added later start from it too. */
 export function foundingState(founders: readonly ReplicaPlace[]): MembershipState {
   const members = [...founders].sort((left, right) => left.raftId - right.raftId);
   const voters = members.map((place) => place.raftId);
@@ -45,12 +45,12 @@ export function foundingState(founders: readonly ReplicaPlace[]): MembershipStat
   return { confState, members, settledChange: 0 };
 }
 
-/** Who belongs to the group of one replica, as of what that has applied. */
+/** The members of a group as of one replica's applied index. */
 export class Membership {
   #state: MembershipState;
   #places: ReadonlyMap<RaftId, ReplicaPlace> = new Map();
   #told: readonly ReplicaPlace[];
-  /** From which index on each configuration holds; the first one covers what is durable. */
+  /** Each configuration with its starting index. The first one covers the durable index. */
   readonly #confs: { readonly from: number; readonly confState: ConfState }[];
 
   constructor(state: MembershipState, appliedIndex: number, told: readonly ReplicaPlace[] = []) {
@@ -65,15 +65,15 @@ export class Membership {
     return this.#state;
   }
 
-  /** The same group after a snapshot brought another state. */
+  /** Returns the membership after a snapshot was installed. */
   switchedTo(state: MembershipState, appliedIndex: number): Membership {
     return new Membership(state, appliedIndex, this.#told);
   }
 
   /**
-   * Takes the places that the newest config names. A replica that is new, or was away for long, knows only members
-   * that may all be gone, and would hear nobody who could tell it more. A raft id has one place for ever, so the two
-   * sources cannot contradict each other.
+   * Adds the locations from the newest config. A new or long-disconnected replica may know only former
+   * members, and would otherwise reject every current one. The location of a Raft ID never changes, so the
+   * two sources cannot conflict.
    */
   learn(places: readonly ReplicaPlace[]): void {
     if (sameReplicas(places, this.#told)) return;
@@ -85,12 +85,12 @@ export class Membership {
     return this.#places.get(raftId);
   }
 
-  /** The newest if there are several: the others are what a lost disk or damaged data left behind. */
+  /** Returns the newest member on the store. Older ones remain after disk loss or corruption. */
   raftIdOn(storeId: StoreId): RaftId | undefined {
     return this.#state.members.findLast((place) => place.storeId === storeId)?.raftId;
   }
 
-  /** The entry at `index` was applied, and made this configuration. */
+  /** Records the configuration that the entry at `index` produced. */
   apply(index: number, change: ConfChange, confState: ConfState): void {
     const { places, settles } = decodeChangeNote(change.context);
     const known = new Map([...this.#state.members, ...places].map((place) => [place.raftId, place]));
@@ -102,7 +102,7 @@ export class Membership {
     this.#index();
   }
 
-  /** The configuration as of an index that is applied, and not below one that was asked for before. */
+  /** Returns the configuration at an applied index. The index must not decrease between calls. */
   confAt(index: number): ConfState {
     while ((this.#confs[1]?.from ?? Number.POSITIVE_INFINITY) <= index) this.#confs.shift();
     return must(this.#confs[0], 'there is always a configuration').confState;
@@ -118,9 +118,9 @@ export class Membership {
   }
 }
 
-/** An entry without an operation: it only tells that an ordered change is over. */
+/** A no-op membership change that marks one of the controller's changes as finished. */
 export function settlingChange(settles: number): ConfChange {
-  // Id 0 stands for an operation that was crossed out; no operation at all would leave a joint configuration.
+  // ID 0 makes the operation a no-op. An empty list would mean leaving the joint configuration.
   const changes = [{ kind: 'update' as const, id: 0 }];
   return { transition: 'auto', changes, context: encodeChangeNote({ places: [], settles }) };
 }

@@ -2,20 +2,23 @@ import { EMPTY_BYTES, type StoreId } from '@flotilla/base';
 import { Lane, type PeerLinks } from '@flotilla/ports';
 import type { FrameKind } from '@flotilla/wire';
 
-/** A frame may get lost: a store repeats what is the matter with it, … */
+/** An active condition is resent at this interval, because frames can be lost. */
 const REPEAT_MS = 1_000;
-/** … and is believed to be well again when it has not for so long. */
+/** A peer's condition expires if it is not repeated within this time. */
 const HOLDS_MS = 3_000;
 
-/** One trouble that each store sees only in itself and tells the others, by a frame for its beginning and one for its end. */
+/**
+ * Broadcasts one local condition, such as a full disk, and tracks it for the peers. One frame kind sets it
+ * and another clears it.
+ */
 export class Notice {
   readonly #links: PeerLinks;
   readonly #now: () => number;
   readonly #begins: FrameKind;
   readonly #ends: FrameKind;
-  /** When a store last said, over the connection of now, that it has the trouble. */
+  /** When each peer last reported the condition on its current connection. */
   readonly #heard = new Map<StoreId, number>();
-  /** When this store last said so to another. */
+  /** When this store last reported the condition to each peer. */
   readonly #told = new Map<StoreId, number>();
 
   constructor(links: PeerLinks, now: () => number, begins: FrameKind, ends: FrameKind) {
@@ -25,7 +28,7 @@ export class Notice {
     this.#ends = ends;
   }
 
-  /** Tells the others now and then while it holds for this store, and once when it does not any more. */
+  /** Reports the condition periodically while it holds, and once when it ends. */
   tell(peers: Iterable<StoreId>, holds: boolean): void {
     const now = this.#now();
     for (const peer of peers) {
@@ -38,7 +41,9 @@ export class Notice {
     }
   }
 
-  /** False for a frame about something else. Called as it comes, not in the turn: it must not outlive its connection. */
+  /**
+   * Returns false for unrelated frames. Called on receipt, so that a report cannot outlive its connection.
+   */
   take(storeId: StoreId, kind: number): boolean {
     if (kind === this.#begins) this.#heard.set(storeId, this.#now());
     else if (kind === this.#ends) this.#heard.delete(storeId);

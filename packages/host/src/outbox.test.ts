@@ -45,7 +45,7 @@ function messagesIn(body: Uint8Array): Message[] {
   return found;
 }
 
-test('a turn sends one frame of each kind to each store, and nothing when there is nothing', () => {
+test('a flush sends one frame of each kind to each store, and none when the outbox is empty', () => {
   const { outbox, frames } = bench();
   outbox.flush();
   for (const to of ['s2', 's3']) {
@@ -77,7 +77,7 @@ test('a turn sends one frame of each kind to each store, and nothing when there 
   expect(frames).toHaveLength(8);
 });
 
-test('one round serves all stores, and its clock is read before any of its frames leaves', () => {
+test('all stores share one round, whose timestamp precedes its frames', () => {
   const { outbox, frames, rounds, clock } = bench();
   for (const to of ['s2', 's3', 's4']) outbox.addBeat(to, beat(1));
   outbox.flush();
@@ -86,13 +86,13 @@ test('one round serves all stores, and its clock is read before any of its frame
   expect(numbers.size).toBe(1);
   const stamp = rounds.stampOf([...numbers][0] as number) as number;
   for (const frame of frames) expect(stamp).toBeLessThan(frame.at);
-  // A turn without beats opens none: rounds are few and must last for the answers of slow stores.
+  // A flush without heartbeats opens no round: the history is bounded and must cover slow responses.
   outbox.add('s2', GROUP, plainMessage(MessageKind.app, 1, 2, 3));
   outbox.flush();
   expect(clock.readings).toBe(1);
 });
 
-test('more beats or answers than a frame may name take several frames of the same round', () => {
+test('heartbeats and responses above the frame limit are split into frames of the same round', () => {
   const { outbox, frames } = bench();
   const count = limits.groupsMax + 10;
   for (let gid = 1; gid <= count; gid++) {
@@ -117,7 +117,7 @@ test('more beats or answers than a frame may name take several frames of the sam
   expect(acks).toHaveLength(count);
 });
 
-test('no frame passes the limit, and the order of messages is kept over frames', () => {
+test('no frame exceeds the size limit, and message order is preserved across frames', () => {
   const { outbox, frames } = bench();
   const data = new Uint8Array(limits.batchBytes);
   for (let index = 1; index <= 5; index++) {
@@ -132,7 +132,7 @@ test('no frame passes the limit, and the order of messages is kept over frames',
   ]);
 });
 
-test('much for one store goes in small frames, between which a heartbeat can pass', () => {
+test('a large batch is split into small frames that a heartbeat can overtake', () => {
   const { outbox, frames } = bench();
   const entries = [{ index: 1, term: 1, kind: EntryKind.normal, data: new Uint8Array(100_000) }];
   for (let count = 0; count < 5; count++)
@@ -141,7 +141,7 @@ test('much for one store goes in small frames, between which a heartbeat can pas
   expect(frames.map(({ body }) => messagesIn(body).length)).toEqual([2, 2, 1]);
 });
 
-test('what gathered for a store whose connection dropped is dropped with it', () => {
+test('messages queued for a disconnected store are dropped', () => {
   const { outbox, frames } = bench();
   outbox.addBeat('s2', beat(1));
   outbox.drop('s2');

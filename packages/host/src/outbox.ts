@@ -12,7 +12,7 @@ import {
 } from '@flotilla/wire';
 import type { Rounds } from './lease.ts';
 
-/** What one turn has to say to one store. */
+/** The messages of one turn for one store. */
 interface PeerOut {
   readonly normal: Writer;
   readonly urgent: Writer;
@@ -20,7 +20,10 @@ interface PeerOut {
   acks: BeatAck[];
 }
 
-/** As many as a frame may name; more of one turn (a tick and a read in each group) take several frames. */
+/**
+ * Splits the items into frames. One turn can exceed the limit, for example with a tick and a read in every
+ * group.
+ */
 function pages<T>(items: readonly T[], itemsMax: number): (readonly T[])[] {
   if (items.length <= itemsMax) return [items];
   const found: (readonly T[])[] = [];
@@ -29,8 +32,8 @@ function pages<T>(items: readonly T[], itemsMax: number): (readonly T[])[] {
 }
 
 /**
- * Gathers the consensus traffic of a turn, so that each store gets one frame of each kind. A frame that the
- * links cannot take is lost, as on any network: Raft repeats what matters.
+ * Batches the consensus traffic of a turn into one frame of each kind per store. A frame that the link
+ * rejects is dropped, and Raft retries.
  */
 export class Outbox {
   readonly #links: PeerLinks;
@@ -38,7 +41,7 @@ export class Outbox {
   readonly #frameBytes: number;
   readonly #now: () => number;
   readonly #rare: RareBranches;
-  /** For one frame of heartbeats, or of their answers, at a time. */
+  /** Reused for each frame of heartbeats or heartbeat responses. */
   readonly #beats = new Writer();
   readonly #peers = new Map<StoreId, PeerOut>();
 
@@ -73,7 +76,9 @@ export class Outbox {
     this.#peer(to).acks.push(ack);
   }
 
-  /** Hands everything to the links. One clock reading before any frame is built stamps the round of all. */
+  /**
+   * Sends all batches. Their heartbeats share one round, whose timestamp is read before the first is encoded.
+   */
   flush(): void {
     let round = 0;
     const groupsMax = this.#peers.size > 0 && this.#rare.take('beat-frame-of-one') ? 1 : limits.groupsMax;

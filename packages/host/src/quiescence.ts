@@ -4,26 +4,29 @@ import type { Beat, BeatAck } from '@flotilla/wire';
 import type { Replica } from './replica.ts';
 import type { HostTuning } from './tuning.ts';
 
-/** A store that answered no ping for so long may be gone, though its connection looks sound. Pings leave each second. */
+/**
+ * A store that ignores pings for this long may be down although its connection is open. Pings are sent every
+ * second.
+ */
 const DOUBT_MS = 2_500;
 
-/** Whether a replica takes part in ticks and heartbeats, and how far its group is from doing without them. */
+/** Whether a replica has quiesced and, on a leader, the group's progress towards that. */
 export class Quiet {
-  /** Ticks of a leader since something happened. */
+  /** Leader ticks since the last activity. */
   idleTicks = 0;
-  /** The last index of the log at which this leader offers its group to quiesce; 0 for none. */
+  /** The log index at which this leader offers to quiesce; 0 for no offer. */
   offeredAt = 0;
-  /** Members that quiesced there; means nothing without an offer. */
+  /** Members that accepted the offer. Valid only while there is one. */
   readonly confirmed: Set<RaftId> = new Set();
   #isQuiesced = false;
   readonly #changed: () => void;
 
-  /** `changed`: the replica has quiesced, or has woken. */
+  /** `changed` is called when the replica quiesces or wakes. */
   constructor(changed: () => void) {
     this.#changed = changed;
   }
 
-  /** No ticks, no heartbeats, until something happens in the group or to the link to its leader's store. */
+  /** Ticks and heartbeats are suspended until the group is active again or the link to the leader fails. */
   get isQuiesced(): boolean {
     return this.#isQuiesced;
   }
@@ -34,7 +37,7 @@ export class Quiet {
     this.#changed();
   }
 
-  /** Something happens in the group. */
+  /** Records activity in the group, which wakes the replica. */
   end(): void {
     this.isQuiesced = false;
     this.idleTicks = 0;
@@ -43,13 +46,13 @@ export class Quiet {
 }
 
 /**
- * Idle groups cost nothing (decision 34). A leader whose group has had nothing to do for a while, and whose
- * members are all connected and have applied all there is, offers to quiesce with its heartbeats. A follower that stands
- * exactly there says so in its answer and stops to tick; when all have said so the leader stops, too.
+ * Suspends ticks and heartbeats in idle groups (decision 34). If a group is idle and all members are
+ * connected and caught up, the leader's heartbeats offer to quiesce. A follower that has applied exactly that
+ * index confirms and stops ticking. The leader stops once all have confirmed.
  *
- * None of this is a promise. A quiesced leader has no lease: its first read asks a quorum. And a follower that was
- * woken alone campaigns after an election timeout, which its leader hears and answers. What a quiesced group no longer
- * notices by silence is told by the link to the leader's store, or by a client that gets no answer there.
+ * Safety does not depend on this. A quiesced leader has no lease, so its first read needs a quorum. A
+ * follower that wakes alone campaigns after an election timeout, which wakes the leader. A failed leader is
+ * detected through the link to its store, or by a client that gets no response.
  */
 export class Quiescence {
   readonly #links: PeerLinks;
@@ -64,13 +67,13 @@ export class Quiescence {
     this.#promiseMs = tuning.promiseMs;
   }
 
-  /** Stores that may be gone without a word: whoever follows a leader there must not rely on its silence. */
+  /** Returns the stores that do not respond to pings. Followers of leaders there must wake. */
   doubtful(): ReadonlySet<StoreId> {
     const silent = this.#links.peers().filter(({ unansweredMs = 0 }) => unansweredMs > DOUBT_MS);
     return new Set(silent.map(({ storeId }) => storeId));
   }
 
-  /** Before a tick of a replica that leads: what its next heartbeats offer. */
+  /** Called before a leader's tick. Decides whether its next heartbeats offer to quiesce. */
   tick(replica: Replica, now: number): void {
     const { quiet, raft } = replica;
     const isLong = ++quiet.idleTicks >= this.#idleTicksMin || this.#rare.take('quiesce-early');
@@ -80,7 +83,7 @@ export class Quiescence {
     this.#settle(replica);
   }
 
-  /** A follower heard its leader. */
+  /** Handles the leader's heartbeat on a follower. */
   heard({ quiet, raft, applied, reads, failover }: Replica, { quiesceAt }: Beat): void {
     quiet.isQuiesced =
       quiesceAt > 0 &&
@@ -91,10 +94,13 @@ export class Quiescence {
       failover.campaignAt === undefined;
   }
 
-  /** A leader got the answer of a follower. One that does not stand still needs heartbeats. */
+  /**
+   * Handles a heartbeat response on the leader. A follower that has not quiesced needs further heartbeats.
+   */
   answered(replica: Replica, { from, quiescedAt }: BeatAck): void {
     const { quiet } = replica;
-    // It was woken. Offered the same at once, it might quiesce again before it has learnt its age.
+    // The follower was woken. An immediate new offer could quiesce it before it has refreshed its staleness
+    // bound.
     if (quiescedAt === 0 && quiet.confirmed.has(from)) quiet.end();
     if (quiescedAt === 0 || quiescedAt !== quiet.offeredAt) {
       quiet.isQuiesced = false;
@@ -110,13 +116,13 @@ export class Quiescence {
     quiet.isQuiesced = members.every((place) => place.raftId === raftId || quiet.confirmed.has(place.raftId));
   }
 
-  /** Nothing is under way in the group, and everybody has all of it and would hear of more. */
+  /** Whether nothing is in progress and all members are connected and have the whole log. */
   #isStill(replica: Replica, now: number): boolean {
     const { raft, applied, reads, members, raftId } = replica;
     const { lastIndex } = raft;
     return (
       replica.isServing &&
-      // A leader that nobody answers is about to step down, and its followers have to notice.
+      // A leader without a quorum is about to step down, and its followers must notice.
       now - replica.heardStamp(now) < this.#promiseMs &&
       applied.index === lastIndex &&
       raft.transferee === 0 &&

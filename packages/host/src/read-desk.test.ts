@@ -7,7 +7,7 @@ import { LeaseReader } from './reads.ts';
 import type { Replica } from './replica.ts';
 import { hostTuning } from './tuning.ts';
 
-/** A desk whose replica needs so long for each batch; with 10 ms a turn answers only one. */
+/** A scheduler whose batches take `batchMs` each. At 10 ms a turn serves only one. */
 function deskWith(replicaParts: object = {}, batchMs = 10) {
   let now = 1_000;
   const asked: Uint8Array[] = [];
@@ -24,7 +24,10 @@ function deskWith(replicaParts: object = {}, batchMs = 10) {
     isLeader: true,
     applied: { index: 5, term: 1 },
     raft: {
-      ...{ term: 1, leaderId: 1, commitIndex: 5, firstCommitOfTermDone: true },
+      term: 1,
+      leaderId: 1,
+      commitIndex: 5,
+      firstCommitOfTermDone: true,
       readIndex: (context: Uint8Array) => asked.push(context),
     },
     lease: { quorumStamp: () => now },
@@ -46,7 +49,7 @@ function deskWith(replicaParts: object = {}, batchMs = 10) {
 
 const FOLLOWER = { isServing: false, isLeader: false };
 
-test('reads that a long turn leaves over are a reason for another turn', () => {
+test('reads left over by a turn request another turn', () => {
   const { desk, replica, read, ends } = deskWith();
   for (let count = 0; count < 2; count++) desk.add(replica, read());
   desk.answer();
@@ -55,7 +58,7 @@ test('reads that a long turn leaves over are a reason for another turn', () => {
   expect([ends, desk.hasMore]).toEqual([['told', 'told'], false]);
 });
 
-test('a turn is not as many times as long as groups have reads, and the groups take turns', () => {
+test('all groups share one time budget and are served round robin', () => {
   const { desk, replica, read } = deskWith();
   const told: string[] = [];
   for (const name of ['a', 'b']) {
@@ -70,7 +73,7 @@ test('a turn is not as many times as long as groups have reads, and the groups t
   expect(turns).toEqual(['a', 'b', 'a', 'b']);
 });
 
-test('reads that a long turn leaves over are a reason for nothing once their replica has ended', () => {
+test('leftover reads of a stopped replica request no further turn', () => {
   const { desk, replica, read, ends } = deskWith();
   for (let count = 0; count < 2; count++) desk.add(replica, read());
   desk.answer();
@@ -79,7 +82,7 @@ test('reads that a long turn leaves over are a reason for nothing once their rep
   expect([ends, desk.hasMore]).toEqual([['told', 'refused'], false]);
 });
 
-test('reads that a round has confirmed take turns like all others', () => {
+test('confirmed reads are subject to the time budget too', () => {
   const { desk, replica, read, ends, asked } = deskWith(FOLLOWER);
   for (let count = 0; count < 3; count++) desk.add(replica, read());
   desk.answer();
@@ -91,10 +94,10 @@ test('reads that a round has confirmed take turns like all others', () => {
   expect(replica.reads.isIdle).toBe(true);
 });
 
-describe('65,536 reads may wait in a replica and not one more', () => {
+describe('at most 65,536 read batches may wait in a replica', () => {
   test.each([
-    ['which is to be confirmed', FOLLOWER],
-    ['whose state is behind', { applied: { index: 4, term: 1 } }],
+    ['for a read index', FOLLOWER],
+    ['for apply', { applied: { index: 4, term: 1 } }],
   ])('%s', (_why, parts) => {
     const { desk, replica, read, ends } = deskWith(parts, 0);
     for (let count = 1; count <= 65_536; count++) {

@@ -4,15 +4,17 @@ import type { LeaseReader } from './reads.ts';
 import type { Replica } from './replica.ts';
 import type { HostTuning } from './tuning.ts';
 
-/** Batches that may wait in one replica: those that nobody can confirm would gather for ever otherwise. */
+/** Limit of waiting batches per replica. Without a quorum they would accumulate indefinitely. */
 const READS_WAITING_MAX = 65_536;
 
-/** Knows which replicas have reads, so that a turn looks at no others. */
+/** Tracks the replicas that have pending reads, so that a turn visits only those. */
 export class ReadDesk {
   readonly reader: LeaseReader;
   readonly #tuning: HostTuning;
   readonly #rare: RareBranches;
-  /** And how many reads of each were there before this turn: too many to be counted for every new one. */
+  /**
+   * Each replica's number of batches from earlier turns, cached to avoid counting them for every new read.
+   */
   readonly #waiting = new Map<Replica, number>();
 
   constructor(reader: LeaseReader, tuning: HostTuning, rare: RareBranches = neverRare) {
@@ -21,7 +23,7 @@ export class ReadDesk {
     this.#rare = rare;
   }
 
-  /** The last turn was long enough: some reads could be answered in the next one, unless they have ended since. */
+  /** Whether the last turn ran out of time while reads were still waiting. */
   get hasMore(): boolean {
     return this.#waiting.size > 0 && this.reader.cut;
   }
@@ -43,18 +45,18 @@ export class ReadDesk {
     return true;
   }
 
-  /** The replica takes part in nothing any more. */
+  /** Rejects all reads of a stopped replica. */
   drop(replica: Replica): void {
     replica.reads.refuseAll({ kind: 'not-leader' });
     this.#waiting.delete(replica);
   }
 
-  /** Answers what can be answered. Returns the replicas whose core was asked something. */
+  /** Serves the reads that are ready. Returns the replicas that may have requested a read index. */
   answer(): readonly Replica[] {
     if (this.#waiting.size === 0) return [];
     const replicas = [...this.#waiting.keys()];
     const asked = this.reader.run(replicas);
-    // Those that the turn had no time for come first in the next one.
+    // Replicas that this turn did not reach go first in the next one.
     for (const replica of replicas.slice(0, this.reader.reached)) {
       this.#waiting.delete(replica);
       if (!replica.reads.isIdle) this.#waiting.set(replica, replica.reads.olderCount);
@@ -62,7 +64,7 @@ export class ReadDesk {
     return asked ? replicas : [];
   }
 
-  /** Drops what nobody waits for any more, and repeats questions whose answer may be lost. */
+  /** Drops expired reads, and retries read index requests that may have been lost. */
   tick(replica: Replica, now: number): void {
     const { reads } = replica;
     if (reads.isIdle) return;

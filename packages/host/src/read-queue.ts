@@ -9,7 +9,7 @@ interface Round {
   readonly batches: ReadBatch[];
   index: number | undefined;
   askedAt: number;
-  /** No answer came in time. */
+  /** The request timed out. */
   isLate: boolean;
 }
 
@@ -18,25 +18,24 @@ function keyOf(context: Uint8Array): string {
 }
 
 /**
- * Reads of one replica that cannot be answered yet: those that arrived (`fresh`), those that stand on the lease
- * and wait for the state (held), and those that need a confirmation, in rounds. All
- * that wait when a round begins share it; those that come later take the next one, because a round says
- * nothing about what was committed after it began.
+ * A replica's pending reads: new ones (`fresh`), lease reads that wait for apply (held), and reads that wait
+ * for a ReadIndex round. A round covers all reads that were waiting when it began. Later reads need the next
+ * round, because its index may miss later commits.
  */
 export class ReadQueue {
   readonly fresh: ReadBatch[] = [];
   readonly #raftId: RaftId;
   readonly #nonce: number;
   readonly #rounds: Round[] = [];
-  /** Reads on the lease, and what must be applied before each. */
+  /** Lease reads, with the index that must be applied first. */
   #held: { readonly index: number; readonly batches: ReadBatch[] }[] = [];
-  /** Confirmed, with the state here: they wait for nothing but their turn. */
+  /** Confirmed and applied, but not served because the turn ran out of time. */
   readonly #ready: ReadBatch[] = [];
   #counter = 0;
 
   constructor(raftId: RaftId, random: Random) {
     this.#raftId = raftId;
-    // A round of an earlier life of this replica must not confirm one of this life.
+    // A response to a round from before a restart must not confirm a current round.
     this.#nonce = random.u32();
   }
 
@@ -44,7 +43,7 @@ export class ReadQueue {
     return this.fresh.length + this.#ready.length + this.#rounds.length + this.#held.length === 0;
   }
 
-  /** Batches that were here before this turn, and wait for a confirmation, for the state or for their turn. */
+  /** The number of waiting batches from earlier turns. */
   get olderCount(): number {
     let count = this.#ready.length;
     for (const { batches } of this.#rounds) count += batches.length;
@@ -56,32 +55,32 @@ export class ReadQueue {
     return this.#rounds.some((round) => round.index === undefined);
   }
 
-  /** What is fresh may be read on the lease once the state has come to this index. */
+  /** Holds the new reads as lease reads until this index is applied. */
   holdFresh(index: number): void {
     this.#held.push({ index, batches: this.fresh.splice(0) });
   }
 
   takeHeld(appliedIndex: number): ReadBatch[] {
     const ready: ReadBatch[] = [];
-    // Commit indexes never fall, so the oldest wait for the lowest.
+    // The list is sorted, because the commit index never decreases.
     while (this.#held[0] !== undefined && this.#held[0].index <= appliedIndex) {
       ready.push(...(this.#held.shift() as { batches: ReadBatch[] }).batches);
     }
     return ready;
   }
 
-  /** Taken, and not evaluated. They wait for nothing but their turn. */
+  /** Requeues lease reads that were taken but not evaluated. */
   giveBack(batches: readonly ReadBatch[], index: number): void {
     this.#held.unshift({ index, batches: [...batches] });
   }
 
-  /** The lease is gone: held reads need a confirmation like all others. */
+  /** The lease has ended, so the held reads need a ReadIndex round. */
   freeHeld(): void {
     for (const { batches } of this.#held) this.fresh.push(...batches);
     this.#held = [];
   }
 
-  /** Moves the given batches into a round of their own; its context is unique over replicas and restarts. */
+  /** Opens a round for the batches. Returns its context, which is unique across replicas and restarts. */
   open(batches: readonly ReadBatch[], now: number): Uint8Array {
     const out = new Writer(24);
     out.u53(this.#raftId);
@@ -126,7 +125,7 @@ export class ReadQueue {
     this.#ready.push(...batches);
   }
 
-  /** Rounds without an answer since `askedBefore` are late: their question or its answer may be lost. */
+  /** Marks unconfirmed rounds requested by `askedBefore` as late: the request or its response may be lost. */
   retry(askedBefore: number): void {
     for (const round of this.#rounds) {
       if (round.index === undefined && round.askedAt <= askedBefore) round.isLate = true;
@@ -134,8 +133,8 @@ export class ReadQueue {
   }
 
   /**
-   * Contexts to ask once more, for the late rounds. They stay as they are: on a slow link the answer to the first
-   * question is still on its way, and it is as good, since the reads were there before either.
+   * Returns the contexts of the late rounds for a retry. They are unchanged, because on a slow link the first
+   * response may still arrive. It is equally valid, since the reads precede both requests.
    */
   takeLate(now: number): readonly Uint8Array[] {
     const late = this.#rounds.filter((round) => round.isLate);
@@ -146,7 +145,7 @@ export class ReadQueue {
     return late.map((round) => round.context);
   }
 
-  /** Late rounds go back to the fresh reads: nobody need be asked for them any more, or nobody can be. */
+  /** Moves the reads of late rounds back to `fresh`, when the lease has returned or no leader is known. */
   freeLate(): void {
     for (let at = 0; at < this.#rounds.length; ) {
       const round = this.#rounds[at] as Round;

@@ -6,7 +6,7 @@ import { LeaseReader } from './reads.ts';
 import type { Replica } from './replica.ts';
 import { hostTuning } from './tuning.ts';
 
-/** A leader with a lease that ends when told, and the index that each read saw. */
+/** A leader whose lease the test controls. Records the index that each read saw. */
 function leader() {
   const seen: number[] = [];
   const delivered: number[] = [];
@@ -69,8 +69,8 @@ function leader() {
   };
 }
 
-describe('reads on the lease of a leader', () => {
-  test('are answered at once when the state contains all that is committed', () => {
+describe('lease reads', () => {
+  test('are served immediately if all committed entries are applied', () => {
     const { run, read, delivered, replica } = leader();
     read();
     expect(run()).toBe(false);
@@ -78,13 +78,13 @@ describe('reads on the lease of a leader', () => {
     expect(replica.reads.isIdle).toBe(true);
   });
 
-  test('wait for what was committed when they came: a follower may have shown it already', () => {
+  test('wait for the commit index at their arrival, which a follower may already have served', () => {
     const { run, read, delivered, replica } = leader();
     replica.raft.commitIndex = 7;
     read();
     run();
     replica.applied.index = 6;
-    // What is committed after a read came need not be in its value.
+    // A read need not see entries committed after it arrived.
     replica.raft.commitIndex = 9;
     read();
     run();
@@ -99,7 +99,7 @@ describe('reads on the lease of a leader', () => {
     expect(replica.reads.isIdle).toBe(true);
   });
 
-  test('are not told when the leadership is over after the last value, or is another one', () => {
+  test('are not delivered if leadership ended or the term changed during evaluation', () => {
     for (const change of [{ isServing: false }, { raft: { ...leader().replica.raft, term: 2 } }]) {
       const { run, read, delivered, replica, afterLast } = leader();
       read();
@@ -109,7 +109,7 @@ describe('reads on the lease of a leader', () => {
     }
   });
 
-  test('ask for a confirmation when the lease ends while they wait', () => {
+  test('request a read index if the lease ends while they wait', () => {
     const { run, read, delivered, replica, loseLease, asked } = leader();
     replica.raft.commitIndex = 7;
     read();
@@ -123,7 +123,7 @@ describe('reads on the lease of a leader', () => {
     expect(delivered).toEqual([7]);
   });
 
-  test('ask the same once more when no answer comes in time, and nobody where nobody leads', () => {
+  test('retry a timed-out round with the same context, and fail if no leader is known', () => {
     const { run, read, delivered, replica, loseLease, asked } = leader();
     loseLease();
     read();
@@ -138,7 +138,7 @@ describe('reads on the lease of a leader', () => {
     expect(delivered).toEqual([-1]);
   });
 
-  test('are answered on the lease when that is back before a late answer', () => {
+  test('are served under the lease if it returns before a late response', () => {
     const { run, read, delivered, replica, loseLease, gainLease } = leader();
     loseLease();
     read();

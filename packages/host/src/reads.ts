@@ -9,13 +9,13 @@ interface Evaluated {
   readonly batches: readonly ReadBatch[];
 }
 
-/** How long the reads of one turn may take, ms; the rest waits for the next turn. */
+/** Time budget for reads in one turn. */
 const SLICE_MS = 8;
 
 /**
- * Linearizable reads of one turn. A leader whose first entry of the term is applied evaluates at once; after
- * the last value of the turn the clock is read anew, and only what still stands on a lease is told. The rest
- * takes a ReadIndex round, which all reads waiting in that group share.
+ * Serves the linearizable reads of one turn. A leader that has applied an entry of its term evaluates them
+ * under its lease. After the last evaluation it reads the clock again and delivers only if the lease still
+ * holds. All other reads of a group share a ReadIndex round.
  */
 export class LeaseReader {
   readonly #tuning: HostTuning;
@@ -25,7 +25,7 @@ export class LeaseReader {
   readonly #rare: RareBranches;
   #stopAt = 0;
   #cut = false;
-  /** How many of its replicas the last run came to. */
+  /** How many replicas the last run visited. */
   reached = 0;
   leaseReads = 0;
   indexReads = 0;
@@ -33,9 +33,9 @@ export class LeaseReader {
   constructor(options: {
     readonly tuning: HostTuning;
     readonly now: () => number;
-    /** Compares the clocks anew. Only rounds stamped after the result count: the loop or a clock misbehaved then. */
+    /** Checks the clocks and returns the time of the last stall or clock step. Only later rounds count. */
     readonly observe: () => number;
-    /** Runs the work; a fault of the replica's own data stops that replica and nothing else. */
+    /** See `ReplicaRunner.guard`. */
     readonly guard: (replica: Replica, work: () => void) => void;
     readonly rare?: RareBranches | undefined;
   }) {
@@ -46,28 +46,31 @@ export class LeaseReader {
     this.#rare = options.rare ?? neverRare;
   }
 
-  /** The last run was long enough: some reads could be answered in the next one. */
+  /** Whether the last run used up its time budget. */
   get cut(): boolean {
     return this.#cut;
   }
 
   /**
-   * True while a quorum has heard this leader within the time of a lease. Not a lease: that is given up for the
-   * rest of the term by an attempt to hand over, also by one that failed, and some stores use none.
+   * Whether a quorum has acknowledged this leader within the lease duration. This is independent of the lease
+   * itself, which may be disabled, or forfeited for the term by a failed leadership transfer.
    */
   isSureToLead(replica: Replica): boolean {
     const now = this.#now();
     return replica.isServing && this.#isFresh(replica.heardStamp(now), now, this.#observe());
   }
 
-  /** Until when nobody else can have led: beyond now under a lease, else until the round that a quorum answered last. */
+  /**
+   * The time up to which no other leader can have existed: Infinity under a lease, otherwise the last round
+   * acknowledged by a quorum.
+   */
   unrivalledUntil(replica: Replica): number {
     const barrier = this.#observe();
     const now = this.#now();
     return this.#holds(replica, now, barrier) ? Number.POSITIVE_INFINITY : replica.heardStamp(now);
   }
 
-  /** True if anything was asked of a core, which then has something ready. */
+  /** Returns true if it requested a read index, so that a Raft core has a Ready. */
   run(replicas: Iterable<Replica>): boolean {
     const evaluated: Evaluated[] = [];
     let asked = false;
@@ -76,7 +79,7 @@ export class LeaseReader {
     if (this.#cut) return false;
     this.#stopAt = this.#now() + SLICE_MS;
     for (const replica of replicas) {
-      // Each one answers a batch at least, and there may be hundreds of them.
+      // Checked per replica, because each serves at least one batch and there may be hundreds.
       if (this.reached > 0 && this.#now() >= this.#stopAt) {
         this.#cut = true;
         break;
@@ -103,7 +106,7 @@ export class LeaseReader {
     return asked;
   }
 
-  /** As many as this turn has time for; the others go back. */
+  /** Evaluates batches until the time budget is used, and requeues the others. */
   #evaluate(
     batches: readonly ReadBatch[],
     giveBack: (left: readonly ReadBatch[]) => void,
@@ -112,7 +115,7 @@ export class LeaseReader {
     try {
       while (count < batches.length && !this.#isLate(count)) (batches[count++] as ReadBatch).evaluate();
     } catch (cause) {
-      // The replica breaks, and with that refuses all its reads: these are among them.
+      // The replica is about to stop and reject its queued reads, which must include these.
       giveBack(batches);
       throw cause;
     }
@@ -156,7 +159,7 @@ export class LeaseReader {
     return stamp > barrier && now - stamp < this.#tuning.leaseMs;
   }
 
-  /** What got no answer in time is asked once more, as long as there is somebody to ask. */
+  /** Retries timed-out rounds while a leader is known. */
   #askAgain(replica: Replica): boolean {
     const { raft, reads } = replica;
     if (raft.leaderId === 0) reads.freeLate();
@@ -166,21 +169,21 @@ export class LeaseReader {
     return late.length > 0;
   }
 
-  /** One round at a time: what arrives meanwhile shares the next one. */
+  /** Starts a ReadIndex round unless one is in progress. Reads that arrive meanwhile share the next one. */
   #ask(replica: Replica): boolean {
     const { fresh } = replica.reads;
     if (replica.raft.leaderId === 0) {
       for (const batch of fresh.splice(0)) batch.refused({ kind: 'not-leader' });
       return false;
     }
-    // A leader whose own first entry is not committed yet cannot know how far its group is.
+    // A leader does not know the group's commit index until it has committed in its own term.
     if (replica.isLeader && !replica.raft.firstCommitOfTermDone) return false;
     if (replica.reads.isAsking) return false;
     replica.raft.readIndex(replica.reads.open(fresh.splice(0), this.#now()));
     return true;
   }
 
-  /** They are told at once: their round was confirmed before, and nothing else is needed. */
+  /** Reads of a confirmed round need no lease check. */
   #deliverConfirmed({ reads, applied }: Replica): void {
     const batches = this.#evaluate(reads.takeReady(applied.index), (left) => reads.giveBackReady(left));
     this.indexReads += batches.length;

@@ -46,7 +46,7 @@ export interface ReplicaParts {
   readonly tuning: HostTuning;
   readonly holdBackUntil: number;
   readonly generationsUsed: number;
-  /** Bytes proposed and not applied, all groups of the store together. */
+  /** Bytes proposed but not applied, shared by all groups of the store. */
   readonly budget: { bytes: number };
   readonly gateOf: (replica: Replica) => AppendGate;
   readonly quietChanged: () => void;
@@ -54,8 +54,8 @@ export interface ReplicaParts {
 }
 
 /**
- * One replica of one group: its Raft core, its state machine, and what waits for either. The host calls it;
- * it sends nothing and commits nothing by itself.
+ * One replica of a group: its Raft core and its state machine. It is passive; the host sends its messages and
+ * commits its writes.
  */
 export class Replica extends DeprecatedReplicaMembers {
   readonly group: GroupName;
@@ -143,27 +143,30 @@ export class Replica extends DeprecatedReplicaMembers {
     this.machine = this.#openMachine();
   }
 
-  /** The configuration as of what is applied here. */
+  /** The configuration as of the applied index. */
   get confState(): ConfState {
     return this.membership.state.confState;
   }
 
-  /** Where its members run. */
+  /** The locations of the group's members. */
   get members(): readonly ReplicaPlace[] {
     return this.membership.state.members;
   }
 
-  /** A replica that broke leads nothing, whatever its core says: nobody asks that any more. */
+  /** False for a stopped replica, whose Raft core is no longer updated. */
   get isLeader(): boolean {
     return this.broken === undefined && this.raft.role === 'leader';
   }
 
-  /** A leader serves once everything from before its term is applied: its stamps and reads rest on that. */
+  /**
+   * A leader serves only after applying all entries of earlier terms, on which its timestamps and reads
+   * depend.
+   */
   get isServing(): boolean {
     return this.isLeader && this.raft.firstCommitOfTermDone && this.applied.term === this.raft.term;
   }
 
-  /** Nobody else votes in this group, so there is nobody to promise anything to. */
+  /** Whether this replica is the only voter, so that vote promises do not apply. */
   get isAlone(): boolean {
     const { voters, votersOutgoing } = this.confState;
     return votersOutgoing.length === 0 && voters.length === 1 && voters[0] === this.raftId;
@@ -177,13 +180,13 @@ export class Replica extends DeprecatedReplicaMembers {
     return this.membership.placeOf(raftId)?.storeId;
   }
 
-  /** Undefined also for a quarantined replica, which hears of no election any more. */
+  /** Undefined if no leader is known or the replica has stopped. */
   leaderStore(): StoreId | undefined {
     const isKnown = this.broken === undefined && this.raft.leaderId !== 0;
     return isKnown ? this.storeOf(this.raft.leaderId) : undefined;
   }
 
-  /** Rank among the other voters of the leader that went away, by raft id: who asks first. */
+  /** Position in the campaign order: by Raft ID among the voters, excluding the lost leader. */
   failoverRank(gone: RaftId): number {
     const others = this.confState.voters.filter((id) => id !== gone);
     return Math.max(0, others.indexOf(this.raftId));
@@ -198,7 +201,7 @@ export class Replica extends DeprecatedReplicaMembers {
     return this.staleness.boundMs(now);
   }
 
-  /** Of the newest round that a quorum has answered to this leader: at that moment nobody else led. */
+  /** Timestamp of the newest round acknowledged by a quorum. No other leader existed at that time. */
   heardStamp(now: number): number {
     return this.lease.heardStamp(this.raftId, now, this.voterSets());
   }
@@ -212,17 +215,18 @@ export class Replica extends DeprecatedReplicaMembers {
     if (entry.kind !== EntryKind.normal) this.#applyConfChange(entry);
     else if (entry.data.length > 0) proposal = this.#applyCommand(entry);
     this.applied = { index: entry.index, term: entry.term };
-    // Last: whoever hears of it may end the state transaction, and that says up to where it is applied.
+    // This comes last, because the callback may commit the state transaction, which records the applied
+    // index.
     proposal?.applied(entry.index);
   }
 
-  /** Returns the proposal that it came from, if somebody waits for it here. */
+  /** Returns the entry's proposal if it was made here. */
   #applyCommand(entry: Entry): Proposal | undefined {
     const proposal = this.proposals.takePending(entry.index, entry.term);
     try {
       this.machine.apply(entry.index, entry.data, proposal?.out());
     } catch (cause) {
-      // It is committed: other replicas apply it. Whoever waits here must not wait for ever.
+      // The entry is committed and other replicas will apply it, so the caller gets an unknown outcome.
       proposal?.lost();
       throw cause;
     }
@@ -234,12 +238,15 @@ export class Replica extends DeprecatedReplicaMembers {
     this.membership.apply(entry.index, change, this.raft.applyConfChange(change));
   }
 
-  /** Work waits until what is applied is durable. A snapshot shows what is durable, and must name the member that gets it. */
+  /**
+   * Whether work waits for a state commit. A new member does: a snapshot is taken from the durable state and
+   * must list it.
+   */
   get awaitsDurable(): boolean {
     return this.machine.awaitsDurable === true || this.membership.isNewerThan(this.durableIndex);
   }
 
-  /** Writes memory and the host's record into the open transaction of the state store. */
+  /** Writes the state machine's cached changes and the metadata into the open state transaction. */
   flush(): void {
     this.machine.flush();
     this.#parts.stateStore.put(
@@ -248,7 +255,7 @@ export class Replica extends DeprecatedReplicaMembers {
     );
   }
 
-  /** The log points at the staged generation now: the old state is nobody's any more. */
+  /** Switches to the staged generation after the log record points at it. */
   switchTo(staged: StagedSnapshot, meta: ReplicaMeta): void {
     this.proposals.losePending();
     this.generation = staged.generation;
@@ -259,7 +266,7 @@ export class Replica extends DeprecatedReplicaMembers {
     this.machine = this.#openMachine();
   }
 
-  /** What is opened was made durable before: by an earlier life, or as a staged snapshot. */
+  /** The opened state is already durable: it comes from an earlier process run or a staged snapshot. */
   #openMachine(): GroupMachine {
     const machine = this.#parts.machines(this.group, machinePrefix(this.group, this.generation));
     machine.load();
@@ -271,7 +278,7 @@ export class Replica extends DeprecatedReplicaMembers {
     return { group: this.group, raftId: this.raftId, generation, start, removed: false };
   }
 
-  /** True for kinds after which a leader of the message's term has been heard. */
+  /** Whether the message is an append, heartbeat or snapshot from the current leader. */
   isFromLeader(message: Message): boolean {
     return (
       (message.kind === MessageKind.app ||
@@ -296,7 +303,7 @@ export class Replica extends DeprecatedReplicaMembers {
     };
   }
 
-  /** Where a stream that begins now would stand: at what the state store has made durable, or later. */
+  /** A snapshot that starts now is at the durable index or later. */
   #snapshotMeta(): SnapshotMeta | undefined {
     const term = this.#parts.logStore.term(this.group, this.durableIndex);
     if (this.durableIndex === 0 || term === undefined) return undefined;

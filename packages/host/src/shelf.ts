@@ -34,21 +34,24 @@ const FIRST_GENERATION = 1;
 const UNREADABLE_GENERATIONS = 1_000_000;
 const REASON_LENGTH_MAX = 500;
 
-/** A replica that the log knows and that takes part in nothing. */
+/** A replica that is recorded in the log store but could not be opened. */
 export interface UnopenedReplica {
   readonly group: GroupName;
-  /** 0 if not even its record can be read. */
+  /** 0 if its record is unreadable. */
   readonly raftId: RaftId;
   readonly why: string;
 }
 
 /**
- * Each call gives the replicas that have been awake at some time since the call before. Roles, logs and states of all
- * others are as they were then, so whoever looks at them periodically need not go through a thousand idle groups.
+ * Returns the replicas that have been awake since the previous call. The role, log and state of the others
+ * are unchanged, so a polling driver can skip them.
  */
 export type ReplicaWatch = () => readonly Replica[];
 
-/** The replicas of one store: opening, creating, installing, quarantine, end. At most one incarnation of a gid. */
+/**
+ * Opens, creates, quarantines and removes the replicas of one store. It holds at most one incarnation per
+ * gid.
+ */
 export class ReplicaShelf {
   readonly budget: { bytes: number } = { bytes: 0 };
   readonly #ports: HostPorts;
@@ -57,9 +60,9 @@ export class ReplicaShelf {
   readonly #pacer: AppendPacer;
   readonly #failed: (what: string, cause: Error) => void;
   readonly #replicas = new Map<number, Replica>();
-  /** Undefined when it has to be found anew. */
+  /** Cached; undefined after a change. */
   #awake: readonly Replica[] | undefined;
-  /** For each watch: those that have quiesced since it was last asked. */
+  /** For each watch, the replicas that have quiesced since its last call. */
   readonly #unseen: Set<Replica>[] = [];
   readonly #creating = new Map<number, GroupName>();
   readonly #burials: Burials;
@@ -82,7 +85,7 @@ export class ReplicaShelf {
     this.#burials = new Burials(ports, failed);
   }
 
-  /** Nothing is written any more. */
+  /** Prevents further writes. */
   stop(): void {
     this.#stopped = true;
     this.#burials.stop();
@@ -92,13 +95,16 @@ export class ReplicaShelf {
     return this.#replicas.values();
   }
 
-  /** Those that have not quiesced, in the order of `all`. To touch a thousand at each tick took a quarter of an idle store's work. */
+  /**
+   * The replicas that have not quiesced, in the order of `all`. Cached, so that a tick costs nothing per idle
+   * group.
+   */
   awake(): readonly Replica[] {
     this.#awake ??= [...this.all()].filter(({ quiet }) => !quiet.isQuiesced);
     return this.#awake;
   }
 
-  /** Lasts as long as the store. Its first answer has all replicas. */
+  /** A watch cannot be closed. Its first call returns all replicas. */
   watch(): ReplicaWatch {
     const unseen = new Set([...this.all()].filter(({ quiet }) => quiet.isQuiesced));
     this.#unseen.push(unseen);
@@ -127,12 +133,11 @@ export class ReplicaShelf {
     return replica !== undefined && sameGroup(replica.group, group) ? replica : undefined;
   }
 
-  /** Replicas that take part in nothing since the start, because they could not be opened. */
   unopened(): Iterable<UnopenedReplica> {
     return this.#unopened.values();
   }
 
-  /** Opens what the log knows. What cannot be opened is named in the log and takes part in nothing. */
+  /** Opens all replicas in the log store. Those that fail are logged and listed by `unopened`. */
   openAll(holdBackUntil: number): Replica[] {
     const opened: Replica[] = [];
     const { logStore } = this.#ports;
@@ -143,9 +148,9 @@ export class ReplicaShelf {
       });
     }
     for (const group of logStore.damaged()) {
-      // One whose record is readable fails as it is opened, with a better reason.
+      // If the record is readable, opening the replica fails below with a more specific reason.
       if (records.some((record) => sameGroup(record.group, group))) continue;
-      this.#cannotOpen(group, 0, new CorruptionError('its record in the log is damaged'));
+      this.#cannotOpen(group, 0, new CorruptionError('its record in the log is corrupt'));
     }
     for (const record of records) {
       if (record.removed) {
@@ -202,7 +207,7 @@ export class ReplicaShelf {
     return replica;
   }
 
-  /** The highest generation of which something may be stored, for a replica that could not be opened. */
+  /** The highest generation that may hold data of an unopened replica. */
   #generationsOf(group: GroupName): number {
     const { logStore, stateStore } = this.#ports;
     const record = logStore.replicas().find((each) => sameGroup(each.group, group));
@@ -210,12 +215,12 @@ export class ReplicaShelf {
       return highestGeneration(stateStore, group, record?.generation ?? FIRST_GENERATION);
     } catch (cause) {
       if (!(cause instanceof CorruptionError)) throw cause;
-      // Higher than any that was ever reached: damage says nothing about where the state ends.
+      // Corruption hides the real value, so use one that is certainly higher.
       return (record?.generation ?? FIRST_GENERATION) + UNREADABLE_GENERATIONS;
     }
   }
 
-  /** Gives up every generation that nothing points at; returns the highest number that was ever used. */
+  /** Releases all generations except the current one. Returns the highest one found. */
   #releaseStale(group: GroupName, current: number): number {
     const { stateStore } = this.#ports;
     const begin = groupPrefix(group);
@@ -223,7 +228,7 @@ export class ReplicaShelf {
     const after = prefixEnd(kept);
     const highest = highestGeneration(stateStore, group, current);
     stateStore.release(begin, kept);
-    // Not to the end of the group: the range is removed later, when a new generation may already be staged.
+    // Stops at the highest generation: deletion is asynchronous, and a new one may be staged by then.
     const beyond = prefixEnd(generationPrefix(group, highest));
     if (after !== undefined && beyond !== undefined && highest > current) stateStore.release(after, beyond);
     return highest;
@@ -247,7 +252,7 @@ export class ReplicaShelf {
     const generation = this.#unborn(group) ?? FIRST_GENERATION;
     const start = { index: 0, term: 0, confState: state.confState };
     const record: ReplicaRecord = { group, raftId, generation, start, removed: false };
-    // State first: a log that points at nothing would be a loss, a state that nothing points at is only litter.
+    // The state comes first: a log without a state looks like data loss, while an orphaned state is harmless.
     stateStore.put(metaKey(group, generation), new MetaEncoder().encode(0, 0, state));
     stateStore.commit((stateFailure) => {
       if (this.#stopped) return;
@@ -264,14 +269,14 @@ export class ReplicaShelf {
         this.#creating.delete(group.gid);
         let replica: Replica;
         try {
-          // A raft id that never existed before has promised nothing: no hold-back.
+          // A new Raft ID has given no promise, so it may vote immediately.
           replica = this.#open(record, Number.NEGATIVE_INFINITY);
         } catch (cause) {
           if (!isReplicaFault(cause, this.#options.isReplicaFault)) throw cause;
           this.#cannotOpen(group, raftId, cause as Error);
           done(
             undefined,
-            `the replica of group ${name} was damaged as soon as it was made: ${wordsOf(cause as Error)}`,
+            `the replica of group ${name} was corrupt immediately after creation: ${wordsOf(cause as Error)}`,
           );
           return;
         }
@@ -281,8 +286,8 @@ export class ReplicaShelf {
   }
 
   /**
-   * The generation that the next replica of the group begins with; undefined while there is one. The state of a former
-   * one is removed at any time, and must not take the new one along.
+   * The first generation of the group's next replica; undefined while a replica exists. It is above those of
+   * a removed replica, whose state is deleted asynchronously.
    */
   #unborn(group: GroupName): number | undefined {
     const { logStore } = this.#ports;
@@ -292,32 +297,32 @@ export class ReplicaShelf {
     return record.removed ? record.generation + 1 : undefined;
   }
 
-  /** Why no replica of this group may be made here under this id. */
+  /** Returns why a replica with this Raft ID cannot be created here, if it cannot. */
   #refusal(group: GroupName, raftId: RaftId): string | undefined {
     const { logStore } = this.#ports;
     const name = groupNameText(group);
     const former = logStore.replicas().find((record) => sameGroup(record.group, group));
-    // Damaged logs may lack a readable record: what cannot be read is not absent.
+    // A corrupt log counts as an existing replica, even without a readable record.
     if (this.#unborn(group) === undefined || (former !== undefined && former.raftId >= raftId)) {
-      return `a replica of group ${name} exists here or did: its raft ids are never used again`;
+      return `a replica of group ${name} exists or existed on this store: its raft ids are never used again`;
     }
     const other = (this.#replicas.get(group.gid) ?? this.#unopened.get(group.gid))?.group;
     if (other !== undefined) {
       return `group ${groupNameText(other)} is still here: it must be removed before ${name}`;
     }
     if (this.#burials.has(group.gid)) return `the former group ${group.gid} is being removed`;
-    return this.#creating.has(group.gid) ? `a replica of group ${group.gid} is being made` : undefined;
+    return this.#creating.has(group.gid) ? `a replica of group ${group.gid} is being created` : undefined;
   }
 
   /**
-   * Ends the replica of the group for good, opened or not; see {@link Burials}. `lastRaftId`: the highest id that it may
-   * have had, if its own cannot be read.
+   * Permanently removes the group's replica, whether opened or not. `lastRaftId` is the highest ID that it
+   * may have had, used if its own is unreadable.
    */
   bury(group: GroupName, lastRaftId: RaftId, done: (refused: string | undefined) => void): void {
     const { gid } = group;
     const creating = this.#creating.get(gid);
     if (creating !== undefined && sameGroup(creating, group)) {
-      done(`the replica of group ${groupNameText(group)} is being made: ask again`);
+      done(`the replica of group ${groupNameText(group)} is being created: retry later`);
       return;
     }
     const replica = this.find(group);
@@ -342,14 +347,15 @@ export class ReplicaShelf {
   }
 
   /**
-   * Half of an entry may be applied: the mark goes with it into the same transaction, so that no restart takes
-   * this state for sound.
+   * Stops a corrupt replica. An entry may be partly applied, so the marker is written in the same
+   * transaction, and a restart cannot mistake the state for valid.
    */
   quarantine(replica: Replica, cause: Error): void {
     replica.broken = wordsOf(cause);
     this.#ports.stateStore.put(brokenKey(replica.group, replica.generation), utf8Encode(replica.broken));
     this.#ports.stateStore.commit((failure) => {
-      if (failure !== undefined) this.#failed(`group ${replica.name} could not be marked`, failure);
+      if (failure !== undefined)
+        this.#failed(`group ${replica.name} could not be marked as quarantined`, failure);
     }, 'soon');
     this.#ports.log.log('error', 'replica-quarantined', { group: replica.name, why: replica.broken });
   }
@@ -367,7 +373,7 @@ function highestGeneration(stateStore: StateStore, group: GroupName, lowest: num
   return highest;
 }
 
-/** A reason that travels in reports. */
+/** The reason text, truncated for use in reports. */
 function wordsOf(cause: Error): string {
   return (cause instanceof NewerFormatError ? waitingReason(cause) : cause.message).slice(
     0,

@@ -47,7 +47,7 @@ describe('admission', () => {
     spares: () => spares,
   });
 
-  test('takes what is exactly at each limit', () => {
+  test('accepts a proposal exactly at each limit', () => {
     expect(refusalOf(replica(), proposal(1), store)).toBeUndefined();
     const { groupUncommittedBytesMax: group, storeUncommittedBytesMax: all } = hostTuning;
     expect(
@@ -59,7 +59,7 @@ describe('admission', () => {
     expect(refusalOf(replica(), proposal(5, true), { ...store, isApplyBehind: true })).toBeUndefined();
   });
 
-  test('refuses one past each limit, names it, and says when to come again', () => {
+  test('rejects a proposal above each limit with a distinct reason and a retry delay', () => {
     const { groupUncommittedBytesMax: group, storeUncommittedBytesMax: all } = hostTuning;
     const refusals = [
       refusalOf(replica(), proposal(1), { ...store, room: full }),
@@ -73,11 +73,11 @@ describe('admission', () => {
       expect((refusal as { retryAfterMs: number }).retryAfterMs).toBeGreaterThan(0);
   });
 
-  test('lets pass what makes room while the disk is full', () => {
+  test('accepts proposals that free space while the disk is full', () => {
     expect(refusalOf(replica(), proposal(1, true), { ...store, room: full })).toBeUndefined();
   });
 
-  test('refuses what most members have no room for, whatever the leader has', () => {
+  test('rejects a proposal if no quorum has free space, even if the leader has', () => {
     const up = new Set(['s2', 's3', 's4']);
     const links = { isUp: (storeId: string) => up.has(storeId) } as unknown as PeerLinks;
     const disk = { freeBytes: () => hostTuning.diskFullBytes };
@@ -85,7 +85,7 @@ describe('admission', () => {
     const rooms = new DiskRoom(disk, links, hostTuning, () => 0);
     const refusal = (spares = false) => refusalOf(group, proposal(1, spares), { ...store, room: rooms });
     rooms.shortage.take('s2', FrameKind.diskShort);
-    // A learner is not asked for its vote.
+    // A learner does not count towards the quorum.
     rooms.shortage.take('s4', FrameKind.diskShort);
     expect(refusal()).toBeUndefined();
     rooms.shortage.take('s3', FrameKind.diskShort);
@@ -93,14 +93,14 @@ describe('admission', () => {
     expect(refusal(true)).toBeUndefined();
     rooms.shortage.take('s3', FrameKind.diskRoom);
     expect(refusal()).toBeUndefined();
-    // Nobody knows what room one has that is away, and the other may lose its own.
+    // A disconnected store does not count, because its free space is unknown.
     up.delete('s3');
     expect(refusal()).toMatchObject({ shortage: 'disk-full' });
     rooms.shortage.take('s2', FrameKind.diskRoom);
     expect(refusal()).toBeUndefined();
   });
 
-  test('takes data again once there is clearly more room', () => {
+  test('accepts data again only when free space is well above the limit', () => {
     let freeBytes = hostTuning.diskFullBytes;
     const disk = { freeBytes: () => freeBytes };
     const rooms = new DiskRoom(disk, {} as PeerLinks, hostTuning, () => 0);
@@ -111,7 +111,7 @@ describe('admission', () => {
     expect(seen).toEqual([false, true, true, false, false]);
   });
 
-  test('sends everybody away who asks a follower or a broken replica', () => {
+  test('rejects proposals on a follower or a stopped replica', () => {
     expect(refusalOf(replica({ isLeader: false }), proposal(1), store)).toEqual({ kind: 'not-leader' });
     expect(refusalOf(replica({ broken: 'damaged' }), proposal(1), store)).toEqual({ kind: 'not-leader' });
   });
@@ -135,7 +135,7 @@ describe('a log write', () => {
     return { replica, write: (parts: Partial<Message>) => makeLogWrite(replica, order(parts), logStore) };
   };
 
-  test('is made at once for a new term or a vote, also without entries', () => {
+  test('is immediate for a new term or vote, even without entries', () => {
     const { write } = bench({ term: 2, vote: 1, commit: 3 });
     expect(write({ term: 3, vote: 0, commit: 3 })).toEqual({
       group: GROUP,
@@ -145,7 +145,7 @@ describe('a log write', () => {
     expect(bench().write({ term: 1, vote: 0, commit: 0 })?.hardState?.term).toBe(1);
   });
 
-  test('of a moved commit index alone waits for the next one, and the newest goes with it', () => {
+  test('of only a commit index is deferred, and the next write carries the newest one', () => {
     const { write, replica } = bench({ term: 2, vote: 1, commit: 3 });
     expect(write({ term: 2, vote: 1, commit: 4 })).toBeUndefined();
     expect(write({ term: 2, vote: 1, commit: 5 })).toBeUndefined();
@@ -155,7 +155,7 @@ describe('a log write', () => {
     expect(write({ entries })).toEqual({ group: GROUP, entries });
   });
 
-  test('a waiting commit index never overwrites a newer term', () => {
+  test('never overwrites a newer term with a deferred commit index', () => {
     const { write } = bench({ term: 2, vote: 1, commit: 3 });
     write({ term: 2, vote: 1, commit: 4 });
     expect(write({ term: 3, vote: 0, commit: 4, entries })?.hardState).toEqual({
@@ -166,7 +166,7 @@ describe('a log write', () => {
     expect(write({ entries })?.hardState).toBeUndefined();
   });
 
-  test('of a snapshot moves the pointer to what was staged, with what follows it, and to nothing else', () => {
+  test('of a snapshot requires a matching staged generation and includes the following entries', () => {
     const { write, replica } = bench({ term: 2, vote: 1, commit: 3 });
     const snapshot = { index: 4, term: 2, confState: CONF, data: new Uint8Array(0) };
     expect(() => write({ snapshot })).toThrow(CorruptionError);
@@ -199,7 +199,7 @@ describe('the layout of the state', () => {
     expect(generationOf(metaKey(GROUP, 256))).toBe(256);
   });
 
-  test('brings a record back as it was, and refuses one of a newer version', () => {
+  test('round-trips a metadata record and rejects a newer format', () => {
     const members = [{ raftId: 1, storeId: 's1', storeIncarnation: 'abc' }];
     const state = { confState: CONF, members, settledChange: 8 };
     const bytes = new MetaEncoder().encode(2 ** 50, 3, state);
@@ -208,7 +208,7 @@ describe('the layout of the state', () => {
     expect(() => decodeMeta(bytes)).toThrow(/newer version/);
   });
 
-  test('writes whoever belongs to the replica now, also after others did', () => {
+  test('encodes the current membership after each change', () => {
     const encoder = new MetaEncoder();
     const members = [{ raftId: 1, storeId: 's1', storeIncarnation: 'abc' }];
     const first = { confState: CONF, members, settledChange: 0 };
@@ -221,7 +221,7 @@ describe('the layout of the state', () => {
   });
 });
 
-describe('reads that wait', () => {
+describe('queued reads', () => {
   const batch = (name: string, log: string[], dueAt = Number.POSITIVE_INFINITY): ReadBatch => ({
     evaluate: () => log.push(`evaluate ${name}`),
     deliver: () => log.push(`deliver ${name}`),
@@ -242,7 +242,7 @@ describe('reads that wait', () => {
     expect(reads.isIdle).toBe(true);
   });
 
-  test('take no answer to another round, of another life, or a second one', () => {
+  test('ignore duplicate responses and those from another process run', () => {
     const log: string[] = [];
     const reads = queue();
     const other = new ReadQueue(3, new Prng(2)).open([batch('x', log)], 0);
@@ -254,7 +254,7 @@ describe('reads that wait', () => {
     expect(reads.takeReady(6)).toEqual([]);
   });
 
-  test('are asked for once more when no answer came in time, and the late answer confirms them', () => {
+  test('are retried after a timeout, and a late response still confirms them', () => {
     const reads = queue();
     const context = reads.open([batch('a', [])], 100);
     reads.retry(99);
@@ -267,7 +267,7 @@ describe('reads that wait', () => {
     expect(reads.takeReady(10)).toHaveLength(1);
   });
 
-  test('go back to the others when their answer is late and nobody need be asked any more', () => {
+  test('return to the fresh list when their late round is cancelled', () => {
     const reads = queue();
     const context = reads.open([batch('a', [])], 100);
     reads.freeLate();
@@ -279,7 +279,7 @@ describe('reads that wait', () => {
     expect(reads.takeReady(10)).toEqual([]);
   });
 
-  test('end when nobody waits any more, in whatever state they are', () => {
+  test('expire in every queue state', () => {
     const log: string[] = [];
     const reads = queue();
     reads.fresh.push(batch('held', log, 5));
@@ -294,7 +294,7 @@ describe('reads that wait', () => {
   });
 });
 
-test('a full inbox drops what does not fit, counts it, and goes on', () => {
+test('a full inbox drops and counts frames, and accepts more once it has capacity', () => {
   const inbox = new Inbox(100);
   const frame = (bytes: number) => ({
     storeId: 's2',
@@ -308,7 +308,7 @@ test('a full inbox drops what does not fit, counts it, and goes on', () => {
   expect(inbox.push(frame(60))).toBe(true);
 });
 
-test('settings whose relations the lease rests on are refused when they are wrong', () => {
+test('inconsistent timing settings are rejected', () => {
   checkTuning(hostTuning);
   checkTuning(wanTuning);
   for (const wrong of [

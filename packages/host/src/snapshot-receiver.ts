@@ -42,19 +42,21 @@ interface Stream {
   readonly storeId: StoreId;
   readonly generation: number;
   nextChunk: number;
-  /** Staged and not durable. */
+  /** Bytes staged but not yet durable. */
   pendingBytes: number;
-  /** The chunk that waits for its acknowledgement, which speaks for all before it. Never the last: that has its verdict. */
+  /**
+   * The chunk to acknowledge next, cumulatively. Never the last chunk, which gets the final verdict instead.
+   */
   owed: number | undefined;
   digest: number;
-  /** When the last chunk came; a sender that gave up need not say so. */
+  /** When the last chunk arrived. A sender may abort without notice. */
   heardAt: number;
 }
 
 /**
- * Takes a group snapshot: stages it under a generation that nothing points at, and only when all of it is
- * durable shows the message to the core. If the core takes it, the log commit that moves the pointer is what
- * installs it; until then, and whenever a stream breaks, the old state is the state.
+ * Receives a snapshot and stages it under an unreferenced generation. Once all of it is durable,
+ * `SnapshotInstaller` takes over. The old state remains in use until installation, so a broken stream does no
+ * harm.
  */
 export class SnapshotReceiver {
   readonly #links: PeerLinks;
@@ -81,9 +83,12 @@ export class SnapshotReceiver {
     readonly log: LogSink;
     readonly find: (offer: SnapshotOffer, storeId: StoreId) => Replica | undefined;
     readonly disk: DiskSpace;
-    /** All of it is durable and `replica.staging.staged` is set: the core may see the message. */
+    /**
+     * Offers the snapshot to the Raft core. It is either durably staged or already covered by the applied
+     * state.
+     */
     readonly complete: (replica: Replica, message: Message) => void;
-    /** Runs the work; a staged state that cannot be read stops its replica and nothing else. */
+    /** See `ReplicaRunner.guard`. */
     readonly guard: (replica: Replica, work: () => void) => void;
     readonly failed: (cause: Error) => void;
     readonly now: () => number;
@@ -107,16 +112,16 @@ export class SnapshotReceiver {
     return this.#streams.size;
   }
 
-  /** Nothing is said any more about what becomes durable from here on. */
+  /** Ignores commits that complete from now on. */
   stop(): void {
     this.#stopped = true;
   }
 
-  /** Streams whose sender fell silent make room for others. */
+  /** Aborts the streams that timed out, to free their slots. */
   tick(): void {
     const before = this.#now() - this.#tuning.snapshotSilenceMs;
     for (const [key, stream] of this.#streams) {
-      if (stream.heardAt < before) this.#refuse(key, stream, stream.nextChunk, 'its sender fell silent');
+      if (stream.heardAt < before) this.#refuse(key, stream, stream.nextChunk, 'the sender timed out');
     }
   }
 
@@ -132,8 +137,8 @@ export class SnapshotReceiver {
       this.#disk.freeBytes() <= this.#tuning.diskLowBytes ||
       this.#rare.take('snapshot-offer-refused');
     if (refused) {
-      // One that has all of it must say so: its last answer may have been lost, and then its leader would offer the same
-      // again and again. The core answers with how far it is.
+      // The replica is already up to date, but its last response may have been lost. The core reports its
+      // index, so that the leader stops offering the same snapshot.
       if (
         replica !== undefined &&
         replica.staging.staged === undefined &&
@@ -168,7 +173,7 @@ export class SnapshotReceiver {
     const key = `${storeId} ${chunk.stream}`;
     const stream = this.#streams.get(key);
     if (stream === undefined) {
-      // Its offer never came, or the stream was given up: the sender would wait for ever.
+      // The offer was lost or the stream was aborted. Without a response the sender would keep waiting.
       this.#ack(storeId, chunk.stream, chunk.number, SnapshotVerdict.refused);
       return;
     }
@@ -177,7 +182,7 @@ export class SnapshotReceiver {
       this.#refuse(key, stream, chunk.number, 'a chunk is missing');
       return;
     }
-    // There was room at the offer; others write to this disk, too.
+    // Other writers may have filled the disk since the offer.
     const hasRoom = this.#disk.freeBytes() >= this.#tuning.diskFullBytes;
     const problem = hasRoom ? this.#stage(stream, chunk) : 'the disk is full';
     if (problem !== undefined) {
@@ -212,8 +217,8 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Promises nothing, so it need not wait for the disk: a checkpoint also takes what all other groups wrote, and a window
-   * for each would be a few megabytes a second on a busy store.
+   * This acknowledgement is only flow control, so it does not wait for the disk. A checkpoint includes the
+   * writes of all groups, and one window per checkpoint would limit a busy store to a few MB/s.
    */
   #askForMore(stream: Stream): void {
     if (stream.owed === undefined || stream.pendingBytes > this.#tuning.snapshotAheadBytesMax) return;
@@ -221,7 +226,7 @@ export class SnapshotReceiver {
     stream.owed = undefined;
   }
 
-  /** Puts the items of the chunk under the new generation, or says what is wrong with them. */
+  /** Writes the chunk's items under the new generation. Returns the problem if they are invalid. */
   #stage(stream: Stream, chunk: SnapshotChunk): string | undefined {
     const prefix = generationPrefix(stream.replica.group, stream.generation);
     let { digest } = stream;
@@ -237,7 +242,7 @@ export class SnapshotReceiver {
       return cause.message;
     }
     const isRefused = this.#rare.take('snapshot-chunk-refused');
-    if (digest !== chunk.digest || isRefused) return 'the digest does not fit';
+    if (digest !== chunk.digest || isRefused) return 'the digest does not match';
     stream.digest = digest;
     readItems(chunk.items, (suffix, value) => {
       const stored = new Uint8Array(PREFIX_BYTES + suffix.length);
@@ -259,14 +264,14 @@ export class SnapshotReceiver {
       this.#refuse(key, stream, number, cause.message);
       return;
     }
-    // The log would begin where the offer says: the state must stand at exactly that entry.
+    // The log will start at the offered index, so the state must be at exactly that entry.
     const stands = stored === undefined ? undefined : decodeMeta(stored);
     if (stands?.appliedIndex !== meta.index || stands.appliedTerm !== meta.term) {
       this.#refuse(
         key,
         stream,
         number,
-        `the state stands at ${stands?.appliedIndex}, the offer at ${meta.index}`,
+        `the state is at index ${stands?.appliedIndex}, but the offer is at ${meta.index}`,
       );
       return;
     }
@@ -298,7 +303,7 @@ function snapshotMessage({ from, to, term }: SnapshotOffer, snapshot: SnapshotMe
   return { ...plainMessage(MessageKind.snap, from, to, term), snapshot };
 }
 
-/** Nobody reads that generation any more. */
+/** Schedules the deletion of a generation that is no longer read. */
 export function releaseGeneration(stateStore: StateStore, replica: Replica, generation: number): void {
   const prefix = generationPrefix(replica.group, generation);
   const end = prefixEnd(prefix);

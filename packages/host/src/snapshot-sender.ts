@@ -33,11 +33,11 @@ import { decodeMeta, generationPrefix, metaKey, PREFIX_BYTES, type ReplicaMeta }
 import type { Replica } from './replica.ts';
 import type { HostTuning } from './tuning.ts';
 
-/** How long a member is left alone whose snapshot was refused or in vain; twice as long after each further one. */
+/** Backoff after a rejected or abandoned snapshot. It doubles with each failure. */
 const REST_MS_MIN = 50;
 const REST_MS_MAX = 10_000;
 
-/** Small records cost by their number: so many take a few milliseconds at each end. */
+/** The cost of small records depends on their count. This many take a few milliseconds at each end. */
 const CHUNK_ITEMS_MAX = 1_024;
 
 /** By follower, the backoff after a rejected or abandoned snapshot. */
@@ -45,7 +45,7 @@ export type SnapshotBackoffs = Map<RaftId, { readonly restMs: number; readonly u
 
 interface Chunk {
   readonly items: Uint8Array;
-  /** First key of the one behind it. */
+  /** The first key of the next chunk. */
   readonly next: Uint8Array | undefined;
   readonly digest: number;
 }
@@ -56,36 +56,36 @@ interface Stream {
   readonly message: Message;
   readonly storeId: StoreId;
   readonly view: StateSnapshot;
-  /** The applied index at which the view stands. */
+  /** The applied index of the view. */
   readonly index: number;
   readonly end: Uint8Array | undefined;
-  /** First key of the next chunk, with prefix; undefined once the last one is out. */
+  /** The first key of the next chunk, with prefix; undefined after the last chunk. */
   cursor: Uint8Array | undefined;
   nextChunk: number;
   acknowledged: number;
   sentBytes: number;
-  /** Its lane was full: no chunk is read in vain again before the next tick. */
+  /** The lane was full, so no further chunk is read until the next tick. */
   isBlocked: boolean;
   digest: number;
-  /** When the receiver was heard last; acknowledgements get lost like all else. */
+  /** When the last acknowledgement arrived, for the timeout. */
   heardAt: number;
 }
 
-/** Checksum of one item as both ends count it. */
+/** The checksum of one item, used by both ends. */
 export function itemDigest(hasher: Hasher, key: Uint8Array, value: Uint8Array): number {
   const keyHash = hasher.hash(key);
   return (keyHash ^ Math.imul(hasher.hash(value), 0x9e3779b1)) >>> 0;
 }
 
 /**
- * Streams the durable state of a replica to a follower that needs more than the log holds. The view is frozen
- * at one applied index, which the view itself names; nothing of the replica waits for the stream. A stream
- * that breaks is forgotten: the core hears of it and offers a new one.
+ * Streams a replica's durable state to a follower that needs compacted entries. It reads a consistent view
+ * that contains its own applied index, so the replica is never blocked. A broken stream is not resumed: the
+ * Raft core is notified and requests a new one.
  */
 export class SnapshotSender {
-  /** Snapshots that became durable at their other end, whatever its core made of them … */
+  /** Snapshots that the receiver staged durably, whether or not it installed them. */
   sent = 0;
-  /** … and those that were not. */
+  /** Snapshots that were aborted or rejected. */
   failed = 0;
   readonly #links: PeerLinks;
   readonly #stateStore: StateStore;
@@ -106,9 +106,9 @@ export class SnapshotSender {
     readonly hasher: Hasher;
     readonly tuning: HostTuning;
     readonly log: LogSink;
-    /** Called after a core was told how a snapshot ended. */
+    /** Called after the result of a snapshot was reported to the Raft core. */
     readonly reported: (replica: Replica) => void;
-    /** Runs the work; a fault of the replica's own data stops that replica and nothing else. */
+    /** See `ReplicaRunner.guard`. */
     readonly guard: (replica: Replica, work: () => void) => void;
     readonly now: () => number;
     readonly rare?: RareBranches | undefined;
@@ -174,7 +174,7 @@ export class SnapshotSender {
       data: new Uint8Array(0),
     });
     if (!offered) {
-      // The bulk lane may be down for long while the other one works.
+      // The bulk lane may stay down while the consensus lane works.
       this.#rest(replica, message.to);
       this.#fail(stream);
       return;
@@ -182,12 +182,12 @@ export class SnapshotSender {
     replica.retention.retain(message.to, 0);
   }
 
-  /** One chunk in each turn of the host, whose clients wait meanwhile. True if one was sent: the next may follow. */
+  /** Sends at most one chunk per turn, to limit client latency. Returns whether it sent one. */
   turn(): boolean {
     if (this.#streams.size === 0 || !this.#pace.allows(this.#now())) return false;
     for (const stream of this.#streams.values()) {
       if (stream.isBlocked || !this.#sendChunk(stream)) continue;
-      // The other one comes first the next time.
+      // Round robin among the streams.
       this.#streams.delete(stream.id);
       this.#streams.set(stream.id, stream);
       return true;
@@ -224,20 +224,20 @@ export class SnapshotSender {
     }
   }
 
-  /** The replica ended, or its state moved to another generation: its streams are worth nothing. */
+  /** Ends the streams of a replica that lost leadership or switched to another generation. */
   forget(replica: Replica): void {
     replica.retention.clear();
     replica.snapshotBackoffs.clear();
     for (const stream of [...this.#streams.values()]) if (stream.replica === replica) this.#end(stream);
   }
 
-  /** Streams whose lane was full try again; those that lead nowhere any more end. */
+  /** Retries blocked streams, and ends those that timed out or that the log can no longer follow. */
   tick(): void {
     const before = this.#now() - this.#tuning.snapshotSilenceMs;
     for (const stream of [...this.#streams.values()]) {
       if (stream.heardAt < before || this.#rare.take('snapshot-given-up')) this.#fail(stream);
       else if (stream.index + 1 < stream.replica.raft.firstIndex)
-        this.#abandon(stream, 'the group wrote more meanwhile than its log can hold');
+        this.#abandon(stream, 'the group wrote more during the transfer than its log can hold');
       else stream.isBlocked = false;
     }
   }
@@ -248,7 +248,10 @@ export class SnapshotSender {
     this.#report(stream.replica, stream.message.to, false);
   }
 
-  /** The load that it lost against may last, and the receiver has to remove what it got. */
+  /**
+   * Fails the stream with a backoff: the write load may persist, and the receiver must delete what it has
+   * staged.
+   */
   #abandon(stream: Stream, why: string): void {
     const { replica, message, storeId } = stream;
     this.#log.log('warn', 'snapshot-abandoned', { group: replica.name, to: storeId, why });
@@ -256,7 +259,10 @@ export class SnapshotSender {
     this.#fail(stream);
   }
 
-  /** The core asks anew at each heartbeat, and a whole window is on its way before a receiver without room can say so. */
+  /**
+   * Without a backoff the core would retry at each heartbeat, sending a whole window before a full receiver
+   * can reject it.
+   */
   #rest({ snapshotBackoffs }: Replica, to: RaftId): void {
     const last = snapshotBackoffs.get(to);
     const restMs = last === undefined ? REST_MS_MIN : backoffMs(1, last.restMs, REST_MS_MAX);
@@ -317,16 +323,17 @@ export class SnapshotSender {
     return true;
   }
 
-  /** Undefined if the stream has ended over it. */
+  /** Returns undefined if the read failed, which ends the stream. */
   #readChunk(stream: Stream, from: Uint8Array): Chunk | undefined {
     let chunk: Chunk | undefined;
     this.#guard(stream.replica, () => {
       try {
         chunk = this.#nextChunk(stream, from);
       } catch (cause) {
-        // The port promises no class for it, only that reads throw; damage and our own mistakes have theirs.
+        // An expired view throws a plain Error. Corruption and invariant violations have their own classes.
         if (!(cause instanceof Error) || Object.getPrototypeOf(cause) !== Error.prototype) throw cause;
-        // The view was not read for long, or made the file grow too far: the next one begins with a newer state.
+        // The view was idle too long or made the file grow too much. The next stream starts from a newer
+        // state.
         this.#abandon(stream, cause.message);
       }
     });
@@ -356,13 +363,13 @@ export class SnapshotSender {
   }
 }
 
-/** Where the state in the view stands; undefined if the replica is not in it. */
+/** Reads the replica's metadata from the view; undefined if it is absent. */
 function metaIn(view: StateSnapshot, replica: Replica): ReplicaMeta | undefined {
   try {
     const stored = view.get(metaKey(replica.group, replica.generation));
     return stored === undefined ? undefined : decodeMeta(stored);
   } catch (cause) {
-    // Few views may be open at once: one that is lost here would be missing for ever.
+    // Only a few views may be open at once, so none may leak.
     view.close();
     throw cause;
   }

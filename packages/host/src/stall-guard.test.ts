@@ -5,7 +5,7 @@ import { hostTuning, wanTuning } from './tuning.ts';
 
 const { heartbeatMs, stallMs } = hostTuning;
 
-test('a loop that ticks in time raises no barrier, on any tuning', () => {
+test('timely ticks do not raise the barrier with any tuning', () => {
   for (const tuning of [hostTuning, wanTuning]) {
     const time = new VirtualTime();
     const guard = new StallGuard(time, tuning);
@@ -17,7 +17,7 @@ test('a loop that ticks in time raises no barrier, on any tuning', () => {
   }
 });
 
-test('a pause beyond the limit raises it to now, whenever it begins between two ticks', () => {
+test('a pause above the limit raises the barrier, wherever it starts between two ticks', () => {
   for (let sinceTick = 0; sinceTick <= heartbeatMs; sinceTick++) {
     const time = new VirtualTime();
     const guard = new StallGuard(time, hostTuning);
@@ -30,7 +30,7 @@ test('a pause beyond the limit raises it to now, whenever it begins between two 
   }
 });
 
-test('a turn that takes too long by itself counts as a pause', () => {
+test('a long turn counts as a pause', () => {
   const time = new VirtualTime();
   const guard = new StallGuard(time, hostTuning);
   time.advance(heartbeatMs);
@@ -43,7 +43,7 @@ test('a turn that takes too long by itself counts as a pause', () => {
   expect(guard.barrier).toBe(time.monoMs());
 });
 
-test('a wall clock that steps against the monotonic one raises it, once; one that drifts does not', () => {
+test('a wall clock step raises the barrier once, and drift does not', () => {
   for (const step of [51, -51, 3_600_000]) {
     const time = new VirtualTime();
     const guard = new StallGuard(time, hostTuning);

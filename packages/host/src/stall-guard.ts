@@ -2,20 +2,23 @@ import type { Clock } from '@flotilla/ports';
 import type { HostTuning } from './tuning.ts';
 
 /**
- * Watches the loop and the clocks. After a pause of the loop, or a step of the wall clock against the
- * monotonic one, something outside held this process up: no lease may rest on a round from before.
+ * Detects event loop stalls, and steps of the wall clock relative to the monotonic clock. Either may mean
+ * that the process was suspended, so no lease may rely on an earlier round.
  *
- * The loop is looked at with each tick at the latest, so a pause is part of the time between two looks: no pause
- * beyond the limit is missed, and one that is shorter by less than a tick may count as well.
+ * The clocks are sampled at least once per tick. Every pause above the limit is detected, and one that is up
+ * to a tick shorter may also count.
  */
 export class StallGuard {
   readonly #clock: Clock;
   readonly #tuning: HostTuning;
   #seenAt: number;
   #difference: number;
-  /** Only rounds stamped after this clock reading count. */
+  /** Only rounds with a later timestamp count. */
   barrier: number = Number.NEGATIVE_INFINITY;
-  /** When the last step was noticed. The monotonic clock may have stood still then: it tells no age of what came before. */
+  /**
+   * When the last clock step was detected. The monotonic clock may have stopped, so the age of earlier events
+   * is unknown.
+   */
   steppedAt: number = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock, tuning: HostTuning) {
@@ -25,7 +28,7 @@ export class StallGuard {
     this.#difference = clock.wallMs() - this.#seenAt;
   }
 
-  /** With every tick, at the beginning of every turn, and before anything is told that rests on a lease. */
+  /** Called at every tick, at the start of every turn, and before lease reads are delivered. */
   observe(): void {
     const now = this.#clock.monoMs();
     const difference = this.#clock.wallMs() - now;

@@ -2,21 +2,22 @@ import type { RaftId } from '@flotilla/base';
 import type { Replica } from './replica.ts';
 import type { HostTuning } from './tuning.ts';
 
-/** An append whose acknowledgement is looked for. */
+/** A sampled append whose acknowledgement is tracked. */
 interface Mark {
   readonly replica: Replica;
   readonly to: RaftId;
-  /** Of its first entry. */
+  /** The index of its first entry. */
   readonly index: number;
-  /** All that was sent up to it, and with it. */
+  /** Total bytes sent up to and including this append. */
   readonly sentBytes: number;
 }
 
 /**
- * The entries that all groups together have sent to one store, and that may still wait for its log (decision 58).
+ * Limits the entry bytes that all groups have in flight to one store's log (decision 58).
  *
- * Link and log keep the order. So when one append is acknowledged, all before it are written or lost, whatever their
- * group: a replica that takes nothing holds no room. And it is enough to look at one append now and then.
+ * The link and the log preserve order. Once an append is acknowledged, all earlier ones of any group are
+ * written or lost. An unresponsive replica therefore cannot occupy the window, and tracking a sample of the
+ * appends is enough.
  */
 export class StoreWindow {
   readonly #tuning: HostTuning;
@@ -24,7 +25,7 @@ export class StoreWindow {
   readonly #marks: Mark[] = [];
   #sentBytes = 0;
   #settledBytes = 0;
-  /** Since when marks wait and none was acknowledged. */
+  /** Since when the marks have waited without any acknowledgement. */
   #silentSince = 0;
 
   constructor(tuning: HostTuning, now: () => number) {
@@ -44,7 +45,10 @@ export class StoreWindow {
     this.#marks.push({ replica, to, index, sentBytes: this.#sentBytes });
   }
 
-  /** Frees what the cores have heard of. If all was lost they never will: so a long silence frees all. */
+  /**
+   * Releases the acknowledged bytes. After a timeout it releases everything, because all appends may have
+   * been lost.
+   */
   settle(): void {
     if (this.#marks.length === 0) return;
     const now = this.#now();
@@ -57,7 +61,7 @@ export class StoreWindow {
   }
 }
 
-/** Who leads no more hears no acknowledgement. */
+/** A former leader receives no acknowledgement, so its marks count as settled. */
 function isOver({ replica, to, index }: Mark): boolean {
   return !replica.isLeader || replica.raft.matchOf(to) >= index;
 }

@@ -11,19 +11,19 @@ import {
   type ReplicaMeta,
 } from './layout.ts';
 
-/** One generation of a replica's state, as it is stored: the one in use, or what is left of another one. */
+/** One stored generation of a replica's state, either current or left over. */
 export interface StoredReplica {
   readonly group: GroupName;
   readonly generation: number;
-  /** Undefined if it is missing: of a snapshot that was not taken in whole, or lost. */
+  /** Undefined for an incomplete snapshot, or if the record was lost. */
   readonly meta: ReplicaMeta | undefined;
-  /** Why the replica must not be used any more; undefined for a good one. */
+  /** The quarantine reason; undefined for a healthy replica. */
   readonly broken: string | undefined;
-  /** Begins the keys of the state machine. */
+  /** The key prefix of the state machine. */
   readonly machine: Uint8Array;
 }
 
-/** What a store keeps of all its replicas, or those of one group, for people who look at it; nothing is opened. */
+/** Lists the stored generations of all groups, or of one, for inspection. It opens no replica. */
 export function* storedReplicas(state: StateView, gid?: number): Generator<StoredReplica> {
   const end = gid === undefined ? REPLICAS_END : gidKey(gid + 1);
   for (let from = gidKey(gid ?? 0); ; ) {

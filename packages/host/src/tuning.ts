@@ -1,90 +1,103 @@
 import { assert } from '@flotilla/base';
 
-/** Soft values of the host: safe to change at any start. Times in ms. */
+/** Host settings that are safe to change at any restart. Times are in ms. */
 export interface HostTuning {
-  /** One tick of every awake group, and one heartbeat frame per pair of stores. */
+  /** The tick interval. Each tick sends one heartbeat frame per peer store. */
   readonly heartbeatMs: number;
-  /** Silence after which a follower campaigns: a random time in [electionMs, 2 × electionMs). */
+  /** A follower campaigns after a random time in [electionMs, 2 × electionMs) without leader contact. */
   readonly electionMs: number;
-  /** A group in which nothing happened for so long does without heartbeats until something does. */
+  /** Idle time after which a group quiesces. */
   readonly quiesceMs: number;
-  /** Least time between two appends without entries to one follower of a group. */
+  /** Minimum interval between appends without entries to one follower. */
   readonly noticeMs: number;
-  /** How long a follower that heard its leader refuses everybody else. */
+  /** How long a follower rejects other candidates after a message from its leader. */
   readonly promiseMs: number;
-  /** How old the newest answered round may be for a read without a round of its own. */
+  /** Maximum age of the newest acknowledged round for a lease read. */
   readonly leaseMs: number;
-  /** False where a machine's monotonic clock may stand still: each read then confirms leadership. */
+  /** Set to false if the monotonic clock may stop. Every read then confirms leadership. */
   readonly leaseEnabled: boolean;
-  /** A pause of the loop beyond this ends every lease until a later round is answered; one a tick shorter may, too. */
+  /** A longer event loop pause suspends all leases until a later round is acknowledged. */
   readonly stallMs: number;
-  /** A step of the wall clock against the monotonic one beyond this does the same. */
+  /** A larger step of the wall clock relative to the monotonic clock has the same effect. */
   readonly clockStepMs: number;
-  /** After a lost connection voters pre-campaign one after the other, this far apart. */
+  /** Spacing between the pre-votes of successive voters after the leader disconnects. */
   readonly failoverRankMs: number;
   readonly failoverJitterMs: number;
-  /** How long after a commit of at least so many bytes of entries work that has waited for it waits for more. */
+  /** How long queued writes wait for more after a commit of at least `gatherBytesMin`. */
   readonly gatherMs: number;
   readonly gatherBytesMin: number;
-  /** Work of so many bytes does not begin to wait. */
+  /** A batch of this size is committed without that delay. */
   readonly gatherBytesMax: number;
-  /** A log commit that takes longer hands leadership away … */
+  /** A slower log commit makes the store transfer its leaderships. */
   readonly commitSlowMs: number;
-  /** … and one that takes longer than this ends the process. */
+  /** A slower log commit terminates the process. */
   readonly commitStuckMs: number;
-  /** A state is slow if one commit takes longer, or if it has been without room for so much longer than with some. */
+  /**
+   * The state store is slow if one commit takes longer, or if its congested time exceeds its uncongested time
+   * by this much.
+   */
   readonly stateSlowMs: number;
-  /** As for the log, but one commit may be a hundred thousand pages for a disk that is slow and sound. */
+  /**
+   * Like `commitStuckMs`, but higher: one state commit may write 100,000 pages to a slow but healthy disk.
+   */
   readonly stateStuckMs: number;
-  /** A ReadIndex round that nobody answered is asked again after this. */
+  /** Retry interval of an unconfirmed ReadIndex round. */
   readonly readRetryMs: number;
 
   readonly commitBytesMax: number;
   readonly commitWritesMax: number;
   readonly applyBytesPerTurn: number;
-  /** The state transaction ends at every index of a log that this divides, and at each heartbeat. */
+  /** The state is committed at every log index divisible by this, and at each tick. */
   readonly stateCommitEntries: number;
-  /** Applied entries whose state is not durable yet, all groups together: a crash applies them again. */
+  /** Limit of entry bytes applied but not durable, across all groups. It bounds the replay after a crash. */
   readonly replayBytesMax: number;
-  /** Memory of the state that is not durable yet. */
+  /** Memory limit for state that is not yet durable. */
   readonly stateBytesPendingMax: number;
   readonly groupUncommittedBytesMax: number;
   readonly storeUncommittedBytesMax: number;
-  /** Committed entries that wait for apply before proposals are refused. */
+  /** Proposals are rejected while more committed entries than this wait for apply. */
   readonly applyLagMax: number;
-  /** The same in time, where it is the disk that they wait for. */
+  /** Proposals are rejected once apply has waited this long for the disk. */
   readonly applyWaitMsMax: number;
   readonly messageBytesMax: number;
-  /** Only a message that is larger by itself makes a larger frame: a heartbeat overtakes frames, but not the rest of one. */
+  /**
+   * Frame size limit, exceeded only by a single larger message. A heartbeat can overtake frames but not
+   * interrupt one.
+   */
   readonly frameBytes: number;
   readonly inflightMessagesMax: number;
   readonly inflightBytesMax: number;
-  /** In flight to one store, all groups together: what its log may have to write before anything else. */
+  /**
+   * Limit of bytes in flight to one store across all groups. It bounds the write backlog of that store's log.
+   */
   readonly storeInflightBytesMax: number;
-  /** While the link to a store holds so much, no group makes appends for it. Twice what its socket takes at once. */
+  /**
+   * No appends are produced for a link with this many queued bytes. It is twice what a socket accepts at
+   * once.
+   */
   readonly linkBacklogBytes: number;
-  /** Once all logs together have more, each keeps an equal part of it: each commit that a log keeps takes memory, too. */
+  /** Above this total size each log gets an equal share, because retained commits also use memory. */
   readonly logsKeepBytes: number;
-  /** Log kept behind the applied index for slow followers … */
+  /** Log retained behind the applied index for slow followers. */
   readonly logKeepBytes: number;
-  /** … and, beyond that and the size of their snapshot, for those that are being brought in by one. */
+  /** Log retained for a follower that receives a snapshot, in addition to the size of that snapshot. */
   readonly logHoldBytes: number;
   readonly inboxBytesMax: number;
-  /** Free disk bytes below which new replicas and snapshots are refused … */
+  /** Free space below which new replicas and snapshots are rejected. */
   readonly diskLowBytes: number;
-  /** … and below which writes are refused; reads, deletes and moves away go on. */
+  /** Free space below which writes are rejected. Reads, deletes and outgoing moves continue. */
   readonly diskFullBytes: number;
-  /** … and below which followers take none either, whatever room their leader has. */
+  /** Free space below which a follower drops writes, regardless of its leader's free space. */
   readonly diskReserveBytes: number;
   readonly snapshotsInMax: number;
   readonly snapshotsOutMax: number;
-  /** Chunks under way and not acknowledged. */
+  /** Limit of unacknowledged chunks per stream. */
   readonly snapshotWindow: number;
-  /** Of one stream, acknowledged and not durable: the next chunks come while the disk writes. */
+  /** Bytes per stream that may be acknowledged before they are durable, so that network and disk overlap. */
   readonly snapshotAheadBytesMax: number;
-  /** All streams that a store sends, together. */
+  /** Rate limit across all outgoing snapshots of a store. */
   readonly snapshotBytesPerSecond: number;
-  /** A stream whose other end says nothing for so long is given up. */
+  /** Inactivity timeout of a snapshot stream. */
   readonly snapshotSilenceMs: number;
 }
 
@@ -139,7 +152,7 @@ export const hostTuning: HostTuning = {
   snapshotSilenceMs: 30_000,
 };
 
-/** For links with tens of milliseconds: all times of elections and leases five times as long. */
+/** For links with tens of milliseconds of latency: election and lease times are five times as long. */
 export const wanTuning: HostTuning = {
   ...hostTuning,
   heartbeatMs: 250,
@@ -150,14 +163,17 @@ export const wanTuning: HostTuning = {
 };
 
 export function checkTuning(tuning: HostTuning): void {
-  // Clock rates may differ by 11 %: a lease must end before the promise that it rests on, on any clock.
+  // A lease must end before the promises behind it, even if clock rates differ by 11%.
   assert(tuning.leaseMs * 1.11 <= tuning.promiseMs, 'a lease must be shorter than the promise');
   assert(tuning.heartbeatMs * 2 < tuning.leaseMs, 'a lease must outlive a lost heartbeat');
-  assert(tuning.heartbeatMs * 2 <= tuning.stallMs, 'a tick that comes a little late is no stall');
-  assert(tuning.electionMs >= 4 * tuning.promiseMs, 'an election timeout must outlast promises by far');
-  assert(tuning.electionMs % tuning.heartbeatMs === 0, 'an election timeout is a whole number of ticks');
-  assert(tuning.inflightBytesMax < tuning.storeInflightBytesMax, 'one group leaves room for others');
-  assert(tuning.diskReserveBytes <= tuning.diskFullBytes, 'deletes go on where writes are refused');
-  assert(tuning.commitSlowMs < tuning.commitStuckMs, 'slow comes before stuck');
-  assert(tuning.stateSlowMs < tuning.stateStuckMs, 'slow comes before stuck for the state, too');
+  assert(tuning.heartbeatMs * 2 <= tuning.stallMs, 'stallMs must be at least twice heartbeatMs');
+  assert(tuning.electionMs >= 4 * tuning.promiseMs, 'electionMs must be at least four times promiseMs');
+  assert(tuning.electionMs % tuning.heartbeatMs === 0, 'electionMs must be a multiple of heartbeatMs');
+  assert(
+    tuning.inflightBytesMax < tuning.storeInflightBytesMax,
+    'inflightBytesMax must be less than storeInflightBytesMax',
+  );
+  assert(tuning.diskReserveBytes <= tuning.diskFullBytes, 'diskReserveBytes must not exceed diskFullBytes');
+  assert(tuning.commitSlowMs < tuning.commitStuckMs, 'commitSlowMs must be less than commitStuckMs');
+  assert(tuning.stateSlowMs < tuning.stateStuckMs, 'stateSlowMs must be less than stateStuckMs');
 }

@@ -3,16 +3,16 @@ import type { Clock } from '@flotilla/ports';
 import type { RaftNode, Role } from '@flotilla/raft';
 import { TRANSITIONS_MAX, type Transition } from '@flotilla/wire';
 
-/** What was last seen of one replica. */
+/** The last observed Raft state of one replica. */
 export class Sighting {
   role: Role = 'follower';
   term = 0;
   leaderId: RaftId = 0;
-  /** When one of these three changed last, by the monotonic clock. */
+  /** When the role, term or leader last changed, on the monotonic clock. */
   changedAt = 0;
-  /** The last term in which it knew a leader. A term has only one, however often that is lost and found. */
+  /** The last term with a known leader. Rediscovering that leader is not a leader change. */
   ledTerm = 0;
-  /** Since when it knows no leader, by the monotonic clock; undefined before the first look. */
+  /** Since when no leader is known, on the monotonic clock; undefined before the first observation. */
   leaderlessAt: number | undefined;
   /** The write that is being timed, and since when; 0 for none. */
   timedIndex = 0;
@@ -22,18 +22,17 @@ export class Sighting {
 }
 
 /**
- * Sees what became of the cores, once a pass of the loop, and keeps count. The cores know nothing of it, and a
- * replica to which nothing happened costs three comparisons. One write per group at a time is timed, so that the
- * clock is not read for each.
+ * Derives election and commit stats by observing the Raft cores once per pass. An unchanged replica costs
+ * three comparisons. Only one write per group is timed at once, to avoid a clock read for each.
  */
 export class Witness {
   electionsStarted = 0;
   electionsWon = 0;
-  /** A replica learned of a leader that it did not have before, itself included. */
+  /** How often a replica learned of a new leader, including itself. */
   leaderChanges = 0;
   /** How long replicas knew no leader, ms. */
   readonly electionMs: Histogram = new Histogram();
-  /** From the log of the leader to the commit by a majority, ms. */
+  /** Time from the leader's append to the commit by a quorum. */
   readonly commitMs: Histogram = new Histogram();
   readonly #clock: Clock;
 
@@ -65,7 +64,7 @@ export class Witness {
     seen.role = role;
     seen.term = term;
     seen.leaderId = leaderId;
-    // Its write may be replaced by that of another leader.
+    // Another leader may overwrite the timed entry.
     seen.timedIndex = 0;
     if (seen.transitions.length === TRANSITIONS_MAX) seen.transitions.shift();
     seen.transitions.push({ atMs: this.#clock.wallMs(), role, term, leaderId, lastIndex, commitIndex });

@@ -5,7 +5,7 @@ import type { Replica } from '../replica.ts';
 import { LeaderPlacement, type PlacementFacts } from './placement.ts';
 import { preferredLeaders } from './preferred-leaders.ts';
 
-/** Data groups by the stores that they lie on; the controller group lies on the first three of all. */
+/** Each string lists the stores of one data group. The controller group is on the first three stores. */
 function configOf(groups: readonly string[], hostOf: (id: string) => string = (id) => id): ClusterConfig {
   const replicasOf = (ids: string) =>
     [...ids].map((id, at) => ({ raftId: at + 1, storeId: id, storeIncarnation: 'i' }));
@@ -25,18 +25,18 @@ function configOf(groups: readonly string[], hostOf: (id: string) => string = (i
   } as unknown as ClusterConfig;
 }
 
-test('leaders are found for all groups so that the stores differ by one at most', () => {
+test('preferred leader counts differ by at most one between stores', () => {
   const leaders = [...preferredLeaders(configOf(['abc', 'abc', 'abc', 'abc'])).values()];
   expect(['a', 'b', 'c'].map((id) => leaders.filter((each) => each === id).length).sort()).toEqual([1, 2, 2]);
 });
 
-test('no group is found for a store that drains', () => {
+test('a draining store is never a preferred leader', () => {
   const config = configOf(['abc', 'abc', 'abc']);
   const stores = config.stores.map((store) => ({ ...store, draining: store.storeId === 'a' }));
   expect([...preferredLeaders({ ...config, stores }).values()].sort()).toEqual(['b', 'b', 'c', 'c']);
 });
 
-test('after ten minutes as leader one group goes each half a minute, and none where all share a machine', () => {
+test('balancing starts after ten minutes, moves one leadership every 30 s, and skips single-machine clusters', () => {
   const given: string[] = [];
   const seen = { changedAt: 0 };
   const replicas = [0, 1, 2].map((gid) => ({ isServing: true, seen, group: { gid } }) as unknown as Replica);

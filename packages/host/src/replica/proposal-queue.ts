@@ -10,7 +10,7 @@ interface Pending {
   readonly proposal: Proposal;
 }
 
-/** What a core is short of that takes no proposals. */
+/** Maps the Raft core's rejection reasons to backpressure causes. */
 const shortageOf = { overloaded: 'group-uncommitted', transferring: 'leader-transfer' } as const;
 
 interface Dependencies {
@@ -33,14 +33,14 @@ export class ProposalQueue {
     this.#deps = deps;
   }
 
-  /** Takes a proposal into the next batch; its bytes count from here on until its fate is known. */
+  /** Adds a proposal to the next batch. Its bytes count against the budget until its outcome is known. */
   enqueue(proposal: Proposal): void {
     this.waiting.push(proposal);
     this.waitingBytes += proposal.data.length;
     this.#deps.budget.bytes += proposal.data.length;
   }
 
-  /** Puts what waits into the log of a leader that may propose. */
+  /** Appends the waiting proposals to the log. The replica must be a serving leader. */
   proposeWaiting(): void {
     if (this.waiting.length === 0) return;
     const batch = this.waiting.splice(0, this.#deps.rare.take('propose-one') ? 1 : this.waiting.length);
@@ -70,7 +70,8 @@ export class ProposalQueue {
       for (const proposal of batch) proposal.prepare();
       return this.#deps.raft.propose(batch.map((proposal) => proposal.data));
     } catch (cause) {
-      // The core met damage as it read for a follower. The batch neither waits nor is pending: nobody else would end it.
+      // The core hit corruption while reading for a follower. The batch is in neither queue, so it must be
+      // failed here.
       this.#deps.budget.bytes -= bytes;
       for (const proposal of batch) proposal.lost();
       throw cause;
@@ -84,7 +85,7 @@ export class ProposalQueue {
     for (const proposal of this.waiting.splice(0)) proposal.refused({ kind: 'not-leader' });
   }
 
-  /** Leadership ended: what was proposed may still be committed by the next leader, nobody here can say. */
+  /** Reports an unknown outcome for all appended proposals: the next leader may still commit them. */
   losePending(): void {
     for (const pending of this.#pending.takeAll()) {
       this.#deps.budget.bytes -= pending.proposal.data.length;

@@ -43,7 +43,7 @@ export class ReplicaRunner {
       if (replica.raft.step(message) !== 'inconsistent') return;
       const { kind, from, term } = message;
       throw new RaftStateError(
-        `a message of kind ${kind} from replica ${from} in term ${term} contradicts what this one has durable`,
+        `a message of kind ${kind} from replica ${from} in term ${term} contradicts the local durable state`,
         { kind, from, term },
       );
     });

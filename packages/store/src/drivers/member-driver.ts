@@ -5,7 +5,9 @@ import type { ClusterConfig, GroupRecord, MemberChange } from '@flotilla/wire';
 import type { InternalCommand } from '../admin/changes.ts';
 import { type MemberStep, nextMemberStep } from './member-step.ts';
 
-/** The config that follows a report comes later than its answer, but not by more. */
+/**
+ * Interval between repeated reports. It allows the resulting config to arrive, which follows the response.
+ */
 const REPEAT_MS = 500;
 
 export interface MemberDriverOptions {
@@ -20,13 +22,13 @@ export interface MemberDriverOptions {
   readonly mayRestartRebuild: (gid: number) => boolean;
 }
 
-/** Carries out the changes of members that the config orders, in all groups that are led here. */
+/** Executes the membership changes in the config for all groups that this store leads. */
 export class MemberDriver {
   readonly #options: MemberDriverOptions;
-  /** By gid, until when a report need not be repeated. */
+  /** By gid, the earliest time of the next report. */
   readonly #told = new Map<number, number>();
   #config: ClusterConfig | undefined;
-  /** The groups of that config whose members change: few of a thousand. */
+  /** The groups with a pending change, cached per config because they are usually few. */
   #changing: readonly GroupRecord[] = [];
 
   constructor(options: MemberDriverOptions) {
@@ -42,7 +44,7 @@ export class MemberDriver {
     }
     for (const record of this.#changing) {
       const { incarnation, gid } = record;
-      const change = must(record.change, 'the change of a group that changes');
+      const change = must(record.change, 'the pending membership change');
       const replica = host.replica(gid);
       if (replica?.isServing === true && replica.group.incarnation === incarnation) {
         this.#advance(replica, record, change);
@@ -53,13 +55,17 @@ export class MemberDriver {
     }
   }
 
-  /** The new replica is the one here, and its data is damaged: it will never have a vote, and nobody else would notice. */
+  /**
+   * Whether the new replica is local and has stopped. It can never be promoted, and only this store can
+   * detect that.
+   */
   #hasStopped({ add }: MemberChange, gid: number): boolean {
     const { host, storeId, incarnation } = this.#options;
     if (add.storeId !== storeId || add.storeIncarnation !== incarnation) return false;
     const replica = host.replica(gid);
     if (replica !== undefined) return replica.broken !== undefined && replica.raftId === add.raftId;
-    // One whose id cannot be read may be the old one; then the new one has no place here, and waits in vain as well.
+    // A replica with an unreadable ID may be the old one. It then blocks the new one, so the change fails
+    // either way.
     return [...host.unopened()].some(
       ({ group, raftId }) => group.gid === gid && (raftId === add.raftId || raftId === 0),
     );
