@@ -235,7 +235,7 @@ describe('a replica', () => {
     expect(keys.length).toBeGreaterThan(0);
     for (const key of keys) store.state.corrupt(key);
     bench.run(50);
-    expect(refused).toMatch(/damaged as soon as it was made/);
+    expect(refused).toMatch(/corrupt immediately after creation/);
     expect([...store.host.unopened()].map(({ group }) => group.gid)).toEqual([1]);
     expect(store.fatal).toEqual([]);
   });

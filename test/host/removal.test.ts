@@ -310,7 +310,7 @@ describe('a replica that is removed', () => {
     const store = bench.store('s1');
     expect(destroy(store)).toEqual({ refused: undefined, isDone: true });
     bench.found(1);
-    expect(destroy(store).refused).toMatch(/being made: ask again/);
+    expect(destroy(store).refused).toMatch(/being created: retry later/);
     bench.until(() => bench.leaderOf(1) !== undefined);
     const [one, two] = [destroy(store), destroy(store)];
     expect([one.isDone, two.isDone]).toEqual([false, false]);

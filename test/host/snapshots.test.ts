@@ -305,7 +305,7 @@ describe('a snapshot', () => {
     };
     away.start();
     bench.until(() => caughtUp(bench, away));
-    expect(away.events.some((event) => event.includes('the digest does not fit'))).toBe(true);
+    expect(away.events.some((event) => event.includes('the digest does not match'))).toBe(true);
     expect(same(away, bench.leader())).toBe(true);
   });
 
