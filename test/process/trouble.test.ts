@@ -80,7 +80,7 @@ describe('doctor, status and top', () => {
   test('tell a process that was stopped from one that is gone', async () => {
     stores.get('s3')?.signal('SIGSTOP');
     const hanging = await allSay(/^Store s3 .* hangs\.$/m, /store s3 \S+ hangs/i);
-    expect(hanging.out).toMatch(/nothing has come from it for \d+ s/);
+    expect(hanging.out).toMatch(/it has sent nothing for \d+ s/);
     stores.get('s3')?.signal('SIGCONT');
     await diagnosis(/^Healthy/);
 

@@ -209,9 +209,9 @@ describe('moves', () => {
     const { problems } = status();
     expect(problems.filter(({ severity }) => severity === 'critical')).toContainEqual({
       severity: 'critical',
-      what: `shard ${shard} is served by nobody`,
-      evidence: 'group 1 has handed it over to group 2, which has no leader',
-      next: 'bring group 2 back: the move then ends by itself',
+      what: `shard ${shard} is not served by any group`,
+      evidence: 'group 1 has frozen it for a move to group 2, which has no leader',
+      next: 'restore the quorum of group 2: the move then completes automatically',
       command: '',
     });
     expect(problems.map(({ what }) => what).join()).not.toContain('does not serve');

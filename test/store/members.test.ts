@@ -242,7 +242,7 @@ describe('a replacement is refused as things are now, in words that help', () =>
     bench.store('s4').crash();
     bench.run(1_000);
     expect(refusal(bench, 's1', 's4')).toMatch(
-      /^store-down: store s4 does not answer, so it can take no replica/,
+      /^store-down: store s4 does not answer, so it cannot receive a replica/,
     );
   });
 
@@ -251,14 +251,14 @@ describe('a replacement is refused as things are now, in words that help', () =>
     bench.store('s3').crash();
     bench.run(2_000);
     expect(refusal(bench, 's2', 's4')).toMatch(
-      /^quorum-endangered: group 1 has no sound replica on s3 now, .* flotilla replace 1 --from s3 --to s4$/,
+      /^quorum-endangered: group 1 has no healthy replica on s3 now, .* flotilla replace 1 --from s3 --to s4$/,
     );
     expect(refusal(bench, 's3', 's4')).toBe('taken');
     isAt(bench, 's1 s2 s4');
   });
 
   test('of a sound replica by one on the same store', () => {
-    expect(refusal(serving(), 's2', 's2')).toMatch(/^replica-sound: the replica of group 1 on s2 is sound/);
+    expect(refusal(serving(), 's2', 's2')).toMatch(/^replica-sound: the replica of group 1 on s2 is healthy/);
   });
 });
 
@@ -313,10 +313,12 @@ describe('a store', () => {
     order(bench, 'drain', { plan: false, store: store.id });
     bench.until(() => [...store.node.host.replicas()].every((replica) => !replica.isLeader), 1_000);
     const advice = (): string => JSON.stringify(order(bench, 'status', { after: '' }));
-    expect(advice()).toMatch(/store s\d drains","evidence":"still there: group 1 and the controller group/);
+    expect(advice()).toMatch(
+      /store s\d is draining","evidence":"remaining replicas: group 1 and the controller group/,
+    );
     bench.until(() => [...store.node.host.replicas()].length === 0);
     expect(advice()).toMatch(
-      /store s\d is drained",.*"stop it for good, then","command":"flotilla forget s\d"/,
+      /store s\d is drained",.*"stop it permanently, then","command":"flotilla forget s\d"/,
     );
     write(bench, 'a');
     store.crash();

@@ -51,7 +51,7 @@ test('a store that was killed is named, with what it puts at risk and the line t
     command: 'flotilla store --id s2 --listen s2:7400 --data DIRECTORY --join s1:7400,s3:7400',
   });
   expect(problems[0]?.evidence).toMatch(
-    /^it holds replicas of group 1 and the controller group; group 1 and the controller group cannot lose one more; s\d says: /,
+    /^it holds replicas of group 1 and the controller group; group 1 and the controller group cannot tolerate another failure; s\d says: /,
   );
 });
 
@@ -78,7 +78,7 @@ test('a store that stands still hangs, which is not the same as being down', () 
   const { problems } = status();
   expect(problems).toHaveLength(1);
   expect(problems[0]?.what).toBe('store s3 (s3:7400) hangs');
-  expect(problems[0]?.evidence).toMatch(/its connections are open, and nothing has come from it for [67] s$/);
+  expect(problems[0]?.evidence).toMatch(/its connections are open, but it has sent nothing for [67] s$/);
 });
 
 test('a cut between two stores makes neither look dead to the other', () => {
@@ -88,9 +88,9 @@ test('a cut between two stores makes neither look dead to the other', () => {
     const { stores, problems, headline } = status(bench.store(id));
     expect(stores.map(({ up }) => up)).toEqual([true, true, true]);
     expect(problems.map(({ what }) => what)).toEqual([
-      'stores s1 and s2 do not reach each other, though both run',
+      'stores s1 and s2 are running but cannot reach each other',
     ]);
-    expect(headline).toContain('stores s1 and s2 do not reach each other');
+    expect(headline).toContain('stores s1 and s2 are running but cannot reach each other');
     expect(problems[0]?.evidence).toContain('s1 says: silent for 15000 ms');
   }
 });
@@ -103,7 +103,9 @@ test('a link that works in one direction only is named with that direction', () 
     expect(problems.map(({ what }) => what)).toEqual([
       'the network from store s1 to store s3 is cut in this direction only',
     ]);
-    expect(problems[0]?.evidence).toMatch(/^s1 hears s3, which has answered nothing for \d+ s$/);
+    expect(problems[0]?.evidence).toMatch(
+      /^s1 receives messages from s3, but has had no response for \d+ s$/,
+    );
   }
 });
 
@@ -114,7 +116,7 @@ test('a link over which all comes late is called slow, and not cut in each direc
   const { problems } = status(bench.store('s2'));
   const ofNetwork = problems.filter(({ what }) => what.includes('network'));
   expect(ofNetwork.map(({ what }) => what)).toEqual(['the network between stores s1 and s3 is very slow']);
-  expect(ofNetwork[0]?.evidence).toMatch(/^each hears the other, and neither has had an answer for \d s$/);
+  expect(ofNetwork[0]?.evidence).toMatch(/^both receive messages, but neither has had a response for \d s$/);
 });
 
 test('a full disk and a nearly full one are told apart, at the very bounds', () => {
@@ -128,8 +130,8 @@ test('a full disk and a nearly full one are told apart, at the very bounds', () 
   expect(found(2_047 * MIB)).toEqual(['the disk of store s3 has 2.0 GiB left']);
   expect(status().health).toBe('healthy');
   expect(found(512 * MIB + 1)).toEqual(['the disk of store s3 has 512 MiB left']);
-  expect(found(512 * MIB)).toEqual(['the disk of store s3 is nearly full: it takes no new replicas']);
-  expect(found(256 * MIB)).toEqual(['the disk of store s3 is nearly full: it takes no new replicas']);
+  expect(found(512 * MIB)).toEqual(['the disk of store s3 is nearly full: it accepts no new replicas']);
+  expect(found(256 * MIB)).toEqual(['the disk of store s3 is nearly full: it accepts no new replicas']);
   expect(found(256 * MIB - 1)).toEqual(['the disk of store s3 is full: groups that it leads refuse writes']);
   expect(status().problems[0]?.evidence).toContain('256 MiB of');
 });
@@ -142,7 +144,7 @@ test('a group whose followers store nothing is out of order although it has a le
   bench.run(7_000);
   const { health, problems } = status(leader);
   expect(health).toBe('unavailable');
-  const problem = problems.find(({ what }) => what === 'group 1 gets nothing done');
+  const problem = problems.find(({ what }) => what === 'group 1 is making no progress');
   expect(problem?.evidence).toMatch(
     new RegExp(`it is stuck for \\d s: entry \\d+ is not confirmed by ${others[0]?.id}, ${others[1]?.id}`),
   );
@@ -163,7 +165,7 @@ test('a cluster without groups is not an outage: it says how to make the first o
       severity: 'warning',
       what: '16 of 16 shards belong to no group yet',
       evidence: 'there is no data group',
-      next: 'make a group that takes them',
+      next: 'create a group to own them',
       command: 'flotilla join 1 --stores s1,s2,s3',
     },
   ]);

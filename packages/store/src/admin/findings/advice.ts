@@ -65,7 +65,7 @@ function roundTrips({ reports, say }: Scene): void {
         severity: 'advice',
         what: `a round trip between stores ${from} and ${storeId} takes ${timeWords(rttMs)}`,
         evidence: 'writes across this link wait for it, and each read needs a quorum round trip',
-        next: 'if this latency is expected, increase the heartbeat interval and election timeout on all stores',
+        next: 'if this latency is expected, raise --heartbeat and --election-timeout and set --lease off on all stores',
         command: 'flotilla help store',
       });
     }
