@@ -146,7 +146,9 @@ test('a group whose followers store nothing is out of order although it has a le
   expect(health).toBe('unavailable');
   const problem = problems.find(({ what }) => what === 'group 1 is making no progress');
   expect(problem?.evidence).toMatch(
-    new RegExp(`it is stuck for \\d s: entry \\d+ is not confirmed by ${others[0]?.id}, ${others[1]?.id}`),
+    new RegExp(
+      `its leader on s\\d is stuck for \\d s: entry \\d+ is not confirmed by ${others[0]?.id}, ${others[1]?.id}`,
+    ),
   );
 });
 
