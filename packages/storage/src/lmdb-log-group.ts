@@ -123,7 +123,7 @@ export class LmdbLogGroup {
       record.raftId > old.raftId ||
         (record.raftId === old.raftId && !old.removed) ||
         this.damage !== undefined,
-      () => `${this.text}: raft id ${record.raftId} cannot follow ${old.raftId}; ids are never reused`,
+      () => `${this.text}: raft id ${record.raftId} cannot follow ${old.raftId}; ids are never used again`,
     );
     let epoch = this.epoch;
     for (const run of this.#runs) plan.abandonRun(this, epoch, run.first);
@@ -163,7 +163,10 @@ export class LmdbLogGroup {
     let bytes = 0;
     for (let at = 0; at < entries.length; at++) {
       const entry = must(entries[at], 'an entry');
-      assert(entry.index === base + at, () => `${this.text}: found entry ${entry.index} at index ${base + at}`);
+      assert(
+        entry.index === base + at,
+        () => `${this.text}: found entry ${entry.index} at index ${base + at}`,
+      );
       if (at > from && bytes + entry.data.length > RUN_BYTES_MAX) {
         this.#putRun(entries.slice(from, at), bytes, plan);
         from = at;
@@ -248,7 +251,10 @@ export class LmdbLogGroup {
     const newest = this.#terms.at(-1);
     if (newest?.term === term) return;
     const before = newest?.term ?? this.record.start.term;
-    assert(term >= before, () => `${this.text}: the term decreases from ${before} to ${term} at entry ${index}`);
+    assert(
+      term >= before,
+      () => `${this.text}: the term decreases from ${before} to ${term} at entry ${index}`,
+    );
     this.#terms.push({ from: index, term });
   }
 

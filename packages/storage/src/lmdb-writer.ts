@@ -170,7 +170,8 @@ export class LmdbWriter<Work extends WriterWork> {
     const fault = this.#environment.file.check() ?? this.#environment.growthFault();
     if (fault === undefined) return false;
     this.#running = true;
-    this.#timers.soon(() => this.#settled([], this.#counter, fault));
+    // Like the result of a transaction, this must also arrive during a shutdown, when the timers have stopped.
+    setImmediate(() => this.#settled([], this.#counter, fault));
     return true;
   }
 
@@ -238,8 +239,10 @@ export class LmdbWriter<Work extends WriterWork> {
       this.#settled(works, counter, new Error(text, { cause }));
     };
     const { commitError } = error as { readonly commitError?: unknown };
-    if (commitError instanceof Promise) commitError.catch(report);
-    this.#timers.set(commitError instanceof Promise ? CAUSE_MS_MAX : 0, () => report(error));
+    if (commitError instanceof Promise) {
+      commitError.catch(report);
+      setTimeout(report, CAUSE_MS_MAX, error);
+    } else report(error);
   }
 
   #settled(works: readonly Work[], counter: number, problem: Error | undefined): void {
@@ -264,7 +267,9 @@ export class LmdbWriter<Work extends WriterWork> {
       this.#environment.refresh();
       const found = commitCounter(this.#commitTable);
       if (found === counter) return undefined;
-      return new Error(`commit ${counter} to ${this.#environment.path} is missing: the file is at commit ${found}`);
+      return new Error(
+        `commit ${counter} to ${this.#environment.path} is missing: the file is at commit ${found}`,
+      );
     } catch (cause) {
       return new Error(`${this.#environment.path} cannot be read after commit ${counter}`, { cause });
     }

@@ -52,7 +52,7 @@ export class MemoryLogGroup {
       record.raftId > old.raftId ||
         (record.raftId === old.raftId && !old.removed) ||
         this.damaged !== undefined,
-      () => `raft id ${record.raftId} cannot follow ${old.raftId}; ids are never reused`,
+      () => `raft id ${record.raftId} cannot follow ${old.raftId}; ids are never used again`,
     );
     if (record.raftId !== old.raftId || record.removed) this.hardState = undefined;
     this.record = record;

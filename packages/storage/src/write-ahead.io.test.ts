@@ -2,7 +2,7 @@ import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { EMPTY_BYTES, must, VirtualTime, Xxh64 } from '@flotilla/base';
 import type { StateView } from '@flotilla/ports';
-import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { COMMIT_KEY, commitCounter, noteOf, putCommit } from './commit-record.ts';
 import { checkpointLimits, storageTuning } from './limits.ts';
 import { LmdbEnvironment } from './lmdb-environment.ts';
@@ -78,8 +78,9 @@ class Bench {
 let directory: TemporaryDirectory;
 beforeEach(() => {
   directory = temporaryDirectory();
+  // These hooks run in reverse order, so the stores close first.
+  onTestFinished(() => directory.remove());
 });
-afterEach(() => directory.remove());
 
 /** Keys 9 and 14 are checkpointed, and keys 10 to 13 are written early. */
 async function ahead(): Promise<Bench> {

@@ -8,6 +8,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { VirtualTime } from '@flotilla/base';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { checkFileLength } from '../btree/check-file.ts';
 import { type DataDirectory, openDataDirectory } from '../data-directory.ts';
@@ -85,6 +86,22 @@ describe.each(['log', 'state'] as const)('the %s file', (name) => {
     expect((await commit(directory))?.message).toContain(`${name}/data.mdb ${change}`);
     expect(directory.health.fileFault()).toContain(change);
   });
+});
+
+test.each<[string, (file: string) => void]>([
+  ['was deleted', (file) => rmSync(file)],
+  // Byte 18 is the kind of the first meta page.
+  ['is corrupt', (file) => writeFileSync(file, readFileSync(file).fill(0, 18, 19), { flag: 'r+' })],
+])('close completes with stopped timers if the state file %s', async (problem, inject) => {
+  const directory = await openDataDirectory(path, { storeId: 's1' }, { timers: new VirtualTime() });
+  await directory.establish('c-1');
+  const commit = (): Promise<Error | undefined> =>
+    new Promise((resolve) => directory.stateStore.commit(resolve));
+  await commit();
+  const pending = commit();
+  inject(join(path, 'state', 'data.mdb'));
+  await directory.close();
+  expect((await pending)?.message).toContain(problem);
 });
 
 test('a missing or invalid identity file is a warning until it is restored', async () => {
