@@ -4,22 +4,23 @@ import { readerTargets } from './targets/readers.ts';
 import { storeTargets } from './targets/stores.ts';
 import { textTargets } from './targets/texts.ts';
 
-// FLOTILLA_FUZZ_SECONDS: for each target. `npm run test:long` gives a minute and another seed each time.
+// FLOTILLA_FUZZ_SECONDS is the time per target. `npm run test:long` uses one minute and a new seed on each
+// run.
 const ms = 1000 * Number(process.env.FLOTILLA_FUZZ_SECONDS ?? 1);
 const seed = Number(process.env.FLOTILLA_SEED ?? 1);
 
 describe.each([...readerTargets, ...textTargets, ...storeTargets])(
-  'bytes of strangers, read as $name,',
+  'fuzz target $name',
   (target) => {
-    test.each(keptCases(target))('do no harm any more: %s', (_name, input) => {
+    test.each(keptCases(target))('passes the regression case %s', (_name, input) => {
       target.run(input.slice());
     });
 
-    test(`do no harm (FLOTILLA_SEED=${seed})`, { timeout: 30_000 + 3 * ms }, () => {
+    test(`handles mutated inputs (FLOTILLA_SEED=${seed})`, { timeout: 30_000 + 3 * ms }, () => {
       const { rounds, ways } = fuzz(target, { seed, ms });
-      // Some of it was understood, and some refused.
+      // The inputs must reach more than one code path.
       expect(ways).toBeGreaterThan(1);
-      if (ms > 1000) console.log(`${target.name}: ${rounds} inputs, ${ways} ways`);
+      if (ms > 1000) console.log(`${target.name}: ${rounds} inputs, ${ways} outcomes`);
     });
   },
 );

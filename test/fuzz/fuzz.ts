@@ -6,11 +6,11 @@ import { mutate } from './mutate.ts';
 
 export interface Target {
   readonly name: string;
-  /** What it is made to read. */
+  /** The seed corpus of valid inputs. */
   readonly samples: readonly Uint8Array[];
   /**
-   * Reads the input and throws if that did harm. Otherwise it says in a word or two what became of it, without numbers
-   * of the input: another answer than ever before means another way through the code.
+   * Processes the input and throws if it exposes a bug. Otherwise returns a short outcome label without
+   * input-specific values. A new label indicates a new code path.
    */
   readonly run: (input: Uint8Array) => string;
 }
@@ -21,14 +21,14 @@ export interface FuzzResult {
 }
 
 const CASES = join(import.meta.dirname, 'cases');
-/** Processor time that one input may take: far beyond what an honest one needs, on the slowest machine. */
+/** The CPU time limit per input: far more than a valid input needs on a slow machine. */
 const CPU_MS_MAX = 1_000;
 const POOL_MAX = 512;
 
 /**
- * Feeds a target with samples and what becomes of them by {@link mutate}. An input that found a new way is changed
- * further, so that the search gets deeper than single changes of good input. The same seed gives the same inputs; only
- * how many there are depends on the time.
+ * Runs a target on its samples and on mutations of them (see {@link mutate}). An input with a new outcome
+ * joins the corpus and is mutated further. The seed determines the sequence of inputs; the time limit
+ * determines only its length.
  */
 export function fuzz(target: Target, options: { readonly seed: number; readonly ms: number }): FuzzResult {
   const random = new Prng(options.seed).fork(target.name);
@@ -49,7 +49,7 @@ export function fuzz(target: Target, options: { readonly seed: number; readonly 
   return { rounds, ways: ways.size };
 }
 
-/** Inputs that once did harm, by the name of their file. */
+/** Returns the saved regression inputs with their file names. */
 export function keptCases(target: Target): readonly (readonly [string, Uint8Array])[] {
   const prefix = `${target.name.replaceAll(' ', '-')}.`;
   return readdirSync(CASES)
@@ -60,11 +60,11 @@ export function keptCases(target: Target): readonly (readonly [string, Uint8Arra
 function attempt(target: Target, input: Uint8Array): string | Error {
   const before = process.threadCpuUsage();
   try {
-    // A copy: what is read may be changed in place.
+    // Pass a copy, because the target may modify its input.
     const outcome = target.run(input.slice());
     const { user, system } = process.threadCpuUsage(before);
     const cpuMs = (user + system) / 1000;
-    return cpuMs > CPU_MS_MAX ? new Error(`it took ${Math.round(cpuMs)} ms of the processor`) : outcome;
+    return cpuMs > CPU_MS_MAX ? new Error(`the input took ${Math.round(cpuMs)} ms of CPU time`) : outcome;
   } catch (error) {
     return error instanceof Error ? error : new Error(String(error));
   }
@@ -79,11 +79,11 @@ function fail(target: Target, input: Uint8Array, cause: Error, seed: number): Er
   writeFileSync(join(CASES, name), `${text}\n`);
   const place = `test/fuzz/cases/${name}`;
   const shown = text.length > 200 ? `${text.slice(0, 200)}…` : text;
-  const message = `${target.name}: ${small.length} bytes do harm (seed ${seed}): ${shown}\nkept as ${place}; commit it with the mend`;
+  const message = `${target.name}: failed on ${small.length} bytes (seed ${seed}): ${shown}\nsaved as ${place}; commit it with the fix`;
   return new Error(`${message}\n${cause.stack}`, { cause });
 }
 
-/** Leaves out what the harm does not need, in ever smaller pieces, then makes zeros of what it does not look at. */
+/** Minimizes a failing input: removes chunks of decreasing size, then zeroes the bytes that do not matter. */
 function shrink(target: Target, input: Uint8Array): Uint8Array {
   let best = input;
   const doesHarm = (candidate: Uint8Array): boolean => attempt(target, candidate) instanceof Error;

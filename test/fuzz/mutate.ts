@@ -1,8 +1,7 @@
 import type { Prng } from '@flotilla/base';
 
 /**
- * Changes that programs which read bytes are not made for: lengths that lie, pieces that stand twice, are missing or
- * come from elsewhere, numbers at the edge of their range.
+ * Mutations that stress decoders: wrong lengths, boundary values, and duplicated, deleted or spliced ranges.
  */
 
 const EDGES = [0, 1, 2, 15, 16, 17, 0x7f, 0x80, 0xff, 0x100, 0x7fff, 0xffff, 0x10000, 0x7fffffff, 0xffffffff];
@@ -20,7 +19,7 @@ const changes: readonly Change[] = [
     bytes[at] = (bytes[at] as number) ^ (1 << random.below(8));
     return bytes;
   },
-  // A number of the edge, or one that nearly fits what is left, as any format may write it.
+  // Write a boundary value, or roughly the remaining length, in a random width and byte order.
   (bytes, random) => {
     const size = [1, 2, 4, 8][random.below(4)] as number;
     if (bytes.length < size) return bytes;
@@ -45,7 +44,7 @@ const changes: readonly Change[] = [
     const [from, to] = range(bytes, random);
     return join(bytes.subarray(0, to), bytes.subarray(from));
   },
-  // The beginning of this one and the end of another.
+  // Splice a prefix of this input with a suffix of another.
   (bytes, random, others) => {
     const other = others[random.below(others.length)] as Uint8Array;
     return join(

@@ -7,7 +7,7 @@ import {
   X509CertificateGenerator,
 } from '@peculiar/x509';
 
-/** Certificates for one test, made when it runs: none is kept, so none can leak or end. */
+/** Test certificates are generated at run time, so none can leak or expire. */
 
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 const DAY_MS = 86_400_000;
@@ -18,15 +18,15 @@ export interface MadeCertificate {
 }
 
 export interface CertificateOptions {
-  /** Names beside the URI, of hosts for example. */
+  /** Additional subject alternative names, such as host names. */
   readonly more?: readonly { readonly type: GeneralNameType; readonly value: string }[];
-  /** Days from now; negative: it has ended. */
+  /** Days until expiry; negative for an expired certificate. */
   readonly days?: number;
-  /** An authority itself, as careless commands make it. */
+  /** Sets CA:TRUE, a common mistake in leaf certificates. */
   readonly mayIssue?: boolean;
 }
 
-/** An authority as `docs/operations/security.md` makes it with openssl. */
+/** A CA equivalent to the one that `docs/operations/security.md` creates with openssl. */
 export class Authority {
   readonly ca: string;
   readonly #name: string;
@@ -50,7 +50,7 @@ export class Authority {
     return new Authority(name, certificate.toString('pem'), keys);
   }
 
-  /** A certificate for whoever the URIs name, such as `flotilla://c1/store/s1`. */
+  /** Issues a certificate for the URIs, such as `flotilla://c1/store/s1`. */
   async issue(uris: readonly string[], options: CertificateOptions = {}): Promise<MadeCertificate> {
     const keys = await crypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
     const names = [...uris.map((value) => ({ type: 'url' as const, value })), ...(options.more ?? [])];

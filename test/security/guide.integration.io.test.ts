@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { TlsIdentity } from '@flotilla/transport';
 import { expect, test } from 'vitest';
 
-/** The commands of the guide make what stores and clients take. They need OpenSSL 3, which not every machine has. */
+/** Runs the commands in the security guide. Skipped without OpenSSL 3 or later. */
 
 const version = spawnSync('openssl', ['version'], { encoding: 'utf8' }).stdout ?? '';
 const isThere = /^OpenSSL [3-9]/.test(version) && spawnSync('bash', ['-c', 'true']).status === 0;
@@ -14,7 +14,7 @@ const guide = readFileSync(
   'utf8',
 );
 
-test.skipIf(!isThere)('the certificates that the guide makes with openssl are taken', () => {
+test.skipIf(!isThere)('the openssl commands in the guide produce valid certificates', () => {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-guide-'));
   try {
     const commands = /```sh\n(.*?)```/s.exec(guide)?.[1] ?? '';

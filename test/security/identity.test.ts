@@ -2,7 +2,7 @@ import { TlsIdentity } from '@flotilla/transport';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { Authority, type MadeCertificate } from './certificates.ts';
 
-describe('a certificate, its key and its authority', () => {
+describe('TlsIdentity', () => {
   let authority: Authority;
   let made: MadeCertificate;
   beforeAll(async () => {
@@ -10,13 +10,13 @@ describe('a certificate, its key and its authority', () => {
     made = await authority.issue(['flotilla://c1/store/s1'], { days: 10 });
   });
 
-  test('say whose they are, and until when', async () => {
+  test('reports the name and expiry of its certificate', async () => {
     const { name, expiresAtMs } = new TlsIdentity({ ca: authority.ca, ...made });
     expect(name).toEqual({ cluster: 'c1', role: 'store', id: 's1' });
     expect(Math.round((expiresAtMs - Date.now()) / 86_400_000)).toBe(10);
   });
 
-  test('stay in use while their authority is being replaced: several are believed at once', async () => {
+  test('trusts several CAs during a CA rotation', async () => {
     const next = await Authority.make('the next authority');
     const renewed = await next.issue(['flotilla://c1/store/s1']);
     for (const each of [made, renewed]) {
@@ -24,27 +24,27 @@ describe('a certificate, its key and its authority', () => {
     }
   });
 
-  test('are refused with the reason where they do not fit together', async () => {
+  test('rejects invalid or mismatched material with the reason', async () => {
     const { ca } = authority;
     const other = await Authority.make('another one');
     const { key: otherKey } = await authority.issue(['flotilla://c1/store/s1']);
     const wrong: readonly (readonly [Partial<MadeCertificate> & { readonly ca?: string }, RegExp])[] = [
-      [{ ca: 'x' }, /^the certificate of the authority is not in PEM form/],
-      [{ ca: ca.replace(/\n.{20}/, '\n!') }, /^the certificate of the authority cannot be read/],
+      [{ ca: 'x' }, /^the CA certificate is not in PEM form/],
+      [{ ca: ca.replace(/\n.{20}/, '\n!') }, /^the CA certificate cannot be read/],
       [{ cert: made.key }, /^the certificate is not in PEM form/],
       [{ key: otherKey }, /^the key cannot be used with the certificate: .*mismatch/],
-      [{ ca: other.ca }, /^the certificate was not issued by the authority/],
-      [{ cert: ca }, /^the certificate does not say whose it is: .* and has none$/],
+      [{ ca: other.ca }, /^the certificate was not issued by the configured CA/],
+      [{ cert: ca }, /^the certificate has no valid identity: .* and has none$/],
       [await authority.issue(['https://example']), /and has URI:https:\/\/example$/],
       [await authority.issue(['flotilla://c/store/a', 'flotilla://c/store/b']), /needs exactly one URI/],
       [
         await authority.issue(['flotilla://c1/store/s1'], { mayIssue: true }),
-        /^the certificate may issue others/,
+        /^the certificate is a CA certificate/,
       ],
     ];
     for (const [change, message] of wrong) {
       expect(() => new TlsIdentity({ ca, ...made, ...change })).toThrow(message);
     }
-    expect(() => new TlsIdentity({ ca, cert: made.cert })).toThrow(/belong together/);
+    expect(() => new TlsIdentity({ ca, cert: made.cert })).toThrow(/provide both or neither/);
   });
 });

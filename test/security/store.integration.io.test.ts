@@ -33,7 +33,7 @@ afterEach(async () => {
   rmSync(directory, { recursive: true });
 });
 
-/** Replaces a file at one moment, as whoever renews certificates should. */
+/** Replaces a file atomically, as certificate renewal should. */
 function place(name: string, text: string): string {
   const path = join(directory, name);
   writeFileSync(`${path}.new`, text, { mode: 0o600 });
@@ -89,7 +89,7 @@ async function attempt(options: ConnectOptions): Promise<string> {
 }
 
 describe('a cluster with TLS and tokens', () => {
-  test('is founded by stores that know each other, and serves who has a token or a certificate', async () => {
+  test('bootstraps over mutual TLS and serves clients with a token or a certificate', async () => {
     await Promise.all([certify('s1'), certify('s2')]);
     const first = await start('s1');
     const second = await start('s2', { join: first.address });
@@ -110,28 +110,28 @@ describe('a cluster with TLS and tokens', () => {
     expect(wrong).toMatch(/^FLOTILLA_REFUSED unauthenticated: .*the token is not valid or has been revoked/);
     const other = await authority.issue(['flotilla://c2/client/shop']);
     expect(await attempt({ endpoints: first.address, tls: { ca, ...other } })).toMatch(
-      /needs one for flotilla:\/\/c2/,
+      /requires flotilla:\/\/c2/,
     );
-    expect(await attempt({ endpoints, token })).toMatch(/^FLOTILLA_UNAVAILABLE .*as one with TLS does/);
+    expect(await attempt({ endpoints, token })).toMatch(/^FLOTILLA_UNAVAILABLE .*it may require TLS/);
   });
 
-  test('a store with the certificate of another one does not start', async () => {
+  test("a store does not start with another store's certificate", async () => {
     await certify('s1', 'flotilla://c1/store/s2');
     await expect(start('s1')).rejects.toThrow(
       'the certificate identifies store s2, but this is store s1: it needs the URI flotilla://c1/store/s1',
     );
     await certify('s1', 'flotilla://c1/client/s1');
-    await expect(start('s1')).rejects.toThrow('speaks for client s1');
+    await expect(start('s1')).rejects.toThrow('identifies client s1');
     await expect(start('s1', { tlsKey: join(directory, 'nowhere') })).rejects.toThrow(/nowhere: ENOENT/);
   });
 
-  test('probes and scrapers need nothing, what tells of the cluster does', async () => {
+  test('probes and metrics need no credentials, but other routes do', async () => {
     await certify('s1');
     const store = await start('s1', { bootstrap: 's1' });
     await until(() => store.node.readiness().ready);
     const get = (path: string, headers: Record<string, string> = {}) =>
       new Promise<number | undefined>((resolve, reject) => {
-        // As probes of Kubernetes do: encrypted, and without a look at the certificate.
+        // Like a Kubernetes probe: TLS without certificate verification.
         const asked = request(`https://${store.address}${path}`, {
           rejectUnauthorized: false,
           headers,
@@ -150,7 +150,7 @@ describe('a cluster with TLS and tokens', () => {
     expect(await get('/api/status', { authorization: `Bearer ${token}` })).toBe(200);
   });
 
-  test('a body that nobody wants is not read to its end', async () => {
+  test('does not read an unexpected request body to its end', async () => {
     const store = await start('s1', { bootstrap: 's1' }, false);
     const [host, port] = store.address.split(':') as [string, string];
     const stream = connectTcp(Number(port), host);
@@ -159,11 +159,11 @@ describe('a cluster with TLS and tokens', () => {
     const body = setInterval(() => stream.write(new Uint8Array(65_536)), 1);
     await new Promise((resolve) => stream.on('close', resolve));
     clearInterval(body);
-    // The answer itself may be lost: a reset overtakes it.
+    // The response is not checked, because the reset may discard it.
     expect(stream.bytesWritten).toBeLessThan(2 ** 28);
   });
 
-  test('takes new certificates and tokens while it runs, and keeps who is connected (P3)', async () => {
+  test('reloads certificates and tokens without closing existing connections', async () => {
     await certify('s1', undefined, 13.9);
     const store = await start('s1', { bootstrap: 's1' });
     await until(() => store.node.readiness().ready);
@@ -171,7 +171,7 @@ describe('a cluster with TLS and tokens', () => {
     const [endpoints, tls] = [store.address, { ca: authority.ca }];
     await using early = await connect({ endpoints, tls, token });
 
-    // The key comes before its certificate: what does not fit together is not taken.
+    // The key is replaced before its certificate. The mismatched pair must not be loaded.
     const { cert, key } = await authority.issue(['flotilla://c1/store/s1']);
     place('s1.key', key);
     await until(() => told('secrets-not-reloaded').length > 0);
@@ -184,7 +184,7 @@ describe('a cluster with TLS and tokens', () => {
     expect((await early.admin.status()).stores).toHaveLength(1);
   });
 
-  test('says which secrets every user of the machine can read, and of the end of none that has 14 days', async () => {
+  test('warns about world-readable secrets, but not about a certificate with 14 days left', async () => {
     await certify('s1', undefined, 14.1);
     chmodSync(join(directory, 's1.key'), 0o644);
     await start('s1', { bootstrap: 's1' });

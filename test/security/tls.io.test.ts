@@ -77,7 +77,7 @@ describe('TLS between stores and clients', () => {
 
   interface Dialled {
     readonly socket: Socket;
-    /** `open` and whom the other end proved to be, or why it did not open. */
+    /** `open` and the peer's verified store ID, or the reason for the failure. */
     readonly result: string;
     readonly refusal: string | undefined;
     readonly messages: readonly Uint8Array[];
@@ -125,7 +125,7 @@ describe('TLS between stores and clients', () => {
     await new Promise((resolve) => stream.on('close', resolve));
   }
 
-  test('an upgrade in the packet that has cost its sender the connection is not looked at', async () => {
+  test('ignores an upgrade that follows pipelined requests', async () => {
     const door = await listen(s1);
     const get = 'GET /livez HTTP/1.1\r\nHost: x\r\n\r\n';
     const upgrade =
@@ -136,7 +136,7 @@ describe('TLS between stores and clients', () => {
     expect((await dial(door.address, '/peer', s2)).result).toBe('open s1');
   });
 
-  test('a connection that is gone proves nobody', async () => {
+  test('a closed connection has no verified identity', async () => {
     const proven: (string | undefined)[] = [];
     const door = await listen(s1, {
       onHttpRequest: ({ socket }) => {
@@ -148,22 +148,22 @@ describe('TLS between stores and clients', () => {
     expect(proven).toEqual(['shop', undefined]);
   });
 
-  test('stores prove to each other which stores they are', async () => {
+  test('stores authenticate each other', async () => {
     const door = await listen(s1);
     const { result } = await dial(door.address, '/peer', s2);
     expect(result).toBe('open s1');
     expect(door.accepted[0]?.provenStoreId).toBe('s2');
   });
 
-  test('nobody but a store of the cluster reaches the path of stores (X13)', async () => {
+  test('only stores of the cluster may open /peer', async () => {
     const door = await listen(s1);
     const other = await Authority.make('another authority');
     const alien = (await other.issue(['flotilla://c1/store/s2'])) as { cert: string; key: string };
     const strangers = {
       'a client': program,
-      'nobody in particular': nobody,
-      'a store whose certificate has ended': await identityOf('flotilla://c1/store/s2', authority, -1),
-      // It believes our authority, so it would talk to us.
+      'a client without a certificate': nobody,
+      'a store with an expired certificate': await identityOf('flotilla://c1/store/s2', authority, -1),
+      // It trusts the server's CA, so only the server rejects the connection.
       'a store of another authority': () =>
         new TlsIdentity({ ca: other.ca + authority.ca, cert: alien.cert, key: alien.key }),
     };
@@ -171,30 +171,30 @@ describe('TLS between stores and clients', () => {
       const { result, refusal } = await dial(door.address, '/peer', identity);
       expect([who, result, refusal]).toEqual([
         who,
-        'refused with 403: only stores of this cluster may come here, with a certificate',
+        'refused with 403: /peer requires a store certificate of this cluster',
         'forbidden',
       ]);
     }
     expect(door.accepted).toEqual([]);
     expect(door.turnedAway).toEqual([
-      'its certificate speaks for flotilla://c1/client/shop',
-      expect.stringMatching(/^its certificate does not count/),
-      expect.stringMatching(/^its certificate does not count .*EXPIRED/),
-      expect.stringMatching(/^its certificate does not count/),
+      'its certificate identifies flotilla://c1/client/shop',
+      expect.stringMatching(/^its certificate failed verification/),
+      expect.stringMatching(/^its certificate failed verification .*EXPIRED/),
+      expect.stringMatching(/^its certificate failed verification/),
     ]);
   });
 
-  test('a store of another cluster under the same authority is a stranger, whoever dials', async () => {
+  test('rejects a store of another cluster under the same CA', async () => {
     const far = await identityOf('flotilla://c2/store/s1');
     const door = await listen(s1);
     const { result } = await dial(door.address, '/peer', far);
     expect(result).toMatch(
-      /speaks for flotilla:\/\/c1\/store\/s1, and \/peer needs one for flotilla:\/\/c2\//,
+      /identifies flotilla:\/\/c1\/store\/s1, but \/peer requires flotilla:\/\/c2\//,
     );
     expect(door.accepted).toEqual([]);
   });
 
-  test('a client believes stores only, and says nothing before it does: no token goes astray', async () => {
+  test('a client sends nothing, including its token, to a server without a store certificate', async () => {
     const heard: string[] = [];
     const { options } = program();
     const impostor = createTlsServer({ ...options }, (stream) => {
@@ -204,25 +204,25 @@ describe('TLS between stores and clients', () => {
     await new Promise<void>((resolve) => impostor.listen(0, '127.0.0.1', resolve));
     const { port } = impostor.address() as { port: number };
     const { result } = await dial(`127.0.0.1:${port}`, '/client', nobody, 'the-secret-of-the-client');
-    expect(result).toMatch(/^its certificate speaks for flotilla:\/\/c1\/client\/shop, and \/client needs/);
+    expect(result).toMatch(/^its certificate identifies flotilla:\/\/c1\/client\/shop, but \/client requires/);
     await new Promise((resolve) => impostor.close(resolve));
     expect(heard).toEqual([]);
   });
 
-  describe('where the environment tells Node to believe every certificate', () => {
+  describe('with NODE_TLS_REJECT_UNAUTHORIZED=0', () => {
     async function listenAsImpostor(): Promise<Door> {
       vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', '0');
       return listen(await identityOf('flotilla://c1/store/s1', await Authority.make('another authority')));
     }
 
-    test('a client still believes its authority only', async () => {
+    test('a client still trusts only its CA', async () => {
       const door = await listenAsImpostor();
       const { result } = await dial(door.address, '/client', nobody, 'the-secret-of-the-client');
       expect(result).toMatch(/certificate/);
       expect(door.accepted).toEqual([]);
     });
 
-    test('a debug bundle still takes no metrics from a stranger', async () => {
+    test('a debug bundle still rejects metrics from an untrusted server', async () => {
       const directory = mkdtempSync(join(tmpdir(), 'flotilla-security-'));
       onTestFinished(() => rmSync(directory, { recursive: true }));
       const ca = join(directory, 'ca.pem');
@@ -232,9 +232,9 @@ describe('TLS between stores and clients', () => {
     });
   });
 
-  test('where one end speaks TLS and the other does not, the error says so', async () => {
+  test('the error explains a TLS mismatch between the two ends', async () => {
     const [secure, plain] = [await listen(s1), await listen(undefined)];
-    expect((await dial(secure.address, '/client', undefined)).result).toMatch(/as one with TLS does/);
+    expect((await dial(secure.address, '/client', undefined)).result).toMatch(/it may require TLS/);
     expect((await dial(plain.address, '/client', nobody)).result).toBe('there is no TLS at the other end');
   });
 
@@ -254,7 +254,7 @@ describe('TLS between stores and clients', () => {
     expect(outcome).toMatch(/PROTOCOL_VERSION/);
   });
 
-  test('another certificate counts from the next connection on, and open ones stay', async () => {
+  test('a new certificate applies to new connections, and existing ones stay open', async () => {
     let current = s1();
     const door = await listen(() => current);
     const early = await dial(door.address, '/peer', s2);
@@ -287,10 +287,10 @@ describe('TLS between stores and clients', () => {
     expect(await comeBack()).toBe(false);
   });
 
-  test('a handshake that is begun and not finished is cut off in time, and so is silence (X4)', async () => {
+  test('times out incomplete TLS handshakes and idle connections', async () => {
     const { address } = await listen(s1);
     const port = Number(address.split(':')[1]);
-    // The head of a ClientHello that announces more than will ever come.
+    // No data, and a truncated ClientHello.
     const openings = [new Uint8Array(0), Uint8Array.of(0x16, 3, 1, 2, 0, 1, 0, 1, 252, 3, 3)];
     const closed = openings.map(
       (opening) =>

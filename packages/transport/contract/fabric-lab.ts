@@ -9,7 +9,7 @@ import {
 } from '@flotilla/transport';
 import type { AddressEntry } from '@flotilla/wire';
 
-/** What a host hears from its fabric, in order. */
+/** Records the events that the peer mesh delivers to a host, in order. */
 export class RecordingHost implements PeerHandler {
   readonly heard: string[] = [];
   readonly frames: {
@@ -40,7 +40,7 @@ export class RecordingHost implements PeerHandler {
   }
 }
 
-/** One store of the laboratory: its fabric and everything that it said. */
+/** A test store: its peer mesh, and the events and log lines that the mesh produced. */
 export class LabStore {
   readonly fabric: Fabric;
   readonly network: MemoryNetwork;
@@ -85,7 +85,7 @@ export class LabStore {
     return this.log.filter((line) => line.event === event).map((line) => line.fields);
   }
 
-  /** Ends the process as kill -9 does, or as a power cut. */
+  /** Simulates kill -9, or a power loss if `silently` is set. */
   kill(how: { readonly silently?: boolean } = {}): void {
     this.network.stop(how);
     this.fabric.stop();
@@ -96,7 +96,7 @@ export class LabStore {
 export class FabricLab {
   readonly time: VirtualTime = new VirtualTime();
   readonly random: Prng;
-  /** Of all stores. */
+  /** The number of process starts across all stores. */
   lives = 0;
   readonly hub: MemoryNetworkHub;
 
@@ -105,12 +105,12 @@ export class FabricLab {
     this.hub = new MemoryNetworkHub({ timers: this.time, policy: { route: () => 1 } });
   }
 
-  /** Whatever ran on that machine before is gone. */
+  /** Starts a store, replacing any process on that machine. */
   store(storeId: StoreId, changes: Partial<FabricOptions> = {}, machine: string = storeId): LabStore {
     return new LabStore(this, storeId, changes, machine);
   }
 
-  /** Stores that know and want each other. */
+  /** Starts stores that have each other's addresses and connect to each other. */
   cluster(...storeIds: readonly StoreId[]): readonly LabStore[] {
     const addressBook = storeIds.map((storeId) => ({
       storeId,
@@ -123,7 +123,7 @@ export class FabricLab {
     return stores;
   }
 
-  /** Advances until the condition holds, and says how many milliseconds that took. */
+  /** Advances time until the condition holds. Returns the elapsed milliseconds. */
   until(condition: () => boolean, withinMs = 60_000): number {
     const begin = this.time.monoMs();
     while (!condition()) {

@@ -5,7 +5,7 @@ import { WsNetwork, type WsNetworkOptions } from '@flotilla/transport';
 const DEADLINE_MS = 20_000;
 
 /** Lets the event loop turn until the condition holds. */
-export async function until(condition: () => boolean, what = 'what a test waits for'): Promise<void> {
+export async function until(condition: () => boolean, what = 'the awaited condition'): Promise<void> {
   const begin = performance.now();
   while (!condition()) {
     if (performance.now() - begin > DEADLINE_MS)
@@ -40,10 +40,10 @@ export function realLab(options?: WsNetworkOptions): NetworkLab {
   return {
     network: () => network,
     anyAddress: '127.0.0.1:0',
-    // Port 1 needs rights that nobody uses; connecting to it is refused.
+    // Port 1 is privileged and unused, so connections to it are refused.
     deadAddress: '127.0.0.1:1',
     until,
-    // Enough turns for everything that is on its way inside this process.
+    // Enough turns to deliver everything in flight within this process.
     settle: async () => {
       for (let turn = 0; turn < 50; turn++) await new Promise((resolve) => setImmediate(resolve));
     },

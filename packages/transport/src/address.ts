@@ -6,7 +6,7 @@ export interface HostPort {
   readonly port: number;
 }
 
-/** Parts of `host:port` or `[ipv6]:port`; throws `UsageError` that says what an address looks like. */
+/** Parses `host:port` or `[ipv6]:port`. Throws `UsageError` for any other format. */
 export function parseAddress(address: string): HostPort {
   const parts = /^(?:\[([0-9a-fA-F:.%]+)\]|([^\s:/?#@[\]]+)):([0-9]{1,5})$/.exec(address);
   const host = parts?.[1] ?? parts?.[2];
@@ -24,9 +24,8 @@ export function formatAddress(host: string, port: number): string {
 }
 
 /**
- * Whom to count together when connections or failures are counted: an IPv4 address, or the 64 bits of an IPv6
- * address that its owner cannot choose. Undefined for this machine itself, on which whole clusters and their
- * clients, or a proxy for everybody, may live.
+ * Returns the key for per-source limits: an IPv4 address, or the /64 prefix of an IPv6 address. Returns
+ * undefined for loopback, which a whole cluster and its clients, or a proxy, may share.
  */
 export function senderOf(remoteAddress: string): string | undefined {
   const address = remoteAddress.replace(/^::ffff:(?=[0-9.]+$)/i, '');

@@ -1,13 +1,13 @@
 import { TokenBucket } from '@flotilla/base';
 
-/** What one of those that wait may send before it waits again: about what one read of a socket brings. */
+/** Bytes granted to a waiter at a time: about one socket read. */
 const SHARE_BYTES = 64 * 1024;
-/** What was not used is kept for so long. */
+/** Unused capacity accumulates for at most this long. */
 const SAVED_MS = 1000;
 
 export type Granted = (bytes: number) => void;
 
-/** A rate in bytes that many share: each gets a share at a time, in the order of their asking. */
+/** A byte rate limit shared by many sockets. Waiters receive one share at a time, in FIFO order. */
 export class Allowance {
   readonly #bucket: TokenBucket;
   readonly #waiting = new Set<Granted>();
@@ -22,7 +22,7 @@ export class Allowance {
     this.#wait();
   }
 
-  /** Whoever has gone must not take a share from those who wait. */
+  /** Cancels a request, so that a closed socket does not consume a share. */
   leave(granted: Granted): void {
     this.#waiting.delete(granted);
   }

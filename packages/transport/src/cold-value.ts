@@ -1,31 +1,31 @@
 import { DecodeError, UsageError } from '@flotilla/base';
 import type { ColdValue } from '@flotilla/ports';
 
-/** What a cold message may hold, whichever codec carries it. */
+/** Limits on control messages, common to all codecs. */
 
-/** Containers inside containers; a value that is not inside any is at depth 0. */
+/** Maximum container nesting. The top-level value is at depth 0. */
 export const DEPTH_MAX = 16;
-/** List items and object members of the whole message together. */
+/** Maximum total of list items and object members in a message. */
 export const ELEMENTS_MAX = 4096;
 
-/** Counts while a message is read; throws before anything is allocated for what is too much. */
+/** Enforces the limits during decoding. Throws before an oversized container is allocated. */
 export class Budget {
   #elements = 0;
 
   /** Entering a container of `count` items at `depth` (the outermost is at 1). */
   enter(depth: number, count: number): void {
     if (depth > DEPTH_MAX)
-      throw new DecodeError(`a cold message is nested deeper than ${DEPTH_MAX}`, { depth });
+      throw new DecodeError(`a control message is nested deeper than ${DEPTH_MAX}`, { depth });
     this.#elements += count;
     if (this.#elements > ELEMENTS_MAX) {
-      throw new DecodeError(`a cold message has more than ${ELEMENTS_MAX} elements`, {
+      throw new DecodeError(`a control message has more than ${ELEMENTS_MAX} elements`, {
         elements: this.#elements,
       });
     }
   }
 }
 
-/** The value as codecs take it: objects as maps, so that no key of theirs can mean anything to the codec. */
+/** The input of a codec. Objects are represented as maps, so that no key has a special meaning. */
 export type PlainValue =
   | null
   | boolean
@@ -36,8 +36,8 @@ export type PlainValue =
   | ReadonlyMap<string, PlainValue>;
 
 /**
- * Checks what is to be sent against what a receiver would refuse. `undefined` is no value on the wire: a
- * member that is undefined is left out, anywhere else it becomes null.
+ * Converts a value for encoding and checks it against the receiver's limits. An `undefined` object member is
+ * omitted; elsewhere `undefined` becomes null.
  */
 export function toPlain(value: ColdValue): PlainValue {
   let elements = 0;
@@ -75,7 +75,7 @@ export function toPlain(value: ColdValue): PlainValue {
   return convert(value, 0);
 }
 
-/** An object without a prototype, in which every key, `__proto__` too, is only a key. */
+/** Returns an object without a prototype, in which `__proto__` is an ordinary key. */
 export function emptyObject(): Record<string, ColdValue> {
   return Object.create(null) as Record<string, ColdValue>;
 }

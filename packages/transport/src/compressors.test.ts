@@ -14,15 +14,15 @@ function packer(changes: Partial<PackingRules> = {}): Packer {
   return new Packer(new RunLengthCompressor(), { ...rules, ...changes });
 }
 
-describe('what is packed between stores', () => {
-  test('a large repetitive body comes back with its kind', () => {
+describe('peer frame compression', () => {
+  test('a large repetitive body round-trips with its kind', () => {
     const body = new Uint8Array(2000).fill(3);
     const packed = packer().pack(Lane.consensus, 16, body, far);
     expect(packed?.length).toBeLessThan(100);
     expect(packer().unpack(packed as Uint8Array)).toEqual({ kind: 16, body });
   });
 
-  test('bodies below the lane’s threshold, above the limit, or to loopback go as they are', () => {
+  test('skips bodies below the lane threshold, above the limit, or sent to loopback', () => {
     expect(packer().pack(Lane.consensus, 16, new Uint8Array(999), far)).toBeUndefined();
     expect(packer().pack(Lane.bulk, 33, new Uint8Array(999), far)).toBeDefined();
     expect(packer().pack(Lane.bulk, 33, new Uint8Array(10_001), far)).toBeUndefined();
@@ -33,7 +33,7 @@ describe('what is packed between stores', () => {
     expect(packer({ mode: 'off' }).pack(Lane.bulk, 33, new Uint8Array(999), far)).toBeUndefined();
   });
 
-  test('after a body that does not shrink, the next 32 are not tried', () => {
+  test('skips 32 frames after an incompressible body', () => {
     const one = packer();
     const noise = Uint8Array.from({ length: 2000 }, (_, at) => (at * 7919) & 0xff);
     expect(one.pack(Lane.bulk, 33, noise, far)).toBeUndefined();

@@ -13,7 +13,7 @@ export class ZstdCompressor implements Compressor {
       raw = zstdDecompressSync(bytes, { maxOutputLength: Math.max(1, rawLength) });
     } catch (cause) {
       throw new DecodeError(
-        `${bytes.length} compressed bytes cannot be unpacked to ${rawLength}`,
+        `cannot decompress ${bytes.length} bytes to ${rawLength}`,
         {},
         { cause },
       );
@@ -22,7 +22,7 @@ export class ZstdCompressor implements Compressor {
   }
 }
 
-/** Runs of equal bytes as pairs of count and byte: small, deterministic, for simulations. */
+/** Deterministic run-length encoding as (count, byte) pairs, for simulations. */
 export class RunLengthCompressor implements Compressor {
   #out = new Uint8Array(4_096);
 
@@ -46,7 +46,7 @@ export class RunLengthCompressor implements Compressor {
     let end = 0;
     for (let at = 0; at + 1 < bytes.length; at += 2) {
       const count = bytes[at] as number;
-      if (end + count > rawLength) throw new DecodeError(`more than ${rawLength} bytes in a packed message`);
+      if (end + count > rawLength) throw new DecodeError(`a compressed message expands to more than ${rawLength} bytes`);
       raw.fill(bytes[at + 1] as number, end, end + count);
       end += count;
     }
@@ -56,5 +56,5 @@ export class RunLengthCompressor implements Compressor {
 
 function checkLength(raw: Uint8Array, rawLength: number): Uint8Array {
   if (raw.length === rawLength) return raw;
-  throw new DecodeError(`${raw.length} bytes were unpacked where ${rawLength} were announced`);
+  throw new DecodeError(`decompressed ${raw.length} bytes, expected ${rawLength}`);
 }

@@ -1,8 +1,13 @@
 import { markAsUntransferable } from 'node:worker_threads';
 
-/** V8 keeps arrays up to this size on its heap. A longer one with memory of its own costs twenty times as much. */
+/**
+ * V8 allocates arrays up to this size on its heap. A separate backing store costs about twenty times as much.
+ */
 const HEAP_BYTES_MAX = 64;
-/** So those up to this size share a slab. It is small, since one value that is kept keeps all of it. */
+/**
+ * Larger copies up to this size share a slab. Slabs are small because one retained value retains the whole
+ * slab.
+ */
 const SHARED_BYTES_MAX = 512;
 const SLAB_BYTES = 2_048;
 
@@ -10,19 +15,19 @@ let slab = new ArrayBuffer(0);
 let slabEnd = 0;
 
 /**
- * A part of a frame for somebody who keeps it. Not from Node's pool of buffers: a clone of the copy would take along
- * whatever the program has left there.
+ * Copies part of a frame so that the caller can retain it. Avoids Node's buffer pool, because a structured
+ * clone of the copy would include unrelated pool contents.
  */
 export function copyOutOfFrame(bytes: Uint8Array): Uint8Array {
   if (bytes.length <= HEAP_BYTES_MAX || bytes.length > SHARED_BYTES_MAX) return bytes.slice();
   if (slabEnd + bytes.length > slab.byteLength) {
     slab = new ArrayBuffer(SLAB_BYTES);
     slabEnd = 0;
-    // To hand one value over would empty its neighbours.
+    // Transferring one value would detach all others in the slab.
     markAsUntransferable(slab);
   }
   const copy = new Uint8Array(slab, slabEnd, bytes.length);
-  // Each begins where any typed array may.
+  // Align to 8 bytes, which suits every typed array.
   slabEnd += 8 * Math.ceil(bytes.length / 8);
   copy.set(bytes);
   return copy;

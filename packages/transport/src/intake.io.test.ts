@@ -7,17 +7,19 @@ const MESSAGES = 64;
 const MESSAGE_BYTES = 16 * 1024;
 
 interface Visitor {
-  /** As the port sees it. */
+  /** The server's end of the connection. */
   readonly socket: Socket;
   heard: number;
   isClosed: boolean;
 }
 
-/** One byte a second: after what is free and the first share, strangers and guests wait for most of a day. */
+/**
+ * At one byte per second, a throttled socket is effectively blocked after its free bytes and the first share.
+ */
 const network = new TestNetwork({
   tuning: {
-    ...{ strangersBytesPerSecond: 1, guestsBytesPerSecond: 1 },
-    ...{ guestBytes: (MESSAGES / 4) * MESSAGE_BYTES, customerBytes: 2 * MESSAGES * MESSAGE_BYTES },
+    strangersBytesPerSecond: 1, guestsBytesPerSecond: 1,
+    guestBytes: (MESSAGES / 4) * MESSAGE_BYTES, customerBytes: 2 * MESSAGES * MESSAGE_BYTES,
     closeTimeoutMs: 200,
     waitMsMax: 86_400_000,
   },
@@ -44,7 +46,7 @@ async function openPort(accepted: Visitor[], where = network): Promise<string> {
   return address;
 }
 
-/** Says all that it has to say as soon as it is let in, and again whenever the result is called. */
+/** Connects and sends a burst of messages. The returned function sends another burst. */
 function talk(address: string, path: SocketPath = '/client'): () => void {
   const say = (): void => {
     for (let at = 0; at < MESSAGES; at++) socket.send(new Uint8Array(MESSAGE_BYTES));
@@ -53,7 +55,7 @@ function talk(address: string, path: SocketPath = '/client'): () => void {
   return say;
 }
 
-test('who has not made sense yet is read slowly, and as fast as it sends once it has', async () => {
+test('throttles a connection until its first valid request', async () => {
   const accepted: Visitor[] = [];
   const address = await openPort(accepted);
   talk(address);
@@ -69,7 +71,7 @@ test('who has not made sense yet is read slowly, and as fast as it sends once it
   await until(() => stranger.heard === MESSAGES);
 });
 
-test('who knows the cluster may send a batch at once, and is read slowly again when its requests end', async () => {
+test('grants one burst for the cluster id, and throttles again when valid requests stop', async () => {
   const accepted: Visitor[] = [];
   const address = await openPort(accepted);
   const sayMore = talk(address);
@@ -85,7 +87,7 @@ test('who knows the cluster may send a batch at once, and is read slowly again w
   await until(() => one.heard === MESSAGES);
   sayMore();
   sayMore();
-  // Another one that came later is done, and this one still waits.
+  // A later connection finishes while this one is still throttled.
   talk(address);
   await until(() => accepted.length === 2);
   const other = accepted[1] as Visitor;
@@ -96,9 +98,9 @@ test('who knows the cluster may send a batch at once, and is read slowly again w
 
 test.each([
   ['without a request', 'guest', false],
-  ['as customers', 'customer', true],
+  ['after a valid request', 'customer', true],
 ] as const)(
-  'whether a guest may send at once depends on how those before it left: %s',
+  'the initial burst depends on how earlier connections closed: %s',
   async (_, standing, isRead) => {
     const accepted: Visitor[] = [];
     const address = await openPort(accepted);
@@ -109,7 +111,7 @@ test.each([
       accepted[at]?.socket.vouch(as);
       return accepted[at] as Visitor;
     };
-    // So many that what they lose is not forgiven while the test runs.
+    // Enough wasted advances that the bucket cannot refill during the test.
     for (let left = 12; left > 0; left--) await visit('guest');
     await until(() => accepted.every(({ heard }) => heard >= MESSAGES / 4 - 1));
     for (const { socket } of accepted) {
@@ -124,7 +126,7 @@ test.each([
   },
 );
 
-test('who waits too long for all its shares together is cut off, and a customer never', async () => {
+test('terminates a connection that is throttled too long, but not one with valid requests', async () => {
   // A share every 250 ms, and sixteen would be needed.
   const impatient = new TestNetwork({ tuning: { strangersBytesPerSecond: 256 * 1024, waitMsMax: 900 } });
   const accepted: Visitor[] = [];
@@ -139,17 +141,17 @@ test('who waits too long for all its shares together is cut off, and a customer 
   await impatient.closeAll();
 });
 
-test('a store may send an address book for a thousand stores before it has to wait', async () => {
+test('a peer may send an address book of a thousand stores unthrottled', async () => {
   const accepted: Visitor[] = [];
   const address = await openPort(accepted);
   talk(address);
-  // The first share is gone then, and nobody gets another one.
+  // This uses up the only available share.
   await until(() => (accepted[0]?.heard ?? 0) > 4);
   talk(address, '/peer');
   await until(() => (accepted[1]?.heard ?? 0) >= 7);
 });
 
-test('who has gone takes no share from those who wait', async () => {
+test('a cancelled waiter does not consume a share', async () => {
   const given: string[] = [];
   const allowance = new Allowance(64 * 1024 * 1000);
   const gone = (): void => void given.push('gone');

@@ -7,33 +7,33 @@ import type { LoopTurns } from './loop-turns.ts';
 
 export interface IntakeRules {
   readonly turns: LoopTurns;
-  /** Taken from one socket in a turn of the loop: who sends without end must not hold up the others. */
+  /** Maximum bytes read from one socket per turn, so that one sender cannot starve the others. */
   readonly turnBytesMax: number;
-  /** Shared by all who have not made sense yet, … */
+  /** The rate limit shared by unauthenticated connections. */
   readonly strangers: Allowance;
-  /** … after so many bytes that each may send without waiting for it. */
+  /** Bytes that an unauthenticated connection may send before that limit applies. */
   readonly freeBytes: number;
-  /** Shared by all who know the cluster, and have not asked for anything that can be answered, or not for long. */
+  /** The rate limit shared by connections with the right cluster ID but no recent valid request. */
   readonly guests: Allowance;
-  /** What each of them may send at once, so that a first batch does not wait for those of others. */
+  /** The initial burst of such a connection, so that its first batch does not wait behind others. */
   readonly credit: Credit;
-  /** What a customer may send until its next request that can be answered: several of the largest size. */
+  /** Bytes that a client may send between valid requests: several requests of the maximum size. */
   readonly customerBytes: number;
   /**
-   * How long one may wait for shares in all, until it makes sense again. A socket that is not read does not notice that its
-   * sender has gone, so those of an attack would pile up, each with the beginning of a message.
+   * Maximum total time that a socket may be throttled between valid requests. A paused socket does not detect
+   * a disconnect, so an attack would otherwise accumulate sockets that each hold a partial message.
    */
   readonly waitMsMax: number;
 }
 
-/** Decides when one socket is read on. While it is not, the network slows its sender down. */
+/** Pauses and resumes reading from one socket. While it is paused, TCP applies backpressure to the sender. */
 export class Intake {
   readonly #ws: WebSocket;
   readonly #rules: IntakeRules;
   readonly #waitedTooLong: () => void;
   #allowance: Allowance;
   #grantedBytes: number;
-  /** What it got on credit, until it has shown that it was worth it. */
+  /** The advance granted to this connection; cleared by its first valid request. */
   #advanceBytes = 0;
   #turn = 0;
   #turnBytes = 0;
@@ -58,7 +58,7 @@ export class Intake {
 
   vouch(standing: Standing): void {
     const { guests, credit, customerBytes } = this.#rules;
-    // Once: who only says again that it knows the cluster gets no more for it.
+    // Repeating the cluster ID does not earn another advance.
     if (standing === 'guest' && this.#allowance === guests) return;
     const wasWaiting = this.#endWait();
     this.#waitedMs = 0;
@@ -78,7 +78,7 @@ export class Intake {
     this.#allowance.ask(this.#granted);
   }
 
-  /** False if it did not wait. */
+  /** Returns false if the socket was not waiting. */
   #endWait(): boolean {
     if (this.#wait === undefined) return false;
     clearTimeout(this.#wait.timer);
@@ -103,7 +103,8 @@ export class Intake {
     this.#turn = turn;
     this.#grantedBytes -= bytes;
     if (this.#grantedBytes < 0) {
-      // Also while it is paused: after an error ws reads on, to see the other end close. This one may wait for its timeout.
+      // Pause even if already paused: after an error, ws resumes reading to see the peer's close. Such a
+      // socket can wait for the close timeout instead.
       ws.pause();
       if (ws.readyState === ws.OPEN) this.#beginWait();
     } else if (this.#turnBytes >= turnBytesMax && !ws.isPaused) {

@@ -10,7 +10,7 @@ const advice: Readonly<Record<string, string>> = {
   EADDRINUSE: 'another process uses the port: stop it, or choose another port with --listen',
   EACCES: 'this user may not open that port: choose one above 1023, or give the process the right to do so',
   EADDRNOTAVAIL: 'this machine has no such address: listen on one of its own, on 127.0.0.1 or on 0.0.0.0',
-  ENOTFOUND: 'the name does not resolve: check it, or give an address in numbers',
+  ENOTFOUND: 'the name does not resolve: check it, or use an IP address',
 };
 
 export function listenError(address: string, cause: NodeJS.ErrnoException): ListenError {

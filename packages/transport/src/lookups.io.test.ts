@@ -2,7 +2,8 @@ import dns from 'node:dns';
 import { afterEach, expect, test, vi } from 'vitest';
 import { WsNetwork } from './ws-network.ts';
 
-// Real dials, and a resolver that answers when the test says so. Nobody listens on port 1: a dial that got its address is refused.
+// Uses real dials and a mock resolver. Port 1 is closed, so a refused connection shows that the name was
+// resolved.
 
 type Answer = (error: Error | null, addresses?: readonly dns.LookupAddress[]) => void;
 
@@ -30,7 +31,7 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-test('dials of one host share the look-up that is under way, and a later one asks anew', async () => {
+test('concurrent dials to a host share one lookup, and a later dial starts another', async () => {
   const { asked, dial, giveUp } = slowResolver();
   await giveUp();
   const dials = [dial(), dial()];
@@ -43,7 +44,7 @@ test('dials of one host share the look-up that is under way, and a later one ask
   expect(asked).toHaveLength(3);
 });
 
-test('an answer that comes after its dials gave up serves the next dial, and only that', async () => {
+test('a late result serves only the next dial', async () => {
   const { asked, dial, giveUp } = slowResolver();
   await giveUp();
   asked[0]?.(null, loopback);
@@ -54,14 +55,14 @@ test('an answer that comes after its dials gave up serves the next dial, and onl
   expect(asked).toHaveLength(2);
 });
 
-test('a name of which every address refuses tells the reason for each', async () => {
+test('reports the error for each address when all of them fail', async () => {
   const { asked, dial } = slowResolver();
   const { ended } = dial();
   asked[0]?.(null, [...loopback, { address: '::1', family: 6 }]);
   expect(await ended).toMatch(/ECONNREFUSED 127\.0\.0\.1:1; .* ::1:1/);
 });
 
-test('a late failure is not kept, nor is a late answer beyond ten seconds', async () => {
+test('discards late failures, and late results after ten seconds', async () => {
   const { asked, giveUp } = slowResolver();
   await giveUp();
   asked[0]?.(new Error('no such name'));

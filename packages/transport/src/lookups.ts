@@ -1,7 +1,7 @@
 import dns from 'node:dns';
 import type { LookupFunction } from 'node:net';
 
-/** Well above the pause between two dials. A host that nobody dials for longer may have moved meanwhile. */
+/** How long a late result stays usable. Well above the dial backoff; an older result may be stale. */
 const KEPT_MS = 10_000;
 
 type Tell = Parameters<LookupFunction>[2];
@@ -12,10 +12,10 @@ interface Asker {
 }
 
 /**
- * Names for dials. Node runs two look-ups at a time, and cannot take one back when its dial gives up. If each dial had
- * its own, many peers and a slow resolver would make a queue that grows for ever, and every answer would be too late.
- * So a host has one look-up at a time, and an answer that nobody waited for serves the next dial. Nothing else is
- * kept: a store may have another address at any try.
+ * DNS lookups for dials. Node runs two lookups at a time and cannot cancel them, so with a slow resolver one
+ * lookup per dial would build an unbounded queue in which every result arrives too late. Each host therefore
+ * has one lookup in flight, and a result that arrives after its dials gave up serves the next dial. Nothing
+ * else is cached, because a store's address can change at any time.
  */
 export class Lookups {
   readonly #askers = new Map<string, Asker[]>();

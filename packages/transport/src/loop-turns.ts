@@ -1,4 +1,4 @@
-/** Numbers the turns of the event loop in which somebody asks. */
+/** Numbers the event loop turns in which `now` is called. */
 export class LoopTurns {
   #turn = 1;
   #isCounted = false;

@@ -3,9 +3,8 @@ import type { Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import type { MemoryListener, MemoryNetwork, MemoryNetworkHub } from './memory-network.ts';
 
 /**
- * One connection of the memory network: two ends and two directions. Everything that one end tells the
- * other, also opening and closing, is a parcel in its direction and takes effect when it arrives, so that
- * nothing overtakes anything.
+ * A connection of the in-memory network has two ends and two directions. Every event, including open and
+ * close, travels as a packet and takes effect on arrival, which preserves order.
  */
 
 interface Parcel {
@@ -14,14 +13,14 @@ interface Parcel {
   state: 'travelling' | 'held' | 'arrived';
 }
 
-/** What travels from one end to the other, in order. */
+/** The ordered packets in flight from one end to the other. */
 export class Direction {
   readonly #hub: MemoryNetworkHub;
   readonly #from: End;
   readonly #to: End;
   #parcels: Parcel[] = [];
   #outstandingBytes = 0;
-  /** Nobody takes delivery any more and nobody says so: bytes pile up as in a socket without answers. */
+  /** The receiver disappeared without a reset, so unacknowledged bytes accumulate. */
   vanished = false;
 
   constructor(hub: MemoryNetworkHub, from: End, to: End) {
@@ -47,7 +46,7 @@ export class Direction {
     return blocked || this.#send(parcel);
   }
 
-  /** Asks the policy again for what is held, in order, until it holds something again. */
+  /** Routes held packets again, in order, until the policy holds one. */
   release(): boolean {
     for (const parcel of [...this.#parcels]) {
       if (parcel.state !== 'held') continue;
@@ -80,7 +79,7 @@ export class Direction {
     return true;
   }
 
-  /** Later parcels with shorter delays wait for the earlier ones, as a stream does. */
+  /** Delivers in order: a packet with a shorter delay waits for earlier ones. */
   #deliver(): void {
     while (this.#parcels[0]?.state === 'arrived') {
       const parcel = this.#parcels.shift() as Parcel;
@@ -108,7 +107,7 @@ export class End implements Socket {
     return this.#connection.bufferedBytes(this);
   }
 
-  /** Nobody is slowed down here. */
+  /** The in-memory network does not throttle reads. */
   vouch(): void {}
 
   send(bytes: Uint8Array): void {
@@ -135,21 +134,21 @@ export class End implements Socket {
     if (this.state === 'open') this.handler?.onMessage(copy);
   }
 
-  /** Ends it from outside: at most one call of the handler, none once the process has stopped. */
+  /** Handles a remote close. Calls the handler at most once, and never after the process has stopped. */
   end(reason: string): void {
     if (this.state === 'closed') return;
     this.state = 'closed';
     this.#report(reason);
   }
 
-  /** Ends it on own wish: the handler hears of it in a later turn. */
+  /** Closes locally and notifies the handler in a later turn. */
   endSoon(hub: MemoryNetworkHub, reason: string): void {
     if (this.state === 'closed') return;
     this.state = 'closed';
     hub.timers.soon(() => this.#report(reason));
   }
 
-  /** The process is gone: nobody is left to be told. */
+  /** Closes without notifying the handler, because the process has stopped. */
   die(): void {
     this.state = 'closed';
     this.handler = undefined;
@@ -172,7 +171,7 @@ export class Connection {
   readonly #toAcceptor: Direction;
   readonly #toDialler: Direction;
   #cancelTimeout: () => void = () => {};
-  /** Cut: an end that was not told finds out when it sends. */
+  /** The connection was cut. An end that was not notified detects this on its next send. */
   #broken = false;
 
   constructor(
@@ -194,9 +193,9 @@ export class Connection {
   dial(findListener: () => MemoryListener | undefined, path: SocketPath): void {
     this.#push(this.dialler, 0, () => this.#arrived(findListener(), path));
     const timeout = this.#hub.timers.set(this.#hub.dialTimeoutMs, () => {
-      if (this.dialler.state === 'opening') this.close(this.dialler, 'no answer in time', true);
+      if (this.dialler.state === 'opening') this.close(this.dialler, 'connection timed out', true);
     });
-    // A timer for each connection that ever was would keep them all.
+    // A pending timer would keep the connection from being garbage-collected.
     this.#cancelTimeout = () => this.#hub.timers.clear(timeout);
   }
 
@@ -258,7 +257,7 @@ export class Connection {
     if (!this.#toAcceptor.release() || !this.#toDialler.release()) this.cut(() => true);
   }
 
-  /** Breaks it now. An end that is not told finds out when it sends. */
+  /** Breaks the connection. An end that is not notified detects this on its next send. */
   cut(isTold: (end: End) => boolean): void {
     this.#toAcceptor.clear();
     this.#toDialler.clear();
@@ -294,7 +293,7 @@ export class Connection {
 
   #push(from: End, bytes: number, arrive: () => void): void {
     if (this.#broken) {
-      // The other end knows nothing of this connection any more and answers with a reset.
+      // The other end has discarded the connection and responds with a reset.
       from.endSoon(this.#hub, RESET);
       this.#settle();
       return;
@@ -306,7 +305,7 @@ export class Connection {
     if (!pushed) this.cut(() => true);
   }
 
-  /** Bytes for an end that is closed: its machine says so, unless it has vanished. */
+  /** Data sent to a closed end causes a reset, unless that machine is down. */
   #strayed(from: End, to: End): void {
     if (from.state === 'closed' || !this.#hub.answers(to.node)) return;
     this.#push(to, 0, () => this.#lost(from, RESET));
@@ -317,10 +316,10 @@ export class Connection {
     end.end(reason);
   }
 
-  /** Leaves the hub once neither end nor anything under way needs it any more. */
+  /** Unregisters from the hub once both ends are closed and nothing is in flight. */
   #settle(): void {
     if (this.dialler.state !== 'closed' || this.acceptor.state === 'open') return;
-    // An acceptor that is still opening has never heard of the dial, and what is gone cannot tell it.
+    // An acceptor that is still opening has not seen the dial, and never will once nothing is in flight.
     if (this.#broken || (this.#toAcceptor.isEmpty && this.#toDialler.isEmpty)) this.#hub.forget(this);
   }
 }

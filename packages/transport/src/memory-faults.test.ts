@@ -46,7 +46,7 @@ class Pair {
     return this.heard.splice(0);
   }
 
-  /** Lets time pass and says what was heard meanwhile. */
+  /** Advances time and returns the recorded events. */
   after(ms: number): string[] {
     this.time.advance(ms);
     return this.take();
@@ -67,7 +67,7 @@ describe('faults of the memory network', () => {
     const pair = new Pair();
     pair.hub.policy = { route: (from) => (from === 'left' ? Number.POSITIVE_INFINITY : 1) };
     pair.dialled.send(new Uint8Array(80));
-    expect(pair.dialled.bufferedBytes).toBe(0); // Within what the operating system takes.
+    expect(pair.dialled.bufferedBytes).toBe(0); // Fits in the kernel buffer.
     pair.dialled.send(new Uint8Array(80));
     expect(pair.dialled.bufferedBytes).toBe(60);
     pair.accepted?.send(Uint8Array.of(7));
@@ -78,7 +78,7 @@ describe('faults of the memory network', () => {
     expect(pair.dialled.bufferedBytes).toBe(0);
   });
 
-  test('a policy without a way breaks the connection at both ends', () => {
+  test('a missing route breaks the connection at both ends', () => {
     const pair = new Pair();
     pair.hub.policy = { route: () => undefined };
     pair.dialled.send(Uint8Array.of(1));
@@ -89,7 +89,7 @@ describe('faults of the memory network', () => {
     expect(pair.hub.connections).toBe(0);
   });
 
-  test('an end that is not told of a break is half-open until it sends', () => {
+  test('an end that is not notified of a break is half-open until it sends', () => {
     const pair = new Pair();
     expect(pair.hub.breakLinks('left', 'right', ['right'])).toBe(1);
     expect(pair.after(60_000)).toEqual(['right close: the connection was reset']);
@@ -99,7 +99,7 @@ describe('faults of the memory network', () => {
     expect(pair.hub.connections).toBe(0);
   });
 
-  test('a process that ends delivers what it had sent, and hears nothing any more', () => {
+  test('a stopped process delivers what it sent and receives nothing more', () => {
     const pair = new Pair();
     pair.accepted?.send(Uint8Array.of(1));
     pair.dialled.send(Uint8Array.of(2));
@@ -107,10 +107,10 @@ describe('faults of the memory network', () => {
     expect(pair.after(10)).toEqual(['left 1', 'left close: the other end went away']);
     expect(pair.hub.connections).toBe(0);
     pair.left.dial('right:1', '/peer', pair.recorder('again'));
-    expect(pair.after(10_000)).toEqual(['again close: no answer in time']);
+    expect(pair.after(10_000)).toEqual(['again close: connection timed out']);
   });
 
-  test('a machine without power says nothing, until a new process on it answers with a reset', () => {
+  test('a powered-off machine is silent until a new process on it responds with a reset', () => {
     const pair = new Pair();
     pair.right.stop({ silently: true });
     pair.dialled.send(new Uint8Array(500));
@@ -121,27 +121,27 @@ describe('faults of the memory network', () => {
     expect(pair.after(10)).toEqual(['left close: the connection was reset']);
   });
 
-  test('a dial that the network swallows fails in time, and late answers are ignored', () => {
+  test('a stalled dial times out, and late responses are ignored', () => {
     const pair = new Pair();
     pair.hub.policy = { route: (_, to) => (to === 'right' ? Number.POSITIVE_INFINITY : 1) };
     pair.left.dial('right:1', '/peer', pair.recorder('second'));
-    expect(pair.after(5000)).toEqual(['second close: no answer in time']);
+    expect(pair.after(5000)).toEqual(['second close: connection timed out']);
     pair.hub.policy = { route: () => 1 };
     pair.hub.release();
     expect(pair.after(10)).toEqual([]);
   });
 
-  test('a dial whose end is never told still fails in time', () => {
+  test('a dial times out if the connection breaks silently', () => {
     const pair = new Pair();
     pair.hub.policy = { route: (from) => (from === 'right' ? Number.POSITIVE_INFINITY : 1) };
     pair.left.dial('right:1', '/peer', pair.recorder('second'));
     expect(pair.after(2)).toEqual(['right open']);
-    pair.accepted?.close('no'); // Its answer and its close are both on the way, and lost with the break.
+    pair.accepted?.close('no'); // The accept and the close are both in flight, and are lost in the break.
     pair.hub.breakLinks('left', 'right', []);
-    expect(pair.after(6000)).toEqual(['right close: no', 'second close: no answer in time']);
+    expect(pair.after(6000)).toEqual(['right close: no', 'second close: connection timed out']);
   });
 
-  test('damage reaches the copy of the receiver only', () => {
+  test("corruption affects only the receiver's copy", () => {
     const pair = new Pair();
     pair.hub.policy = {
       route: () => 1,
@@ -155,7 +155,7 @@ describe('faults of the memory network', () => {
     expect([...sent]).toEqual([1, 2]);
   });
 
-  test('a node that starts again takes over its name from the process before it', () => {
+  test('restarting a node replaces its previous process', () => {
     const pair = new Pair();
     const again = pair.hub.network('right');
     expect(pair.right.stopped).toBe(true);

@@ -3,29 +3,28 @@ import type { Listener, Network, Socket, SocketHandler, SocketPath, Timers } fro
 import { Connection } from './memory-connection.ts';
 
 /**
- * A network inside one process, for tests and the simulator. It behaves like TCP: a connection delivers in
- * order, exactly once, or breaks; faults are delays, stalls, breaks of one or both ends, and machines that
- * vanish without a word. All delays come from one policy and all waiting goes through the injected timers,
- * so that the same policy and timers give the same run.
+ * An in-process network for tests and the simulator. Like TCP, a connection delivers in order and exactly
+ * once, or breaks. Faults include delays, stalls, resets, half-open connections and silent machine failures.
+ * Runs are deterministic given the policy and the injected timers.
  */
 
 export interface LinkPolicy {
   /**
-   * Milliseconds that these bytes need between two nodes. `Infinity` holds them, and everything behind them
-   * in that direction, until {@link MemoryNetworkHub.release}; undefined breaks the connection. Asked once
-   * for each message, with 0 bytes for the steps of connecting and closing.
+   * Returns the delay between two nodes in milliseconds. `Infinity` holds the message, and all later ones in
+   * that direction, until {@link MemoryNetworkHub.release}; undefined breaks the connection. Called once per
+   * message, with 0 bytes for open and close events.
    */
   route(from: string, to: string, bytes: number): number | undefined;
-  /** May damage the receiver's copy of a message, as a bad cable does. */
+  /** May corrupt the receiver's copy of a message. */
   damage?(from: string, to: string, copy: Uint8Array): void;
 }
 
 export interface MemoryNetworkOptions {
   readonly timers: Timers;
   readonly policy?: LinkPolicy;
-  /** Undelivered bytes of one direction that count as taken by the operating system. */
+  /** The size of the simulated kernel send buffer, per direction. */
   readonly systemBufferBytes?: number;
-  /** A dial that got no answer by then has failed. */
+  /** A dial fails if it gets no response within this time. */
   readonly dialTimeoutMs?: number;
 }
 
@@ -59,14 +58,14 @@ export class MemoryNetworkHub {
     return network;
   }
 
-  /** Asks the policy again about everything that it holds: call it after making the policy kinder. */
+  /** Routes all held messages again. Call it after relaxing the policy. */
   release(): void {
     for (const connection of [...this.#connections]) connection.release();
   }
 
   /**
-   * Breaks every connection between two nodes and returns how many there were. Only the nodes in `told` hear
-   * of it; an end that does not stays half-open until it sends something.
+   * Breaks every connection between two nodes and returns their number. Only the nodes in `told` are
+   * notified; any other end stays half-open until it sends.
    */
   breakLinks(left: string, right: string, told: readonly string[] = [left, right]): number {
     let broken = 0;
@@ -78,7 +77,7 @@ export class MemoryNetworkHub {
     return broken;
   }
 
-  /** Connections that at least one end believes in. */
+  /** The number of connections, including half-open ones. */
   get connections(): number {
     return this.#connections.size;
   }
@@ -88,7 +87,10 @@ export class MemoryNetworkHub {
     return this.#networks.get(network.node) === network && !network.stopped;
   }
 
-  /** @internal What a receiver gets is its own. Small copies share a buffer: the engine takes long to make one. */
+  /**
+   * @internal Copies a message for its receiver. Small copies share a slab, because buffer allocation is
+   * slow.
+   */
   copy(bytes: Uint8Array): Uint8Array {
     const { length } = bytes;
     if (length > SLAB_BYTES / 8) return bytes.slice();
@@ -102,7 +104,7 @@ export class MemoryNetworkHub {
     return copy;
   }
 
-  /** @internal True while a process runs on that node, so that its machine answers strangers with a reset. */
+  /** @internal True while a process runs on the node, so that unexpected packets cause a reset. */
   answers(node: string): boolean {
     return this.#networks.get(node)?.stopped === false;
   }

@@ -5,8 +5,8 @@ import { emptyObject, toPlain } from './cold-value.ts';
 import { scanMsgpack } from './msgpack-scan.ts';
 
 /**
- * MessagePack for messages that are rare enough to be self-describing. Objects go through the library as
- * maps: it renames a key `__proto__`, and takes an object's member `constructor` for its class.
+ * MessagePack codec for control messages. Objects are passed to the library as maps, because it renames the
+ * key `__proto__` and treats a `constructor` member as the object's class.
  */
 export class MsgpackColdCodec implements ColdCodec {
   readonly #packr = new Packr({ useRecords: false, mapsAsObjects: false, moreTypes: false });
@@ -19,7 +19,7 @@ export class MsgpackColdCodec implements ColdCodec {
 
   encode(value: ColdValue): Uint8Array {
     const packed = this.#packr.pack(toPlain(value));
-    // The library hands out a part of a buffer that it goes on using.
+    // The library returns a view of a buffer that it reuses.
     return new Uint8Array(packed);
   }
 
@@ -27,16 +27,16 @@ export class MsgpackColdCodec implements ColdCodec {
     const { members } = scanMsgpack(bytes);
     let decoded: unknown;
     try {
-      // Its own view, because the library attaches a property to what it reads.
+      // Pass a new view, because the library attaches a property to its input.
       decoded = this.#unpackr.unpack(plainBytes(bytes));
     } catch (cause) {
       if (cause instanceof FlotillaError) throw cause;
-      throw new DecodeError(`a cold message cannot be decoded: ${(cause as Error).message}`, {}, { cause });
+      throw new DecodeError(`a control message cannot be decoded: ${(cause as Error).message}`, {}, { cause });
     }
     const found = { members: 0 };
     const value = normalise(decoded, found);
     if (found.members === members) return value;
-    throw new DecodeError('an object of a cold message has the same key twice', { members, found });
+    throw new DecodeError('an object in a control message has the same key twice', { members, found });
   }
 }
 
@@ -57,5 +57,5 @@ function normalise(value: unknown, found: { members: number }): ColdValue {
     found.members += value.size;
     return object;
   }
-  throw new DecodeError(`a cold message decoded to a ${typeof value}, which is not plain data`);
+  throw new DecodeError(`a control message decoded to a ${typeof value}, which is not plain data`);
 }

@@ -2,11 +2,10 @@ import { DecodeError, Reader } from '@flotilla/base';
 import { Budget } from './cold-value.ts';
 
 /**
- * Walks the opcodes of a MessagePack message before the decoder sees it, and allocates nothing for it. What
- * gets through is one whole value of plain data, not too deep, not too many, with every length inside the
- * message. Extensions are refused all alike: the decoder would turn some into regular expressions, errors
- * and typed arrays, and one of them defines records that change the meaning of later numbers.
- * Returns how many members all objects together declare.
+ * Validates a MessagePack message without allocating its values. Accepts exactly one value of plain data,
+ * within the depth and element limits, with every length in bounds. Rejects all extensions: the decoder would
+ * turn some into regular expressions, errors or typed arrays, and the record extension changes the meaning of
+ * later numbers. Returns the total number of declared object members.
  */
 export function scanMsgpack(bytes: Uint8Array): { readonly members: number } {
   const from = new Reader(bytes);
@@ -39,7 +38,7 @@ export function scanMsgpack(bytes: Uint8Array): { readonly members: number } {
     const code = from.u8();
     // In a map, keys are followed by an odd number of values that are still to come.
     if (keyNext && left % 2 === 1 && !isText(code)) {
-      throw new DecodeError(`an object of a cold message has a key that is not text (opcode ${code})`, {
+      throw new DecodeError(`an object in a control message has a key that is not text (opcode ${code})`, {
         code,
       });
     }
@@ -114,7 +113,7 @@ function scanLong(from: Reader, code: number, enter: (count: number, map: boolea
       enter(u32(from), true);
       break;
     default:
-      throw new DecodeError(`a cold message has opcode 0x${code.toString(16)}, which is not plain data`, {
+      throw new DecodeError(`a control message has opcode 0x${code.toString(16)}, which is not plain data`, {
         code,
       });
   }
@@ -131,13 +130,13 @@ function u32(from: Reader): number {
 
 function scanLarge(high: number, low: number): void {
   if (high <= SAFE_HIGH_MAX) return;
-  throw new DecodeError('a cold message has a whole number above 2^53-1', { high, low });
+  throw new DecodeError('a control message has an integer above 2^53-1', { high, low });
 }
 
 function scanSigned(high: number, low: number): void {
   if (high >= 0) scanLarge(high, low);
   // -2^53 itself is not a safe integer.
   else if (high < -SAFE_HIGH_MAX - 1 || (high === -SAFE_HIGH_MAX - 1 && low === 0)) {
-    throw new DecodeError('a cold message has a whole number below -(2^53-1)', { high, low });
+    throw new DecodeError('a control message has an integer below -(2^53-1)', { high, low });
   }
 }

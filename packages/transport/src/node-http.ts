@@ -1,7 +1,7 @@
 import type * as nodeHttp from 'node:http';
 
 /**
- * `node:http`, without importing it. An import reads all its exports, and one of them loads a whole HTTP and WebSocket
- * client that nobody here uses: that took a tenth of the time in which a command or a store starts.
+ * Loads `node:http` without an import. An import evaluates every export, and one of them loads an unused HTTP
+ * and WebSocket client, which adds about 10% to startup time.
  */
 export const http: typeof nodeHttp = process.getBuiltinModule('node:http');

@@ -5,12 +5,12 @@ import { NodeClock, NodeRandom, NodeTimers, nodeJitter } from './node-world.ts';
 
 const makeLab = (): WorldLab => ({ clock: new NodeClock(), timers: new NodeTimers(), until });
 
-clockContract('the clock of the machine', makeLab);
-timersContract('the timers of Node', makeLab);
-randomContract('chance of the operating system', () => new NodeRandom());
+clockContract('NodeClock', makeLab);
+timersContract('NodeTimers', makeLab);
+randomContract('NodeRandom', () => new NodeRandom());
 randomContract('seeded jitter', nodeJitter);
 
-test('stopped timers call nobody any more', async () => {
+test('no callback runs after the timers are stopped', async () => {
   const timers = new NodeTimers();
   let calls = 0;
   timers.set(0, () => calls++);

@@ -2,7 +2,7 @@ import { randomFillSync } from 'node:crypto';
 import { assert, Prng } from '@flotilla/base';
 import type { Clock, Random, TimerId, Timers } from '@flotilla/ports';
 
-/** Time and chance of the machine, for the composition roots: a store process and the client's facade. */
+/** Node.js implementations of the clock, timer and random ports, for the store process and the client. */
 
 export class NodeClock implements Clock {
   monoMs(): number {
@@ -14,7 +14,7 @@ export class NodeClock implements Clock {
   }
 }
 
-/** Node runs a longer timer at once, with a warning, so longer ones go in steps. */
+/** Node fires longer timers immediately, with a warning, so long delays are split into steps. */
 const STEP_MS_MAX = 2 ** 31 - 1;
 
 export class NodeTimers implements Timers {
@@ -52,10 +52,10 @@ export class NodeTimers implements Timers {
   }
 
   #arm(id: TimerId, due: number, callback: () => void): void {
-    // A collector's pause since `due` was worked out makes this negative, which Node complains about on stderr.
+    // A GC pause since `due` was computed can make the delay negative, which Node warns about on stderr.
     const delay = Math.min(STEP_MS_MAX, Math.max(0, Math.ceil(due - performance.now())));
     const timeout = setTimeout(() => {
-      // Node counts from the start of the turn, so it may be up to a millisecond early; the port may not.
+      // Node measures from the start of the turn and can fire up to 1 ms early, which the port forbids.
       if (performance.now() < due) return this.#arm(id, due, callback);
       this.#running.delete(id);
       callback();
@@ -66,7 +66,7 @@ export class NodeTimers implements Timers {
 
 const POOL_WORDS = 256;
 
-/** Unpredictable numbers of the operating system, for names that must not be guessed or collide. */
+/** Cryptographically secure random numbers, for IDs that must be unique and unguessable. */
 export class NodeRandom implements Random {
   readonly #pool = new Uint32Array(POOL_WORDS);
   #next = POOL_WORDS;
@@ -83,13 +83,13 @@ export class NodeRandom implements Random {
     return Math.floor((this.u32() / 0x1_0000_0000) * limit);
   }
 
-  /** Streams that nobody can predict do not shift each other either, so all share one pool. */
+  /** Unpredictable streams need no isolation, so all forks share one pool. */
   fork(_name: string): Random {
     return this;
   }
 }
 
-/** Cheap numbers from a seed that the operating system gave: jitter and timeouts, never names. */
+/** Returns a fast, randomly seeded generator for jitter and timeouts. Do not use it for IDs. */
 export function nodeJitter(): Random {
   return new Prng(new NodeRandom().u32());
 }

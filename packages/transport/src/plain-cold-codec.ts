@@ -3,8 +3,8 @@ import type { ColdCodec, ColdValue } from '@flotilla/ports';
 import { Budget, emptyObject, type PlainValue, toPlain } from './cold-value.ts';
 
 /**
- * The port's second implementation, for tests and the simulator: one tag byte, then the value. It is small
- * enough to see that it is right, which makes it the measure for the other one.
+ * A minimal control codec for tests and the simulator: one tag byte, then the value. It is the reference
+ * implementation against which the MessagePack codec is tested.
  */
 
 const Tag = { null: 0, false: 1, true: 2, number: 3, text: 4, bytes: 5, list: 6, object: 7 } as const;
@@ -51,7 +51,7 @@ function write(out: Writer, value: PlainValue): void {
   }
 }
 
-/** `depth` that a container here would have. */
+/** `depth` is the depth of a container at this position. */
 function read(from: Reader, budget: Budget, depth: number): ColdValue {
   const tag = from.u8();
   switch (tag) {
@@ -72,7 +72,7 @@ function read(from: Reader, budget: Budget, depth: number): ColdValue {
     case Tag.object:
       return readObject(from, budget, depth);
     default:
-      throw new DecodeError(`a cold message has the unknown tag ${tag}`, { tag });
+      throw new DecodeError(`a control message has the unknown tag ${tag}`, { tag });
   }
 }
 
@@ -90,7 +90,7 @@ function readObject(from: Reader, budget: Budget, depth: number): ColdValue {
   const object = emptyObject();
   for (let at = 0; at < count; at++) {
     const key = from.text(from.remaining);
-    if (key in object) throw new DecodeError('an object of a cold message has the same key twice');
+    if (key in object) throw new DecodeError('an object in a control message has the same key twice');
     object[key] = read(from, budget, depth + 1);
   }
   return object;

@@ -1,13 +1,13 @@
 import type { IncomingMessage } from 'node:http';
 
-/** An upgrade that is answered with words instead of a socket. */
+/** The HTTP error response to a rejected WebSocket upgrade. */
 export interface Refusal {
   readonly status: number;
-  /** One line for people: what is missing, and what to do. */
+  /** One human-readable line: what failed and what to do. */
   readonly text: string;
 }
 
-/** What a status means to programs; anything else is only a reason. */
+/** Refusal codes by HTTP status. Other statuses yield only a reason text. */
 const codes: Readonly<Record<number, string>> = {
   401: 'unauthenticated',
   403: 'forbidden',
@@ -16,7 +16,7 @@ const codes: Readonly<Record<number, string>> = {
 
 const TEXT_CHARACTERS_MAX = 300;
 
-/** Reads the answer to an upgrade, as far as it says something, and calls back once. */
+/** Reads a bounded prefix of the response to a rejected upgrade, and calls `done` once. */
 export function readRefusal(
   response: IncomingMessage,
   done: (refusal: string | undefined, reason: string) => void,

@@ -1,18 +1,18 @@
 import { Prng, VirtualTime } from '@flotilla/base';
 import { clockContract, randomContract, timersContract, type WorldLab } from '@flotilla/ports/contract';
 
-/** Beside the real world's tests, because the package of virtual time may not know the ports. */
+/** These tests are here because the package that defines virtual time must not depend on the ports. */
 function makeLab(): WorldLab {
   const time = new VirtualTime();
   return {
     clock: time,
     timers: time,
     until: async (condition) => {
-      while (!condition()) if (!time.runNext()) throw new Error('nothing is left that could happen');
+      while (!condition()) if (!time.runNext()) throw new Error('the condition is false and no timers are pending');
     },
   };
 }
 
 clockContract('the virtual clock', makeLab);
 timersContract('virtual timers', makeLab);
-randomContract('seeded chance', () => new Prng(5));
+randomContract('Prng', () => new Prng(5));

@@ -21,7 +21,7 @@ class FakeStream extends EventEmitter {
   }
 }
 
-describe('connections at the door', () => {
+describe('connection limits', () => {
   let visitors: Visitors;
   let refused: string[];
   beforeEach(() => {
@@ -40,41 +40,41 @@ describe('connections at the door', () => {
   }
   const open = (streams: readonly FakeStream[]) => streams.filter(({ destroyed }) => !destroyed).length;
 
-  test('one address has 64 and not one more, until one of them ends', () => {
+  test('limits concurrent connections per address', () => {
     const streams = come('10.0.0.1', 65, true);
     expect(streams.map(({ destroyed }) => destroyed).lastIndexOf(false)).toBe(63);
     expect(open(streams)).toBe(64);
-    expect(refused).toEqual(['10.0.0.1: 64 connections of its address are open']);
+    expect(refused).toEqual(['10.0.0.1: 64 connections from its address are open']);
     expect(open(come('10.0.0.2', 1))).toBe(1);
     streams[0]?.destroy();
     expect(open(come('10.0.0.1', 2))).toBe(1);
   });
 
-  test('this machine has as many as the store takes in all', () => {
+  test('exempts loopback from the per-address limit', () => {
     expect(open(come('127.0.0.1', 500, true))).toBe(500);
   });
 
-  test('beyond 256 that say nothing the oldest makes room for the newest', () => {
+  test('evicts the oldest of more than 256 pending connections', () => {
     const streams = come('127.0.0.1', 256);
     expect(open(streams)).toBe(256);
     const [late] = come('127.0.0.1', 1);
     expect([streams[0]?.destroyed, streams[1]?.destroyed, late?.destroyed]).toEqual([true, false, false]);
-    expect(refused).toEqual(['127.0.0.1: 256 others came after it']);
+    expect(refused).toEqual(['127.0.0.1: evicted by 256 newer connections']);
   });
 
-  test('4,096 clients leave room for two lanes to each of 1,024 stores, and for probes', () => {
+  test('4,096 clients leave capacity for two lanes to each of 1,024 stores, and for probes', () => {
     const { connectionsMax, strangersMax } = defaultWsTuning;
     expect(connectionsMax - limits.connections).toBeGreaterThanOrEqual(2 * 1024 + strangersMax);
   });
 
-  test('those that became sockets are never the ones that make room', () => {
+  test('never evicts upgraded connections', () => {
     const admitted = come('127.0.0.1', 10, true);
     come('127.0.0.1', 1000);
     expect(open(admitted)).toBe(10);
   });
 });
 
-test('senders are counted by what they cannot choose', () => {
+test('groups senders by IPv4 address or IPv6 /64 prefix', () => {
   expect(senderOf('10.1.2.3')).toBe('10.1.2.3');
   expect(senderOf('::ffff:10.1.2.3')).toBe('10.1.2.3');
   expect(senderOf('2001:db8:1:2:3:4:5:6')).toBe('2001:db8:1:2');

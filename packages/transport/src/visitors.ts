@@ -3,17 +3,17 @@ import { senderOf } from './address.ts';
 import type { WsTuning } from './ws-tuning.ts';
 
 /**
- * Counts connections before a byte of them is read: whoever opens too many costs an accept and a close.
+ * Enforces connection limits before any data is read, so an excess connection costs only an accept and a
+ * close.
  *
- * A stranger is a connection that has not become a socket. When there are too many, the oldest one goes and the
- * new one stays: an honest client is through in some milliseconds, and is not locked out by others that open
- * connections and say nothing.
+ * A connection is pending until it upgrades to a WebSocket. At the limit the oldest pending connection is
+ * evicted: a legitimate client upgrades within milliseconds, so idle connections cannot lock it out.
  */
 export class Visitors {
   readonly #tuning: WsTuning;
   readonly #turnedAway: (remoteAddress: string, why: string) => void;
   readonly #bySender = new Map<string, number>();
-  /** In order of their coming. By address and port, because TLS hands up another object than came in. */
+  /** In arrival order. Keyed by address and port, because TLS wraps the accepted socket in another object. */
   readonly #strangers = new Map<string, NetSocket>();
 
   constructor(tuning: WsTuning, turnedAway: (remoteAddress: string, why: string) => void) {
@@ -26,7 +26,7 @@ export class Visitors {
     if (!this.#count(stream, remote)) {
       this.#turnedAway(
         remote,
-        `${this.#tuning.connectionsPerAddressMax} connections of its address are open`,
+        `${this.#tuning.connectionsPerAddressMax} connections from its address are open`,
       );
       stream.destroy();
       return;
@@ -39,7 +39,7 @@ export class Visitors {
     if (this.#strangers.size <= this.#tuning.strangersMax) return;
     const [oldestKey, oldest] = this.#strangers.entries().next().value as [string, NetSocket];
     this.#strangers.delete(oldestKey);
-    this.#turnedAway(oldest.remoteAddress ?? '', `${this.#tuning.strangersMax} others came after it`);
+    this.#turnedAway(oldest.remoteAddress ?? '', `evicted by ${this.#tuning.strangersMax} newer connections`);
     oldest.destroy();
   }
 
@@ -51,7 +51,7 @@ export class Visitors {
     for (const stream of this.#strangers.values()) stream.destroy();
   }
 
-  /** False if the sender has all that it may have. */
+  /** Returns false if the source address is at its limit. */
   #count(stream: NetSocket, remote: string): boolean {
     const sender = senderOf(remote);
     if (sender === undefined) return true;

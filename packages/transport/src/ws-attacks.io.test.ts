@@ -8,7 +8,7 @@ import { TestNetwork, until } from '../contract/real-lab.ts';
 import { WsNetwork } from './ws-network.ts';
 import { defaultWsTuning } from './ws-tuning.ts';
 
-/** A raw connection that writes down what comes back. */
+/** A raw TCP connection that records what it receives. */
 class Raw {
   readonly socket: NetSocket;
   text = '';
@@ -50,7 +50,7 @@ function wsFrame(opcode: number, payload: Uint8Array, fin = true): Buffer {
   return Buffer.concat([head, payload]);
 }
 
-describe('sockets and their attackers', () => {
+describe('WebSocket limits and invalid input', () => {
   let network: TestNetwork;
   let port: number;
   let accepted: { readonly socket: Socket; readonly heard: (Uint8Array | string)[] }[];
@@ -90,7 +90,7 @@ describe('sockets and their attackers', () => {
   });
   afterEach(() => network.closeAll());
 
-  /** A WebSocket of the library, and the code that it is closed with. */
+  /** Opens a ws client and records its close code. */
   async function client(path = '/peer', options: ClientOptions = {}, protocol = 'flotilla.v1') {
     const ws = new WebSocket(`ws://127.0.0.1:${port}${path}`, protocol, {
       perMessageDeflate: false,
@@ -110,7 +110,7 @@ describe('sockets and their attackers', () => {
     return state;
   }
 
-  test('a client that sends without end gets a small part of each turn of the loop', async () => {
+  test('limits the bytes read from one client per turn', async () => {
     const eager = await client('/client');
     accepted[0]?.socket.vouch('customer');
     const heard = accepted[0]?.heard ?? [];
@@ -128,12 +128,12 @@ describe('sockets and their attackers', () => {
       };
       turn();
     });
-    // What was read before the pause took hold comes on top.
+    // Allow for data read before the pause takes effect.
     expect(most * message.length).toBeLessThanOrEqual(3 * defaultWsTuning.turnBytesMax);
     expect(most).toBeGreaterThan(0);
   });
 
-  test('a request with a body is answered, and its connection closed: no request needs one', async () => {
+  test('responds to a request with a body and closes its connection', async () => {
     const raw = new Raw(port, 'GET /livez HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nhello');
     await until(() => raw.ended);
     expect(raw.status).toBe('200');
@@ -142,7 +142,7 @@ describe('sockets and their attackers', () => {
   });
 
   for (const expectation of ['x', '100-continue']) {
-    test(`a request that expects ${expectation} is neither asked for its body nor read to its end`, async () => {
+    test(`responds to "Expect: ${expectation}" and closes without reading the body`, async () => {
       const head = `POST /livez HTTP/1.1\r\nHost: x\r\nExpect: ${expectation}\r\nTransfer-Encoding: chunked`;
       const raw = new Raw(port, `${head}\r\n\r\n`);
       await until(() => raw.ended);
@@ -151,7 +151,7 @@ describe('sockets and their attackers', () => {
     });
   }
 
-  test('HTTP shares the port, and the socket paths tell browsers what they are', async () => {
+  test('serves HTTP on the same port, and 426 on WebSocket paths', async () => {
     const page = await fetch(`http://127.0.0.1:${port}/livez`);
     expect(await page.text()).toBe('you asked for /livez');
     expect((await fetch(`http://127.0.0.1:${port}/peer`)).status).toBe(426);
@@ -175,7 +175,7 @@ describe('sockets and their attackers', () => {
     ['with an Origin header, as browsers send it', upgrade([PROTOCOL, 'Origin: http://evil.example']), '403'],
     ['with the old Origin header', upgrade([PROTOCOL, 'Sec-WebSocket-Origin: http://evil.example']), '403'],
     ['on another path', upgrade([PROTOCOL], '/elsewhere'), '404'],
-    ['on a path that only begins right', upgrade([PROTOCOL], '/peer/x'), '404'],
+    ['on a subpath of /peer', upgrade([PROTOCOL], '/peer/x'), '404'],
     ['that is not HTTP', 'hello there\r\n\r\n', '400'],
   ];
   for (const [what, opening, status] of refusals) {
@@ -187,14 +187,14 @@ describe('sockets and their attackers', () => {
     });
   }
 
-  test('a web page may come as a client if it is listed, and never as a store', async () => {
+  test('a listed origin may open /client but not /peer', async () => {
     const origin = 'https://listed.example';
     expect((await client('/client', { origin })).open).toBe(true);
     expect((await client('/peer', { origin })).error).toMatch(/403/);
     expect((await client('/client', { origin: 'https://evil.example' })).error).toMatch(/403/);
   });
 
-  test('only a page of this very store may watch the cluster', async () => {
+  test('only a same-origin page may open /console/live', async () => {
     const own = `http://127.0.0.1:${port}`;
     expect((await client('/console/live', { origin: own })).open).toBe(true);
     expect((await client('/client', { origin: own })).error).toMatch(/403/);
@@ -203,7 +203,7 @@ describe('sockets and their attackers', () => {
     }
   });
 
-  test('a site that has pointed its name at the loopback address may not watch, unless it is listed', async () => {
+  test('rejects DNS rebinding to loopback unless the origin is listed', async () => {
     const watch = (origin: string) =>
       client('/console/live', { origin, headers: { host: new URL(origin).host } });
     expect((await watch(`http://localhost.evil.example:${port}`)).error).toMatch(/403/);
@@ -212,21 +212,21 @@ describe('sockets and their attackers', () => {
     }
   });
 
-  test('the subprotocol may stand among others', async () => {
+  test('selects the subprotocol from a list', async () => {
     const raw = new Raw(port, upgrade(['Sec-WebSocket-Protocol: chat, flotilla.v1']));
     await until(() => raw.text.includes('\r\n\r\n'));
     expect(raw.text).toContain('Sec-WebSocket-Protocol: flotilla.v1');
     raw.socket.destroy();
   });
 
-  test('compression is never agreed on, so that no small message can grow (X3)', async () => {
+  test('never negotiates compression, which prevents decompression bombs', async () => {
     const raw = new Raw(port, upgrade([PROTOCOL, 'Sec-WebSocket-Extensions: permessage-deflate']));
     await until(() => raw.text.includes('\r\n\r\n'));
     expect(raw.text).not.toContain('Extensions');
     raw.socket.destroy();
   });
 
-  test('an upgrade that dribbles in is cut off in time, and so is a connection that says nothing (X4)', async () => {
+  test('times out slow upgrades and idle connections', async () => {
     const dribbling = new Raw(port, 'GET /peer HTTP/1.1\r\nHost: x\r\n');
     const dribble = setInterval(() => dribbling.socket.write('X: y\r\n'), 20);
     const mute = new Raw(port);
@@ -236,7 +236,7 @@ describe('sockets and their attackers', () => {
     expect(accepted).toHaveLength(0);
   });
 
-  test('idle connections are capped, and places become free again (X5)', async () => {
+  test('limits idle connections and frees their slots', async () => {
     const many = Array.from({ length: 40 }, () => new Raw(port));
     await until(() => many.filter((raw) => raw.ended).length >= 20);
     expect(many.filter((raw) => raw.ended).length).toBeLessThan(40);
@@ -246,7 +246,7 @@ describe('sockets and their attackers', () => {
     good.ws.terminate();
   });
 
-  test('there are places for so many connections and not one more, until one of them ends', async () => {
+  test('limits the total number of concurrent connections', async () => {
     const clients = [];
     for (let number = 0; number < 31; number++) clients.push(await client());
     expect(clients.filter((state) => state.open)).toHaveLength(30);
@@ -258,10 +258,10 @@ describe('sockets and their attackers', () => {
   });
 
   test.runIf(process.platform === 'linux')(
-    'a machine that is gone is noticed after 30 silent seconds',
+    'enables TCP keepalive with a 30-second delay',
     async () => {
       const { ws } = await client('/client');
-      // `02:` is a timer that will ask whether the other end is there, followed by hundredths of a second.
+      // `02:` is the keepalive timer, followed by its remaining time in hundredths of a second.
       const local = `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')}`;
       const timers = readFileSync('/proc/net/tcp', 'utf8')
         .split('\n')
@@ -275,7 +275,7 @@ describe('sockets and their attackers', () => {
     },
   );
 
-  test('a connection may ask again after its answer, and is cut if it does so before', async () => {
+  test('allows sequential HTTP requests and disconnects on pipelining', async () => {
     let asked = 0;
     const slow = new TestNetwork({
       onHttpRequest: (_request, response) => {
@@ -303,17 +303,17 @@ describe('sockets and their attackers', () => {
     await slow.closeAll();
   });
 
-  test('text is closed with 1003 and never handed up', async () => {
+  test('closes with 1003 on a text message and does not deliver it', async () => {
     const state = await client();
     state.ws.send('text');
     state.ws.send(Uint8Array.of(1));
     await until(() => state.code !== 0);
     expect(state.code).toBe(1003);
     await until(() => accepted[0]?.heard.length === 1);
-    expect(accepted[0]?.heard).toEqual(['only binary messages are spoken here']);
+    expect(accepted[0]?.heard).toEqual(['only binary messages are supported']);
   });
 
-  test('a first message has room for a greeting, and is not gathered beyond that', async () => {
+  test('limits the size of the first message', async () => {
     const { greetingBytesMax } = defaultWsTuning;
     const polite = await client();
     // The header of the message counts, too.
@@ -328,7 +328,7 @@ describe('sockets and their attackers', () => {
     expect(accepted[1]?.heard).toEqual([`its first message has more than ${greetingBytesMax} bytes`]);
   });
 
-  test('a message of the limit passes and one byte more is closed with 1009, by path (X1)', async () => {
+  test("accepts a message at the path's size limit and closes with 1009 above it", async () => {
     for (const [path, bytes] of [
       ['/peer', limits.peerFrameBytes],
       ['/client', limits.clientFrameBytes],
@@ -353,7 +353,7 @@ describe('sockets and their attackers', () => {
     expect(typeof accepted[0]?.heard[0]).toBe('string');
   });
 
-  test('a message may come in 32 pieces, and at the next one the connection is closed (X2)', async () => {
+  test('accepts 32 fragments per message and closes on the 33rd', async () => {
     const raw = new Raw(port, upgrade([PROTOCOL]));
     await until(() => accepted.length === 1);
     const heard = accepted[0]?.heard as (Uint8Array | string)[];
@@ -367,7 +367,7 @@ describe('sockets and their attackers', () => {
     expect(heard[1]).toMatch(/fragments/);
   });
 
-  test('headers may have 8 KiB in all, and not more', async () => {
+  test('limits headers to 8 KiB', async () => {
     const roomy = new Raw(port, upgrade([PROTOCOL, `X: ${'y'.repeat(7900)}`]));
     await until(() => roomy.text.includes('\r\n\r\n'));
     expect(roomy.status).toBe('101');
@@ -377,7 +377,7 @@ describe('sockets and their attackers', () => {
     expect(tooMuch.status).toBe('431');
   });
 
-  test('garbage after the upgrade closes that socket and leaves the others', async () => {
+  test('garbage after the upgrade closes only that socket', async () => {
     const good = await client();
     for (let byte = 0; byte < 256; byte += 5) {
       const raw = new Raw(port, upgrade([PROTOCOL]));
@@ -392,7 +392,7 @@ describe('sockets and their attackers', () => {
     good.ws.terminate();
   });
 
-  test('a connection that breaks in the middle of a message hands nothing up (N10)', async () => {
+  test('does not deliver a partial message after a reset', async () => {
     const raw = new Raw(port, upgrade([PROTOCOL]));
     await until(() => accepted.length === 1);
     raw.socket.write(wsFrame(2, new Uint8Array(5000)).subarray(0, 1000));
@@ -401,13 +401,13 @@ describe('sockets and their attackers', () => {
     expect(typeof accepted[0]?.heard[0]).toBe('string');
   });
 
-  test('a reader that takes nothing is closed when 16 MiB wait for it (O3)', async () => {
+  test('disconnects a stalled reader when 16 MiB are buffered', async () => {
     const raw = new Raw(port, upgrade([PROTOCOL]));
     await until(() => accepted.length === 1);
     raw.socket.pause();
     const { socket, heard } = accepted[0] as (typeof accepted)[number];
     let sent = 0;
-    // The kernel takes some megabytes of its own before anything waits.
+    // The kernel buffers several megabytes first.
     while (heard.length === 0 && sent < 200) {
       socket.send(new Uint8Array(1024 * 1024));
       sent++;
@@ -418,7 +418,7 @@ describe('sockets and their attackers', () => {
     raw.socket.destroy();
   });
 
-  test('a server that accepts and never answers the upgrade is given up in time', async () => {
+  test('a dial times out if the server never completes the upgrade', async () => {
     const { createServer } = await import('node:net');
     const streams: NetSocket[] = [];
     const server = createServer((stream) => {
@@ -442,7 +442,7 @@ describe('sockets and their attackers', () => {
     await new Promise((resolve) => server.close(resolve));
   });
 
-  test('a port in use says what to do, with a code', async () => {
+  test('a port in use fails with an error code and advice', async () => {
     const failures: (Error & { readonly code?: string })[] = [];
     network.listen(
       `127.0.0.1:${port}`,
@@ -467,7 +467,7 @@ describe('sockets and their attackers', () => {
     expect(failures[1]?.message).toMatch(/write host:port/);
   });
 
-  test('everything sent in one turn leaves in few pieces', async () => {
+  test('coalesces the messages sent in one turn', async () => {
     const raw = new Raw(port, upgrade([PROTOCOL]));
     await until(() => accepted.length === 1 && raw.text.includes('\r\n\r\n'));
     raw.text = '';

@@ -14,27 +14,30 @@ import { WsSocket } from './ws-socket.ts';
 import { payloadBytesMax, SUBPROTOCOL, type WsTuning, wsTuning } from './ws-tuning.ts';
 
 export interface WsNetworkOptions {
-  /** Answers plain HTTP requests on the same port; without it they get 404. */
+  /** Handles plain HTTP requests on the same port. Without it they get 404. */
   readonly onHttpRequest?: (request: IncomingMessage, response: ServerResponse) => void;
   /**
-   * Encrypts everything, and lets only stores of the own cluster reach `/peer`. Asked for every connection:
-   * another answer counts from the next one on, and those that are open stay.
+   * Enables TLS and restricts `/peer` to stores of this cluster. Called for every new connection, so a
+   * changed identity does not affect open ones.
    */
   readonly identity?: (() => TlsIdentity) | undefined;
-  /** Web pages that may open `/client`, as browsers name them: `https://shop.example`. Others are refused. */
+  /** Browser origins that may open `/client`, such as `https://shop.example`. All others are refused. */
   readonly origins?: readonly string[] | undefined;
-  /** Why whoever asks for `/client` may not have it; undefined lets it pass. `openClients` counts all sockets except those of peers. */
+  /**
+   * Returns a refusal for a `/client` upgrade, or undefined to allow it. `openClients` counts all non-peer
+   * sockets.
+   */
   readonly refuseClient?:
     | ((request: IncomingMessage, openClients: number) => Refusal | undefined)
     | undefined;
-  /** Told of everybody who was turned away before a handshake, with the reason. */
+  /** Called with the reason when a connection is rejected before the handshake. */
   readonly onTurnedAway?: ((remoteAddress: string, why: string) => void) | undefined;
-  /** Shown to the stores that a client dials; asked for every dial. */
+  /** Returns the bearer token that a client sends. Called for every dial. */
   readonly token?: (() => string) | undefined;
   readonly tuning?: Partial<WsTuning>;
 }
 
-/** What the types of ws do not list yet, though ws 8.23.0 documents and reads it. */
+/** An option that ws 8.23.0 supports but its type declarations omit. */
 interface MoreClientOptions extends ClientOptions {
   readonly closeTimeout: number;
 }
@@ -78,11 +81,11 @@ export class WsNetwork implements Network {
       handshakeTimeout: tuning.handshakeTimeoutMs,
       closeTimeout: tuning.closeTimeoutMs,
       skipUTF8Validation: true,
-      // Masks keep scripts in browsers from forging traffic for careless proxies. No browser is here, and a
-      // mask of zeros saves a copy of every message on this side and a pass over it on the other.
+      // Masking keeps browser scripts from poisoning proxies, which does not apply here. A zero mask saves
+      // the sender a copy of every message and the receiver a pass over it.
       generateMask: (mask) => mask.fill(0),
       createConnection: (() => stream) as typeof connect,
-      // Not a byte, and above all no token, for a store that has not proved to be one.
+      // Send nothing, especially not the token, until the server's certificate is verified.
       finishRequest: (request: ClientRequest) => {
         if (isSecure) stream.once('secureConnect', () => request.end());
         else request.end();
@@ -94,7 +97,7 @@ export class WsNetwork implements Network {
     ws.once('unexpected-response', (_request, response) => {
       readRefusal(response, (refusal, reason) => socket.refused(refusal, reason));
     });
-    // The timeout of ws starts anew with every byte that arrives; this one does not.
+    // The ws timeout restarts with every received byte; this one is absolute.
     const timeout = setTimeout(() => socket.terminate(), tuning.handshakeTimeoutMs);
     ws.once('close', () => clearTimeout(timeout));
     ws.once('open', () => {
@@ -122,9 +125,10 @@ export class WsNetwork implements Network {
         : connectTls({
             ...target,
             secureContext: identity.context,
-            // The default yields to NODE_TLS_REJECT_UNAUTHORIZED, which an application may have set for others.
+            // The default honours NODE_TLS_REJECT_UNAUTHORIZED, which the application may have set for other
+            // connections.
             rejectUnauthorized: true,
-            // For proxies that choose by name and pass everything on; the store itself does not look at it.
+            // SNI is for TLS passthrough proxies; the store ignores it.
             ...(isIP(host) === 0 ? { servername: host } : {}),
             checkServerIdentity: (_host, certificate) => objectionTo(certificate, identity.name, path),
           });
@@ -132,7 +136,9 @@ export class WsNetwork implements Network {
   }
 }
 
-/** A socket that never was: an address that cannot be dialled fails like one that does not answer. */
+/**
+ * Returns a socket that closes in the next turn, so that an invalid address fails like an unreachable one.
+ */
 function failLater(remoteAddress: string, reason: string, handler: SocketHandler): Socket {
   let told = false;
   const tell = (text: string): void => {

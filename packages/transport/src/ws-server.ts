@@ -18,11 +18,11 @@ import type { WsNetworkOptions } from './ws-network.ts';
 import { WsSocket } from './ws-socket.ts';
 import { payloadBytesMax, SUBPROTOCOL, type WsTuning } from './ws-tuning.ts';
 
-/** Room for a hello and some small requests. */
+/** Enough for a hello and a few small requests. */
 const FREE_BYTES = 16 * 1024;
-/** The hello of a store brings its address book: some 90 bytes for each of up to 1,024 stores. */
+/** A peer's hello includes its address book: about 90 bytes for each of up to 1,024 stores. */
 const PEER_FREE_BYTES = 128 * 1024;
-/** What no name server has a say in. */
+/** Hosts that are not resolved through DNS: localhost and IP literals. */
 const UNOWNED_HOST = /^(([\w-]+\.)*localhost|[\d.]+|\[[\da-f:.]+\])(:\d+)?$/i;
 
 export interface ListenRequest
@@ -33,7 +33,7 @@ export interface ListenRequest
   readonly done: (result: { readonly listener: Listener } | { readonly failure: Error }) => void;
 }
 
-/** One port for sockets and HTTP. Calls `done` once: with the listener, or with why there is none. */
+/** Serves WebSocket and HTTP on one port. Calls `done` once, with the listener or the failure. */
 export function listenWs(request: ListenRequest): void {
   let host: string;
   let port: number;
@@ -51,8 +51,7 @@ export function listenWs(request: ListenRequest): void {
   server.once('error', failed);
   server.listen({ host, port }, () => {
     server.removeListener('error', failed);
-    // Errors from here on concern one connection that could not be accepted, for example for want of file
-    // descriptors; the port stays open and the others go on.
+    // Later errors are failures to accept one connection, for example EMFILE. The listener stays open.
     server.on('error', () => {});
     listener.address = formatAddress(host, (server.address() as AddressInfo).port);
     request.done({ listener });
@@ -70,7 +69,7 @@ class WsListener implements Listener {
   readonly #upgraders: Readonly<Record<SocketPath, WebSocketServer>>;
   readonly #visitors: Visitors;
   readonly #sockets = new Set<WsSocket>();
-  /** The latest of each connection. */
+  /** The latest response on each connection. */
   readonly #responses = new WeakMap<NetSocket, ServerResponse>();
   readonly #turns = new LoopTurns();
   readonly #strangers: Allowance;
@@ -98,7 +97,7 @@ class WsListener implements Listener {
       request.onTurnedAway?.(dropped?.remoteAddress ?? '?', why);
     });
     this.server.on('connection', (stream: NetSocket) => this.#visitors.enter(stream));
-    // Left to itself, Node asks for the body, or answers 417 and reads on, past all that `#serve` guards against.
+    // By default Node sends 100 or 417 and keeps reading, which bypasses the checks in `#serve`.
     for (const event of ['checkContinue', 'checkExpectation'] as const) {
       this.server.on(event, (incoming, response) => this.#serve(incoming, response));
     }
@@ -111,7 +110,8 @@ class WsListener implements Listener {
       return;
     }
     this.#closed = true;
-    // Those that do not answer the close in time are destroyed by ws; plain HTTP is not waited for.
+    // ws destroys sockets that do not complete the close handshake in time. Plain HTTP connections close
+    // immediately.
     this.server.close(() => done());
     for (const socket of this.#sockets) socket.closeGoingAway('the store is stopping');
     this.#visitors.closeStrangers();
@@ -119,8 +119,8 @@ class WsListener implements Listener {
   }
 
   #serve(incoming: IncomingMessage, response: ServerResponse): void {
-    // One packet holds some two thousand requests, and Node hands them over in one turn. Nobody needs to ask again
-    // before the answer, and who does gets none.
+    // Disconnect clients that pipeline requests: one read can hold about 2,000, and Node delivers them all in
+    // one turn.
     const { socket } = incoming;
     if (socket.destroyed) return;
     if (this.#responses.get(socket)?.writableFinished === false) {
@@ -128,17 +128,17 @@ class WsListener implements Listener {
       return;
     }
     this.#responses.set(socket, response);
-    // No request here needs a body, and with the connection ends the reading of it.
+    // No route takes a body. Closing the connection stops Node from reading it.
     if (hasBody(incoming)) response.setHeader('connection', 'close');
     const path = pathOf(incoming);
     if (Object.hasOwn(this.#upgraders, path)) {
       response.writeHead(426, { connection: 'close', 'content-type': 'text/plain' });
-      response.end(`${path} speaks WebSocket only\n`);
+      response.end(`${path} requires a WebSocket upgrade\n`);
     } else if (this.#request.onHttpRequest !== undefined) {
       this.#request.onHttpRequest(incoming, response);
     } else {
       response.writeHead(404, { 'content-type': 'text/plain' });
-      response.end('nothing here\n');
+      response.end('not found\n');
     }
   }
 
@@ -153,7 +153,7 @@ class WsListener implements Listener {
         ? isOwnPage(String(origin), headers.host) && (isListed || !this.#mayBeRebound(incoming))
         : path === '/client' && isListed;
     if (origin !== undefined && !isWelcome) {
-      return { status: 403, text: 'web pages may not come here unless the store lists them' };
+      return { status: 403, text: 'this origin is not allowed by the store' };
     }
     if (!offersSubprotocol(incoming)) return { status: 400, text: `the subprotocol must be ${SUBPROTOCOL}` };
     return path === '/peer'
@@ -167,21 +167,21 @@ class WsListener implements Listener {
     return isLoopback && this.#request.identity === undefined && !UNOWNED_HOST.test(headers.host ?? '');
   }
 
-  /** Between stores TLS is mutual. Who the other one is in the cluster is settled by the handshake above this. */
+  /** Requires mutual TLS between stores. The peer handshake then checks the store ID. */
   #refusePeer({ socket }: IncomingMessage): Refusal | undefined {
     const identity = this.#request.identity?.();
     if (identity === undefined) return undefined;
     const theirs = provenName(socket);
     if (theirs?.role === 'store' && theirs.cluster === identity.name?.cluster) return undefined;
-    const found = theirs === undefined ? noProofBecause(socket) : `speaks for ${certificateNameText(theirs)}`;
+    const found = theirs === undefined ? noProofBecause(socket) : `identifies ${certificateNameText(theirs)}`;
     this.#request.onTurnedAway?.(socket.remoteAddress ?? '?', `its certificate ${found}`);
-    return { status: 403, text: 'only stores of this cluster may come here, with a certificate' };
+    return { status: 403, text: '/peer requires a store certificate of this cluster' };
   }
 
   #upgrade(incoming: IncomingMessage, duplex: Duplex, head: Buffer): void {
     const stream = duplex as NetSocket;
     stream.on('error', () => {}); // Reported by its close.
-    // Node hands over the rest of a packet even after `#serve` has cut its sender off.
+    // Node delivers the remaining buffered requests even after `#serve` has destroyed the socket.
     if (stream.destroyed) return;
     const path = pathOf(incoming);
     const refusal = this.#refusal(incoming, path);
@@ -236,10 +236,11 @@ function makeServer(
     connectionsCheckingInterval: tuning.checkIntervalMs,
     maxHeaderSize: tuning.headerBytesMax,
     noDelay: true,
-    // Clients ping only while they wait for something, and one whose machine is gone would keep its place for ever.
+    // Idle clients do not ping, so without TCP keepalive the connection of a dead machine would stay open
+    // forever.
     keepAlive: true,
     keepAliveInitialDelay: tuning.keepAliveMs,
-    // Some probes offer to go on with HTTP/2. They are answered as they asked.
+    // Some health probes offer an HTTP/2 upgrade. Serve them as plain HTTP.
     shouldUpgradeCallback: (request: IncomingMessage) =>
       request.headers.upgrade?.toLowerCase() === 'websocket',
   };
@@ -250,13 +251,13 @@ function makeServer(
       ...options,
       ...current.options,
       handshakeTimeout: tuning.headersTimeoutMs,
-      // Asked of everybody, demanded where the path needs it: probes and clients with a token have none.
+      // Always request a certificate, but require it per path: health probes and token clients have none.
       requestCert: true,
       rejectUnauthorized: false,
     },
     serve,
   );
-  // Before the listener of the server itself, which begins the handshake.
+  // Must run before the server's own listener, which starts the TLS handshake.
   server.prependListener('connection', () => {
     const latest = identity();
     if (latest === current) return;
@@ -291,7 +292,7 @@ function pathOf(incoming: IncomingMessage): string {
   return query === -1 ? url : url.slice(0, query);
 }
 
-/** Served by this very address, as the browser saw it. */
+/** Returns whether the request is same-origin. */
 function isOwnPage(origin: string, host: string | undefined): boolean {
   return host !== undefined && (origin === `http://${host}` || origin === `https://${host}`);
 }
@@ -306,7 +307,7 @@ function refuse(stream: NetSocket, { status, text }: Refusal): void {
   stream.end(
     `HTTP/1.1 ${status} ${http.STATUS_CODES[status]}\r\nConnection: close\r\nContent-Type: text/plain\r\n` +
       `Content-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`,
-    // A stranger that does not read its refusal must not keep the connection.
+    // Do not wait for the client to read the response or close the connection.
     () => stream.destroy(),
   );
 }

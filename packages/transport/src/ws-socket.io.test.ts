@@ -5,7 +5,7 @@ import { type WebSocket, WebSocketServer } from 'ws';
 import { until } from '../contract/real-lab.ts';
 import { WsNetwork } from './ws-network.ts';
 
-test('the bytes of a message are counted before it is whole', async () => {
+test('counts the bytes of a partially received message', async () => {
   const server = new WebSocketServer({ host: '127.0.0.1', port: 0 });
   onTestFinished(() => server.close());
   await once(server, 'listening');

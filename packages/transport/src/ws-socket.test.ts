@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import type { WebSocket } from 'ws';
 import { WsSocket } from './ws-socket.ts';
 
-/** `calls`: the sizes of the messages that each call into the system took. */
+/** `calls` holds the message sizes of each write to the stream. */
 function opened(): { readonly socket: WsSocket; readonly calls: number[][] } {
   const calls: number[][] = [];
   const stream = new Writable({
@@ -27,7 +27,7 @@ function callbackEnded(): Promise<void> {
   return new Promise((resolve) => process.nextTick(resolve));
 }
 
-test('messages of one callback leave together, at its end', async () => {
+test('writes the messages of one callback together when it ends', async () => {
   const { socket, calls } = opened();
   for (const bytes of [100, 923]) socket.send(new Uint8Array(bytes));
   expect(calls).toEqual([]);
@@ -35,7 +35,7 @@ test('messages of one callback leave together, at its end', async () => {
   expect(calls).toEqual([[100, 923]]);
 });
 
-test('what is flushed leaves at once, and what follows gathers again', async () => {
+test('flush writes immediately, and later messages are batched again', async () => {
   const { socket, calls } = opened();
   socket.flush();
   for (const bytes of [100, 924]) socket.send(new Uint8Array(bytes));

@@ -5,7 +5,7 @@ import type { WebSocket } from 'ws';
 import { Intake, type IntakeRules } from './intake.ts';
 import { provenName } from './tls/proof.ts';
 
-/** Close codes of RFC 6455 that we give; ws itself gives 1002, 1007, 1008 and 1009. */
+/** The RFC 6455 close codes sent here. ws itself sends 1002, 1007, 1008 and 1009. */
 const NORMAL = 1000;
 const GOING_AWAY = 1001;
 const NO_TEXT = 1003;
@@ -13,7 +13,7 @@ const NO_TEXT = 1003;
 /** A reason must fit a control frame. */
 const REASON_BYTES_MAX = 123;
 
-/** One WebSocket as the port sees it. Its handler is told of the close exactly once. */
+/** Adapts a WebSocket to the socket port. The handler's `onClose` is called exactly once. */
 export class WsSocket implements Socket {
   readonly remoteAddress: string;
   provenStoreId: StoreId | undefined;
@@ -23,12 +23,12 @@ export class WsSocket implements Socket {
   /** Known once connected; used to write a whole turn with one system call. */
   #stream: NetSocket | undefined;
   #corked = false;
-  /** Only where this end has accepted. */
+  /** Set only for accepted sockets. */
   #intake: Intake | undefined;
-  /** Watches what comes until the first message is whole. */
+  /** Enforces the size limit until the first message is complete. */
   #greeting: (() => void) | undefined;
   #opened = false;
-  /** Our own reason, once this end wants to close. Nothing is handed up after that but the close. */
+  /** The local close reason. Once it is set, the handler receives only `onClose`. */
   #closing: string | undefined;
   #failure: string | undefined;
   #refusal: string | undefined;
@@ -44,7 +44,7 @@ export class WsSocket implements Socket {
     ws.on('close', (code, text) => this.#closed(code, text.toString()));
   }
 
-  /** The handler of a socket that is dialling; it will hear `onOpen`. */
+  /** Sets the handler. Must be called before the open event is delivered. */
   attach(handler: SocketHandler): void {
     this.#handler = handler;
   }
@@ -56,7 +56,10 @@ export class WsSocket implements Socket {
     if (name?.role === 'store') this.provenStoreId = name.id;
   }
 
-  /** Cuts the other end off if its first message is larger than this; it is not gathered before that. */
+  /**
+   * Terminates the connection as soon as its first message exceeds `bytesMax`, without buffering the
+   * remainder.
+   */
   limitGreeting(bytesMax: number): void {
     const stream = this.#stream;
     if (stream === undefined) return;
@@ -78,7 +81,7 @@ export class WsSocket implements Socket {
   limitIntake(rules: IntakeRules): void {
     if (this.#stream === undefined) return;
     this.#intake = new Intake(this.#ws, this.#stream, rules, () => {
-      this.#failure ??= `it was read slowly for ${rules.waitMsMax} ms and asked for nothing that can be answered`;
+      this.#failure ??= `it was throttled for ${rules.waitMsMax} ms without sending a valid request`;
       this.terminate();
     });
   }
@@ -87,7 +90,7 @@ export class WsSocket implements Socket {
     this.#intake?.vouch(standing);
   }
 
-  /** The other end answered the upgrade with something else. */
+  /** Handles a rejected upgrade. */
   refused(refusal: string | undefined, reason: string): void {
     this.#refusal = refusal;
     this.#failure ??= reason;
@@ -112,7 +115,7 @@ export class WsSocket implements Socket {
     this.#cork();
     this.#ws.send(bytes);
     if (this.#ws.bufferedAmount > this.#bufferedBytesMax) {
-      this.#failure = `the other end reads too slowly: more than ${this.#bufferedBytesMax} bytes wait for it`;
+      this.#failure = `the other end reads too slowly: more than ${this.#bufferedBytesMax} bytes are buffered`;
       this.terminate();
     }
   }
@@ -142,10 +145,7 @@ export class WsSocket implements Socket {
     this.#ws.close(code, fitReason(reason));
   }
 
-  /**
-   * Everything that is sent while one callback runs leaves together: one system call for a whole turn of
-   * the host instead of two for each frame.
-   */
+  /** Batches everything sent during one callback into one system call, instead of two per frame. */
   #cork(): void {
     const stream = this.#stream;
     if (this.#corked || stream === undefined) return;
@@ -161,7 +161,7 @@ export class WsSocket implements Socket {
     this.#endGreeting();
     if (this.#closing !== undefined) return;
     if (!isBinary) {
-      this.#close(NO_TEXT, 'only binary messages are spoken here');
+      this.#close(NO_TEXT, 'only binary messages are supported');
       return;
     }
     this.#handler?.onMessage(plainBytes(data));
@@ -177,12 +177,12 @@ export class WsSocket implements Socket {
 }
 
 function failureText(error: Error & { readonly code?: string }): string {
-  // Of a name with several addresses; it has no message of its own.
+  // Raised for a host with several addresses; it has no message of its own.
   if (error instanceof AggregateError) return error.errors.map(failureText).join('; ');
-  // Where one end speaks TLS and the other does not, the errors of Node do not say so.
+  // Node's errors do not mention a TLS mismatch between the two ends.
   if (error.code === 'ERR_SSL_WRONG_VERSION_NUMBER') return 'there is no TLS at the other end';
   if (error.message !== 'socket hang up') return error.message;
-  return 'the other end hung up without an answer, as one with TLS does when it is spoken to without';
+  return 'the other end closed the connection without a response; it may require TLS';
 }
 
 function closeText(code: number): string {
@@ -193,7 +193,7 @@ function closeText(code: number): string {
 function fitReason(reason: string): Buffer {
   const bytes = Buffer.from(reason);
   if (bytes.length <= REASON_BYTES_MAX) return bytes;
-  // Cuts at a character: the other end refuses a reason that is not UTF-8.
+  // Truncate at a character boundary, because the peer rejects a reason that is not valid UTF-8.
   let end = REASON_BYTES_MAX;
   while (((bytes[end] as number) & 0xc0) === 0x80) end--;
   return bytes.subarray(0, end);

@@ -2,14 +2,14 @@ import { assert } from '@flotilla/base';
 import type { SocketPath } from '@flotilla/ports';
 import { FRAME_HEADER_BYTES, limits } from '@flotilla/wire';
 
-/** Both ends must name it, so that nothing else that speaks WebSocket gets past the upgrade. */
+/** Required of both ends, so that unrelated WebSocket clients fail at the upgrade. */
 export const SUBPROTOCOL = 'flotilla.v1';
 
 /** Largest message by path: a frame of that kind with its header. */
 export const payloadBytesMax: Readonly<Record<SocketPath, number>> = {
   '/peer': limits.peerFrameBytes + FRAME_HEADER_BYTES,
   '/client': limits.clientFrameBytes + FRAME_HEADER_BYTES,
-  // Nothing is expected from there.
+  // The console is not expected to send messages.
   '/console/live': 1024,
 };
 
@@ -18,47 +18,46 @@ export interface WsTuning {
   readonly handshakeTimeoutMs: number;
   /** How long a close may wait for the other end before the socket is destroyed. */
   readonly closeTimeoutMs: number;
-  /** A reader so slow that this much waits for it is cut off (O3). */
+  /** A socket is terminated when its send buffer exceeds this size. */
   readonly bufferedBytesMax: number;
   readonly connectionsMax: number;
   readonly connectionsPerAddressMax: number;
-  /** Connections that have not become a socket: scrapers and browsers, and whoever opens and says nothing. */
+  /** Maximum connections that have not upgraded to a WebSocket: scrapers, browsers and idle connections. */
   readonly strangersMax: number;
   readonly headersTimeoutMs: number;
   readonly requestTimeoutMs: number;
-  /** Silence before the system asks whether the other machine is there at all. */
+  /** Idle time before the first TCP keepalive probe. */
   readonly keepAliveMs: number;
-  /** How often the two limits above are looked at. */
+  /** How often the header and request timeouts are checked. */
   readonly checkIntervalMs: number;
   readonly headerBytesMax: number;
-  /** The first message of whoever comes says who that is, with an address book at most: nobody gets more room for it. */
+  /** Maximum size of the first message, which holds only an identity and at most an address book. */
   readonly greetingBytesMax: number;
-  /** Taken from one client in a turn of the event loop, before the others have theirs. */
+  /** Maximum bytes read from one client per turn. */
   readonly turnBytesMax: number;
-  /** Read from all sockets together that have not made sense yet. */
+  /** The read rate shared by all unauthenticated connections. */
   readonly strangersBytesPerSecond: number;
-  /** Read from all together that know the cluster, and do not ask for what can be answered. */
+  /** The read rate shared by connections with the right cluster ID but no recent valid request. */
   readonly guestsBytesPerSecond: number;
-  /** Of these, read from each without waiting: a full batch of a client. */
+  /** The unthrottled initial burst of each such connection: one full client batch. */
   readonly guestBytes: number;
-  /** Read from one without waiting after each of its requests that can be answered. */
+  /** Bytes that a client may send unthrottled after each valid request. */
   readonly customerBytes: number;
-  /** Who has waited for those shared rates for so long is cut off. A client would have given up by then. */
+  /** A connection throttled for this long in total is terminated. A client would have timed out by then. */
   readonly waitMsMax: number;
-  /** Pieces that one message may come in, and chunks of the network that may wait for the rest of it. */
+  /** Maximum WebSocket fragments, and maximum buffered network chunks, per message. */
   readonly fragmentsMax: number;
   readonly bufferedChunksMax: number;
 }
 
-/** Connections that have not become a socket. */
 const STRANGERS_MAX = 256;
 
 export const defaultWsTuning: WsTuning = {
   handshakeTimeoutMs: 5000,
   closeTimeoutMs: 5000,
   bufferedBytesMax: 16 * 1024 * 1024,
-  // Clients are refused one by one before this is reached. If they could fill the port, stores and probes would be
-  // locked out; a store that fails its probes is killed, and its clients go on to fill the next one.
+  // Clients hit their own limit first, which reserves capacity for peers and health probes. Otherwise a full
+  // store would fail its probes and be killed, and its clients would overload the next one.
   connectionsMax: limits.connections + 2 * limits.storesMax + 2 * STRANGERS_MAX,
   connectionsPerAddressMax: limits.connections,
   strangersMax: STRANGERS_MAX,
@@ -82,12 +81,12 @@ export function wsTuning(changes: Partial<WsTuning> = {}): WsTuning {
   const tuning = { ...defaultWsTuning, ...changes };
   assert(
     tuning.bufferedBytesMax > payloadBytesMax['/peer'],
-    'one frame must fit what a socket may hold back',
+    'bufferedBytesMax must exceed the maximum frame size',
   );
-  // The clearest sign that a limit was set in seconds.
+  // Catches a timeout given in seconds.
   assert(
     tuning.headersTimeoutMs <= tuning.requestTimeoutMs,
-    'headers cannot have more time than the request',
+    'headersTimeoutMs must not exceed requestTimeoutMs',
   );
   return tuning;
 }

@@ -7,9 +7,9 @@ import { batchOf, bytes, command, Rig, sessionOf } from '../../../packages/kv/sr
 import { decoders } from '../../../packages/wire/src/testing/decoders.ts';
 import type { Target } from '../fuzz.ts';
 
-/** Single functions that read bytes of strangers. A value or a `DecodeError` is right, anything else is not. */
+/** Fuzz targets for decoders of untrusted bytes. Each must return a value or throw `DecodeError`. */
 
-/** The kind of an error without what is particular to the input. */
+/** Returns the error message without input-specific values. */
 export function wayOf(error: unknown): string {
   if (!(error instanceof DecodeError)) throw error;
   return error.message.replaceAll(/"[^"]*"|0x[0-9a-f]+|[0-9.]+/g, '#').slice(0, 60);
@@ -28,7 +28,7 @@ const frames: Target = {
   name: 'frame',
   samples: [frameOf(FrameKind.ping, new Uint8Array(0)), frameOf(FrameKind.write, new Uint8Array(40).fill(7))],
   run(input) {
-    // A checksum that fits takes half of the inputs further.
+    // Give half of the inputs a valid checksum, so that they reach the later checks.
     if (input.length > 12 && (input[12] as number) % 2 === 0) {
       hasher.hash(input.subarray(8));
       const view = new DataView(input.buffer);
@@ -37,14 +37,14 @@ const frames: Target = {
     }
     try {
       const { body } = openFrame(input, hasher, 1024);
-      return body.length + FRAME_HEADER_BYTES === input.length ? 'opened' : wayOf(new Error('a wrong body'));
+      return body.length + FRAME_HEADER_BYTES === input.length ? 'opened' : wayOf(new Error('wrong body length'));
     } catch (error) {
       return wayOf(error);
     }
   },
 };
 
-/** One input for all readers of the wire: its first byte chooses. */
+/** Covers all wire decoders. The first input byte selects one. */
 const messages: Target = {
   name: 'wire messages',
   samples: decoders.map(([, , good], at) => Uint8Array.of(at, ...good)),
@@ -67,7 +67,7 @@ const coldSamples: readonly ColdValue[] = [
   Object.fromEntries(Array.from({ length: 20 }, (_, at) => [`key${at}`, [at]])),
 ];
 
-/** What the scan lets through the library decodes, and both codecs can say it again. */
+/** Every message that decodes must round-trip identically through both codecs. */
 const cold: Target = {
   name: 'cold message',
   samples: coldSamples.map((sample) => msgpack.encode(sample)),
@@ -80,7 +80,7 @@ const cold: Target = {
     }
     const again = JSON.stringify(plain.decode(plain.encode(value)));
     const same = JSON.stringify(msgpack.decode(msgpack.encode(value)));
-    if (again !== same) throw new Error(`two codecs, two values: ${again} and ${same}`);
+    if (again !== same) throw new Error(`the codecs disagree: ${again} and ${same}`);
     return `a ${value === null ? 'null' : Array.isArray(value) ? 'list' : typeof value}`;
   },
 };
@@ -103,7 +103,7 @@ const batches = [
   [command({ op: 3, flags: 16, ttl: 50, value: bytes('d') }), command({ op: 2, key: bytes('a') })],
 ];
 
-/** What the leader's walk lets into the log, every replica can apply, and answers command by command. */
+/** Every batch that passes the leader's validation must apply and produce a response. */
 const batch: Target = {
   name: 'batch',
   samples: batches.map((commands) => batchOf(commands, sessionOf(1_000_000), 0)),
@@ -112,7 +112,7 @@ const batch: Target = {
     if (refusal !== undefined) return refusal.replaceAll(/[0-9]+/g, '#').slice(0, 60);
     const rig = Rig.serving();
     const answer: Reader = rig.apply(input);
-    if (answer.remaining === 0) throw new Error('a batch without an answer');
+    if (answer.remaining === 0) throw new Error('the batch produced no response');
     return `applied ${answer.u8()}`;
   },
 };
@@ -128,10 +128,10 @@ const certificate: Target = {
     const name = certificateNameIn(text);
     if (name === undefined) return 'nobody';
     const uri = `URI:flotilla://${name.cluster}/${name.role}/${name.id}`;
-    // It stands there whole, outside of quotes, and no other one does.
+    // The URI must be the only unquoted Flotilla URI in the list.
     const open = text.replaceAll(/"(?:[^"\\]|\\.)*"/g, '""');
     const found = open.split(', ').filter((entry) => entry.startsWith('URI:flotilla://'));
-    if (found.length !== 1 || found[0] !== uri) throw new Error(`${uri} out of ${text}`);
+    if (found.length !== 1 || found[0] !== uri) throw new Error(`wrongly extracted ${uri} from ${text}`);
     return name.role;
   },
 };

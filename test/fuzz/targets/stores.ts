@@ -25,12 +25,12 @@ import { Bench } from '../../store/bench.ts';
 import type { Target } from '../fuzz.ts';
 
 /**
- * Whole stores on virtual time, spoken to by strangers in frames whose checksums fit. Whatever they say costs them
- * their socket at most: the store goes on, and so do its groups.
+ * Fuzz targets that send arbitrary frames with valid checksums to complete stores on virtual time. A store
+ * may close the socket, but it and its groups must keep running.
  */
 
 const SHARDS = 16;
-/** A bench holds all that it was ever told; a new one now and then keeps inputs apart, and memory flat. */
+/** The test cluster accumulates state, so it is recreated periodically to isolate inputs and bound memory. */
 const INPUTS_PER_BENCH = 500;
 
 function framed(kind: number, write: (out: Writer) => void): Uint8Array {
@@ -79,7 +79,7 @@ class ServingBench {
     return this.#bench;
   }
 
-  /** Forgets the bench, so that a smaller input that does harm is not blamed for an earlier one. */
+  /** Throws if a store failed, and discards the cluster so that the failure does not affect shrinking. */
   check(bench: Bench): void {
     const harmed = bench.stores.flatMap(({ fatal }) => fatal);
     if (harmed.length === 0) return;
@@ -99,7 +99,7 @@ class ServingBench {
 
 const forClients = new ServingBench();
 
-/** A client that was welcomed, and then says anything. */
+/** Arbitrary frames from a client that has completed the handshake. */
 const clientFrames: Target = {
   name: 'frame of a client',
   samples: [
@@ -136,7 +136,7 @@ const clientFrames: Target = {
 
 const forPeers = new ServingBench();
 
-/** A program at the door for stores or at that for clients, before anybody knows it. */
+/** Arbitrary first frames on `/peer` and `/client`. */
 const openings: Target = {
   name: 'handshake',
   samples: [
@@ -176,7 +176,7 @@ const openings: Target = {
     }),
 };
 
-/** A snapshot on its way to a store that was away: what crosses the bulk lane, and the two ends. */
+/** Starts a snapshot transfer to a restarted follower and intercepts its frames on the bulk lane. */
 function interruptedSnapshot(): {
   readonly bench: HostBench;
   readonly frames: Sent[];
@@ -200,7 +200,7 @@ function interruptedSnapshot(): {
   return { bench, frames, away };
 }
 
-/** The stream of a snapshot, damaged where no checksum of a frame shows it. */
+/** A snapshot stream with corruption that frame checksums do not detect. */
 const snapshots: Target = {
   name: 'snapshot stream',
   samples: interruptedSnapshot()
@@ -226,7 +226,7 @@ const snapshots: Target = {
     });
     if (away.fatal.length > 0) throw new Error(away.fatal.join('; '));
     if (away.lines().join('\n') !== bench.leader().lines().join('\n'))
-      throw new Error('it holds something else');
+      throw new Error("the follower's state differs from the leader's");
     return way;
   },
 };

@@ -11,7 +11,7 @@ import {
 } from '@flotilla/server/texts';
 import type { Target } from '../fuzz.ts';
 
-/** What people and their tools write. A mistake is a `UsageError` that says what would have been right. */
+/** Fuzz targets for user-supplied text. Invalid input must throw a `UsageError` with a message. */
 
 function wayOf(error: unknown): string {
   if (!(error instanceof UsageError) || error.message === '') throw error;
@@ -55,7 +55,7 @@ const config: Target = {
   },
 };
 
-/** Each reads what it writes: the same value, whatever was forgiven in the first place. */
+/** Accepted values must be valid and survive formatting and parsing again. */
 const texts: Target = {
   name: 'addresses and other texts',
   samples: [
@@ -79,7 +79,7 @@ const texts: Target = {
     return readers
       .map((read) => {
         try {
-          if (read() !== true) throw new Error(`"${text}" is not read as it was written`);
+          if (read() !== true) throw new Error(`"${text}" does not round-trip`);
           return 'read';
         } catch (error) {
           return wayOf(error);

@@ -3,22 +3,22 @@ import type { Clock } from '@flotilla/ports';
 import { type AddressEntry, limits } from '@flotilla/wire';
 
 /**
- * Where stores are, as far as this one knows: one line for each store, the higher version wins. Only the
- * store itself raises its version, at every start and when it meets a line about itself that it did not
- * write (for example by the life before its disk was lost); so the lines of all stores become equal.
+ * The known store addresses: one entry per store, and the higher version wins. Only a store itself raises its
+ * version: at every start, and when it sees an entry for itself that it did not write (for example, from
+ * before a disk loss). The address books of all stores therefore converge.
  */
 
 /**
- * Versions are counted on from the seconds since 1970, so that none is much above those, even where a clock was
- * decades ahead. What claims to be is not believed. There is always a version above all that is: the limit rises
- * with time, and a store outbids what is wrong about it. With a fixed limit a forged line that stands right at it
- * could not be outbid, and nobody would find that store again.
+ * Versions start from Unix time in seconds. An entry more than this far ahead of the clock is ignored, which
+ * leaves a margin for clocks that are decades off. The limit rises with time so that a store can always
+ * supersede a wrong entry. With a fixed limit, a forged entry at the limit would make the store unreachable
+ * permanently.
  */
 const VERSION_AHEAD_MAX = 2 ** 32;
 
 interface Line {
   entry: AddressEntry;
-  /** Revision of this book at which the line changed last. */
+  /** The revision of the address book at which the entry last changed. */
   changedAt: number;
 }
 
@@ -46,7 +46,7 @@ export class AddressBook {
     return this.#revision;
   }
 
-  /** The line about this store. */
+  /** The entry for this store. */
   get own(): AddressEntry {
     return (this.#lines.get(this.#self) as Line).entry;
   }
@@ -60,7 +60,7 @@ export class AddressBook {
     return this.changedSince(-1);
   }
 
-  /** The own line is always among them: it may have been above the limit of a store whose clock is behind. */
+  /** Always includes this store's entry, which a peer with a slow clock may have ignored as too far ahead. */
   changedSince(revision: number): AddressEntry[] {
     const changed: AddressEntry[] = [];
     for (const { entry, changedAt } of this.#lines.values()) {
@@ -76,14 +76,16 @@ export class AddressBook {
     return true;
   }
 
-  /** Takes over what is newer; returns the ids of the stores whose line changed. */
+  /** Adopts newer entries. Returns the IDs of the stores whose entries changed. */
   merge(entries: readonly AddressEntry[]): readonly StoreId[] {
     const changed: StoreId[] = [];
     for (const entry of entries) if (this.#consider(entry)) changed.push(entry.storeId);
     return changed;
   }
 
-  /** Gives up all lines but these; false if there were no others. The own one must be kept. */
+  /**
+   * Removes the entries that fail `isKept`, which must accept this store. Returns whether any was removed.
+   */
   keep(isKept: (storeId: StoreId) => boolean): boolean {
     const gone = [...this.#lines.keys()].filter((storeId) => !isKept(storeId));
     for (const storeId of gone) this.#lines.delete(storeId);
@@ -108,9 +110,9 @@ export class AddressBook {
     return true;
   }
 
-  /** Someone has a line about us. If it would win over ours with other contents, ours must become newer. */
+  /** Raises this store's version above a received entry for it that is newer or conflicting. */
   #contest(own: AddressEntry, theirs: AddressEntry): boolean {
-    // A line that came from a config knows no incarnation.
+    // An entry taken from a config has no incarnation.
     const sameLife = theirs.incarnation === own.incarnation || theirs.incarnation === '';
     const same = theirs.address === own.address && sameLife;
     if (theirs.version < own.version || (same && theirs.version === own.version)) return false;

@@ -24,7 +24,7 @@ describe('the address book', () => {
     expect(new AddressBook(self, 'a:1', [line('s1', 7)], time).own.version).toBe(8);
   });
 
-  test('the higher version wins, in whatever order the lines come', () => {
+  test('the higher version wins regardless of arrival order', () => {
     const lines = [line('s2', 1, 'old:1'), line('s2', 3, 'new:1'), line('s2', 2, 'middle:1')];
     for (const order of [lines, [...lines].reverse()]) {
       const book = new AddressBook(self, 'a:1', [], time);
@@ -33,21 +33,21 @@ describe('the address book', () => {
     }
   });
 
-  test('a store whose disk was lost outbids the lines of its former life', () => {
+  test('a store that lost its disk supersedes the entries of its previous incarnation', () => {
     const book = new AddressBook({ storeId: 's1', incarnation: 's1-life-2' }, 'new:1', [], time);
     expect(book.merge([line('s1', 41, 'old:1')])).toEqual(['s1']);
     expect(book.own).toEqual(line('s1', 42, 'new:1', 's1-life-2'));
     expect(book.merge([line('s1', 40, 'older:1')])).toEqual([]);
   });
 
-  test('the own line as a config has it is no reason to outbid it', () => {
+  test('a matching entry from a config does not raise the local version', () => {
     const book = new AddressBook(self, 'a:1', [line('s1', 7)], time);
     expect(book.merge([line('s1', 8, 'a:1', '')])).toEqual([]);
     expect(book.merge([line('s1', 8, 'b:1', '')])).toEqual(['s1']);
     expect(book.own.version).toBe(9);
   });
 
-  test('lines that cannot be true change nothing', () => {
+  test('ignores invalid entries', () => {
     const book = new AddressBook(self, 'a:1', [], time);
     const bad = [
       line('', 1),
@@ -60,7 +60,7 @@ describe('the address book', () => {
     expect(book.entries()).toHaveLength(1);
   });
 
-  test('a version may be 136 years ahead of the clock and not more, and can be outbid a second later', () => {
+  test('accepts a version at most 136 years ahead, which can be superseded a second later', () => {
     const book = new AddressBook(self, 'a:1', [line('s2', 1)], time);
     const top = Math.floor(time.wallMs() / 1000) + 2 ** 32;
     expect(book.merge([line('s2', top + 1, 'forged:1')])).toEqual([]);
@@ -69,7 +69,7 @@ describe('the address book', () => {
     expect(book.merge([line('s2', top + 1)])).toEqual(['s2']);
   });
 
-  test('strangers cannot fill it without limit', () => {
+  test('limits the number of entries', () => {
     const book = new AddressBook(self, 'a:1', [], time);
     book.merge(Array.from({ length: 2000 }, (_, number) => line(`t${number}`, 1)));
     expect(book.entries()).toHaveLength(1024);
@@ -81,7 +81,7 @@ describe('the address book', () => {
     expect(book.get('s2')).toEqual(line('s2', 2, 'b:1'));
   });
 
-  test('news since a revision are what changed after it, and always the own line', () => {
+  test('changedSince returns later changes and always the local entry', () => {
     const book = new AddressBook(self, 'a:1', [line('s3', 1)], time);
     const { revision } = book;
     book.merge([line('s2', 1), line('s3', 1)]);
@@ -90,7 +90,7 @@ describe('the address book', () => {
   });
 });
 
-describe('finding each other', () => {
+describe('discovery', () => {
   const wantAll = (stores: readonly LabStore[]): void => {
     for (const store of stores) store.fabric.want(['s1', 's2', 's3']);
   };
@@ -111,17 +111,17 @@ describe('finding each other', () => {
     }
   });
 
-  test('a blank store that wants nobody learns who is there', () => {
+  test('an uninitialized store without wanted peers discovers the cluster', () => {
     const lab = new FabricLab();
     const stores = lab.cluster('s1', 's2', 's3');
     lab.time.advance(1000);
     const joining = lab.store('s4', { seeds: ['s2:7401'], clusterId: '' });
     lab.until(() => joining.fabric.knownStores().length === 3);
-    // And the others learn of it, through pings also those that it never spoke to.
+    // Pings spread its address even to stores that it never contacted.
     lab.until(() => stores.every((store) => store.fabric.addressOf('s4') === 's4:7401'), 5000);
   });
 
-  test('a store that has left the cluster is forgotten, whoever still speaks of it, until it speaks itself', () => {
+  test('a removed store stays forgotten despite gossip, until it connects itself', () => {
     const lab = new FabricLab();
     const [s1, s2, s3, s4] = lab.cluster('s1', 's2', 's3', 's4') as [LabStore, LabStore, LabStore, LabStore];
     lab.time.advance(3000);
@@ -133,7 +133,7 @@ describe('finding each other', () => {
     lab.time.advance(2000);
     expect(rest.map(idsOf)).toEqual(['s1 s2 s3', 's1 s2 s3']);
     expect(s1.fabric.peers().map((peer) => peer.storeId)).toEqual(['s2', 's3']);
-    // It was away, and tells what was so before.
+    // s3 was down and gossips stale entries.
     const late = lab.store('s3', { addressBook: s3.book });
     late.fabric.want(['s1', 's2', 's4']);
     lab.until(() => rest.every(({ fabric }) => fabric.isUp('s3')));
@@ -146,7 +146,7 @@ describe('finding each other', () => {
     expect(rest.map(idsOf)).toEqual(['s1 s2 s3 s4', 's1 s2 s3']);
   });
 
-  test('a store hears what is said of itself, and outbids it, however well it knows the cluster', () => {
+  test('a store supersedes a wrong entry for itself even when it knows the full membership', () => {
     const lab = new FabricLab();
     const [s1, s2] = lab.cluster('s1', 's2') as [LabStore, LabStore];
     s1.fabric.want(['s1', 's2'], true);
@@ -155,7 +155,7 @@ describe('finding each other', () => {
     lab.until(() => s2.fabric.addressOf('s1') === 's1:7401', 5000);
   });
 
-  test('seeds are asked until somebody answers, with pauses, and left alone afterwards', () => {
+  test('retries seeds with backoff until one responds, then stops', () => {
     const lab = new FabricLab();
     const s1 = lab.store('s1', { seeds: ['s2:7401', 's1:7401'] });
     s1.fabric.want(['s2']);
@@ -188,7 +188,7 @@ describe('finding each other', () => {
     for (const store of after) expect(store.fabric.addressOf('s3')).toBe('moved3:7401');
   });
 
-  test('islands that know only old addresses of each other meet again through the seeds', () => {
+  test('partitions that have only stale addresses for each other reconnect through the seeds', () => {
     const lab = new FabricLab();
     const storeIds = ['s1', 's2', 's3', 's4', 's5'];
     const before = lab.cluster(...storeIds);
@@ -207,7 +207,7 @@ describe('finding each other', () => {
     expect(lab.until(() => allUp(after))).toBeLessThan(20_000);
   });
 
-  test('a store that stays dead costs a seed one question in 30 to 60 seconds, no log, and none once it is back', () => {
+  test('polls a seed every 30 to 60 seconds, without warnings, only while a peer is down', () => {
     const lab = new FabricLab();
     const s1 = lab.store('s1', { seeds: ['seed:1'], addressBook: [line('s2', 1), line('s3', 1)] });
     lab.store('s2');
@@ -230,7 +230,7 @@ describe('finding each other', () => {
     expect(askedWithin(600_000)).toBe(0);
   });
 
-  test('a store that misses another does not end because a seed leads to a copy of itself', () => {
+  test('a store does not stop when a seed poll reaches a copy of it', () => {
     const lab = new FabricLab();
     const onTwin = vi.fn();
     const s1 = lab.store('s1', { seeds: ['copy:1'], addressBook: [line('s2', 1), line('s3', 1)], onTwin });
@@ -245,7 +245,7 @@ describe('finding each other', () => {
   test.each([
     ['a seed', 'old:7401'],
     ['a dead store', 's2:7401'],
-  ])('a blank store at the address of %s of some cluster learns nothing from its questions', (_, address) => {
+  ])('an uninitialized store ignores a cluster that dials it at the former address of %s', (_, address) => {
     const lab = new FabricLab();
     const s1 = lab.store('s1', { seeds: ['old:7401'], addressBook: [line('s2', 1), line('s3', 1)] });
     lab.store('s3');
@@ -256,7 +256,7 @@ describe('finding each other', () => {
     expect(blank.fabric.addressOf('s1')).toBeUndefined();
   });
 
-  test('a blank store without seeds is found by the cluster that misses it and has it as a seed', () => {
+  test('a cluster finds a wiped member that has no seeds but is at a seed address', () => {
     const lab = new FabricLab();
     const addressBook = [line('s2', 1, 's2:7401', 's2-life-0'), line('s3', 1)];
     const s1 = lab.store('s1', { seeds: ['new:7401'], addressBook });
@@ -266,7 +266,7 @@ describe('finding each other', () => {
     lab.until(() => blank.fabric.isUp('s1'), 120_000);
   });
 
-  test('a store that moves is found through the pings of the others (N12)', () => {
+  test('a new address spreads through pings', () => {
     const lab = new FabricLab();
     const [s1, s2, s3] = lab.cluster('s1', 's2', 's3') as [LabStore, LabStore, LabStore];
     lab.time.advance(3000);
@@ -278,7 +278,7 @@ describe('finding each other', () => {
     expect(s1.host.heard).toEqual(expect.arrayContaining(['down s3']));
   });
 
-  test('the owner hears of the book once for all changes of a turn', () => {
+  test('notifies the owner once for all address changes in a turn', () => {
     const lab = new FabricLab();
     let told = 0;
     const store = lab.store('s1', { onAddressBook: () => told++ });
@@ -291,7 +291,7 @@ describe('finding each other', () => {
     expect(told).toBe(2);
   });
 
-  test('an address from a config is dialled at once, whatever failed before', () => {
+  test('dials a new address from a config without backoff', () => {
     const lab = new FabricLab();
     const s1 = lab.store('s1');
     lab.store('s2', { address: 'right:1' });
@@ -320,7 +320,7 @@ describe('clocks', () => {
     expect(Math.abs((s1.fabric.clockOffsetMs('s2') as number) - 5000)).toBeLessThan(16);
     expect(Math.abs((s2.fabric.clockOffsetMs('s1') as number) + 5000)).toBeLessThan(16);
     jump = -700;
-    // The own jump shows at once, the other's with the next ping.
+    // A local clock jump shows immediately, a remote one with the next ping.
     expect(Math.abs((s2.fabric.clockOffsetMs('s1') as number) - 700)).toBeLessThan(16);
     lab.time.advance(1100);
     expect(Math.abs((s1.fabric.clockOffsetMs('s2') as number) + 700)).toBeLessThan(32);

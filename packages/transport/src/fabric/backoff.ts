@@ -1,7 +1,7 @@
 import { backoffMs } from '@flotilla/base';
 import type { Random } from '@flotilla/ports';
 
-/** How long to wait before dialling again: longer after each failure, and never in step with others. */
+/** Exponential backoff with jitter between dial attempts. */
 export class Backoff {
   readonly #minMs: number;
   readonly #maxMs: number;
@@ -23,12 +23,12 @@ export class Backoff {
     this.#failures++;
   }
 
-  /** The next attempt goes at once. */
+  /** Makes the next attempt immediate. */
   reset(): void {
     this.#failures = 0;
   }
 
-  /** 0 after a success, else between half and all of a time that doubles up to the limit. */
+  /** Returns 0 after a success, otherwise 50-100% of a delay that doubles up to the limit. */
   delayMs(): number {
     if (this.#failures === 0) return 0;
     const full = backoffMs(this.#failures - 1, this.#minMs, this.#maxMs);

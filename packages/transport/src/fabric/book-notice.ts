@@ -2,7 +2,7 @@ import type { Timers } from '@flotilla/ports';
 import type { AddressEntry } from '@flotilla/wire';
 import type { AddressBook } from './address-book.ts';
 
-/** Tells the owner of an address book that it changed, once for all changes of a turn. */
+/** Notifies the owner of an address book of changes, at most once per turn. */
 export class BookNotice {
   readonly #book: AddressBook;
   readonly #timers: Timers;

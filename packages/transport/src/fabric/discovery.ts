@@ -2,7 +2,10 @@ import type { TimerId, Timers } from '@flotilla/ports';
 import type { Backoff } from './backoff.ts';
 import type { Link } from './link.ts';
 
-/** What a seed last said. `blank` also if it is this very store; `taken` if it has a cluster, or turned us away. */
+/**
+ * A seed's last response. `blank`: it is uninitialized, or is this store. `taken`: it belongs to a cluster,
+ * or refused the handshake.
+ */
 export type SeedAnswer = 'none' | 'blank' | 'taken';
 
 interface Seed {
@@ -14,9 +17,9 @@ interface Seed {
 }
 
 /**
- * Asks addresses whose stores are unknown for their address book. A seed may be a name behind which
- * different stores answer at different times, also this one; so a seed never becomes a link: the store
- * that answers is dialled again under its own name once the book has it.
+ * Fetches address books from seed addresses. A seed may resolve to different stores over time, including this
+ * one, so a seed connection never becomes a peer link. The responding store is dialled again at its own
+ * address.
  */
 export class Discovery {
   readonly #timers: Timers;
@@ -30,7 +33,7 @@ export class Discovery {
     readonly seeds: readonly string[];
     readonly timers: Timers;
     readonly makeBackoff: () => Backoff;
-    /** Pauses between the questions of {@link beat}. */
+    /** The backoff between periodic polls of the seeds. */
     readonly rest: Backoff;
     readonly isNeeded: () => boolean;
     readonly dial: (address: string) => Link;
@@ -48,7 +51,7 @@ export class Discovery {
     }));
   }
 
-  /** Dials every seed that is not being dialled, if anything is left to find out. */
+  /** Dials every idle seed if discovery is still needed. */
   advance(): void {
     if (!this.#isNeeded()) return;
     for (const seed of this.#seeds) {
@@ -62,8 +65,9 @@ export class Discovery {
   }
 
   /**
-   * A store that is missed may live at a new address, on an island of stores that know only our old one. More often it
-   * is dead, so the seeds are asked seldom: also too seldom for their refusals to make this store end as a twin.
+   * Polls the seeds while a peer is unreachable: it may have moved, and know only this store's old address.
+   * More often it is down, so polls are infrequent. They are also too far apart for refusals to stop this
+   * store as a duplicate.
    */
   beat(nowMs: number, missesAny: boolean): void {
     if (!missesAny || this.#seeds.length === 0) {
@@ -75,7 +79,7 @@ export class Discovery {
       if (nowMs < this.#restsUntilMs) return;
       for (const seed of this.#seeds) {
         if (seed.link !== undefined || seed.timer !== undefined) continue;
-        // These questions must not slow down the first ones of a real need.
+        // Periodic polls must not increase the backoff of on-demand discovery.
         seed.backoff.reset();
         seed.link = this.#dial(seed.address);
       }
@@ -84,23 +88,23 @@ export class Discovery {
     this.#restsUntilMs = nowMs + this.#rest.delayMs();
   }
 
-  /** Notes the answer, if the link is one of ours. */
+  /** Records the response if the link belongs to a seed. */
   answered(link: Link, answer: SeedAnswer): void {
     const seed = this.#seeds.find((candidate) => candidate.link === link);
     if (seed !== undefined) seed.answer = answer;
   }
 
-  /** The answers of all seeds but those at these addresses. */
+  /** Returns the responses of all seeds except those at `addresses`. */
   answersBut(addresses: readonly (string | undefined)[]): readonly SeedAnswer[] {
     return this.#seeds.filter(({ address }) => !addresses.includes(address)).map(({ answer }) => answer);
   }
 
-  /** True if the link was one of ours; the seed is tried again later if it is still needed. */
+  /** Returns whether the link belonged to a seed. The seed is retried later if discovery is still needed. */
   closed(link: Link): boolean {
     const seed = this.#seeds.find((candidate) => candidate.link === link);
     if (seed === undefined) return false;
     seed.link = undefined;
-    // An answer does not mean that the next one helps more, so every attempt counts towards the back-off.
+    // Successful attempts also increase the backoff: an immediate retry is unlikely to learn more.
     seed.backoff.failed();
     this.advance();
     return true;

@@ -11,12 +11,12 @@ import { WsNetwork } from '../ws-network.ts';
 import { Fabric } from './fabric.ts';
 import type { FabricOptions } from './options.ts';
 
-/** A fabric of its own timers and network on a real port. */
+/** A peer mesh with its own timers and network, on a real port. */
 class RealStore {
   readonly host = new RecordingHost();
   readonly timers = new NodeTimers();
   readonly fabric: Fabric;
-  /** Its sockets stay open, but nothing that it owes is sent any more. */
+  /** While set, sockets stay open but outgoing frames are dropped. */
   frozen = false;
   readonly #network = new WsNetwork({ tuning: { closeTimeoutMs: 100 } });
   #listener: Listener | undefined;
@@ -86,7 +86,7 @@ class RealStore {
   }
 }
 
-describe('the fabric over real sockets', () => {
+describe('the peer mesh over real sockets', () => {
   let stores: RealStore[] = [];
   afterEach(async () => {
     await Promise.all(stores.map((store) => store.stop()));
@@ -144,7 +144,7 @@ describe('the fabric over real sockets', () => {
     expect(s1.host.heard).toEqual(['up s2', 'down s2', 'up s2']);
   });
 
-  test('garbage from a stranger costs the stranger its socket and nobody else', async () => {
+  test('garbage on an unauthenticated connection closes only that connection', async () => {
     const s1 = await start('s1');
     await start('s2', { seeds: [s1.address] });
     for (const { fabric } of stores) fabric.want(['s1', 's2']);
@@ -164,7 +164,7 @@ describe('the fabric over real sockets', () => {
     for (const { host } of stores) expect(host.heard.filter((event) => event.startsWith('down'))).toEqual([]);
   });
 
-  test('a frozen peer is noticed by its silence', async () => {
+  test('the keepalive timeout detects a frozen peer', async () => {
     const tuning = { pingMs: 20, silentMs: 200 };
     const s1 = await start('s1', { tuning });
     const s2 = await start('s2', { seeds: [s1.address], tuning });

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { FabricLab, type LabStore } from '../../contract/fabric-lab.ts';
 
 /**
- * Random outages of every kind, then peace: whatever happened, every pair of stores must end with exactly
- * one socket for each lane, agree on who is up, and have told their hosts ups and downs in turns.
+ * Injects random faults and then heals the network. Every pair of stores must end with exactly one socket per
+ * lane and agree on which peers are up. Each host must have received alternating up and down events.
  */
 
 const SEEDS = 60;
@@ -40,7 +40,7 @@ class Storm {
     store.fabric.want(STORES);
   }
 
-  /** One thing goes wrong, or right. */
+  /** Injects or heals one random fault. */
   step(): void {
     const pick = (): string => STORES[this.#random.below(STORES.length)] as string;
     const [left, right] = [pick(), pick()];

@@ -18,7 +18,7 @@ function pairOf(lab: FabricLab): readonly [LabStore, LabStore] {
   return stores;
 }
 
-/** Cuts a socket whose hello asks for the bulk lane. */
+/** Terminates a socket whose hello requests the bulk lane. */
 function withoutBulk(handler: SocketHandler, socket: Socket): SocketHandler {
   return {
     onOpen: () => handler.onOpen(),
@@ -74,7 +74,7 @@ describe('links', () => {
     expect(s2.host.frames[0]?.text).toBe('before');
   });
 
-  test('a frame to a store without a link is dropped and says so', () => {
+  test('send returns false for a store without a link', () => {
     const lab = new FabricLab();
     const s1 = lab.store('s1');
     expect(s1.fabric.send('s2', Lane.consensus, FrameKind.raft, text('x'), 'normal')).toBe(false);
@@ -93,7 +93,7 @@ describe('links', () => {
     );
   });
 
-  test('a link that one side alone wants is answered by the other and ends when it is let go', () => {
+  test('a link that only one side wants is accepted, and closes when no longer wanted', () => {
     const lab = new FabricLab();
     const s2 = lab.store('s2');
     const s1 = lab.store('s1');
@@ -108,7 +108,7 @@ describe('links', () => {
     expect(lab.hub.connections).toBe(0);
   });
 
-  test('the host hears who connected: incarnation, address and formats', () => {
+  test("the host receives a peer's incarnation, address and formats", () => {
     const lab = new FabricLab();
     const [s1] = pairOf(lab);
     expect(s1.host.up.get('s2')).toEqual({
@@ -133,18 +133,18 @@ describe('outages', () => {
     expect(lab.until(() => s1.fabric.isUp('s2') && again.fabric.isUp('s1'), 5000)).toBeLessThan(50);
   });
 
-  test('a link that worked is dialled again at once when it drops', () => {
+  test('a stable link is redialled immediately when it drops', () => {
     const lab = new FabricLab();
     const [s1, s2] = pairOf(lab);
     lab.time.advance(5000);
     lab.hub.breakLinks('s1', 's2');
     lab.time.advance(1);
-    // Streams on the bulk lane have lost frames, which the end of the other lane does not say.
+    // The loss of the bulk lane is reported separately, because its streams have lost frames.
     expect([s1.host.bulkDowns, s2.host.bulkDowns]).toEqual([['s2'], ['s1']]);
     expect(lab.until(() => downs(s1).length > 0 && meshed([s1, s2]))).toBeLessThan(20);
   });
 
-  test('while a store is down it is dialled with growing pauses of at most two seconds', () => {
+  test('an unreachable store is redialled with a backoff of at most two seconds', () => {
     const lab = new FabricLab();
     const [s1, s2] = pairOf(lab);
     lab.time.advance(5000);
@@ -158,7 +158,7 @@ describe('outages', () => {
     expect(s1.events('peer-unreachable').length).toBeGreaterThan(0);
   });
 
-  test('a bulk lane that cannot be dialled beside a working link is told once for each outage', () => {
+  test('a dial failure of the bulk lane alone is logged once per outage', () => {
     const lab = new FabricLab();
     const s1 = lab.store('s1');
     const told = (): number =>
@@ -168,7 +168,7 @@ describe('outages', () => {
     s1.fabric.learn('s2', 's2:7401', 1);
     s1.fabric.want(['s2']);
     for (const outage of [1, 2]) {
-      // While the whole store is away, the line about the other lane says it all.
+      // While the whole store is down, only the consensus lane is logged.
       lab.time.advance(10_000);
       expect(told()).toBe(outage - 1);
       const s2 = lab.store('s2');
@@ -187,7 +187,7 @@ describe('outages', () => {
     }
   });
 
-  test('a hundred stores that lose the same peer do not dial it in step (N11)', () => {
+  test('jitter spreads the dials of a hundred stores to the same peer', () => {
     const lab = new FabricLab();
     const times: number[] = [];
     for (let number = 0; number < 100; number++) {
@@ -209,7 +209,7 @@ describe('outages', () => {
     expect(Math.max(...perMs.values())).toBeLessThan(12);
   });
 
-  test('a half-open link is noticed after 15 silent seconds and replaced (N9)', () => {
+  test('a half-open link is detected after 15 seconds without data', () => {
     const lab = new FabricLab();
     const [s1, s2] = pairOf(lab);
     lab.time.advance(5000);
@@ -220,7 +220,7 @@ describe('outages', () => {
     expect(s1.events('peer-down')[0]?.reason).toMatch(/silent/);
   });
 
-  /** s1 has dialled s2, from which a frame that takes a minute is on its way, with all pings behind it. */
+  /** s1 has dialled s2, which is sending a frame that takes a minute and delays all pings. */
   function trickling(lab: FabricLab, flowMs: number): readonly [LabStore, LabStore] {
     const inner = lab.hub.network('dialler');
     const receivedBytes = { get: () => Math.min(lab.time.monoMs(), flowMs) };
@@ -238,7 +238,7 @@ describe('outages', () => {
     return [s1, s2];
   }
 
-  test('a frame that takes a minute arrives, and neither end gives up the link, as long as bytes come', () => {
+  test('a link stays up during a one-minute frame while bytes keep arriving', () => {
     const lab = new FabricLab();
     const [s1, s2] = trickling(lab, 60_000);
     lab.time.advance(61_000);
@@ -246,7 +246,7 @@ describe('outages', () => {
     expect(s1.host.frames).toHaveLength(1);
   });
 
-  test('a frame that stops halfway is silence from then on', () => {
+  test('the keepalive timeout runs from the moment a partial frame stalls', () => {
     const lab = new FabricLab();
     const [s1] = trickling(lab, 20_000);
     expect(lab.until(() => downs(s1).length > 0)).toBeCloseTo(35_000, -3);
@@ -262,7 +262,7 @@ describe('outages', () => {
     expect(downs(s1)).toEqual([]);
   });
 
-  test('a store back from a power cut need not wait for its half-open links to be noticed', () => {
+  test('a store reconnects after a power loss without waiting for the keepalive timeout', () => {
     for (const [victim, survivor] of [
       ['s1', 's2'],
       ['s2', 's1'],
@@ -282,7 +282,7 @@ describe('outages', () => {
     }
   });
 
-  test('a one-way cut ends the link on both sides and both come back when it heals (N1)', () => {
+  test('a one-way partition closes the link on both sides, and both reconnect when it heals', () => {
     const lab = new FabricLab();
     const [s1, s2] = pairOf(lab);
     lab.time.advance(3000);
@@ -296,11 +296,11 @@ describe('outages', () => {
     expect(lab.hub.connections).toBe(2);
   });
 
-  test('a process that stood still itself does not blame its peers', () => {
+  test('a local stall does not time out peers', () => {
     const lab = new FabricLab();
     const [s1, s2] = pairOf(lab);
     lab.time.advance(3000);
-    // Nothing arrives and no timer of s1 fires for 20 s; then everything at once, its own timers first.
+    // s3 stalls for 20 s; its timers then fire before it reads any data.
     let asleep = 0;
     const clock = { monoMs: () => lab.time.monoMs() + asleep, wallMs: () => lab.time.wallMs() + asleep };
     const sleeper = lab.store('s3', { clock });
@@ -315,14 +315,14 @@ describe('outages', () => {
     expect(s1.host.heard).toContain('up s3');
   });
 
-  test('what a process heard right after it stood still is not dated in the future', () => {
+  test('stall compensation does not move receive times into the future', () => {
     const lab = new FabricLab();
     let asleep = 0;
     const clock = { monoMs: () => lab.time.monoMs() + asleep, wallMs: () => lab.time.wallMs() + asleep };
     const s1 = lab.store('s1', { clock });
     lab.store('s2');
     lab.time.advance(100);
-    // The link comes up after the stall and before the late beat.
+    // The link comes up after the stall and before the delayed keepalive tick.
     asleep = 20_000;
     s1.fabric.learn('s2', 's2:7401', 1);
     s1.fabric.want(['s2']);
@@ -331,7 +331,7 @@ describe('outages', () => {
     expect(s1.fabric.peers()).toMatchObject([{ silentMs: 0, unansweredMs: 0 }]);
   });
 
-  test('stopping a fabric closes its links and tells its host nothing any more', () => {
+  test('stopping the mesh closes its links without notifying its host', () => {
     const lab = new FabricLab();
     const [s1, s2] = pairOf(lab);
     s1.fabric.stop();

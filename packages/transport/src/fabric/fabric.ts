@@ -44,18 +44,18 @@ import { TwinWatch, twinReason } from './twin-watch.ts';
 const FATAL_PREFIX = 'it stopped: ';
 
 /**
- * All sockets of one store to other stores. Synchronous and without any knowledge of the machine, so that
- * the simulator runs this very code.
+ * The peer mesh: all connections from one store to other stores. It is synchronous and uses only ports, so
+ * the simulator runs the same code.
  *
- * One working link for each store and lane. Both stores may dial. Who dials says hello; who is dialled
- * answers welcome, and from there the link is up on its side. Two rules keep the ends agreed:
+ * There is one established link per peer and lane, and either side may dial. The dialler sends a hello; the
+ * acceptor responds with a welcome and considers the link up. Two rules keep both ends consistent:
  *
- * 1. While the own hello is under way, the store with the lower id refuses the other's hello as a duplicate,
- *    and the one with the higher id drops its own dial and accepts. Either way the lower one's dial stays.
- * 2. A store says hello only for a lane that it has no link for. So a hello for a lane that seems to be up,
- *    unless rule 1 explains it, means that the other end is gone, and the new link takes its place at once,
- *    instead of after the 15 s that silence would need. Another process, be it of the same incarnation or not,
- *    gets in only once the old one fails to answer a ping.
+ * 1. If hellos cross, the store with the lower ID refuses the incoming one as a duplicate, and the store with
+ *    the higher ID drops its own dial and accepts. The dial of the lower ID always wins.
+ * 2. A store sends a hello only for a lane without a link. Except under rule 1, a hello for an established
+ *    lane therefore means that the old link is dead, and replaces it without waiting for the keepalive
+ *    timeout. A different process, of any incarnation, is admitted only after the old one fails to respond to
+ *    a ping.
  */
 export class Fabric implements PeerLinks {
   /** Totals since the start, for status pages and tests. */
@@ -76,11 +76,11 @@ export class Fabric implements PeerLinks {
   readonly #peers: PeerMap;
   readonly #twins: TwinWatch;
   readonly #guard: LineageGuard | undefined;
-  /** Accepted, no hello yet. */
+  /** Accepted connections that have not become peer links. */
   readonly #strangers = new Set<Link>();
   readonly #slotOf = new Map<Link, Slot>();
   #wanted: ReadonlySet<StoreId> = new Set();
-  /** No other store belongs to the cluster than those that are wanted. */
+  /** Whether the wanted stores are the complete cluster membership. */
   #wantsAll = false;
   #clusterId: string;
   #formats: readonly [number, number];
@@ -145,20 +145,20 @@ export class Fabric implements PeerLinks {
     });
   }
 
-  // Life
+  // Lifecycle
 
   bind(handler: PeerHandler): void {
-    assert(this.#handler === undefined, 'the fabric was bound twice');
+    assert(this.#handler === undefined, 'the peer mesh was bound twice');
     this.#handler = handler;
   }
 
   /** Begins to dial and to accept. */
   start(): void {
-    assert(this.#state === 'new', 'the fabric was started twice');
-    assert(this.#handler !== undefined, 'bind the fabric before it is started');
+    assert(this.#state === 'new', 'the peer mesh was started twice');
+    assert(this.#handler !== undefined, 'bind the peer mesh before it is started');
     assert(
       this.#book.own.address !== '',
-      'a fabric needs an address that others can dial before it is started',
+      'the peer mesh needs an advertised address before it is started',
     );
     this.#state = 'running';
     this.#notice.changed();
@@ -176,10 +176,10 @@ export class Fabric implements PeerLinks {
     for (const storeId of this.#wanted) this.#advancePeer(storeId);
   }
 
-  /** Closes every link; the handler hears nothing any more. */
   /**
-   * `at-once` drops what was not sent: for a process that must end and may not get another turn of its loop.
-   * Connected peers report `fatalError` as the reason for the outage.
+   * Closes every link; the handler receives no further events. `at-once` discards unsent frames, for a
+   * process that may exit before the next turn. Connected peers report `fatalError` as the reason for the
+   * outage.
    */
   stop(how: 'in-order' | 'at-once' = 'in-order', fatalError?: string): void {
     if (how === 'in-order') this.#guard?.flush();
@@ -196,13 +196,14 @@ export class Fabric implements PeerLinks {
   }
 
   /**
-   * Takes a socket that was accepted on `/peer`; undefined refuses it. Beyond the limit the stranger that has been
-   * silent for longest makes room: stores say hello at once, and must not be locked out by those that never do.
+   * Handles a socket accepted on `/peer`; returns undefined to refuse it. At the limit, the oldest
+   * unauthenticated connection is evicted, so that idle connections cannot lock out stores, which send their
+   * hello immediately.
    */
   acceptPeer(socket: Socket): SocketHandler | undefined {
     if (this.#state !== 'running') return undefined;
     const [oldest] = this.#strangers;
-    if (this.#strangers.size >= this.#tuning.strangersMax) oldest?.abort('too many others came after it');
+    if (this.#strangers.size >= this.#tuning.strangersMax) oldest?.abort('evicted by newer unauthenticated connections');
     const link = new Link(this.#owner, DISCOVERY, false);
     link.attach(socket);
     link.startGreeting();
@@ -217,8 +218,9 @@ export class Fabric implements PeerLinks {
   }
 
   /**
-   * Called once when a blank store founds or joins a cluster. Links to any other cluster end. The rest hear of it before
-   * any frame that follows: a store that was blank, too, may have joined another cluster meanwhile.
+   * Called once, when an uninitialized store bootstraps or joins a cluster. Closes links to other clusters.
+   * The remaining peers receive the ID before any later frame, because an uninitialized peer may have joined
+   * another cluster meanwhile.
    */
   setClusterId(clusterId: string): void {
     assert(this.#clusterId === '' || this.#clusterId === clusterId, 'a store never changes its cluster');
@@ -233,7 +235,7 @@ export class Fabric implements PeerLinks {
     for (const link of this.#peers.links()) this.#checkCluster(link, link.clusterId);
   }
 
-  /** The cluster that a connected store said it belongs to; empty if to none, undefined if not connected. */
+  /** Returns the cluster ID that a peer reported: empty if it has none, undefined if it is not connected. */
   clusterOf(storeId: StoreId): string | undefined {
     return this.#peers.get(storeId)?.slots[Lane.consensus].link?.clusterId;
   }
@@ -245,7 +247,7 @@ export class Fabric implements PeerLinks {
     return answers.includes('taken') || (isEarly && answers.includes('none'));
   }
 
-  /** What others should dial, for example after `listen` has chosen a port. */
+  /** Sets the advertised address, for example after `listen` has chosen a port. */
   setAddress(address: string): void {
     if (this.#book.setOwnAddress(address)) this.#notice.changed();
   }
@@ -323,7 +325,7 @@ export class Fabric implements PeerLinks {
     for (const slot of this.#peers.make(storeId).slots) this.#advance(slot);
   }
 
-  /** Does the next thing that this lane needs, if it needs any. */
+  /** Schedules a dial if the lane needs one. */
   #advance(slot: Slot): void {
     const { storeId } = slot.peer;
     if (this.#state !== 'running' || !this.#wanted.has(storeId)) return;
@@ -354,15 +356,18 @@ export class Fabric implements PeerLinks {
     return this.#dial(address, DISCOVERY, undefined);
   }
 
-  /** A blank store that is linked under the very address of a seed need not answer there as well: that takes a back-off longer. */
+  /**
+   * Omits seeds at whose address an uninitialized peer is already linked, which saves waiting for another
+   * backoff.
+   */
   #seedAnswers(): readonly SeedAnswer[] {
     const blank = this.knownStores().filter((storeId) => this.clusterOf(storeId) === '');
     return this.#discovery.answersBut(blank.map((storeId) => this.addressOf(storeId)));
   }
 
   /**
-   * Seeds help a store that knows nobody, misses the address of somebody, or reaches nobody it knows; and a blank one as
-   * long as any of them may lead to a cluster.
+   * Discovery is needed if this store knows no peer, lacks a peer's address, or reaches no peer. An
+   * uninitialized store also needs it while any seed may lead to a cluster.
    */
   #needsDiscovery(): boolean {
     if (this.#state !== 'running') return false;
@@ -379,9 +384,9 @@ export class Fabric implements PeerLinks {
   #letGo(storeId: StoreId): void {
     for (const slot of this.#peers.get(storeId)?.slots ?? []) {
       this.#clearTimer(slot);
-      this.#dropDial(slot, 'not wanted any more');
-      // What the other side dialled is its own wish.
-      if (slot.link?.dialled) slot.link.close('not wanted any more');
+      this.#dropDial(slot, 'no longer needed');
+      // An accepted link stays open, because the peer may still need it.
+      if (slot.link?.dialled) slot.link.close('no longer needed');
     }
   }
 
@@ -396,7 +401,7 @@ export class Fabric implements PeerLinks {
     slot.timer = undefined;
   }
 
-  // Frames of links
+  // Incoming frames
 
   #opened(link: Link): void {
     link.startGreeting();
@@ -415,7 +420,7 @@ export class Fabric implements PeerLinks {
       this.#checkCluster(link, ping.clusterId);
     } else if (kind === FrameKind.pong) {
       link.answeredAtMs = this.#clock.monoMs();
-      // Bulk data may stand before a pong, so only the other lane tells the time.
+      // Bulk data can delay a pong, so only the consensus lane is used to estimate the clock offset.
       if (link.lane === Lane.consensus) peer.clock.observe(readPong(body), link.answeredAtMs);
     } else if (kind === FrameKind.lineagePosition) {
       this.#guard?.onAnnouncement(link, body);
@@ -459,7 +464,7 @@ export class Fabric implements PeerLinks {
     }
     link.lane = hello.lane;
     if (!asksForLink(this.#storeId, hello)) {
-      // Its dialler closes it once it has the address book, or its time runs out.
+      // The dialler closes the socket once it has the address book; otherwise the handshake timeout does.
       this.#greeter.sayWelcome(link);
       return;
     }
@@ -477,7 +482,7 @@ export class Fabric implements PeerLinks {
     return verdict === undefined ? this.#guard.judge(theirs) : this.#guard.judgeCopy(theirs, verdict);
   }
 
-  /** Whether the links that there are make way for the one that a hello asks for. */
+  /** Returns a rejection if existing links take precedence over the link that the hello requests. */
   #compare(hello: Hello): Verdict | undefined {
     const peer = this.#peers.get(hello.storeId);
     if (peer === undefined || !asksForLink(this.#storeId, hello)) return undefined;
@@ -485,11 +490,11 @@ export class Fabric implements PeerLinks {
     return this.#apply(ruleOnRun(peer, hello) ?? ruleOnDuplicate(this.#storeId, slot));
   }
 
-  /** Takes over the address book of a store that passed; it must be in it. */
+  /** Merges the address book of a validated peer. Rejects the peer if its address is still unknown. */
   #meet(theirs: Hello): Verdict | undefined {
     this.#mergeBook(theirs.addressBook, theirs.storeId);
     if (this.addressOf(theirs.storeId) !== undefined) return undefined;
-    const message = `${theirs.storeId} did not say where it can be dialled, or the address book is full`;
+    const message = `${theirs.storeId} did not advertise an address, or the address book is full`;
     return { code: 'bad-store-id', message };
   }
 
@@ -506,7 +511,7 @@ export class Fabric implements PeerLinks {
     else this.#establish(link, slot, welcome);
   }
 
-  /** The verdict of a rule, after its probes are on their way. */
+  /** Sends the probes that an arbitration result requires, and returns its rejection. */
   #apply(ruling: Ruling | undefined): Verdict | undefined {
     for (const link of ruling?.probe ?? []) this.#pulse.probe(link);
     return ruling?.verdict;
@@ -514,7 +519,7 @@ export class Fabric implements PeerLinks {
 
   #establish(link: Link, slot: Slot, hello: Hello): void {
     const { peer } = slot;
-    // The handler may have stopped everything as it heard of the link that this one replaces.
+    // The handler may have stopped the mesh when the replaced link went down.
     if (this.#state !== 'running') {
       link.close('the store is stopping');
       return;
@@ -569,7 +574,7 @@ export class Fabric implements PeerLinks {
     if (link.quiet) return;
     const { peer } = slot;
     const { storeId } = peer;
-    // Once for each outage: every attempt fails alike. Of the bulk lane only if the other one does not say it all.
+    // Log at info level once per outage, and for the bulk lane only if the consensus lane is up.
     const isNews =
       slot.lane === Lane.bulk ? !peer.bulkTold && this.isUp(storeId) : slot.backoff.failures === 1;
     if (slot.lane === Lane.bulk) peer.bulkTold ||= isNews;
@@ -587,7 +592,7 @@ export class Fabric implements PeerLinks {
     if (this.#state === 'stopped') return;
     this.#guard?.flush();
     const upMs = this.#clock.monoMs() - link.upAtMs;
-    // A link that worked is dialled again at once; one that drops as soon as it is up is no success.
+    // A stable link is redialled immediately. A link that drops soon after the handshake counts as a failure.
     if (upMs >= this.#tuning.stableMs) slot.backoff.reset();
     else slot.backoff.failed();
     const { peer } = slot;
@@ -606,7 +611,9 @@ export class Fabric implements PeerLinks {
     this.#handler?.onDown(peer.storeId);
   }
 
-  /** What the other side says of its cluster, at the handshake and in every ping after it. */
+  /**
+   * Records the cluster ID that the peer reported, and closes the link if the peer is no longer compatible.
+   */
   #checkCluster(link: Link, clusterId: string): void {
     link.clusterId = clusterId;
     if (link.hello === undefined) return;
@@ -615,17 +622,17 @@ export class Fabric implements PeerLinks {
     if (verdict !== undefined) this.#greeter.leave(link, theirs, verdict);
   }
 
-  // Time and address book
+  // Address book
 
-  /** Whether it matters where that store is. */
+  /** Returns whether the address book should keep an entry for the store. */
   #minds(storeId: StoreId): boolean {
     if (!this.#wantsAll || this.#wanted.has(storeId) || storeId === this.#storeId) return true;
     return (this.#peers.get(storeId)?.links.length ?? 0) > 0;
   }
 
   /**
-   * Every store may speak for itself, and a config for all. What others say of one that does not matter is old news: they
-   * would bring back whom the cluster has forgotten, again and again.
+   * Always accepts the entry for the source store, which comes from that store or from a config. Ignores
+   * second-hand entries for untracked stores, because gossip would otherwise keep restoring removed stores.
    */
   #mergeBook(entries: readonly AddressEntry[], speaker: StoreId): void {
     const news = entries.filter(({ storeId }) => storeId === speaker || this.#minds(storeId));
@@ -635,8 +642,8 @@ export class Fabric implements PeerLinks {
     for (const storeId of changed) {
       if (!this.#wanted.has(storeId)) continue;
       for (const slot of this.#peers.make(storeId).slots) {
-        // It is somewhere else now: the failures at the old place say nothing about the new one. A dial that
-        // has got an answer may go on; its handshake will tell.
+        // Failures at the old address do not apply to the new one. A dial that has already connected
+        // continues, and its handshake verifies the store.
         if (slot.dial?.phase === 'connecting') this.#dropDial(slot, 'the address changed');
         slot.backoff.reset();
         this.#clearTimer(slot);

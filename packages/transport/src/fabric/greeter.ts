@@ -14,10 +14,10 @@ import type { Link } from './link.ts';
 import type { QuietLog } from './quiet-log.ts';
 import type { Traffic } from './traffic.ts';
 
-/** Refusals that belong to the ordinary course of things. */
+/** Refusals that occur in normal operation and are not logged. */
 const expected: ReadonlySet<string> = new Set(['duplicate', 'self-connection']);
 
-/** The frames of a handshake, and what people are told when it fails. */
+/** Sends handshake frames and logs handshake failures. */
 export class Greeter {
   readonly #self: () => Self;
   readonly #lineage: () => Lineage | undefined;
@@ -56,14 +56,14 @@ export class Greeter {
     link.close(verdict.code);
   }
 
-  /** Turns away from the one that was dialled, or that turned out to be someone else later. */
+  /** Closes the link to a peer that failed validation, in its welcome or later. */
   leave(link: Link, theirs: Hello, verdict: Verdict): void {
     this.#report(link, theirs, verdict);
     link.quiet ||= expected.has(verdict.code);
     link.close(verdict.code);
   }
 
-  /** The other side turned us away. */
+  /** Handles a refusal from the peer. */
   refused(link: Link, { code, message }: Refusal, storeId: StoreId | undefined): void {
     link.quiet = expected.has(code);
     if (!link.quiet) {

@@ -3,8 +3,8 @@ import { Lane } from '@flotilla/ports';
 import { type AddressEntry, type Hello, Role } from '@flotilla/wire';
 
 /**
- * What two stores check before they trust a socket. Pure: facts in, verdict out. The stranger is told a
- * code only; the whole story goes to the log of the store that refused.
+ * Pure validation of peer handshakes. A rejected peer receives only a code; the rejecting store logs the
+ * details.
  */
 
 /** Lane number in the hello of a store that only wants the address book: the socket carries nothing else. */
@@ -30,7 +30,7 @@ export type RefusalCode =
   | 'wrong-lane'
   | 'wrong-store'
   | 'wrong-certificate'
-  /** The other side's own dial is on its way and wins. */
+  /** The peer's own dial is in progress and takes precedence. */
   | 'duplicate'
   /** Another incarnation of that store still has a link; it is being checked. */
   | 'incarnation-busy'
@@ -38,12 +38,12 @@ export type RefusalCode =
   | 'lineage-conflict'
   /** The two stores run on copies of one data directory; their peers decide between them. */
   | 'directory-copy'
-  /** Another process with the same data still answers. */
+  /** Another process with the same data is still responding. */
   | 'second-run';
 
 export interface Verdict {
   readonly code: RefusalCode;
-  /** For people who read this store's log. */
+  /** For the local log only. */
   readonly message: string;
 }
 
@@ -66,10 +66,10 @@ export function makeHello(self: Self, lane: number, meantFor: StoreId, book: rea
   };
 }
 
-/** Why this store will not talk to the other one; undefined if it will. */
+/** Returns the reason to reject the peer, or undefined if its hello is acceptable. */
 export function judge(self: Self, theirs: Hello, lane: number | undefined): Verdict | undefined {
   if (theirs.role !== Role.peer) {
-    return { code: 'wrong-role', message: 'a client connected to /peer: clients belong on /client' };
+    return { code: 'wrong-role', message: 'a client connected to /peer: clients must use /client' };
   }
   if (theirs.protocolMax < self.protocol.min || theirs.protocolMin > self.protocol.max) {
     const message =
@@ -85,17 +85,16 @@ export function judge(self: Self, theirs: Hello, lane: number | undefined): Verd
     return { code: 'wrong-format', message };
   }
   if (!isStoreId(theirs.storeId) || theirs.incarnation === '') {
-    return { code: 'bad-store-id', message: 'it has no usable store id or incarnation' };
+    return { code: 'bad-store-id', message: 'its store id or incarnation is invalid' };
   }
   return judgeIdentity(self, theirs, lane);
 }
 
-/** A certificate speaks for one store, whatever a hello says. `proven` is undefined where there is no TLS. */
+/** Checks that the hello names the same store as the certificate. `proven` is undefined without TLS. */
 export function judgeProof(theirs: Hello, proven: StoreId | undefined): Verdict | undefined {
   if (proven === undefined || proven === theirs.storeId) return undefined;
   const message =
-    `it says that it is ${theirs.storeId}, and its certificate is that of ${proven}: give each store a ` +
-    'certificate of its own';
+    `it claims to be ${theirs.storeId}, but its certificate identifies ${proven}: give each store ` + 'its own certificate';
   return { code: 'wrong-certificate', message };
 }
 
@@ -115,8 +114,7 @@ function judgeIdentity(self: Self, theirs: Hello, lane: number | undefined): Ver
   }
   if (self.clusterId !== '' && theirs.clusterId !== '' && self.clusterId !== theirs.clusterId) {
     const message =
-      `${theirs.storeId} belongs to cluster ${theirs.clusterId}, this store to ${self.clusterId}: check the ` +
-      'addresses given with --join, and that no data directory of another cluster was brought along';
+      `${theirs.storeId} belongs to cluster ${theirs.clusterId}, this store to ${self.clusterId}: check the ` + 'addresses given with --join, and that neither data directory comes from another cluster';
     return { code: 'wrong-cluster', message };
   }
   const laneFits =
@@ -124,12 +122,12 @@ function judgeIdentity(self: Self, theirs: Hello, lane: number | undefined): Ver
   if (!laneFits)
     return {
       code: 'wrong-lane',
-      message: `it asked for lane ${theirs.lane}, where this store expected another or knows none`,
+      message: `it requested lane ${theirs.lane}, which is unknown or unexpected`,
     };
   return undefined;
 }
 
-/** Whether one process said both. */
+/** Returns whether both identities belong to the same process run. */
 export function isSameRun(
   left: Pick<Hello, 'incarnation' | 'run'>,
   right: Pick<Hello, 'incarnation' | 'run'>,

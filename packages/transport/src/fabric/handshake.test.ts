@@ -17,7 +17,7 @@ import { describe, expect, test } from 'vitest';
 import { FabricLab, type LabStore } from '../../contract/fabric-lab.ts';
 import type { FabricOptions } from './options.ts';
 
-/** A program that speaks to a store by hand. */
+/** A scripted peer that sends raw frames to a store. */
 class Stranger implements SocketHandler {
   readonly lab: FabricLab;
   readonly heard: string[] = [];
@@ -97,7 +97,7 @@ function labWithStore(): { readonly lab: FabricLab; readonly store: LabStore } {
   return { lab, store };
 }
 
-/** One of several runs of s3, which ends as a process does. */
+/** One of several processes that run as s3. It exits when it is detected as a duplicate. */
 class Twin {
   readonly store: LabStore;
   end: string | undefined;
@@ -120,7 +120,7 @@ class Twin {
 const blankS3 = { clusterId: '', identity: { storeId: 's3', incarnation: 's3-life-2' } };
 
 describe('the handshake of an accepted socket', () => {
-  test('a good hello is answered with welcome and a ping', () => {
+  test('responds to a valid hello with a welcome and a ping', () => {
     const { lab, store } = labWithStore();
     expect(new Stranger(lab, store.address).hello().after(5)).toEqual([
       'welcome s1',
@@ -136,7 +136,7 @@ describe('the handshake of an accepted socket', () => {
     ['a later format', { formatMin: 2, formatMax: 2 }, 'wrong-format'],
     ['another cluster', { clusterId: 'c2' }, 'wrong-cluster'],
     ['no store id', { storeId: '' }, 'bad-store-id'],
-    ['a store id with strange letters', { storeId: 's/9' }, 'bad-store-id'],
+    ['a store id with invalid characters', { storeId: 's/9' }, 'bad-store-id'],
     ['no incarnation', { incarnation: '' }, 'bad-store-id'],
     ['no address of its own', { addressBook: [] }, 'bad-store-id'],
     ['a lane that does not exist', { lane: 7 }, 'wrong-lane'],
@@ -144,7 +144,7 @@ describe('the handshake of an accepted socket', () => {
     ['another store with this id', { storeId: 's1', incarnation: 'x' }, 'store-id-twice'],
   ];
   for (const [who, changes, code] of refusals) {
-    test(`${who} is refused as ${code}, without a word of why`, () => {
+    test(`${who} is refused as ${code}, with details only in the log`, () => {
       const { lab, store } = labWithStore();
       expect(new Stranger(lab, store.address).hello(changes).after(5)).toEqual([`refusal ${code}`, 'close']);
       expect(store.host.heard).toEqual([]);
@@ -156,20 +156,20 @@ describe('the handshake of an accepted socket', () => {
     });
   }
 
-  test('the address book of someone from another cluster is not taken over', () => {
+  test('ignores the address book of a store from another cluster', () => {
     const { lab, store } = labWithStore();
     new Stranger(lab, store.address).hello({ clusterId: 'c2' }).after(5);
     expect(store.fabric.knownStores()).toEqual([]);
   });
 
-  test('forged addresses of all stores part nobody, whatever their versions', () => {
+  test('forged addresses are corrected regardless of their versions', () => {
     const nowSeconds = Math.floor(new VirtualTime().wallMs() / 1000);
     for (const version of [nowSeconds, nowSeconds + 2 ** 32, 2 ** 52]) {
       const lab = new FabricLab();
       const stores = lab.cluster('s1', 's2', 's3');
       const addressBook = ['s1', 's2', 's3', 's9'].map((storeId) => ({
-        ...{ storeId, version },
-        ...{ incarnation: 'forged', address: 'nowhere:1' },
+        storeId, version,
+        incarnation: 'forged', address: 'nowhere:1',
       }));
       for (const { address } of stores)
         new Stranger(lab, address).hello({ clusterId: '', addressBook }).after(5);
@@ -184,14 +184,14 @@ describe('the handshake of an accepted socket', () => {
     }
   });
 
-  test('a blank store is welcome, and welcome to any cluster', () => {
+  test('an uninitialized store accepts, and is accepted by, any cluster', () => {
     const { lab, store } = labWithStore();
     expect(new Stranger(lab, store.address).hello({ clusterId: '' }).after(5)[0]).toBe('welcome s1');
     const blank = lab.store('s2', { clusterId: '' });
     expect(new Stranger(lab, blank.address).hello({ clusterId: 'c7' }).after(5)[0]).toBe('welcome s2');
   });
 
-  test('a blank store that joins a cluster ends its links to others', () => {
+  test('a store that joins a cluster closes its links to other clusters', () => {
     const lab = new FabricLab();
     const blank = lab.store('s2', { clusterId: '' });
     const stranger = new Stranger(lab, blank.address).hello({ clusterId: 'c7', meantFor: 's2' });
@@ -203,7 +203,7 @@ describe('the handshake of an accepted socket', () => {
     expect(() => blank.fabric.setClusterId('c2')).toThrow(/never changes/);
   });
 
-  test('of two blank stores that join different clusters neither hears what the other says next', () => {
+  test('two linked stores that join different clusters deliver no further frames', () => {
     const lab = new FabricLab();
     const b1 = lab.store('b1', { clusterId: '' });
     const b2 = lab.store('b2', { clusterId: '', seeds: [b1.address] });
@@ -216,7 +216,7 @@ describe('the handshake of an accepted socket', () => {
     expect([b2.host.heard, b2.host.frames]).toEqual([['up b1', 'down b1'], []]);
   });
 
-  test('a peer that founds another cluster later is left as its ping says so', () => {
+  test('disconnects from a peer that later bootstraps another cluster', () => {
     const lab = new FabricLab();
     const s1 = lab.store('s1');
     const s2 = lab.store('s2', { clusterId: '' });
@@ -230,7 +230,7 @@ describe('the handshake of an accepted socket', () => {
     expect(s1.events('peer-refused')[0]).toMatchObject({ code: 'wrong-cluster' });
   });
 
-  test('who says nothing for 3 seconds is shown out, and so is who says something else', () => {
+  test('closes a connection that is idle for 3 seconds or does not start with a hello', () => {
     const { lab, store } = labWithStore();
     const silent = new Stranger(lab, store.address);
     expect(silent.after(2990)).toEqual([]);
@@ -240,7 +240,7 @@ describe('the handshake of an accepted socket', () => {
     }
   });
 
-  test('garbage, damage and truncation close that one socket and are counted (X14)', () => {
+  test('garbage, corrupt and truncated frames close only their socket and are counted', () => {
     const { lab, store } = labWithStore();
     const good = new Stranger(lab, store.address).hello();
     good.after(5);
@@ -254,7 +254,7 @@ describe('the handshake of an accepted socket', () => {
     for (const bytes of bad) expect(new Stranger(lab, store.address).raw(bytes).after(5)).toEqual(['close']);
     expect(store.fabric.traffic.framesBad).toBe(bad.length);
     expect(store.fabric.isUp('s9')).toBe(true);
-    // The same on the link that is up: a reset in the middle of a frame looks like this (N10).
+    // The same applies to an established link, where a reset in mid-frame has this effect.
     expect(good.raw(noise).after(5)).toContain('close');
     expect(store.events('peer-down')[0]).toMatchObject({ reason: expect.stringContaining('bad frame') });
   });
@@ -266,7 +266,7 @@ describe('the handshake of an accepted socket', () => {
     expect(stranger.frame(FrameKind.pong, (out) => out.u8(1)).after(5)).toContain('close');
   });
 
-  test('a certificate speaks for one store only, whatever the hello says (X13)', () => {
+  test('refuses a hello whose store id differs from the certificate', () => {
     const { store } = labWithStore();
     const greet = (provenStoreId: string): string => {
       const sent: string[] = [];
@@ -290,7 +290,7 @@ describe('the handshake of an accepted socket', () => {
     expect(greet('s9')).toBe(`frame ${FrameKind.welcome}`);
   });
 
-  test('a frame of a kibibyte does not wait in its socket for the end of the turn', () => {
+  test('flushes a 1 KiB frame before the end of the turn', () => {
     const { store } = labWithStore();
     const seen: (number | 'flush')[] = [];
     const handler = store.fabric.acceptPeer({
@@ -311,14 +311,14 @@ describe('the handshake of an accepted socket', () => {
     expect(seen).toEqual([1_023, 1_024, 'flush']);
   });
 
-  test('of more than 256 strangers at the door the first makes room for the last', () => {
+  test('evicts the oldest of more than 256 unauthenticated connections', () => {
     const { lab, store } = labWithStore();
     const strangers = Array.from({ length: 257 }, () => new Stranger(lab, store.address));
     const gone = strangers.filter((stranger) => stranger.after(5).includes('close'));
     expect(gone).toEqual([strangers[0]]);
   });
 
-  test('a second hello of the same store takes the place of its first link', () => {
+  test('a second hello from the same store replaces its first link', () => {
     const { lab, store } = labWithStore();
     const first = new Stranger(lab, store.address).hello();
     first.after(5);
@@ -328,7 +328,7 @@ describe('the handshake of an accepted socket', () => {
     expect(store.host.heard).toEqual(['up s9', 'down s9', 'up s9']);
   });
 
-  test('another incarnation gets in only once the old one fails to answer', () => {
+  test('admits another incarnation only after the old one stops responding', () => {
     const { lab, store } = labWithStore();
     const old = new Stranger(lab, store.address).hello();
     old.after(5);
@@ -338,7 +338,7 @@ describe('the handshake of an accepted socket', () => {
         out.f64(0);
       });
     };
-    // The old one lives: the other is kept out however often it comes.
+    // While the old incarnation responds, every attempt is refused.
     for (let round = 0; round < 5; round++) {
       const other = new Stranger(lab, store.address).hello({ incarnation: 'life-2' });
       expect(other.after(5)).toEqual(['refusal incarnation-busy', 'close']);
@@ -349,7 +349,7 @@ describe('the handshake of an accepted socket', () => {
     }
     expect(store.events('peer-refused')[0]).toMatchObject({ message: expect.stringContaining('same id') });
     expect(store.fabric.isUp('s9')).toBe(true);
-    // The old one is silent now: after a second the way is free.
+    // The old incarnation stops responding, and its probe times out after a second.
     const other = new Stranger(lab, store.address).hello({ incarnation: 'life-2' });
     expect(other.after(1100)).toEqual(['refusal incarnation-busy', 'close']);
     expect(store.fabric.isUp('s9')).toBe(false);
@@ -357,7 +357,7 @@ describe('the handshake of an accepted socket', () => {
     expect(store.host.up.get('s9')?.incarnation).toBe('life-2');
   });
 
-  test('a copy of a store is kept out while the store answers, and ends itself after 15 seconds', () => {
+  test('a copy of a live store is refused and stops after 15 seconds', () => {
     const lab = new FabricLab();
     const [s1, s2, s3] = lab.cluster('s1', 's2', 's3') as [LabStore, LabStore, LabStore];
     lab.time.advance(5000);
@@ -373,7 +373,7 @@ describe('the handshake of an accepted socket', () => {
   });
 
   test.each(['s1', 's3'])(
-    'a blank store under the id of one that runs ends itself after 15 seconds, with %s as its seed (P8)',
+    'an uninitialized store with the id of a live store stops after 15 seconds, with %s as its seed',
     (seed) => {
       const lab = new FabricLab();
       const [s1] = lab.cluster('s1', 's2', 's3') as [LabStore];
@@ -388,7 +388,7 @@ describe('the handshake of an accepted socket', () => {
     },
   );
 
-  test('a blank store takes the place of a dead one whose links are still half open', () => {
+  test('an uninitialized store replaces a dead one whose links are still half-open', () => {
     const lab = new FabricLab();
     const [s1, , s3] = lab.cluster('s1', 's2', 's3') as [LabStore, LabStore, LabStore];
     lab.time.advance(5000);
@@ -399,7 +399,7 @@ describe('the handshake of an accepted socket', () => {
     expect([heir.end, s1.host.up.get('s3')?.incarnation]).toEqual([undefined, 's3-life-2']);
   });
 
-  test('a store with data does not end for a blank one that holds its id', () => {
+  test('a store with data does not stop because an uninitialized store uses its id', () => {
     const lab = new FabricLab();
     const [s1] = lab.cluster('s1', 's2') as [LabStore];
     new Twin(lab, 'elsewhere', s1.book, blankS3);
@@ -410,7 +410,7 @@ describe('the handshake of an accepted socket', () => {
     expect(real.end).toBeUndefined();
   });
 
-  test('of a store and its copy that each found another peer first one at most remains', () => {
+  test('at most one of two copies survives when each first connects to a different peer', () => {
     const lab = new FabricLab();
     const [s1] = lab.cluster('s1', 's2') as [LabStore, LabStore];
     const cuts = ['s1 right', 's2 left'];
@@ -428,7 +428,7 @@ describe('the handshake of an accepted socket', () => {
     expect(twins.filter(({ end }) => end === undefined).length).toBeLessThan(2);
   });
 
-  test('the same refusal is logged once in a while, not each time', () => {
+  test('rate-limits the logging of repeated refusals', () => {
     const { lab, store } = labWithStore();
     for (let round = 0; round < 50; round++)
       new Stranger(lab, store.address).hello({ clusterId: 'c2' }).after(100);
@@ -439,12 +439,12 @@ describe('the handshake of an accepted socket', () => {
   });
 });
 
-describe('the seeds of a blank store', () => {
+describe('an uninitialized store with seeds', () => {
   test.each([
-    ['belongs to one', 's2', 'c1'],
+    ['belongs to a cluster', 's2', 'c1'],
     ['refuses the store', 's1', ''],
   ])(
-    'let it expect a cluster for good if one %s, though that one falls silent',
+    'keeps expecting a cluster if a seed %s and then goes down',
     (_what, storeId, clusterId) => {
       const lab = new FabricLab();
       const identity = { storeId, incarnation: 'other' };
@@ -457,7 +457,7 @@ describe('the seeds of a blank store', () => {
     },
   );
 
-  test('are not waited for once each is the store itself, or blank and linked', () => {
+  test('stops waiting once every seed is itself or a linked uninitialized store', () => {
     const lab = new FabricLab();
     const { fabric } = lab.store('s1', { clusterId: '', seeds: ['s1:7401', 's2:7401'] });
     lab.time.advance(2500);
@@ -468,7 +468,7 @@ describe('the seeds of a blank store', () => {
   });
 });
 
-test('a stranger that trickles bytes gets no more time for its hello', () => {
+test('trickling bytes does not extend the handshake timeout', () => {
   const { lab, store } = labWithStore();
   let isCut = false;
   store.fabric.acceptPeer({
@@ -488,7 +488,7 @@ test('a stranger that trickles bytes gets no more time for its hello', () => {
 });
 
 describe('the handshake of a dialled socket', () => {
-  test('a different store at the address is left, and the right one found through its book', () => {
+  test('rejects the wrong store at an address, and finds the right one through its address book', () => {
     const lab = new FabricLab();
     const s1 = lab.store('s1');
     const s3 = lab.store('s3', { address: 'elsewhere:1' });
@@ -519,7 +519,7 @@ describe('the handshake of a dialled socket', () => {
     expect(dialler.events('peer-refused')[0]).toMatchObject({ code: 'wrong-store' });
   });
 
-  test('a store of another cluster or of another release is left', () => {
+  test('does not link to a store of another cluster or with an incompatible protocol', () => {
     for (const [changes, code] of [
       [{ clusterId: 'c2' }, 'wrong-cluster'],
       [{ protocol: { min: 3, max: 3 } }, 'wrong-protocol'],
@@ -535,7 +535,7 @@ describe('the handshake of a dialled socket', () => {
     }
   });
 
-  test('a store that answers with the certificate of another one is left (N12)', () => {
+  test("rejects a store that presents another store's certificate", () => {
     const lab = new FabricLab();
     const wire = lab.hub.network('s1');
     const network: Network = {
@@ -560,7 +560,7 @@ describe('the handshake of a dialled socket', () => {
     lab.until(() => s1.fabric.isUp('s2'));
   });
 
-  test('an address that accepts and says nothing is given up after 3 seconds and tried again', () => {
+  test('times out after 3 seconds without a welcome and retries', () => {
     const lab = new FabricLab();
     let sockets = 0;
     lab.hub.network('mute').listen(
@@ -575,7 +575,7 @@ describe('the handshake of a dialled socket', () => {
     s1.fabric.learn('s2', 's2:7401', 1);
     s1.fabric.want(['s2']);
     lab.time.advance(3010);
-    expect(s1.events('peer-unreachable')[0]).toMatchObject({ reason: 'no handshake in time' });
+    expect(s1.events('peer-unreachable')[0]).toMatchObject({ reason: 'handshake timed out' });
     lab.time.advance(10_000);
     expect(sockets).toBeGreaterThan(4);
   });

@@ -1,7 +1,7 @@
 import { BoundedQueue } from '@flotilla/base';
 import type { Urgency } from '@flotilla/ports';
 
-/** Frames that wait for the socket of one lane. Urgent ones leave first; each class keeps its order. */
+/** The send queue of one lane. Urgent frames are sent first; each priority is FIFO. */
 export class LaneQueue {
   readonly #bytesMax: number;
   readonly #reserveBytes: number;
@@ -11,7 +11,7 @@ export class LaneQueue {
   constructor(bytesMax: number, reserveBytes: number) {
     this.#bytesMax = bytesMax;
     this.#reserveBytes = reserveBytes;
-    // The limit is a common one, so the two queues themselves have none.
+    // The two queues share one limit, which `push` enforces.
     const unlimited = { itemsMax: Number.POSITIVE_INFINITY, bytesMax: Number.POSITIVE_INFINITY };
     this.#urgent = new BoundedQueue(unlimited);
     this.#normal = new BoundedQueue(unlimited);
@@ -25,7 +25,7 @@ export class LaneQueue {
     return this.#urgent.length === 0 && this.#normal.length === 0;
   }
 
-  /** False when it does not fit. An empty queue takes one frame of any size. */
+  /** Returns false if the queue is full. An empty queue accepts one frame of any size. */
   push(frame: Uint8Array, urgency: Urgency): boolean {
     const urgent = urgency === 'urgent';
     const bytesMax = urgent ? this.#bytesMax + this.#reserveBytes : this.#bytesMax;

@@ -25,7 +25,7 @@ import { Packer } from './packing.ts';
 import type { Traffic } from './traffic.ts';
 import type { FabricTuning } from './tuning.ts';
 
-/** What a link needs from the fabric that made it. */
+/** The services and callbacks that the peer mesh provides to a link. */
 export interface LinkOwner {
   readonly clock: Clock;
   readonly timers: Timers;
@@ -34,47 +34,47 @@ export interface LinkOwner {
   readonly tuning: FabricTuning;
   readonly traffic: Traffic;
   readonly rare: RareBranches;
-  /** The socket of a dialled link works: time to say hello. */
+  /** Called when a dialled socket opens and the hello can be sent. */
   opened(link: Link): void;
-  /** One frame, of a link in whatever phase. `DecodeError` from here closes the link. */
+  /** Called for each frame, in any phase. Throwing `DecodeError` closes the link. */
   received(link: Link, kind: number, body: Uint8Array): void;
-  /** Called once, as the link stops to be one. */
+  /** Called once, when the link closes. */
   closed(link: Link, reason: string): void;
 }
 
 /**
- * One socket to another store: frames in and out, the queue in front of it, and signs of life. It knows
- * nothing of who the other store is; the fabric decides that from the first frames.
+ * One connection to another store: framing, the send queue and liveness tracking. The peer mesh identifies
+ * the peer from the first frames.
  */
 export class Link implements SocketHandler {
-  /** Of an accepted link only known from its hello. */
+  /** For an accepted link, unknown until the hello arrives. */
   lane: number;
   readonly dialled: boolean;
   phase: 'connecting' | 'greeting' | 'up' | 'closed' = 'connecting';
-  /** What the other side said of itself, once the link is up. */
+  /** The peer's hello or welcome, once the link is up. */
   hello: Hello | undefined;
-  /** Monotonic time of the last frame or piece of one, and of becoming up. */
+  /** Monotonic time at which a frame, or part of one, last arrived. */
   heardAtMs: number;
-  /** Monotonic time of the last answer to one of our pings, or of becoming up. */
+  /** Monotonic time of the last pong; initially, of the end of the handshake. */
   answeredAtMs = 0;
   upAtMs = 0;
-  /** The cluster that the other side belongs to, as it said last; empty if to none. */
+  /** The cluster ID that the peer last reported; empty if it has none. */
   clusterId = '';
   /** The other side accepted the connection. */
   wasOpen = false;
-  /** Its end is a matter of course and not worth a line in the log. */
+  /** The close is expected and is not logged. */
   quiet = false;
-  /** Revision of the address book that the other side has heard of. */
+  /** The address book revision last sent to the peer. */
   bookRevision = 0;
   readonly #owner: LinkOwner;
   readonly #packer: Packer;
   #queue: LaneQueue;
   #socket: Socket | undefined;
   #deadline: TimerId | undefined;
-  /** When the last frame before the deadline was set had arrived. */
+  /** The last receive time when the deadline was set. */
   #silentSince = 0;
   #drain: TimerId | undefined;
-  /** What the socket had received at `heardAtMs`. */
+  /** The socket's received byte count at `heardAtMs`. */
   #heardBytes = 0;
 
   constructor(owner: LinkOwner, lane: number, dialled: boolean) {
@@ -94,21 +94,21 @@ export class Link implements SocketHandler {
     return this.#socket?.provenStoreId;
   }
 
-  /** Bytes on their way out, in the queue and in the socket. */
+  /** Unsent bytes in the queue and in the socket. */
   get queuedBytes(): number {
     return this.#queue.bytes + (this.#socket?.bufferedBytes ?? 0);
   }
 
   attach(socket: Socket): void {
     this.#socket = socket;
-    if (this.phase === 'closed') socket.close('not wanted any more');
+    if (this.phase === 'closed') socket.close('no longer needed');
   }
 
-  /** From here on the other side has limited time to say who it is. */
+  /** Starts the handshake timeout. */
   startGreeting(): void {
     this.phase = 'greeting';
     this.wasOpen = true;
-    this.expectWithin(this.#owner.tuning.handshakeMs, 'no handshake in time');
+    this.expectWithin(this.#owner.tuning.handshakeMs, 'handshake timed out');
   }
 
   becomeUp(hello: Hello): void {
@@ -125,7 +125,10 @@ export class Link implements SocketHandler {
     this.answeredAtMs = this.upAtMs;
   }
 
-  /** On a slow network one frame may take longer than silence may last, and all pings wait behind it. */
+  /**
+   * Counts a partial frame as activity. On a slow network one frame can outlast the keepalive timeout and
+   * delay all pings.
+   */
   noticePieces(): void {
     if ((this.#socket?.receivedBytes ?? 0) > this.#heardBytes) this.#heard();
   }
@@ -136,8 +139,8 @@ export class Link implements SocketHandler {
   }
 
   /**
-   * Closes the link unless its handshake ends within the time or, if it is up, anything arrives. A check that still
-   * waits is not prolonged.
+   * Closes the link unless, within `ms`, its handshake completes or, if it is up, any data arrives. A pending
+   * deadline is not extended.
    */
   expectWithin(ms: number, reason: string): void {
     this.noticePieces();
@@ -180,14 +183,14 @@ export class Link implements SocketHandler {
     this.#end(reason);
   }
 
-  /** Closes in order. */
+  /** Closes gracefully. */
   close(reason: string): void {
     if (this.phase === 'closed') return;
     this.#socket?.close(reason);
     this.#end(reason);
   }
 
-  /** Closes at once: the other side is dead, or not to be listened to. */
+  /** Closes immediately, for a dead or misbehaving peer. */
   abort(reason: string): void {
     if (this.phase === 'closed') return;
     this.#socket?.terminate();
@@ -201,14 +204,14 @@ export class Link implements SocketHandler {
     this.abort(reason);
   }
 
-  /** Queues one frame; false if there is no room for it. */
+  /** Queues one frame. Returns false if the link is not up or the queue is full. */
   send(kind: number, body: Uint8Array, urgency: Urgency): boolean {
     assert(body.length <= limits.peerFrameBytes, () => `a body of ${body.length} bytes does not fit a frame`);
     const socket = this.#socket;
     if (this.phase !== 'up' || socket === undefined) return false;
     const { rare, tuning, traffic } = this.#owner;
     const waits = rare.take('frame-waits');
-    // Checked before the work of framing: a full queue is when there is no time to waste.
+    // Fast path: bypass the queue if it is empty and the socket has capacity.
     if (this.#queue.isEmpty && socket.bufferedBytes < tuning.socketBytes && !waits) {
       this.#hand(socket, this.#frame(kind, body));
       return true;
@@ -222,7 +225,7 @@ export class Link implements SocketHandler {
     return true;
   }
 
-  /** Sends past the queue: handshake and pings, which are small and must not wait. */
+  /** Bypasses the queue, for handshake frames and pings, which are small and must not wait. */
   sendNow(kind: number, write: (out: Writer) => void): void {
     if (this.phase === 'closed' || this.#socket === undefined) return;
     const out = new Writer();
@@ -247,7 +250,7 @@ export class Link implements SocketHandler {
     if (frame.length >= this.#owner.tuning.promptBytes) socket.flush?.();
   }
 
-  /** Hands over what the socket has room for. Sockets do not say when they have drained, so we look again. */
+  /** Writes queued frames while the socket has capacity. Sockets have no drain event, so the link polls. */
   #flush(): void {
     const socket = this.#socket;
     if (socket === undefined || this.phase !== 'up') return;
@@ -277,7 +280,7 @@ export class Link implements SocketHandler {
     if (this.#drain !== undefined) this.#owner.timers.clear(this.#drain);
     this.#drain = undefined;
     this.#queue.clear();
-    // First, so that whatever the fabric does about it finds a link that is closed.
+    // Set before the callback, so that the peer mesh sees a closed link.
     this.phase = 'closed';
     this.#owner.closed(this, reason);
   }

@@ -15,32 +15,35 @@ import type { FabricTuning } from './tuning.ts';
 
 export interface FabricOptions {
   readonly identity: { readonly storeId: StoreId; readonly incarnation: string };
-  /** What other stores should dial; may be empty until `setAddress`, which must come before `start`. */
+  /** The advertised address. If it is empty, call `setAddress` before `start`. */
   readonly address: string;
-  /** Empty for a blank store. */
+  /** Empty for an uninitialized store. */
   readonly clusterId: string;
   /** This store's storage format and the newest format that it supports. The ranges of two peers must overlap. */
   readonly formats: readonly [number, number];
   /** Addresses of stores whose ids are unknown (`--join`). */
   readonly seeds?: readonly string[];
-  /** As `onAddressBook` was last given it. */
+  /** The entries last passed to `onAddressBook`. */
   readonly addressBook?: readonly AddressEntry[];
-  /** Called with the whole book, at most once a turn, after it changed: the owner makes it durable. */
+  /** Called with all entries after a change, at most once per turn. The owner persists them. */
   readonly onAddressBook?: (entries: readonly AddressEntry[]) => void;
-  /** Another process runs as this store, and this one must end: it has a copy of the other's data, or is blank. */
+  /**
+   * Called when this process must stop because another runs as the same store. This one has a copy of the
+   * other's data, or is uninitialized.
+   */
   readonly onTwin?: (reason: string) => void;
   /** Without it, this store neither detects rolled-back and cloned peers nor is checked by them. */
   readonly lineage?: LineageStorage | undefined;
   readonly network: Network;
   readonly timers: Timers;
   readonly clock: Clock;
-  /** For jitter, and to tell this run from others. */
+  /** For jitter and the ID of this process run. */
   readonly random: Random;
   readonly hasher: Hasher;
   readonly compressor: Compressor;
   readonly log: LogSink;
   readonly rare?: RareBranches | undefined;
   readonly tuning?: Partial<FabricTuning>;
-  /** Other than this release's own only in tests. */
+  /** Overrides the supported protocol range in tests. */
   readonly protocol?: { readonly min: number; readonly max: number };
 }

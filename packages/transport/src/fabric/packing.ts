@@ -3,22 +3,22 @@ import { type Compressor, Lane, neverRare, type RareBranches } from '@flotilla/p
 import { limits } from '@flotilla/wire';
 
 /**
- * Packs the bodies of large frames between stores. The body of a packed frame: kind u8 · raw length u32 ·
- * compressed bytes. What does not shrink goes as it is, and the next ones of that link are not even tried.
+ * Compression of large peer frames. A compressed body is: kind u8 · raw length u32 · compressed bytes. An
+ * incompressible body is sent unchanged, and the link then skips compression for a number of frames.
  */
 
 export interface PackingRules {
-  /** `auto`: not over loopback, where bytes cost less than the work to save them. */
+  /** `auto` disables compression over loopback, where it costs more than it saves. */
   readonly mode: 'auto' | 'always' | 'off';
   readonly consensusBytesMin: number;
   readonly bulkBytesMin: number;
-  /** Larger bodies would hold up the loop. */
+  /** Compressing larger bodies would block the event loop. */
   readonly bytesMax: number;
 }
 
 const CONSENSUS_LEVEL = 1;
 const BULK_LEVEL = 3;
-/** After a body that did not shrink. */
+/** Frames sent uncompressed after an incompressible body. */
 const SKIPPED_FRAMES = 32;
 const HEAD_BYTES = 5;
 
@@ -34,7 +34,7 @@ export class Packer {
     this.#rare = rare;
   }
 
-  /** The packed body, or undefined if the frame should go as it is. */
+  /** Returns the compressed body, or undefined to send the frame uncompressed. */
   pack(lane: number, kind: number, body: Uint8Array, remoteAddress: string): Uint8Array | undefined {
     const { mode, consensusBytesMin, bulkBytesMin, bytesMax } = this.#rules;
     const isBulk = lane === Lane.bulk;

@@ -5,7 +5,7 @@ import type { Backoff } from './backoff.ts';
 import type { Link } from './link.ts';
 import { ClockEstimate } from './ping.ts';
 
-/** One lane to one store: at most one working link and one of our own dials. */
+/** One lane to one peer: at most one established link and one outgoing dial. */
 export interface Slot {
   readonly peer: Peer;
   readonly lane: Lane;
@@ -19,16 +19,16 @@ export class Peer {
   readonly storeId: StoreId;
   readonly slots: readonly [Slot, Slot];
   clock: ClockEstimate = new ClockEstimate();
-  /** Incarnation whose clock and links these are. */
+  /** The incarnation that the clock estimate and links belong to. */
   incarnation: string | undefined;
-  /** The host was told that this peer is up. */
+  /** The host has been notified that this peer is up. */
   announced = false;
-  /** The log has said that the bulk lane alone cannot be dialled, since it was up last. */
+  /** A dial failure of the bulk lane alone has been logged since that lane was last up. */
   bulkTold = false;
-  /** Why there is no consensus lane, as the last end of one or the last dial said. */
+  /** Why the consensus lane is down: the last close reason or dial error. */
   trouble = '';
   lineageConflict: LineageConflict | undefined;
-  /** When anything came over a consensus lane that is gone now; at first, when this store became known. */
+  /** The last receive time of the previous consensus link; initially, when the peer became known. */
   heardAtMs: number;
 
   constructor(storeId: StoreId, makeBackoff: () => Backoff, nowMs: number) {
@@ -78,13 +78,13 @@ export class PeerMap {
     return [...this.#peers.values()].flatMap((peer) => peer.slots);
   }
 
-  /** Those that are up, as of now: closing some of them does not disturb a loop over them. */
+  /** Returns a copy of the established links, so callers may close links while iterating. */
   links(): readonly Link[] {
     return [...this.#peers.values()].flatMap((peer) => peer.links);
   }
 }
 
-/** The part of a status line that the links know. */
+/** Returns the part of a peer's status that is derived from its links. */
 export function laneStatus(
   peer: Peer | undefined,
   nowMs: number,

@@ -1,18 +1,18 @@
 import { Reader, utf8Decode, utf8Encode, type Writer } from '@flotilla/base';
 import { type AddressEntry, readAddressBook, writeAddressBook } from '@flotilla/wire';
 
-/** Body of a ping: sign of life, half of a clock measurement, and news of the address book. */
+/** A ping serves as a keepalive, starts a clock measurement, and carries address book updates. */
 export interface Ping {
-  /** The sender's monotonic clock; comes back in the pong and means nothing to anyone else. */
+  /** The sender's monotonic time, echoed in the pong and opaque to the receiver. */
   readonly sentMonoMs: number;
   readonly clusterId: string;
-  /** Lines that changed since the last ping on this link. */
+  /** Entries that changed since the last ping on this link. */
   readonly addressBook: readonly AddressEntry[];
 }
 
 export interface Pong {
   readonly sentMonoMs: number;
-  /** The answering store's wall clock. */
+  /** The responder's wall clock. */
   readonly wallMs: number;
 }
 
@@ -22,7 +22,7 @@ export function writePing(out: Writer, ping: Ping): void {
   writeAddressBook(out, ping.addressBook);
 }
 
-/** Trailing bytes are allowed: a later protocol may say more. */
+/** Allows trailing bytes, so that a later protocol version can add fields. */
 export function readPing(body: Uint8Array): Ping {
   const from = new Reader(body);
   return {
@@ -52,21 +52,21 @@ interface Sample {
 const SAMPLE_AGE_MS = 8000;
 
 /**
- * How far the peer's wall clock is from ours. The peer read its clock somewhere within the round trip, so
- * the middle is wrong by at most half of it, and the shortest recent round trip gives the best answer. Kept
- * against our monotonic clock, so that a jump of our own wall clock shows at once.
+ * Estimates the offset of a peer's wall clock. The error is at most half the round-trip time, so the fastest
+ * recent sample is used. Samples are relative to the local monotonic clock, so a jump of the local wall clock
+ * shows immediately.
  */
 export class ClockEstimate {
   #best: Sample | undefined;
 
-  /** The shortest lately: what was longer waited for a busy process, not for the network. */
+  /** The shortest recent round trip. Longer ones include scheduling delays. */
   get rttMs(): number | undefined {
     return this.#best?.rttMs;
   }
 
   observe(pong: Pong, nowMonoMs: number): void {
     const rttMs = nowMonoMs - pong.sentMonoMs;
-    // A pong that answers none of our pings: nonsense of the peer, or numbers that are none.
+    // Ignore a pong with implausible or non-finite timestamps.
     if (!(rttMs >= 0 && rttMs < 60_000) || !Number.isFinite(pong.wallMs)) return;
     const sample = { atMs: nowMonoMs, rttMs, skewMs: pong.wallMs + rttMs / 2 - nowMonoMs };
     const best = this.#best;

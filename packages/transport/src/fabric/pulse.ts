@@ -5,7 +5,7 @@ import type { Link } from './link.ts';
 import { writePing } from './ping.ts';
 import type { FabricTuning } from './tuning.ts';
 
-/** Regular signs of life: pings every link, ends those that are silent. One timer for all links. */
+/** Pings every link periodically and closes unresponsive ones. All links share one timer. */
 export class Pulse {
   readonly #clock: Clock;
   readonly #timers: Timers;
@@ -31,7 +31,7 @@ export class Pulse {
     this.#clusterId = options.clusterId;
   }
 
-  /** `links` names those to look after, anew at every beat; `after` is called at the end of each. */
+  /** On every tick, checks the links that `links` returns and then calls `after`. */
   start(links: () => Iterable<Link>, after: () => void): void {
     const { pingMs } = this.#tuning;
     const dueMs = this.#clock.monoMs() + pingMs;
@@ -56,17 +56,17 @@ export class Pulse {
     link.sendNow(FrameKind.ping, (out) => writePing(out, ping));
   }
 
-  /** Ends the link unless it gives a sign of life soon. */
+  /** Pings the link and closes it unless data arrives within `probeMs`. */
   probe(link: Link): void {
     this.ping(link);
-    link.expectWithin(this.#tuning.probeMs, 'silent while its store connects anew');
+    link.expectWithin(this.#tuning.probeMs, 'no response to a probe while its store reconnects');
   }
 
   #look(link: Link, lateMs: number): void {
     const { pingMs, silentMs } = this.#tuning;
     link.noticePieces();
     const nowMs = this.#clock.monoMs();
-    // This process stood still itself; what the others said meanwhile still waits to be read, or has just been.
+    // Do not count a stall of this process against the peer, whose data may still be unread.
     if (lateMs > pingMs) {
       link.heardAtMs = Math.min(nowMs, link.heardAtMs + lateMs);
       link.answeredAtMs = Math.min(nowMs, link.answeredAtMs + lateMs);

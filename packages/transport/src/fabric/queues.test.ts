@@ -25,7 +25,7 @@ function clogged(): { readonly lab: FabricLab; readonly s1: LabStore; readonly s
 const body = new Uint8Array(10 * KIB);
 
 describe('outgoing queues', () => {
-  test('what waits is bounded: a full queue refuses, and says how much it holds', () => {
+  test('a full queue refuses frames and reports its size', () => {
     const { lab, s1, s2, open } = clogged();
     let accepted = 0;
     while (s1.fabric.send('s2', Lane.consensus, FrameKind.raft, body, 'normal')) accepted++;
@@ -36,9 +36,9 @@ describe('outgoing queues', () => {
     expect(queued).toBeGreaterThan(140 * KIB);
     expect(queued).toBeLessThan(165 * KIB);
     expect(s1.fabric.traffic.framesDropped).toBe(1);
-    // A reserve keeps votes alive.
+    // Votes can still use the urgent reserve.
     expect(s1.fabric.send('s2', Lane.consensus, FrameKind.raft, text('vote'), 'urgent')).toBe(true);
-    // The other lane has a socket and a queue of its own (N7, N8).
+    // The bulk lane has its own socket and queue.
     expect(s1.fabric.send('s2', Lane.bulk, FrameKind.snapshotChunk, body, 'normal')).toBe(true);
     open();
     lab.time.advance(100);
@@ -47,7 +47,7 @@ describe('outgoing queues', () => {
     expect(s1.fabric.send('s2', Lane.consensus, FrameKind.raft, body, 'normal')).toBe(true);
   });
 
-  test('urgent frames overtake those that wait, and each class keeps its order', () => {
+  test('urgent frames overtake queued ones, and each priority stays in order', () => {
     const { lab, s1, s2, open } = clogged();
     for (let count = 0; count < 32; count++)
       s1.fabric.send('s2', Lane.consensus, FrameKind.raft, body, 'normal');
@@ -63,7 +63,7 @@ describe('outgoing queues', () => {
     expect(texts).toEqual(['vote 1', 'vote 2', 'append 1', 'append 2']);
   });
 
-  test('a queue ends with its link: nothing old arrives after a reconnect', () => {
+  test('queued frames are discarded when their link closes', () => {
     const { lab, s1, s2, open } = clogged();
     for (let count = 0; count < 35; count++)
       s1.fabric.send('s2', Lane.consensus, FrameKind.raft, body, 'normal');
@@ -76,7 +76,7 @@ describe('outgoing queues', () => {
     expect(s2.host.frames).toEqual([]);
   });
 
-  test('an idle store without links sets no timer but its pulse', () => {
+  test('an idle store without links has only the keepalive timer', () => {
     const lab = new FabricLab();
     const store = lab.store('s1', { seeds: [] });
     lab.time.advance(10_000);

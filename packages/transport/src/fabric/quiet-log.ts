@@ -2,7 +2,7 @@ import type { Clock, LogFields, LogLevel, LogSink } from '@flotilla/ports';
 
 const KEYS_MAX = 256;
 
-/** Says the same thing about the same party only once in a while, however often it happens. */
+/** Limits repeated log events to one per subject and interval. */
 export class QuietLog {
   readonly #sink: LogSink;
   readonly #clock: Clock;
@@ -19,14 +19,14 @@ export class QuietLog {
     this.#sink.log(level, event, fields);
   }
 
-  /** `about` tells cases apart that are to be said on their own. */
+  /** Each combination of `event` and `about` is rate-limited separately. */
   seldom(about: string, level: LogLevel, event: string, fields: LogFields): void {
     const now = this.#clock.monoMs();
     const key = `${event} ${about}`;
     const said = this.#saidAt.get(key);
     if (said !== undefined && now - said < this.#intervalMs) return;
     this.#saidAt.delete(key);
-    // Strangers choose what stands here, so it is bounded: the oldest goes first.
+    // Unauthenticated peers control the keys, so the map is bounded. The oldest key is evicted.
     if (this.#saidAt.size >= KEYS_MAX) this.#saidAt.delete(this.#saidAt.keys().next().value as string);
     this.#saidAt.set(key, now);
     this.#sink.log(level, event, fields);

@@ -4,16 +4,16 @@ import { DISCOVERY, isSameRun, type Verdict } from './greeting.ts';
 import type { Link } from './link.ts';
 import type { Peer, Slot } from './peer.ts';
 
-/** Why another socket may not become the link of a lane, and the links to ask for a sign of life now. */
+/** Why a new socket cannot become the link of a lane, and which existing links to probe. */
 export interface Ruling {
   readonly verdict: Verdict;
   readonly probe: readonly Link[];
 }
 
 /**
- * Another process gets in only once the old one fails to answer: either the links of its former life are dead, or
- * two stores run under one id, which a takeover would only hide. With the same incarnation they run on copies of
- * one volume, and the second would vote again where the first has voted.
+ * Admits a different process only after the connected one stops responding. Either the old links are dead, or
+ * two stores share an ID, which a takeover would hide. Processes with the same incarnation run on copies of
+ * one volume and could vote twice in a term.
  */
 export function ruleOnRun(peer: Peer, hello: Hello): Ruling | undefined {
   const rivals = peer.links.filter(({ hello: known }) => known !== undefined && !isSameRun(known, hello));
@@ -31,40 +31,41 @@ export function ruleOnRun(peer: Peer, hello: Hello): Ruling | undefined {
 }
 
 /**
- * The dial of the lower id stays, while it is under way and afterwards. A hello that crossed it may arrive
- * late, when the link is up already and the other side has long dropped that dial:
- * 1. s1 and s3 dial each other; both say hello.
- * 2. s3 hears s1's hello, drops its own dial and answers welcome.
- * 3. s1 hears the welcome: its link is up.
- * 4. s3's hello of step 1 arrives at s1. If it replaced the link, nothing would be left.
- * It may also mean that s3 lost the link without a sign, so s1 checks the link that it keeps.
+ * The dial of the lower ID wins, both during and after its handshake. A crossing hello can arrive after the
+ * link is up:
+ * 1. s1 and s3 dial each other, and both send a hello.
+ * 2. s3 receives s1's hello, drops its own dial and sends a welcome.
+ * 3. s1 receives the welcome, and its link is up.
+ * 4. s3's hello from step 1 reaches s1. If it replaced the link, no connection would remain.
+ * The hello may also mean that the link is half-open, so s1 probes it.
  */
 export function ruleOnDuplicate(selfId: StoreId, slot: Slot): Ruling | undefined {
   if (selfId > slot.peer.storeId) return undefined;
   const { link, dial } = slot;
   if (link?.dialled) {
-    const verdict: Verdict = { code: 'duplicate', message: 'the link that this store dialled stays' };
+    const verdict: Verdict = { code: 'duplicate', message: 'the link that this store dialled takes precedence' };
     return { verdict, probe: [link] };
   }
   if (dial?.phase !== 'greeting') return undefined;
-  return { verdict: { code: 'duplicate', message: 'the dial of this store is under way' }, probe: [] };
+  return { verdict: { code: 'duplicate', message: 'a dial from this store is in progress' }, probe: [] };
 }
 
 /**
- * A hello that is meant for another store gets the address book, as that to a seed does, and touches no link:
- * 1. s2 dies and stays in the config; s4 starts at its address, and s1 links to s4.
- * 2. s1 dials s2 and reaches s4. If that replaced their link, s1 would then leave the new one, at every try.
+ * A hello addressed to another store is treated as discovery and affects no link:
+ * 1. s2 fails but stays in the config. s4 starts at its address, and s1 connects to s4.
+ * 2. s1 dials s2 and reaches s4. If that replaced their link, every retry would disconnect them.
  */
 export function asksForLink(selfId: StoreId, hello: Hello): boolean {
   return hello.lane !== DISCOVERY && hello.meantFor === selfId;
 }
 
 /**
- * A blank store joins the first cluster that it meets, so it must not meet one by chance:
- * 1. A seed of cluster A, or the address of a dead store of A, is given to a new machine.
- * 2. A blank store starts there that is to found cluster B. A asks at that address, and shows its address book.
+ * An uninitialized store joins the first cluster that it learns of, so it must ignore accidental contact:
+ * 1. A seed address of cluster A, or the address of a failed store of A, is reassigned to a new machine.
+ * 2. A store starts there to bootstrap cluster B. A dials the address and sends its address book.
  *
- * It is no chance if that book has a former life of the store, whose version the new address has to beat.
+ * The contact is not accidental if that address book lists an earlier incarnation of the store, whose entry
+ * the store must supersede.
  */
 export function isStray(self: Pick<Hello, 'storeId' | 'incarnation' | 'clusterId'>, hello: Hello): boolean {
   if (self.clusterId !== '' || hello.clusterId === '' || asksForLink(self.storeId, hello)) return false;
@@ -72,10 +73,10 @@ export function isStray(self: Pick<Hello, 'storeId' | 'incarnation' | 'clusterId
   return line === undefined || line.incarnation === self.incarnation;
 }
 
-/** Whether the store that answered is the one that was dialled. */
+/** Rejects a welcome from a store other than the one dialled. */
 export function judgeStore(slot: Slot, link: Link, welcome: Hello): Verdict | undefined {
   const { storeId } = slot.peer;
   if (welcome.storeId === storeId) return undefined;
-  const message = `at ${link.remoteAddress} is ${welcome.storeId}, not ${storeId}: waiting to hear where it is`;
+  const message = `found ${welcome.storeId} at ${link.remoteAddress}, not ${storeId}: waiting for its new address`;
   return { code: 'wrong-store', message };
 }

@@ -1,12 +1,12 @@
-/** Counts of all links together: plain numbers, read by whoever wants to know. */
+/** Counters summed over all links. */
 export class Traffic {
   framesSent = 0;
   framesReceived = 0;
   bytesSent = 0;
   bytesReceived = 0;
-  /** Refused because a queue was full. */
+  /** Frames dropped because a queue was full. */
   framesDropped = 0;
-  /** Closed a socket: checksum, length, format. */
+  /** Frames with an invalid checksum, length or format. Each closes its socket. */
   framesBad = 0;
   refusals = 0;
   dials = 0;

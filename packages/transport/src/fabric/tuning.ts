@@ -6,33 +6,39 @@ const MIB = 1024 * 1024;
 
 /** Safe to change on a running cluster, store by store. */
 export interface FabricTuning {
-  /** From an open socket to the other side's hello or welcome. */
+  /** Timeout from the opening of a socket to the peer's hello or welcome. */
   readonly handshakeMs: number;
   readonly pingMs: number;
-  /** A peer from which nothing came for so long is dead. */
+  /** A link that receives nothing for this long is closed. */
   readonly silentMs: number;
-  /** How long a link may take to answer when someone else claims to be its store. */
+  /** Timeout for probing a link when another connection claims the same store ID. */
   readonly probeMs: number;
-  /** How long after its start a blank store waits for silent seeds before it may found a cluster. */
+  /**
+   * How long after startup an uninitialized store waits for unresponsive seeds before it may bootstrap a
+   * cluster.
+   */
   readonly seedsWaitMs: number;
-  /** Pauses between questions to the seeds while some stores are reached and others are not, perhaps for weeks. */
+  /** The backoff between seed polls while only some peers are reachable, which can last for weeks. */
   readonly seedsRestMinMs: number;
   readonly seedsRestMaxMs: number;
   readonly backoffMinMs: number;
   readonly backoffMaxMs: number;
-  /** A link that lived this long was a working one: it is dialled again at once when it drops. */
+  /** A link that stayed up this long is redialled without backoff. */
   readonly stableMs: number;
   readonly consensusQueueBytes: number;
   readonly bulkQueueBytes: number;
-  /** Room that only urgent frames may use, so that a full queue does not silence votes. */
+  /** Queue capacity reserved for urgent frames, so that a full queue does not block votes. */
   readonly urgentReserveBytes: number;
-  /** Bytes that may wait in the socket, where nothing can be overtaken any more. */
+  /** Maximum bytes buffered in the socket, where urgent frames no longer have priority. */
   readonly socketBytes: number;
-  /** A frame of this size leaves before its turn ends: followers are to write while their leader goes on to apply. */
+  /**
+   * Frames of at least this size are flushed before the turn ends, so that followers write while the leader
+   * applies.
+   */
   readonly promptBytes: number;
-  /** How often a link with a queue looks whether its socket has room. */
+  /** How often a link with queued frames polls its socket for capacity. */
   readonly drainPollMs: number;
-  /** Accepted sockets that have not said hello yet. */
+  /** Maximum number of accepted sockets that await a hello. */
   readonly strangersMax: number;
   readonly packing: PackingRules;
 }
@@ -63,11 +69,11 @@ export function fabricTuning(changes: Partial<FabricTuning> = {}): FabricTuning 
   assert(tuning.silentMs >= 3 * tuning.pingMs, 'one late ping must not kill a link');
   assert(
     tuning.backoffMinMs > 0 && tuning.backoffMinMs <= tuning.backoffMaxMs,
-    'back-off grows from its start',
+    'backoffMinMs must be positive and at most backoffMaxMs',
   );
   assert(
     tuning.socketBytes + limits.peerFrameBytes < 16 * MIB,
-    'what a link hands over must stay below what a socket may hold back',
+    'socketBytes plus one frame must stay below the socket buffer limit',
   );
   return tuning;
 }

@@ -2,7 +2,10 @@ import type { Clock } from '@flotilla/ports';
 import type { Self } from './greeting.ts';
 import type { FabricTuning } from './tuning.ts';
 
-/** Why this store must end if it goes on being refused with that code; undefined if the code tells of no twin. */
+/**
+ * Returns why this store must stop if refusals with `code` persist, or undefined if the code does not
+ * indicate a duplicate store.
+ */
 export function twinReason({ storeId, clusterId }: Self, code: string): string | undefined {
   if (code === 'second-run') {
     return (
@@ -10,17 +13,18 @@ export function twinReason({ storeId, clusterId }: Self, code: string): string |
       'empty data directory and an id of its own'
     );
   }
-  // A blank one would take the place of the other at its next restart. One with data may be the rightful one.
+  // An uninitialized duplicate would replace the original when that restarts. A store with data may be the
+  // original.
   if (clusterId !== '' || (code !== 'incarnation-busy' && code !== 'store-id-twice')) return undefined;
-  return `another store runs under the id ${storeId}: give this one an id of its own, or stop the other for good`;
+  return `another store runs under the id ${storeId}: give this one a unique id, or stop the other permanently`;
 }
 
 /**
- * Notices that another process runs on a copy of this store's data, or on the very same: both would vote, in one
- * term for two candidates. Peers keep out a second run while the first one answers them. A store that came back
- * from a power cut meets that, too, but only until its old links are found dead. Whoever is still refused after
- * that has a living twin. One forged hello proves nothing; so it is the refused one that ends, not the one that
- * is told of another. The same goes for a blank store under the id of one that runs.
+ * Detects that another process runs on this store's data or a copy of it, which could cast two votes in one
+ * term. Peers refuse a second process while the first responds. A store that restarts after a power loss is
+ * refused too, but only until its old links time out, so refusals beyond that time prove a live duplicate.
+ * The refused process is the one that stops, so a forged hello cannot stop a store. The same applies to an
+ * uninitialized store that uses the ID of a running one.
  */
 export class TwinWatch {
   readonly #clock: Clock;
@@ -33,11 +37,11 @@ export class TwinWatch {
     this.#tuning = tuning;
   }
 
-  /** This store was refused for a twin. True if there is no doubt any more. */
+  /** Records a refusal as a duplicate. Returns true once the duplicate is confirmed. */
   refused(): boolean {
     const { backoffMaxMs, handshakeMs, silentMs } = this.#tuning;
     const now = this.#clock.monoMs();
-    // Refusals of one outage follow each other as closely as dials do.
+    // A gap longer than one dial attempt starts a new series of refusals.
     if (now - this.#lastMs > backoffMaxMs + handshakeMs) this.#sinceMs = now;
     this.#lastMs = now;
     return now - this.#sinceMs > silentMs;

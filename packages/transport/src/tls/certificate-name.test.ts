@@ -2,19 +2,19 @@ import { describe, expect, test } from 'vitest';
 import { certificateNameIn, certificateNameText, parseCertificateName } from './certificate-name.ts';
 
 describe('the name in a certificate', () => {
-  test('is the one URI of ours among all other names', () => {
+  test('is the single Flotilla URI among the alternative names', () => {
     const names = 'DNS:s1.example, IP Address:10.0.0.1, URI:flotilla://c1/store/s1, URI:https://example/x';
     const name = { cluster: 'c1', role: 'store', id: 's1' } as const;
     expect(certificateNameIn(names)).toEqual(name);
     expect(certificateNameText(name)).toBe('flotilla://c1/store/s1');
   });
 
-  test('is nobody when there are two, since nobody could say which one counts', () => {
+  test('is undefined if there are two Flotilla URIs', () => {
     expect(certificateNameIn('URI:flotilla://c1/store/s1, URI:flotilla://c1/store/s2')).toBeUndefined();
     expect(certificateNameIn('URI:flotilla://c1/store/s1, URI:flotilla://c1/admin/s1')).toBeUndefined();
   });
 
-  test('cannot be smuggled into a name of another kind, which Node then puts in quotes', () => {
+  test('cannot be injected through a quoted name', () => {
     expect(certificateNameIn('DNS:"a, URI:flotilla://c1/store/s1"')).toBeUndefined();
     expect(certificateNameIn('URI:"flotilla://c1/store/s1\\u0000"')).toBeUndefined();
     expect(certificateNameIn('DNS:"\\", URI:flotilla://c1/store/s1"')).toBeUndefined();

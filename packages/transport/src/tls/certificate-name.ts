@@ -1,12 +1,12 @@
 import { isStoreId } from '@flotilla/base';
 
 /**
- * Who a certificate speaks for. It stands in exactly one URI among the subject alternative names:
- * `flotilla://CLUSTER/store/ID` or `flotilla://CLUSTER/client/NAME`. Common names, host names and addresses
- * mean nothing between stores and clients, so a store stays who it is wherever it runs.
+ * The identity in a certificate, given by exactly one URI among its subject alternative names:
+ * `flotilla://CLUSTER/store/ID` or `flotilla://CLUSTER/client/NAME`. Common names, host names and IP
+ * addresses are ignored, so a store's identity is independent of where it runs.
  */
 export interface CertificateName {
-  /** Chosen by whoever makes the certificates; keeps clusters of one authority apart. */
+  /** Chosen by the issuer. Distinguishes clusters that share a CA. */
   readonly cluster: string;
   readonly role: 'store' | 'client';
   readonly id: string;
@@ -14,7 +14,7 @@ export interface CertificateName {
 
 const SCHEME = 'flotilla://';
 
-/** Undefined if the URI is none of the two forms. All three parts are written like store ids. */
+/** Returns undefined if the URI has neither form. The cluster and the ID follow the syntax of store IDs. */
 export function parseCertificateName(uri: string): CertificateName | undefined {
   if (!uri.startsWith(SCHEME)) return undefined;
   const [cluster = '', role, id = '', ...rest] = uri.slice(SCHEME.length).split('/');
@@ -30,9 +30,9 @@ export function certificateNameText({ cluster, role, id }: CertificateName): str
 const ENTRY = /([A-Za-z][A-Za-z ]*):("(?:[^"\\]|\\.)*"|[^",]*)(?:, |$)/y;
 
 /**
- * The name in a list as Node gives it: `DNS:a, URI:flotilla://c/store/s1`. A value that could be mistaken for
- * more than one stands there in quotes, as JSON; ours never needs them. Two names in one certificate are none,
- * since nobody could say which one counts, and neither is anything in a list that does not follow its form.
+ * Extracts the identity from a list in Node's format: `DNS:a, URI:flotilla://c/store/s1`. Node quotes
+ * ambiguous values as JSON; a valid identity never needs quotes. Returns undefined if the list is malformed
+ * or does not have exactly one identity.
  */
 export function certificateNameIn(alternativeNames = ''): CertificateName | undefined {
   const uris: string[] = [];

@@ -3,26 +3,26 @@ import { type PeerCertificate, TLSSocket } from 'node:tls';
 import type { SocketPath } from '@flotilla/ports';
 import { type CertificateName, certificateNameIn, certificateNameText } from './certificate-name.ts';
 
-/** Whom the other end of a connection has proved to be; undefined without TLS or a certificate that counts. */
+/** Returns the verified identity of the peer, or undefined without TLS or a valid certificate. */
 export function provenName(stream: Duplex | undefined): CertificateName | undefined {
   if (!(stream instanceof TLSSocket) || !stream.authorized) return undefined;
-  // Null once the connection is gone, whatever the types say, while `authorized` stays.
+  // Despite its type, this is null after the connection closes, while `authorized` stays true.
   const certificate = stream.getPeerCertificate() as PeerCertificate | null;
   return certificateNameIn(certificate?.subjectaltname);
 }
 
-/** Why {@link provenName} found nobody, as the end of a sentence that begins with the certificate. */
+/** Returns why {@link provenName} found no identity, as a phrase that follows "its certificate". */
 export function noProofBecause(stream: Duplex): string {
   if (!(stream instanceof TLSSocket)) return 'is missing';
   if (stream.authorized) return 'names no store or client';
-  // Text or error, whatever the types say; without any certificate too.
-  return `does not count (${String(stream.authorizationError)})`;
+  // Despite its type, this may be a string. It is also set if no certificate was presented.
+  return `failed verification (${String(stream.authorizationError)})`;
 }
 
 /**
- * Why the one that was dialled is not believed, after its certificate was found to come from the authority. Only
- * stores are dialled, so that nobody with the certificate of a client can stand in for one. `own` is missing
- * where a client has no certificate: then any cluster of that authority will do.
+ * Checks the identity of a dialled server after its chain has been verified. It must be a store, so that a
+ * client certificate cannot impersonate one. `own` is undefined for a client without a certificate, which
+ * accepts any cluster of the CA.
  */
 export function objectionTo(
   theirs: PeerCertificate,
@@ -32,7 +32,7 @@ export function objectionTo(
   const name = certificateNameIn(theirs.subjectaltname);
   const isExpected = name?.role === 'store' && (own === undefined || name.cluster === own.cluster);
   if (isExpected) return undefined;
-  const found = name === undefined ? 'nobody' : certificateNameText(name);
+  const found = name === undefined ? 'no store or client' : certificateNameText(name);
   const wanted = `flotilla://${own?.cluster ?? 'CLUSTER'}/store/ID`;
-  return new Error(`its certificate speaks for ${found}, and ${path} needs one for ${wanted}`);
+  return new Error(`its certificate identifies ${found}, but ${path} requires ${wanted}`);
 }

@@ -3,22 +3,22 @@ import { createSecureContext, type SecureContext, type SecureVersion } from 'nod
 import { UsageError } from '@flotilla/base';
 import { type CertificateName, certificateNameIn, certificateNameText } from './certificate-name.ts';
 
-/** PEM texts. Every one may hold several certificates. */
+/** PEM-encoded material. `ca` and `cert` may each hold several certificates. */
 export interface TlsMaterial {
-  /** The authorities whose certificates are believed; no others are, those of the system neither. */
+  /** The only trusted CAs. The system trust store is not used. */
   readonly ca: string;
-  /** The own certificate, followed by those between it and the authority, if there are any. */
+  /** The leaf certificate, followed by any intermediate certificates. */
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
 }
 
 const MIN_VERSION: SecureVersion = 'TLSv1.3';
 
-/** What one end of a connection shows and believes. Never changes: a renewed certificate is another one. */
+/** The certificate and trusted CAs of one endpoint. Immutable: renewal creates a new instance. */
 export class TlsIdentity {
   /** Undefined without a certificate of its own. */
   readonly name: CertificateName | undefined;
-  /** Wall clock, ms; of whichever certificate in use ends first. */
+  /** The earliest expiry of any certificate in use, in Unix milliseconds. */
   readonly expiresAtMs: number;
   /** For servers. */
   readonly options: {
@@ -31,34 +31,33 @@ export class TlsIdentity {
   /** For dials. */
   readonly context: SecureContext;
 
-  /** Throws `UsageError` that says which of the texts cannot be used, and why. */
+  /** Throws a `UsageError` that names the invalid input and the reason. */
   constructor({ ca, cert, key }: TlsMaterial) {
-    const authorities = certificatesIn(ca, 'the certificate of the authority');
+    const authorities = certificatesIn(ca, 'the CA certificate');
     const own = cert === undefined ? [] : certificatesIn(cert, 'the certificate');
     if ((cert === undefined) !== (key === undefined)) {
-      throw new UsageError('a certificate and its key belong together: give both or none');
+      throw new UsageError('a certificate requires its key: provide both or neither');
     }
     this.name = own[0] === undefined ? undefined : nameOf(own[0]);
     const isIssued = own.some((each) => authorities.some((authority) => comesFrom(each, authority)));
     if (own.length > 0 && !isIssued) {
-      throw new UsageError('the certificate was not issued by the authority, so nobody would believe it');
+      throw new UsageError('the certificate was not issued by the configured CA, so peers would reject it');
     }
     if (own[0]?.ca === true) {
       throw new UsageError(
-        'the certificate may issue others, so whoever gets hold of its key could be any store: make it anew with ' +
-          'basicConstraints=CA:FALSE',
+        'the certificate is a CA certificate, so its key could be used to impersonate any store: reissue it ' + 'with basicConstraints=CA:FALSE',
       );
     }
     this.expiresAtMs = Math.min(...[...authorities, ...own].map(({ validTo }) => Date.parse(validTo)));
-    // Written anew: OpenSSL passes over a certificate that begins on the line where another one ends.
+    // Re-encode the chain: OpenSSL skips a certificate that begins on the line where another ends.
     const ownText = own.length === 0 ? undefined : own.join('');
     this.options = {
       ca: authorities.join(''),
       cert: ownText,
       key,
       minVersion: MIN_VERSION,
-      // A resumed session shows no certificate, so one that has ended would go on opening connections. TLS 1.3
-      // still sends tickets, but they only point into a cache of sessions, and Node keeps none.
+      // A resumed session presents no certificate, so an expired one would keep working. TLS 1.3 still sends
+      // tickets, but they only refer to a session cache, which Node does not keep.
       secureOptions: constants.SSL_OP_NO_TICKET,
     };
     try {
@@ -91,7 +90,6 @@ function nameOf(certificate: X509Certificate): CertificateName {
   if (name !== undefined) return name;
   const example = certificateNameText({ cluster: 'CLUSTER', role: 'store', id: 's1' });
   throw new UsageError(
-    `the certificate does not say whose it is: it needs exactly one URI like ${example} among its subject ` +
-      `alternative names, and has ${certificate.subjectAltName ?? 'none'}`,
+    `the certificate has no valid identity: it needs exactly one URI like ${example} among its subject ` + `alternative names, and has ${certificate.subjectAltName ?? 'none'}`,
   );
 }
