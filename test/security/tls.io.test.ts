@@ -188,9 +188,7 @@ describe('TLS between stores and clients', () => {
     const far = await identityOf('flotilla://c2/store/s1');
     const door = await listen(s1);
     const { result } = await dial(door.address, '/peer', far);
-    expect(result).toMatch(
-      /identifies flotilla:\/\/c1\/store\/s1, but \/peer requires flotilla:\/\/c2\//,
-    );
+    expect(result).toMatch(/identifies flotilla:\/\/c1\/store\/s1, but \/peer requires flotilla:\/\/c2\//);
     expect(door.accepted).toEqual([]);
   });
 
@@ -204,7 +202,9 @@ describe('TLS between stores and clients', () => {
     await new Promise<void>((resolve) => impostor.listen(0, '127.0.0.1', resolve));
     const { port } = impostor.address() as { port: number };
     const { result } = await dial(`127.0.0.1:${port}`, '/client', nobody, 'the-secret-of-the-client');
-    expect(result).toMatch(/^its certificate identifies flotilla:\/\/c1\/client\/shop, but \/client requires/);
+    expect(result).toMatch(
+      /^its certificate identifies flotilla:\/\/c1\/client\/shop, but \/client requires/,
+    );
     await new Promise((resolve) => impostor.close(resolve));
     expect(heard).toEqual([]);
   });

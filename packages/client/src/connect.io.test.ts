@@ -40,8 +40,8 @@ test('invalid credentials are rejected before dialling', async () => {
   for (const [options, message] of [
     [{ token: 'two words' }, /^token: must be non-empty printable ASCII/],
     [{ token: () => '\n' }, /^token: must be non-empty printable ASCII/],
-    [{ tls: { ca: 'no certificate' } }, /^tls: the certificate of the authority is not in PEM form/],
-    [{ tls: () => ({ ca: new Uint8Array(10), key }) }, /^tls: the certificate of the authority is not/],
+    [{ tls: { ca: 'no certificate' } }, /^tls: the CA certificate is not in PEM form/],
+    [{ tls: () => ({ ca: new Uint8Array(10), key }) }, /^tls: the CA certificate is not/],
   ] as const) {
     const error = await connect({ endpoints, ...options }).catch((reason: unknown) => reason);
     expect(error).toBeInstanceOf(InvalidArgumentError);

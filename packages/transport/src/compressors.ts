@@ -12,11 +12,7 @@ export class ZstdCompressor implements Compressor {
     try {
       raw = zstdDecompressSync(bytes, { maxOutputLength: Math.max(1, rawLength) });
     } catch (cause) {
-      throw new DecodeError(
-        `cannot decompress ${bytes.length} bytes to ${rawLength}`,
-        {},
-        { cause },
-      );
+      throw new DecodeError(`cannot decompress ${bytes.length} bytes to ${rawLength}`, {}, { cause });
     }
     return checkLength(plainBytes(raw), rawLength);
   }
@@ -46,7 +42,8 @@ export class RunLengthCompressor implements Compressor {
     let end = 0;
     for (let at = 0; at + 1 < bytes.length; at += 2) {
       const count = bytes[at] as number;
-      if (end + count > rawLength) throw new DecodeError(`a compressed message expands to more than ${rawLength} bytes`);
+      if (end + count > rawLength)
+        throw new DecodeError(`a compressed message expands to more than ${rawLength} bytes`);
       raw.fill(bytes[at + 1] as number, end, end + count);
       end += count;
     }

@@ -18,8 +18,10 @@ interface Visitor {
  */
 const network = new TestNetwork({
   tuning: {
-    strangersBytesPerSecond: 1, guestsBytesPerSecond: 1,
-    guestBytes: (MESSAGES / 4) * MESSAGE_BYTES, customerBytes: 2 * MESSAGES * MESSAGE_BYTES,
+    strangersBytesPerSecond: 1,
+    guestsBytesPerSecond: 1,
+    guestBytes: (MESSAGES / 4) * MESSAGE_BYTES,
+    customerBytes: 2 * MESSAGES * MESSAGE_BYTES,
     closeTimeoutMs: 200,
     waitMsMax: 86_400_000,
   },

@@ -11,7 +11,8 @@ networkContract('the memory network', () => {
     anyAddress: 'memory:0',
     deadAddress: 'memory:1',
     until: async (condition) => {
-      while (!condition()) if (!time.runNext()) throw new Error('the condition is false and no timers are pending');
+      while (!condition())
+        if (!time.runNext()) throw new Error('the condition is false and no timers are pending');
     },
     settle: async () => time.advance(60_000),
     close: async () => {},

@@ -31,7 +31,11 @@ export class MsgpackColdCodec implements ColdCodec {
       decoded = this.#unpackr.unpack(plainBytes(bytes));
     } catch (cause) {
       if (cause instanceof FlotillaError) throw cause;
-      throw new DecodeError(`a control message cannot be decoded: ${(cause as Error).message}`, {}, { cause });
+      throw new DecodeError(
+        `a control message cannot be decoded: ${(cause as Error).message}`,
+        {},
+        { cause },
+      );
     }
     const found = { members: 0 };
     const value = normalise(decoded, found);

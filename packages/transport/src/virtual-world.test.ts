@@ -8,7 +8,8 @@ function makeLab(): WorldLab {
     clock: time,
     timers: time,
     until: async (condition) => {
-      while (!condition()) if (!time.runNext()) throw new Error('the condition is false and no timers are pending');
+      while (!condition())
+        if (!time.runNext()) throw new Error('the condition is false and no timers are pending');
     },
   };
 }

@@ -257,23 +257,20 @@ describe('WebSocket limits and invalid input', () => {
     late.ws.terminate();
   });
 
-  test.runIf(process.platform === 'linux')(
-    'enables TCP keepalive with a 30-second delay',
-    async () => {
-      const { ws } = await client('/client');
-      // `02:` is the keepalive timer, followed by its remaining time in hundredths of a second.
-      const local = `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')}`;
-      const timers = readFileSync('/proc/net/tcp', 'utf8')
-        .split('\n')
-        .map((line) => line.trim().split(/\s+/))
-        .filter(([, from, , state]) => from === local && state === '01')
-        .map(([, , , , , timer = '']) => timer.split(':'));
-      expect(timers.map(([kind]) => kind)).toEqual(['02']);
-      expect(Number.parseInt(timers[0]?.[1] ?? '', 16)).toBeGreaterThan(2_500);
-      expect(Number.parseInt(timers[0]?.[1] ?? '', 16)).toBeLessThanOrEqual(3_000);
-      ws.terminate();
-    },
-  );
+  test.runIf(process.platform === 'linux')('enables TCP keepalive with a 30-second delay', async () => {
+    const { ws } = await client('/client');
+    // `02:` is the keepalive timer, followed by its remaining time in hundredths of a second.
+    const local = `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')}`;
+    const timers = readFileSync('/proc/net/tcp', 'utf8')
+      .split('\n')
+      .map((line) => line.trim().split(/\s+/))
+      .filter(([, from, , state]) => from === local && state === '01')
+      .map(([, , , , , timer = '']) => timer.split(':'));
+    expect(timers.map(([kind]) => kind)).toEqual(['02']);
+    expect(Number.parseInt(timers[0]?.[1] ?? '', 16)).toBeGreaterThan(2_500);
+    expect(Number.parseInt(timers[0]?.[1] ?? '', 16)).toBeLessThanOrEqual(3_000);
+    ws.terminate();
+  });
 
   test('allows sequential HTTP requests and disconnects on pipelining', async () => {
     let asked = 0;

@@ -37,7 +37,9 @@ const frames: Target = {
     }
     try {
       const { body } = openFrame(input, hasher, 1024);
-      return body.length + FRAME_HEADER_BYTES === input.length ? 'opened' : wayOf(new Error('wrong body length'));
+      return body.length + FRAME_HEADER_BYTES === input.length
+        ? 'opened'
+        : wayOf(new Error('wrong body length'));
     } catch (error) {
       return wayOf(error);
     }

@@ -156,10 +156,7 @@ export class Fabric implements PeerLinks {
   start(): void {
     assert(this.#state === 'new', 'the peer mesh was started twice');
     assert(this.#handler !== undefined, 'bind the peer mesh before it is started');
-    assert(
-      this.#book.own.address !== '',
-      'the peer mesh needs an advertised address before it is started',
-    );
+    assert(this.#book.own.address !== '', 'the peer mesh needs an advertised address before it is started');
     this.#state = 'running';
     this.#notice.changed();
     this.#pulse.start(
@@ -203,7 +200,8 @@ export class Fabric implements PeerLinks {
   acceptPeer(socket: Socket): SocketHandler | undefined {
     if (this.#state !== 'running') return undefined;
     const [oldest] = this.#strangers;
-    if (this.#strangers.size >= this.#tuning.strangersMax) oldest?.abort('evicted by newer unauthenticated connections');
+    if (this.#strangers.size >= this.#tuning.strangersMax)
+      oldest?.abort('evicted by newer unauthenticated connections');
     const link = new Link(this.#owner, DISCOVERY, false);
     link.attach(socket);
     link.startGreeting();

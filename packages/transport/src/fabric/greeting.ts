@@ -94,7 +94,8 @@ export function judge(self: Self, theirs: Hello, lane: number | undefined): Verd
 export function judgeProof(theirs: Hello, proven: StoreId | undefined): Verdict | undefined {
   if (proven === undefined || proven === theirs.storeId) return undefined;
   const message =
-    `it claims to be ${theirs.storeId}, but its certificate identifies ${proven}: give each store ` + 'its own certificate';
+    `it claims to be ${theirs.storeId}, but its certificate identifies ${proven}: give each store ` +
+    'its own certificate';
   return { code: 'wrong-certificate', message };
 }
 
@@ -114,7 +115,8 @@ function judgeIdentity(self: Self, theirs: Hello, lane: number | undefined): Ver
   }
   if (self.clusterId !== '' && theirs.clusterId !== '' && self.clusterId !== theirs.clusterId) {
     const message =
-      `${theirs.storeId} belongs to cluster ${theirs.clusterId}, this store to ${self.clusterId}: check the ` + 'addresses given with --join, and that neither data directory comes from another cluster';
+      `${theirs.storeId} belongs to cluster ${theirs.clusterId}, this store to ${self.clusterId}: check the ` +
+      'addresses given with --join, and that neither data directory comes from another cluster';
     return { code: 'wrong-cluster', message };
   }
   const laneFits =

@@ -168,8 +168,10 @@ describe('the handshake of an accepted socket', () => {
       const lab = new FabricLab();
       const stores = lab.cluster('s1', 's2', 's3');
       const addressBook = ['s1', 's2', 's3', 's9'].map((storeId) => ({
-        storeId, version,
-        incarnation: 'forged', address: 'nowhere:1',
+        storeId,
+        version,
+        incarnation: 'forged',
+        address: 'nowhere:1',
       }));
       for (const { address } of stores)
         new Stranger(lab, address).hello({ clusterId: '', addressBook }).after(5);
@@ -443,19 +445,16 @@ describe('an uninitialized store with seeds', () => {
   test.each([
     ['belongs to a cluster', 's2', 'c1'],
     ['refuses the store', 's1', ''],
-  ])(
-    'keeps expecting a cluster if a seed %s and then goes down',
-    (_what, storeId, clusterId) => {
-      const lab = new FabricLab();
-      const identity = { storeId, incarnation: 'other' };
-      const seed = lab.store(storeId, { identity, clusterId, address: 'seed:1' }, 'seed');
-      const { fabric } = lab.store('s1', { clusterId: '', seeds: [seed.address] });
-      lab.time.advance(1000);
-      seed.kill();
-      lab.time.advance(60_000);
-      expect(fabric.expectsCluster()).toBe(true);
-    },
-  );
+  ])('keeps expecting a cluster if a seed %s and then goes down', (_what, storeId, clusterId) => {
+    const lab = new FabricLab();
+    const identity = { storeId, incarnation: 'other' };
+    const seed = lab.store(storeId, { identity, clusterId, address: 'seed:1' }, 'seed');
+    const { fabric } = lab.store('s1', { clusterId: '', seeds: [seed.address] });
+    lab.time.advance(1000);
+    seed.kill();
+    lab.time.advance(60_000);
+    expect(fabric.expectsCluster()).toBe(true);
+  });
 
   test('stops waiting once every seed is itself or a linked uninitialized store', () => {
     const lab = new FabricLab();

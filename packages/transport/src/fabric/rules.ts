@@ -43,7 +43,10 @@ export function ruleOnDuplicate(selfId: StoreId, slot: Slot): Ruling | undefined
   if (selfId > slot.peer.storeId) return undefined;
   const { link, dial } = slot;
   if (link?.dialled) {
-    const verdict: Verdict = { code: 'duplicate', message: 'the link that this store dialled takes precedence' };
+    const verdict: Verdict = {
+      code: 'duplicate',
+      message: 'the link that this store dialled takes precedence',
+    };
     return { verdict, probe: [link] };
   }
   if (dial?.phase !== 'greeting') return undefined;

@@ -45,7 +45,8 @@ export class TlsIdentity {
     }
     if (own[0]?.ca === true) {
       throw new UsageError(
-        'the certificate is a CA certificate, so its key could be used to impersonate any store: reissue it ' + 'with basicConstraints=CA:FALSE',
+        'the certificate is a CA certificate, so its key could be used to impersonate any store: reissue it ' +
+          'with basicConstraints=CA:FALSE',
       );
     }
     this.expiresAtMs = Math.min(...[...authorities, ...own].map(({ validTo }) => Date.parse(validTo)));
@@ -90,6 +91,7 @@ function nameOf(certificate: X509Certificate): CertificateName {
   if (name !== undefined) return name;
   const example = certificateNameText({ cluster: 'CLUSTER', role: 'store', id: 's1' });
   throw new UsageError(
-    `the certificate has no valid identity: it needs exactly one URI like ${example} among its subject ` + `alternative names, and has ${certificate.subjectAltName ?? 'none'}`,
+    `the certificate has no valid identity: it needs exactly one URI like ${example} among its subject ` +
+      `alternative names, and has ${certificate.subjectAltName ?? 'none'}`,
   );
 }
