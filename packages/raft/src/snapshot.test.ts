@@ -44,9 +44,11 @@ describe('snapshots (paper 7, figure 13)', () => {
     cluster.settle();
     cluster.node(1).reportUnreachable(3);
     const sent: number[] = [];
-    cluster.drop = ({ kind }) => {
+    // The filter replaces the partition, because it does not see messages on a cut link.
+    cluster.heal();
+    cluster.drop = ({ kind, to }) => {
       if (kind === MessageKind.snap) sent.push(kind);
-      return false;
+      return to === 3;
     };
     cluster.propose(1, 'x');
     cluster.tick(1);
