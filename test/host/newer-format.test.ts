@@ -1,4 +1,4 @@
-import { must, NewerFormatError, utf8Decode, type Writer } from '@flotilla/base';
+import { DecodeError, must, NewerFormatError, utf8Decode, type Writer } from '@flotilla/base';
 import { generationPrefix, isWaitingForUpgrade } from '@flotilla/host';
 import { expect, test } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
@@ -14,7 +14,10 @@ class OldJournal extends Journal {
   }
 
   override apply(index: number, data: Uint8Array, out: Writer | undefined): void {
-    if (utf8Decode(data) === NEWER) throw new NewerFormatError('newer entry');
+    if (utf8Decode(data) === NEWER) {
+      // The controller reports a newer format in this form.
+      throw new DecodeError('newer entry', {}, { cause: new NewerFormatError('newer entry') });
+    }
     super.apply(index, data, out);
   }
 }
@@ -37,6 +40,7 @@ function expectWaiting(bench: Bench, store: BenchStore, cause: string): void {
   const reason = (): string => store.host.replica(1)?.broken ?? [...store.host.unopened()][0]?.why ?? '';
   bench.until(() => reason() !== '');
   expect(isWaitingForUpgrade(reason())).toBe(true);
+  expect(reason()).toMatch(/^waiting for a newer binary: /);
   expect(reason()).toContain(cause);
   bench.run(200);
 }

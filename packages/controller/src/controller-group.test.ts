@@ -182,7 +182,9 @@ test('an entry of an unknown format stops the replica instead of being skipped',
   const bench = new ControllerBench();
   const entry = encodeControllerEntry(jsonCodec, { kind: 'done', moves: [] }, '', 'a');
   entry[0] = entryFormats.max + 1;
-  expect(() => bench.apply(entry)).toThrow(NewerFormatError);
+  expect(() => bench.apply(entry)).toThrow(
+    expect.objectContaining({ code: 'FLOTILLA_DECODE', cause: expect.any(NewerFormatError) }),
+  );
 });
 
 test('applying the same index twice violates an invariant', () => {

@@ -13,6 +13,7 @@ import type { ColdCodec, StateStore } from '@flotilla/ports';
 import {
   type ClusterConfig,
   type ConfigSummary,
+  clusterFormat,
   defaultPolicy,
   entryFormats,
   foundedGroup,
@@ -159,10 +160,7 @@ export class ControllerGroup {
   #readMeta(from: Reader): void {
     const format = from.u8() - META_FORMAT_OFFSET;
     if (format > entryFormats.max) {
-      throw new NewerFormatError(
-        `the controller state has format ${format} and needs a newer version of Flotilla`,
-        { format },
-      );
+      throw unsupportedFormat('the controller state', format);
     }
     if (format < entryFormats.min) {
       throw new DecodeError(`controller state of format ${format} belongs to another version of Flotilla`, {
@@ -177,7 +175,7 @@ export class ControllerGroup {
 
   /**
    * Applies one committed entry and, if `out` is given, writes the response with the control codec. Throws
-   * `NewerFormatError` for an unknown entry format: this replica must stop, because others may apply the
+   * `DecodeError` for an unknown entry format: this replica must stop, because others may apply the
    * entry.
    */
   apply(index: number, entry: Uint8Array, out: Writer | undefined): void {
@@ -225,12 +223,7 @@ export class ControllerGroup {
       return unreadable(error);
     }
     if (!isSupportedFormat(head.format)) {
-      throw new NewerFormatError(
-        `a controller entry of format ${head.format} needs a newer version of Flotilla`,
-        {
-          format: head.format,
-        },
-      );
+      throw unsupportedFormat('a controller entry', head.format);
     }
     if (head.stamp > this.#lastStamp) this.#lastStamp = head.stamp;
     try {
@@ -266,7 +259,7 @@ export class ControllerGroup {
 
   #writeMeta(): void {
     const out = new Writer(96);
-    out.u8(this.#config.format + META_FORMAT_OFFSET);
+    out.u8(clusterFormat(this.#config) + META_FORMAT_OFFSET);
     out.u53(this.#lastStamp);
     out.u53(this.#lastIndex);
     out.text(this.#clusterId);
@@ -302,4 +295,10 @@ function unreadable(error: unknown): ControllerAnswer {
   if (error instanceof InvariantError) throw error;
   const why = error instanceof Error ? error.message : String(error);
   return refusal('bad-request', `this entry is not a command of the controller: ${why}`);
+}
+
+/** The public error is a `DecodeError`. Its cause tells the host that the replica is intact. */
+function unsupportedFormat(what: string, format: number): DecodeError {
+  const message = `${what} of format ${format} needs a newer version of Flotilla`;
+  return new DecodeError(message, { format }, { cause: new NewerFormatError(message, { format }) });
 }

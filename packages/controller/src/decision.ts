@@ -1,11 +1,12 @@
 import type { Retry } from '@flotilla/base';
-import type {
-  ClusterConfig,
-  ClusterPolicy,
-  GroupRecord,
-  ShardRecord,
-  StoreFacts,
-  StoreRecord,
+import {
+  type ClusterConfig,
+  type ClusterPolicy,
+  clusterFormat,
+  type GroupRecord,
+  type ShardRecord,
+  type StoreFacts,
+  type StoreRecord,
 } from '@flotilla/wire';
 import { clip, type RefusalCode } from './answer.ts';
 import { orderReplacements } from './replacements.ts';
@@ -78,7 +79,7 @@ export function changedConfig(
     controller: change.controller ?? config.controller,
     stores: change.stores ?? config.stores,
     policy: change.policy ?? config.policy,
-    format: change.format ?? config.format,
+    format: change.format ?? clusterFormat(config),
   };
   const { groups, controller } = orderReplacements(next);
   return { ...next, groups, controller };

@@ -1,15 +1,16 @@
-import type { ClusterConfig, ClusterPolicy } from '@flotilla/wire';
+import { type ClusterConfig, type ClusterPolicy, clusterFormat } from '@flotilla/wire';
 import type { PolicyCommand } from './command.ts';
 import { type Decision, unchanged } from './decision.ts';
 
 /** Updates the move policy. Omitted fields keep their current value. */
-export function setPolicy({ policy: now, format }: ClusterConfig, command: PolicyCommand): Decision {
+export function setPolicy(config: ClusterConfig, command: PolicyCommand): Decision {
+  const now = config.policy;
   const policy: ClusterPolicy = {
     auto: command.auto ?? now.auto,
     moveBytesPerSecond: command.moveBytesPerSecond ?? now.moveBytesPerSecond,
     movesPerStore: command.movesPerStore ?? now.movesPerStore,
   };
-  const text = `policy: ${format > 1 ? policyText(policy) : format1PolicyText(policy)}`;
+  const text = `policy: ${clusterFormat(config) > 1 ? policyText(policy) : format1PolicyText(policy)}`;
   const isSame =
     policy.auto === now.auto &&
     policy.moveBytesPerSecond === now.moveBytesPerSecond &&

@@ -1,4 +1,4 @@
-import { limits, type StoreFacts, type StoreRecord } from '@flotilla/wire';
+import { clusterFormat, limits, type StoreFacts, type StoreRecord } from '@flotilla/wire';
 import type { RegisterStoreCommand } from './command.ts';
 import { type ControllerView, type Decision, refused, unchanged } from './decision.ts';
 
@@ -20,10 +20,10 @@ import { type ControllerView, type Decision, refused, unchanged } from './decisi
 export function registerStore(view: ControllerView, command: RegisterStoreCommand): Decision {
   const { config } = view;
   const { kind: _, format = 1, ...store } = command;
-  if (format < config.format) {
+  if (format < clusterFormat(config)) {
     return refused(
       'format-not-raised',
-      `the cluster uses format ${config.format} and store ${store.storeId} format ${format}: upgrade its binary`,
+      `the cluster uses format ${clusterFormat(config)} and store ${store.storeId} format ${format}: upgrade its binary`,
       'backoff',
     );
   }

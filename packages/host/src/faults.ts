@@ -1,10 +1,15 @@
 import { CorruptionError, DecodeError, NewerFormatError } from '@flotilla/base';
 import { RaftStateError } from '@flotilla/raft';
 
+/** Stores of different versions exchange this prefix in their reports, so it must not change. */
 const WAITING_FOR_UPGRADE = 'waiting for a newer binary: ';
 
+export function isNewerFormat(error: Error): boolean {
+  return error instanceof NewerFormatError || error.cause instanceof NewerFormatError;
+}
+
 /** The reason that a replica gives after it stopped at a newer format. */
-export function waitingReason(cause: NewerFormatError): string {
+export function waitingReason(cause: Error): string {
   return WAITING_FOR_UPGRADE + cause.message;
 }
 

@@ -2,7 +2,6 @@ import {
   CorruptionError,
   type GroupName,
   groupNameText,
-  NewerFormatError,
   prefixEnd,
   type RaftId,
   sameGroup,
@@ -13,7 +12,7 @@ import { neverRare, type ReplicaRecord, type StateStore } from '@flotilla/ports'
 import type { ReplicaPlace } from '@flotilla/wire';
 import type { AppendPacer } from './append-pacer.ts';
 import { Burials } from './burials.ts';
-import { isReplicaFault, waitingReason } from './faults.ts';
+import { isNewerFormat, isReplicaFault, waitingReason } from './faults.ts';
 import type { HostOptions, HostPorts } from './host-ports.ts';
 import {
   brokenKey,
@@ -170,7 +169,7 @@ export class ReplicaShelf {
   #cannotOpen(group: GroupName, raftId: RaftId, cause: Error): void {
     const why = wordsOf(cause);
     this.#unopened.set(group.gid, { group, raftId, why });
-    const event = cause instanceof NewerFormatError ? 'replica-needs-upgrade' : 'replica-quarantined';
+    const event = isNewerFormat(cause) ? 'replica-needs-upgrade' : 'replica-quarantined';
     this.#ports.log.log('error', event, { group: groupNameText(group), why });
   }
 
@@ -341,7 +340,7 @@ export class ReplicaShelf {
   }
 
   /** Stops a replica that met a newer format. Nothing is marked on disk, so a newer binary continues from here. */
-  suspend(replica: Replica, cause: NewerFormatError): void {
+  suspend(replica: Replica, cause: Error): void {
     replica.broken = wordsOf(cause);
     this.#ports.log.log('error', 'replica-needs-upgrade', { group: replica.name, why: replica.broken });
   }
@@ -375,8 +374,5 @@ function highestGeneration(stateStore: StateStore, group: GroupName, lowest: num
 
 /** The reason text, truncated for use in reports. */
 function wordsOf(cause: Error): string {
-  return (cause instanceof NewerFormatError ? waitingReason(cause) : cause.message).slice(
-    0,
-    REASON_LENGTH_MAX,
-  );
+  return (isNewerFormat(cause) ? waitingReason(cause) : cause.message).slice(0, REASON_LENGTH_MAX);
 }

@@ -7,6 +7,7 @@ import {
   type AdminMethod,
   type AdminParams,
   type ClusterConfig,
+  clusterFormat,
   entryFormats,
   ReadLevel,
   type ReplicaPlace,
@@ -129,7 +130,7 @@ export class Finale {
   /** Finalization succeeds, and every store and replica reaches the newest format. */
   endUpgrade(): void {
     this.#begin();
-    if (this.#config.format < entryFormats.max) this.#ask('finalizeUpgrade', {});
+    if (clusterFormat(this.#config) < entryFormats.max) this.#ask('finalizeUpgrade', {});
     const behind = (): string[] =>
       this.#cluster.stores.flatMap(({ id, node, storageFormat }) => {
         if (storageFormat < entryFormats.max) return [id];

@@ -227,3 +227,16 @@ test('a truncated or corrupt delta throws only DecodeError', () => {
     }
   }
 });
+
+test('a config or delta without a format is encoded as format 1 and lowers no format', () => {
+  const { format: _configFormat, ...config } = empty;
+  const { format, ...delta } = diffConfig(config, { ...config, number: 1 });
+  expect(format).toBe(1);
+  const [implicit, explicit] = [new Writer(256), new Writer(256)];
+  writeConfig(implicit, config);
+  writeConfigDelta(implicit, delta);
+  writeConfig(explicit, empty);
+  writeConfigDelta(explicit, { ...delta, format: 1 });
+  expect(implicit.finish()).toEqual(explicit.finish());
+  expect(applyConfigDelta({ ...config, format: 2 }, delta).format).toBe(2);
+});

@@ -10,6 +10,7 @@ import {
 import {
   type ClusterConfig,
   type ClusterPolicy,
+  clusterFormat,
   GROUP_BYTES_MIN,
   type GroupRecord,
   type MemberChange,
@@ -57,7 +58,7 @@ export interface ConfigDelta {
   /** Undefined if unchanged. */
   readonly policy: ClusterPolicy | undefined;
   /** Cluster format of the resulting config. */
-  readonly format: number;
+  readonly format?: number;
 }
 
 export interface ShardPatch extends ShardRecord {
@@ -173,7 +174,7 @@ export function diffConfig(from: ClusterConfig, to: ClusterConfig): ConfigDelta 
     stores: stores.put,
     storesGone: stores.gone,
     policy: samePolicy(from.policy, to.policy) ? undefined : to.policy,
-    format: to.format,
+    format: clusterFormat(to),
   };
 }
 
@@ -210,7 +211,7 @@ export function applyConfigDelta(config: ClusterConfig, delta: ConfigDelta): Clu
     controller: delta.controller ?? config.controller,
     stores: patchList(config.stores, delta.stores, delta.storesGone, storeIdOf),
     policy: delta.policy ?? config.policy,
-    format: delta.format,
+    format: delta.format ?? clusterFormat(config),
   };
 }
 
@@ -261,7 +262,7 @@ function readList<T>(from: Reader, max: number, bytesMin: number, read: (from: R
 }
 
 export function writeConfigDelta(out: Writer, delta: ConfigDelta): void {
-  writeConfigHeader(out, delta.format);
+  writeConfigHeader(out, clusterFormat(delta));
   out.u53(delta.from);
   out.u53(delta.number);
   out.text(delta.cause);

@@ -129,7 +129,12 @@ export interface ClusterConfig {
   readonly stores: readonly StoreRecord[];
   readonly policy: ClusterPolicy;
   /** The newest format that stores may write. Only bootstrap and `upgrade finalize` set it; it never decreases. */
-  readonly format: number;
+  readonly format?: number;
+}
+
+/** The format of a config or delta. One that a program built without a format has format 1. */
+export function clusterFormat({ format = 1 }: Pick<ClusterConfig, 'format'>): number {
+  return format;
 }
 
 /** Minimum encoded sizes of a group record and a store record. */
@@ -265,7 +270,7 @@ export function readStore(from: Reader): StoreRecord {
 }
 
 export function writeConfig(out: Writer, config: ClusterConfig): void {
-  writeConfigHeader(out, config.format);
+  writeConfigHeader(out, clusterFormat(config));
   out.u53(config.number);
   out.text(config.cause);
   out.text(config.author);

@@ -76,7 +76,9 @@ test('the stored state records its format, and a newer one is not reported as co
   bench.ok(command);
   expect(bench.store.get(key)?.[0]).toBe(3);
   bench.store.put(key, Uint8Array.of(4));
-  expect(() => bench.reload()).toThrow(NewerFormatError);
+  expect(() => bench.reload()).toThrow(
+    expect.objectContaining({ code: 'FLOTILLA_DECODE', cause: expect.any(NewerFormatError) }),
+  );
 });
 
 test('the stored description of a policy follows the cluster format', () => {

@@ -1,4 +1,4 @@
-import type { ClusterConfig, StoreFacts } from '@flotilla/wire';
+import { type ClusterConfig, clusterFormat, type StoreFacts } from '@flotilla/wire';
 import type { SetFormatCommand } from '../command.ts';
 import { type Decision, refused, unchanged } from '../decision.ts';
 import { listed } from '../words.ts';
@@ -22,7 +22,8 @@ export function openMovesBlocker({ shards }: ClusterConfig): string | undefined 
 
 /** Both preconditions are checked at apply, because a store may register or a move may open after the proposal. */
 export function setFormat(config: ClusterConfig, { format, incarnations }: SetFormatCommand): Decision {
-  if (config.format >= format) return unchanged(`the cluster already uses format ${config.format}`);
+  if (clusterFormat(config) >= format)
+    return unchanged(`the cluster already uses format ${clusterFormat(config)}`);
   const raised = new Set(incarnations);
   const missing = config.stores.filter((store) => !raised.has(incarnationName(store)));
   if (missing.length > 0) {

@@ -1,8 +1,9 @@
-import { type GroupName, NewerFormatError, type RaftId } from '@flotilla/base';
+import type { GroupName, RaftId } from '@flotilla/base';
 import type { RareBranches } from '@flotilla/ports';
 import type { ReplicaPlace } from '@flotilla/wire';
 import type { Applier } from '../applier.ts';
 import type { Failover } from '../failover.ts';
+import { isNewerFormat } from '../faults.ts';
 import type { LeadershipTracker } from '../leadership/tracker.ts';
 import type { TurnScheduler } from '../loop/scheduler.ts';
 import type { ReadDesk } from '../read-desk.ts';
@@ -74,9 +75,9 @@ export class ReplicaLifecycle {
   fail(replica: Replica, cause: Error): void {
     const { applier, registry, waker } = this.#deps;
     // Flushes what was applied before the newer format, so that the stored state stays consistent.
-    if (cause instanceof NewerFormatError) applier.drop(replica);
+    if (isNewerFormat(cause)) applier.drop(replica);
     if (replica.broken !== undefined) return;
-    if (cause instanceof NewerFormatError) registry.suspend(replica, cause);
+    if (isNewerFormat(cause)) registry.suspend(replica, cause);
     else registry.quarantine(replica, cause);
     if (replica.leadership.isActive) waker.wakeFollowers(replica);
     this.#detach(replica);

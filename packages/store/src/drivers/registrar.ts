@@ -1,4 +1,4 @@
-import type { ClusterConfig, StoreFacts } from '@flotilla/wire';
+import { type ClusterConfig, clusterFormat, type StoreFacts } from '@flotilla/wire';
 import type { InternalCommand } from '../admin/changes.ts';
 import type { StoreFormat } from '../upgrade/store-format.ts';
 
@@ -31,7 +31,7 @@ export class Registrar {
   tick(): void {
     const now = this.#now();
     if (this.#open || now - this.#askedAt < REPEAT_MS || this.#isKnown()) return;
-    const { format } = this.#config();
+    const format = clusterFormat(this.#config());
     // The registration promises that no older binary can open this data directory.
     if (this.#format.stored < format) return;
     this.#open = true;

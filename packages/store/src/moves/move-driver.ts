@@ -1,5 +1,5 @@
 import { ShardState, type ShardStatus } from '@flotilla/kv';
-import type { ClusterConfig, MoveProgress, MoveState } from '@flotilla/wire';
+import { type ClusterConfig, clusterFormat, type MoveProgress, type MoveState } from '@flotilla/wire';
 import { type Candidate, type Turn, turnsOf } from './admission.ts';
 import { CopyPace } from './copy-pace.ts';
 import { FirstAssignments } from './first-assignments.ts';
@@ -112,7 +112,7 @@ export class MoveDriver {
   /** A group takes no shard before it has switched to the cluster format, so it can store whatever the source holds. */
   #targetScene(config: ClusterConfig, gid: number): GroupScene | undefined {
     const scene = sceneOf(this.#world.host, groupOf(config, gid));
-    return scene !== undefined && scene.machine.format >= config.format ? scene : undefined;
+    return scene !== undefined && scene.machine.format >= clusterFormat(config) ? scene : undefined;
   }
 
   /** Stops tracking moves that are no longer in the config: they are done or cancelled. */

@@ -1,6 +1,6 @@
 import type { Host, Replica, ReplicaWatch } from '@flotilla/host';
 import { DataGroup, upgradeEntry } from '@flotilla/kv';
-import type { ClusterConfig, StatusProblem } from '@flotilla/wire';
+import { type ClusterConfig, clusterFormat, type StatusProblem } from '@flotilla/wire';
 import { QuietProposal } from '../controller-proposal.ts';
 import type { StoreFormat } from './store-format.ts';
 
@@ -27,7 +27,7 @@ export class UpgradeDriver {
   }
 
   tick(): void {
-    const { format } = this.#options.config();
+    const format = clusterFormat(this.#options.config());
     this.#options.format.raise(format);
     // The watch skips quiesced groups, and a new config does not wake them.
     const replicas = format === this.#checkedFormat ? this.#watch() : this.#options.host.replicas();
@@ -38,7 +38,8 @@ export class UpgradeDriver {
   /** The controller's leader reminds the operator once every store supports a newer format. */
   conditions(): readonly StatusProblem[] {
     const { host, format, config } = this.#options;
-    const { number, format: current, stores } = config();
+    const { number, stores } = config();
+    const current = clusterFormat(config());
     if (number === 0 || current >= format.max || host.replica(0)?.isLeader !== true) return [];
     const upgradedPeers = stores.filter(({ storeId }) => (host.peer(storeId)?.formats[1] ?? 0) >= format.max);
     if (upgradedPeers.length < stores.length - 1) return [];

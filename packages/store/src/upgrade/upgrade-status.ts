@@ -1,7 +1,12 @@
 import { groupNameText, listed, type StoreId } from '@flotilla/base';
 import { openMovesBlocker } from '@flotilla/controller';
 import type { PeerIdentity } from '@flotilla/ports';
-import type { ClusterConfig, StoreUpgradeStatus, UpgradeStatus } from '@flotilla/wire';
+import {
+  type ClusterConfig,
+  clusterFormat,
+  type StoreUpgradeStatus,
+  type UpgradeStatus,
+} from '@flotilla/wire';
 import type { FormatReport } from './format-report.ts';
 
 export interface UpgradeFacts {
@@ -16,8 +21,14 @@ export function makeUpgradeStatus(facts: UpgradeFacts): UpgradeStatus {
   const { config, targetFormat } = facts;
   const stores = config.stores.map(({ storeId }) => storeStatus(storeId, facts));
   const pendingGroups = pendingGroupsOf(facts);
-  const common = { format: config.format, targetFormat, stores, groups: config.groups.length, pendingGroups };
-  if (config.format >= targetFormat) {
+  const common = {
+    format: clusterFormat(config),
+    targetFormat,
+    stores,
+    groups: config.groups.length,
+    pendingGroups,
+  };
+  if (clusterFormat(config) >= targetFormat) {
     return { state: pendingGroups.length > 0 ? 'finalizing' : 'finalized', ...common, blockers: [] };
   }
   const blockers = blockersOf(stores, facts);

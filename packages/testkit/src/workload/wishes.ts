@@ -1,6 +1,5 @@
 import type { Prng } from '@flotilla/base';
-import type { ClusterConfig } from '@flotilla/wire';
-import { entryFormats } from '@flotilla/wire';
+import { type ClusterConfig, clusterFormat, entryFormats } from '@flotilla/wire';
 import type { Decision } from './operator.ts';
 
 /** What operators ask for. Nothing here need succeed, and much of it is refused. */
@@ -166,7 +165,7 @@ const undrainSome: Decision = ({ random, config }) => {
 
 /** Tries to finalize the upgrade until the controller has set the format. */
 export const finalizer: Decision = ({ config }) =>
-  config.format < entryFormats.max
+  clusterFormat(config) < entryFormats.max
     ? { method: 'finalizeUpgrade', params: {}, words: 'upgrade finalize' }
     : undefined;
 
