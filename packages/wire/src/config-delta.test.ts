@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import {
   type ClusterConfig,
   type ClusterPolicy,
+  clusterFormat,
   defaultPolicy,
   foundedGroup,
   type GroupRecord,
@@ -115,7 +116,7 @@ function randomNext(random: Prng, old: ClusterConfig): ClusterConfig {
     controller: random.chance(0.2) ? randomGroup(random, 0) : old.controller,
     stores,
     policy: random.chance(0.3) ? randomPolicy(random) : old.policy,
-    format: random.chance(0.2) ? 2 : old.format,
+    format: random.chance(0.2) ? 2 : clusterFormat(old),
   };
 }
 
@@ -238,5 +239,5 @@ test('a config or delta without a format is encoded as format 1 and lowers no fo
   writeConfig(explicit, empty);
   writeConfigDelta(explicit, { ...delta, format: 1 });
   expect(implicit.finish()).toEqual(explicit.finish());
-  expect(applyConfigDelta({ ...config, format: 2 }, delta).format).toBe(2);
+  expect(applyConfigDelta({ ...config, format: 2 }, delta)?.format).toBe(2);
 });
