@@ -42,6 +42,10 @@ function corruptRecord(store: BenchStore): void {
   store.state.corrupt(storedKey(store, Kind.record));
 }
 
+function loseRecord(store: BenchStore): void {
+  store.state.delete(storedKey(store, Kind.record));
+}
+
 /** The replica skips one write. Its state stays consistent in itself. */
 function diverge(bench: MoveBench, id: string): void {
   bench.lead(1, 's1');
@@ -205,6 +209,24 @@ describe('a minority replica is rebuilt', () => {
     expectRebuilt(bench, 's2');
   });
 
+  test.each([
+    ['a bad checksum', corruptRecord],
+    ['a lost record', loseRecord],
+  ])('if its store loses power when the rebuild for %s is ordered', (_name, inject) => {
+    const bench = cluster();
+    bench.lead(0, 's1');
+    const store = bench.store('s2');
+    inject(store);
+    verify(bench, 's2', 1);
+    store.diskMs = 1_000;
+    bench.until(() => bench.store('s1').node.config.groups[0]?.change !== undefined);
+    vi.spyOn(store.state, 'crash').mockImplementation(() => store.state.powerCut(() => 0));
+    store.crash();
+    store.diskMs = 1;
+    store.start();
+    expectRebuilt(bench, 's2');
+  });
+
   test('after a cooldown if it fails again', () => {
     const bench = cluster({ scrubIntervalMs: 2_000 });
     corruptRecord(bench.store('s2'));
@@ -230,6 +252,34 @@ describe('a minority replica is rebuilt', () => {
     expect(replicaOn(bench.store('s2')).raftId).toBe(7);
     bench.onApplied = undefined;
     expectRebuilt(bench, 's2', 1, 8);
+  });
+});
+
+describe('a replica whose data is wrong under valid checksums', () => {
+  test('stops serving without a verified quorum, and is rebuilt when there is one', () => {
+    const bench = cluster();
+    bench.lead(1, 's2');
+    bench.store('s3').crash();
+    loseRecord(bench.store('s2'));
+    verify(bench, 's2', 1);
+    expect(replicaOn(bench.store('s2')).broken).toContain('records, expected');
+    expectUntouched(bench);
+    expect(verify(bench, 's2', 1).problems).toMatchObject([{ kind: 'corrupt' }]);
+    bench.store('s3').start();
+    for (const [key, value] of RECORDS) expect(bench.get(key)).toBe(value);
+    expectRebuilt(bench, 's2');
+  });
+
+  test('runs again after a restart, so that the remaining data of a sole replica can be read', () => {
+    const bench = cluster({}, ['s1']);
+    const store = bench.store('s1');
+    loseRecord(store);
+    verify(bench, 's1', 1);
+    expectUntouched(bench);
+    expect(statusText(bench)).toContain('group 1 on s1 stopped');
+    store.crash();
+    store.start();
+    expect(RECORDS.filter(([key, value]) => bench.get(key) !== value)).toHaveLength(1);
   });
 });
 

@@ -1,4 +1,4 @@
-import type { GroupName, RaftId, StoreId } from '@flotilla/base';
+import { CorruptionError, type GroupName, type RaftId, type StoreId } from '@flotilla/base';
 import type { Clock, PeerIdentity } from '@flotilla/ports';
 import type { ConfChange } from '@flotilla/raft';
 import type { ReplicaPlace } from '@flotilla/wire';
@@ -124,6 +124,16 @@ export class Host {
   /** Runs work on the state of a replica. If that state is corrupt, only this replica stops. */
   attempt(replica: Replica, work: () => void): void {
     if (replica.broken === undefined) this.#components.runner.guard(replica, work);
+  }
+
+  /** Stops a corrupt replica until the store restarts. */
+  suspend(replica: Replica, reason: string): void {
+    this.#components.lifecycle.suspend(replica, new CorruptionError(reason));
+  }
+
+  /** Stops a running or suspended replica permanently. The mark is durable with the next state commit. */
+  quarantine(replica: Replica, reason: string): void {
+    this.#components.lifecycle.quarantine(replica, new CorruptionError(reason));
   }
 
   /** Records the members that the newest config lists; see `Membership.learn`. */

@@ -339,10 +339,11 @@ export class ReplicaShelf {
     this.#burials.whenOver(group, () => done(undefined));
   }
 
-  /** Stops a replica that met a newer format. Nothing is marked on disk, so a newer binary continues from here. */
+  /** Stops a replica without a mark on disk, so that it continues from here after a restart. */
   suspend(replica: Replica, cause: Error): void {
     replica.broken = wordsOf(cause);
-    this.#ports.log.log('error', 'replica-needs-upgrade', { group: replica.name, why: replica.broken });
+    const event = isNewerFormat(cause) ? 'replica-needs-upgrade' : 'replica-suspended';
+    this.#ports.log.log('error', event, { group: replica.name, why: replica.broken });
   }
 
   /**

@@ -1,7 +1,7 @@
 export { NewerFormatError } from '@flotilla/base';
 export type { DataGroupOptions } from './data-group.ts';
 export { DataGroup, moveEntry, timeEntry, upgradeEntry } from './data-group.ts';
-export { groupMetadataRange, ShardCheck } from './integrity/shard-check.ts';
+export { groupMetadataRange, ShardCheck, ShardMismatchError } from './integrity/shard-check.ts';
 export { GROUP_SHARD } from './keys.ts';
 export type { Gates, Placement } from './prepare.ts';
 export { prepareBatch } from './prepare.ts';

@@ -73,13 +73,26 @@ export class ReplicaLifecycle {
 
   /** Stops a replica whose data is corrupt or has a newer format. */
   fail(replica: Replica, cause: Error): void {
-    const { applier, registry, waker } = this.#deps;
-    // Flushes what was applied before the newer format, so that the stored state stays consistent.
-    if (isNewerFormat(cause)) applier.drop(replica);
+    if (isNewerFormat(cause)) this.suspend(replica, cause);
+    else if (replica.broken === undefined) this.quarantine(replica, cause);
+  }
+
+  suspend(replica: Replica, cause: Error): void {
+    // Flushes what was applied, because a restart continues from the stored state.
+    this.#deps.applier.drop(replica);
     if (replica.broken !== undefined) return;
-    if (isNewerFormat(cause)) registry.suspend(replica, cause);
-    else registry.quarantine(replica, cause);
-    if (replica.leadership.isActive) waker.wakeFollowers(replica);
+    this.#deps.registry.suspend(replica, cause);
+    this.#stop(replica);
+  }
+
+  quarantine(replica: Replica, cause: Error): void {
+    const wasRunning = replica.broken === undefined;
+    this.#deps.registry.quarantine(replica, cause);
+    if (wasRunning) this.#stop(replica);
+  }
+
+  #stop(replica: Replica): void {
+    if (replica.leadership.isActive) this.#deps.waker.wakeFollowers(replica);
     this.#detach(replica);
   }
 

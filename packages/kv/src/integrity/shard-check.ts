@@ -12,6 +12,9 @@ import { readShard } from '../shard-record.ts';
 const HASH_BYTES = 8;
 const itemScratch = new Scratch();
 
+/** The items of a shard are wrong or missing although their checksums are valid, so a read would not notice. */
+export class ShardMismatchError extends CorruptionError {}
+
 /** The keys of a data group that belong to no copy of a shard: the group record and the shard records. */
 export function groupMetadataRange(prefix: Uint8Array): StateCheck['ranges'][number] {
   return [new KeySpace(prefix).copyHead(GROUP_SHARD, 0), prefixEnd(prefix)];
@@ -123,6 +126,6 @@ export class ShardCheck implements StateCheck {
   }
 
   #require(condition: boolean, problem: string): void {
-    if (!condition) throw new CorruptionError(`shard ${this.shard}: ${problem}`, { shard: this.shard });
+    if (!condition) throw new ShardMismatchError(`shard ${this.shard}: ${problem}`, { shard: this.shard });
   }
 }

@@ -1,5 +1,4 @@
-import { CorruptionError } from '@flotilla/base';
-import type { Host, Replica } from '@flotilla/host';
+import type { Replica } from '@flotilla/host';
 import type { GroupRecord } from '@flotilla/wire';
 import { Comparison } from './comparison.ts';
 import {
@@ -15,7 +14,7 @@ import type { DigestSampler } from './digest-sampler.ts';
 import { Scrub } from './scrub.ts';
 import type { IntegrityStats } from './stats.ts';
 
-/** A problem of a replica that is still running. */
+/** A problem of a replica that is not quarantined. */
 export interface Finding extends Problem {
   readonly replica: Replica;
   readonly generation: number;
@@ -51,12 +50,22 @@ export class Checker {
     this.#startNext();
   }
 
-  /** By gid. A finding ends when its replica stops, installs a snapshot or passes the check that it failed. */
+  /** By gid. A finding ends when its replica is quarantined or removed, installs a snapshot, or passes the check. */
   findings(): ReadonlyMap<number, Finding> {
-    for (const [gid, { replica, generation }] of this.#findings) {
-      if (replica.broken !== undefined || replica.generation !== generation) this.#findings.delete(gid);
+    for (const [gid, { replica, generation, isSilent }] of this.#findings) {
+      const isSuspended = isSilent === true && this.#context.host.replica(gid) === replica;
+      if ((replica.broken !== undefined && !isSuspended) || replica.generation !== generation)
+        this.#findings.delete(gid);
     }
     return this.#findings;
+  }
+
+  /** Turns the group's finding, if any, into a quarantine. */
+  quarantine(gid: number): void {
+    const finding = this.findings().get(gid);
+    if (finding === undefined) return;
+    this.#findings.delete(gid);
+    this.#context.host.quarantine(finding.replica, finding.detail);
   }
 
   stop(): void {
@@ -88,7 +97,7 @@ export class Checker {
   /** A check that cannot be completed does not hide what an earlier one found. */
   #knownProblem(gid: number): Problem | undefined {
     const stopped = [...quarantinedReplicas(this.#context.host)].find(({ group }) => group.gid === gid);
-    return stopped === undefined ? this.findings().get(gid) : { kind: 'quarantined', detail: stopped.why };
+    return this.findings().get(gid) ?? (stopped && { kind: 'quarantined', detail: stopped.why });
   }
 
   #check(gid: number, done: CheckDone): void {
@@ -126,20 +135,15 @@ export class Checker {
 
   #report(finding: Finding): void {
     const { host, ports } = this.#context;
-    const { replica, generation, kind, detail } = finding;
+    const { replica, kind, detail, isSilent } = finding;
     ports.log.log('error', 'integrity-finding', { group: replica.name, kind, why: detail });
     this.#findings.set(replica.group.gid, finding);
     // No checksum protects the readers of a divergent replica, and the comparison has just shown a quorum without it.
-    if (kind === 'divergent' && replica.generation === generation) quarantine(host, finding);
+    if (kind === 'divergent') this.quarantine(replica.group.gid);
+    else if (isSilent) host.suspend(replica, detail);
   }
 }
 
 function isMember({ group, raftId }: Replica, { incarnation, replicas }: GroupRecord): boolean {
   return incarnation === group.incarnation && replicas.some((place) => place.raftId === raftId);
-}
-
-export function quarantine(host: Host, { replica, detail }: Finding): void {
-  host.attempt(replica, () => {
-    throw new CorruptionError(detail);
-  });
 }

@@ -19,7 +19,10 @@ export interface IntegrityContext {
   readonly isStopped: () => boolean;
 }
 
-export type Problem = Omit<VerifyProblem, 'gid'>;
+export interface Problem extends Omit<VerifyProblem, 'gid'> {
+  /** No checksum protects readers from this corruption, so the replica must stop at once. */
+  readonly isSilent?: boolean;
+}
 
 /** Called with undefined if the check passed. */
 export type CheckDone = (problem: Problem | undefined) => void;

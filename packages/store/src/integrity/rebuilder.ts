@@ -1,7 +1,7 @@
 import { backoffMs, type GroupName, groupNameText, type RaftId } from '@flotilla/base';
 import type { Random } from '@flotilla/ports';
 import type { GroupRecord } from '@flotilla/wire';
-import { type Checker, quarantine } from './checker.ts';
+import type { Checker } from './checker.ts';
 import {
   groupRecord,
   type IntegrityContext,
@@ -95,9 +95,9 @@ export class Rebuilder {
           : { group, raftId, obstacle: '', attempts: 0, nextAttemptAtMs, isBusy: false, isCounted: false },
       );
     };
-    for (const { replica } of this.#checker.findings().values()) add(replica, 0);
     for (const replica of quarantinedReplicas(this.#context.host))
       add(replica, this.#context.tuning.rebuildDelayMs);
+    for (const { replica } of this.#checker.findings().values()) add(replica, 0);
     this.#suspects = suspects;
   }
 
@@ -139,7 +139,7 @@ export class Rebuilder {
     }
     const id = `rebuild-${this.#random.u32()}-${this.#random.u32()}`;
     verifyQuorum(this.#context, record, id, (obstacle) => {
-      if (obstacle === undefined && this.#quarantine(suspect)) this.#replace(suspect, id);
+      if (obstacle === undefined && this.#quarantine(suspect)) this.#replaceWhenDurable(suspect, id);
       else this.#endAttempt(suspect, obstacle);
     });
   }
@@ -149,9 +149,18 @@ export class Rebuilder {
     const { gid } = suspect.group;
     this.#findSuspects();
     if (this.#suspects.get(gid) !== suspect || this.#admit(suspect) === undefined) return false;
-    const finding = this.#checker.findings().get(gid);
-    if (finding !== undefined) quarantine(this.#context.host, finding);
+    this.#checker.quarantine(gid);
     return this.#admit(suspect) !== undefined;
+  }
+
+  /** A replica that lost its quarantine mark would restart as healthy and block its own replacement forever. */
+  #replaceWhenDurable(suspect: Suspect, requestId: string): void {
+    const { ports, isStopped, commitFailed } = this.#context;
+    ports.stateStore.commit((cause) => {
+      if (isStopped()) return;
+      if (cause === undefined) this.#replace(suspect, requestId);
+      else commitFailed(cause);
+    }, 'soon');
   }
 
   #replace(suspect: Suspect, requestId: string): void {

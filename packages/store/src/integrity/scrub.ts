@@ -1,7 +1,7 @@
 import { CorruptionError, DecodeError } from '@flotilla/base';
 import { controllerCheck } from '@flotilla/controller';
 import { machinePrefix, metaKey, type Replica } from '@flotilla/host';
-import { groupMetadataRange, ShardCheck } from '@flotilla/kv';
+import { groupMetadataRange, ShardCheck, ShardMismatchError } from '@flotilla/kv';
 import type { StateCheck, StateSnapshot, StateView } from '@flotilla/ports';
 import { type CheckDone, type IntegrityContext, type Problem, schedule, unchecked } from './context.ts';
 
@@ -164,7 +164,7 @@ function checksumsOnly(range: StateCheck['ranges'][number]): StateCheck {
 
 function problemOf(cause: unknown): Problem {
   if (cause instanceof CorruptionError || cause instanceof DecodeError)
-    return { kind: 'corrupt', detail: cause.message };
+    return { kind: 'corrupt', detail: cause.message, isSilent: cause instanceof ShardMismatchError };
   // A plain Error means that the snapshot is unavailable, for example because the disk needed its pages.
   if (cause instanceof Error && Object.getPrototypeOf(cause) === Error.prototype)
     return unchecked(cause.message);
