@@ -145,7 +145,7 @@ test('a group that the store does not have is told, with exit code 1', async () 
 test('a folder without a store is refused and stays empty', async () => {
   const folder = temporaryDirectory();
   const { code, err } = await flotilla(['inspect', 'state', folder]);
-  expect([code, err]).toEqual([1, expect.stringContaining('holds no data of a store')]);
+  expect([code, err]).toEqual([1, expect.stringContaining('is not a data directory')]);
   expect(readdirSync(folder)).toEqual([]);
   const nothing = await flotilla(['inspect', 'disk', folder]);
   expect(nothing.err).toBe('error: cannot inspect "disk": use inspect log or inspect state');

@@ -83,7 +83,7 @@ describe('a command and a store with TLS', () => {
   test('say what is missing where they do not', async () => {
     const ca = ['--tls-ca', file('ca.crt')];
     const failures = [
-      [[], 3, /as one with TLS does/],
+      [[], 3, /it may require TLS/],
       [ca, 1, /authentication requires a token, or a certificate of this cluster.*give this client a token/],
       [[...ca, '--token-file', file('wrong')], 1, /the token is not valid or has been revoked/],
       [[...ca, '--token-file', file('ca.crt')], 1, /ca\.crt: line 1 is not a valid token/],
