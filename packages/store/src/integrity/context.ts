@@ -15,6 +15,7 @@ export interface IntegrityContext {
   readonly tuning: IntegrityTuning;
   readonly config: () => ClusterConfig;
   readonly replace: (params: AdminParams['replace'], done: Answer) => void;
+  readonly reconcileReplicas: () => void;
   readonly commitFailed: (cause: Error) => void;
   readonly isStopped: () => boolean;
 }

@@ -1,4 +1,5 @@
 import { backoffMs, type GroupName, groupNameText, type RaftId } from '@flotilla/base';
+import type { Replica } from '@flotilla/host';
 import type { Random } from '@flotilla/ports';
 import type { GroupRecord } from '@flotilla/wire';
 import type { Checker } from './checker.ts';
@@ -16,7 +17,7 @@ import { verifyQuorum } from './verify-quorum.ts';
 const CONCURRENT_REBUILDS_MAX = 2;
 const RETRY_MS_MAX = 3_600_000;
 
-/** A local replica that is quarantined or has a finding. */
+/** A local replica that is quarantined, has a finding, or blocks its own replacement. */
 export interface Suspect {
   readonly group: GroupName;
   /** 0 if it cannot be read. */
@@ -57,6 +58,8 @@ export class Rebuilder {
   tick(): void {
     this.#findSuspects();
     if (this.#suspects.size === 0) return;
+    // A replica that stopped after its rebuild was ordered gets no new config that would delete it.
+    this.#context.reconcileReplicas();
     let running = this.#runningRebuilds();
     for (const suspect of this.#suspects.values()) {
       if (suspect.isBusy || this.#nowMs < suspect.nextAttemptAtMs) continue;
@@ -98,7 +101,22 @@ export class Rebuilder {
     for (const replica of quarantinedReplicas(this.#context.host))
       add(replica, this.#context.tuning.rebuildDelayMs);
     for (const { replica } of this.#checker.findings().values()) add(replica, 0);
+    const { controller, groups } = this.#context.config();
+    for (const record of [controller, ...groups]) {
+      const replica = this.#blockingReplica(record);
+      if (replica !== undefined) add(replica, 0);
+    }
     this.#suspects = suspects;
+  }
+
+  /**
+   * A replica that runs although its rebuild was ordered: the store restarted without a durable quarantine mark. A
+   * running replica is never deleted, so the rebuild waits until it is quarantined again.
+   */
+  #blockingReplica({ gid, change }: GroupRecord): Replica | undefined {
+    if (change?.add.storeId !== this.#context.storeId || change.cancelling) return undefined;
+    const replica = this.#context.host.replica(gid);
+    return replica?.raftId === change.remove && replica.broken === undefined ? replica : undefined;
   }
 
   #runningRebuilds(): number {
@@ -123,7 +141,8 @@ export class Rebuilder {
     if (this.#cooldownMs(suspect) > 0 && !this.#checker.findings().has(record.gid)) {
       return 'it failed again soon after a rebuild, so the next rebuild is delayed; the disk may be failing';
     }
-    if (record.change !== undefined) return 'a membership change of the group is in progress';
+    if (record.change !== undefined && this.#blockingReplica(record) === undefined)
+      return 'a membership change of the group is in progress';
     const reachable = remoteMembers(this.#context, record).filter(({ storeId }) =>
       this.#context.ports.links.isUp(storeId),
     );
@@ -139,28 +158,24 @@ export class Rebuilder {
     }
     const id = `rebuild-${this.#random.u32()}-${this.#random.u32()}`;
     verifyQuorum(this.#context, record, id, (obstacle) => {
-      if (obstacle === undefined && this.#quarantine(suspect)) this.#replaceWhenDurable(suspect, id);
+      if (obstacle === undefined && this.#quarantine(suspect)) this.#replace(suspect, id);
       else this.#endAttempt(suspect, obstacle);
     });
   }
 
-  /** Returns whether the rebuild may go ahead. The suspect or its group may have changed during the verification. */
+  /** Returns whether to order the rebuild. The suspect or its group may have changed during the verification. */
   #quarantine(suspect: Suspect): boolean {
     const { gid } = suspect.group;
     this.#findSuspects();
-    if (this.#suspects.get(gid) !== suspect || this.#admit(suspect) === undefined) return false;
+    const record = this.#suspects.get(gid) === suspect ? this.#admit(suspect) : undefined;
+    if (record === undefined) return false;
+    const blocking = this.#blockingReplica(record);
+    if (blocking !== undefined) {
+      this.#context.host.quarantine(blocking, 'it was found corrupt before the store restarted');
+      return false;
+    }
     this.#checker.quarantine(gid);
     return this.#admit(suspect) !== undefined;
-  }
-
-  /** A replica that lost its quarantine mark would restart as healthy and block its own replacement forever. */
-  #replaceWhenDurable(suspect: Suspect, requestId: string): void {
-    const { ports, isStopped, commitFailed } = this.#context;
-    ports.stateStore.commit((cause) => {
-      if (isStopped()) return;
-      if (cause === undefined) this.#replace(suspect, requestId);
-      else commitFailed(cause);
-    }, 'soon');
   }
 
   #replace(suspect: Suspect, requestId: string): void {

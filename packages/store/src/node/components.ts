@@ -86,6 +86,7 @@ export class StoreComponents {
       forwarding: this.forwarding,
       tuning: { ...integrityTuning, ...options.integrityTuning },
       replace: (params, done) => this.admin.replace(params, done),
+      reconcileReplicas: () => this.replicas.reconcile(),
       commitFailed,
     });
 
