@@ -7,7 +7,7 @@ import { parseArgs } from 'node:util';
 import { must, Prng } from '@flotilla/base';
 import { connect } from '@flotilla/client';
 import { Cluster } from '../process/harness/cluster.ts';
-import { removeDirectories } from '../process/harness/places.ts';
+import { removeDirectories } from '../process/harness/resources.ts';
 import { endAll } from '../process/harness/running.ts';
 import type { Layout } from './layout.ts';
 import { FileImage, type Flip, type Outcome } from './specimen.ts';

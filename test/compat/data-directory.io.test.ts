@@ -2,7 +2,7 @@ import { connect, type Db } from '@flotilla/client';
 import { startStore } from '@flotilla/server';
 import { loadConfig } from '@flotilla/server/config';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { removeDirectories, temporaryDirectory } from '../process/harness/places.ts';
+import { removeDirectories, temporaryDirectory } from '../process/harness/resources.ts';
 import { settled } from '../process/harness/shards.ts';
 import { until } from '../process/harness/waits.ts';
 import { workingTree } from './checkout.ts';

@@ -1,6 +1,6 @@
 // Records the public surface and a data directory of a release under test/compat/releases.
 import { mkdirSync } from 'node:fs';
-import { removeDirectories } from '../process/harness/places.ts';
+import { removeDirectories } from '../process/harness/resources.ts';
 import { endAll } from '../process/harness/running.ts';
 import { generateFixture } from './fixture/generate.ts';
 import { installRelease, recordingOf } from './releases.ts';

@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
-import { temporaryDirectory } from '../process/harness/places.ts';
+import { temporaryDirectory } from '../process/harness/resources.ts';
 import { Checkout, workingTree } from './checkout.ts';
 
 const RECORDINGS = join(import.meta.dirname, 'releases');

@@ -1,5 +1,5 @@
 import { afterAll, expect, test } from 'vitest';
-import { removeDirectories } from '../process/harness/places.ts';
+import { removeDirectories } from '../process/harness/resources.ts';
 import { endAll } from '../process/harness/running.ts';
 import { workingTree } from './checkout.ts';
 import { recordedReleases } from './releases.ts';

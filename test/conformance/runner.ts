@@ -57,7 +57,7 @@ export function rewriteFile(file: DataFile, random: Random): void {
   let at = 0;
   for (const test of parseFile(text)) {
     for (; at < test.expectedFrom; at++) output += `${lines[at]}\n`;
-    output += completed(run(test));
+    output += withFinalNewline(run(test));
     at = test.expectedTo;
   }
   writeFileSync(file.path, output + lines.slice(at).join('\n'));
@@ -76,7 +76,7 @@ function runnerOf(suite: Suite, random: Random): (test: TestCase) => string {
 function check(test: TestCase, run: (test: TestCase) => string): string | undefined {
   let actual: string;
   try {
-    actual = completed(run(test));
+    actual = withFinalNewline(run(test));
   } catch (error) {
     return `  threw ${error instanceof Error ? error.stack : String(error)}`;
   }
@@ -84,7 +84,7 @@ function check(test: TestCase, run: (test: TestCase) => string): string | undefi
 }
 
 /** Ensures that non-empty text ends with a newline. */
-function completed(text: string): string {
+function withFinalNewline(text: string): string {
   return text === '' || text.endsWith('\n') ? text : `${text}\n`;
 }
 

@@ -2,11 +2,11 @@ import { join } from 'node:path';
 import { EntryKind, groupNameText, hexEncode } from '@flotilla/base';
 import { type DataDirectory, openDataDirectory } from '@flotilla/storage';
 import { NodeTimers } from '@flotilla/transport';
-import { digestOfLog, digestsOfState, PART_BYTES, type Promises } from './promises.ts';
+import { digestOfLog, digestsOfState, type Guarantees, PART_BYTES } from './guarantees.ts';
 import { appliedKey } from './replica.ts';
 
 /** Opens the image as a store would. Returns the violated guarantee, or undefined. */
-export async function problemOf(disk: string, promises: Promises): Promise<string | undefined> {
+export async function problemOf(disk: string, guarantees: Guarantees): Promise<string | undefined> {
   const timers = new NodeTimers();
   let directory: DataDirectory;
   try {
@@ -15,10 +15,10 @@ export async function problemOf(disk: string, promises: Promises): Promise<strin
     return `it cannot be opened: ${String(error)}`;
   }
   try {
-    const problem = problemIn(directory, promises);
+    const problem = problemIn(directory, guarantees);
     if (problem !== undefined || directory.identity === undefined) return problem;
-    await goOn(directory, promises);
-    const later = problemIn(directory, promises);
+    await commitMore(directory, guarantees);
+    const later = problemIn(directory, guarantees);
     return later === undefined ? undefined : `after the next commit: ${later}`;
   } catch (error) {
     return `it cannot be used: ${String(error)}`;
@@ -30,15 +30,15 @@ export async function problemOf(disk: string, promises: Promises): Promise<strin
 
 function problemIn(
   { identity, logStore, stateStore }: DataDirectory,
-  promises: Promises,
+  guarantees: Guarantees,
 ): string | undefined {
-  if (promises.isEstablished && identity === undefined) return 'it has lost its identity';
+  if (guarantees.isEstablished && identity === undefined) return 'it has lost its identity';
   const damaged = logStore.damaged().map(groupNameText);
   if (damaged.length > 0) return `log: corruption in ${damaged.join(', ')}`;
   const logs = logStore.replicas().map(({ group }) => [groupNameText(group), digestOfLog(logStore, group)]);
-  const log = promises.problem('log', Object.fromEntries(logs));
+  const log = guarantees.problem('log', Object.fromEntries(logs));
   if (log !== undefined) return `log: ${log}`;
-  const state = promises.problem('state', digestsOfState(stateStore, new Uint8Array([0]), undefined));
+  const state = guarantees.problem('state', digestsOfState(stateStore, new Uint8Array([0]), undefined));
   if (state !== undefined) return `state: ${state}`;
   // Log and state must also be consistent: the log must continue from the applied index.
   for (const { group, generation, removed, start } of logStore.replicas()) {
@@ -53,11 +53,11 @@ function problemIn(
 }
 
 /** Commits new data, which exposes a corrupt free list by overwriting live pages. */
-async function goOn({ logStore, stateStore }: DataDirectory, promises: Promises): Promise<void> {
+async function commitMore({ logStore, stateStore }: DataDirectory, guarantees: Guarantees): Promise<void> {
   const group = { gid: 999, incarnation: 1 };
   const key = appliedKey(group.gid, 1);
   for (const part of [groupNameText(group), hexEncode(key.subarray(0, PART_BYTES))]) {
-    promises.take({ kind: 'released', part });
+    guarantees.take({ kind: 'released', part });
   }
   const confState = { voters: [1], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
   const start = { index: 0, term: 0, confState };

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { examine } from './examine.ts';
-import { missing, record } from './record.ts';
+import { record, skipReason } from './record.ts';
 import { sabotages } from './sabotage.ts';
 
-const why = missing();
+const why = skipReason();
 if (why !== undefined) console.log(`skipping crash images: ${why}`);
 
 const seed = 1;

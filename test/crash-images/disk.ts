@@ -48,7 +48,7 @@ export interface Choice {
 }
 
 /** The latest versions, as running processes see them. */
-export const asSeen: Choice = { of: (cached) => cached.now, page: (cached) => cached.now };
+export const latestVersions: Choice = { of: (cached) => cached.now, page: (cached) => cached.now };
 
 /** The versions after a power cut. Half of the images have pages torn at a sector boundary. */
 export function powerCut(random: Prng): Choice {
@@ -122,10 +122,10 @@ class CachedFile {
 }
 
 /** A new entry is durable only once its directory is synced. */
-class CachedFolder {
-  readonly names = new Cached<ReadonlyMap<string, CachedFile | CachedFolder>>(new Map());
+class CachedDirectory {
+  readonly names = new Cached<ReadonlyMap<string, CachedFile | CachedDirectory>>(new Map());
 
-  set(at: number, name: string, value: CachedFile | CachedFolder | undefined): void {
+  set(at: number, name: string, value: CachedFile | CachedDirectory | undefined): void {
     const names = new Map(this.names.now);
     if (value === undefined) names.delete(name);
     else names.set(name, value);
@@ -144,20 +144,20 @@ class CachedFolder {
 
 /** Replays the events of a trace and can write an image after any of them. */
 export class Disk {
-  readonly #root = new CachedFolder();
+  readonly #root = new CachedDirectory();
   #at = 0;
 
   take(event: Event): void {
     const at = this.#at++;
     if (event.kind === 'note') return;
     const { path } = event;
-    if (event.kind === 'folder') this.#folderOf(path).set(at, basename(path), new CachedFolder());
+    if (event.kind === 'folder') this.#directoryOf(path).set(at, basename(path), new CachedDirectory());
     else if (event.kind === 'sync') this.#find(path)?.sync(event.from);
     else if (event.kind === 'rename') {
-      this.#folderOf(event.to).set(at, basename(event.to), this.#find(path));
-      this.#folderOf(path).set(at, basename(path), undefined);
+      this.#directoryOf(event.to).set(at, basename(event.to), this.#find(path));
+      this.#directoryOf(path).set(at, basename(path), undefined);
     } else if (event.kind === 'file') {
-      if (this.#find(path) === undefined) this.#folderOf(path).set(at, basename(path), new CachedFile());
+      if (this.#find(path) === undefined) this.#directoryOf(path).set(at, basename(path), new CachedFile());
     } else {
       const file = this.#find(path);
       assert(file instanceof CachedFile, () => `${path} is a file`);
@@ -170,16 +170,16 @@ export class Disk {
     this.#root.store(path, choice);
   }
 
-  #folderOf(path: string): CachedFolder {
+  #directoryOf(path: string): CachedDirectory {
     const folder = this.#find(dirname(path));
-    assert(folder instanceof CachedFolder, () => `${dirname(path)} is a directory`);
+    assert(folder instanceof CachedDirectory, () => `${dirname(path)} is a directory`);
     return folder;
   }
 
-  #find(path: string): CachedFile | CachedFolder | undefined {
-    let found: CachedFile | CachedFolder | undefined = this.#root;
+  #find(path: string): CachedFile | CachedDirectory | undefined {
+    let found: CachedFile | CachedDirectory | undefined = this.#root;
     for (const name of path === '.' || path === '' ? [] : path.split('/')) {
-      found = found instanceof CachedFolder ? found.names.now.get(name) : undefined;
+      found = found instanceof CachedDirectory ? found.names.now.get(name) : undefined;
     }
     return found;
   }

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { must, Prng } from '@flotilla/base';
 import { problemOf } from './check.ts';
-import { asSeen, Disk, powerCut } from './disk.ts';
+import { Disk, latestVersions, powerCut } from './disk.ts';
 import type { Report, Task } from './examine.ts';
-import { Promises } from './promises.ts';
+import { Guarantees } from './guarantees.ts';
 import { recordingIn } from './record.ts';
 import { sabotages } from './sabotage.ts';
 import { readTrace } from './trace.ts';
@@ -19,13 +19,13 @@ const LOCK_BYTES = 2_256;
  * Lock files are written through a memory map, which the trace does not show, so their contents must not
  * matter.
  */
-function spoilLocks(path: string, random: Prng): void {
+function randomizeLocks(path: string, random: Prng): void {
   const files = ['log', 'state'].map((name) => join(path, 'data', name, 'lock.mdb'));
   const noise = Uint8Array.from({ length: LOCK_BYTES }, () => random.u32());
   for (const file of files) if (existsSync(file)) writeFileSync(file, noise);
 }
 
-function say(report: Report): void {
+function send(report: Report): void {
   process.send?.(report);
 }
 
@@ -33,42 +33,44 @@ async function run({ folder, seed, images, sabotage }: Task): Promise<void> {
   const recording = recordingIn(folder);
   const trace = readTrace(recording);
   const events =
-    sabotage === undefined ? trace : trace.map(must(sabotages[sabotage], () => `unknown sabotage ${sabotage}`));
-  const founded = events.findIndex((event) => event.kind === 'note');
+    sabotage === undefined
+      ? trace
+      : trace.map(must(sabotages[sabotage], () => `unknown sabotage ${sabotage}`));
+  const establishedAt = events.findIndex((event) => event.kind === 'note');
   const cuts = images
     .filter((image) => image > 0)
     .map((image) => {
       const random = new Prng(seed).fork(`image ${image}`);
       // Favour the few events that initialize the data directory.
-      const from = random.chance(0.1) ? founded : events.length;
+      const from = random.chance(0.1) ? establishedAt : events.length;
       return { image, random, after: 1 + random.below(from) };
     })
     .sort((left, right) => left.after - right.after);
   const disk = new Disk();
-  const promises = new Promises();
+  const guarantees = new Guarantees();
   const path = join(folder, 'image');
   for (const [at, event] of events.entries()) {
     disk.take(event);
-    if (event.kind === 'note') promises.take(event.note);
+    if (event.kind === 'note') guarantees.take(event.note);
     while (cuts[0]?.after === at + 1) {
       const { image, random } = must(cuts.shift(), 'a cut');
-      say({ image });
+      send({ image });
       rmSync(path, { recursive: true, force: true });
       disk.store(path, powerCut(random));
-      spoilLocks(path, random);
-      const problem = await problemOf(path, promises);
-      if (problem !== undefined) return say({ image, problem });
+      randomizeLocks(path, random);
+      const problem = await problemOf(path, guarantees);
+      if (problem !== undefined) return send({ image, problem });
     }
   }
   if (!images.includes(0)) return;
-  say({ image: 0 });
-  disk.store(path, asSeen);
+  send({ image: 0 });
+  disk.store(path, latestVersions);
   // A write that bypassed the traced calls would invalidate all images.
   const isOther = (file: string): boolean =>
     !readFileSync(join(path, file)).equals(readFileSync(join(recording.disk, file)));
   const other = dataFiles.find(isOther);
   if (other !== undefined)
-    say({ image: 0, problem: `${other} was changed by calls that are not in the trace` });
+    send({ image: 0, problem: `${other} was changed by calls that are not in the trace` });
 }
 
 process.once('message', (task: Task) => {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { examine, type Task } from './examine.ts';
-import { missing, record } from './record.ts';
+import { record, skipReason } from './record.ts';
 import { sabotages } from './sabotage.ts';
 
 /** `npm run crash-images`: power cuts on real data files, at any moment. */
@@ -41,14 +41,14 @@ function count(given: string, option: string): number {
 }
 
 /** If an image violates a guarantee, prints the replay command and exits. */
-async function hold(task: Task): Promise<void> {
+async function checkOrExit(task: Task): Promise<void> {
   const failed = await examine(task);
   if (failed === undefined) return;
   const { folder, seed, sabotage } = task;
-  const lie = sabotage === undefined ? '' : ` --sabotage ${sabotage}`;
+  const sabotageFlag = sabotage === undefined ? '' : ` --sabotage ${sabotage}`;
   console.log(`seed ${seed}, image ${failed.image}: ${failed.problem}`);
   console.log(
-    `replay: npm run crash-images -- --recording ${folder} --seed ${seed} --image ${failed.image}${lie}`,
+    `replay: npm run crash-images -- --recording ${folder} --seed ${seed} --image ${failed.image}${sabotageFlag}`,
   );
   process.exit(1);
 }
@@ -60,12 +60,12 @@ if (sabotage !== undefined && !Object.hasOwn(sabotages, sabotage)) fail(`There i
 if (recording !== undefined) {
   if (!existsSync(recording)) fail(`There is no recording ${recording}.`);
   const image = count(values.image ?? fail('--recording requires --image.'), 'image');
-  await hold({ folder: recording, seed, images: [image], sabotage });
+  await checkOrExit({ folder: recording, seed, images: [image], sabotage });
   console.log(`image ${image} passed`);
   process.exit();
 }
 if (values.image !== undefined) fail('--image requires --recording.');
-const why = missing();
+const why = skipReason();
 if (why !== undefined) {
   console.log(`skipped: ${why}`);
   process.exit();
@@ -78,7 +78,7 @@ for (let done = 0; done < images; done += IMAGES_EACH) {
   const length = Math.min(IMAGES_EACH, images - done);
   // Image 0 verifies that the recording is complete, which does not apply under sabotage.
   const numbers = Array.from({ length: length + 1 }, (_, at) => at).slice(sabotage === undefined ? 0 : 1);
-  await hold({ folder, seed: now, images: numbers, sabotage });
+  await checkOrExit({ folder, seed: now, images: numbers, sabotage });
   rmSync(folder, { recursive: true });
   console.log(`seed ${now}: ${length} images passed`);
 }

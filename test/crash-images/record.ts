@@ -28,7 +28,7 @@ const WRITE_BYTES_MAX = 128 * 1024;
 const options = `-f --seccomp-bpf -y -qq -e signal=none -s ${WRITE_BYTES_MAX} -e trace=${calls}`.split(' ');
 
 /** Returns why recording is unavailable, or undefined. */
-export function missing(): string | undefined {
+export function skipReason(): string | undefined {
   const { error, status, stderr } = spawnSync('strace', [...options, 'true'], { encoding: 'utf8' });
   if (error !== undefined) return 'strace is not installed (on Debian: apt install strace)';
   return status === 0 ? undefined : `strace cannot trace processes here: ${stderr.trim()}`;

@@ -1,7 +1,7 @@
 import { type Entry, EntryKind, type GroupName, type Prng } from '@flotilla/base';
 import type { LogWrite, ReplicaRecord } from '@flotilla/ports';
-import { PART_BYTES } from './promises.ts';
-import type { Witness } from './witness.ts';
+import { PART_BYTES } from './guarantees.ts';
+import type { MirroredStores } from './mirrored-stores.ts';
 
 const confState = { voters: [1, 2, 3], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 
@@ -33,7 +33,7 @@ function recordKey(gid: number, generation: number, record: number): Uint8Array 
  */
 export class Replica {
   readonly #name: GroupName;
-  readonly #witness: Witness;
+  readonly #stores: MirroredStores;
   readonly #random: Prng;
   #record: ReplicaRecord;
   #term = 1;
@@ -41,16 +41,16 @@ export class Replica {
   #stored = 0;
   #applied = 0;
   /** The last applied index that is durable. */
-  #kept = 0;
+  #checkpointed = 0;
   /** Incremented when entries are replaced, which invalidates earlier acknowledgements. */
-  #cuts = 0;
+  #truncations = 0;
   /** Start of the next imported page. */
   #cursor = 10_000;
   #isBusy = false;
 
-  constructor(gid: number, witness: Witness, random: Prng) {
+  constructor(gid: number, stores: MirroredStores, random: Prng) {
     this.#name = { gid, incarnation: 7 };
-    this.#witness = witness;
+    this.#stores = stores;
     this.#random = random;
     const start = { index: 0, term: 0, confState };
     this.#record = { group: this.#name, raftId: 1, generation: 1, start, removed: false };
@@ -59,29 +59,29 @@ export class Replica {
   /** What this turn writes to the log; undefined if nothing. `stored` is to be called once it is durable. */
   write(): { readonly write: LogWrite; readonly stored: () => void } | undefined {
     if (this.#isBusy || !this.#random.chance(0.4)) return undefined;
-    const { log } = this.#witness;
+    const { log } = this.#stores;
     const isNew = log.hardState(this.#name) === undefined;
     let from = log.span(this.#name).last + 1;
     if (from > this.#applied + 1 && this.#random.chance(0.2)) {
       from = this.#applied + 1 + this.#random.below(from - this.#applied - 1);
       this.#term++;
-      this.#cuts++;
+      this.#truncations++;
       this.#stored = Math.min(this.#stored, from - 1);
     }
     const entries = Array.from({ length: 1 + this.#random.below(5) }, (_, at) => this.#entry(from + at));
     const last = from + entries.length - 1;
-    const cuts = this.#cuts;
+    const truncations = this.#truncations;
     const write: LogWrite = {
       group: this.#name,
       entries,
       hardState: { term: this.#term, vote: 1 + this.#random.below(3), commit: this.#applied },
       ...(isNew && { replica: this.#record }),
-      ...(this.#kept > 0 && this.#random.chance(0.3) && { compactTo: this.#kept }),
+      ...(this.#checkpointed > 0 && this.#random.chance(0.3) && { compactTo: this.#checkpointed }),
     };
     return {
       write,
       stored: () => {
-        if (cuts === this.#cuts) this.#stored = last;
+        if (truncations === this.#truncations) this.#stored = last;
       },
     };
   }
@@ -90,17 +90,17 @@ export class Replica {
   apply(): () => void {
     if (!this.#isBusy && this.#stored > this.#applied && this.#random.chance(0.6)) {
       const to = this.#applied + 1 + this.#random.below(this.#stored - this.#applied);
-      for (const { index, data } of this.#witness.log.entries(this.#name, this.#applied + 1, to + 1, 1e9)) {
-        this.#witness.put(this.#key(1 + (index % 97)), data);
+      for (const { index, data } of this.#stores.log.entries(this.#name, this.#applied + 1, to + 1, 1e9)) {
+        this.#stores.put(this.#key(1 + (index % 97)), data);
       }
-      if (this.#random.chance(0.1)) this.#witness.deleteRange(this.#key(20), this.#key(60));
-      if (this.#random.chance(0.3)) this.#takePage();
+      if (this.#random.chance(0.1)) this.#stores.deleteRange(this.#key(20), this.#key(60));
+      if (this.#random.chance(0.3)) this.#importPage();
       this.#apply(to);
     }
     const { generation } = this.#record;
     const applied = this.#applied;
     return () => {
-      if (generation === this.#record.generation) this.#kept = applied;
+      if (generation === this.#record.generation) this.#checkpointed = applied;
     };
   }
 
@@ -109,15 +109,15 @@ export class Replica {
     if (this.#isBusy || this.#stored === 0) return;
     this.#isBusy = true;
     const before = this.#record;
-    const index = this.#witness.log.span(this.#name).last + this.#random.below(50);
+    const index = this.#stores.log.span(this.#name).last + this.#random.below(50);
     const start = { index, term: this.#term, confState };
     this.#record = { ...before, generation: before.generation + 1, start };
     for (let record = 1; record <= records; record++) {
-      this.#witness.put(this.#key(100 + record), drawBytes(this.#random).subarray(0, 40));
+      this.#stores.put(this.#key(100 + record), drawBytes(this.#random).subarray(0, 40));
     }
     this.#apply(index);
-    await this.#witness.commitState('soon');
-    this.#kept = index;
+    await this.#stores.commitState('soon');
+    this.#checkpointed = index;
     await this.#replace(before);
   }
 
@@ -126,37 +126,37 @@ export class Replica {
     if (this.#isBusy || this.#stored === 0) return;
     this.#isBusy = true;
     const before = this.#record;
-    await this.#witness.commitLog([{ group: this.#name, replica: { ...before, removed: true } }]);
+    await this.#stores.commitLog([{ group: this.#name, replica: { ...before, removed: true } }]);
     const start = { index: 0, term: 0, confState };
     const { raftId, generation } = before;
     this.#record = { ...before, raftId: raftId + 1, generation: generation + 1, start };
     this.#applied = 0;
-    this.#kept = 0;
+    this.#checkpointed = 0;
     await this.#replace(before);
   }
 
   async #replace(before: ReplicaRecord): Promise<void> {
     const hardState = { term: this.#term, vote: 0, commit: this.#record.start.index };
-    await this.#witness.commitLog([{ group: this.#name, replica: this.#record, hardState }]);
-    this.#witness.release(appliedKey(this.#name.gid, before.generation).subarray(0, PART_BYTES));
-    this.#cuts++;
+    await this.#stores.commitLog([{ group: this.#name, replica: this.#record, hardState }]);
+    this.#stores.release(appliedKey(this.#name.gid, before.generation).subarray(0, PART_BYTES));
+    this.#truncations++;
     this.#stored = this.#record.start.index;
     this.#isBusy = false;
   }
 
-  #takePage(): void {
+  #importPage(): void {
     const from = this.#key(this.#cursor);
     for (let left = 1 + this.#random.below(8); left > 0; left--) {
-      this.#witness.put(this.#key(this.#cursor++), drawBytes(this.#random));
+      this.#stores.put(this.#key(this.#cursor++), drawBytes(this.#random));
     }
-    this.#witness.filled(from, this.#key(this.#cursor));
+    this.#stores.filled(from, this.#key(this.#cursor));
   }
 
   #apply(index: number): void {
     this.#applied = index;
     const value = new Uint8Array(8);
     new DataView(value.buffer).setFloat64(0, index);
-    this.#witness.put(this.#key(0), value);
+    this.#stores.put(this.#key(0), value);
   }
 
   #key(record: number): Uint8Array {

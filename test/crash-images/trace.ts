@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { assert, must } from '@flotilla/base';
-import type { Note } from './promises.ts';
+import type { Note } from './guarantees.ts';
 import type { Recording } from './record.ts';
 import { type Line, linesOf } from './trace-lines.ts';
 

@@ -4,8 +4,8 @@ import { must, Prng } from '@flotilla/base';
 import type { Timers } from '@flotilla/ports';
 import { openDataDirectory } from '@flotilla/storage';
 import { NodeTimers } from '@flotilla/transport';
+import { MirroredStores } from './mirrored-stores.ts';
 import { Replica } from './replica.ts';
-import { Witness } from './witness.ts';
 
 /**
  * The process whose writes are recorded: both stores of one data directory under the load of many groups.
@@ -16,42 +16,42 @@ const GROUPS = 12;
 /** Maximum number of pending log commits. */
 const OPEN_COMMITS = 3;
 /** Divides all timer delays, so that a short run includes many background steps. */
-const HASTE = 50;
+const SPEEDUP = 50;
 
 const [path, notes, seed, turns] = process.argv.slice(2).map((text) => must(text, 'four arguments'));
 const random = new Prng(Number(seed)).fork('workload');
 const clock = new NodeTimers();
 const timers: Timers = {
-  set: (ms, call) => clock.set(ms / HASTE, call),
+  set: (ms, call) => clock.set(ms / SPEEDUP, call),
   clear: (id) => clock.clear(id),
   soon: (call) => clock.soon(call),
 };
-const witness = new Witness(openSync(notes as string, 'a'), timers);
-const replicas = Array.from({ length: GROUPS }, (_, at) => new Replica(at + 1, witness, random));
+const stores = new MirroredStores(openSync(notes as string, 'a'), timers);
+const replicas = Array.from({ length: GROUPS }, (_, at) => new Replica(at + 1, stores, random));
 
 function commitLog(): Promise<void> {
   const written = replicas.flatMap((replica) => replica.write() ?? []);
   if (written.length === 0) return Promise.resolve();
-  return witness.commitLog(written.map(({ write }) => write)).then(() => {
+  return stores.commitLog(written.map(({ write }) => write)).then(() => {
     for (const { stored } of written) stored();
   });
 }
 
 function commitState(): Promise<void> {
   const applied = replicas.map((replica) => replica.apply());
-  return witness.commitState(random.chance(0.3) ? 'soon' : 'relaxed').then(() => {
+  return stores.commitState(random.chance(0.3) ? 'soon' : 'relaxed').then(() => {
     for (const kept of applied) kept();
   });
 }
 
 /** Runs the store from startup to a clean shutdown. */
-async function live(count: number): Promise<void> {
+async function runStore(count: number): Promise<void> {
   const directory = await openDataDirectory(path as string, { storeId: 's1' }, { timers });
   if (directory.identity === undefined) {
     await directory.establish('c1');
-    witness.note({ kind: 'established' });
+    stores.note({ kind: 'established' });
   }
-  witness.use(directory);
+  stores.use(directory);
   const open: Promise<void>[] = [];
   const others: Promise<void>[] = [];
   for (let turn = 0; turn < count; turn++) {
@@ -73,6 +73,6 @@ function closing(snapshot: { close(): void } | undefined): () => void {
   return () => snapshot?.close();
 }
 
-await live(Number(turns) / 2);
-await live(Number(turns) / 2);
+await runStore(Number(turns) / 2);
+await runStore(Number(turns) / 2);
 clock.stop();

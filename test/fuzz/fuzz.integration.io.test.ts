@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { fuzz, keptCases } from './fuzz.ts';
+import { fuzz, regressionCases } from './fuzz.ts';
 import { readerTargets } from './targets/readers.ts';
 import { storeTargets } from './targets/stores.ts';
 import { textTargets } from './targets/texts.ts';
@@ -10,12 +10,12 @@ const ms = 1000 * Number(process.env.FLOTILLA_FUZZ_SECONDS ?? 1);
 const seed = Number(process.env.FLOTILLA_SEED ?? 1);
 
 describe.each([...readerTargets, ...textTargets, ...storeTargets])('fuzz target $name', (target) => {
-  test.each(keptCases(target))('passes the regression case %s', (_name, input) => {
+  test.each(regressionCases(target))('passes the regression case %s', (_name, input) => {
     target.run(input.slice());
   });
 
   test(`handles mutated inputs (FLOTILLA_SEED=${seed})`, { timeout: 30_000 + 3 * ms }, () => {
-    const { rounds, ways } = fuzz(target, { seed, ms });
+    const { rounds, outcomes: ways } = fuzz(target, { seed, ms });
     // The inputs must reach more than one code path.
     expect(ways).toBeGreaterThan(1);
     if (ms > 1000) console.log(`${target.name}: ${rounds} inputs, ${ways} outcomes`);

@@ -17,7 +17,7 @@ export interface Target {
 
 export interface FuzzResult {
   readonly rounds: number;
-  readonly ways: number;
+  readonly outcomes: number;
 }
 
 const CASES = join(import.meta.dirname, 'cases');
@@ -33,7 +33,7 @@ const POOL_MAX = 512;
 export function fuzz(target: Target, options: { readonly seed: number; readonly ms: number }): FuzzResult {
   const random = new Prng(options.seed).fork(target.name);
   const pool: Uint8Array[] = [...target.samples];
-  const ways = new Set<string>();
+  const outcomes = new Set<string>();
   const end = performance.now() + options.ms;
   let rounds = 0;
   for (; rounds < pool.length || performance.now() < end; rounds++) {
@@ -42,15 +42,15 @@ export function fuzz(target: Target, options: { readonly seed: number; readonly 
     const input = isSample ? from : mutate(from, random, pool);
     const outcome = attempt(target, input);
     if (outcome instanceof Error) throw fail(target, input, outcome, options.seed);
-    if (ways.has(outcome)) continue;
-    ways.add(outcome);
+    if (outcomes.has(outcome)) continue;
+    outcomes.add(outcome);
     if (!isSample && pool.length < POOL_MAX) pool.push(input);
   }
-  return { rounds, ways: ways.size };
+  return { rounds, outcomes: outcomes.size };
 }
 
 /** Returns the saved regression inputs with their file names. */
-export function keptCases(target: Target): readonly (readonly [string, Uint8Array])[] {
+export function regressionCases(target: Target): readonly (readonly [string, Uint8Array])[] {
   const prefix = `${target.name.replaceAll(' ', '-')}.`;
   return readdirSync(CASES)
     .filter((name) => name.startsWith(prefix))
@@ -77,20 +77,20 @@ function fail(target: Target, input: Uint8Array, cause: Error, seed: number): Er
   const name = `${target.name.replaceAll(' ', '-')}.${digest}.hex`;
   mkdirSync(CASES, { recursive: true });
   writeFileSync(join(CASES, name), `${text}\n`);
-  const place = `test/fuzz/cases/${name}`;
+  const path = `test/fuzz/cases/${name}`;
   const shown = text.length > 200 ? `${text.slice(0, 200)}…` : text;
-  const message = `${target.name}: failed on ${small.length} bytes (seed ${seed}): ${shown}\nsaved as ${place}; commit it with the fix`;
+  const message = `${target.name}: failed on ${small.length} bytes (seed ${seed}): ${shown}\nsaved as ${path}; commit it with the fix`;
   return new Error(`${message}\n${cause.stack}`, { cause });
 }
 
 /** Minimizes a failing input: removes chunks of decreasing size, then zeroes the bytes that do not matter. */
 function shrink(target: Target, input: Uint8Array): Uint8Array {
   let best = input;
-  const doesHarm = (candidate: Uint8Array): boolean => attempt(target, candidate) instanceof Error;
+  const fails = (candidate: Uint8Array): boolean => attempt(target, candidate) instanceof Error;
   for (let size = best.length >> 1; size > 0; size >>= 1) {
     for (let at = 0; at + size <= best.length; ) {
       const less = Buffer.concat([best.subarray(0, at), best.subarray(at + size)]);
-      if (doesHarm(less)) best = new Uint8Array(less);
+      if (fails(less)) best = new Uint8Array(less);
       else at += size;
     }
   }
@@ -98,7 +98,7 @@ function shrink(target: Target, input: Uint8Array): Uint8Array {
     if (best[at] === 0) continue;
     const simpler = best.slice();
     simpler[at] = 0;
-    if (doesHarm(simpler)) best = simpler;
+    if (fails(simpler)) best = simpler;
   }
   return best;
 }

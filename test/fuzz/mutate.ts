@@ -4,12 +4,14 @@ import type { Prng } from '@flotilla/base';
  * Mutations that stress decoders: wrong lengths, boundary values, and duplicated, deleted or spliced ranges.
  */
 
-const EDGES = [0, 1, 2, 15, 16, 17, 0x7f, 0x80, 0xff, 0x100, 0x7fff, 0xffff, 0x10000, 0x7fffffff, 0xffffffff];
+const BOUNDARY_VALUES = [
+  0, 1, 2, 15, 16, 17, 0x7f, 0x80, 0xff, 0x100, 0x7fff, 0xffff, 0x10000, 0x7fffffff, 0xffffffff,
+];
 const INPUT_BYTES_MAX = 65_536;
 
-type Change = (bytes: Uint8Array, random: Prng, others: readonly Uint8Array[]) => Uint8Array;
+type Mutation = (bytes: Uint8Array, random: Prng, others: readonly Uint8Array[]) => Uint8Array;
 
-const changes: readonly Change[] = [
+const mutations: readonly Mutation[] = [
   (bytes, random) => {
     bytes[random.below(bytes.length)] = random.below(256);
     return bytes;
@@ -24,7 +26,7 @@ const changes: readonly Change[] = [
     const size = [1, 2, 4, 8][random.below(4)] as number;
     if (bytes.length < size) return bytes;
     const at = random.below(bytes.length - size + 1);
-    const edge = EDGES[random.below(EDGES.length)] as number;
+    const edge = BOUNDARY_VALUES[random.below(BOUNDARY_VALUES.length)] as number;
     const number = random.chance(0.5) ? edge : Math.max(0, bytes.length - at - size + random.below(5) - 2);
     const isLittle = random.chance(0.5);
     const view = new DataView(bytes.buffer, bytes.byteOffset);
@@ -58,7 +60,7 @@ export function mutate(input: Uint8Array, random: Prng, others: readonly Uint8Ar
   let bytes: Uint8Array = input.slice();
   for (let left = 1 + random.below(4); left > 0; left--) {
     if (bytes.length === 0) bytes = Uint8Array.of(random.below(256));
-    bytes = (changes[random.below(changes.length)] as Change)(bytes, random, others);
+    bytes = (mutations[random.below(mutations.length)] as Mutation)(bytes, random, others);
   }
   return bytes.length > INPUT_BYTES_MAX ? bytes.slice(0, INPUT_BYTES_MAX) : bytes;
 }

@@ -3,8 +3,8 @@ import { Host, type HostTuning, type Replica } from '@flotilla/host';
 import type { Hasher, LogStore, StateStore, TimerId, Timers } from '@flotilla/ports';
 import { MemoryLogStore, MemoryStateStore } from '@flotilla/storage';
 import type { ReplicaPlace } from '@flotilla/wire';
+import { Wires } from './fake-links.ts';
 import { Journal, Line, Look, sparesRoom } from './journal.ts';
-import { Wires } from './wires.ts';
 
 const GIB = 1024 ** 3;
 

@@ -4,7 +4,7 @@ import type { LogStore, LogWrite } from '@flotilla/ports';
 import { FrameKind, readRaftMessage } from '@flotilla/wire';
 import { describe, expect, test, vi } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
-import type { Sent } from './wires.ts';
+import type { Sent } from './fake-links.ts';
 
 const GROUP = { gid: 1, incarnation: 1 };
 

@@ -2,8 +2,8 @@ import { MessageKind, Reader } from '@flotilla/base';
 import { FrameKind, readRaftMessage } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
+import type { Sent } from './fake-links.ts';
 import type { Look } from './journal.ts';
-import type { Sent } from './wires.ts';
 
 function kindsIn(frame: Sent): MessageKind[] {
   if (frame.kind !== FrameKind.raft) return [];

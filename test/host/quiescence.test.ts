@@ -1,8 +1,8 @@
 import { must } from '@flotilla/base';
-import { FrameKind, readBeatAcks } from '@flotilla/wire';
+import { FrameKind, readHeartbeatAcks } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
-import type { Sent } from './wires.ts';
+import type { Sent } from './fake-links.ts';
 
 const QUIESCE_MS = 5_000;
 
@@ -211,7 +211,7 @@ test('an answer from before the last entry does not count for the offer behind i
   const leader = bench.leader();
   const answers: Sent[] = [];
   bench.wires.tap = (frame) => {
-    if (frame.kind === FrameKind.beatAck && readBeatAcks(frame.body)[0]?.quiescedAt !== 0)
+    if (frame.kind === FrameKind.beatAck && readHeartbeatAcks(frame.body)[0]?.quiescedAt !== 0)
       answers.push(frame);
     return true;
   };

@@ -1,9 +1,15 @@
 import { Reader } from '@flotilla/base';
-import { FrameKind, readBeatAcks, readBeats, readRaftMessage, readVoteRefusal } from '@flotilla/wire';
+import {
+  FrameKind,
+  readHeartbeatAcks,
+  readHeartbeats,
+  readRaftMessage,
+  readVoteRefusal,
+} from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
+import type { Sent } from './fake-links.ts';
 import type { Journal } from './journal.ts';
-import type { Sent } from './wires.ts';
 
 const DEAD = { gid: 1, incarnation: 1 };
 
@@ -31,8 +37,8 @@ function destroy(store: BenchStore): { refused: string | undefined; isDone: bool
 
 /** Groups that a frame speaks of. */
 function groupsIn({ kind, body }: Sent): number[] {
-  if (kind === FrameKind.beat) return readBeats(body).beats.map(({ group }) => group.gid);
-  if (kind === FrameKind.beatAck) return readBeatAcks(body).map(({ group }) => group.gid);
+  if (kind === FrameKind.beat) return readHeartbeats(body).beats.map(({ group }) => group.gid);
+  if (kind === FrameKind.beatAck) return readHeartbeatAcks(body).map(({ group }) => group.gid);
   if (kind === FrameKind.voteRefusal) return [readVoteRefusal(body).group.gid];
   if (kind !== FrameKind.raft) return [];
   const from = new Reader(body);

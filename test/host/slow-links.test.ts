@@ -1,6 +1,6 @@
 import { hostTuning } from '@flotilla/host';
 import { entriesBytes } from '@flotilla/raft';
-import { defaultFabricTuning } from '@flotilla/transport';
+import { defaultPeerMeshTuning } from '@flotilla/transport';
 import { FrameKind } from '@flotilla/wire';
 import { expect, test, vi } from 'vitest';
 import { Bench } from './bench.ts';
@@ -35,7 +35,7 @@ function fleet(count: number) {
     bench.until(() => bench.leaderOf(gid) === s1);
   }
   const narrow = (bytesPerSecond = LINK_BYTES_PER_SECOND) =>
-    bench.wires.narrow('s1', 's3', bytesPerSecond, defaultFabricTuning.consensusQueueBytes / SCALE);
+    bench.wires.narrow('s1', 's3', bytesPerSecond, defaultPeerMeshTuning.consensusQueueBytes / SCALE);
   const lacks = (gid: number): number => s1.replica(gid).raft.lastIndex - s3.replica(gid).raft.lastIndex;
   return { bench, s1, gids, pair, narrow, lacks };
 }

@@ -35,7 +35,7 @@ test('there are places to choose from, each with a name of its own', () => {
 describe('the runner', () => {
   const runner = new Runner(60_000, 'inherit');
   const files = filesOf('raft').filter((file) => /\/(election|roles)\.test\.ts$/.test(file));
-  const file = 'packages/raft/src/roles.ts';
+  const file = 'packages/raft/src/election/roles.ts';
   const textsWith = (find: string, replace: string): Readonly<Record<string, string>> =>
     patchedTexts([{ file, find, replace }]);
 

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { connect, type Db } from '@flotilla/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cluster } from './harness/cluster.ts';
-import { removeDirectories } from './harness/places.ts';
+import { removeDirectories } from './harness/resources.ts';
 import { endAll, isAlive, Running } from './harness/running.ts';
 
 // FLOTILLA_ATTACK_MEGABYTES: `npm run test:long` sends a gigabyte.

@@ -17,7 +17,7 @@ import {
 } from '@flotilla/wire';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Cluster } from './harness/cluster.ts';
-import { freePorts, removeDirectories, temporaryDirectory } from './harness/places.ts';
+import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, flotilla, isAlive, Running } from './harness/running.ts';
 
 // What strangers, broken disks and mistaken people bring. One clear message each, and the cluster stays up.

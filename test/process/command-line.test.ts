@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { call } from './harness/in-process.ts';
-import { freePorts, occupy, removeDirectories, temporaryDirectory } from './harness/places.ts';
+import { freePorts, occupy, removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, flotilla, root } from './harness/running.ts';
 
 // The command without a cluster behind it: help, mistakes, exit codes.

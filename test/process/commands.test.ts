@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Cluster } from './harness/cluster.ts';
-import { freePorts, removeDirectories, temporaryDirectory } from './harness/places.ts';
+import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { commandLine, endAll, flotilla, Running, runShell } from './harness/running.ts';
 import { until } from './harness/waits.ts';
 

@@ -4,7 +4,7 @@ import { type Browser, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { findChromium } from './harness/browser.ts';
 import { Cluster } from './harness/cluster.ts';
-import { removeDirectories } from './harness/places.ts';
+import { removeDirectories } from './harness/resources.ts';
 import { endAll } from './harness/running.ts';
 
 // The console in a real browser, in front of a real cluster: sound, while shards move, and without one of its stores.

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, expect, test } from 'vitest';
 import { Cluster } from './harness/cluster.ts';
-import { removeDirectories, temporaryDirectory } from './harness/places.ts';
 import { ends } from './harness/processes.ts';
+import { removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll } from './harness/running.ts';
 import { until } from './harness/waits.ts';
 

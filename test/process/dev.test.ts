@@ -2,8 +2,8 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, test } from 'vitest';
 import { Cluster, devArgs } from './harness/cluster.ts';
-import { freePorts, removeDirectories, temporaryDirectory } from './harness/places.ts';
 import { ends } from './harness/processes.ts';
+import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, flotilla, Running, runShell } from './harness/running.ts';
 import { health } from './harness/waits.ts';
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { connect, type Db } from '@flotilla/client';
 import { afterAll, expect, test } from 'vitest';
-import { freePorts, removeDirectories, temporaryDirectory } from './harness/places.ts';
+import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { commandLine, endAll, flotilla, Running } from './harness/running.ts';
 import { until } from './harness/waits.ts';
 

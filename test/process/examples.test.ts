@@ -2,10 +2,10 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cluster } from './harness/cluster.ts';
-import { makeDesk, runProgram } from './harness/desk.ts';
 import { call } from './harness/in-process.ts';
-import { removeDirectories } from './harness/places.ts';
+import { removeDirectories } from './harness/resources.ts';
 import { endAll, Running, root } from './harness/running.ts';
+import { makeDesk, runProgram } from './harness/shell.ts';
 
 // People paste the examples of --help first, so each of them is run as it stands there.
 

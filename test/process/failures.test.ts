@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type Db } from '@flotilla/client';
 import { afterEach, expect, onTestFinished, test } from 'vitest';
-import { freePorts, removeDirectories, temporaryDirectory } from './harness/places.ts';
+import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { commandLine, endAll, Running } from './harness/running.ts';
 import { until } from './harness/waits.ts';
 

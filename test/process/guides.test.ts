@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { Cluster } from './harness/cluster.ts';
-import { type Desk, makeDesk } from './harness/desk.ts';
-import { freePorts, removeDirectories } from './harness/places.ts';
+import { freePorts, removeDirectories } from './harness/resources.ts';
 import { endAll, Running, root } from './harness/running.ts';
+import { type Desk, makeDesk } from './harness/shell.ts';
 import { until } from './harness/waits.ts';
 
 // People follow the guides word by word, so every command in them is run here, in order, and prints what stands there.

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { entrypoint, healthcheck } from '../../tools/deploy/dockerfile.ts';
 import { buildImage } from '../../tools/image.ts';
-import { freePorts, removeDirectories, temporaryDirectory } from './harness/places.ts';
+import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, Running } from './harness/running.ts';
 
 // What `deploy/Dockerfile` copies into the image, put together by the same command, and run without any engine.

@@ -3,7 +3,7 @@ import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cluster } from './harness/cluster.ts';
-import { removeDirectories, temporaryDirectory } from './harness/places.ts';
+import { removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, flotilla } from './harness/running.ts';
 
 // A look into the directory of a store that real clients wrote to, after its end, whole and damaged.

@@ -2,7 +2,7 @@ import { connect } from '@flotilla/client';
 import { afterAll, expect, test } from 'vitest';
 import { Appenders } from './harness/appenders.ts';
 import { Fleet } from './harness/fleet.ts';
-import { removeDirectories } from './harness/places.ts';
+import { removeDirectories } from './harness/resources.ts';
 import { endAll } from './harness/running.ts';
 import { health } from './harness/waits.ts';
 

@@ -9,7 +9,7 @@ import { type Job, ofKind } from '../../tools/deploy/resources.ts';
 import { compile } from '../../tools/image.ts';
 import { Authority } from '../security/certificates.ts';
 import { Appenders } from './harness/appenders.ts';
-import { removeDirectories, temporaryDirectory } from './harness/places.ts';
+import { removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, root } from './harness/running.ts';
 import { until } from './harness/waits.ts';
 

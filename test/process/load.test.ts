@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { connect } from '@flotilla/client';
 import { afterAll, expect, test } from 'vitest';
 import { Cluster } from './harness/cluster.ts';
-import { removeDirectories } from './harness/places.ts';
+import { removeDirectories } from './harness/resources.ts';
 import { endAll, root } from './harness/running.ts';
 
 // Real data through the real command. The file lies beside the repository, not in it.

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { closeSync, constants, existsSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, expect, onTestFinished, test } from 'vitest';
-import { removeDirectories, temporaryDirectory } from './harness/places.ts';
+import { removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { commandLine, endAll, runShell } from './harness/running.ts';
 
 // A log is never worth a store.

@@ -4,7 +4,7 @@ import type { ClusterConfig } from '@flotilla/wire';
 import { afterAll, expect, test } from 'vitest';
 import { Appenders } from './harness/appenders.ts';
 import { Fleet } from './harness/fleet.ts';
-import { removeDirectories } from './harness/places.ts';
+import { removeDirectories } from './harness/resources.ts';
 import { endAll, flotilla } from './harness/running.ts';
 import { health, pause, until } from './harness/waits.ts';
 

@@ -1,7 +1,7 @@
 import { connect, type Db } from '@flotilla/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cluster } from './harness/cluster.ts';
-import { removeDirectories } from './harness/places.ts';
+import { removeDirectories } from './harness/resources.ts';
 import { endAll, Running } from './harness/running.ts';
 import { ownedCounts, settled, tagOf } from './harness/shards.ts';
 import { health, until } from './harness/waits.ts';

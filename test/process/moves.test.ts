@@ -3,7 +3,7 @@ import { afterAll, expect, test } from 'vitest';
 import { Appenders } from './harness/appenders.ts';
 import { Fleet } from './harness/fleet.ts';
 import { groupOnDisk, statePages } from './harness/on-disk.ts';
-import { removeDirectories } from './harness/places.ts';
+import { removeDirectories } from './harness/resources.ts';
 import { endAll } from './harness/running.ts';
 import { history, leaderOf, movesIn, openMoves, ownedCounts, settled, shardsOf } from './harness/shards.ts';
 import { until } from './harness/waits.ts';

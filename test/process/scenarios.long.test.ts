@@ -5,7 +5,7 @@ import { Appenders } from './harness/appenders.ts';
 import { Fleet } from './harness/fleet.ts';
 import { Ledger } from './harness/ledger.ts';
 import { firstLogIndex, keysWith } from './harness/on-disk.ts';
-import { removeDirectories } from './harness/places.ts';
+import { removeDirectories } from './harness/resources.ts';
 import { endAll } from './harness/running.ts';
 import { history, leaderOf, openMoves, ownedCounts, settled, shardsOf, tagOf } from './harness/shards.ts';
 import { pause, until } from './harness/waits.ts';

@@ -2,9 +2,9 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { makeDesk, runProgram } from './harness/desk.ts';
-import { freePorts, removeDirectories } from './harness/places.ts';
+import { freePorts, removeDirectories } from './harness/resources.ts';
 import { endAll, Running, root } from './harness/running.ts';
+import { makeDesk, runProgram } from './harness/shell.ts';
 
 // `docs/operations/security.md` word by word: certificates from OpenSSL, three stores, commands and a client that prove who they are.
 

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { removeDirectories, temporaryDirectory } from './harness/places.ts';
+import { removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { flotilla } from './harness/running.ts';
 
 // The simulator as a program: what becomes of files, and exit codes.

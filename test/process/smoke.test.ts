@@ -1,6 +1,6 @@
 import { afterAll, expect, test } from 'vitest';
 import { Cluster } from './harness/cluster.ts';
-import { removeDirectories } from './harness/places.ts';
+import { removeDirectories } from './harness/resources.ts';
 import { endAll } from './harness/running.ts';
 
 afterAll(async () => {

@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { Doors } from './harness/doors.ts';
-import { freePorts, removeDirectories, temporaryDirectory } from './harness/places.ts';
+import { Doors } from './harness/proxies.ts';
+import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { commandLine, endAll, flotilla, type Result, Running } from './harness/running.ts';
 import { until } from './harness/waits.ts';
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { connect } from '@flotilla/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Fleet } from './harness/fleet.ts';
-import { removeDirectories } from './harness/places.ts';
+import { removeDirectories } from './harness/resources.ts';
 import { health, until } from './harness/waits.ts';
 
 const NUMBERS = Array.from({ length: 2_000 }, (_, at) => String(at).padStart(4, '0'));

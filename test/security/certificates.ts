@@ -12,7 +12,7 @@ import {
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 const DAY_MS = 86_400_000;
 
-export interface MadeCertificate {
+export interface IssuedCertificate {
   readonly cert: string;
   readonly key: string;
 }
@@ -51,7 +51,7 @@ export class Authority {
   }
 
   /** Issues a certificate for the URIs, such as `flotilla://c1/store/s1`. */
-  async issue(uris: readonly string[], options: CertificateOptions = {}): Promise<MadeCertificate> {
+  async issue(uris: readonly string[], options: CertificateOptions = {}): Promise<IssuedCertificate> {
     const keys = await crypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
     const names = [...uris.map((value) => ({ type: 'url' as const, value })), ...(options.more ?? [])];
     const certificate = await X509CertificateGenerator.create({

@@ -8,13 +8,13 @@ import { expect, test } from 'vitest';
 /** Runs the commands in the security guide. Skipped without OpenSSL 3 or later. */
 
 const version = spawnSync('openssl', ['version'], { encoding: 'utf8' }).stdout ?? '';
-const isThere = /^OpenSSL [3-9]/.test(version) && spawnSync('bash', ['-c', 'true']).status === 0;
+const hasTools = /^OpenSSL [3-9]/.test(version) && spawnSync('bash', ['-c', 'true']).status === 0;
 const guide = readFileSync(
   join(import.meta.dirname, '..', '..', 'docs', 'operations', 'security.md'),
   'utf8',
 );
 
-test.skipIf(!isThere)('the openssl commands in the guide produce valid certificates', () => {
+test.skipIf(!hasTools)('the openssl commands in the guide produce valid certificates', () => {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-guide-'));
   try {
     const commands = /```sh\n(.*?)```/s.exec(guide)?.[1] ?? '';

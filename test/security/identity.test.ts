@@ -1,17 +1,17 @@
 import { TlsIdentity } from '@flotilla/transport';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { Authority, type MadeCertificate } from './certificates.ts';
+import { Authority, type IssuedCertificate } from './certificates.ts';
 
 describe('TlsIdentity', () => {
   let authority: Authority;
-  let made: MadeCertificate;
+  let issued: IssuedCertificate;
   beforeAll(async () => {
     authority = await Authority.make();
-    made = await authority.issue(['flotilla://c1/store/s1'], { days: 10 });
+    issued = await authority.issue(['flotilla://c1/store/s1'], { days: 10 });
   });
 
   test('reports the name and expiry of its certificate', async () => {
-    const { name, expiresAtMs } = new TlsIdentity({ ca: authority.ca, ...made });
+    const { name, expiresAtMs } = new TlsIdentity({ ca: authority.ca, ...issued });
     expect(name).toEqual({ cluster: 'c1', role: 'store', id: 's1' });
     expect(Math.round((expiresAtMs - Date.now()) / 86_400_000)).toBe(10);
   });
@@ -19,7 +19,7 @@ describe('TlsIdentity', () => {
   test('trusts several CAs during a CA rotation', async () => {
     const next = await Authority.make('the next authority');
     const renewed = await next.issue(['flotilla://c1/store/s1']);
-    for (const each of [made, renewed]) {
+    for (const each of [issued, renewed]) {
       expect(new TlsIdentity({ ca: `${authority.ca}\n${next.ca}`, ...each }).name?.id).toBe('s1');
     }
   });
@@ -28,10 +28,10 @@ describe('TlsIdentity', () => {
     const { ca } = authority;
     const other = await Authority.make('another one');
     const { key: otherKey } = await authority.issue(['flotilla://c1/store/s1']);
-    const wrong: readonly (readonly [Partial<MadeCertificate> & { readonly ca?: string }, RegExp])[] = [
+    const wrong: readonly (readonly [Partial<IssuedCertificate> & { readonly ca?: string }, RegExp])[] = [
       [{ ca: 'x' }, /^the CA certificate is not in PEM form/],
       [{ ca: ca.replace(/\n.{20}/, '\n!') }, /^the CA certificate cannot be read/],
-      [{ cert: made.key }, /^the certificate is not in PEM form/],
+      [{ cert: issued.key }, /^the certificate is not in PEM form/],
       [{ key: otherKey }, /^the key cannot be used with the certificate: .*mismatch/],
       [{ ca: other.ca }, /^the certificate was not issued by the configured CA/],
       [{ cert: ca }, /^the certificate has no valid identity: .* and has none$/],
@@ -43,8 +43,8 @@ describe('TlsIdentity', () => {
       ],
     ];
     for (const [change, message] of wrong) {
-      expect(() => new TlsIdentity({ ca, ...made, ...change })).toThrow(message);
+      expect(() => new TlsIdentity({ ca, ...issued, ...change })).toThrow(message);
     }
-    expect(() => new TlsIdentity({ ca, cert: made.cert })).toThrow(/provide both or neither/);
+    expect(() => new TlsIdentity({ ca, cert: issued.cert })).toThrow(/provide both or neither/);
   });
 });

@@ -24,8 +24,8 @@ beforeEach(async () => {
   authority = await Authority.make();
   stores = [];
   lines = [];
-  place('ca.pem', authority.ca);
-  place('tokens', `# clients\n${token}\n`);
+  writeAtomically('ca.pem', authority.ca);
+  writeAtomically('tokens', `# clients\n${token}\n`);
 });
 
 afterEach(async () => {
@@ -34,7 +34,7 @@ afterEach(async () => {
 });
 
 /** Replaces a file atomically, as certificate renewal should. */
-function place(name: string, text: string): string {
+function writeAtomically(name: string, text: string): string {
   const path = join(directory, name);
   writeFileSync(`${path}.new`, text, { mode: 0o600 });
   renameSync(`${path}.new`, path);
@@ -43,8 +43,8 @@ function place(name: string, text: string): string {
 
 async function certify(id: string, uri = `flotilla://c1/store/${id}`, days?: number): Promise<void> {
   const { cert, key } = await authority.issue([uri], days === undefined ? {} : { days });
-  place(`${id}.key`, key);
-  place(`${id}.crt`, cert);
+  writeAtomically(`${id}.key`, key);
+  writeAtomically(`${id}.crt`, cert);
 }
 
 async function start(id: string, flags: Record<string, string> = {}, isSecure = true): Promise<RunningStore> {
@@ -74,7 +74,7 @@ async function start(id: string, flags: Record<string, string> = {}, isSecure = 
   return store;
 }
 
-const told = (event: string, store = 's1') =>
+const logged = (event: string, store = 's1') =>
   lines.filter((line) => line.event === event && line.store === store).map(({ fields }) => fields);
 
 async function attempt(options: ConnectOptions): Promise<string> {
@@ -99,8 +99,8 @@ describe('a cluster with TLS and tokens', () => {
     await using db = await connect({ endpoints, tls: { ca }, token });
     await db.admin.join({ 1: ['s1', 's2'] });
     await db.put('kept', 'secret');
-    const made = await authority.issue(['flotilla://c1/client/shop']);
-    expect(await attempt({ endpoints, tls: { ca: Buffer.from(ca), ...made } })).toBe('welcome');
+    const issued = await authority.issue(['flotilla://c1/client/shop']);
+    expect(await attempt({ endpoints, tls: { ca: Buffer.from(ca), ...issued } })).toBe('welcome');
 
     const without = await attempt({ endpoints, tls: { ca } });
     expect(without).toMatch(
@@ -132,16 +132,16 @@ describe('a cluster with TLS and tokens', () => {
     const get = (path: string, headers: Record<string, string> = {}) =>
       new Promise<number | undefined>((resolve, reject) => {
         // Like a Kubernetes probe: TLS without certificate verification.
-        const asked = request(`https://${store.address}${path}`, {
+        const outgoing = request(`https://${store.address}${path}`, {
           rejectUnauthorized: false,
           headers,
           agent: false,
         });
-        asked.on('response', (response) => {
+        outgoing.on('response', (response) => {
           response.resume();
           response.on('end', () => resolve(response.statusCode));
         });
-        asked.on('error', reject).end();
+        outgoing.on('error', reject).end();
       });
     for (const path of ['/livez', '/readyz', '/metrics'])
       expect([path, await get(path)]).toEqual([path, 200]);
@@ -167,18 +167,18 @@ describe('a cluster with TLS and tokens', () => {
     await certify('s1', undefined, 13.9);
     const store = await start('s1', { bootstrap: 's1' });
     await until(() => store.node.readiness().ready);
-    expect(told('certificate-expires')).toMatchObject([{ daysLeft: 13 }]);
+    expect(logged('certificate-expires')).toMatchObject([{ daysLeft: 13 }]);
     const [endpoints, tls] = [store.address, { ca: authority.ca }];
     await using early = await connect({ endpoints, tls, token });
 
     // The key is replaced before its certificate. The mismatched pair must not be loaded.
     const { cert, key } = await authority.issue(['flotilla://c1/store/s1']);
-    place('s1.key', key);
-    await until(() => told('secrets-not-reloaded').length > 0);
+    writeAtomically('s1.key', key);
+    await until(() => logged('secrets-not-reloaded').length > 0);
     expect(await attempt({ endpoints, tls, token })).toBe('welcome');
-    place('s1.crt', cert);
-    place('tokens', `${nextToken}\n`);
-    await until(() => told('secrets-reloaded').length === 2);
+    writeAtomically('s1.crt', cert);
+    writeAtomically('tokens', `${nextToken}\n`);
+    await until(() => logged('secrets-reloaded').length === 2);
     expect(await attempt({ endpoints, tls, token: nextToken })).toBe('welcome');
     expect(await attempt({ endpoints, tls, token })).toMatch(/unauthenticated/);
     expect((await early.admin.status()).stores).toHaveLength(1);
@@ -188,7 +188,7 @@ describe('a cluster with TLS and tokens', () => {
     await certify('s1', undefined, 14.1);
     chmodSync(join(directory, 's1.key'), 0o644);
     await start('s1', { bootstrap: 's1' });
-    expect(told('secret-exposed')).toMatchObject([{ path: join(directory, 's1.key') }]);
-    expect(told('certificate-expires')).toEqual([]);
+    expect(logged('secret-exposed')).toMatchObject([{ path: join(directory, 's1.key') }]);
+    expect(logged('certificate-expires')).toEqual([]);
   });
 });

@@ -16,8 +16,8 @@ type Identities = () => TlsIdentity;
 let authority: Authority;
 let s1: Identities;
 let s2: Identities;
-let program: Identities;
-let nobody: Identities;
+let client: Identities;
+let anonymous: Identities;
 
 async function identityOf(uri: string, from = authority, days?: number): Promise<Identities> {
   const made = await from.issue([uri], days === undefined ? {} : { days });
@@ -29,9 +29,9 @@ beforeAll(async () => {
   authority = await Authority.make();
   s1 = await identityOf('flotilla://c1/store/s1');
   s2 = await identityOf('flotilla://c1/store/s2');
-  program = await identityOf('flotilla://c1/client/shop');
-  const onlyBelieves = new TlsIdentity({ ca: authority.ca });
-  nobody = () => onlyBelieves;
+  client = await identityOf('flotilla://c1/client/shop');
+  const caOnly = new TlsIdentity({ ca: authority.ca });
+  anonymous = () => caOnly;
 });
 
 networkContract('the WebSocket network over TLS', async () => realLab({ identity: s1 }));
@@ -43,18 +43,18 @@ describe('TLS between stores and clients', () => {
     await Promise.all(networks.splice(0).map((network) => network.closeAll()));
   });
 
-  interface Door {
+  interface TestServer {
     readonly address: string;
     readonly accepted: Socket[];
-    readonly turnedAway: string[];
+    readonly rejections: string[];
   }
 
-  async function listen(identity: Identities | undefined, more: WsNetworkOptions = {}): Promise<Door> {
+  async function listen(identity: Identities | undefined, more: WsNetworkOptions = {}): Promise<TestServer> {
     const accepted: Socket[] = [];
-    const turnedAway: string[] = [];
+    const rejections: string[] = [];
     const network = new TestNetwork({
       identity,
-      onTurnedAway: (_from, why) => turnedAway.push(why),
+      onTurnedAway: (_from, why) => rejections.push(why),
       tuning: { closeTimeoutMs: 100, headersTimeoutMs: 300, checkIntervalMs: 50 },
       ...more,
     });
@@ -72,7 +72,7 @@ describe('TLS between stores and clients', () => {
       },
     );
     await until(() => address !== '');
-    return { address, accepted, turnedAway };
+    return { address, accepted, rejections };
   }
 
   interface Dialled {
@@ -119,64 +119,64 @@ describe('TLS between stores and clients', () => {
   }
 
   /** Writes `text` at once, and waits until the store has closed the connection. */
-  async function say(address: string, identity: Identities, text: string): Promise<void> {
+  async function sendRaw(address: string, identity: Identities, text: string): Promise<void> {
     const stream = connectAs(identity, address);
     stream.resume().write(text);
     await new Promise((resolve) => stream.on('close', resolve));
   }
 
   test('ignores an upgrade that follows pipelined requests', async () => {
-    const door = await listen(s1);
+    const server = await listen(s1);
     const get = 'GET /livez HTTP/1.1\r\nHost: x\r\n\r\n';
     const upgrade =
       'GET /peer HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n' +
       'Sec-WebSocket-Protocol: flotilla.v1\r\n\r\n';
-    await say(door.address, s2, get + get + upgrade);
-    expect(door.turnedAway).toEqual([]);
-    expect((await dial(door.address, '/peer', s2)).result).toBe('open s1');
+    await sendRaw(server.address, s2, get + get + upgrade);
+    expect(server.rejections).toEqual([]);
+    expect((await dial(server.address, '/peer', s2)).result).toBe('open s1');
   });
 
   test('a closed connection has no verified identity', async () => {
     const proven: (string | undefined)[] = [];
-    const door = await listen(s1, {
+    const server = await listen(s1, {
       onHttpRequest: ({ socket }) => {
         proven.push(provenName(socket)?.id);
         proven.push(provenName(socket.destroy())?.id);
       },
     });
-    await say(door.address, program, 'GET /api/status HTTP/1.1\r\nHost: x\r\n\r\n');
+    await sendRaw(server.address, client, 'GET /api/status HTTP/1.1\r\nHost: x\r\n\r\n');
     expect(proven).toEqual(['shop', undefined]);
   });
 
   test('stores authenticate each other', async () => {
-    const door = await listen(s1);
-    const { result } = await dial(door.address, '/peer', s2);
+    const server = await listen(s1);
+    const { result } = await dial(server.address, '/peer', s2);
     expect(result).toBe('open s1');
-    expect(door.accepted[0]?.provenStoreId).toBe('s2');
+    expect(server.accepted[0]?.provenStoreId).toBe('s2');
   });
 
   test('only stores of the cluster may open /peer', async () => {
-    const door = await listen(s1);
+    const server = await listen(s1);
     const other = await Authority.make('another authority');
-    const alien = (await other.issue(['flotilla://c1/store/s2'])) as { cert: string; key: string };
-    const strangers = {
-      'a client': program,
-      'a client without a certificate': nobody,
+    const foreign = (await other.issue(['flotilla://c1/store/s2'])) as { cert: string; key: string };
+    const unauthorized = {
+      'a client': client,
+      'a client without a certificate': anonymous,
       'a store with an expired certificate': await identityOf('flotilla://c1/store/s2', authority, -1),
       // It trusts the server's CA, so only the server rejects the connection.
       'a store of another authority': () =>
-        new TlsIdentity({ ca: other.ca + authority.ca, cert: alien.cert, key: alien.key }),
+        new TlsIdentity({ ca: other.ca + authority.ca, cert: foreign.cert, key: foreign.key }),
     };
-    for (const [who, identity] of Object.entries(strangers)) {
-      const { result, refusal } = await dial(door.address, '/peer', identity);
+    for (const [who, identity] of Object.entries(unauthorized)) {
+      const { result, refusal } = await dial(server.address, '/peer', identity);
       expect([who, result, refusal]).toEqual([
         who,
         'refused with 403: /peer requires a store certificate of this cluster',
         'forbidden',
       ]);
     }
-    expect(door.accepted).toEqual([]);
-    expect(door.turnedAway).toEqual([
+    expect(server.accepted).toEqual([]);
+    expect(server.rejections).toEqual([
       'its certificate identifies flotilla://c1/client/shop',
       expect.stringMatching(/^its certificate failed verification/),
       expect.stringMatching(/^its certificate failed verification .*EXPIRED/),
@@ -186,40 +186,40 @@ describe('TLS between stores and clients', () => {
 
   test('rejects a store of another cluster under the same CA', async () => {
     const far = await identityOf('flotilla://c2/store/s1');
-    const door = await listen(s1);
-    const { result } = await dial(door.address, '/peer', far);
+    const server = await listen(s1);
+    const { result } = await dial(server.address, '/peer', far);
     expect(result).toMatch(/identifies flotilla:\/\/c1\/store\/s1, but \/peer requires flotilla:\/\/c2\//);
-    expect(door.accepted).toEqual([]);
+    expect(server.accepted).toEqual([]);
   });
 
   test('a client sends nothing, including its token, to a server without a store certificate', async () => {
-    const heard: string[] = [];
-    const { options } = program();
+    const received: string[] = [];
+    const { options } = client();
     const impostor = createTlsServer({ ...options }, (stream) => {
-      stream.on('data', (bytes) => heard.push(bytes.toString()));
+      stream.on('data', (bytes) => received.push(bytes.toString()));
       stream.on('error', () => {});
     });
     await new Promise<void>((resolve) => impostor.listen(0, '127.0.0.1', resolve));
     const { port } = impostor.address() as { port: number };
-    const { result } = await dial(`127.0.0.1:${port}`, '/client', nobody, 'the-secret-of-the-client');
+    const { result } = await dial(`127.0.0.1:${port}`, '/client', anonymous, 'the-secret-of-the-client');
     expect(result).toMatch(
       /^its certificate identifies flotilla:\/\/c1\/client\/shop, but \/client requires/,
     );
     await new Promise((resolve) => impostor.close(resolve));
-    expect(heard).toEqual([]);
+    expect(received).toEqual([]);
   });
 
   describe('with NODE_TLS_REJECT_UNAUTHORIZED=0', () => {
-    async function listenAsImpostor(): Promise<Door> {
+    async function listenAsImpostor(): Promise<TestServer> {
       vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', '0');
       return listen(await identityOf('flotilla://c1/store/s1', await Authority.make('another authority')));
     }
 
     test('a client still trusts only its CA', async () => {
-      const door = await listenAsImpostor();
-      const { result } = await dial(door.address, '/client', nobody, 'the-secret-of-the-client');
+      const server = await listenAsImpostor();
+      const { result } = await dial(server.address, '/client', anonymous, 'the-secret-of-the-client');
       expect(result).toMatch(/certificate/);
-      expect(door.accepted).toEqual([]);
+      expect(server.accepted).toEqual([]);
     });
 
     test('a debug bundle still rejects metrics from an untrusted server', async () => {
@@ -235,7 +235,7 @@ describe('TLS between stores and clients', () => {
   test('the error explains a TLS mismatch between the two ends', async () => {
     const [secure, plain] = [await listen(s1), await listen(undefined)];
     expect((await dial(secure.address, '/client', undefined)).result).toMatch(/it may require TLS/);
-    expect((await dial(plain.address, '/client', nobody)).result).toBe('there is no TLS at the other end');
+    expect((await dial(plain.address, '/client', anonymous)).result).toBe('there is no TLS at the other end');
   });
 
   test('anything older than TLS 1.3 is refused', async () => {
@@ -256,12 +256,12 @@ describe('TLS between stores and clients', () => {
 
   test('a new certificate applies to new connections, and existing ones stay open', async () => {
     let current = s1();
-    const door = await listen(() => current);
-    const early = await dial(door.address, '/peer', s2);
+    const server = await listen(() => current);
+    const early = await dial(server.address, '/peer', s2);
     current = (await identityOf('flotilla://c1/store/s9'))();
-    const late = await dial(door.address, '/peer', s2);
+    const late = await dial(server.address, '/peer', s2);
     expect([early.result, late.result]).toEqual(['open s1', 'open s9']);
-    expect(door.accepted[0]?.provenStoreId).toBe('s2');
+    expect(server.accepted[0]?.provenStoreId).toBe('s2');
     early.socket.send(Uint8Array.of(1));
     await until(() => early.messages.length === 1);
   });
@@ -270,7 +270,7 @@ describe('TLS between stores and clients', () => {
     let current = s1();
     const { address } = await listen(() => current);
     const visit = async (earlier?: Buffer) => {
-      const stream = connectAs(program, address, earlier);
+      const stream = connectAs(client, address, earlier);
       const sessions: Buffer[] = [];
       let isResumed: boolean | undefined;
       stream.on('session', (session) => sessions.push(session));
@@ -281,10 +281,10 @@ describe('TLS between stores and clients', () => {
       await new Promise((resolve) => stream.on('close', resolve));
       return { session: sessions.at(-1), isResumed };
     };
-    const comeBack = async () => (await visit((await visit()).session)).isResumed;
-    expect(await comeBack()).toBe(false);
+    const isResumedOnReconnect = async () => (await visit((await visit()).session)).isResumed;
+    expect(await isResumedOnReconnect()).toBe(false);
     current = (await identityOf('flotilla://c1/store/s1'))();
-    expect(await comeBack()).toBe(false);
+    expect(await isResumedOnReconnect()).toBe(false);
   });
 
   test('times out incomplete TLS handshakes and idle connections', async () => {

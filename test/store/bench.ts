@@ -1,18 +1,18 @@
 import { type Entry, Prng, Reader, utf8Encode, VirtualTime, Writer, Xxh64 } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
-import { type ColdValue, Lane, type PeerLinks, type SocketHandler, type Timers } from '@flotilla/ports';
+import { type ControlValue, Lane, type PeerLinks, type SocketHandler, type Timers } from '@flotilla/ports';
 import { MemoryLogStore, MemoryStateStore } from '@flotilla/storage';
 import { type IntegrityTuning, StoreNode } from '@flotilla/store';
-import { Fabric, MemoryNetworkHub, PlainColdCodec, RunLengthCompressor } from '@flotilla/transport';
+import { MemoryNetworkHub, PeerMesh, PlainControlCodec, RunLengthCompressor } from '@flotilla/transport';
 import {
   type AddressEntry,
   type AdminReply,
   type BatchReply,
   beginEntry,
   beginFrame,
-  blankCommand,
-  blankRead,
   EntryBody,
+  emptyCommand,
+  emptyRead,
   entryFormats,
   FRAME_HEADER_BYTES,
   FrameKind,
@@ -35,12 +35,12 @@ import {
 } from '@flotilla/wire';
 
 const PLENTY = 1e12;
-const codec = new PlainColdCodec();
+const codec = new PlainControlCodec();
 const hasher = new Xxh64();
 
 interface Life {
   node: StoreNode;
-  fabric: Fabric;
+  fabric: PeerMesh;
   stop: () => void;
   isAlive: boolean;
 }
@@ -125,7 +125,7 @@ export class BenchStore {
       log: (_level: string, event: string, fields: object) =>
         void this.events.push(`${event} ${JSON.stringify(fields)}`),
     };
-    const fabric = new Fabric({
+    const fabric = new PeerMesh({
       identity: { storeId: this.id, incarnation: this.incarnation },
       address: `${this.id}:7400`,
       clusterId: this.clusterId ?? '',
@@ -320,7 +320,7 @@ export class Bench {
   }
 
   /** A question of one store to another, with whatever content. */
-  ask(from: BenchStore, to: BenchStore, value: ColdValue): void {
+  ask(from: BenchStore, to: BenchStore, value: ControlValue): void {
     const out = new Writer(64);
     out.u53(1_000_000);
     out.u8(1);
@@ -428,7 +428,7 @@ export class RawClient implements SocketHandler {
     const request = ++this.#request;
     const slot = { value: undefined };
     this.admins.set(request, slot);
-    const cold = codec.encode({ method, params } as unknown as ColdValue);
+    const cold = codec.encode({ method, params } as unknown as ControlValue);
     this.frame(FrameKind.admin, (out) => writeAdmin(out, request, cold));
     return slot;
   }
@@ -447,7 +447,7 @@ export class RawClient implements SocketHandler {
       for (const [at, key] of keys.entries()) {
         const bytes = utf8Encode(key);
         const shard = options.shard ?? hasher.hash(bytes) % shardCount;
-        writeCommand(out, { ...blankCommand(), shard, epoch: 1, seqOffset: at, key: bytes, value: bytes });
+        writeCommand(out, { ...emptyCommand(), shard, epoch: 1, seqOffset: at, key: bytes, value: bytes });
       }
       this.#seq += keys.length;
     });
@@ -465,7 +465,7 @@ export class RawClient implements SocketHandler {
       const { maxAgeMs = 0, gid = 1 } = options;
       writeReadHead(out, { request, gid, level, maxAgeMs, timeLeftMs: 5_000, count: 1 });
       const bytes = utf8Encode(key);
-      writeRead(out, { ...blankRead(), shard: hasher.hash(bytes) % shardCount, epoch: 1, key: bytes });
+      writeRead(out, { ...emptyRead(), shard: hasher.hash(bytes) % shardCount, epoch: 1, key: bytes });
     });
     return request;
   }

@@ -1,7 +1,7 @@
 import { Prng, Reader, utf8Decode, utf8Encode, Xxh64 } from '@flotilla/base';
 import { ClientCore, ReadOperation, WriteOperation } from '@flotilla/client/core';
 import { DataGroup, moveEntry, type ShardStatus } from '@flotilla/kv';
-import { PlainColdCodec } from '@flotilla/transport';
+import { PlainControlCodec } from '@flotilla/transport';
 import {
   type AdminMethod,
   type AdminParams,
@@ -111,7 +111,7 @@ export class MoveBench extends Bench {
       clock: this.time,
       random,
       hasher,
-      coldCodec: new PlainColdCodec(),
+      coldCodec: new PlainControlCodec(),
     };
     const endpoints = this.stores.map((store) => `${store.id}:7400`);
     this.#core = new ClientCore(ports, { endpoints, timeoutMs: 120_000 });

@@ -2,11 +2,12 @@ import { Prng, utf8Encode, Xxh64 } from '@flotilla/base';
 import { ShardState } from '@flotilla/kv';
 import {
   beginEntry,
-  blankCommand,
   decodeMoveReply,
   EntryBody,
+  emptyCommand,
   encodeMoveReply,
   FrameKind,
+  MoveReplyStatus,
   MoveStep,
   Op,
   openPage,
@@ -14,7 +15,6 @@ import {
   readResult,
   Status,
   sealPage,
-  Verdict,
   writeBatchHead,
   writeCommand,
   writeWriteHead,
@@ -67,7 +67,7 @@ function append(bench: MoveBench, client: RawClient, said: Said): Result {
     beginEntry(out, EntryBody.clientBatch, 1);
     writeBatchHead(out, { session: said.session, floor: 1 });
     writeCommand(out, {
-      ...blankCommand(),
+      ...emptyCommand(),
       ...{ op: Op.append, shard: 0, epoch: said.epoch, seqOffset: said.seq - 1 },
       ...{ key: utf8Encode(said.key), value: utf8Encode(said.word) },
     });
@@ -228,8 +228,8 @@ function forgePages(bench: MoveBench): () => void {
     onSend(store, (_to, kind, body, send) => {
       if (kind !== FrameKind.moveReply || isMended) return false;
       const { id, reply } = decodeMoveReply(body);
-      const page = reply.verdict === Verdict.page ? openPage(reply.page, hasher) : undefined;
-      if (page === undefined || reply.verdict !== Verdict.page) return false;
+      const page = reply.verdict === MoveReplyStatus.page ? openPage(reply.page, hasher) : undefined;
+      if (page === undefined || reply.verdict !== MoveReplyStatus.page) return false;
       send(encodeMoveReply(id, { ...reply, page: sealPage({ ...page, items: new Uint8Array(0) }, hasher) }));
       return true;
     });
@@ -245,7 +245,7 @@ function forgeDigests(bench: MoveBench): void {
     onSend(store, (_to, kind, body, send) => {
       if (kind !== FrameKind.moveReply) return false;
       const { id, reply } = decodeMoveReply(body);
-      if (reply.verdict !== Verdict.changes || reply.frozen === undefined) return false;
+      if (reply.verdict !== MoveReplyStatus.changes || reply.frozen === undefined) return false;
       const digests = { ...reply.frozen.digests, records: { hi: 1, lo: 1 } };
       send(encodeMoveReply(id, { ...reply, frozen: { ...reply.frozen, digests } }));
       return true;
@@ -267,7 +267,7 @@ describe('a copy that is not what its source holds', () => {
       onSend(store, (_to, kind, body, send) => {
         if (kind !== FrameKind.moveReply || forged > 0) return false;
         const { id, reply } = decodeMoveReply(body);
-        if (reply.verdict !== Verdict.page) return false;
+        if (reply.verdict !== MoveReplyStatus.page) return false;
         const page = openPage(reply.page, hasher);
         if (page === undefined) return false;
         forged++;

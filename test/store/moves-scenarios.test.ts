@@ -1,5 +1,5 @@
 import { ShardState } from '@flotilla/kv';
-import { decodeMoveStepReply, FrameKind, MoveAnswer, MoveStep, Op, StepFate } from '@flotilla/wire';
+import { decodeMoveStepReply, FrameKind, MoveAnswer, MoveStep, MoveStepStatus, Op } from '@flotilla/wire';
 import { expect, test, vi } from 'vitest';
 import type { BenchStore } from './bench.ts';
 import { MoveBench, stepOf } from './moves-bench.ts';
@@ -182,7 +182,7 @@ test('a frozen shard finds its new owner although its source lost its majority b
   const send = leader.links.send.bind(leader.links);
   leader.links.send = (to, lane, kind, body, urgency) => {
     const reply = kind === FrameKind.moveStepReply ? decodeMoveStepReply(body).reply : undefined;
-    const isLost = reply?.fate === StepFate.answered && reply.outcome.answer === MoveAnswer.frozen;
+    const isLost = reply?.fate === MoveStepStatus.answered && reply.outcome.answer === MoveAnswer.frozen;
     isFrozen ||= isLost;
     return isLost || send(to, lane, kind, body, urgency);
   };

@@ -2,8 +2,8 @@ import { MessageKind, utf8Encode } from '@flotilla/base';
 import {
   BatchStatus,
   beginEntry,
-  blankCommand,
   EntryBody,
+  emptyCommand,
   FrameKind,
   limits,
   Op,
@@ -333,7 +333,7 @@ test('range deletes that together find too much are put off until those before t
       beginEntry(out, EntryBody.clientBatch, count);
       writeBatchHead(out, { session: client.session, floor: own * 100 });
       for (let seqOffset = 0; seqOffset < count; seqOffset++)
-        writeCommand(out, { ...blankCommand(), op: Op.deleteRange, epoch: 1, seqOffset });
+        writeCommand(out, { ...emptyCommand(), op: Op.deleteRange, epoch: 1, seqOffset });
     });
     return () => {
       bench.until(() => client.batches.has(own));

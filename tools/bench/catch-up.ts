@@ -6,7 +6,7 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { Fleet } from '../../test/process/harness/fleet.ts';
-import { removeDirectories } from '../../test/process/harness/places.ts';
+import { removeDirectories } from '../../test/process/harness/resources.ts';
 import { endAll } from '../../test/process/harness/running.ts';
 import { pause } from '../../test/process/harness/waits.ts';
 import { fill, keyOf, noise, type Observed, OpenLoop, SHARDS, spreadOf } from './move-bench.ts';

@@ -7,13 +7,13 @@
 // data file and a plot in docs/reference/performance.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { dice } from '../../packages/cli/src/bench/dice.ts';
 import { type LoadPlan, type LoadResult, runLoad } from '../../packages/cli/src/bench/load.ts';
 import { Operations } from '../../packages/cli/src/bench/operations.ts';
+import { seededRandom } from '../../packages/cli/src/bench/random.ts';
 import { workloads } from '../../packages/cli/src/bench/workloads.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { Cluster } from '../../test/process/harness/cluster.ts';
-import { removeDirectories } from '../../test/process/harness/places.ts';
+import { removeDirectories } from '../../test/process/harness/resources.ts';
 import { endAll } from '../../test/process/harness/running.ts';
 import { targetOf } from './db-target.ts';
 import { type Plot, plotSvg, type Series } from './plot.ts';
@@ -27,11 +27,14 @@ const WARMUP_SECONDS = 1;
 /** A new store spends a third of its time on compiling itself, which would bend the first points of each curve. */
 const COMPILING_SECONDS = { put: 20, get: 3 } as const;
 
-const options = readOptions('Measures how cost grows, and writes data files and plots to docs/reference/performance.', {
-  only: { fallback: 'callers,values,groups,data,load', help: 'the curves to measure' },
-  seconds: { fallback: '4', help: 'for each point' },
-  'data-max': { fallback: '1GB', help: 'the largest size of the curve over data' },
-});
+const options = readOptions(
+  'Measures how cost grows, and writes data files and plots to docs/reference/performance.',
+  {
+    only: { fallback: 'callers,values,groups,data,load', help: 'the curves to measure' },
+    seconds: { fallback: '4', help: 'for each point' },
+    'data-max': { fallback: '1GB', help: 'the largest size of the curve over data' },
+  },
+);
 
 interface Shape {
   readonly kind?: 'put' | 'get';
@@ -91,7 +94,7 @@ async function putsAndGets(
 }
 
 async function filled(db: Db, shape: Shape): Promise<Shape> {
-  await operationsOf(shape).preload(targetOf(db), dice(7));
+  await operationsOf(shape).preload(targetOf(db), seededRandom(7));
   return shape;
 }
 

@@ -9,7 +9,7 @@ import { Xxh64 } from '../../packages/base/src/index.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { shardOf } from '../../packages/wire/src/index.ts';
 import { Fleet } from '../../test/process/harness/fleet.ts';
-import { removeDirectories } from '../../test/process/harness/places.ts';
+import { removeDirectories } from '../../test/process/harness/resources.ts';
 import { endAll } from '../../test/process/harness/running.ts';
 import { pause } from '../../test/process/harness/waits.ts';
 import { readOptions } from './program.ts';

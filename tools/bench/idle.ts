@@ -3,7 +3,7 @@
 //   node tools/bootstrap.mjs tools/bench/idle.ts [--groups 2,1000] [--seconds 30]
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { Cluster, type DevStore } from '../../test/process/harness/cluster.ts';
-import { removeDirectories } from '../../test/process/harness/places.ts';
+import { removeDirectories } from '../../test/process/harness/resources.ts';
 import { endAll } from '../../test/process/harness/running.ts';
 import { settled } from '../../test/process/harness/shards.ts';
 import { pause } from '../../test/process/harness/waits.ts';

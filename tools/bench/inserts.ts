@@ -9,7 +9,7 @@ import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { devArgs } from '../../test/process/harness/cluster.ts';
-import { freePorts, removeDirectories, temporaryDirectory } from '../../test/process/harness/places.ts';
+import { freePorts, removeDirectories, temporaryDirectory } from '../../test/process/harness/resources.ts';
 import { noise, spreadOf } from './move-bench.ts';
 import { bytesOf, readOptions, say } from './program.ts';
 

@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { type ClientEvent, connect, type Db, EVENT_CHANNEL } from '../../packages/client/src/index.ts';
 import { Cluster } from '../../test/process/harness/cluster.ts';
-import { removeDirectories } from '../../test/process/harness/places.ts';
+import { removeDirectories } from '../../test/process/harness/resources.ts';
 import { endAll } from '../../test/process/harness/running.ts';
 import { settled, tagOf } from '../../test/process/harness/shards.ts';
 import { pause } from '../../test/process/harness/waits.ts';

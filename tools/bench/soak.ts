@@ -1,14 +1,15 @@
 // What a long time at full load does to the stores: rate, memory and the longest stall of their loops, step by step.
 //
 //   node tools/bootstrap.mjs tools/bench/soak.ts [--seconds 600] [--step 30] [--callers 512] [--workload put]
-import { dice } from '../../packages/cli/src/bench/dice.ts';
+
 import { runLoad } from '../../packages/cli/src/bench/load.ts';
 import { type BenchTarget, Operations } from '../../packages/cli/src/bench/operations.ts';
+import { seededRandom } from '../../packages/cli/src/bench/random.ts';
 import { workloads } from '../../packages/cli/src/bench/workloads.ts';
 import { connect } from '../../packages/client/src/index.ts';
 import { LOOP_SAMPLE_MS } from '../../packages/server/src/metrics/process-metrics.ts';
 import { Cluster, type DevStore } from '../../test/process/harness/cluster.ts';
-import { removeDirectories } from '../../test/process/harness/places.ts';
+import { removeDirectories } from '../../test/process/harness/resources.ts';
 import { endAll } from '../../test/process/harness/running.ts';
 import { targetOf } from './db-target.ts';
 import { readOptions, say } from './program.ts';
@@ -45,7 +46,7 @@ async function soak({ stores }: Cluster, target: BenchTarget, operations: Operat
     seconds: Number(options.step),
     warmupSeconds: 0,
   };
-  await operations.preload(target, dice(7));
+  await operations.preload(target, seededRandom(7));
   let vitals = await Promise.all(stores.map(vitalsOf));
   const each = (field: keyof Vitals): number[] => vitals.map((store) => store[field]);
   for (let second = plan.seconds; second <= Number(options.seconds); second += plan.seconds) {

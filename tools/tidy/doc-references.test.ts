@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { checkReferences, fullPath } from './doc-references.ts';
 
-const files = ['packages/raft/src/log.ts', 'README.md', 'docs/start.md'];
+const files = ['packages/raft/src/log/log.ts', 'README.md', 'docs/start.md'];
 
 function found(text: string): readonly string[] {
   const violations = checkReferences('docs/page.md', text, ['raft'], (path) => files.includes(path));
@@ -9,14 +9,14 @@ function found(text: string): readonly string[] {
 }
 
 test('short paths are those of sources, contracts and tests', () => {
-  expect(fullPath('raft/log.ts', ['raft'])).toBe('packages/raft/src/log.ts');
+  expect(fullPath('raft/log/log.ts', ['raft'])).toBe('packages/raft/src/log/log.ts');
   expect(fullPath('ports/contract/network.ts', ['ports'])).toBe('packages/ports/contract/network.ts');
   expect(fullPath('test/host/leases.test.ts', [])).toBe('test/host/leases.test.ts');
   expect(fullPath('cluster.sim.test.ts', ['raft'])).toBeUndefined();
 });
 
 test('existing files, anchors and external links pass', () => {
-  expect(found('`raft/log.ts` [a](../README.md#run) [b](start.md)')).toEqual([]);
+  expect(found('`raft/log/log.ts` [a](../README.md#run) [b](start.md)')).toEqual([]);
   expect(found('[c](#top) [d](https://example.org/page.md)')).toEqual([]);
 });
 

@@ -5,7 +5,7 @@ import type { Violation } from './violation.ts';
 const SOURCE_PATH = /`([\w./-]+\.(?:ts|mjs))`/g;
 const LINK_TARGET = /\]\(([\w./-]+)(?:#[^)]*)?\)/g;
 
-/** Expands `raft/log.ts` to `packages/raft/src/log.ts`. Undefined if the path names no known folder. */
+/** Expands `raft/log/log.ts` to `packages/raft/src/log/log.ts`. Undefined if the path names no known folder. */
 export function fullPath(short: string, packages: readonly string[]): string | undefined {
   const [first = '', ...rest] = short.split('/');
   if (['examples', 'packages', 'test', 'tools'].includes(first)) return short;
@@ -23,7 +23,9 @@ export function checkReferences(
 ): readonly Violation[] {
   const folder = posix.dirname(document);
   return text.split('\n').flatMap((line, at) => {
-    const sources = [...line.matchAll(SOURCE_PATH)].flatMap(([, path = '']) => fullPath(path, packages) ?? []);
+    const sources = [...line.matchAll(SOURCE_PATH)].flatMap(
+      ([, path = '']) => fullPath(path, packages) ?? [],
+    );
     const links = [...line.matchAll(LINK_TARGET)].map(([, target = '']) => posix.join(folder, target));
     return [...sources, ...links]
       .filter((path) => !exists(path))

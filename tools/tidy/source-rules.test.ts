@@ -113,7 +113,7 @@ describe('purity', () => {
     expect(purity('packages/raft/src/a.test.ts', text)).toEqual([]);
     expect(purity('packages/server/src/a.ts', text)).toEqual([]);
     expect(purity('packages/client/src/connect.ts', text)).toEqual([]);
-    expect(purity('packages/client/src/core/batch.ts', text)).toHaveLength(2);
+    expect(purity('packages/client/src/core/batching/batch.ts', text)).toHaveLength(2);
     expect(purity('packages/host/src/turn.ts', text)).toHaveLength(2);
   });
 });

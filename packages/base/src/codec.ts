@@ -13,7 +13,7 @@ import { putU32, putU53, u32At } from './integers.ts';
 
 const TWO_32 = 0x1_0000_0000;
 /** Scratch space for float conversion, the only one that needs a `DataView`. */
-const fraction = new DataView(new ArrayBuffer(8));
+const floatView = new DataView(new ArrayBuffer(8));
 
 export class Writer {
   bytes: Uint8Array;
@@ -58,8 +58,8 @@ export class Writer {
 
   f64(value: number): void {
     const at = this.reserve(8);
-    fraction.setFloat64(0, value, true);
-    for (let byte = 0; byte < 8; byte++) this.bytes[at + byte] = fraction.getUint8(byte);
+    floatView.setFloat64(0, value, true);
+    for (let byte = 0; byte < 8; byte++) this.bytes[at + byte] = floatView.getUint8(byte);
   }
 
   bool(value: boolean): void {
@@ -179,8 +179,8 @@ export class Reader {
 
   f64(): number {
     const at = this.#take(8);
-    for (let byte = 0; byte < 8; byte++) fraction.setUint8(byte, this.bytes[at + byte] as number);
-    return fraction.getFloat64(0, true);
+    for (let byte = 0; byte < 8; byte++) floatView.setUint8(byte, this.bytes[at + byte] as number);
+    return floatView.getFloat64(0, true);
   }
 
   bool(): boolean {

@@ -1,5 +1,13 @@
 import { expect, test } from 'vitest';
-import { bytesText, countText, formatChoices, listed, plural, timeText, timeWords } from './format.ts';
+import {
+  formatBytes,
+  formatChoices,
+  formatCount,
+  formatDuration,
+  formatList,
+  formatRoundedDuration,
+  plural,
+} from './format.ts';
 
 test.each([
   [0, '0 B'],
@@ -14,7 +22,7 @@ test.each([
   [2 ** 40 - 1, '1.0 TiB'],
   [2 ** 50 - 1, '1.0 PiB'],
 ])('formats %d bytes as %s', (bytes, text) => {
-  expect(bytesText(bytes)).toBe(text);
+  expect(formatBytes(bytes)).toBe(text);
 });
 
 test.each([
@@ -31,16 +39,16 @@ test.each([
   [10_799_999, '3 h 0 min', '3 h'],
   [172_799_999, '48 h 0 min', '2 days'],
 ])('formats %d ms as %s, or roughly %s', (ms, text, rounded) => {
-  expect([timeText(ms), timeWords(ms)]).toEqual([text, rounded]);
+  expect([formatDuration(ms), formatRoundedDuration(ms)]).toEqual([text, rounded]);
 });
 
 test('no duration contains 60 seconds or 60 minutes', () => {
-  const texts = Array.from({ length: 30_000 }, (_, step) => timeText(step * 250));
+  const texts = Array.from({ length: 30_000 }, (_, step) => formatDuration(step * 250));
   expect(texts.filter((text) => /\b60 /.test(text))).toEqual([]);
 });
 
 test('the noun agrees with the rounded count', () => {
-  expect([999, 999.5, 12_345_678].map(countText)).toEqual(['999', '1,000', '12,345,678']);
+  expect([999, 999.5, 12_345_678].map(formatCount)).toEqual(['999', '1,000', '12,345,678']);
   expect([0, 1, 1.2, 1_000].map((count) => plural(count, 'key'))).toEqual([
     '0 keys',
     '1 key',
@@ -51,7 +59,7 @@ test('the noun agrees with the rounded count', () => {
 });
 
 test('lists are truncated after eight items, but choices are not', () => {
-  expect([[], [1], [1, 2, 3]].map(listed)).toEqual(['', '1', '1, 2 and 3']);
-  expect(listed([...'abcdefghij'])).toBe('a, b, c, d, e, f, g, h and 2 more');
+  expect([[], [1], [1, 2, 3]].map(formatList)).toEqual(['', '1', '1, 2 and 3']);
+  expect(formatList([...'abcdefghij'])).toBe('a, b, c, d, e, f, g, h and 2 more');
   expect(formatChoices([...'abcdefghij'])).toBe('a, b, c, d, e, f, g, h, i or j');
 });

@@ -13,7 +13,7 @@ function shortNumber(value: number): string {
 }
 
 /** `512 B`, `1.5 KiB`, `20 GiB`. */
-export function bytesText(bytes: number): string {
+export function formatBytes(bytes: number): string {
   let value = bytes;
   let unit = 0;
   while (Math.round(value) >= 1024 && unit < SIZE_UNITS.length - 1) {
@@ -24,7 +24,7 @@ export function bytesText(bytes: number): string {
 }
 
 /** For elapsed and remaining time: `1.2 s`, `2 min 5 s`, `1 h 5 min`. */
-export function timeText(ms: number): string {
+export function formatDuration(ms: number): string {
   const seconds = Math.round(ms / 1_000);
   if (seconds < 60) return `${shortNumber(ms / 1_000)} s`;
   const minutes = Math.floor(seconds / 60);
@@ -33,7 +33,7 @@ export function timeText(ms: number): string {
 }
 
 /** A whole number of one unit, for diagnostics: `40 ms`, `90 s`, `2 min`, `3 h`, `2 days`. */
-export function timeWords(ms: number): string {
+export function formatRoundedDuration(ms: number): string {
   if (Math.round(ms) < 1_000) return `${Math.round(ms)} ms`;
   const seconds = Math.round(ms / 1_000);
   if (seconds < 120) return `${seconds} s`;
@@ -44,17 +44,17 @@ export function timeWords(ms: number): string {
 }
 
 /** `12,345,678`. */
-export function countText(count: number): string {
+export function formatCount(count: number): string {
   return String(Math.round(count)).replace(/\B(?=(?:\d{3})+$)/g, ',');
 }
 
 /** `1 shard`, `2 shards`. Pass `nouns` for an irregular plural. */
 export function plural(count: number, noun: string, nouns = `${noun}s`): string {
-  return `${countText(count)} ${Math.round(count) === 1 ? noun : nouns}`;
+  return `${formatCount(count)} ${Math.round(count) === 1 ? noun : nouns}`;
 }
 
 /** `a, b and c`. A long list ends in `and 5 more`. */
-export function listed(items: readonly (string | number)[]): string {
+export function formatList(items: readonly (string | number)[]): string {
   const omitted = items.length - LIST_ITEMS_MAX;
   return joinWith('and', omitted > 0 ? [...items.slice(0, LIST_ITEMS_MAX), `${omitted} more`] : items);
 }

@@ -20,7 +20,15 @@ export { Reader, Writer } from './codec.ts';
 export type { ErrorDetails, Outcome, Retry } from './errors.ts';
 export { CorruptionError, DecodeError, FlotillaError, NewerFormatError, UsageError } from './errors.ts';
 export { Fifo } from './fifo.ts';
-export { bytesText, countText, formatChoices, listed, plural, timeText, timeWords } from './format.ts';
+export {
+  formatBytes,
+  formatChoices,
+  formatCount,
+  formatDuration,
+  formatList,
+  formatRoundedDuration,
+  plural,
+} from './format.ts';
 export { DURATION_BOUNDS_MS, Histogram } from './histogram.ts';
 export type { GroupName, StoreId } from './ids.ts';
 export {

@@ -6,7 +6,7 @@ import { assert } from './assert.ts';
  * package cannot import.
  */
 
-interface Waiting {
+interface ScheduledCallback {
   readonly id: number;
   readonly due: number;
   readonly sequence: number;
@@ -18,10 +18,10 @@ export class VirtualTime {
   #nowMs = 0;
   #wallOffsetMs: number;
   #sequence = 0;
-  readonly #heap: Waiting[] = [];
-  readonly #byId = new Map<number, Waiting>();
+  readonly #heap: ScheduledCallback[] = [];
+  readonly #byId = new Map<number, ScheduledCallback>();
   /** `soon` callbacks, oldest first. They are already due, so they bypass the heap. */
-  #soon: Waiting[] = [];
+  #soon: ScheduledCallback[] = [];
   #soonHead = 0;
 
   constructor(wallMs = 1_700_000_000_000) {
@@ -43,7 +43,7 @@ export class VirtualTime {
 
   set(delayMs: number, callback: () => void): number {
     assert(!Number.isNaN(delayMs), 'a timer needs a delay that is a number');
-    const waiting = this.#waiting(this.#nowMs + Math.max(0, delayMs), callback);
+    const waiting = this.#createEntry(this.#nowMs + Math.max(0, delayMs), callback);
     this.#byId.set(waiting.id, waiting);
     if (waiting.due !== Number.POSITIVE_INFINITY) this.#push(waiting);
     return waiting.id;
@@ -60,7 +60,7 @@ export class VirtualTime {
 
   /** Runs after everything that is already due at this moment. */
   soon(callback: () => void): void {
-    this.#soon.push(this.#waiting(this.#nowMs, callback));
+    this.#soon.push(this.#createEntry(this.#nowMs, callback));
   }
 
   /** The number of pending callbacks. */
@@ -103,12 +103,12 @@ export class VirtualTime {
     this.#nowMs = until;
   }
 
-  #waiting(due: number, callback: () => void): Waiting {
+  #createEntry(due: number, callback: () => void): ScheduledCallback {
     const sequence = ++this.#sequence;
     return { id: sequence, due, sequence, callback };
   }
 
-  #peek(): Waiting | undefined {
+  #peek(): ScheduledCallback | undefined {
     while (this.#heap[0] !== undefined && this.#heap[0].callback === undefined) this.#pop();
     const timer = this.#heap[0];
     const soon = this.#soon[this.#soonHead];
@@ -116,13 +116,13 @@ export class VirtualTime {
     return before(timer, soon) ? timer : soon;
   }
 
-  #push(waiting: Waiting): void {
+  #push(waiting: ScheduledCallback): void {
     const heap = this.#heap;
     let at = heap.length;
     heap.push(waiting);
     while (at > 0) {
       const parentAt = (at - 1) >> 1;
-      const parent = heap[parentAt] as Waiting;
+      const parent = heap[parentAt] as ScheduledCallback;
       if (before(parent, waiting)) break;
       heap[at] = parent;
       at = parentAt;
@@ -132,15 +132,19 @@ export class VirtualTime {
 
   #pop(): void {
     const heap = this.#heap;
-    const last = heap.pop() as Waiting;
+    const last = heap.pop() as ScheduledCallback;
     const length = heap.length;
     if (length === 0) return;
     let at = 0;
     for (;;) {
       let childAt = at * 2 + 1;
       if (childAt >= length) break;
-      if (childAt + 1 < length && before(heap[childAt + 1] as Waiting, heap[childAt] as Waiting)) childAt++;
-      const child = heap[childAt] as Waiting;
+      if (
+        childAt + 1 < length &&
+        before(heap[childAt + 1] as ScheduledCallback, heap[childAt] as ScheduledCallback)
+      )
+        childAt++;
+      const child = heap[childAt] as ScheduledCallback;
       if (before(last, child)) break;
       heap[at] = child;
       at = childAt;
@@ -155,6 +159,6 @@ export class VirtualTime {
   }
 }
 
-function before(left: Waiting, right: Waiting): boolean {
+function before(left: ScheduledCallback, right: ScheduledCallback): boolean {
   return left.due !== right.due ? left.due < right.due : left.sequence < right.sequence;
 }

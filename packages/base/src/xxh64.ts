@@ -73,10 +73,11 @@ export class Xxh64 {
       const inHigh = i32At(bytes, at + 4);
       mixHigh = (mulHigh(inLow, P2L0, P2L1) + Math.imul(inHigh, P2L) + Math.imul(inLow, P2H)) | 0;
       mixLow = Math.imul(inLow, P2L);
-      const turnedHigh = (mixHigh << 31) | (mixLow >>> 1);
-      const turnedLow = (mixLow << 31) | (mixHigh >>> 1);
-      high ^= (mulHigh(turnedLow, P1L0, P1L1) + Math.imul(turnedHigh, P1L) + Math.imul(turnedLow, P1H)) | 0;
-      low ^= Math.imul(turnedLow, P1L);
+      const rotatedHigh = (mixHigh << 31) | (mixLow >>> 1);
+      const rotatedLow = (mixLow << 31) | (mixHigh >>> 1);
+      high ^=
+        (mulHigh(rotatedLow, P1L0, P1L1) + Math.imul(rotatedHigh, P1L) + Math.imul(rotatedLow, P1H)) | 0;
+      low ^= Math.imul(rotatedLow, P1L);
       mixHigh = (high << 27) | (low >>> 5);
       mixLow = (low << 27) | (high >>> 5);
       low = (Math.imul(mixLow, P1L) + P4L) | 0;
@@ -156,32 +157,33 @@ export class Xxh64 {
             Math.imul(inLow, P2H) +
             carry(sumLow, productLow)) |
           0;
-        const turnedHigh = (sumHigh << 31) | (sumLow >>> 1);
-        const turnedLow = (sumLow << 31) | (sumHigh >>> 1);
+        const rotatedHigh = (sumHigh << 31) | (sumLow >>> 1);
+        const rotatedLow = (sumLow << 31) | (sumHigh >>> 1);
         lanes[lane + 1] =
-          mulHigh(turnedLow, P1L0, P1L1) + Math.imul(turnedHigh, P1L) + Math.imul(turnedLow, P1H);
-        lanes[lane] = Math.imul(turnedLow, P1L);
+          mulHigh(rotatedLow, P1L0, P1L1) + Math.imul(rotatedHigh, P1L) + Math.imul(rotatedLow, P1H);
+        lanes[lane] = Math.imul(rotatedLow, P1L);
       }
     }
     let low = 0;
     let high = 0;
     for (let lane = 0; lane < 8; lane += 2) {
-      const turn = lane === 0 ? 1 : lane === 2 ? 7 : lane === 4 ? 12 : 18;
+      const rotation = lane === 0 ? 1 : lane === 2 ? 7 : lane === 4 ? 12 : 18;
       const laneLow = lanes[lane] as number;
       const laneHigh = lanes[lane + 1] as number;
-      const addLow = (laneLow << turn) | (laneHigh >>> (32 - turn));
+      const addLow = (laneLow << rotation) | (laneHigh >>> (32 - rotation));
       low = (low + addLow) | 0;
-      high = (high + ((laneHigh << turn) | (laneLow >>> (32 - turn))) + carry(low, addLow)) | 0;
+      high = (high + ((laneHigh << rotation) | (laneLow >>> (32 - rotation))) + carry(low, addLow)) | 0;
     }
     for (let lane = 0; lane < 8; lane += 2) {
       const laneLow = lanes[lane] as number;
       const laneHigh = lanes[lane + 1] as number;
       const mixHigh = (mulHigh(laneLow, P2L0, P2L1) + Math.imul(laneHigh, P2L) + Math.imul(laneLow, P2H)) | 0;
       const mixLow = Math.imul(laneLow, P2L);
-      const turnedHigh = (mixHigh << 31) | (mixLow >>> 1);
-      const turnedLow = (mixLow << 31) | (mixHigh >>> 1);
-      high ^= (mulHigh(turnedLow, P1L0, P1L1) + Math.imul(turnedHigh, P1L) + Math.imul(turnedLow, P1H)) | 0;
-      low ^= Math.imul(turnedLow, P1L);
+      const rotatedHigh = (mixHigh << 31) | (mixLow >>> 1);
+      const rotatedLow = (mixLow << 31) | (mixHigh >>> 1);
+      high ^=
+        (mulHigh(rotatedLow, P1L0, P1L1) + Math.imul(rotatedHigh, P1L) + Math.imul(rotatedLow, P1H)) | 0;
+      low ^= Math.imul(rotatedLow, P1L);
       const productLow = Math.imul(low, P1L);
       high = (mulHigh(low, P1L0, P1L1) + Math.imul(high, P1L) + Math.imul(low, P1H)) | 0;
       low = (productLow + P4L) | 0;

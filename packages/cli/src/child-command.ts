@@ -21,13 +21,13 @@ export function ownInvocation(args: readonly string[]): Invocation {
   return nodeInvocation(join(here, '..', fromSources ? 'main.ts' : 'main.js'), args);
 }
 
-export interface Ending {
+export interface ExitStatus {
   readonly code: number | undefined;
   readonly signal: string | undefined;
 }
 
 /** Runs the command to completion with inherited stdio. */
-export function runInPlace({ file, args }: Invocation): Promise<Ending> {
+export function runInForeground({ file, args }: Invocation): Promise<ExitStatus> {
   const child = spawn(file, args, { stdio: 'inherit' });
   return new Promise((resolve, reject) => {
     child.on('error', reject);

@@ -18,7 +18,7 @@ import type {
 } from '@flotilla/client';
 import { parseTokens } from '@flotilla/server/texts';
 import { CommandFailure } from './failure.ts';
-import type { Access, ReadChoice } from './globals.ts';
+import type { Access, ReadOptions } from './globals.ts';
 import type { RecordLike } from './text/bytes.ts';
 
 /** A byte-oriented wrapper around the client, which is imported only when a command connects. */
@@ -34,7 +34,7 @@ export interface WriteConditions {
 
 export type PolicyChange = Partial<ClusterPolicy>;
 
-export interface ScanChoice {
+export interface ScanOptions {
   readonly prefix: Uint8Array;
   readonly limit?: number;
   readonly reverse?: boolean;
@@ -96,14 +96,14 @@ export class Database {
     return { sum: text, version };
   }
 
-  async get(key: Uint8Array, read?: ReadChoice): Promise<RecordLike | undefined> {
+  async get(key: Uint8Array, read?: ReadOptions): Promise<RecordLike | undefined> {
     const found = await this.#db.get(key, read);
     if (found === undefined) return undefined;
     const { keyBytes, value, version, createVersion } = found;
     return { key: keyBytes, value, version, createVersion };
   }
 
-  async *scan(choice: ScanChoice, read?: ReadChoice): AsyncGenerator<RecordLike> {
+  async *scan(choice: ScanOptions, read?: ReadOptions): AsyncGenerator<RecordLike> {
     for await (const { keyBytes, value, version, createVersion } of this.#db.scan({ ...choice, ...read })) {
       yield { key: keyBytes, value, version, createVersion };
     }

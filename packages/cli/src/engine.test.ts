@@ -3,7 +3,7 @@ import { type Engine, restartForStore } from './engine.ts';
 
 /** Returns the execve arguments, or undefined if Node is not re-executed. */
 function restarted(changes: Partial<Engine> = {}): readonly string[] | undefined {
-  let words: readonly string[] | undefined;
+  let execArgs: readonly string[] | undefined;
   restartForStore({
     argv: ['node', 'main.js', '--json', 'store'],
     execArgv: [],
@@ -12,25 +12,25 @@ function restarted(changes: Partial<Engine> = {}): readonly string[] | undefined
     platform: 'linux',
     versions: process.versions,
     execve: (_file, args) => {
-      words = args;
+      execArgs = args;
     },
     ...changes,
   });
-  return words;
+  return execArgs;
 }
 
 test('a store re-executes once, with the heap flags before its own arguments', () => {
-  const words = restarted({ execArgv: ['--inspect'] }) ?? [];
-  expect(words).toContain('--initial-old-space-size=128');
-  expect(words.slice(-4)).toEqual(['--inspect', 'main.js', '--json', 'store']);
-  expect(restarted({ execArgv: words.slice(1, -3) })).toBeUndefined();
+  const execArgs = restarted({ execArgv: ['--inspect'] }) ?? [];
+  expect(execArgs).toContain('--initial-old-space-size=128');
+  expect(execArgs.slice(-4)).toEqual(['--inspect', 'main.js', '--json', 'store']);
+  expect(restarted({ execArgv: execArgs.slice(1, -3) })).toBeUndefined();
 });
 
 test('user heap flags take precedence in any spelling', () => {
   const env = { NODE_OPTIONS: '--max_semi_space_size=8 --no-warnings' };
-  const words = restarted({ env });
-  expect(words?.join(' ')).not.toMatch(/semi-space/);
-  expect(words).toContain('--initial-old-space-size=128');
+  const execArgs = restarted({ env });
+  expect(execArgs?.join(' ')).not.toMatch(/semi-space/);
+  expect(execArgs).toContain('--initial-old-space-size=128');
 });
 
 test.each<[string, Partial<Engine>]>([

@@ -25,7 +25,7 @@ export interface FailureReport {
   readonly actual?: unknown;
 }
 
-const nothingDone = { retry: 'never', outcome: 'not-applied' };
+const notApplied = { retry: 'never', outcome: 'not-applied' };
 
 /** An error raised by the CLI itself. */
 export class CommandFailure extends Error {
@@ -37,7 +37,7 @@ export class CommandFailure extends Error {
     message: string,
     exitCode: ExitCode = ExitCode.refused,
     code = 'FLOTILLA_USAGE',
-    { retry, outcome }: Pick<FailureReport, 'retry' | 'outcome'> = nothingDone,
+    { retry, outcome }: Pick<FailureReport, 'retry' | 'outcome'> = notApplied,
   ) {
     super(message);
     this.name = 'CommandFailure';
@@ -96,7 +96,7 @@ function exitCodeOf(error: Coded): ExitCode {
   return waiting ? ExitCode.unavailable : ExitCode.refused;
 }
 
-const systemAdvice: Readonly<Record<string, string>> = {
+const errnoMessages: Readonly<Record<string, string>> = {
   ENOENT: 'no such file or directory',
   EACCES: 'permission denied',
   EEXIST: 'the file already exists',
@@ -111,7 +111,7 @@ const systemAdvice: Readonly<Record<string, string>> = {
  * invite scripts to repeat the change.
  */
 export function outputFailure(error: NodeJS.ErrnoException): CommandFailure {
-  const why = systemAdvice[error.code ?? ''] ?? error.message;
+  const why = errnoMessages[error.code ?? ''] ?? error.message;
   const message =
     `the output is incomplete: ${why} (${error.code}). ` +
     'Only printing failed: any change that the command makes was applied, so do not repeat it';
@@ -132,9 +132,9 @@ export function failureOf(error: unknown): Failure {
   }
   const system = error as NodeJS.ErrnoException;
   if (error instanceof Error && typeof system.code === 'string' && typeof system.path === 'string') {
-    const why = systemAdvice[system.code] ?? system.message;
+    const why = errnoMessages[system.code] ?? system.message;
     const message = `cannot use ${system.path}: ${why} (${system.code})`;
-    const report = { code: 'FLOTILLA_FILE', message, ...nothingDone };
+    const report = { code: 'FLOTILLA_FILE', message, ...notApplied };
     return { exitCode: ExitCode.refused, report };
   }
   // An unexpected error is a bug, so include the stack.

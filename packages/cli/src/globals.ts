@@ -6,7 +6,7 @@ import { CommandFailure } from './failure.ts';
 
 export const DEFAULT_ENDPOINTS = '127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403';
 
-export interface ReadChoice {
+export interface ReadOptions {
   readonly read: 'linearizable' | 'follower' | 'stale';
   /** Maximum staleness of a `stale` read in milliseconds. Defaults to the client's. */
   readonly maxAge?: number;
@@ -18,7 +18,7 @@ export interface Globals {
   readonly timeoutMs: number;
   /** Whether --timeout was explicit. Otherwise bulk commands use a longer default. */
   readonly timeoutGiven: boolean;
-  readonly read: ReadChoice;
+  readonly read: ReadOptions;
   readonly access: Access;
 }
 
@@ -55,7 +55,7 @@ export function addGlobals(program: Command): void {
 }
 
 /** Prefixes a parse error with the flag or variable that caused it. */
-export function at<T>(place: string, read: () => T): T {
+export function parseOption<T>(place: string, read: () => T): T {
   try {
     return read();
   } catch (error) {
@@ -74,14 +74,14 @@ export function readGlobals(options: Readonly<Record<string, unknown>>, environm
   const flag = options.endpoints as string | undefined;
   const place = flag === undefined ? 'FLOTILLA_ENDPOINTS' : '--endpoints';
   const text = flag ?? variable(environment, 'FLOTILLA_ENDPOINTS') ?? DEFAULT_ENDPOINTS;
-  const endpoints = at(place, () => parseAddresses(text));
+  const endpoints = parseOption(place, () => parseAddresses(text));
   const timeout = options.timeout as string | undefined;
   return {
     endpoints: [...new Set(endpoints)],
     json: options.json === true,
-    timeoutMs: at('--timeout', () => readTimeout(timeout)),
+    timeoutMs: parseOption('--timeout', () => readTimeout(timeout)),
     timeoutGiven: timeout !== undefined,
-    read: at('--read', () => readLevel((options.read as string | undefined) ?? 'linearizable')),
+    read: parseOption('--read', () => readLevel((options.read as string | undefined) ?? 'linearizable')),
     access: readAccess(options as Readonly<Record<string, string | undefined>>, environment),
   };
 }
@@ -91,7 +91,7 @@ function readAccess(options: Readonly<Record<string, string | undefined>>, envir
     const text = given ?? variable(environment, name);
     return text === undefined
       ? undefined
-      : at(given === undefined ? name : flag, () => parseSecretPath(text));
+      : parseOption(given === undefined ? name : flag, () => parseSecretPath(text));
   };
   const access = {
     tlsCa: path(options.tlsCa, '--tls-ca', 'FLOTILLA_TLS_CA'),
@@ -110,7 +110,7 @@ function readTimeout(text: string | undefined): number {
   return ms;
 }
 
-export function readLevel(text: string): ReadChoice {
+export function readLevel(text: string): ReadOptions {
   if (text === 'linearizable' || text === 'follower' || text === 'stale') return { read: text };
   if (text.startsWith('stale=')) return { read: 'stale', maxAge: parseDuration(text.slice(6)) };
   throw new CommandFailure(`"${text}" is not a read level: use linearizable, follower, stale or stale=2s`);

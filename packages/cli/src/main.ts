@@ -26,7 +26,7 @@ if (import.meta.url.endsWith('.ts')) {
 }
 
 const { run } = await import('./program.ts');
-const { writingAll } = await import('./output.ts');
+const { withCompleteWrites } = await import('./output.ts');
 const { stdin, stderr, env } = process;
-const stdout = writingAll(process.stdout);
+const stdout = withCompleteWrites(process.stdout);
 process.exit(await run(process.argv.slice(2), { stdin, stdout, stderr, environment: env }));

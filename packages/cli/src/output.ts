@@ -26,7 +26,7 @@ export interface Terminal {
  * Wraps stdout so that short writes are detected. Node's file stream ignores the number of bytes written, so
  * a full disk would truncate output silently. Terminals and pipes need no wrapper.
  */
-export function writingAll(stdout: Writable & { readonly fd: number }): OutputOptions['stdout'] {
+export function withCompleteWrites(stdout: Writable & { readonly fd: number }): OutputOptions['stdout'] {
   if (stdout instanceof Socket) return stdout;
   return new Writable({
     write(chunk: Buffer, _encoding, done) {
@@ -147,7 +147,7 @@ export class Output {
   }
 
   /** Resolves when pending stderr output is written or the stream has failed. */
-  notesTaken(): Promise<void> {
+  notesFlushed(): Promise<void> {
     return this.#lastNote;
   }
 }

@@ -2,7 +2,7 @@ import { PassThrough, Readable, Writable } from 'node:stream';
 import { OverloadedError, UnavailableError } from '@flotilla/client';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { Database } from './database.ts';
-import { inputOf, runHere } from './testing/run-here.ts';
+import { inputOf, runInProcess } from './testing/run-in-process.ts';
 
 // Runs whole commands against a mock database.
 
@@ -29,30 +29,30 @@ describe('U+FFFD, which Node substitutes for invalid UTF-8,', () => {
     [['dump', 'caf\ufffd'], 'the prefix'],
     [['where', 'caf\ufffd'], 'the key'],
   ])('is rejected in %j before connecting', async (argv, what) => {
-    const { code, err } = await runHere(argv);
+    const { code, err } = await runInProcess(argv);
     expect(err).toMatch(new RegExp(`^error: ${what} is not UTF-8.*--hex.*--file`));
     expect(code).toBe(1);
     expect(Database.open).not.toHaveBeenCalled();
   });
 
   test('is accepted in hexadecimal and in load input', async () => {
-    await runHere(['put', 'efbfbd', '00', '--hex']);
-    await runHere(['load', '-'], { stdin: inputOf([record('\ufffd')]) });
+    await runInProcess(['put', 'efbfbd', '00', '--hex']);
+    await runInProcess(['load', '-'], { stdin: inputOf([record('\ufffd')]) });
     expect(put.mock.calls.map(([key]) => key)).toEqual([bytes('\ufffd'), bytes('\ufffd')]);
   });
 });
 
 test('cas passes the TTL', async () => {
-  expect((await runHere(['cas', 'lock', 'me', 'me', '--ttl', '30s'])).code).toBe(0);
+  expect((await runInProcess(['cas', 'lock', 'me', 'me', '--ttl', '30s'])).code).toBe(0);
   expect(put).toHaveBeenCalledWith(bytes('lock'), bytes('me'), { ifValue: bytes('me'), ttl: 30_000 });
 });
 
 test('a write whose result cannot be printed is not reported as not applied', async () => {
   const full = Object.assign(new Error('no space'), { code: 'ENOSPC' });
   const fullDisk = () => new Writable({ write: (_chunk, _encoding, done) => done(full) });
-  const { code, err } = await runHere(['put', 'k', 'v', '--json'], { stdout: fullDisk() });
+  const { code, err } = await runInProcess(['put', 'k', 'v', '--json'], { stdout: fullDisk() });
   expect([code, JSON.parse(err).error]).toMatchObject([1, { retry: 'never', outcome: 'unknown' }]);
-  const plain = await runHere(['put', 'k', 'v'], { stdout: fullDisk() });
+  const plain = await runInProcess(['put', 'k', 'v'], { stdout: fullDisk() });
   expect(plain.err).toMatch(/the disk is full .* was applied, so do not repeat it\n$/);
 });
 
@@ -74,7 +74,7 @@ describe('standard error', () => {
   test('delivers every line to a slow reader with bounded buffering', async () => {
     const stderr = new SlowReader();
     const stdin = inputOf(Array.from({ length: 500 }, () => 'nonsense'));
-    await runHere(['load', '-', '--continue-on-error'], { stdin, stderr });
+    await runInProcess(['load', '-', '--continue-on-error'], { stdin, stderr });
     expect(stderr.lines).toHaveLength(501);
     expect(stderr.lines.at(-1)).toMatch(/^error: 500 lines of standard input could not be stored/);
     expect(stderr.queuedBytesMax).toBeLessThan(1_000);
@@ -83,14 +83,14 @@ describe('standard error', () => {
   test('does not block exit when closed', async () => {
     const stderr = new Writable({ write: (_chunk, _encoding, done) => done(new Error('EPIPE')) });
     const stdin = inputOf(['nonsense', 'nonsense', record('a')]);
-    const { code, out } = await runHere(['load', '-', '--continue-on-error'], { stdin, stderr });
+    const { code, out } = await runInProcess(['load', '-', '--continue-on-error'], { stdin, stderr });
     expect([code, out]).toEqual([1, expect.stringMatching(/^stored 1 record /)]);
   });
 
   test("does not block a store's exit when it is never read", async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     const stderr = new Writable({ write: () => void setImmediate(() => vi.runAllTimers()) });
-    expect((await runHere(['--json', 'store', '--no-such-flag'], { stderr })).code).toBe(1);
+    expect((await runInProcess(['--json', 'store', '--no-such-flag'], { stderr })).code).toBe(1);
   });
 });
 
@@ -102,15 +102,17 @@ describe('a load that ends early', () => {
       put.mockImplementation(() => new Promise((_resolve, reject) => setImmediate(reject, outage)));
       const records = Array.from({ length: 5_000 }, (_, at) => record(`k${at}`));
       const stdin = inputOf(['nonsense', ...records]);
-      const { code, out, err } = await runHere(['load', '-', '--continue-on-error', '--json'], { stdin });
+      const { code, out, err } = await runInProcess(['load', '-', '--continue-on-error', '--json'], {
+        stdin,
+      });
       expect([code, JSON.parse(out)]).toMatchObject([3, { stored: 1, complete: false, resumeLine: 3 }]);
       expect(put.mock.calls.length).toBeLessThan(records.length);
-      const told = err
+      const reported = err
         .trimEnd()
         .split('\n')
         .map((line) => JSON.parse(line));
-      expect(told.map(({ line }) => line)).toEqual([1, 3, 4, 5, undefined]);
-      expect(told.at(-1).error.message).toContain('Line 3 is the first that is not known to be stored');
+      expect(reported.map(({ line }) => line)).toEqual([1, 3, 4, 5, undefined]);
+      expect(reported.at(-1).error.message).toContain('Line 3 is the first that is not known to be stored');
     },
   );
 
@@ -129,7 +131,7 @@ describe('a load that ends early', () => {
       return soon();
     });
     const stdin = idleAfter(record('a'), '', record('b'));
-    const { code, out, err } = await runHere(['load', '-', '--json'], { stdin });
+    const { code, out, err } = await runInProcess(['load', '-', '--json'], { stdin });
     expect([code, JSON.parse(out)]).toMatchObject([1, { stored: 2, complete: false, resumeLine: 4 }]);
     expect(JSON.parse(err).error.message).toMatch(/^the load was stopped by a signal\. Line 4 is the first/);
   });
@@ -139,7 +141,9 @@ describe('a load that ends early', () => {
       setImmediate(() => process.emit('SIGINT'));
       return soon();
     });
-    const { out } = await runHere(['load', '-', '--json'], { stdin: idleAfter(record('a'), record('a')) });
+    const { out } = await runInProcess(['load', '-', '--json'], {
+      stdin: idleAfter(record('a'), record('a')),
+    });
     expect(JSON.parse(out)).toMatchObject({ stored: 1, complete: false, resumeLine: 2 });
   });
 
@@ -150,19 +154,19 @@ describe('a load that ends early', () => {
       stdin.destroy(Object.assign(new Error('i/o error'), { code: 'EIO' }));
       return soon();
     });
-    const { code, out, err } = await runHere(['load', '-'], { stdin });
+    const { code, out, err } = await runInProcess(['load', '-'], { stdin });
     expect(err).toMatch(/^error: cannot use standard input: .* \(EIO\)\. Line 2 is the first/);
     expect([code, out]).toEqual([1, expect.stringMatching(/^stored 1 record /)]);
   });
 
   test('on a bad line or failed write does not wait for more input', async () => {
-    expect((await runHere(['load', '-'], { stdin: idleAfter('nonsense') })).code).toBe(1);
+    expect((await runInProcess(['load', '-'], { stdin: idleAfter('nonsense') })).code).toBe(1);
     put.mockImplementation(() => soon().then(() => Promise.reject(new UnavailableError('no leader'))));
-    expect((await runHere(['load', '-'], { stdin: idleAfter(record('a')) })).code).toBe(3);
+    expect((await runInProcess(['load', '-'], { stdin: idleAfter(record('a')) })).code).toBe(3);
   });
 });
 
 test('passing a directory to --file is a usage error', async () => {
-  const { code, err } = await runHere(['put', 'k', '--file', '.']);
+  const { code, err } = await runInProcess(['put', 'k', '--file', '.']);
   expect([code, err]).toEqual([1, 'error: cannot use .: it is a directory (EISDIR)\n']);
 });

@@ -70,9 +70,9 @@ export async function run(argv: readonly string[], io: Io): Promise<number> {
   }
   await output.flush();
   if (output.failure !== undefined && exitCode === ExitCode.done)
-    exitCode = tell(failureOf(outputFailure(output.failure)), output);
-  const taken = output.notesTaken();
-  await (SERVICES.includes(program?.args[0]) ? atMost(SERVICE_NOTES_WAIT_MS, taken) : taken);
+    exitCode = printFailure(failureOf(outputFailure(output.failure)), output);
+  const flushed = output.notesFlushed();
+  await (SERVICES.includes(program?.args[0]) ? atMost(SERVICE_NOTES_WAIT_MS, flushed) : flushed);
   return exitCode;
 }
 
@@ -97,12 +97,12 @@ function report(error: unknown, output: Output): number {
   if (error instanceof CommanderError) {
     if (error.exitCode === 0 || error.code === 'commander.help') return error.exitCode;
     const message = error.message.replace(/^error: /, '').replace('\n', ' ');
-    return tell(failureOf(new CommandFailure(`${message}. See flotilla --help.`)), output);
+    return printFailure(failureOf(new CommandFailure(`${message}. See flotilla --help.`)), output);
   }
-  return tell(failureOf(error), output);
+  return printFailure(failureOf(error), output);
 }
 
-function tell(failure: Failure, output: Output): number {
+function printFailure(failure: Failure, output: Output): number {
   output.note(output.json ? JSON.stringify({ error: failure.report }) : failureText(failure));
   return failure.exitCode;
 }

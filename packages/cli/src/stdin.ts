@@ -38,8 +38,8 @@ export async function* openInput(file: string, io: Io): AsyncGenerator<Uint8Arra
 /** Returns the size of a regular file, or 0 for a stream. Throws if the file does not exist. */
 export async function inputBytes(file: string): Promise<number> {
   if (file === STANDARD_INPUT) return 0;
-  const facts = await stat(file);
-  return facts.isFile() ? facts.size : 0;
+  const stats = await stat(file);
+  return stats.isFile() ? stats.size : 0;
 }
 
 export async function readAll(file: string, io: Io): Promise<Uint8Array> {

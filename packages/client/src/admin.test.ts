@@ -1,10 +1,10 @@
-import type { ColdValue } from '@flotilla/ports';
+import type { ControlValue } from '@flotilla/ports';
 import type { AdminRequest, ChangeResult, MoveProgress } from '@flotilla/wire';
 import { afterEach, expect, test } from 'vitest';
 import type { Db } from './db.ts';
 import { InvalidArgumentError, ProtocolError, RefusedError } from './errors.ts';
-import { Bench } from './testing/facade-bench.ts';
-import { answerAdmin } from './testing/fake-admin.ts';
+import { FacadeHarness } from './testing/facade-harness.ts';
+import { handleAdmin } from './testing/fake-admin.ts';
 
 // Admin request encoding and pagination.
 
@@ -14,18 +14,18 @@ afterEach(async () => {
   open = undefined;
 });
 
-type Answer = (request: AdminRequest, attempt: number) => ColdValue | 'break';
+type Responder = (request: AdminRequest, attempt: number) => ControlValue | 'break';
 
-async function start(answer: Answer): Promise<{ bench: Bench; db: Db; seen: AdminRequest[] }> {
-  const bench = new Bench();
-  const seen = answerAdmin(bench.cluster, answer);
-  open = await bench.connect();
-  return { bench, db: open, seen };
+async function start(answer: Responder): Promise<{ harness: FacadeHarness; db: Db; seen: AdminRequest[] }> {
+  const harness = new FacadeHarness();
+  const seen = handleAdmin(harness.cluster, answer);
+  open = await harness.connect();
+  return { harness, db: open, seen };
 }
 
 const plan = { moves: [{ shard: 4, from: 1, to: 3, bytes: 700 }], count: 1, bytes: 700, seconds: 2 };
 const changed: ChangeResult = { configNumber: 9, changed: true, message: 'shard 4 moves', plan };
-const accept: Answer = () => ({ ok: true, result: changed });
+const accept: Responder = () => ({ ok: true, result: changed });
 
 const move = (moveId: number, shard: number, change: Partial<MoveProgress> = {}): MoveProgress => ({
   moveId,
@@ -44,7 +44,7 @@ const move = (moveId: number, shard: number, change: Partial<MoveProgress> = {})
 });
 
 test('each change has a unique request id and is a dry run only on request', async () => {
-  const { bench, db, seen } = await start(accept);
+  const { harness, db, seen } = await start(accept);
   const { admin } = db;
   const calls = [
     admin.join({ 3: ['s1', 's2'], 4: ['s3'] }),
@@ -62,13 +62,13 @@ test('each change has a unique request id and is a dry run only on request', asy
     admin.policy({ moveBytesPerSecond: 0, movesPerStore: 3 }),
     admin.forget('s4'),
   ];
-  for (const result of await bench.run(Promise.all(calls))) expect(result).toEqual(changed);
-  const told = seen.map(({ method, params }) => {
+  for (const result of await harness.run(Promise.all(calls))) expect(result).toEqual(changed);
+  const requests = seen.map(({ method, params }) => {
     const { requestId: _, ...rest } = params as { requestId?: string };
     return [method, JSON.stringify(rest)];
   });
   // Concurrent requests use different connections and may arrive in any order.
-  expect(told.sort()).toEqual(
+  expect(requests.sort()).toEqual(
     [
       ['join', '{"plan":false,"groups":[{"gid":3,"stores":["s1","s2"]},{"gid":4,"stores":["s3"]}]}'],
       ['join', '{"plan":true,"groups":[{"gid":3,"stores":["s1"]}]}'],
@@ -92,8 +92,8 @@ test('each change has a unique request id and is a dry run only on request', asy
 
 test("a rejected change reports the cluster's message", async () => {
   const message = 'no move 99 is under way: see `flotilla moves`';
-  const { bench, db } = await start(() => ({ ok: false, code: 'unknown-move', message, retry: 'never' }));
-  const error = await bench.failureOf(db.admin.cancel(99));
+  const { harness, db } = await start(() => ({ ok: false, code: 'unknown-move', message, retry: 'never' }));
+  const error = await harness.failureOf(db.admin.cancel(99));
   expect(error).toBeInstanceOf(RefusedError);
   expect(error).toMatchObject({ message, reason: 'unknown-move', outcome: 'not-applied' });
 });
@@ -104,11 +104,11 @@ test('moves from all pages are deduplicated and sorted', async () => {
     a: { moves: [move(18, 2, { state: 'done', pauseMs: 38 }), move(17, 5)], next: 'b' },
     b: { moves: [move(17, 40)], next: '' },
   };
-  const { bench, db, seen } = await start(({ params }) => {
+  const { harness, db, seen } = await start(({ params }) => {
     const page = pages['after' in params ? params.after : ''];
     return { ok: true, result: { configNumber: 30, ...page } };
   });
-  const moves = await bench.run(db.admin.moves());
+  const moves = await harness.run(db.admin.moves());
   expect(moves.map(({ moveId, shard, state }) => `${moveId}/${shard} ${state}`)).toEqual([
     '17/4 copying',
     '17/5 copying',
@@ -116,7 +116,7 @@ test('moves from all pages are deduplicated and sorted', async () => {
     '18/2 done',
   ]);
   expect(moves[3]?.pauseMs).toBe(38);
-  await bench.run(db.admin.moves({ all: true }));
+  await harness.run(db.admin.moves({ all: true }));
   expect(seen.map(({ params }) => 'all' in params && params.all)).toEqual([
     false,
     false,
@@ -132,37 +132,37 @@ test('endless move pagination fails', async () => {
     ok: true,
     result: { configNumber: 30, moves: [move(1, 1)], next: 'x' },
   }));
-  expect(await same.bench.failureOf(same.db.admin.moves())).toBeInstanceOf(ProtocolError);
+  expect(await same.harness.failureOf(same.db.admin.moves())).toBeInstanceOf(ProtocolError);
   await same.db.close();
   const endless = await start((_, attempt) => {
     const moves = Array.from({ length: 200 }, (__, at) => move(attempt, at));
     return { ok: true, result: { configNumber: 30, moves, next: String(attempt) } };
   });
-  expect(await endless.bench.failureOf(endless.db.admin.moves({ timeout: 60_000 }))).toBeInstanceOf(
+  expect(await endless.harness.failureOf(endless.db.admin.moves({ timeout: 60_000 }))).toBeInstanceOf(
     ProtocolError,
   );
 });
 
 test('transitions are merged across pages, and endless pagination fails', async () => {
   const replica = (gid: number) => ({ gid, incarnation: 1, raftId: 2, transitions: [] });
-  const { bench, db, seen } = await start(({ params }) => {
+  const { harness, db, seen } = await start(({ params }) => {
     const isFirst = 'after' in params && params.after === '';
     const page = isFirst ? { replicas: [replica(0)], next: '0' } : { replicas: [replica(4)], next: '' };
     return { ok: true, result: page };
   });
-  expect(await bench.run(db.admin.transitions('s2'))).toEqual([replica(0), replica(4)]);
+  expect(await harness.run(db.admin.transitions('s2'))).toEqual([replica(0), replica(4)]);
   expect(seen.map(({ params }) => params)).toEqual([
     { store: 's2', after: '' },
     { store: 's2', after: '0' },
   ]);
   await db.close();
   const same = await start(() => ({ ok: true, result: { replicas: [replica(0)], next: '0' } }));
-  expect(await same.bench.failureOf(same.db.admin.transitions('s2'))).toBeInstanceOf(ProtocolError);
+  expect(await same.harness.failureOf(same.db.admin.transitions('s2'))).toBeInstanceOf(ProtocolError);
 });
 
 test('a change that names no group sends nothing', async () => {
-  const { bench, db, seen } = await start(accept);
+  const { harness, db, seen } = await start(accept);
   for (const attempt of [db.admin.leave([]), db.admin.join({}), db.admin.join({ 3: [] })])
-    expect(await bench.failureOf(attempt)).toBeInstanceOf(InvalidArgumentError);
+    expect(await harness.failureOf(attempt)).toBeInstanceOf(InvalidArgumentError);
   expect(seen).toEqual([]);
 });

@@ -18,7 +18,7 @@ import {
 } from '@flotilla/wire';
 import type { ClientCore } from './core/index.ts';
 import { errorOf, InvalidArgumentError, ProtocolError } from './errors.ts';
-import { type CallOptions, checkSignal, timeoutOf, watchSignal } from './promised.ts';
+import { type CallOptions, checkSignal, timeoutOf, watchSignal } from './promise-operations.ts';
 import { type Bytes, keyOf, textOf, wholeNumber } from './values.ts';
 import { type VerifyOptions, type VerifyReport, verifyGroups } from './verify.ts';
 
@@ -69,17 +69,17 @@ export class Admin {
     const list = Object.entries(groups).map(([gid, stores]) => ({ gid: Number(gid), stores: [...stores] }));
     for (const { gid, stores } of list) {
       if (!Number.isSafeInteger(gid) || gid < 1)
-        return refused(`a group id must be a positive integer, not ${gid}`);
-      if (stores.length === 0) return refused(`group ${gid} needs at least one store`);
+        return rejectInvalid(`a group id must be a positive integer, not ${gid}`);
+      if (stores.length === 0) return rejectInvalid(`group ${gid} needs at least one store`);
     }
-    if (list.length === 0) return refused('join needs at least one group');
+    if (list.length === 0) return rejectInvalid('join needs at least one group');
     return this.#call('join', { ...this.#plannedChange(options), groups: list }, options);
   }
 
   /** Removes groups; their shards move to the remaining groups. */
   leave(gids: number | readonly number[], options: PlanOptions = {}): Promise<ChangeResult> {
     const list = typeof gids === 'number' ? [gids] : [...gids];
-    if (list.length === 0) return refused('leave needs at least one group');
+    if (list.length === 0) return rejectInvalid('leave needs at least one group');
     return this.#call('leave', { ...this.#plannedChange(options), gids: list }, options);
   }
 
@@ -95,16 +95,16 @@ export class Admin {
 
   /** Pauses moves until `resume`; the source keeps serving. A move whose shard is frozen continues. */
   pause(move: MoveName, options: CallOptions = {}): Promise<ChangeResult> {
-    return this.#call('pause', this.#named(move), options);
+    return this.#call('pause', this.#moveParams(move), options);
   }
 
   resume(move: MoveName, options: CallOptions = {}): Promise<ChangeResult> {
-    return this.#call('resume', this.#named(move), options);
+    return this.#call('resume', this.#moveParams(move), options);
   }
 
   /** Cancels moves, leaving the shards at their source. A move whose shard is frozen still completes. */
   cancel(move: MoveName, options: CallOptions = {}): Promise<ChangeResult> {
-    return this.#call('cancel', this.#named(move), options);
+    return this.#call('cancel', this.#moveParams(move), options);
   }
 
   /** Updates the move policy. Omitted fields keep their values. */
@@ -178,8 +178,8 @@ export class Admin {
 
   /** Lists the change that produced each config, oldest first, starting at `from`. */
   configs(from = 0, limit: number = CONFIG_SUMMARIES_MAX, options: CallOptions = {}): Promise<ConfigPage> {
-    const most = Math.min(wholeNumber(limit, 'limit', 1), CONFIG_SUMMARIES_MAX);
-    return this.#call('configs', { from, limit: most }, options);
+    const pageSize = Math.min(wholeNumber(limit, 'limit', 1), CONFIG_SUMMARIES_MAX);
+    return this.#call('configs', { from, limit: pageSize }, options);
   }
 
   /** Returns the current status of the cluster, including its problems. */
@@ -243,7 +243,7 @@ export class Admin {
       (group) => gid === undefined || group.gid === gid,
     );
     if (!groups.some(({ replicas }) => replicas.length > 0)) {
-      return refused(
+      return rejectInvalid(
         gid === undefined
           ? 'the cluster has no replicas yet'
           : `there is no group ${gid}: see flotilla config`,
@@ -280,7 +280,7 @@ export class Admin {
     return { requestId: this.#core.requestId(), plan: options.plan === true };
   }
 
-  #named(move: MoveName): AdminParams['pause'] {
+  #moveParams(move: MoveName): AdminParams['pause'] {
     const { moveId, shard } = typeof move === 'number' ? { moveId: move, shard: undefined } : move;
     return { requestId: this.#core.requestId(), moveId, shard };
   }
@@ -293,15 +293,15 @@ export class Admin {
     return new Promise((resolve, reject) => {
       checkSignal(options.signal);
       let unwatch: (() => void) | undefined;
-      let isOver = false;
+      let isDone = false;
       const deadlineMs = this.#core.deadlineMs(timeoutOf(options));
       const call = this.#core.admin(method, params, deadlineMs, (ended) => {
-        isOver = true;
+        isDone = true;
         unwatch?.();
         if (ended.failure !== undefined) reject(errorOf(ended.failure));
         else resolve(ended.result as AdminResults[M]);
       });
-      if (!isOver) unwatch = watchSignal(options.signal, call);
+      if (!isDone) unwatch = watchSignal(options.signal, call);
     });
   }
 }
@@ -311,6 +311,6 @@ export interface ConfigPage {
   readonly more: boolean;
 }
 
-function refused(message: string): Promise<never> {
+function rejectInvalid(message: string): Promise<never> {
   return Promise.reject(new InvalidArgumentError(message));
 }

@@ -2,7 +2,7 @@ import { UsageError, Xxh64 } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import {
   createWasmHasher,
-  MsgpackColdCodec,
+  MsgpackControlCodec,
   NodeClock,
   NodeRandom,
   NodeTimers,
@@ -13,7 +13,7 @@ import {
 import { ClientCore, type ClientOptions, type ClientPorts } from './core/index.ts';
 import { Db } from './db.ts';
 import { errorOf, InvalidArgumentError } from './errors.ts';
-import { tellEvent } from './telemetry.ts';
+import { publishEvent } from './telemetry.ts';
 
 /** PEM-encoded certificates and key. */
 export interface TlsOptions {
@@ -63,8 +63,8 @@ export async function connect(target: string | ConnectOptions): Promise<Db> {
   const options: ConnectOptions = isOptions ? target : { endpoints: target as string };
   const { tls, token } = options;
   const network = new WsNetwork({
-    ...(tls === undefined ? {} : { identity: identities(tls) }),
-    ...(token === undefined ? {} : { token: tokens(token) }),
+    ...(tls === undefined ? {} : { identity: identityProvider(tls) }),
+    ...(token === undefined ? {} : { token: tokenProvider(token) }),
   });
   const endpoints = parseEndpoints(options.endpoints);
   const ports: ClientPorts = {
@@ -73,7 +73,7 @@ export async function connect(target: string | ConnectOptions): Promise<Db> {
     clock: new NodeClock(),
     random: new NodeRandom(),
     hasher: await sharedHasher(),
-    coldCodec: new MsgpackColdCodec(),
+    coldCodec: new MsgpackControlCodec(),
   };
   return connectOver(ports, { ...options, endpoints });
 }
@@ -90,7 +90,7 @@ function sharedHasher(): Promise<Hasher> {
 }
 
 /** Returns a provider of the TLS identity, which is rebuilt only when the PEM contents change. */
-function identities(tls: TlsOptions | (() => TlsOptions)): () => TlsIdentity {
+function identityProvider(tls: TlsOptions | (() => TlsOptions)): () => TlsIdentity {
   let seen = '';
   let identity: TlsIdentity | undefined;
   const latest = (): TlsIdentity => {
@@ -110,7 +110,7 @@ function identities(tls: TlsOptions | (() => TlsOptions)): () => TlsIdentity {
 }
 
 /** Returns a token provider. Trims whitespace, because token files usually end with a newline. */
-function tokens(token: string | (() => string)): () => string {
+function tokenProvider(token: string | (() => string)): () => string {
   const latest = (): string => (typeof token === 'function' ? token() : token).trim();
   if (/^[\x21-\x7e]+$/.test(latest())) return latest;
   throw new InvalidArgumentError('token: must be non-empty printable ASCII without spaces');
@@ -123,7 +123,7 @@ function pemText(pem: string | Uint8Array | undefined): string | undefined {
 /** Like {@link connect}, but over the given ports; for in-process clusters. */
 export function connectOver(ports: ClientPorts, options: ClientOptions): Promise<Db> {
   return new Promise((resolve, reject) => {
-    const core = new ClientCore({ observe: tellEvent, ...ports }, options);
+    const core = new ClientCore({ observe: publishEvent, ...ports }, options);
     core.start((failed) => {
       if (failed === undefined) {
         resolve(new Db(core));

@@ -12,7 +12,7 @@ import {
   UnavailableError,
 } from './errors.ts';
 import type { KeyRecord } from './index.ts';
-import { Bench } from './testing/facade-bench.ts';
+import { FacadeHarness } from './testing/facade-harness.ts';
 
 let open: Db | undefined;
 afterEach(async () => {
@@ -20,49 +20,49 @@ afterEach(async () => {
   open = undefined;
 });
 
-async function start(): Promise<{ bench: Bench; db: Db }> {
-  const bench = new Bench();
-  open = await bench.connect();
-  return { bench, db: open };
+async function start(): Promise<{ harness: FacadeHarness; db: Db }> {
+  const harness = new FacadeHarness();
+  open = await harness.connect();
+  return { harness, db: open };
 }
 
 test('get returns the stored value and version, as text or bytes', async () => {
-  const { bench, db } = await start();
-  const { version } = await bench.run(db.put('alice', 'hello'));
+  const { harness, db } = await start();
+  const { version } = await harness.run(db.put('alice', 'hello'));
   expect(version).toBe(1);
-  const found = await bench.run(db.get('alice'));
+  const found = await harness.run(db.get('alice'));
   expect(found).toMatchObject({ key: 'alice', version: 1, createVersion: 1 });
   expect(found?.text()).toBe('hello');
   expect(found?.value).toEqual(new TextEncoder().encode('hello'));
-  expect(await bench.run(db.get('bob'))).toBeUndefined();
+  expect(await harness.run(db.get('bob'))).toBeUndefined();
   const marked = '\uFEFFmarked';
-  await bench.run(db.put(marked, marked));
-  const same = await bench.run(db.get(marked));
+  await harness.run(db.put(marked, marked));
+  const same = await harness.run(db.get(marked));
   expect([same?.key, same?.text()]).toEqual([marked, marked]);
   const binary = new Uint8Array([0xff, 0, 1]);
-  await bench.run(db.put(binary, binary));
-  expect((await bench.run(db.get(binary)))?.keyBytes).toEqual(binary);
+  await harness.run(db.put(binary, binary));
+  expect((await harness.run(db.get(binary)))?.keyBytes).toEqual(binary);
 });
 
 test('append, increment and delete update the record', async () => {
-  const { bench, db } = await start();
-  await bench.run(db.append('log', 'a'));
-  await bench.run(db.append('log', 'b'));
-  expect((await bench.run(db.get('log')))?.text()).toBe('ab');
-  expect(await bench.run(db.increment('visits'))).toMatchObject({ value: 1, text: '1' });
-  expect(await bench.run(db.increment('visits', -5n))).toMatchObject({ value: -4, text: '-4' });
-  await bench.run(db.delete('log'));
-  expect(await bench.run(db.get('log'))).toBeUndefined();
-  expect(await bench.failureOf(db.append('visits', 'x').then(() => db.increment('visits')))).toBeInstanceOf(
+  const { harness, db } = await start();
+  await harness.run(db.append('log', 'a'));
+  await harness.run(db.append('log', 'b'));
+  expect((await harness.run(db.get('log')))?.text()).toBe('ab');
+  expect(await harness.run(db.increment('visits'))).toMatchObject({ value: 1, text: '1' });
+  expect(await harness.run(db.increment('visits', -5n))).toMatchObject({ value: -4, text: '-4' });
+  await harness.run(db.delete('log'));
+  expect(await harness.run(db.get('log'))).toBeUndefined();
+  expect(await harness.failureOf(db.append('visits', 'x').then(() => db.increment('visits')))).toBeInstanceOf(
     NotANumberError,
   );
 });
 
 test('a lost race is a ConflictError with the expected and actual versions', async () => {
-  const { bench, db } = await start();
-  const { version } = await bench.run(db.put('alice', '1'));
-  await bench.run(db.put('alice', '2', { ifVersion: version }));
-  const error = await bench.failureOf(db.put('alice', '3', { ifVersion: version }));
+  const { harness, db } = await start();
+  const { version } = await harness.run(db.put('alice', '1'));
+  await harness.run(db.put('alice', '2', { ifVersion: version }));
+  const error = await harness.failureOf(db.put('alice', '3', { ifVersion: version }));
   expect(error).toBeInstanceOf(ConflictError);
   expect(error).toMatchObject({
     code: 'FLOTILLA_CONFLICT',
@@ -77,9 +77,9 @@ test('a lost race is a ConflictError with the expected and actual versions', asy
 });
 
 test('keys and values at the limit are accepted, and invalid arguments are rejected before sending', async () => {
-  const { bench, db } = await start();
-  await bench.run(db.put('k'.repeat(1024), 'x'.repeat(1_048_576)));
-  const frames = bench.cluster.seen.length;
+  const { harness, db } = await start();
+  await harness.run(db.put('k'.repeat(1024), 'x'.repeat(1_048_576)));
+  const frames = harness.cluster.seen.length;
   const wrong: Promise<unknown>[] = [
     db.put('', 'x'),
     db.get(''),
@@ -97,31 +97,33 @@ test('keys and values at the limit are accepted, and invalid arguments are rejec
     db.admin.join({}),
     db.admin.join({ 0: ['s1'] }),
   ];
-  for (const attempt of wrong) expect(await bench.failureOf(attempt)).toBeInstanceOf(InvalidArgumentError);
-  expect(bench.cluster.seen.length).toBe(frames);
+  for (const attempt of wrong) expect(await harness.failureOf(attempt)).toBeInstanceOf(InvalidArgumentError);
+  expect(harness.cluster.seen.length).toBe(frames);
 });
 
 test('strings with lone surrogates are rejected', async () => {
-  const { bench, db } = await start();
-  await bench.run(db.put('x\u{1f600}', 'whole'));
-  expect((await bench.run(db.get('x\u{1f600}')))?.text()).toBe('whole');
+  const { harness, db } = await start();
+  await harness.run(db.put('x\u{1f600}', 'whole'));
+  expect((await harness.run(db.get('x\u{1f600}')))?.text()).toBe('whole');
   for (const attempt of [db.get('x\ud83d'), db.put('x', 'y\ude00'), db.get(`${'long '.repeat(20)}\ud83d`)]) {
-    expect((await bench.failureOf(attempt)).message).toMatch(/lone surrogate/);
+    expect((await harness.failureOf(attempt)).message).toMatch(/lone surrogate/);
   }
 });
 
 test('a misspelled or undefined condition is rejected', async () => {
-  const { bench, db } = await start();
-  const lost = { ifVersion: (await bench.run(db.get('nobody')))?.version } as { ifVersion: number };
-  expect((await bench.failureOf(db.put('nobody', 'x', lost))).message).toMatch(/ifVersion is undefined/);
+  const { harness, db } = await start();
+  const lost = { ifVersion: (await harness.run(db.get('nobody')))?.version } as { ifVersion: number };
+  expect((await harness.failureOf(db.put('nobody', 'x', lost))).message).toMatch(/ifVersion is undefined/);
   const misspelled = { ifversion: 3 } as object;
-  expect((await bench.failureOf(db.put('nobody', 'x', misspelled))).message).toMatch(/not a write option/);
-  expect(await bench.run(db.get('nobody'))).toBeUndefined();
+  expect((await harness.failureOf(db.put('nobody', 'x', misspelled))).message).toMatch(/not a write option/);
+  expect(await harness.run(db.get('nobody'))).toBeUndefined();
 });
 
 test('a scan yields records in key order and ends when the loop exits', async () => {
-  const { bench, db } = await start();
-  await bench.run(Promise.all(Array.from({ length: 300 }, (_, at) => db.put(`user:${1000 + at}`, `${at}`))));
+  const { harness, db } = await start();
+  await harness.run(
+    Promise.all(Array.from({ length: 300 }, (_, at) => db.put(`user:${1000 + at}`, `${at}`))),
+  );
   const collect = async (most: number, options = {}): Promise<string[]> => {
     const keys: string[] = [];
     for await (const record of db.scan({ prefix: 'user:', ...options })) {
@@ -130,97 +132,99 @@ test('a scan yields records in key order and ends when the loop exits', async ()
     }
     return keys;
   };
-  const all = await bench.run(collect(1000));
+  const all = await harness.run(collect(1000));
   expect(all).toEqual(Array.from({ length: 300 }, (_, at) => `user:${1000 + at}`));
-  expect(await bench.run(collect(1000, { limit: 3, reverse: true }))).toEqual(all.slice(-3).reverse());
-  expect(await bench.run(collect(2))).toEqual(all.slice(0, 2));
-  expect(await bench.run(db.deleteRange({ prefix: 'user:12' }))).toEqual({ deleted: 100 });
-  expect((await bench.run(collect(1000))).length).toBe(200);
+  expect(await harness.run(collect(1000, { limit: 3, reverse: true }))).toEqual(all.slice(-3).reverse());
+  expect(await harness.run(collect(2))).toEqual(all.slice(0, 2));
+  expect(await harness.run(db.deleteRange({ prefix: 'user:12' }))).toEqual({ deleted: 100 });
+  expect((await harness.run(collect(1000))).length).toBe(200);
 });
 
 test('getMany keeps the order of its keys', async () => {
-  const { bench, db } = await start();
-  await bench.run(Promise.all([db.put('a', '1'), db.put('c', '3')]));
-  const some = await bench.run(db.getMany(['c', 'b', 'a']));
+  const { harness, db } = await start();
+  await harness.run(Promise.all([db.put('a', '1'), db.put('c', '3')]));
+  const some = await harness.run(db.getMany(['c', 'b', 'a']));
   expect(some.map((record) => record?.text())).toEqual(['3', undefined, '1']);
-  expect(await bench.run(db.getMany([]))).toEqual([]);
+  expect(await harness.run(db.getMany([]))).toEqual([]);
 });
 
 test('an already aborted signal sends nothing, and a later abort has an unknown outcome', async () => {
-  const { bench, db } = await start();
-  await bench.run(db.put('a', '1'));
-  const frames = bench.cluster.seen.length;
+  const { harness, db } = await start();
+  await harness.run(db.put('a', '1'));
+  const frames = harness.cluster.seen.length;
   const reason = new Error('enough');
-  const early = await bench.failureOf(db.put('a', '2', { signal: AbortSignal.abort(reason) }));
+  const early = await harness.failureOf(db.put('a', '2', { signal: AbortSignal.abort(reason) }));
   expect(early).toBeInstanceOf(AbortedError);
   expect(early).toMatchObject({ outcome: 'not-applied', cause: reason });
-  expect(bench.cluster.seen.length).toBe(frames);
+  expect(harness.cluster.seen.length).toBe(frames);
 
-  for (const store of bench.cluster.stores.values()) store.script = () => 'ignore';
+  for (const store of harness.cluster.stores.values()) store.script = () => 'ignore';
   const late = new AbortController();
-  bench.time.set(50, () => late.abort(reason));
-  expect(await bench.failureOf(db.put('a', '3', { signal: late.signal }))).toMatchObject({
+  harness.time.set(50, () => late.abort(reason));
+  expect(await harness.failureOf(db.put('a', '3', { signal: late.signal }))).toMatchObject({
     code: 'FLOTILLA_ABORTED',
     outcome: 'unknown',
   });
   const scan = new AbortController();
-  bench.time.set(50, () => scan.abort(reason));
+  harness.time.set(50, () => scan.abort(reason));
   const reading = (async () => {
     for await (const record of db.scan({ signal: scan.signal })) record.text();
   })();
-  expect(await bench.failureOf(reading)).toBeInstanceOf(AbortedError);
+  expect(await harness.failureOf(reading)).toBeInstanceOf(AbortedError);
 });
 
 test('a deadline error reports the outcome of the write', async () => {
-  const { bench, db } = await start();
-  await bench.run(db.put('a', '1'));
-  for (const store of bench.cluster.stores.values()) store.script = () => 'ignore';
-  const sent = await bench.failureOf(db.put('a', '2', { timeout: 200 }));
+  const { harness, db } = await start();
+  await harness.run(db.put('a', '1'));
+  for (const store of harness.cluster.stores.values()) store.script = () => 'ignore';
+  const sent = await harness.failureOf(db.put('a', '2', { timeout: 200 }));
   expect(sent).toBeInstanceOf(DeadlineError);
   expect(sent).toMatchObject({ outcome: 'unknown', retry: 'backoff' });
-  for (const store of bench.cluster.stores.values()) {
+  for (const store of harness.cluster.stores.values()) {
     store.script = () => ({ wait: BatchStatus.overloaded, ms: 50 });
   }
-  expect(await bench.failureOf(db.put('b', '2', { timeout: 200 }))).toMatchObject({ outcome: 'not-applied' });
+  expect(await harness.failureOf(db.put('b', '2', { timeout: 200 }))).toMatchObject({
+    outcome: 'not-applied',
+  });
 });
 
 test('the retry counter excludes first attempts', async () => {
-  const { bench, db } = await start();
+  const { harness, db } = await start();
   // The first one may have to find the leader.
-  await bench.run(db.put('a', '1'));
+  await harness.run(db.put('a', '1'));
   const before = db.retries;
-  await bench.run(db.put('a', '1'));
+  await harness.run(db.put('a', '1'));
   expect(db.retries).toBe(before);
   let refusals = 3;
-  for (const store of bench.cluster.stores.values()) {
+  for (const store of harness.cluster.stores.values()) {
     store.script = () => (refusals-- > 0 ? { wait: BatchStatus.overloaded, ms: 10 } : 'serve');
   }
-  await bench.run(db.put('a', '2'));
+  await harness.run(db.put('a', '2'));
   expect(db.retries).toBe(before + 3);
 });
 
 test('an unexpected result status is a ProtocolError', async () => {
-  const { bench, db } = await start();
-  await bench.run(db.put('a', '1'));
-  for (const store of bench.cluster.stores.values())
+  const { harness, db } = await start();
+  await harness.run(db.put('a', '1'));
+  for (const store of harness.cluster.stores.values())
     store.script = () => ({ result: (out) => out.u8(Status.absent) });
-  expect(await bench.failureOf(db.put('a', '2'))).toMatchObject({ code: 'FLOTILLA_PROTOCOL' });
+  expect(await harness.failureOf(db.put('a', '2'))).toMatchObject({ code: 'FLOTILLA_PROTOCOL' });
 });
 
 test('after close everything fails with ClosedError, and nothing is left running', async () => {
-  const { bench, db } = await start();
+  const { harness, db } = await start();
   const waiting = db.put('a', '1');
   await db.close();
-  expect(await bench.failureOf(waiting)).toBeInstanceOf(ClosedError);
-  expect(await bench.failureOf(db.get('a'))).toBeInstanceOf(ClosedError);
-  bench.time.advance(60_000);
-  expect(bench.time.waiting).toBe(0);
+  expect(await harness.failureOf(waiting)).toBeInstanceOf(ClosedError);
+  expect(await harness.failureOf(db.get('a'))).toBeInstanceOf(ClosedError);
+  harness.time.advance(60_000);
+  expect(harness.time.waiting).toBe(0);
 });
 
 test('without a cluster connect rejects and names each endpoint', async () => {
-  const bench = new Bench();
-  for (const store of bench.cluster.stores.values()) store.stop();
-  const error = await bench.failureOf(bench.connect());
+  const harness = new FacadeHarness();
+  for (const store of harness.cluster.stores.values()) store.stop();
+  const error = await harness.failureOf(harness.connect());
   expect(error).toBeInstanceOf(UnavailableError);
   for (const name of ['s1.test:1', 's2.test:1', 's3.test:1']) expect(error.message).toContain(name);
 });
@@ -261,10 +265,10 @@ test('a switch over the code narrows the error', () => {
 test.each([64, 65, 512, 513, 100_000])(
   'a value of %i bytes is a plain array that shares no byte with another',
   async (bytes) => {
-    const { bench, db } = await start();
+    const { harness, db } = await start();
     const value = new Uint8Array(bytes).fill(7);
-    await bench.run(db.put('key', value));
-    const [first, second] = await bench.run(db.getMany(['key', 'key']));
+    await harness.run(db.put('key', value));
+    const [first, second] = await harness.run(db.getMany(['key', 'key']));
     first?.value.fill(0);
     second?.value.slice().fill(0);
     expect(second?.value).toStrictEqual(value);
@@ -279,39 +283,39 @@ test.each([
 ])(
   '%i gets for one group are sent in early batches, and the rest at the end of the turn',
   async (count, batches) => {
-    const { bench, db } = await start();
-    await bench.run(db.put('alice', 'hello'));
+    const { harness, db } = await start();
+    await harness.run(db.put('alice', 'hello'));
     const calls = Array.from({ length: count }, () => db.get('alice'));
-    expect(bench.network.flushes).toBe(batches.length - 1);
-    await bench.run(Promise.race(calls));
-    expect(bench.cluster.reads.map(({ head }) => head.count)).toEqual(batches);
-    const found = await bench.run(Promise.all(calls));
+    expect(harness.network.flushes).toBe(batches.length - 1);
+    await harness.run(Promise.race(calls));
+    expect(harness.cluster.reads.map(({ head }) => head.count)).toEqual(batches);
+    const found = await harness.run(Promise.all(calls));
     expect(found.map((record) => record?.text())).toEqual(calls.map(() => 'hello'));
   },
 );
 
 test('gets sent early to a former leader are served by the new leader', async () => {
-  const { bench, db } = await start();
-  await bench.run(db.put('alice', 'hello'));
-  for (const [gid, leader] of bench.cluster.leaders)
-    bench.cluster.leaders.set(gid, leader === 's1' ? 's2' : 's1');
-  const found = await bench.run(Promise.all(Array.from({ length: 300 }, () => db.get('alice'))));
+  const { harness, db } = await start();
+  await harness.run(db.put('alice', 'hello'));
+  for (const [gid, leader] of harness.cluster.leaders)
+    harness.cluster.leaders.set(gid, leader === 's1' ? 's2' : 's1');
+  const found = await harness.run(Promise.all(Array.from({ length: 300 }, () => db.get('alice'))));
   expect(new Set(found.map((record) => record?.text()))).toEqual(new Set(['hello']));
   expect(db.retries).toBeGreaterThanOrEqual(300);
 });
 
 test('puts are never sent before the end of the turn', async () => {
-  const { bench, db } = await start();
-  await bench.run(db.put('alice', 'hello'));
-  await bench.run(Promise.all(Array.from({ length: 101 }, () => db.put('alice', 'again'))));
-  expect(bench.cluster.writes.at(-1)?.commands).toHaveLength(101);
+  const { harness, db } = await start();
+  await harness.run(db.put('alice', 'hello'));
+  await harness.run(Promise.all(Array.from({ length: 101 }, () => db.put('alice', 'again'))));
+  expect(harness.cluster.writes.at(-1)?.commands).toHaveLength(101);
 });
 
 test.each(['plain', 'grüße', '\uFEFFmarked', 'x'.repeat(64), 'x'.repeat(65), '\0\x7f'])(
   'a key requested as bytes is returned as text: %j',
   async (key) => {
-    const { bench, db } = await start();
-    await bench.run(db.put(key, 'value'));
-    expect((await bench.run(db.get(new TextEncoder().encode(key))))?.key).toBe(key);
+    const { harness, db } = await start();
+    await harness.run(db.put(key, 'value'));
+    expect((await harness.run(db.get(new TextEncoder().encode(key))))?.key).toBe(key);
   },
 );

@@ -15,8 +15,8 @@ import {
   timeoutOf,
   type WriteResult,
   watchSignal,
-} from './promised.ts';
-import { told } from './telemetry.ts';
+} from './promise-operations.ts';
+import { traced } from './telemetry.ts';
 import {
   type Bytes,
   incrementOf,
@@ -65,22 +65,22 @@ export class Db implements AsyncDisposable {
 
   /** Sets the value of a key. */
   put(key: Bytes, value: Bytes, options?: WriteOptions): Promise<WriteResult> {
-    return told('put', this.#write<WriteResult>(Op.put, key, value, options));
+    return traced('put', this.#write<WriteResult>(Op.put, key, value, options));
   }
 
   /** Appends to the value. An absent key is treated as empty. */
   append(key: Bytes, value: Bytes, options?: WriteOptions): Promise<WriteResult> {
-    return told('append', this.#write<WriteResult>(Op.append, key, value, options));
+    return traced('append', this.#write<WriteResult>(Op.append, key, value, options));
   }
 
   /** Deletes a key. Succeeds if the key is absent. */
   delete(key: Bytes, options?: Omit<WriteOptions, 'ttl'>): Promise<WriteResult> {
-    return told('delete', this.#write<WriteResult>(Op.delete, key, EMPTY_BYTES, options));
+    return traced('delete', this.#write<WriteResult>(Op.delete, key, EMPTY_BYTES, options));
   }
 
   /** Adds to a decimal 64-bit integer; an absent key counts as 0. */
   increment(key: Bytes, by: number | bigint = 1, options?: WriteOptions): Promise<IncrementResult> {
-    return told('increment', this.#write<IncrementResult>(Op.increment, key, by, options));
+    return traced('increment', this.#write<IncrementResult>(Op.increment, key, by, options));
   }
 
   /** Returns the record of a key, or undefined if it is absent. */
@@ -102,7 +102,7 @@ export class Db implements AsyncDisposable {
       this.#core.submit(read);
       this.#core.sendEarly();
     });
-    return told('get', call);
+    return traced('get', call);
   }
 
   /** Returns the records in the order of `keys`. Not a snapshot: each key is read independently. */
@@ -120,7 +120,7 @@ export class Db implements AsyncDisposable {
       unwatch = watchSignal(options.signal, all);
       all.start();
     });
-    return told('getMany', call);
+    return traced('getMany', call);
   }
 
   /**
@@ -174,7 +174,7 @@ export class Db implements AsyncDisposable {
       unwatch = watchSignal(options.signal, all);
       all.start();
     });
-    return told('deleteRange', call);
+    return traced('deleteRange', call);
   }
 
   /** Closes all connections. Pending calls fail with `ClosedError`. */
@@ -198,7 +198,7 @@ export class Db implements AsyncDisposable {
       write.resolve = resolve as (result: never) => void;
       write.reject = reject;
       write.value = op === Op.increment ? incrementOf(value as number | bigint) : valueBytes(value as Bytes);
-      const timeoutMs = options === undefined ? undefined : conditions(write, options);
+      const timeoutMs = options === undefined ? undefined : applyWriteOptions(write, options);
       if (options?.signal !== undefined) write.unwatch = watchSignal(options.signal, write);
       write.deadlineMs = this.#core.deadlineMs(timeoutMs);
       this.#core.submit(write);
@@ -230,7 +230,7 @@ function checkNames(options: WriteOptions): void {
 }
 
 /** Sets flags and their fields; returns the timeout. */
-function conditions(write: PromisedWrite, options: WriteOptions): number | undefined {
+function applyWriteOptions(write: PromisedWrite, options: WriteOptions): number | undefined {
   checkNames(options);
   checkSignal(options.signal);
   if (options.ifPresent === true) {

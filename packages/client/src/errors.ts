@@ -6,7 +6,7 @@ import type { ClientFailure } from './core/index.ts';
  * whether a retry can help, and `outcome` whether a write was `not-applied` or is `unknown`.
  */
 
-interface Facts {
+interface ClientErrorOptions {
   readonly outcome?: Outcome;
   readonly retry?: Retry;
   readonly details?: ErrorDetails;
@@ -15,9 +15,9 @@ interface Facts {
 
 abstract class ClientError extends FlotillaError {
   override readonly outcome: Outcome;
-  constructor(message: string, facts: Facts = {}) {
-    super(message, facts.details ?? {}, facts.cause === undefined ? undefined : { cause: facts.cause });
-    this.outcome = facts.outcome ?? 'not-applied';
+  constructor(message: string, options: ClientErrorOptions = {}) {
+    super(message, options.details ?? {}, options.cause === undefined ? undefined : { cause: options.cause });
+    this.outcome = options.outcome ?? 'not-applied';
   }
 }
 
@@ -104,9 +104,9 @@ export class RefusedError extends ClientError {
   override readonly code = 'FLOTILLA_REFUSED';
   override readonly retry = 'never';
   readonly reason: string;
-  constructor(message: string, facts: Facts = {}) {
-    super(message, facts);
-    this.reason = typeof facts.details?.reason === 'string' ? facts.details.reason : '';
+  constructor(message: string, options: ClientErrorOptions = {}) {
+    super(message, options);
+    this.reason = typeof options.details?.reason === 'string' ? options.details.reason : '';
   }
 }
 

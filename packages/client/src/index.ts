@@ -53,7 +53,13 @@ export {
   UnsupportedError,
   ValueTooLargeError,
 } from './errors.ts';
-export type { CallOptions, IncrementResult, ReadName, ReadOptions, WriteResult } from './promised.ts';
+export type {
+  CallOptions,
+  IncrementResult,
+  ReadName,
+  ReadOptions,
+  WriteResult,
+} from './promise-operations.ts';
 export { EVENT_CHANNEL, OPERATION_CHANNEL, type OperationMessage } from './telemetry.ts';
 export { type Bytes, KeyRecord, type RangeOptions } from './values.ts';
 export type { VerifyOptions, VerifyProgress, VerifyReport, VerifyReportProblem } from './verify.ts';

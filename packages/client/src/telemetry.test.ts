@@ -1,6 +1,6 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { afterEach, expect, test } from 'vitest';
-import { OPERATION_CHANNEL, type OperationMessage, told } from './telemetry.ts';
+import { OPERATION_CHANNEL, type OperationMessage, traced } from './telemetry.ts';
 
 const messages: OperationMessage[] = [];
 const listen = (message: unknown): void => void messages.push(message as OperationMessage);
@@ -14,9 +14,9 @@ test('completed calls are published with their errors and returned unchanged', a
   subscribe(OPERATION_CHANNEL, listen);
   const lost = new Error('lost the race');
   const call = Promise.resolve(1);
-  expect(told('get', call)).toBe(call);
+  expect(traced('get', call)).toBe(call);
   await call;
-  await expect(told('put', Promise.reject(lost))).rejects.toBe(lost);
+  await expect(traced('put', Promise.reject(lost))).rejects.toBe(lost);
   expect(messages).toEqual([
     { operation: 'get', durationMs: expect.any(Number), error: undefined },
     { operation: 'put', durationMs: expect.any(Number), error: lost },
@@ -24,7 +24,7 @@ test('completed calls are published with their errors and returned unchanged', a
 });
 
 test('calls are not published without subscribers', async () => {
-  await told('get', Promise.resolve());
+  await traced('get', Promise.resolve());
   subscribe(OPERATION_CHANNEL, listen);
   expect(messages).toEqual([]);
 });

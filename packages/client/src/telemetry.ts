@@ -19,24 +19,24 @@ const operations = channel(OPERATION_CHANNEL);
 const events = channel(EVENT_CHANNEL);
 
 /** Publishes in a microtask, so that a listener may use or close the client. */
-export function tellEvent(event: ClientEvent): void {
+export function publishEvent(event: ClientEvent): void {
   if (events.hasSubscribers) queueMicrotask(() => events.publish(event));
 }
 
 /** Publishes the completion of `call`. Costs one field read if there are no subscribers. */
-export function told<T>(operation: OperationMessage['operation'], call: Promise<T>): Promise<T> {
-  if (operations.hasSubscribers) tellEnd(operation, call);
+export function traced<T>(operation: OperationMessage['operation'], call: Promise<T>): Promise<T> {
+  if (operations.hasSubscribers) publishOnSettle(operation, call);
   return call;
 }
 
-function tellEnd(operation: OperationMessage['operation'], call: Promise<unknown>): void {
-  const begunAt = performance.now();
-  const tell = (error: unknown): void => {
+function publishOnSettle(operation: OperationMessage['operation'], call: Promise<unknown>): void {
+  const startedAt = performance.now();
+  const publish = (error: unknown): void => {
     operations.publish({
       operation,
-      durationMs: performance.now() - begunAt,
+      durationMs: performance.now() - startedAt,
       error,
     } satisfies OperationMessage);
   };
-  call.then(() => tell(undefined), tell);
+  call.then(() => publish(undefined), publish);
 }

@@ -1,6 +1,6 @@
 import type { GroupStatus, VerifyProblem, VerifyStatus } from '@flotilla/wire';
 import { DeadlineError, RefusedError, UnavailableError, UnsupportedError } from './errors.ts';
-import type { CallOptions } from './promised.ts';
+import type { CallOptions } from './promise-operations.ts';
 
 export interface VerifyOptions extends CallOptions {
   /** Check only this group; 0 is the controller group. */

@@ -9,39 +9,44 @@ import {
   Writer,
   Xxh64,
 } from '@flotilla/base';
-import type { ColdCodec, StateStore } from '@flotilla/ports';
+import type { ControlCodec, StateStore } from '@flotilla/ports';
 import {
   type ClusterConfig,
   type ConfigSummary,
   clusterFormat,
   defaultPolicy,
   entryFormats,
-  foundedGroup,
   isSupportedFormat,
-  type StoreFacts,
+  newGroupRecord,
+  type StoreInfo,
 } from '@flotilla/wire';
-import { type ControllerAnswer, encodeControllerAnswer, refusal, success } from './answer.ts';
-import { AnswerTable } from './answer-table.ts';
-import { type ControllerCommand, type ControllerRequest, commandToCold, entryFormatOf } from './command.ts';
-import { decodeControllerRequest, parseControllerCommand } from './command-reader.ts';
-import { decide } from './decide.ts';
-import { type Changed, type ControllerView, changedConfig, type Decision } from './decision.ts';
+import {
+  type ControllerCommand,
+  type ControllerRequest,
+  commandToControlValue,
+  entryFormatOf,
+} from './commands/command.ts';
+import { decodeControllerRequest, parseControllerCommand } from './commands/command-reader.ts';
+import { decide } from './commands/decide.ts';
+import { type Changed, type ControllerView, changedConfig, type Decision } from './commands/decision.ts';
+import { type ControllerResponse, encodeControllerResponse, refusal, success } from './commands/response.ts';
+import { ResponseTable } from './commands/response-table.ts';
 import { type ControllerEntryHead, Row, readControllerEntryHead, rowKey } from './format.ts';
 import { ConfigHistory } from './history.ts';
-import { movesBetween } from './intents.ts';
-import type { PlannedMove } from './planner.ts';
+import { movesBetween } from './planner/intents.ts';
+import type { PlannedMove } from './planner/planner.ts';
 
 export interface ControllerGroupOptions {
   readonly store: StateStore;
   /** Prefix of all keys of this replica's state. */
   readonly prefix: Uint8Array;
-  readonly codec: ColdCodec;
+  readonly codec: ControlCodec;
 }
 
 /** The result of a dry run. */
 export interface Preview {
   /** The response that the command would get, but with the current config number. */
-  readonly answer: ControllerAnswer;
+  readonly answer: ControllerResponse;
   readonly moves: readonly PlannedMove[];
   /** The resulting config, or the current one if nothing would change. */
   readonly after: ClusterConfig;
@@ -55,7 +60,7 @@ export const EMPTY_CONFIG: ClusterConfig = {
   atMs: 0,
   shards: [],
   groups: [],
-  controller: foundedGroup(CONTROLLER_GID, 0, []),
+  controller: newGroupRecord(CONTROLLER_GID, 0, []),
   stores: [],
   policy: defaultPolicy,
   format: 1,
@@ -72,21 +77,21 @@ const META_FORMAT_OFFSET = 1;
 export class ControllerGroup {
   readonly #store: StateStore;
   readonly #prefix: Uint8Array;
-  readonly #codec: ColdCodec;
-  readonly #answers: AnswerTable;
+  readonly #codec: ControlCodec;
+  readonly #responses: ResponseTable;
   readonly #history: ConfigHistory;
   readonly #hasher = new Xxh64();
   readonly #view: ControllerView;
   #config = EMPTY_CONFIG;
   #clusterId = '';
-  #lastStamp = 0;
+  #lastTimestamp = 0;
   #lastIndex = 0;
 
   constructor(options: ControllerGroupOptions) {
     this.#store = options.store;
     this.#prefix = options.prefix;
     this.#codec = options.codec;
-    this.#answers = new AnswerTable(options.store, options.prefix);
+    this.#responses = new ResponseTable(options.store, options.prefix);
     this.#history = new ConfigHistory(options.store, options.prefix);
     const group = this;
     this.#view = {
@@ -112,7 +117,7 @@ export class ControllerGroup {
 
   /** Highest log time applied, in ms. */
   get lastStamp(): number {
-    return this.#lastStamp;
+    return this.#lastTimestamp;
   }
 
   /** Returns the current or any earlier config. */
@@ -127,21 +132,21 @@ export class ControllerGroup {
 
   /** Returns whether the request has a stored response: a success or a final refusal. */
   hasAnswered(requestId: string): boolean {
-    return this.#answers.get(requestId) !== undefined;
+    return this.#responses.get(requestId) !== undefined;
   }
 
   /** Returns the response and moves that a command would produce now, without changing state. */
   preview(command: ControllerCommand): Preview {
     let parsed: ControllerCommand;
     try {
-      parsed = parseControllerCommand(commandToCold(command), entryFormatOf(command));
+      parsed = parseControllerCommand(commandToControlValue(command), entryFormatOf(command));
     } catch (error) {
-      return { answer: unreadable(error), moves: [], after: this.#config };
+      return { answer: malformedEntry(error), moves: [], after: this.#config };
     }
     const decision = decide(this.#view, parsed);
-    const answer = this.#answerOf(decision);
+    const answer = this.#responseOf(decision);
     if (decision.kind !== 'changed') return { answer, moves: [], after: this.#config };
-    const after = changedConfig(this.#config, decision, { author: '', atMs: this.#lastStamp });
+    const after = changedConfig(this.#config, decision, { author: '', atMs: this.#lastTimestamp });
     return { answer, moves: movesBetween(this.#config, after), after };
   }
 
@@ -149,11 +154,11 @@ export class ControllerGroup {
   load(): void {
     this.#config = EMPTY_CONFIG;
     this.#clusterId = '';
-    this.#lastStamp = 0;
+    this.#lastTimestamp = 0;
     this.#lastIndex = 0;
     const bytes = this.#store.get(this.#metaKey());
     if (bytes !== undefined) this.#readMeta(new Reader(bytes));
-    this.#answers.load();
+    this.#responses.load();
     if (bytes !== undefined) this.#config = this.#history.load() ?? EMPTY_CONFIG;
   }
 
@@ -167,7 +172,7 @@ export class ControllerGroup {
         format,
       });
     }
-    this.#lastStamp = from.u53();
+    this.#lastTimestamp = from.u53();
     this.#lastIndex = from.u53();
     this.#clusterId = from.text(1024);
     from.expectEnd();
@@ -181,9 +186,9 @@ export class ControllerGroup {
   apply(index: number, entry: Uint8Array, out: Writer | undefined): void {
     assert(index > this.#lastIndex, () => `entry ${index} after entry ${this.#lastIndex}`);
     this.#lastIndex = index;
-    const answer = this.#answer(entry);
+    const answer = this.#handleEntry(entry);
     this.#writeMeta();
-    out?.raw(encodeControllerAnswer(this.#codec, answer));
+    out?.raw(encodeControllerResponse(this.#codec, answer));
   }
 
   /** No-op: commands are infrequent, so each entry writes its rows immediately. */
@@ -192,19 +197,19 @@ export class ControllerGroup {
   /** No-op: the controller defers no deletions. */
   durable(): void {}
 
-  #answer(entry: Uint8Array): ControllerAnswer {
+  #handleEntry(entry: Uint8Array): ControllerResponse {
     const request = this.#read(entry);
     if (!('command' in request)) return request;
     const { requestId, command } = request;
-    if (requestId === '') return this.#carryOut(request);
-    this.#hasher.hash(utf8Encode(JSON.stringify(command, asked)));
+    if (requestId === '') return this.#execute(request);
+    this.#hasher.hash(utf8Encode(JSON.stringify(command, omitServerFields)));
     const { high, low } = this.#hasher;
-    const earlier = this.#answers.get(requestId);
+    const earlier = this.#responses.get(requestId);
     if (earlier === undefined) {
-      const answer = this.#carryOut(request);
+      const answer = this.#execute(request);
       // Do not store a retryable refusal, because the client retries with the same ID.
       const isFinal = answer.ok || answer.retry === 'never';
-      if (isFinal) this.#answers.add(requestId, { fingerprintHigh: high, fingerprintLow: low, answer });
+      if (isFinal) this.#responses.add(requestId, { fingerprintHigh: high, fingerprintLow: low, answer });
       return answer;
     }
     if (earlier.fingerprintHigh === high && earlier.fingerprintLow === low) return earlier.answer;
@@ -215,39 +220,39 @@ export class ControllerGroup {
   }
 
   /** Decodes the request and advances log time. Returns a refusal if the entry is malformed. */
-  #read(entry: Uint8Array): ControllerRequest | ControllerAnswer {
+  #read(entry: Uint8Array): ControllerRequest | ControllerResponse {
     let head: ControllerEntryHead | undefined;
     try {
       head = readControllerEntryHead(entry);
     } catch (error) {
-      return unreadable(error);
+      return malformedEntry(error);
     }
     if (!isSupportedFormat(head.format)) {
       throw unsupportedFormat('a controller entry', head.format);
     }
-    if (head.stamp > this.#lastStamp) this.#lastStamp = head.stamp;
+    if (head.stamp > this.#lastTimestamp) this.#lastTimestamp = head.stamp;
     try {
       return decodeControllerRequest(this.#codec, head.body, head.format);
     } catch (error) {
-      return unreadable(error);
+      return malformedEntry(error);
     }
   }
 
-  #carryOut(request: ControllerRequest): ControllerAnswer {
+  #execute(request: ControllerRequest): ControllerResponse {
     const decision = decide(this.#view, request.command);
     if (decision.kind === 'changed') this.#change(decision, request.author);
-    return this.#answerOf(decision);
+    return this.#responseOf(decision);
   }
 
   /** The response carries the latest config number, which includes the change once it is applied. */
-  #answerOf(decision: Decision): ControllerAnswer {
+  #responseOf(decision: Decision): ControllerResponse {
     if (decision.kind === 'refused') return refusal(decision.code, decision.message, decision.retry);
     return success(this.#config.number, decision.kind === 'changed', decision.message);
   }
 
   #change(change: Changed, author: string): void {
     const former = this.#config;
-    this.#config = changedConfig(former, change, { author, atMs: this.#lastStamp });
+    this.#config = changedConfig(former, change, { author, atMs: this.#lastTimestamp });
     this.#history.put(former, this.#config);
     if (change.clusterId !== undefined) this.#clusterId = change.clusterId;
     if (change.former !== undefined) this.#rememberFormer(change.former);
@@ -260,7 +265,7 @@ export class ControllerGroup {
   #writeMeta(): void {
     const out = new Writer(96);
     out.u8(clusterFormat(this.#config) + META_FORMAT_OFFSET);
-    out.u53(this.#lastStamp);
+    out.u53(this.#lastTimestamp);
     out.u53(this.#lastIndex);
     out.text(this.#clusterId);
     this.#store.put(this.#metaKey(), out.finish());
@@ -275,7 +280,7 @@ export class ControllerGroup {
     return bytes === undefined ? undefined : new Reader(bytes).u53();
   }
 
-  #rememberFormer(store: StoreFacts): void {
+  #rememberFormer(store: StoreInfo): void {
     const out = new Writer(8);
     out.u53(store.addressVersion);
     this.#store.put(this.#formerKey(store.storeId, store.incarnation), out.finish());
@@ -286,12 +291,12 @@ export class ControllerGroup {
  * JSON replacer for fingerprints. Omits `loads` and `damaged`, which the server adds and which may differ on
  * a retry.
  */
-function asked(key: string, value: unknown): unknown {
+function omitServerFields(key: string, value: unknown): unknown {
   return key === 'damaged' || value instanceof Uint8Array ? undefined : value;
 }
 
 /** Turns any decoding error into a refusal. Only an invariant violation stops the replica. */
-function unreadable(error: unknown): ControllerAnswer {
+function malformedEntry(error: unknown): ControllerResponse {
   if (error instanceof InvariantError) throw error;
   const why = error instanceof Error ? error.message : String(error);
   return refusal('bad-request', `this entry is not a command of the controller: ${why}`);

@@ -48,7 +48,7 @@ export class ConfigHistory {
     const newest = whole.finish();
     this.#store.put(newestKey(this.#prefix), newest);
     const out = new Writer(256);
-    if (isWhole(config.number)) {
+    if (isStoredInFull(config.number)) {
       out.u8(Form.whole);
       out.raw(newest);
     } else {
@@ -116,6 +116,6 @@ export function storedConfig(state: StateView, prefix: Uint8Array): ClusterConfi
 }
 
 /** Whether a config is stored in full. Config 1 always is, because it has no predecessor. */
-function isWhole(number: number): boolean {
+function isStoredInFull(number: number): boolean {
   return (number - 1) % controllerLimits.configsPerCopy === 0;
 }

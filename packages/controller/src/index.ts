@@ -1,18 +1,16 @@
-export type { ControllerAnswer, ControllerRefusal, RefusalCode } from './answer.ts';
-export { decodeControllerAnswer, encodeControllerAnswer } from './answer.ts';
 export type {
+  BootstrapCommand,
   CancelReplaceCommand,
   ControllerCommand,
   ControllerRequest,
   DrainCommand,
   ForgetCommand,
-  FoundCommand,
   JoinCommand,
   LeaveCommand,
   MembersCommand,
   MoveCommand,
+  MoveControlCommand,
   MoveEnd,
-  MoveOrderCommand,
   PolicyCommand,
   RebalanceCommand,
   RegisterStoreCommand,
@@ -20,9 +18,11 @@ export type {
   ReportCommand,
   ReportedMove,
   SetFormatCommand,
-} from './command.ts';
-export { encodeControllerEntry } from './command.ts';
-export { decodeControllerRequest } from './command-reader.ts';
+} from './commands/command.ts';
+export { encodeControllerEntry } from './commands/command.ts';
+export { decodeControllerRequest } from './commands/command-reader.ts';
+export type { ControllerRefusal, ControllerResponse, RefusalCode } from './commands/response.ts';
+export { decodeControllerResponse, encodeControllerResponse } from './commands/response.ts';
 export { incarnationName, openMovesBlocker } from './commands/set-format.ts';
 export type { ControllerGroupOptions, Preview } from './controller-group.ts';
 export { ControllerGroup, EMPTY_CONFIG } from './controller-group.ts';
@@ -34,11 +34,28 @@ export {
   stampControllerEntry,
 } from './format.ts';
 export { storedConfig } from './history.ts';
-export { homeOf, movesBetween } from './intents.ts';
-export type { ShardLoad } from './loads.ts';
-export { decodeLoads, encodeLoads } from './loads.ts';
-export type { PlanInput, PlannedMove, PlanShard } from './planner.ts';
-export { plan, planInput } from './planner.ts';
-export type { Replacement } from './replacements.ts';
-export { replacementsAhead } from './replacements.ts';
+export type { Replacement } from './membership/replacements.ts';
+export { replacementsAhead } from './membership/replacements.ts';
+export { homeOf, movesBetween } from './planner/intents.ts';
+export type { ShardLoad } from './planner/loads.ts';
+export { decodeLoads, encodeLoads } from './planner/loads.ts';
+export type { PlanInput, PlannedMove, PlanShard } from './planner/planner.ts';
+export { plan, planInput } from './planner/planner.ts';
 export { controllerCheck } from './state-check.ts';
+
+// Former names, kept for compatibility.
+
+export type {
+  /** @deprecated Use `BootstrapCommand`. */
+  BootstrapCommand as FoundCommand,
+  /** @deprecated Use `MoveControlCommand`. */
+  MoveControlCommand as MoveOrderCommand,
+} from './commands/command.ts';
+export {
+  /** @deprecated Use `ControllerResponse`. */
+  type ControllerResponse as ControllerAnswer,
+  /** @deprecated Use `decodeControllerResponse`. */
+  decodeControllerResponse as decodeControllerAnswer,
+  /** @deprecated Use `encodeControllerResponse`. */
+  encodeControllerResponse as encodeControllerAnswer,
+} from './commands/response.ts';

@@ -1,12 +1,12 @@
 import { must, Prng } from '@flotilla/base';
 import type { ClusterConfig } from '@flotilla/wire';
 import { expect, test } from 'vitest';
-import type { ControllerAnswer } from './answer.ts';
-import { type ControllerCommand, encodeControllerEntry } from './command.ts';
+import { type ControllerCommand, encodeControllerEntry } from './commands/command.ts';
+import type { ControllerResponse } from './commands/response.ts';
 import { stampControllerEntry } from './format.ts';
-import { homeOf } from './intents.ts';
-import { liveGroups } from './planner.ts';
-import { ControllerBench, joinCommand } from './testing/bench.ts';
+import { homeOf } from './planner/intents.ts';
+import { liveGroups } from './planner/planner.ts';
+import { ControllerHarness, joinCommand } from './testing/harness.ts';
 import { jsonCodec } from './testing/json-codec.ts';
 
 /**
@@ -17,29 +17,29 @@ import { jsonCodec } from './testing/json-codec.ts';
 
 const SHARDS = 10;
 
-class Trio {
-  readonly replicas: readonly ControllerBench[];
+class ReplicaSet {
+  readonly replicas: readonly ControllerHarness[];
   /** Replicas that are down, and catch up from the log when they come back. */
   readonly down = new Set<number>();
   readonly #log: Uint8Array[] = [];
 
   constructor() {
-    this.replicas = [1, 2, 3].map((at) => new ControllerBench({ prefix: Uint8Array.of(at) }));
-    for (const replica of this.replicas) replica.found(SHARDS, 6);
+    this.replicas = [1, 2, 3].map((at) => new ControllerHarness({ prefix: Uint8Array.of(at) }));
+    for (const replica of this.replicas) replica.bootstrap(SHARDS, 6);
   }
 
   get config(): ClusterConfig {
     return this.#up().config;
   }
 
-  #up(): ControllerBench {
+  #up(): ControllerHarness {
     return must(
       this.replicas.find((_, at) => !this.down.has(at)),
       'one replica is up',
     );
   }
 
-  run(command: ControllerCommand, requestId = ''): ControllerAnswer {
+  run(command: ControllerCommand, requestId = ''): ControllerResponse {
     const before = this.config;
     const entry = encodeControllerEntry(jsonCodec, command, requestId, 'tester');
     stampControllerEntry(entry, 1_000_000 + this.#log.length);
@@ -50,7 +50,7 @@ class Trio {
     return must(answers[0], 'one replica is up');
   }
 
-  ok(command: ControllerCommand): ControllerAnswer & { readonly ok: true } {
+  ok(command: ControllerCommand): ControllerResponse & { readonly ok: true } {
     const answer = this.run(command);
     if (!answer.ok) throw new Error(`refused: ${answer.message}`);
     return answer;
@@ -125,27 +125,27 @@ const leave = (...gids: number[]) => ({ kind: 'leave', gids }) as const;
 const stores = 's1 s2 s3';
 
 test('two groups join, one leaves, and the last cannot leave', () => {
-  const trio = new Trio();
-  expect(trio.config.groups).toEqual([]);
-  expect(trio.config.shards.every((shard) => shard.owner === 0)).toBe(true);
-  trio.ok(joinCommand({ 1: 's3 s1 s2' }));
-  trio.settle();
-  trio.ok(joinCommand({ 2: 's4 s6 s5' }));
-  trio.settle();
-  expect(trio.config.groups.map((group) => group.replicas.map((place) => place.storeId))).toEqual([
+  const cluster = new ReplicaSet();
+  expect(cluster.config.groups).toEqual([]);
+  expect(cluster.config.shards.every((shard) => shard.owner === 0)).toBe(true);
+  cluster.ok(joinCommand({ 1: 's3 s1 s2' }));
+  cluster.settle();
+  cluster.ok(joinCommand({ 2: 's4 s6 s5' }));
+  cluster.settle();
+  expect(cluster.config.groups.map((group) => group.replicas.map((place) => place.storeId))).toEqual([
     ['s3', 's1', 's2'],
     ['s4', 's6', 's5'],
   ]);
-  expect(trio.config.shards.filter((shard) => shard.owner === 1)).toHaveLength(5);
-  trio.ok(leave(1));
-  trio.settle();
-  expect(trio.gids()).toEqual([2]);
-  expect(new Set(trio.owners())).toEqual(new Set([2]));
-  expect(trio.run(leave(2))).toMatchObject({ ok: false, code: 'no-group-left' });
+  expect(cluster.config.shards.filter((shard) => shard.owner === 1)).toHaveLength(5);
+  cluster.ok(leave(1));
+  cluster.settle();
+  expect(cluster.gids()).toEqual([2]);
+  expect(new Set(cluster.owners())).toEqual(new Set([2]));
+  expect(cluster.run(leave(2))).toMatchObject({ ok: false, code: 'no-group-left' });
 });
 
 test('all replicas have the same config history, even after downtime', () => {
-  const trio = new Trio();
+  const cluster = new ReplicaSet();
   const saved: ClusterConfig[] = [];
   const commands = [
     joinCommand({ 1: stores }),
@@ -157,51 +157,51 @@ test('all replicas have the same config history, even after downtime', () => {
   ];
   for (const [at, command] of commands.entries()) {
     const victim = at % 3;
-    trio.down.add(victim);
-    trio.ok(command);
-    trio.settle();
-    saved.push(trio.config);
-    trio.restart(victim);
+    cluster.down.add(victim);
+    cluster.ok(command);
+    cluster.settle();
+    saved.push(cluster.config);
+    cluster.restart(victim);
   }
-  for (const replica of trio.replicas) {
+  for (const replica of cluster.replicas) {
     for (const config of saved) expect(replica.group.configAt(config.number)).toEqual(config);
     expect(replica.config).toEqual(saved.at(-1));
   }
 });
 
 test('each manual move creates one config and holds until the next leave', () => {
-  const trio = new Trio();
-  trio.ok(joinCommand({ 503: stores, 504: stores }));
-  trio.settle();
+  const cluster = new ReplicaSet();
+  cluster.ok(joinCommand({ 503: stores, 504: stores }));
+  cluster.settle();
   for (let shard = 0; shard < SHARDS; shard++) {
-    const { number } = trio.config;
+    const { number } = cluster.config;
     const gid = shard < SHARDS / 2 ? 503 : 504;
-    trio.ok({ kind: 'move', shard, gid });
-    expect(trio.config.number).toBe(number + 1);
+    cluster.ok({ kind: 'move', shard, gid });
+    expect(cluster.config.number).toBe(number + 1);
   }
-  trio.settle();
-  expect(trio.owners()).toEqual([503, 503, 503, 503, 503, 504, 504, 504, 504, 504]);
-  trio.ok(leave(503));
-  trio.settle();
-  expect(new Set(trio.owners())).toEqual(new Set([504]));
+  cluster.settle();
+  expect(cluster.owners()).toEqual([503, 503, 503, 503, 503, 504, 504, 504, 504, 504]);
+  cluster.ok(leave(503));
+  cluster.settle();
+  expect(new Set(cluster.owners())).toEqual(new Set([504]));
 });
 
 test('ten concurrent clients each join two groups and remove the first', () => {
   for (let seed = 0; seed < 10; seed++) {
-    const trio = new Trio();
+    const cluster = new ReplicaSet();
     const scripts = Array.from({ length: 10 }, (_, client) => {
       const gid = 100 + client * 10;
       return [joinCommand({ [gid + 1000]: stores }), joinCommand({ [gid]: stores }), leave(gid + 1000)];
     });
-    interleave(trio, scripts, seed);
-    expect(trio.gids()).toEqual(Array.from({ length: 10 }, (_, client) => 100 + client * 10));
-    expect(new Set(trio.owners()).size).toBe(10);
+    interleave(cluster, scripts, seed);
+    expect(cluster.gids()).toEqual(Array.from({ length: 10 }, (_, client) => 100 + client * 10));
+    expect(new Set(cluster.owners()).size).toBe(10);
   }
 });
 
 test('ten concurrent clients each join three groups and remove two', () => {
   for (let seed = 0; seed < 10; seed++) {
-    const trio = new Trio();
+    const cluster = new ReplicaSet();
     const scripts = Array.from({ length: 10 }, (_, client) => {
       const gid = 1 + client;
       return [
@@ -209,14 +209,18 @@ test('ten concurrent clients each join three groups and remove two', () => {
         leave(gid + 1000, gid + 2000),
       ];
     });
-    interleave(trio, scripts, seed);
-    expect(trio.gids()).toEqual(Array.from({ length: 10 }, (_, client) => 1 + client));
-    expect(new Set(trio.owners()).size).toBe(10);
+    interleave(cluster, scripts, seed);
+    expect(cluster.gids()).toEqual(Array.from({ length: 10 }, (_, client) => 1 + client));
+    expect(new Set(cluster.owners()).size).toBe(10);
   }
 });
 
 /** Interleaves the scripts at random, duplicating some requests and finishing moves at random times. */
-function interleave(trio: Trio, scripts: readonly (readonly ControllerCommand[])[], seed: number): void {
+function interleave(
+  cluster: ReplicaSet,
+  scripts: readonly (readonly ControllerCommand[])[],
+  seed: number,
+): void {
   const random = new Prng(seed);
   const next = scripts.map(() => 0);
   const open = new Set(scripts.keys());
@@ -225,76 +229,76 @@ function interleave(trio: Trio, scripts: readonly (readonly ControllerCommand[])
     const at = next[client] as number;
     const command = must(scripts[client]?.[at], 'the script has another command');
     const requestId = `client ${client} step ${at}`;
-    const answer = trio.run(command, requestId);
+    const answer = cluster.run(command, requestId);
     expect(answer).toMatchObject({ ok: true });
     if (random.chance(0.3)) {
-      const { config } = trio;
-      expect(trio.run(command, requestId)).toEqual(answer);
-      expect(trio.config).toBe(config);
+      const { config } = cluster;
+      expect(cluster.run(command, requestId)).toEqual(answer);
+      expect(cluster.config).toBe(config);
     }
-    if (random.chance(0.4)) trio.settleSome(random);
+    if (random.chance(0.4)) cluster.settleSome(random);
     next[client] = at + 1;
     if (at + 1 === scripts[client]?.length) open.delete(client);
   }
-  trio.settle();
+  cluster.settle();
 }
 
 test('joins and leaves move no shards between the other groups', () => {
   for (const isAtOnce of [false, true]) {
-    const trio = new Trio();
+    const cluster = new ReplicaSet();
     const old = [100, 110, 120];
-    trio.ok(joinCommand(Object.fromEntries(old.map((gid) => [gid, stores]))));
-    trio.settle();
-    const before = trio.owners();
+    cluster.ok(joinCommand(Object.fromEntries(old.map((gid) => [gid, stores]))));
+    cluster.settle();
+    const before = cluster.owners();
     const fresh = Array.from({ length: 5 }, (_, at) => 201 + at);
     for (const gids of isAtOnce ? [fresh] : fresh.map((gid) => [gid])) {
-      trio.ok(joinCommand(Object.fromEntries(gids.map((gid) => [gid, stores]))));
-      trio.settle();
+      cluster.ok(joinCommand(Object.fromEntries(gids.map((gid) => [gid, stores]))));
+      cluster.settle();
     }
-    const during = trio.owners();
+    const during = cluster.owners();
     expect(new Set(during).size).toBe(8);
     for (const [shard, gid] of during.entries()) {
       if (old.includes(gid)) expect(gid).toBe(before[shard]);
     }
     for (const gids of isAtOnce ? [fresh] : fresh.map((gid) => [gid])) {
-      trio.ok(leave(...gids));
-      trio.settle();
+      cluster.ok(leave(...gids));
+      cluster.settle();
     }
-    for (const [shard, gid] of trio.owners().entries()) {
+    for (const [shard, gid] of cluster.owners().entries()) {
       const former = during[shard] as number;
       if (old.includes(former)) expect(gid).toBe(former);
     }
-    expect(trio.gids()).toEqual(old);
+    expect(cluster.gids()).toEqual(old);
   }
 });
 
 test('two groups join in one command and leave in one command', () => {
-  const trio = new Trio();
-  trio.ok(joinCommand({ 1: stores, 2: 's4 s5 s6' }));
-  trio.settle();
-  trio.ok(joinCommand({ 3: stores, 4: stores }));
-  trio.settle();
-  expect(new Set(trio.owners())).toEqual(new Set([1, 2, 3, 4]));
-  trio.ok(leave(1, 3));
-  trio.settle();
-  expect(trio.gids()).toEqual([2, 4]);
-  expect(trio.owners().filter((gid) => gid === 2)).toHaveLength(5);
+  const cluster = new ReplicaSet();
+  cluster.ok(joinCommand({ 1: stores, 2: 's4 s5 s6' }));
+  cluster.settle();
+  cluster.ok(joinCommand({ 3: stores, 4: stores }));
+  cluster.settle();
+  expect(new Set(cluster.owners())).toEqual(new Set([1, 2, 3, 4]));
+  cluster.ok(leave(1, 3));
+  cluster.settle();
+  expect(cluster.gids()).toEqual([2, 4]);
+  expect(cluster.owners().filter((gid) => gid === 2)).toHaveLength(5);
 });
 
 test('every sequence of joins and leaves of random sets moves exactly the computed minimum', () => {
   for (let seed = 0; seed < 20; seed++) {
     const random = new Prng(seed);
-    const trio = new Trio();
+    const cluster = new ReplicaSet();
     for (let step = 0; step < 25; step++) {
       const gids = [...new Set(Array.from({ length: 1 + random.below(3) }, () => 1 + random.below(13)))];
-      const known = gids.filter((gid) => trio.gids().includes(gid));
-      if (random.chance(0.5)) trio.ok(joinCommand(Object.fromEntries(gids.map((gid) => [gid, stores]))));
-      else if (known.length > 0) trio.run(leave(...known));
-      if (random.chance(0.6)) trio.settleSome(random);
+      const known = gids.filter((gid) => cluster.gids().includes(gid));
+      if (random.chance(0.5)) cluster.ok(joinCommand(Object.fromEntries(gids.map((gid) => [gid, stores]))));
+      else if (known.length > 0) cluster.run(leave(...known));
+      if (random.chance(0.6)) cluster.settleSome(random);
     }
-    trio.settle();
-    const live = liveGroups(trio.config);
-    expect(trio.gids()).toEqual(live);
-    for (const owner of trio.owners()) expect(live.length === 0 ? [0] : live).toContain(owner);
+    cluster.settle();
+    const live = liveGroups(cluster.config);
+    expect(cluster.gids()).toEqual(live);
+    for (const owner of cluster.owners()) expect(live.length === 0 ? [0] : live).toContain(owner);
   }
 });

@@ -1,49 +1,49 @@
 import type { StoreId } from '@flotilla/base';
-import { neverRare, type PeerIdentity } from '@flotilla/ports';
-import { AppendPacer } from './append-pacer.ts';
-import { Applier } from './applier.ts';
-import { Arrivals } from './arrivals.ts';
-import { Committer } from './committer.ts';
-import { Departures } from './departures.ts';
+import { noFailpoints, type PeerIdentity } from '@flotilla/ports';
+import { FreeSpace } from './disk/free-space.ts';
 import { DiskMonitor } from './disk/monitor.ts';
-import { DiskRoom } from './disk-room.ts';
-import { Failover } from './failover.ts';
-import { collectStats, type HostFigures } from './figures.ts';
-import { LeadershipTransfer } from './hand-away.ts';
 import type { HostOptions, HostPorts } from './host-ports.ts';
+import { Failover } from './leadership/failover.ts';
 import { LeaderPlacement } from './leadership/placement.ts';
 import { LeadershipTracker } from './leadership/tracker.ts';
-import { Rounds } from './lease.ts';
+import { LeadershipTransfer } from './leadership/transfer.ts';
+import { Applier } from './loop/applier.ts';
+import { Committer } from './loop/committer.ts';
 import { ReadyProcessor } from './loop/ready-processor.ts';
 import { TurnScheduler } from './loop/scheduler.ts';
+import { StallGuard } from './loop/stall-guard.ts';
 import { Ticker } from './loop/ticker.ts';
 import { Turn } from './loop/turn.ts';
-import { Mail } from './mail.ts';
+import { FrameDispatcher } from './messaging/frame-dispatcher.ts';
+import { InboundMessages } from './messaging/inbound.ts';
+import { OutboundMessages } from './messaging/outbound.ts';
+import { Outbox } from './messaging/outbox.ts';
 import { PeerEvents } from './messaging/peer-events.ts';
-import { Outbox } from './outbox.ts';
-import { Quiescence } from './quiescence.ts';
-import { ReadDesk } from './read-desk.ts';
-import { LeaseReader } from './reads.ts';
+import { Rounds } from './read/lease.ts';
+import { LeaseReader } from './read/lease-reader.ts';
+import { ReadScheduler } from './read/read-scheduler.ts';
 import { ReplicaLifecycle } from './replica/lifecycle.ts';
+import { ReplicaRegistry } from './replica/registry.ts';
 import { ReplicaRunner } from './replica/runner.ts';
+import { StateObserver } from './replica/state-observer.ts';
+import { AppendPacer } from './replication/append-pacer.ts';
 import { Proposer } from './replication/proposer.ts';
+import { Quiescence } from './replication/quiescence.ts';
 import { GroupWaker } from './replication/waker.ts';
-import { ReplicaShelf } from './shelf.ts';
 import { SnapshotInstaller } from './snapshot/installer.ts';
-import { SnapshotReceiver } from './snapshot-receiver.ts';
-import { SnapshotSender } from './snapshot-sender.ts';
-import { StallGuard } from './stall-guard.ts';
+import { SnapshotReceiver } from './snapshot/receiver.ts';
+import { SnapshotSender } from './snapshot/sender.ts';
+import { collectStats, type HostStats } from './stats.ts';
 import type { HostTuning } from './tuning.ts';
-import { Witness } from './witness.ts';
 
 /** The components that `Host` delegates to. */
 export interface HostComponents {
   readonly scheduler: TurnScheduler;
   readonly runner: ReplicaRunner;
-  readonly registry: ReplicaShelf;
+  readonly registry: ReplicaRegistry;
   readonly lifecycle: ReplicaLifecycle;
   readonly proposer: Proposer;
-  readonly reads: ReadDesk;
+  readonly reads: ReadScheduler;
   readonly stalls: StallGuard;
   readonly waker: GroupWaker;
   readonly transfers: LeadershipTransfer;
@@ -52,12 +52,23 @@ export interface HostComponents {
   readonly peers: ReadonlyMap<StoreId, PeerIdentity>;
   readonly start: () => void;
   readonly stop: () => void;
-  readonly stats: () => HostFigures;
+  readonly stats: () => HostStats;
 }
 
 /** Constructs and connects the components of a host. A component reaches a later one only through a callback. */
 export function assembleHost(ports: HostPorts, options: HostOptions, tuning: HostTuning): HostComponents {
-  const { clock, timers, random, hasher, logStore, stateStore, links, disk, log, rare = neverRare } = ports;
+  const {
+    clock,
+    timers,
+    random,
+    hasher,
+    logStore,
+    stateStore,
+    links,
+    disk,
+    log,
+    rare = noFailpoints,
+  } = ports;
   const now = (): number => clock.monoMs();
   const peers = new Map<StoreId, PeerIdentity>();
 
@@ -77,7 +88,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
 
   // Replicas and their storage
   const pacer = new AppendPacer(links, tuning, act, now, rare);
-  const registry = new ReplicaShelf(ports, options, tuning, pacer, fatal);
+  const registry = new ReplicaRegistry(ports, options, tuning, pacer, fatal);
   const stateCommitFailed = (cause: Error): void => fatal('a commit of the state failed', cause);
   const committer: Committer = new Committer({
     logStore,
@@ -103,7 +114,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     now,
     rare,
   });
-  const space = new DiskRoom(disk, links, tuning, now);
+  const space = new FreeSpace(disk, links, tuning, now);
   const disks = new DiskMonitor({ space, committer, applier, links, log, tuning, now });
 
   // Reads
@@ -113,18 +124,18 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     return stalls.barrier;
   };
   const reader = new LeaseReader({ tuning, now, observe, guard, rare });
-  const reads = new ReadDesk(reader, tuning, rare);
+  const reads = new ReadScheduler(reader, tuning, rare);
 
   // Inbound Raft messages
   const rounds = new Rounds();
   const failover = new Failover({ timers, random, tuning, now, act, rare });
   const quiescence = new Quiescence(links, tuning, rare);
-  const inbound = new Arrivals({
+  const inbound = new InboundMessages({
     clock,
     disk,
     spares: options.spares,
     links,
-    shelf: registry,
+    registry: registry,
     failover,
     tuning,
     rounds,
@@ -141,7 +152,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     ...streaming,
     disk,
     find: (offer, storeId) => {
-      const replica = inbound.hearing(offer.group, offer.from, storeId);
+      const replica = inbound.recipientOf(offer.group, offer.from, storeId);
       return replica?.raftId === offer.to ? replica : undefined;
     },
     complete: (replica, message) => installer.offer(replica, message),
@@ -152,12 +163,12 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
 
   // Replication
   const outbox = new Outbox(links, rounds, tuning.frameBytes, now, rare);
-  const outbound = new Departures(outbox, sender, reader, pacer, rare);
+  const outbound = new OutboundMessages(outbox, sender, reader, pacer, rare);
   const waker = new GroupWaker({ scheduler, registry, quiescence, outbound });
   const proposer = new Proposer({ scheduler, registry, applier, space, waker, tuning, rare });
 
   // Leadership
-  const observer = new Witness(clock);
+  const observer = new StateObserver(clock);
   const leadership = new LeadershipTracker({
     sender,
     log,
@@ -178,10 +189,10 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
   });
 
   // The loop and the events that drive it
-  const dispatcher = new Mail({
+  const dispatcher = new FrameDispatcher({
     bytesMax: tuning.inboxBytesMax,
     log,
-    arrivals: inbound,
+    inbound: inbound,
     receiver,
     sender,
     onFrame: options.onFrame,
@@ -279,7 +290,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     options.onFatal(cause === undefined ? what : `${what}: ${cause.message}`, 70);
   }
 
-  function stats(): HostFigures {
+  function stats(): HostStats {
     return collectStats(
       { observer, committer, applier, reads, dispatcher, sender, receiver, installer, registry, disks },
       now(),

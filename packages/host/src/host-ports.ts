@@ -2,18 +2,18 @@ import type { Entry, GroupName, StoreId } from '@flotilla/base';
 import type {
   Clock,
   DiskSpace,
+  Failpoints,
   Hasher,
   Lane,
   LogSink,
   LogStore,
   PeerLinks,
   Random,
-  RareBranches,
   StateStore,
   Timers,
 } from '@flotilla/ports';
-import type { MachineFactory } from './machine.ts';
-import type { Replica } from './replica.ts';
+import type { Replica } from './replica/replica.ts';
+import type { MachineFactory } from './replica/state-machine.ts';
 import type { HostTuning } from './tuning.ts';
 
 /** The host's interfaces to its environment. */
@@ -27,7 +27,7 @@ export interface HostPorts {
   readonly links: PeerLinks;
   readonly disk: DiskSpace;
   readonly log: LogSink;
-  readonly rare?: RareBranches | undefined;
+  readonly rare?: Failpoints | undefined;
 }
 
 export interface HostOptions {

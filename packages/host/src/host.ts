@@ -3,12 +3,12 @@ import type { Clock, PeerIdentity } from '@flotilla/ports';
 import type { ConfChange } from '@flotilla/raft';
 import type { ReplicaPlace } from '@flotilla/wire';
 import { assembleHost, type HostComponents } from './assemble.ts';
-import type { HostFigures } from './figures.ts';
 import type { HostOptions, HostPorts } from './host-ports.ts';
 import type { LastResort, LeaderPlacement } from './leadership/placement.ts';
-import type { Proposal, ReadBatch } from './machine.ts';
-import type { Replica } from './replica.ts';
-import type { ReplicaWatch, UnopenedReplica } from './shelf.ts';
+import type { ReplicaWatch, UnopenedReplica } from './replica/registry.ts';
+import type { Replica } from './replica/replica.ts';
+import type { Proposal, ReadBatch } from './replica/state-machine.ts';
+import type { HostStats } from './stats.ts';
 import { checkTuning, hostTuning } from './tuning.ts';
 
 /** Runs all replicas of one store in one loop. This class is the public facade; `Turn` describes the loop. */
@@ -60,7 +60,7 @@ export class Host {
   }
 
   /** Returns the current stats. */
-  figures(): HostFigures {
+  figures(): HostStats {
     return this.#components.stats();
   }
 

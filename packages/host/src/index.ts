@@ -1,15 +1,29 @@
-export { isWaitingForUpgrade } from './faults.ts';
-export type { HostFigures } from './figures.ts';
 export { Host } from './host.ts';
 export type { HostOptions, HostPorts } from './host-ports.ts';
-export { generationPrefix, groupPrefix, machinePrefix, metaKey } from './layout.ts';
-export type { GroupMachine, MachineFactory, Proposal, ReadBatch, Refusal, Shortage } from './machine.ts';
-export { shortages } from './machine.ts';
-export type { ChangeNote, MembershipState } from './membership.ts';
-export { encodeChangeNote, settlingChange } from './membership.ts';
-export { Replica } from './replica.ts';
-export type { ReplicaWatch } from './shelf.ts';
-export type { StoredReplica } from './stored-replicas.ts';
-export { storedReplicas } from './stored-replicas.ts';
+export { isWaitingForUpgrade } from './replica/faults.ts';
+export { generationPrefix, groupPrefix, machinePrefix, metaKey } from './replica/layout.ts';
+export type { ChangeNote, MembershipState } from './replica/membership.ts';
+export { encodeChangeNote, settlingChange } from './replica/membership.ts';
+export type { ReplicaWatch } from './replica/registry.ts';
+export { Replica } from './replica/replica.ts';
+export type {
+  GroupMachine,
+  MachineFactory,
+  Proposal,
+  ReadBatch,
+  Refusal,
+  Shortage,
+} from './replica/state-machine.ts';
+export { shortages } from './replica/state-machine.ts';
+export type { StoredReplica } from './replica/stored-replicas.ts';
+export { storedReplicas } from './replica/stored-replicas.ts';
+export type { HostStats } from './stats.ts';
 export type { HostTuning } from './tuning.ts';
 export { checkTuning, hostTuning, wanTuning } from './tuning.ts';
+
+// Former names, kept for compatibility.
+
+export type {
+  /** @deprecated Use `HostStats`. */
+  HostStats as HostFigures,
+} from './stats.ts';

@@ -2,6 +2,7 @@ import { assert, DecodeError, NewerFormatError, Reader, unreachable, Writer } fr
 import type { Hasher, StateStore } from '@flotilla/ports';
 import {
   beginEntry,
+  type CopyRequestBody,
   ENTRY_FORMAT,
   EntryBody,
   type EntryHead,
@@ -10,7 +11,6 @@ import {
   limits,
   MoveAnswer,
   type MoveEntry,
-  type MoveQuestion,
   type MoveReply,
   MoveStep,
   type Read,
@@ -25,25 +25,25 @@ import {
   writeRefused,
   writeTimeBody,
 } from '@flotilla/wire';
-import { BatchApplier, noSuchShard, writeNotHere } from './batch.ts';
-import { isWalkable } from './batch-walk.ts';
-import { ChangeIndex } from './change-index.ts';
-import { CopyReader } from './copy-reader.ts';
-import { Executor } from './executor.ts';
-import { getU53, setU53 } from './fields.ts';
-import { GROUP_SHARD, GroupKind, headEnd, KeySpace } from './keys.ts';
-import { MoveApplier } from './move-applier.ts';
-import { MoveSource } from './move-source.ts';
-import { MoveTarget } from './move-target.ts';
-import { Purge } from './purge.ts';
-import { RecordTable } from './record-table.ts';
-import { SessionTable } from './session-table.ts';
-import { type Shard, ShardState } from './shard.ts';
-import { answerRead } from './shard-reads.ts';
-import { readShard, writeShard } from './shard-record.ts';
-import { isKnown, type ShardLoad, type ShardStatus, statusOf } from './shard-status.ts';
-import { ShardTable } from './shard-table.ts';
-import { countDue, findNextDue, removeDue } from './upkeep.ts';
+import { BatchApplier, noSuchShard, writeNotServing } from './commands/batch.ts';
+import { isWellFormedBatch } from './commands/batch-validation.ts';
+import { Executor } from './commands/executor.ts';
+import { executeRead } from './commands/shard-reads.ts';
+import { MoveApplier } from './moves/applier.ts';
+import { ChangeIndex } from './moves/change-index.ts';
+import { CopyReader } from './moves/copy-reader.ts';
+import { Purge } from './moves/purge.ts';
+import { MoveSource } from './moves/source.ts';
+import { MoveTarget } from './moves/target.ts';
+import { countExpired, findNextDue, removeExpired } from './records/expiry.ts';
+import { getU53, setU53 } from './records/fields.ts';
+import { GROUP_SHARD, GroupKind, KeySpace, kindPrefixEnd } from './records/keys.ts';
+import { RecordTable } from './records/record-table.ts';
+import { SessionTable } from './sessions/session-table.ts';
+import { type Shard, ShardState } from './shards/shard.ts';
+import { readShard, writeShard } from './shards/shard-record.ts';
+import { isKnown, type ShardLoad, type ShardStatus, statusOf } from './shards/shard-status.ts';
+import { ShardTable } from './shards/shard-table.ts';
 
 /**
  * The deterministic state machine of a data group. Results depend only on the entry, the stored state and the
@@ -124,12 +124,12 @@ export class DataGroup {
   readonly #groupKey: Uint8Array;
   readonly #shardHead: Uint8Array;
   readonly #writer: Writer = new Writer(256);
-  #lastStamp = 0;
-  #storedStamp = 0;
+  #lastTimestamp = 0;
+  #storedTimestamp = 0;
   #format: number = ENTRY_FORMAT;
   #storedFormat: number = ENTRY_FORMAT;
   /** First shard of the next time entry. Rotates so that busy shards cannot starve the others. */
-  #upkeepAt = 0;
+  #nextExpiryShard = 0;
 
   constructor(options: DataGroupOptions) {
     assert(
@@ -160,8 +160,8 @@ export class DataGroup {
   load(): void {
     this.#shards.clear();
     this.#sessions.clear();
-    this.#lastStamp = 0;
-    this.#storedStamp = 0;
+    this.#lastTimestamp = 0;
+    this.#storedTimestamp = 0;
     this.#format = ENTRY_FORMAT;
     this.#storedFormat = ENTRY_FORMAT;
     const group = this.#store.get(this.#groupKey);
@@ -175,17 +175,17 @@ export class DataGroup {
       }
       this.#format = format;
       this.#storedFormat = format;
-      this.#lastStamp = getU53(group, 1);
-      this.#storedStamp = this.#lastStamp;
+      this.#lastTimestamp = getU53(group, 1);
+      this.#storedTimestamp = this.#lastTimestamp;
     }
     const head = this.#shardHead;
-    this.#store.scan(head, headEnd(head), (key, value) => {
+    this.#store.scan(head, kindPrefixEnd(head), (key, value) => {
       const number = (key[head.length] as number) * 256 + (key[head.length + 1] as number);
       assert(
         number < this.#shards.shardCount,
         () => `stored shard ${number} is out of range for ${this.#shards.shardCount} shards`,
       );
-      readShard(value, this.#shards.make(number));
+      readShard(value, this.#shards.getOrCreate(number));
       return true;
     });
     for (const shard of this.#shards.known) {
@@ -201,12 +201,12 @@ export class DataGroup {
 
   /** Highest log time applied. */
   get lastStamp(): number {
-    return this.#lastStamp;
+    return this.#lastTimestamp;
   }
 
   /** Highest log time of the group or any shard. A shard may come from a group whose log time is ahead. */
   get newestTime(): number {
-    let newest = this.#lastStamp;
+    let newest = this.#lastTimestamp;
     for (const { timeFloor } of this.#shards.known) if (timeFloor > newest) newest = timeFloor;
     return newest;
   }
@@ -225,7 +225,7 @@ export class DataGroup {
         { index, format },
       );
     }
-    const head = decoded(() => readEntryHead(entry));
+    const head = tryDecode(() => readEntryHead(entry));
     if (head === undefined) return;
     const kind = entryBodyOf(head);
     if (kind === undefined || (format > this.#format && kind !== EntryBody.upgrade)) {
@@ -252,20 +252,20 @@ export class DataGroup {
   }
 
   #advance(head: EntryHead): void {
-    if (head.stamp > this.#lastStamp) this.#lastStamp = head.stamp;
+    if (head.stamp > this.#lastTimestamp) this.#lastTimestamp = head.stamp;
   }
 
   #applyBatch(entry: Uint8Array, head: EntryHead, out: Writer | undefined): void {
-    if (!isWalkable(entry, head.bodyAt, head.count)) {
+    if (!isWellFormedBatch(entry, head.bodyAt, head.count)) {
       refuseAll(head.count, out);
       return;
     }
     this.#advance(head);
-    this.#batches.apply(entry, head, this.#lastStamp, out);
+    this.#batches.apply(entry, head, this.#lastTimestamp, out);
   }
 
   #applyTime(entry: Uint8Array, head: EntryHead): void {
-    const shares = decoded(() => readTimeBody(new Reader(entry, head.bodyAt)));
+    const shares = tryDecode(() => readTimeBody(new Reader(entry, head.bodyAt)));
     if (shares === undefined) return;
     this.#advance(head);
     this.#sessions.flush();
@@ -274,7 +274,7 @@ export class DataGroup {
       const shard = this.#shards.get(share.shard);
       if (shard?.state !== ShardState.serving) continue;
       const now = this.#now(shard);
-      left -= removeDue(
+      left -= removeExpired(
         this.#store,
         this.#records,
         this.#sessions,
@@ -289,7 +289,7 @@ export class DataGroup {
   }
 
   #applyMove(index: number, entry: Uint8Array, head: EntryHead, out: Writer | undefined): void {
-    const step = decoded(() => {
+    const step = tryDecode(() => {
       const from = new Reader(entry, head.bodyAt);
       const read = readMoveEntry(from);
       from.expectEnd();
@@ -300,7 +300,7 @@ export class DataGroup {
       return;
     }
     this.#advance(head);
-    const outcome = this.#moves.apply(index, step, this.#lastStamp, out !== undefined);
+    const outcome = this.#moves.apply(index, step, this.#lastTimestamp, out !== undefined);
     if (out !== undefined) writeMoveOutcome(out, outcome);
   }
 
@@ -308,7 +308,7 @@ export class DataGroup {
    * Returns the shard's log time, which never decreases, even after a move to a group whose time is behind.
    */
   #now(shard: Shard): number {
-    return Math.max(shard.timeFloor, this.#lastStamp);
+    return Math.max(shard.timeFloor, this.#lastTimestamp);
   }
 
   /**
@@ -323,9 +323,9 @@ export class DataGroup {
   }
 
   /** Handles a request from a move's target, using this replica's applied state. */
-  answer(question: MoveQuestion): MoveReply {
+  answer(request: CopyRequestBody): MoveReply {
     this.#sessions.flush();
-    return this.#moves.answer(question);
+    return this.#moves.answer(request);
   }
 
   /** Writes the state that `apply` buffered in memory. Called before the storage transaction ends. */
@@ -339,13 +339,13 @@ export class DataGroup {
       this.#store.put(shard.key, writer.finish());
       shard.dirty = false;
     }
-    if (this.#storedStamp === this.#lastStamp && this.#storedFormat === this.#format) return;
+    if (this.#storedTimestamp === this.#lastTimestamp && this.#storedFormat === this.#format) return;
     const group = new Uint8Array(GROUP_BYTES);
     group[0] = this.#format;
-    setU53(group, 1, this.#lastStamp);
+    setU53(group, 1, this.#lastTimestamp);
     this.#store.put(this.#groupKey, group);
     this.#storedFormat = this.#format;
-    this.#storedStamp = this.#lastStamp;
+    this.#storedTimestamp = this.#lastTimestamp;
   }
 
   /** Total size of the expired records looked up. The size of a get response does not reflect this work. */
@@ -359,10 +359,10 @@ export class DataGroup {
     if (read.shard >= this.#shards.shardCount) {
       writeRefused(out, noSuchShard(read.shard, this.#shards.shardCount));
     } else if (shard?.state !== ShardState.serving || shard.epoch !== read.epoch) {
-      writeNotHere(out, this.#gid, shard);
+      writeNotServing(out, this.#gid, shard);
     } else {
       const before = out.length;
-      answerRead(this.#store, this.#records, shard, read, this.#now(shard), out);
+      executeRead(this.#store, this.#records, shard, read, this.#now(shard), out);
       shard.operations++;
       shard.trafficBytes += read.key.length + out.length - before;
     }
@@ -386,12 +386,12 @@ export class DataGroup {
     const shares: TimeShare[] = [];
     let left: number = limits.timeEntryItems;
     const { known } = this.#shards;
-    const first = known.findIndex((shard) => shard.number >= this.#upkeepAt);
+    const first = known.findIndex((shard) => shard.number >= this.#nextExpiryShard);
     for (let turn = 0; turn < known.length && left > 0; turn++) {
       const shard = known[(Math.max(first, 0) + turn) % known.length] as Shard;
       const now = Math.max(stamp, this.#now(shard));
       if (shard.state !== ShardState.serving || shard.nextDue > now) continue;
-      const items = countDue(this.#store, shard, now, left);
+      const items = countExpired(this.#store, shard, now, left);
       // `nextDue` was stale: the record has since been deleted or lost its expiry.
       if (items === 0) findNextDue(this.#store, shard, shard.nextDue);
       else shares.push({ shard: shard.number, items });
@@ -399,7 +399,7 @@ export class DataGroup {
     }
     if (shares[0] === undefined) return undefined;
     // Only the first shard is guaranteed progress: large records may exhaust the entry's byte budget.
-    this.#upkeepAt = shares[0].shard + 1;
+    this.#nextExpiryShard = shares[0].shard + 1;
     return timeEntry(shares, stamp);
   }
 
@@ -427,7 +427,7 @@ export class DataGroup {
   /** Writes the log time and all shard records, which include their digests. Equal on all replicas at equal indexes. */
   writeSummary(out: Writer): void {
     this.#sessions.flush();
-    out.u53(this.#lastStamp);
+    out.u53(this.#lastTimestamp);
     for (const shard of this.#shards.known) {
       if (!isKnown(shard)) continue;
       out.u16(shard.number);
@@ -445,7 +445,7 @@ export class DataGroup {
 }
 
 /** Returns the result of `read`, or undefined on a decode error. */
-function decoded<T>(read: () => T): T | undefined {
+function tryDecode<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch (error) {

@@ -1,10 +1,10 @@
 import { hexEncode, Prng, Writer, Xxh64 } from '@flotilla/base';
 import { MoveStep, sessionLimits } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
+import { prepareBatch } from './commands/prepare.ts';
 import { DataGroup, moveEntry } from './data-group.ts';
-import { DigestSum } from './digest.ts';
-import { Kind } from './keys.ts';
-import { prepareBatch } from './prepare.ts';
+import { DigestSum } from './records/digest.ts';
+import { Kind } from './records/keys.ts';
 import { MemoryStore } from './testing/memory-store.ts';
 import { bytes, Rig } from './testing/rig.ts';
 import { encode, Workload } from './testing/workload.ts';
@@ -108,8 +108,8 @@ function* logOf(seed: number, leader: Replica): Generator<Uint8Array> {
     if (random.chance(0.3)) now += random.below(3000);
     if (random.chance(0.01)) now += sessionLimits.life / 2;
     if (random.chance(0.1)) {
-      const upkeep = leader.group.timeEntry(now);
-      if (upkeep !== undefined) yield upkeep;
+      const expiryEntry = leader.group.timeEntry(now);
+      if (expiryEntry !== undefined) yield expiryEntry;
     }
     if (random.chance(0.02)) yield new Uint8Array(0);
     if (random.chance(0.02)) yield entry.slice(0, 12 + random.below(entry.length - 12));
@@ -127,12 +127,12 @@ describe('replicas of one group', () => {
       // A tiny cache forces rows to be written and reread constantly.
       const small = replica('small', 1);
       const all = [steady, restarted, moved, small];
-      const answers = new Map(all.map((one) => [one, new Writer(1024)]));
+      const results = new Map(all.map((one) => [one, new Writer(1024)]));
       let index = 0;
       for (const entry of logOf(seed, steady)) {
         index++;
         for (const one of all) {
-          const out = answers.get(one) as Writer;
+          const out = results.get(one) as Writer;
           out.reset();
           // Only some replicas have a waiting client.
           one.group.apply(index, entry.slice(), one === steady || random.chance(0.5) ? out : undefined);
@@ -142,9 +142,9 @@ describe('replicas of one group', () => {
         if (random.chance(0.02)) reinstall(moved, bytes(`snapshot-${index}-`));
         if (random.chance(0.2)) small.group.flush();
         for (const one of all) {
-          const out = answers.get(one) as Writer;
+          const out = results.get(one) as Writer;
           if (out.length > 0)
-            expect(hexEncode(out.finish())).toBe(hexEncode((answers.get(steady) as Writer).finish()));
+            expect(hexEncode(out.finish())).toBe(hexEncode((results.get(steady) as Writer).finish()));
         }
         if (index % 100 !== 0) continue;
         const expected = dump(steady);

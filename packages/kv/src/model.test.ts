@@ -42,7 +42,7 @@ class Comparison {
     return this.shard(one.shard).run(one, sent.session, sent.floor, this.rig.now);
   }
 
-  keepUp(): void {
+  runExpiry(): void {
     const entry = this.rig.group.timeEntry(this.rig.now);
     if (entry === undefined) return;
     const shares = readTimeBody(new Reader(entry, readEntryHead(entry).bodyAt));
@@ -83,7 +83,7 @@ test.each([1, 2, 3, 4, 5, 6])('a group matches the reference model (seed %i)', (
     comparison.apply(workload.batch(comparison.rig.now));
     if (random.chance(0.3)) comparison.rig.now += random.below(2000);
     if (random.chance(0.005)) comparison.rig.now += sessionLimits.life / 2;
-    if (random.chance(0.05)) comparison.keepUp();
+    if (random.chance(0.05)) comparison.runExpiry();
     if (random.chance(0.05)) comparison.rig.restart();
     if (step % 50 === 0) comparison.compare();
   }

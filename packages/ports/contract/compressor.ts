@@ -21,8 +21,8 @@ export function compressorContract(name: string, make: () => Compressor): void {
 
     test('returns plain arrays whose slice is a copy', () => {
       const compressor = make();
-      const packed = compressor.compress(repetitive, 1);
-      for (const bytes of [packed, compressor.decompress(packed, repetitive.length)]) {
+      const compressed = compressor.compress(repetitive, 1);
+      for (const bytes of [compressed, compressor.decompress(compressed, repetitive.length)]) {
         expect(bytes.slice(0, 4).buffer.byteLength).toBe(4);
       }
     });
@@ -33,20 +33,20 @@ export function compressorContract(name: string, make: () => Compressor): void {
 
     test('rejects input that does not decompress to the declared length', () => {
       const compressor = make();
-      const packed = compressor.compress(repetitive, 1);
+      const compressed = compressor.compress(repetitive, 1);
       for (const length of [0, 1, repetitive.length - 1, repetitive.length + 1]) {
-        expect(() => compressor.decompress(packed, length)).toThrow(DecodeError);
+        expect(() => compressor.decompress(compressed, length)).toThrow(DecodeError);
       }
     });
 
     test('corrupt input yields a decode error or output of the declared length', () => {
       const compressor = make();
-      const packed = compressor.compress(repetitive, 1);
-      for (let at = 0; at < packed.length; at++) {
-        const damaged = packed.slice();
-        damaged[at] = (damaged[at] as number) ^ 0x41;
+      const compressed = compressor.compress(repetitive, 1);
+      for (let at = 0; at < compressed.length; at++) {
+        const corrupt = compressed.slice();
+        corrupt[at] = (corrupt[at] as number) ^ 0x41;
         try {
-          expect(compressor.decompress(damaged, repetitive.length).length).toBe(repetitive.length);
+          expect(compressor.decompress(corrupt, repetitive.length).length).toBe(repetitive.length);
         } catch (cause) {
           expect(cause).toBeInstanceOf(DecodeError);
         }

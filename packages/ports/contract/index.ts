@@ -1,8 +1,23 @@
-export { coldCodecContract } from './cold-codec.ts';
 export { compressorContract } from './compressor.ts';
+export { controlCodecContract } from './control-codec.ts';
 export { hasherContract } from './hasher.ts';
 export { type LogStoreHarness, logStoreContract } from './log-store.ts';
-export { type NetworkLab, networkContract } from './network.ts';
+export { type NetworkHarness, networkContract } from './network.ts';
 export { type LogSinkHarness, logSinkContract } from './observe.ts';
+export { clockContract, randomContract, type TimeHarness, timersContract } from './platform.ts';
 export { type StateStoreHarness, stateStoreContract } from './state-store.ts';
-export { clockContract, randomContract, timersContract, type WorldLab } from './world.ts';
+
+// Former names, kept for compatibility.
+
+export {
+  /** @deprecated Use `controlCodecContract`. */
+  controlCodecContract as coldCodecContract,
+} from './control-codec.ts';
+export type {
+  /** @deprecated Use `NetworkHarness`. */
+  NetworkHarness as NetworkLab,
+} from './network.ts';
+export type {
+  /** @deprecated Use `TimeHarness`. */
+  TimeHarness as WorldLab,
+} from './platform.ts';

@@ -13,10 +13,10 @@ export interface LogStoreHarness {
 }
 
 const group: GroupName = { gid: 7, incarnation: 3 };
-const nobody = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+const emptyConfState = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 
 export function replica(name: GroupName, changes: Partial<ReplicaRecord> = {}): ReplicaRecord {
-  const confState = { ...nobody, voters: [1, 2, 3] };
+  const confState = { ...emptyConfState, voters: [1, 2, 3] };
   return {
     group: name,
     raftId: 1,
@@ -93,17 +93,17 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
 
     test('commit callbacks run once each, in order and asynchronously', async () => {
       await begin();
-      const answers: number[] = [];
+      const completions: number[] = [];
       for (let index = 1; index <= 40; index++) {
         harness.store.commit([{ group, entries: entries(index, index, 1) }], (failure) => {
           expect(failure).toBeUndefined();
-          answers.push(index);
+          completions.push(index);
         });
       }
-      expect(answers).toEqual([]);
-      while (answers.length < 40) await harness.advance();
+      expect(completions).toEqual([]);
+      while (completions.length < 40) await harness.advance();
       await harness.advance();
-      expect(answers).toEqual(Array.from({ length: 40 }, (_, at) => at + 1));
+      expect(completions).toEqual(Array.from({ length: 40 }, (_, at) => at + 1));
     });
 
     test('a commit may be made from the callback of another', async () => {
@@ -119,15 +119,15 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
 
     test('entries can be read at every moment between their commit and their durability', async () => {
       await begin();
-      let answered = 0;
+      let completed = 0;
       const check = (): void => {
-        answered++;
+        completed++;
         expect(all()).toEqual(entries(1, 60, 1, 2_000));
       };
       for (let index = 1; index <= 60; index += 3) {
         harness.store.commit([{ group, entries: entries(index, index + 2, 1, 2_000) }], check);
       }
-      while (answered < 20) await harness.advance();
+      while (completed < 20) await harness.advance();
     });
 
     test('all data survives a reopen', async () => {
@@ -162,7 +162,7 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
 
     test('1 MiB entries and indexes and terms beyond 32 bits round-trip', async () => {
       const far = 2 ** 45;
-      const start = { index: far, term: 2 ** 40, confState: nobody };
+      const start = { index: far, term: 2 ** 40, confState: emptyConfState };
       const huge = entries(far + 1, far + 3, 2 ** 41, 1024 * 1024);
       await commit({ group, replica: replica(group, { start }), entries: huge });
       await harness.reopen();
@@ -237,14 +237,14 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
 
       test('repeatedly, before anything is durable', async () => {
         await begin();
-        let answered = 0;
+        let completed = 0;
         for (let term = 1; term <= 20; term++) {
           const from = term === 1 ? 1 : 1 + (term % 5);
-          harness.store.commit([{ group, entries: entries(from, 6, term) }], () => answered++);
+          harness.store.commit([{ group, entries: entries(from, 6, term) }], () => completed++);
         }
         const expected = all();
         expect(expected.map((entry) => entry.term)).toEqual([20, 20, 20, 20, 20, 20]);
-        while (answered < 20) await harness.advance();
+        while (completed < 20) await harness.advance();
         expect(all()).toEqual(expected);
         await harness.reopen();
         expect(all()).toEqual(expected);
@@ -304,14 +304,14 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
 
       test('inside a commit that is not durable, then a new suffix inside it', async () => {
         await begin();
-        let answered = 0;
-        const answer = (): number => answered++;
-        harness.store.commit([{ group, entries: entries(1, 9, 1) }], answer);
-        harness.store.commit([{ group, compactTo: 4 }], answer);
-        harness.store.commit([{ group, entries: entries(7, 7, 2) }], answer);
+        let completed = 0;
+        const onDone = (): number => completed++;
+        harness.store.commit([{ group, entries: entries(1, 9, 1) }], onDone);
+        harness.store.commit([{ group, compactTo: 4 }], onDone);
+        harness.store.commit([{ group, entries: entries(7, 7, 2) }], onDone);
         const expected = [...entries(5, 6, 1), ...entries(7, 7, 2)];
         expect(all()).toEqual(expected);
-        while (answered < 3) await harness.advance();
+        while (completed < 3) await harness.advance();
         await harness.reopen();
         expect(all()).toEqual(expected);
       });
@@ -321,7 +321,7 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
       test('an installed snapshot drops the log and keeps vote and term', async () => {
         await begin();
         await commit({ group, entries: entries(1, 9, 1), hardState: { term: 4, vote: 2, commit: 3 } });
-        const start = { index: 5, term: 3, confState: { ...nobody, voters: [1, 4], learners: [6] } };
+        const start = { index: 5, term: 3, confState: { ...emptyConfState, voters: [1, 4], learners: [6] } };
         const installed = replica(group, { generation: 2, start });
         await commit({
           group,
@@ -342,7 +342,7 @@ export function logStoreContract(name: string, open: () => Promise<LogStoreHarne
       test('an installed snapshot without a new hard state keeps the old one', async () => {
         await begin();
         await commit({ group, hardState: { term: 4, vote: 2, commit: 0 } });
-        const start = { index: 5, term: 3, confState: nobody };
+        const start = { index: 5, term: 3, confState: emptyConfState };
         await commit({ group, replica: replica(group, { generation: 2, start }) });
         expect(harness.store.hardState(group)).toEqual({ term: 4, vote: 2, commit: 0 });
       });
@@ -441,9 +441,9 @@ class Model {
 
   step(random: Prng): LogWrite {
     const group = this.#name;
-    const dice = random.below(100);
+    const roll = random.below(100);
     const { start } = this.#record;
-    if (dice < 3) {
+    if (roll < 3) {
       const index = this.#last + random.below(3);
       const term = (this.#log.at(-1)?.term ?? start.term) + random.below(2);
       this.#term = Math.max(this.#term, term);
@@ -452,14 +452,14 @@ class Model {
       this.#log = [];
       return { group, replica: this.#record };
     }
-    if (dice < 15 && this.#log.length > 0) {
+    if (roll < 15 && this.#log.length > 0) {
       const drop = 1 + random.below(this.#log.length);
       const term = (this.#log[drop - 1] as Entry).term;
       this.#log = this.#log.slice(drop);
       this.#record = { ...this.#record, start: { ...start, index: start.index + drop, term } };
       return { group, compactTo: this.#record.start.index };
     }
-    if (dice < 35 && this.#log.length > 0) {
+    if (roll < 35 && this.#log.length > 0) {
       this.#term++;
       this.#log = this.#log.slice(0, random.below(this.#log.length));
     }

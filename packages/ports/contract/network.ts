@@ -2,7 +2,7 @@ import type { Listener, Network, Socket, SocketHandler, SocketPath } from '@flot
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 
 /** The environment in which the suite creates networks and advances time. */
-export interface NetworkLab {
+export interface NetworkHarness {
   /** Returns the network of one process. `node` is used only in messages. */
   network(node: string): Network;
   /** An address for which each `listen` picks a free port. */
@@ -18,44 +18,47 @@ export interface NetworkLab {
 
 /** Records all socket events in order. */
 class Recorder implements SocketHandler {
-  readonly heard: string[] = [];
+  readonly events: string[] = [];
   readonly messages: Uint8Array[] = [];
   socket: Socket | undefined;
   path: SocketPath | undefined;
   closed: string | undefined;
 
   onOpen(): void {
-    this.heard.push('open');
+    this.events.push('open');
   }
 
   onMessage(bytes: Uint8Array): void {
-    this.heard.push(`message ${bytes.length}`);
+    this.events.push(`message ${bytes.length}`);
     this.messages.push(bytes);
   }
 
   onClose(reason: string): void {
-    this.heard.push('close');
+    this.events.push('close');
     this.closed = reason;
   }
 }
 
-export function networkContract(name: string, makeLab: () => NetworkLab | Promise<NetworkLab>): void {
+export function networkContract(
+  name: string,
+  makeHarness: () => NetworkHarness | Promise<NetworkHarness>,
+): void {
   describe(`network contract: ${name}`, () => {
-    let lab: NetworkLab;
+    let harness: NetworkHarness;
     beforeEach(async () => {
-      lab = await makeLab();
+      harness = await makeHarness();
     });
-    afterEach(() => lab.close());
+    afterEach(() => harness.close());
 
     async function listen(
       accept: (socket: Socket, path: SocketPath) => SocketHandler | undefined,
-      address = lab.anyAddress,
+      address = harness.anyAddress,
     ): Promise<Listener> {
       let result: { listener?: Listener; failure?: Error } | undefined;
-      lab.network('server').listen(address, accept, (outcome) => {
+      harness.network('server').listen(address, accept, (outcome) => {
         result = outcome;
       });
-      await lab.until(() => result !== undefined);
+      await harness.until(() => result !== undefined);
       if (result?.listener === undefined) throw result?.failure ?? new Error('no listener');
       return result.listener;
     }
@@ -69,9 +72,9 @@ export function networkContract(name: string, makeLab: () => NetworkLab | Promis
         return server;
       });
       const client = new Recorder();
-      const socket = lab.network('client').dial(listener.address, path, client);
+      const socket = harness.network('client').dial(listener.address, path, client);
       client.socket = socket;
-      await lab.until(() => client.heard.length > 0 && server.heard.length > 0);
+      await harness.until(() => client.events.length > 0 && server.events.length > 0);
       // A network may rate-limit or close unauthenticated connections.
       server.socket?.vouch('member');
       return { listener, client, server, there: socket, back: server.socket as Socket };
@@ -81,8 +84,8 @@ export function networkContract(name: string, makeLab: () => NetworkLab | Promis
       for (const path of ['/peer', '/client'] as const) {
         const { client, server } = await pair(path);
         expect(server.path).toBe(path);
-        await lab.settle();
-        expect([client.heard, server.heard]).toEqual([['open'], ['open']]);
+        await harness.settle();
+        expect([client.events, server.events]).toEqual([['open'], ['open']]);
       }
     });
 
@@ -92,7 +95,7 @@ export function networkContract(name: string, makeLab: () => NetworkLab | Promis
         there.send(Uint8Array.of(count & 255, count >> 8));
         back.send(Uint8Array.of(count >> 8, count & 255));
       }
-      await lab.until(() => server.messages.length === 300 && client.messages.length === 300);
+      await harness.until(() => server.messages.length === 300 && client.messages.length === 300);
       expect(server.messages.map((bytes) => (bytes[0] as number) + 256 * (bytes[1] as number))).toEqual(
         Array.from({ length: 300 }, (_, count) => count),
       );
@@ -108,7 +111,7 @@ export function networkContract(name: string, makeLab: () => NetworkLab | Promis
       there.send(large);
       there.send(new Uint8Array(0));
       back.send(large);
-      await lab.until(() => server.messages.length === 2 && client.messages.length === 1);
+      await harness.until(() => server.messages.length === 2 && client.messages.length === 1);
       expect(Buffer.compare(server.messages[0] as Uint8Array, large)).toBe(0);
       expect(server.messages[1]?.length).toBe(0);
       expect(Buffer.compare(client.messages[0] as Uint8Array, large)).toBe(0);
@@ -118,7 +121,7 @@ export function networkContract(name: string, makeLab: () => NetworkLab | Promis
       const { server, there } = await pair();
       const sent = Uint8Array.of(1, 2, 3);
       there.send(sent);
-      await lab.until(() => server.messages.length === 1);
+      await harness.until(() => server.messages.length === 1);
       const received = server.messages[0] as Uint8Array;
       expect(Object.getPrototypeOf(received)).toBe(Uint8Array.prototype);
       received[0] = 9;
@@ -133,29 +136,29 @@ export function networkContract(name: string, makeLab: () => NetworkLab | Promis
         socket.send(Uint8Array.of(7));
         return new Recorder();
       });
-      lab.network('client').dial(listener.address, '/peer', client);
-      await lab.until(() => client.messages.length === 1);
-      expect(client.heard).toEqual(['open', 'message 1']);
+      harness.network('client').dial(listener.address, '/peer', client);
+      await harness.until(() => client.messages.length === 1);
+      expect(client.events).toEqual(['open', 'message 1']);
     });
 
     test('a refused socket closes at the dialler', async () => {
       const client = new Recorder();
       const listener = await listen(() => undefined);
-      lab.network('client').dial(listener.address, '/peer', client);
-      await lab.until(() => client.closed !== undefined);
-      await lab.settle();
-      expect(client.heard.filter((event) => event === 'close')).toHaveLength(1);
+      harness.network('client').dial(listener.address, '/peer', client);
+      await harness.until(() => client.closed !== undefined);
+      await harness.settle();
+      expect(client.events.filter((event) => event === 'close')).toHaveLength(1);
       expect(client.messages).toHaveLength(0);
     });
 
     test('dialling an address without a listener yields one close with a reason', async () => {
-      for (const address of [lab.deadAddress, 'not an address']) {
+      for (const address of [harness.deadAddress, 'not an address']) {
         const client = new Recorder();
-        lab.network('client').dial(address, '/peer', client);
-        expect(client.heard).toEqual([]); // Never before `dial` has returned.
-        await lab.until(() => client.closed !== undefined);
-        await lab.settle();
-        expect(client.heard).toEqual(['close']);
+        harness.network('client').dial(address, '/peer', client);
+        expect(client.events).toEqual([]); // Never before `dial` has returned.
+        await harness.until(() => client.closed !== undefined);
+        await harness.settle();
+        expect(client.events).toEqual(['close']);
         expect(client.closed).not.toBe('');
       }
     });
@@ -164,8 +167,8 @@ export function networkContract(name: string, makeLab: () => NetworkLab | Promis
       const { server, there } = await pair();
       for (let count = 0; count < 20; count++) there.send(new Uint8Array(10_000));
       there.close('that was all');
-      await lab.until(() => server.closed !== undefined);
-      expect(server.heard).toEqual(['open', ...Array(20).fill('message 10000'), 'close']);
+      await harness.until(() => server.closed !== undefined);
+      expect(server.events).toEqual(['open', ...Array(20).fill('message 10000'), 'close']);
       expect(server.closed).toBe('that was all');
     });
 
@@ -176,39 +179,39 @@ export function networkContract(name: string, makeLab: () => NetworkLab | Promis
       there.close('again');
       there.send(Uint8Array.of(1));
       back.send(Uint8Array.of(2));
-      await lab.until(() => client.closed !== undefined && server.closed !== undefined);
+      await harness.until(() => client.closed !== undefined && server.closed !== undefined);
       back.send(Uint8Array.of(3));
       back.close('late');
       back.terminate();
       there.terminate();
-      await lab.settle();
-      expect(client.heard).toEqual(['open', 'close']);
-      expect(server.heard).toEqual(['open', 'close']);
+      await harness.settle();
+      expect(client.events).toEqual(['open', 'close']);
+      expect(server.events).toEqual(['open', 'close']);
     });
 
     test('terminate ends both sides', async () => {
       const { client, server, back } = await pair();
       back.terminate();
       expect(server.closed).toBeUndefined();
-      await lab.until(() => client.closed !== undefined && server.closed !== undefined);
-      await lab.settle();
-      expect(client.heard).toEqual(['open', 'close']);
-      expect(server.heard).toEqual(['open', 'close']);
+      await harness.until(() => client.closed !== undefined && server.closed !== undefined);
+      await harness.settle();
+      expect(client.events).toEqual(['open', 'close']);
+      expect(server.events).toEqual(['open', 'close']);
     });
 
     test('a cancelled dial closes without opening', async () => {
       const listener = await listen(() => new Recorder());
       const client = new Recorder();
-      lab.network('client').dial(listener.address, '/peer', client).close('changed my mind');
-      await lab.until(() => client.closed !== undefined);
-      await lab.settle();
-      expect(client.heard).toEqual(['close']);
+      harness.network('client').dial(listener.address, '/peer', client).close('changed my mind');
+      await harness.until(() => client.closed !== undefined);
+      await harness.settle();
+      expect(client.events).toEqual(['close']);
     });
 
     test('a long close reason is truncated, not rejected', async () => {
       const { server, there } = await pair();
       there.close('ä'.repeat(400));
-      await lab.until(() => server.closed !== undefined);
+      await harness.until(() => server.closed !== undefined);
       expect(server.closed?.startsWith('ää')).toBe(true);
     });
 
@@ -218,11 +221,11 @@ export function networkContract(name: string, makeLab: () => NetworkLab | Promis
       listener.close(() => {
         closed = true;
       });
-      await lab.until(() => closed && client.closed !== undefined && server.closed !== undefined);
+      await harness.until(() => closed && client.closed !== undefined && server.closed !== undefined);
       const late = new Recorder();
-      lab.network('client').dial(listener.address, '/peer', late);
-      await lab.until(() => late.closed !== undefined);
-      expect(late.heard).toEqual(['close']);
+      harness.network('client').dial(listener.address, '/peer', late);
+      await harness.until(() => late.closed !== undefined);
+      expect(late.events).toEqual(['close']);
       const again = await listen(() => new Recorder(), listener.address);
       expect(again.address).toBe(listener.address);
     });
@@ -235,8 +238,8 @@ export function networkContract(name: string, makeLab: () => NetworkLab | Promis
     test('bufferedBytes returns to zero after delivery', async () => {
       const { there, server } = await pair();
       for (let count = 0; count < 50; count++) there.send(new Uint8Array(100_000));
-      await lab.until(() => server.messages.length === 50);
-      await lab.until(() => there.bufferedBytes === 0);
+      await harness.until(() => server.messages.length === 50);
+      await harness.until(() => there.bufferedBytes === 0);
     });
   });
 }

@@ -106,18 +106,18 @@ export function stateStoreContract(name: string, open: () => Promise<StateStoreH
     });
 
     test('commit callbacks run once each, in order and asynchronously', async () => {
-      const answers: number[] = [];
+      const completions: number[] = [];
       for (let number = 0; number < 40; number++) {
         if (number % 3 > 0) put(`k${number % 7}`, `${number}`);
         harness.store.commit((failure) => {
           expect(failure).toBeUndefined();
-          answers.push(number);
+          completions.push(number);
         });
       }
-      expect(answers).toEqual([]);
-      await until(() => answers.length >= 40);
+      expect(completions).toEqual([]);
+      await until(() => completions.length >= 40);
       await harness.advance();
-      expect(answers).toEqual(Array.from({ length: 40 }, (_, at) => at));
+      expect(completions).toEqual(Array.from({ length: 40 }, (_, at) => at));
     });
 
     test('binary keys, long keys, empty values and 1 MiB values round-trip', async () => {
@@ -362,13 +362,13 @@ export function stateStoreContract(name: string, open: () => Promise<StateStoreH
         const key = (): string => `${random.below(4)}${'x'.repeat(random.below(3))}${random.below(40)}`;
         for (let round = 0; round < 400; round++) {
           for (let count = random.below(8); count > 0; count--) {
-            const dice = random.below(10);
-            if (dice < 6) {
+            const roll = random.below(10);
+            if (roll < 6) {
               const at = key();
               const value = `${random.u32()}`.repeat(random.below(20));
               put(at, value);
               model.set(at, value);
-            } else if (dice < 9) {
+            } else if (roll < 9) {
               const at = key();
               harness.store.delete(bytes(at));
               model.delete(at);

@@ -1,13 +1,36 @@
-export type { ColdCodec, ColdValue } from './cold-codec.ts';
 export type { Compressor } from './compressor.ts';
+export type { ControlCodec, ControlValue } from './control-codec.ts';
 export type { DiskSpace } from './disk-space.ts';
+export { type Failpoint, type Failpoints, failpointDescriptions, noFailpoints } from './failpoints.ts';
 export type { Hasher } from './hash.ts';
 export type { LogStore, LogWrite, ReplicaRecord } from './log-store.ts';
-export type { Listener, Network, Socket, SocketHandler, SocketPath, Standing } from './network.ts';
+export type { Listener, Network, Socket, SocketHandler, SocketPath, TrustLevel } from './network.ts';
 export type { LogFields, LogLevel, LogSink } from './observe.ts';
 export type { LineageConflict, PeerHandler, PeerIdentity, PeerLinks, PeerStatus, Urgency } from './peers.ts';
 export { Lane } from './peers.ts';
-export { neverRare, type RareBranches, type RarePoint, rarePoints } from './rare-branches.ts';
+export type { Clock, Random, TimerId, Timers } from './platform.ts';
 export type { StateCheck } from './state-check.ts';
 export type { CommitUrgency, StateSnapshot, StateStore, StateView } from './state-store.ts';
-export type { Clock, Random, TimerId, Timers } from './world.ts';
+
+// Former names, kept for compatibility.
+
+export type {
+  /** @deprecated Use `ControlCodec`. */
+  ControlCodec as ColdCodec,
+  /** @deprecated Use `ControlValue`. */
+  ControlValue as ColdValue,
+} from './control-codec.ts';
+export {
+  /** @deprecated Use `Failpoint`. */
+  type Failpoint as RarePoint,
+  /** @deprecated Use `Failpoints`. */
+  type Failpoints as RareBranches,
+  /** @deprecated Use `failpointDescriptions`. */
+  failpointDescriptions as rarePoints,
+  /** @deprecated Use `noFailpoints`. */
+  noFailpoints as neverRare,
+} from './failpoints.ts';
+export type {
+  /** @deprecated Use `TrustLevel`. */
+  TrustLevel as Standing,
+} from './network.ts';

@@ -28,7 +28,7 @@ export interface SocketHandler {
  * How far the remote end is trusted: a `guest` has presented the cluster ID, a `customer` sends valid
  * requests, and a `member` is a store.
  */
-export type Standing = 'guest' | 'customer' | 'member';
+export type TrustLevel = 'guest' | 'customer' | 'member';
 
 export interface Socket {
   /**
@@ -46,7 +46,7 @@ export interface Socket {
    * Sets the trust level. A network may rate-limit unauthenticated connections strictly, and `guest`
    * connections less so. Each valid request renews `customer`, which otherwise reverts to `guest`.
    */
-  vouch(standing: Standing): void;
+  vouch(trustLevel: TrustLevel): void;
   /** Bytes sent but not yet accepted by the operating system. */
   readonly bufferedBytes: number;
   /** Bytes received, including partial messages. Only for networks that receive messages in chunks. */

@@ -1,10 +1,10 @@
 import { EMPTY_BYTES, MessageKind, type RaftId } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
-import { TestCluster } from './test-cluster.ts';
+import { TestCluster } from './testing/cluster.ts';
 
 /** Failure and recovery of whole groups (paper 5, figure 3). */
 
-function pass(cluster: TestCluster, rounds: number): void {
+function runTicks(cluster: TestCluster, rounds: number): void {
   for (let round = 0; round < rounds; round++) {
     for (const id of cluster.members.keys()) cluster.tick(id);
     cluster.settle();
@@ -21,11 +21,11 @@ function leadersOf(cluster: TestCluster): readonly RaftId[] {
 describe('elections (paper 5.2)', () => {
   test('without faults, one leader is elected and remains', () => {
     const cluster = new TestCluster(3);
-    pass(cluster, 40);
+    runTicks(cluster, 40);
     const [leader] = leadersOf(cluster);
     const terms = [1, 2, 3].map((id) => cluster.node(id).term);
     expect(new Set(terms).size).toBe(1);
-    pass(cluster, 200);
+    runTicks(cluster, 200);
     expect(leadersOf(cluster)).toEqual([leader]);
     expect([1, 2, 3].map((id) => cluster.node(id).term)).toEqual(terms);
   });
@@ -34,14 +34,14 @@ describe('elections (paper 5.2)', () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.isolate(1);
-    pass(cluster, 60);
+    runTicks(cluster, 60);
     const [second] = leadersOf(cluster) as [RaftId];
     expect([2, 3]).toContain(second);
     cluster.isolate(second);
-    pass(cluster, 60);
+    runTicks(cluster, 60);
     expect(leadersOf(cluster)).toEqual([second]); // The third node is alone and cannot win a higher term.
     cluster.heal();
-    pass(cluster, 60);
+    runTicks(cluster, 60);
     expect(leadersOf(cluster).length).toBe(1);
     const [leader] = leadersOf(cluster) as [RaftId];
     for (const id of [1, 2, 3]) expect(cluster.node(id).leaderId).toBe(leader);
@@ -53,7 +53,7 @@ describe('elections (paper 5.2)', () => {
       cluster.heal();
       const away = [0, 2, 3].map((step) => 1 + ((round * 3 + step) % 7));
       for (const id of away) cluster.isolate(id);
-      pass(cluster, 80);
+      runTicks(cluster, 80);
       const [leader] = leadersOf(cluster) as [RaftId];
       expect(away).not.toContain(leader);
       expect(leadersOf(cluster).length).toBe(1);
@@ -61,7 +61,7 @@ describe('elections (paper 5.2)', () => {
       cluster.settle();
     }
     cluster.heal();
-    pass(cluster, 80);
+    runTicks(cluster, 80);
     const wanted = Array.from({ length: 10 }, (_, round) => `${round}`);
     for (const member of cluster.members.values()) expect(member.appliedTexts()).toEqual(wanted);
   });
@@ -77,7 +77,7 @@ describe('agreement (paper 5.3)', () => {
     expect(cluster.member(2).appliedTexts()).toEqual(['with two']);
     cluster.isolate(2);
     cluster.propose(1, 'alone');
-    pass(cluster, 5);
+    runTicks(cluster, 5);
     expect(cluster.member(1).appliedTexts()).toEqual(['with two']);
     cluster.heal();
     cluster.tick(1);
@@ -147,7 +147,7 @@ describe('restarts (paper 5.5)', () => {
       const down = round % 3 === 0 ? [1, 2, 3, 4, 5] : [1 + (round % 5), 1 + ((round + 2) % 5)];
       for (const id of down) cluster.member(id).restart();
       cluster.heal();
-      pass(cluster, 60);
+      runTicks(cluster, 60);
       const [leader] = leadersOf(cluster) as [RaftId];
       const away = 1 + ((leader + round) % 5);
       if (away !== leader) cluster.isolate(away);
@@ -157,7 +157,7 @@ describe('restarts (paper 5.5)', () => {
       expect(cluster.member(leader).appliedTexts()).toEqual(texts);
     }
     cluster.heal();
-    pass(cluster, 60);
+    runTicks(cluster, 60);
     for (const member of cluster.members.values()) expect(member.appliedTexts()).toEqual(texts);
   });
 
@@ -199,7 +199,7 @@ describe('restarts (paper 5.5)', () => {
     cluster.elect(1);
     for (const id of [2, 3, 2]) {
       cluster.member(id).restart();
-      pass(cluster, 30);
+      runTicks(cluster, 30);
     }
     expect([cluster.node(1).role, cluster.node(1).term]).toEqual(['leader', 1]);
   });

@@ -1,8 +1,8 @@
 import { UsageError } from '@flotilla/base';
 import { expect, test } from 'vitest';
 import { checkConfig, type RaftConfig } from './config.ts';
-import { MemoryStorage } from './memory-storage.ts';
-import { TEST_CONFIG } from './test-cluster.ts';
+import { MemoryStorage } from './log/memory-storage.ts';
+import { TEST_CONFIG } from './testing/cluster.ts';
 
 const config: RaftConfig = {
   ...TEST_CONFIG,

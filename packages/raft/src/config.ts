@@ -1,6 +1,6 @@
 import { type ErrorDetails, FlotillaError, type RaftId, UsageError } from '@flotilla/base';
+import type { RaftStorage } from './log/storage.ts';
 import type { RaftLogger } from './logger.ts';
-import type { RaftStorage } from './storage.ts';
 
 /** How a leader confirms its leadership before a read: by a heartbeat round or by its lease. */
 export type ReadOnlyMode = 'safe' | 'lease-based';
@@ -81,17 +81,17 @@ export class RaftStateError extends FlotillaError {
 
 /** Throws {@link UsageError} if the settings are invalid. */
 export function checkConfig(config: RaftConfig): void {
-  const wrong = (text: string): never => {
+  const fail = (text: string): never => {
     throw new UsageError(`raft configuration of node ${config.id}: ${text}`);
   };
-  if (!Number.isSafeInteger(config.id) || config.id <= 0) wrong('the id must be an integer above 0');
-  if (!(config.heartbeatTicks > 0)) wrong('heartbeatTicks must be above 0');
-  if (!(config.electionTicks > config.heartbeatTicks)) wrong('electionTicks must be above heartbeatTicks');
-  if (!(config.inflightMessagesMax > 0)) wrong('inflightMessagesMax must be above 0');
-  if (!(config.messageBytesMax >= 0)) wrong('messageBytesMax must be a number');
-  if (!(config.inflightBytesMax > 0)) wrong('inflightBytesMax must be above 0');
-  if (config.inflightBytesMax < config.messageBytesMax) wrong('inflightBytesMax is below messageBytesMax');
-  if (!(config.committedBytesPerReadyMax > 0)) wrong('committedBytesPerReadyMax must be above 0');
-  if (!(config.uncommittedBytesMax > 0)) wrong('uncommittedBytesMax must be above 0');
-  if (config.readOnly === 'lease-based' && !config.checkQuorum) wrong('lease-based reads need checkQuorum');
+  if (!Number.isSafeInteger(config.id) || config.id <= 0) fail('the id must be an integer above 0');
+  if (!(config.heartbeatTicks > 0)) fail('heartbeatTicks must be above 0');
+  if (!(config.electionTicks > config.heartbeatTicks)) fail('electionTicks must be above heartbeatTicks');
+  if (!(config.inflightMessagesMax > 0)) fail('inflightMessagesMax must be above 0');
+  if (!(config.messageBytesMax >= 0)) fail('messageBytesMax must be a number');
+  if (!(config.inflightBytesMax > 0)) fail('inflightBytesMax must be above 0');
+  if (config.inflightBytesMax < config.messageBytesMax) fail('inflightBytesMax is below messageBytesMax');
+  if (!(config.committedBytesPerReadyMax > 0)) fail('committedBytesPerReadyMax must be above 0');
+  if (!(config.uncommittedBytesMax > 0)) fail('uncommittedBytesMax must be above 0');
+  if (config.readOnly === 'lease-based' && !config.checkQuorum) fail('lease-based reads need checkQuorum');
 }

@@ -6,15 +6,15 @@ import {
   MessageKind,
   type RaftId,
 } from '@flotilla/base';
+import { confStateProblem } from './confchange/membership.ts';
 import { checkConfig, type RaftConfig, RaftStateError } from './config.ts';
 import type { Role } from './describe.ts';
 import { describeConfState, hex } from './describe.ts';
-import { RaftLog } from './log.ts';
+import { RaftLog } from './log/log.ts';
 import type { RaftLogger } from './logger.ts';
-import { confStateProblem } from './membership.ts';
 import { type Draft, waitsForDurability } from './messages.ts';
-import { ReadOnlyQueue } from './read-only.ts';
-import { Tracker } from './tracker.ts';
+import { ReadOnlyQueue } from './read/read-only.ts';
+import { Tracker } from './tracker/tracker.ts';
 
 /** A read that may proceed once `index` is applied. */
 export interface ReadState {

@@ -1,6 +1,6 @@
 import type { ConfState, RaftId } from '@flotilla/base';
-import type { ConfChange, ConfChangeKind, ConfChangeTransition } from './conf-change.ts';
-import type { Progress, ProgressState } from './progress.ts';
+import type { ConfChange, ConfChangeKind, ConfChangeTransition } from './confchange/conf-change.ts';
+import type { Progress, ProgressState } from './tracker/progress.ts';
 
 /**
  * Formats values for log lines. The output, including hexadecimal IDs, matches etcd's raft exactly because

@@ -1,26 +1,11 @@
 import { assert, type Message, MessageKind } from '@flotilla/base';
+import { confStateProblem } from './confchange/membership.ts';
+import { appliedTo, snapshotApplied } from './confchange/reconfigure.ts';
 import type { Core } from './core.ts';
 import { describeRole, hex, type Role } from './describe.ts';
-import { campaignIfAllowed, handleVoteRequest, handleVoteResponse } from './election.ts';
-import {
-  handleAppend,
-  handleForgetLeader,
-  handleHeartbeat,
-  handleSnapshot,
-  handleTimeoutNow,
-  passOnTransfer,
-} from './follower.ts';
-import {
-  handleAppendResponse,
-  handleBeat,
-  handleCheckQuorum,
-  handleHeartbeatResponse,
-  handleSecondLeader,
-  handleSnapshotStatus,
-  handleTransfer,
-  handleUnreachable,
-} from './leader.ts';
-import { confStateProblem } from './membership.ts';
+import { campaignIfAllowed, handleVoteRequest, handleVoteResponse } from './election/election.ts';
+import { becomeFollower } from './election/roles.ts';
+import { entriesBytes } from './log/storage.ts';
 import {
   draft,
   isLocalKind,
@@ -31,13 +16,28 @@ import {
   messageKindName,
   waitsForDurability,
 } from './messages.ts';
-import { handleForwardedProposal, handleStrayProposal } from './proposals.ts';
-import { handleReadAnswer, handleReadRequest } from './reads.ts';
-import { appliedTo, snapshotApplied } from './reconfigure.ts';
-import { returnQuota } from './replication.ts';
-import { becomeFollower } from './roles.ts';
+import { handleReadRequest, handleReadResponse } from './read/reads.ts';
+import {
+  forwardTransfer,
+  handleAppend,
+  handleForgetLeader,
+  handleHeartbeat,
+  handleSnapshot,
+  handleTimeoutNow,
+} from './replication/follower.ts';
+import {
+  handleAppendResponse,
+  handleBeat,
+  handleCheckQuorum,
+  handleHeartbeatResponse,
+  handleSecondLeader,
+  handleSnapshotStatus,
+  handleTransfer,
+  handleUnreachable,
+} from './replication/leader.ts';
+import { handleForwardedProposal, handleProposalAsNonLeader } from './replication/proposals.ts';
+import { returnQuota } from './replication/replication.ts';
 import type { StepResult } from './step-result.ts';
-import { entriesBytes } from './storage.ts';
 
 /** Message dispatch: validate the message, check its term, then call the handler for the current role. */
 
@@ -57,7 +57,7 @@ const CANDIDATE = table([
   [MessageKind.snap, handleSnapshot],
   [MessageKind.voteResp, handleVoteResponse],
   [MessageKind.preVoteResp, handleVoteResponse],
-  [MessageKind.prop, handleStrayProposal],
+  [MessageKind.prop, handleProposalAsNonLeader],
   [MessageKind.timeoutNow, ignoreTimeoutNow],
 ]);
 
@@ -67,10 +67,10 @@ const handlers: Readonly<Record<Role, readonly (Handler | undefined)[]>> = {
     [MessageKind.app, handleAppend],
     [MessageKind.heartbeat, handleHeartbeat],
     [MessageKind.snap, handleSnapshot],
-    [MessageKind.prop, handleStrayProposal],
+    [MessageKind.prop, handleProposalAsNonLeader],
     [MessageKind.readIndex, handleReadRequest],
-    [MessageKind.readIndexResp, handleReadAnswer],
-    [MessageKind.transferLeader, passOnTransfer],
+    [MessageKind.readIndexResp, handleReadResponse],
+    [MessageKind.transferLeader, forwardTransfer],
     [MessageKind.timeoutNow, handleTimeoutNow],
     [MessageKind.forgetLeader, handleForgetLeader],
   ]),
@@ -120,9 +120,9 @@ export function stepFromOutside(core: Core, message: Message): StepResult {
 export function step(core: Core, message: Message): StepResult {
   const { term } = message;
   if (term > core.term) {
-    if (!meetHigherTerm(core, message)) return 'ok';
+    if (!handleHigherTerm(core, message)) return 'ok';
   } else if (term < core.term && term !== 0) {
-    answerLowerTerm(core, message);
+    handleLowerTerm(core, message);
     return 'ok';
   }
   const handler = handlers[core.role][message.kind];
@@ -137,7 +137,7 @@ function isWellFormed(core: Core, message: Message): boolean {
   const { kind, term } = message;
   if (!hasSafeNumbers(message)) return false;
   if (message.to !== core.id || !isSafe(message.from) || message.from === 0) return false;
-  if (message.from === core.id && !mayComeBack(kind)) return false;
+  if (message.from === core.id && !mayBeFromSelf(kind)) return false;
   if (kind === MessageKind.prop) return message.entries.length > 0;
   if (kind === MessageKind.readIndex) return true;
   // A newly bootstrapped node is at term 0 and may reject a pre-vote in that term.
@@ -183,7 +183,7 @@ function isSafe(count: number): boolean {
 }
 
 /** A node receives its own votes and acknowledgements from storage, and its own requests by forwarding. */
-function mayComeBack(kind: MessageKind): boolean {
+function mayBeFromSelf(kind: MessageKind): boolean {
   return (
     waitsForDurability(kind) ||
     kind === MessageKind.prop ||
@@ -193,15 +193,15 @@ function mayComeBack(kind: MessageKind): boolean {
 }
 
 /** Handles a term above this node's. Returns false if the message must be dropped. */
-function meetHigherTerm(core: Core, message: Message): boolean {
+function handleHigherTerm(core: Core, message: Message): boolean {
   const { kind, from } = message;
   const isVoteRequest = kind === MessageKind.vote || kind === MessageKind.preVote;
   if (isVoteRequest && !isTransferCampaign(message) && inLease(core)) {
     // The leader was active within the minimum election timeout, so the candidate is partitioned or removed.
     core.logger?.log('info', () => {
       const { lastTerm, lastIndex } = core.log;
-      const heard = core.config.electionTicks - core.electionElapsed;
-      const remaining = Math.max(heard, core.reads.lease.promisedTicks);
+      const timeoutTicksLeft = core.config.electionTicks - core.electionElapsed;
+      const remaining = Math.max(timeoutTicksLeft, core.reads.lease.promisedTicks);
       return `${hex(core.id)} [logterm: ${lastTerm}, index: ${lastIndex}, vote: ${hex(core.vote)}] ignored ${messageKindName(kind)} from ${hex(from)} [logterm: ${message.logTerm}, index: ${message.index}] at term ${core.term}: lease is not expired (remaining ticks: ${remaining})`;
     });
     return false;
@@ -226,7 +226,7 @@ function inLease(core: Core): boolean {
   return core.config.checkQuorum && core.leaderId !== 0 && core.electionElapsed < core.config.electionTicks;
 }
 
-function answerLowerTerm(core: Core, message: Message): void {
+function handleLowerTerm(core: Core, message: Message): void {
   const { kind, from } = message;
   if (
     (core.config.checkQuorum || core.config.preVote) &&

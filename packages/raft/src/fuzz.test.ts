@@ -1,7 +1,7 @@
 import { type Message, MessageKind, Prng } from '@flotilla/base';
 import { expect, test } from 'vitest';
-import { encodeConfChange } from './conf-change.ts';
-import { bytesOf, confOf, entryOf, messageOf, TestCluster } from './test-cluster.ts';
+import { encodeConfChange } from './confchange/conf-change.ts';
+import { bytesOf, confOf, entryOf, messageOf, TestCluster } from './testing/cluster.ts';
 
 /** Random, mostly invalid messages. The core may reject or accept them but must not throw. */
 

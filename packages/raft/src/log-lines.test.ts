@@ -1,10 +1,10 @@
 import { EMPTY_BYTES, EntryKind, MessageKind } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
 import type { RaftConfig } from './config.ts';
+import { MemoryStorage } from './log/memory-storage.ts';
+import { UnstableLog } from './log/unstable.ts';
 import type { RaftLogger } from './logger.ts';
-import { MemoryStorage } from './memory-storage.ts';
-import { bytesOf, confOf, entryOf, messageOf, TestCluster, TestMember } from './test-cluster.ts';
-import { UnstableLog } from './unstable.ts';
+import { bytesOf, confOf, entryOf, messageOf, TestCluster, TestMember } from './testing/cluster.ts';
 
 /**
  * Log lines match etcd's raft for compatibility. These tests cover those that its data files do not reach.

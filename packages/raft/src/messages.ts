@@ -6,7 +6,7 @@ import {
   MessageKind,
   type RaftId,
 } from '@flotilla/base';
-import { NO_ENTRIES } from './log.ts';
+import { NO_ENTRIES } from './log/log.ts';
 
 /** A message under construction. Once sent, it is an immutable {@link Message}. */
 export type Draft = { -readonly [Field in keyof Message]: Message[Field] };

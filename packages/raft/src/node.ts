@@ -1,19 +1,19 @@
 import { assert, type ConfState, EntryKind, type Message, MessageKind, type RaftId } from '@flotilla/base';
-import type { ConfChange } from './conf-change.ts';
+import type { ConfChange } from './confchange/conf-change.ts';
+import { applyConfChange } from './confchange/reconfigure.ts';
 import type { RaftConfig } from './config.ts';
 import { Core } from './core.ts';
 import { hex, type Role } from './describe.ts';
 import { step, stepFromOutside } from './dispatch.ts';
+import { becomeFollower } from './election/roles.ts';
+import { tick } from './election/timers.ts';
 import { draft } from './messages.ts';
-import { type Proposal, proposeChange, proposeData } from './proposals.ts';
-import { requestRead } from './reads.ts';
-import { type Ready, ReadyMaker } from './ready.ts';
-import { applyConfChange } from './reconfigure.ts';
-import { sendMissing } from './replication.ts';
-import { becomeFollower } from './roles.ts';
+import { requestRead } from './read/reads.ts';
+import { type Ready, ReadyMaker } from './ready/ready.ts';
+import { type Proposal, proposeChange, proposeData } from './replication/proposals.ts';
+import { sendMissing } from './replication/replication.ts';
 import { type Status, statusOf } from './status.ts';
 import type { StepResult } from './step-result.ts';
-import { tick } from './timers.ts';
 
 /**
  * One member of a Raft group, as a deterministic state machine without I/O. Its inputs are ticks and messages

@@ -1,8 +1,8 @@
 import { EMPTY_BYTES, type Entry, Prng, type RaftId } from '@flotilla/base';
 import { expect, test } from 'vitest';
-import { type ConfChangeSingle, LEAVE_JOINT } from './conf-change.ts';
-import { isMember, isVoter } from './membership.ts';
-import { bytesOf, TestCluster, type TestMember, textOf } from './test-cluster.ts';
+import { type ConfChangeSingle, LEAVE_JOINT } from './confchange/conf-change.ts';
+import { isMember, isVoter } from './confchange/membership.ts';
+import { bytesOf, TestCluster, type TestMember, textOf } from './testing/cluster.ts';
 
 /**
  * Checks four safety properties of the paper's figure 3, and linearizable reads, on random schedules with

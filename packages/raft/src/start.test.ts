@@ -1,9 +1,9 @@
 import { UsageError } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
 import { RaftStateError } from './config.ts';
-import { MemoryStorage } from './memory-storage.ts';
+import { MemoryStorage } from './log/memory-storage.ts';
 import { RaftNode } from './node.ts';
-import { confOf, entryOf, TEST_CONFIG, TestCluster } from './test-cluster.ts';
+import { confOf, entryOf, TEST_CONFIG, TestCluster } from './testing/cluster.ts';
 
 /** A log compacted up to index 5, with entries 6 to 9. */
 function stored(commit: number): MemoryStorage {

@@ -1,14 +1,18 @@
 /** Test support: in-memory storage, a test cluster and the internals that etcd's test data exercises. */
+
+export type { MembershipChange } from './confchange/membership.ts';
+export {
+  changeMembership,
+  changeSimply,
+  EMPTY_CONF_STATE,
+  enterJoint,
+  leaveJoint,
+} from './confchange/membership.ts';
 export { viewProgress } from './describe.ts';
-export { Inflights } from './inflights.ts';
-export type { MembershipChange } from './membership.ts';
-export { changeMembership, changeSimply, EMPTY_CONF_STATE, enterJoint, leaveJoint } from './membership.ts';
-export { MemoryStorage } from './memory-storage.ts';
+export { MemoryStorage } from './log/memory-storage.ts';
 export type { Draft } from './messages.ts';
 export { draft } from './messages.ts';
-export type { VoteResult } from './quorum.ts';
-export { jointIndex, jointVote, majorityIndex, majorityVote } from './quorum.ts';
-export type { ClusterOptions } from './test-cluster.ts';
+export type { ClusterOptions } from './testing/cluster.ts';
 export {
   bytesOf,
   confOf,
@@ -19,5 +23,8 @@ export {
   TestMember,
   textOf,
   UNLIMITED,
-} from './test-cluster.ts';
-export { Tracker } from './tracker.ts';
+} from './testing/cluster.ts';
+export { Inflights } from './tracker/inflights.ts';
+export type { VoteResult } from './tracker/quorum.ts';
+export { jointIndex, jointVote, majorityIndex, majorityVote } from './tracker/quorum.ts';
+export { Tracker } from './tracker/tracker.ts';

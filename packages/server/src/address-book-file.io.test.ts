@@ -51,11 +51,11 @@ describe('the address book on disk', () => {
     new AddressBookFile(directory, own, 5_000_000);
     symlinkSync('/dev/full', join(directory, 'address-book.new'));
     const book = new AddressBookFile(directory, own, 5_001_000);
-    expect(book.unsaved).toMatchObject({ code: 'ENOSPC' });
+    expect(book.saveError).toMatchObject({ code: 'ENOSPC' });
     expect(book.entries).toEqual([{ ...own, version: 5_000 }]);
     rmSync(join(directory, 'address-book.new'));
     const next = new AddressBookFile(directory, own, 5_002_000);
-    expect([book.ownVersion, next.ownVersion, next.unsaved]).toEqual([5_001, 5_002, undefined]);
+    expect([book.ownVersion, next.ownVersion, next.saveError]).toEqual([5_001, 5_002, undefined]);
   });
 
   test('treats a truncated file as corrupt', () => {

@@ -34,7 +34,7 @@ export class AddressBookFile {
   /**
    * The error from the initial write. A store must start even on a full disk, so that data can be deleted.
    */
-  readonly unsaved: Error | undefined;
+  readonly saveError: Error | undefined;
   readonly #path: string;
   #waiting: Uint8Array | undefined;
   #writing: Promise<void> | undefined;
@@ -53,7 +53,7 @@ export class AddressBookFile {
       // Persist the version before advertising it. If this fails, the next run relies on the clock alone.
       this.#writeNow(encodeAddressBook([...others, { ...own, version: this.ownVersion }]));
     } catch (error) {
-      this.unsaved = error as Error;
+      this.saveError = error as Error;
     }
   }
 
@@ -78,15 +78,15 @@ export class AddressBookFile {
   }
 
   #writeNow(bytes: Uint8Array): void {
-    const draft = `${this.#path}.new`;
-    const file = openSync(draft, 'w', 0o600);
+    const temporary = `${this.#path}.new`;
+    const file = openSync(temporary, 'w', 0o600);
     try {
       writeSync(file, bytes);
       fsyncSync(file);
     } finally {
       closeSync(file);
     }
-    renameSync(draft, this.#path);
+    renameSync(temporary, this.#path);
     const directory = openSync(dirname(this.#path), 'r');
     try {
       fsyncSync(directory);
@@ -96,15 +96,15 @@ export class AddressBookFile {
   }
 
   async #write(bytes: Uint8Array): Promise<void> {
-    const draft = `${this.#path}.new`;
-    const file = await open(draft, 'w', 0o600);
+    const temporary = `${this.#path}.new`;
+    const file = await open(temporary, 'w', 0o600);
     try {
       await file.write(bytes);
       await file.sync();
     } finally {
       await file.close();
     }
-    await rename(draft, this.#path);
+    await rename(temporary, this.#path);
   }
 }
 

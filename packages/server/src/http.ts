@@ -1,11 +1,11 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Gate } from './access/gate.ts';
+import type { Authenticator } from './access/authenticator.ts';
 
 /** The data behind the HTTP endpoints: probes, metrics, status and the console. */
 
-export interface HttpFaces {
+export interface HttpHandlers {
   /** Reasons to restart this process; empty if it is healthy. */
-  fatigue(): readonly string[];
+  livenessFailures(): readonly string[];
   /** Whether the store can serve clients, with human-readable reasons if not. */
   readiness(): { readonly ready: boolean; readonly reasons: readonly string[] };
   /** In the Prometheus text format. */
@@ -25,16 +25,16 @@ export interface StaticPage {
 /** Unauthenticated, so that probes and scrapers need no credentials, which would also allow writes. */
 const openPaths: readonly string[] = ['/startupz', '/livez', '/readyz', '/metrics'];
 
-type Handler = (faces: HttpFaces) => Promise<Answer> | Answer;
+type Handler = (handlers: HttpHandlers) => Promise<Reply> | Reply;
 
-interface Answer {
+interface Reply {
   readonly code: number;
   readonly contentType: string;
   readonly body: string | Uint8Array;
 }
 
 /** Allows same-origin resources only and forbids framing. */
-const pagePolicy =
+const contentSecurityPolicy =
   "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
   "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
@@ -47,18 +47,18 @@ const routes: Readonly<Record<string, Handler>> = {
   '/startupz': () => probe('started', 'not started', []),
   // Checks only the event loop and the disk. Restarting a store because it lacks a quorum would make an
   // outage worse.
-  '/livez': (faces) => probe('ok', 'not alive', faces.fatigue()),
-  '/readyz': (faces) => probe('ready', 'not ready', faces.readiness().reasons),
-  '/metrics': async (faces) => ({ code: 200, contentType: METRICS, body: await faces.metrics() }),
-  '/api/status': (faces) => ({
+  '/livez': (handlers) => probe('ok', 'not alive', handlers.livenessFailures()),
+  '/readyz': (handlers) => probe('ready', 'not ready', handlers.readiness().reasons),
+  '/metrics': async (handlers) => ({ code: 200, contentType: METRICS, body: await handlers.metrics() }),
+  '/api/status': (handlers) => ({
     code: 200,
     contentType: JSON_TYPE,
-    body: `${JSON.stringify(faces.status(), undefined, 2)}\n`,
+    body: `${JSON.stringify(handlers.status(), undefined, 2)}\n`,
   }),
 };
 
 /** The status code is for probes, and the body is for operators. */
-function probe(good: string, bad: string, reasons: readonly string[]): Answer {
+function probe(good: string, bad: string, reasons: readonly string[]): Reply {
   const isGood = reasons.length === 0;
   const lines = reasons.map((reason) => `- ${reason}\n`).join('');
   return { code: isGood ? 200 : 503, contentType: TEXT, body: `${isGood ? good : bad}\n${lines}` };
@@ -66,40 +66,40 @@ function probe(good: string, bad: string, reasons: readonly string[]): Answer {
 
 /** Always responds and never throws. */
 export function serveHttp(
-  faces: HttpFaces,
-  gate: Pick<Gate, 'refusal'>,
+  handlers: HttpHandlers,
+  authenticator: Pick<Authenticator, 'refusal'>,
   request: IncomingMessage,
   response: ServerResponse,
   failed: (error: Error) => void,
 ): void {
-  const answer = (async (): Promise<Answer> => {
+  const reply = (async (): Promise<Reply> => {
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       return { code: 405, contentType: TEXT, body: 'only GET and HEAD are allowed\n' };
     }
     // Query strings such as `?verbose` are ignored; responses are always verbose.
     const [path = ''] = (request.url ?? '').split('?');
-    const refusal = openPaths.includes(path) ? undefined : gate.refusal(request);
+    const refusal = openPaths.includes(path) ? undefined : authenticator.refusal(request);
     if (refusal !== undefined) {
       // Makes a browser prompt for the token as a password.
       if (refusal.status === 401) response.setHeader('www-authenticate', 'Basic realm="flotilla"');
       return { code: refusal.status, contentType: TEXT, body: `${refusal.text}\n` };
     }
     const handler = Object.hasOwn(routes, path) ? routes[path] : undefined;
-    const page = faces.pages.get(path);
+    const page = handlers.pages.get(path);
     if (page !== undefined) return { code: 200, ...page };
-    if (path.endsWith('/') && faces.pages.has(path.slice(0, -1))) {
+    if (path.endsWith('/') && handlers.pages.has(path.slice(0, -1))) {
       response.setHeader('location', path.slice(0, -1));
       return { code: 308, contentType: TEXT, body: '' };
     }
     if (handler === undefined) {
-      const documents = [...faces.pages].filter(([, each]) => each.contentType.startsWith('text/html'));
+      const documents = [...handlers.pages].filter(([, each]) => each.contentType.startsWith('text/html'));
       const paths = [...Object.keys(routes), ...documents.map(([name]) => name)];
       return { code: 404, contentType: TEXT, body: `not found; available paths: ${paths.join(' ')}\n` };
     }
-    return handler(faces);
+    return handler(handlers);
   })();
-  answer
-    .catch((error: Error): Answer => {
+  reply
+    .catch((error: Error): Reply => {
       failed(error);
       return { code: 500, contentType: TEXT, body: 'internal error; see the store log\n' };
     })
@@ -108,7 +108,7 @@ export function serveHttp(
         'content-type': contentType,
         'cache-control': 'no-store',
         'x-content-type-options': 'nosniff',
-        'content-security-policy': pagePolicy,
+        'content-security-policy': contentSecurityPolicy,
         'referrer-policy': 'no-referrer',
       });
       response.end(request.method === 'HEAD' ? undefined : body);

@@ -3,7 +3,7 @@ import type { LogSink } from '@flotilla/ports';
 import { errorText, PinoSink } from './adapters/pino-sink.ts';
 import type { StoreConfig } from './config/settings.ts';
 import type { StaticPages } from './http.ts';
-import { onAskedToEnd } from './signals.ts';
+import { onShutdownSignal } from './signals.ts';
 import { type RunningStore, startStore } from './start-store.ts';
 
 /** Runs a store as a process: signals, lifecycle events and exit codes. */
@@ -49,8 +49,8 @@ export async function runStoreProcess(config: StoreConfig, hooks: ProcessHooks):
   const log = new PinoSink({ level: config.logLevel, storeId: config.id });
   process.on('exit', () => log.flush());
   guardProcess(log);
-  const asked = askedToEnd();
-  const parentGone = endOf(hooks.parent);
+  const asked = shutdownSignal();
+  const parentGone = parentExit(hooks.parent);
   const store = await startStore(config, {
     log,
     pages: hooks.pages,
@@ -75,9 +75,9 @@ export async function runStoreProcess(config: StoreConfig, hooks: ProcessHooks):
 function watchReadiness(store: RunningStore, firstReady: (text: string) => void): () => void {
   let before = '';
   let announced = false;
-  const look = (): void => {
+  const poll = (): void => {
     const { ready, reasons } = store.node.readiness();
-    timer = setTimeout(look, ready || announced ? READY_WATCH_MS : READY_POLL_MS);
+    timer = setTimeout(poll, ready || announced ? READY_WATCH_MS : READY_POLL_MS);
     const now = ready ? 'ready' : reasons.join('; ');
     if (now === before) return;
     before = now;
@@ -85,14 +85,14 @@ function watchReadiness(store: RunningStore, firstReady: (text: string) => void)
     if (ready && !announced) firstReady('ready');
     announced ||= ready;
   };
-  let timer = setTimeout(look, READY_POLL_MS);
+  let timer = setTimeout(poll, READY_POLL_MS);
   return () => clearTimeout(timer);
 }
 
 /** Resolves on the first shutdown signal. A later SIGINT exits immediately. */
-function askedToEnd(): Promise<string> {
+function shutdownSignal(): Promise<string> {
   return new Promise((resolve) => {
-    onAskedToEnd(['SIGTERM', 'SIGINT'], {
+    onShutdownSignal(['SIGTERM', 'SIGINT'], {
       asked: resolve,
       askedAgain: (signal) => {
         if (signal === 'SIGINT') process.exit(130);
@@ -102,7 +102,7 @@ function askedToEnd(): Promise<string> {
 }
 
 /** Resolves when the parent exits, or never if there is no parent to watch. */
-function endOf(parent: NodeJS.ReadStream | undefined): Promise<string> {
+function parentExit(parent: NodeJS.ReadStream | undefined): Promise<string> {
   return new Promise((resolve) => {
     if (parent === undefined) return;
     for (const event of ['end', 'close', 'error']) parent.on(event, () => resolve('the parent ended'));

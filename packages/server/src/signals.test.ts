@@ -1,15 +1,15 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { onAskedToEnd } from './signals.ts';
+import { onShutdownSignal } from './signals.ts';
 
 test('signals within a second of the first are ignored, and a later one is delivered', () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  const heard: string[] = [];
-  const hooks = { asked: () => heard.push('asked'), askedAgain: () => heard.push('again') };
-  onTestFinished(onAskedToEnd(['SIGHUP'], hooks));
+  const calls: string[] = [];
+  const hooks = { asked: () => calls.push('asked'), askedAgain: () => calls.push('again') };
+  onTestFinished(onShutdownSignal(['SIGHUP'], hooks));
   for (const ms of [0, 1_000, 1]) {
     vi.advanceTimersByTime(ms);
     process.emit('SIGHUP');
   }
-  expect(heard).toEqual(['asked', 'again']);
+  expect(calls).toEqual(['asked', 'again']);
 });

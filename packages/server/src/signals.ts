@@ -3,14 +3,14 @@
  */
 export const SAME_SIGNAL_MS = 1_000;
 
-export interface EndHooks {
+export interface ShutdownHooks {
   readonly asked: (signal: NodeJS.Signals) => void;
   /** Called for a signal that arrives after the window. */
   readonly askedAgain: (signal: NodeJS.Signals) => void;
 }
 
 /** Listens for shutdown signals. Returns a function that removes the listeners. */
-export function onAskedToEnd(signals: readonly NodeJS.Signals[], hooks: EndHooks): () => void {
+export function onShutdownSignal(signals: readonly NodeJS.Signals[], hooks: ShutdownHooks): () => void {
   let firstMs: number | undefined;
   const onSignal = (signal: NodeJS.Signals): void => {
     const now = performance.now();
@@ -24,3 +24,12 @@ export function onAskedToEnd(signals: readonly NodeJS.Signals[], hooks: EndHooks
     for (const signal of signals) process.off(signal, onSignal);
   };
 }
+
+// Former names, kept for compatibility.
+
+export {
+  /** @deprecated Use `onShutdownSignal`. */
+  onShutdownSignal as onAskedToEnd,
+  /** @deprecated Use `ShutdownHooks`. */
+  type ShutdownHooks as EndHooks,
+};

@@ -103,7 +103,7 @@ describe('a store with real adapters', () => {
   });
 
   test('keeps its incarnation across a restart before bootstrap', async () => {
-    for (let life = 0; life < 2; life++) await (await start({ bootstrap: 's1,s2,s3' })).stopNow();
+    for (let run = 0; run < 2; run++) await (await start({ bootstrap: 's1,s2,s3' })).stopNow();
     const [first, second] = lines.filter(({ event }) => event === 'store-started');
     expect(second?.fields).toMatchObject({ clusterId: '', incarnation: first?.fields.incarnation });
   });

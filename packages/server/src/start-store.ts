@@ -5,17 +5,17 @@ import { type DataDirectory, openDataDirectory, openFilesLimit } from '@flotilla
 import { StoreNode } from '@flotilla/store';
 import {
   createWasmHasher,
-  Fabric,
-  MsgpackColdCodec,
+  MsgpackControlCodec,
   NodeClock,
   NodeRandom,
   NodeTimers,
   nodeJitter,
+  PeerMesh,
   WsNetwork,
   ZstdCompressor,
 } from '@flotilla/transport';
 import { entryFormats } from '@flotilla/wire';
-import { Gate } from './access/gate.ts';
+import { Authenticator } from './access/authenticator.ts';
 import { Secrets } from './access/secrets.ts';
 import { PinoSink } from './adapters/pino-sink.ts';
 import { AddressBookFile } from './address-book-file.ts';
@@ -23,10 +23,10 @@ import type { StoreConfig } from './config/settings.ts';
 import { electionsSince } from './console/elections.ts';
 import { ConsoleFeed } from './console/feed.ts';
 import { LineageFile } from './datadir/lineage-file.ts';
-import { httpFaces } from './faces.ts';
 import { DescriptorBudget } from './health/descriptor-budget.ts';
 import { DirectoryMonitor } from './health/directory-monitor.ts';
-import { type HttpFaces, type StaticPages, serveHttp } from './http.ts';
+import { type HttpHandlers, type StaticPages, serveHttp } from './http.ts';
+import { httpHandlers } from './http-handlers.ts';
 import { openListener } from './listen.ts';
 import { hostTuningOf } from './tuning.ts';
 
@@ -87,36 +87,41 @@ async function compose(
 
   // Listen first, because the OS may choose the port and other components need it. Connections are refused
   // until the handlers are installed.
-  const doors: Doors = { accept: () => undefined, http: undefined, storeCount: () => 0 };
+  const handlers: ListenerHandlers = { accept: () => undefined, http: undefined, storeCount: () => 0 };
   const secrets = new Secrets({ config, timers, clock, log });
-  const gate = new Gate({ identity: secrets.identity, tokens: secrets.tokens, clock, log });
+  const authenticator = new Authenticator({ identity: secrets.identity, tokens: secrets.tokens, clock, log });
   const descriptors = new DescriptorBudget({ storeId, limit: openFilesLimit(), clock, log });
   const network = new WsNetwork({
     identity: secrets.identity,
     origins: config.origins,
     refuseClient: (request, openClients) =>
-      gate.refusal(request) ?? descriptors.refusal(openClients, doors.storeCount()),
+      authenticator.refusal(request) ?? descriptors.refusal(openClients, handlers.storeCount()),
     onTurnedAway: (from, why) => log.log('warn', 'connection-refused', { from, why }),
     tuning: { ...descriptors.tuning, connectionsPerAddressMax: config.connectionsPerAddress },
     onHttpRequest: (request, response) => {
-      const { http } = doors;
+      const { http } = handlers;
       if (http === undefined) response.writeHead(503).end('starting\n');
-      else serveHttp(http, gate, request, response, (error) => log.log('warn', 'http-failed', { error }));
+      else
+        serveHttp(http, authenticator, request, response, (error) =>
+          log.log('warn', 'http-failed', { error }),
+        );
     },
   });
-  const listener = await openListener(network, config.listen, (socket, path) => doors.accept(socket, path));
+  const listener = await openListener(network, config.listen, (socket, path) =>
+    handlers.accept(socket, path),
+  );
   const address = config.advertise ?? listener.address;
 
   const book = new AddressBookFile(directory.path, { storeId, incarnation, address }, clock.wallMs());
   if (book.damage !== undefined) log.log('warn', 'address-book-damaged', { why: book.damage });
-  if (book.unsaved !== undefined) log.log('warn', 'address-book-not-saved', { error: book.unsaved });
+  if (book.saveError !== undefined) log.log('warn', 'address-book-not-saved', { error: book.saveError });
   const fatal = (reason: string, exitCode: number): void => {
     // Disconnect peers now, because exit may block on a hung disk. A close frame fits only the first
     // sentence.
-    fabric.stop('at-once', reason.split('. ')[0]);
+    mesh.stop('at-once', reason.split('. ')[0]);
     onFatal(reason, exitCode);
   };
-  const fabric: Fabric = new Fabric({
+  const mesh: PeerMesh = new PeerMesh({
     identity: { storeId, incarnation },
     address,
     clusterId: clusterId ?? '',
@@ -155,10 +160,10 @@ async function compose(
       // Cryptographic, because session and cluster IDs must be unguessable.
       random: new NodeRandom(),
       hasher,
-      codec: new MsgpackColdCodec(),
+      codec: new MsgpackControlCodec(),
       logStore: directory.logStore,
       stateStore: directory.stateStore,
-      links: fabric,
+      links: mesh,
       disk: directory.disk,
       log,
     },
@@ -178,7 +183,7 @@ async function compose(
         identityStored = directory.establish(newClusterId).then(
           () => {
             log.log('info', 'cluster-joined', { clusterId: newClusterId, incarnation });
-            fabric.setClusterId(newClusterId);
+            mesh.setClusterId(newClusterId);
             done();
           },
           (error: unknown) => onFatal(`the identity could not be stored: ${String(error)}`, 70),
@@ -190,7 +195,7 @@ async function compose(
           identityStored = directory.raiseFormat(format).then(
             () => {
               log.log('info', 'storage-format-raised', { format });
-              fabric.requireFormat(format);
+              mesh.requireFormat(format);
               done();
             },
             (error: Error) => {
@@ -212,26 +217,26 @@ async function compose(
     configs: (from, done) => node.history(from, done),
     electionsSince: (ms) => electionsSince(node.host.replicas(), ms),
   });
-  doors.storeCount = () => node.config.stores.length;
-  doors.accept = (socket, path) => {
-    if (path === '/peer') return fabric.acceptPeer(socket);
+  handlers.storeCount = () => node.config.stores.length;
+  handlers.accept = (socket, path) => {
+    if (path === '/peer') return mesh.acceptPeer(socket);
     return path === '/client' ? node.acceptClient(socket) : feed.accept(socket);
   };
   const { disk } = directory;
   const certificateEndsAtMs = (): number | undefined => secrets.identity?.().expiresAtMs;
-  doors.http = httpFaces({
+  handlers.http = httpHandlers({
     storeId,
     incarnation,
     address,
     clock,
     disk,
-    fabric,
+    fabric: mesh,
     node,
     pages,
     certificateEndsAtMs,
   });
   node.start();
-  fabric.start();
+  mesh.start();
   log.log('info', 'store-started', {
     address,
     incarnation,
@@ -239,13 +244,13 @@ async function compose(
     data: directory.path,
   });
 
-  const hurry = Promise.withResolvers<void>();
+  const skipDrain = Promise.withResolvers<void>();
   const stop = async (): Promise<void> => {
     const drained = new Promise<void>((resolve) => node.drain(config.drainTimeout, resolve));
-    await Promise.race([drained, hurry.promise]);
+    await Promise.race([drained, skipDrain.promise]);
     feed.stop();
     node.stop();
-    fabric.stop();
+    mesh.stop();
     await new Promise<void>((resolve) => listener.close(resolve));
     timers.stop();
     await book.flushed();
@@ -266,14 +271,14 @@ async function compose(
     log,
     stop: stopOnce,
     stopNow: () => {
-      hurry.resolve();
+      skipDrain.resolve();
       return stopOnce();
     },
   };
 }
 
-interface Doors {
+interface ListenerHandlers {
   accept: (socket: Socket, path: SocketPath) => SocketHandler | undefined;
-  http: HttpFaces | undefined;
+  http: HttpHandlers | undefined;
   storeCount: () => number;
 }

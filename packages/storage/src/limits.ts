@@ -1,5 +1,5 @@
 import type { Hasher } from '@flotilla/ports';
-import type { TransactionLimits } from './lmdb-writer.ts';
+import type { TransactionLimits } from './lmdb/writer.ts';
 
 const mebibyte = 1024 * 1024;
 
@@ -141,15 +141,15 @@ export const recordCacheLimits: {
  * A scan checks for a range to skip after every `strideKeys` consecutive tombstones; the check costs about
  * that many steps. All ranges are dropped when there are `rangesMax`.
  */
-export const bareRangeLimits: { readonly strideKeys: number; readonly rangesMax: number } = {
+export const tombstoneRangeLimits: { readonly strideKeys: number; readonly rangesMax: number } = {
   strideKeys: 8,
   rangesMax: 4_096,
 };
 
 /** Below this much free space, the log file is preallocated sparsely. */
-export const roomFreeBytesMin: number = 1024 * mebibyte;
+export const preallocationFreeBytesMin: number = 1024 * mebibyte;
 
-export const idleLimits: {
+export const freeSpaceLimits: {
   /** Free pages of the state file that are reserved for copy-on-write and do not count as free space. */
   readonly neededBytes: number;
   /**
@@ -161,21 +161,21 @@ export const idleLimits: {
    * File system space reserved for the log. The state must stop growing well above `availableBytesMin`, or
    * deleting records would not let the store recover (decision 6).
    */
-  readonly logKeptBytes: number;
+  readonly logReserveBytes: number;
 } = {
   neededBytes: 512 * mebibyte,
   availableBytesMin: 160 * mebibyte,
-  logKeptBytes: 128 * mebibyte,
+  logReserveBytes: 128 * mebibyte,
 };
 
 /** How long one slice of a state transaction may block the event loop. */
 export const stateSliceMs = 1;
 
 /** The pause after each slice. */
-export const stateRestMs = 3;
+export const statePauseMs = 3;
 
 /** A transaction stops pausing after this long, because concurrent writes accumulate in memory. */
-export const stateRestsMsMax = 1_500;
+export const statePausesMsMax = 1_500;
 
 /**
  * Returns a store's checkpoint interval: 0.75 to 1.25 times the default, derived from its ID. Stores that
@@ -190,6 +190,6 @@ export function statePaceMsOf(storeId: string, hasher: Hasher): number {
  * Returns the size of an early write. It varies by store, so that replicas do not sync the same pages
  * simultaneously.
  */
-export function portionBytesOf(paceMs: number): number {
+export function earlyWriteBytesOf(paceMs: number): number {
   return Math.max(1, checkpointLimits.aheadBytesMin * (paceMs / checkpointLimits.paceMs));
 }

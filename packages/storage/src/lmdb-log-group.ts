@@ -37,7 +37,7 @@ export class LmdbLogGroup {
   hardState: HardState | undefined;
   last: number;
   payloadBytes = 0;
-  damage: CorruptionError | undefined;
+  corruption: CorruptionError | undefined;
   /** Runs of a corrupt group found at open, to be abandoned when the replica is replaced. */
   found: { readonly epoch: number; readonly first: number }[] = [];
   readonly cache: LogCache;
@@ -122,7 +122,7 @@ export class LmdbLogGroup {
     assert(
       record.raftId > old.raftId ||
         (record.raftId === old.raftId && !old.removed) ||
-        this.damage !== undefined,
+        this.corruption !== undefined,
       () => `${this.text}: raft id ${record.raftId} cannot follow ${old.raftId}; ids are never used again`,
     );
     let epoch = this.epoch;
@@ -132,14 +132,14 @@ export class LmdbLogGroup {
       epoch = Math.max(epoch, run.epoch);
     }
     const other = record.raftId !== old.raftId || record.removed;
-    if (this.damage !== undefined || (other && this.hardState !== undefined)) {
+    if (this.corruption !== undefined || (other && this.hardState !== undefined)) {
       this.hardState = undefined;
       plan.putHardState(this);
     }
     this.#runs = [];
     this.#terms = [];
     this.found = [];
-    this.damage = undefined;
+    this.corruption = undefined;
     this.payloadBytes = 0;
     this.record = record;
     this.epoch = epoch + 1;

@@ -9,13 +9,13 @@ import {
   plainBytes,
 } from '@flotilla/base';
 import type { Hasher, LogStore, LogWrite, ReplicaRecord, TimerId, Timers } from '@flotilla/ports';
-import { Arena } from './arena.ts';
 import type { GroupMap } from './group-map.ts';
 import { logLimits, storageTuning } from './limits.ts';
-import type { LmdbEnvironment, LmdbTable } from './lmdb-environment.ts';
+import { Arena } from './lmdb/arena.ts';
+import type { LmdbEnvironment, LmdbTable } from './lmdb/environment.ts';
+import { guardRead } from './lmdb/range.ts';
+import { LmdbWriter } from './lmdb/writer.ts';
 import { LmdbLogGroup, type LogPlan } from './lmdb-log-group.ts';
-import { guardRead } from './lmdb-range.ts';
-import { LmdbWriter } from './lmdb-writer.ts';
 import {
   decodeRun,
   encodeHardState,
@@ -120,7 +120,7 @@ export class LmdbLogStore implements LogStore {
       {
         timers: options.timers,
         limits: logLimits,
-        room: () => (options.mayGrow?.() === false ? 'hole' : 'written'),
+        preallocation: () => (options.mayGrow?.() === false ? 'hole' : 'written'),
         sliced: false,
         ready: options.ready,
       },
@@ -133,7 +133,9 @@ export class LmdbLogStore implements LogStore {
   }
 
   damaged(): readonly GroupName[] {
-    return [...this.#groups.values()].flatMap((group) => (group.damage === undefined ? [] : [group.name]));
+    return [...this.#groups.values()].flatMap((group) =>
+      group.corruption === undefined ? [] : [group.name],
+    );
   }
 
   hardState(group: GroupName): HardState | undefined {
@@ -186,7 +188,7 @@ export class LmdbLogStore implements LogStore {
 
   commit(writes: readonly LogWrite[], done: (failure: Error | undefined) => void): void {
     for (const { group, replica } of writes) {
-      const damage = this.#groups.get(group)?.damage;
+      const damage = this.#groups.get(group)?.corruption;
       if (damage !== undefined && replica === undefined) throw damage;
     }
     const plan = new Plan(this.#hasher, this.#arena, this.#tables(), (group, first) =>
@@ -261,7 +263,7 @@ export class LmdbLogStore implements LogStore {
 
   #readable(group: GroupName): LmdbLogGroup | undefined {
     const log = this.#groups.get(group);
-    if (log?.damage !== undefined) throw log.damage;
+    if (log?.corruption !== undefined) throw log.corruption;
     return log;
   }
 
@@ -272,7 +274,8 @@ export class LmdbLogStore implements LogStore {
     // A corrupt page pointer can lead to an older run with the same key and a valid checksum.
     if (run === undefined || run.sum !== log.sumOf(first)) {
       throw new CorruptionError(
-        `log of group ${log.text}: the stored entries from ${first} on are missing. ` + 'The replica must not vote or serve requests, and must be replaced under a new raft id',
+        `log of group ${log.text}: the stored entries from ${first} on are missing. ` +
+          'The replica must not vote or serve requests, and must be replaced under a new raft id',
         { group: log.text, first },
       );
     }

@@ -82,7 +82,7 @@ export function positionOfRunKey(key: Uint8Array): { readonly epoch: number; rea
 }
 
 /** Derives the original key from a value. Returns undefined on a checksum mismatch. */
-export function keyInside(hasher: Hasher, value: Uint8Array): Uint8Array | undefined {
+export function originalKeyOf(hasher: Hasher, value: Uint8Array): Uint8Array | undefined {
   try {
     const from = openAny(value, hasher);
     const kind = from.u8();
@@ -267,7 +267,8 @@ function guard<T>(where: string, details: Readonly<Record<string, unknown>>, dec
   } catch (cause) {
     if (!(cause instanceof DecodeError)) throw cause;
     throw new CorruptionError(
-      `${where}: ${cause.message}; the stored data is corrupt. ` + 'The replica must not vote or serve requests, and must be replaced under a new raft id',
+      `${where}: ${cause.message}; the stored data is corrupt. ` +
+        'The replica must not vote or serve requests, and must be replaced under a new raft id',
       details,
       { cause },
     );

@@ -9,16 +9,16 @@ import {
 } from '@flotilla/base';
 import type { Hasher, ReplicaRecord } from '@flotilla/ports';
 import { GroupMap } from './group-map.ts';
-import type { LmdbTable } from './lmdb-environment.ts';
+import type { LmdbTable } from './lmdb/environment.ts';
+import { guardRead, guardWalk } from './lmdb/range.ts';
 import { LmdbLogGroup } from './lmdb-log-group.ts';
-import { guardRead, guardWalk } from './lmdb-range.ts';
 import {
   decodeHardState,
   decodeReplica,
   decodeRun,
   GROUP_KEY_BYTES,
   groupOfKey,
-  keyInside,
+  originalKeyOf,
   positionOfRunKey,
   RUN_KEY_BYTES,
   type Run,
@@ -46,15 +46,15 @@ export function recoverLogs(
   const groups = new GroupMap<LmdbLogGroup>();
   const garbage: AbandonedRun[] = [];
   /** Groups with a value that is stored under a wrong key and missing under its own. */
-  const robbed: GroupName[] = [];
-  const noteStray = (table: LmdbTable, value: Uint8Array): void => {
-    const home = keyInside(hasher, value);
-    if (home === undefined || guardRead(table, () => table.doesExist(home))) return;
-    const name = groupOfKey(home);
+  const incomplete: GroupName[] = [];
+  const recordMisplaced = (table: LmdbTable, value: Uint8Array): void => {
+    const originalKey = originalKeyOf(hasher, value);
+    if (originalKey === undefined || guardRead(table, () => table.doesExist(originalKey))) return;
+    const name = groupOfKey(originalKey);
     const group = groups.get(name);
     // A removed or replaced replica no longer needs the value.
-    const isOver = table === tables.runs && positionOfRunKey(home).epoch < (group?.epoch ?? 0);
-    if (!isOver && group?.record.removed !== true) robbed.push(name);
+    const isObsolete = table === tables.runs && positionOfRunKey(originalKey).epoch < (group?.epoch ?? 0);
+    if (!isObsolete && group?.record.removed !== true) incomplete.push(name);
   };
 
   for (const { key, value } of wholeTable(tables.replicas, 'replica records', GROUP_KEY_BYTES)) {
@@ -62,7 +62,7 @@ export function recoverLogs(
     const stored = attempt(() => decodeReplica(hasher, key, value));
     if (stored instanceof CorruptionError) {
       groups.add(name, unreadable(name, stored));
-      noteStray(tables.replicas, value);
+      recordMisplaced(tables.replicas, value);
     } else groups.add(name, new LmdbLogGroup(stored.record, stored.epoch));
   }
 
@@ -70,8 +70,8 @@ export function recoverLogs(
     const group = groupFor(groups, groupOfKey(key), 'a hard state');
     const state = attempt(() => decodeHardState(hasher, key, value));
     if (state instanceof CorruptionError) {
-      group.damage ??= state;
-      noteStray(tables.hardStates, value);
+      group.corruption ??= state;
+      recordMisplaced(tables.hardStates, value);
     } else group.hardState = state;
   }
 
@@ -81,8 +81,8 @@ export function recoverLogs(
     const { epoch, first } = positionOfRunKey(key);
     const run = attempt(() => decodeRun(hasher, key, plainBytes(value)));
     // Check garbage too: a corrupt key can make a live run look unreferenced.
-    if (run instanceof CorruptionError) noteStray(tables.runs, value);
-    if (group.damage !== undefined) {
+    if (run instanceof CorruptionError) recordMisplaced(tables.runs, value);
+    if (group.corruption !== undefined) {
       remember(group, epoch, first);
       continue;
     }
@@ -91,7 +91,7 @@ export function recoverLogs(
       continue;
     }
     if (run instanceof CorruptionError) {
-      group.damage = run;
+      group.corruption = run;
       remember(group, epoch, first);
       continue;
     }
@@ -104,18 +104,21 @@ export function recoverLogs(
       chain = undefined;
       continue;
     }
-    const wrong = misfit(group, run, before);
+    const wrong = chainMismatch(group, run, before);
     if (wrong === undefined) {
       group.adopt(first, run.sum, run.entries);
       continue;
     }
-    group.damage = distrust(group.name, `entries from ${first} on: ${wrong}`);
+    group.corruption = inconsistentLog(group.name, `entries from ${first} on: ${wrong}`);
     remember(group, epoch, first);
   }
 
-  for (const name of robbed) {
+  for (const name of incomplete) {
     const what = 'a value under the key of another group';
-    groupFor(groups, name, what).damage ??= distrust(name, `there is ${what}, and none under its own`);
+    groupFor(groups, name, what).corruption ??= inconsistentLog(
+      name,
+      `there is ${what}, and none under its own`,
+    );
   }
   return { groups, garbage };
 }
@@ -147,7 +150,7 @@ function* wholeTable(
 }
 
 /** Returns why the run cannot follow its predecessor, or undefined if it can. */
-export function misfit(
+export function chainMismatch(
   group: Pick<LmdbLogGroup, 'record' | 'epoch'>,
   run: Run,
   before: Run | undefined,
@@ -164,7 +167,8 @@ export function misfit(
     if (run.first !== last.index + 1) return `the preceding entries end at ${last.index}`;
     if (run.prevTerm !== last.term)
       return `they follow an entry of term ${run.prevTerm}, entry ${last.index} has term ${last.term}`;
-    if (run.prevSum !== before.sum) return 'the checksum of the preceding run does not match the one they record';
+    if (run.prevSum !== before.sum)
+      return 'the checksum of the preceding run does not match the one they record';
   }
   let term = before === undefined ? 0 : must(before.entries.at(-1), 'an entry').term;
   for (const entry of run.entries) {
@@ -180,25 +184,26 @@ export function misfit(
 function groupFor(groups: GroupMap<LmdbLogGroup>, name: GroupName, what: string): LmdbLogGroup {
   const known = groups.get(name);
   if (known !== undefined) return known;
-  const group = unreadable(name, distrust(name, `there is ${what} without a replica record`));
+  const group = unreadable(name, inconsistentLog(name, `there is ${what} without a replica record`));
   groups.add(name, group);
   return group;
 }
 
-function distrust(group: GroupName, what: string): CorruptionError {
+function inconsistentLog(group: GroupName, what: string): CorruptionError {
   const text = groupNameText(group);
   return new CorruptionError(
-    `log of group ${text}: ${what}; a write was lost or duplicated. ` + 'The replica must not vote or serve requests, and must be replaced under a new raft id',
+    `log of group ${text}: ${what}; a write was lost or duplicated. ` +
+      'The replica must not vote or serve requests, and must be replaced under a new raft id',
     { group: text },
   );
 }
 
-function unreadable(name: GroupName, damage: CorruptionError): LmdbLogGroup {
-  const nobody = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
-  const start = { index: 0, term: 0, confState: nobody };
+function unreadable(name: GroupName, corruption: CorruptionError): LmdbLogGroup {
+  const noMembers = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+  const start = { index: 0, term: 0, confState: noMembers };
   const record: ReplicaRecord = { group: name, raftId: 0, generation: 0, start, removed: false };
   const group = new LmdbLogGroup(record, 0);
-  group.damage = damage;
+  group.corruption = corruption;
   return group;
 }
 

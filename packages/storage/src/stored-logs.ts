@@ -7,8 +7,8 @@ import {
   prefixEnd,
 } from '@flotilla/base';
 import type { Hasher, ReplicaRecord } from '@flotilla/ports';
-import type { LmdbTable } from './lmdb-environment.ts';
-import type { LmdbReader } from './lmdb-reader.ts';
+import type { LmdbTable } from './lmdb/environment.ts';
+import type { LmdbReader } from './lmdb/reader.ts';
 import {
   decodeHardState,
   decodeReplica,
@@ -20,7 +20,7 @@ import {
   type Run,
   type StoredReplica,
 } from './log-format.ts';
-import { attempt, misfit } from './log-recovery.ts';
+import { attempt, chainMismatch } from './log-recovery.ts';
 
 const GID_BYTES = 4;
 
@@ -101,7 +101,7 @@ function storedLog(reader: LmdbReader, tables: LogTables, hasher: Hasher, key: U
   ): T | undefined => {
     const value = reader.guard(() => table.get(key));
     const found = value && attempt(() => decode(hasher, key, value));
-    if (!isDamage(found)) return found;
+    if (!isCorruption(found)) return found;
     damage.push(found.message);
     return undefined;
   };
@@ -133,13 +133,13 @@ function* storedRuns(
     // Garbage from before a reset of the log.
     if (replica !== undefined && epoch < replica.epoch) continue;
     const run = attempt(() => decodeRun(hasher, key, value));
-    if (isDamage(run)) {
+    if (isCorruption(run)) {
       yield { first, entries: [], damage: run.message };
       isChained = false;
       continue;
     }
     if (replica !== undefined && isCompacted(run, replica)) continue;
-    const wrong = isChained && replica !== undefined ? misfit(replica, run, before) : undefined;
+    const wrong = isChained && replica !== undefined ? chainMismatch(replica, run, before) : undefined;
     yield { first, entries: run.entries, damage: wrong && `entries from ${first} on: ${wrong}` };
     before = run;
     isChained = replica !== undefined;
@@ -150,6 +150,6 @@ function isCompacted({ first, entries }: Run, { record }: StoredReplica): boolea
   return first + entries.length - 1 <= record.start.index;
 }
 
-function isDamage(value: unknown): value is CorruptionError {
+function isCorruption(value: unknown): value is CorruptionError {
   return value instanceof Error;
 }

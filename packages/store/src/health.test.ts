@@ -103,22 +103,22 @@ describe('a group', () => {
 describe('a process', () => {
   test('fails liveness when a log commit is pending for more than ten seconds', () => {
     pending = { logPendingMs: 10_000, statePendingMs: 60_000 };
-    expect(health.fatigue()).toEqual([]);
+    expect(health.livenessFailures()).toEqual([]);
     pending = { logPendingMs: 10_001, statePendingMs: 12_000 };
-    expect(health.fatigue()).toEqual(['a log commit has been waiting for the disk for 10 s']);
+    expect(health.livenessFailures()).toEqual(['a log commit has been waiting for the disk for 10 s']);
   });
 
   test('fails liveness when its store stops ticking', () => {
     now += 10_001;
-    expect(health.fatigue()).toEqual(['the event loop of this store has been stalled for 10 s']);
+    expect(health.livenessFailures()).toEqual(['the event loop of this store has been stalled for 10 s']);
     health.tick();
-    expect(health.fatigue()).toEqual([]);
+    expect(health.livenessFailures()).toEqual([]);
   });
 
   test('is alive without any quorum', () => {
     raft.leaderId = 0;
     run(60_000);
     expect(health.problemOf(replica)).toBe('group 4.2 has no leader');
-    expect(health.fatigue()).toEqual([]);
+    expect(health.livenessFailures()).toEqual([]);
   });
 });

@@ -1,4 +1,4 @@
-import { type StoreId, timeWords } from '@flotilla/base';
+import { formatRoundedDuration, type StoreId } from '@flotilla/base';
 import type { Host, Replica, ReplicaWatch } from '@flotilla/host';
 import { isWaitingForUpgrade } from '@flotilla/host';
 
@@ -12,7 +12,7 @@ const BEHIND_MAX = 1_000;
 /** A log commit pending for this long fails the liveness check; twice as long ends the process. */
 const DISK_MS = 10_000;
 
-interface Seen {
+interface Sample {
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly sinceMs: number;
@@ -28,7 +28,7 @@ export class Health {
   readonly #watch: ReplicaWatch;
   readonly #now: () => number;
   /** Replicas that had pending work at the last sample. */
-  #seen = new Map<Replica, Seen>();
+  #samples = new Map<Replica, Sample>();
   #lastAt: number;
 
   constructor(host: Host, now: () => number) {
@@ -42,32 +42,32 @@ export class Health {
     const now = this.#now();
     if (now - this.#lastAt < PERIOD_MS) return;
     this.#lastAt = now;
-    const seen = new Map<Replica, Seen>();
+    const seen = new Map<Replica, Sample>();
     for (const replica of this.#watch()) {
       if (!hasWork(replica)) continue;
       const commitIndex = replica.raft.commitIndex;
       const appliedIndex = replica.applied.index;
-      const former = this.#seen.get(replica);
-      const isStill = former?.commitIndex === commitIndex && former.appliedIndex === appliedIndex;
-      seen.set(replica, { commitIndex, appliedIndex, sinceMs: isStill ? former.sinceMs : now });
+      const former = this.#samples.get(replica);
+      const isUnchanged = former?.commitIndex === commitIndex && former.appliedIndex === appliedIndex;
+      seen.set(replica, { commitIndex, appliedIndex, sinceMs: isUnchanged ? former.sinceMs : now });
     }
-    this.#seen = seen;
+    this.#samples = seen;
   }
 
   /** Returns how long the replica has had pending work without progress, or 0 if it is not stuck. */
   stuckMs(replica: Replica): number {
-    const seen = this.#seen.get(replica);
+    const seen = this.#samples.get(replica);
     if (seen === undefined || !hasWork(replica)) return 0;
     if (seen.commitIndex !== replica.raft.commitIndex || seen.appliedIndex !== replica.applied.index)
       return 0;
-    const stillMs = this.#now() - seen.sinceMs;
-    return stillMs < STUCK_MS ? 0 : stillMs;
+    const stalledMs = this.#now() - seen.sinceMs;
+    return stalledMs < STUCK_MS ? 0 : stalledMs;
   }
 
   /** Returns text such as `stuck for 7 s: entry 12 is not confirmed by s2`; empty if it is not stuck. */
-  stuckWords(replica: Replica): string {
+  describeStall(replica: Replica): string {
     const stuckMs = this.stuckMs(replica);
-    return stuckMs === 0 ? '' : `stuck for ${timeWords(stuckMs)}: ${obstacleOf(replica)}`;
+    return stuckMs === 0 ? '' : `stuck for ${formatRoundedDuration(stuckMs)}: ${stallCause(replica)}`;
   }
 
   /** Returns why the replica is unhealthy, or undefined. */
@@ -75,7 +75,7 @@ export class Health {
     const { raft, applied, name } = replica;
     if (replica.broken !== undefined) return stoppedText(name, replica.broken);
     if (raft.leaderId === 0) return `group ${name} has no leader`;
-    const stuck = this.stuckWords(replica);
+    const stuck = this.describeStall(replica);
     if (stuck !== '') return `group ${name} has been ${stuck}`;
     if (replica.isLeader && !replica.isServing)
       return `group ${name} has a new leader that is not serving yet`;
@@ -86,23 +86,23 @@ export class Health {
     const staleMs = replica.stalenessMs(this.#now());
     if (staleMs <= STALE_MS) return undefined;
     if (staleMs === Number.POSITIVE_INFINITY) return `group ${name} has not caught up since the start`;
-    return `group ${name} was last known to be up to date ${timeWords(staleMs)} ago`;
+    return `group ${name} was last known to be up to date ${formatRoundedDuration(staleMs)} ago`;
   }
 
   /**
    * Returns the reasons to restart this process. Loss of quorum is never one, because a restart makes it
    * worse.
    */
-  fatigue(): readonly string[] {
+  livenessFailures(): readonly string[] {
     const { logPendingMs } = this.#host.figures();
     const reasons: string[] = [];
-    const stillMs = this.#now() - this.#lastAt;
-    if (stillMs > DISK_MS)
-      reasons.push(`the event loop of this store has been stalled for ${timeWords(stillMs)}`);
+    const stalledMs = this.#now() - this.#lastAt;
+    if (stalledMs > DISK_MS)
+      reasons.push(`the event loop of this store has been stalled for ${formatRoundedDuration(stalledMs)}`);
     // Ignore state commits: a large checkpoint can take longer on a healthy disk, and would recur after a
     // restart.
     if (logPendingMs > DISK_MS)
-      reasons.push(`a log commit has been waiting for the disk for ${timeWords(logPendingMs)}`);
+      reasons.push(`a log commit has been waiting for the disk for ${formatRoundedDuration(logPendingMs)}`);
     return reasons;
   }
 }
@@ -121,7 +121,7 @@ function hasWork(replica: Replica): boolean {
   return raft.commitIndex > applied.index || (replica.isLeader && raft.lastIndex > raft.commitIndex);
 }
 
-function obstacleOf(replica: Replica): string {
+function stallCause(replica: Replica): string {
   const { raft, applied, raftId } = replica;
   if (raft.commitIndex > applied.index) return `entry ${applied.index + 1} is committed and not applied`;
   const next = raft.commitIndex + 1;

@@ -1,14 +1,14 @@
 import type { StoreId } from '@flotilla/base';
 import type { HostOptions, HostPorts, HostTuning } from '@flotilla/host';
-import type { ColdCodec } from '@flotilla/ports';
+import type { ControlCodec } from '@flotilla/ports';
 import type { ConditionSource } from './admin/conditions.ts';
 import type { IntegrityTuning } from './integrity/tuning.ts';
-import type { MoveTuning } from './moves/move-tuning.ts';
+import type { MoveTuning } from './moves/tuning.ts';
 import type { StorageFormat } from './upgrade/store-format.ts';
 
 /** A store's interfaces to time, network and storage. */
 export interface StorePorts extends HostPorts {
-  readonly codec: ColdCodec;
+  readonly codec: ControlCodec;
 }
 
 export interface StoreOptions {

@@ -7,11 +7,10 @@ import {
   type ClusterConfig,
   type ClusterOverview,
   type ConfigSummary,
+  isAllowedOnFullDisk,
   type MoveProgress,
-  sparesRoom,
 } from '@flotilla/wire';
-import { ConfigHolder } from './config-holder.ts';
-import { makeFigures, type StoreFigures } from './figures.ts';
+import { ConfigHolder } from './config/holder.ts';
 import { checkOptions } from './node/check-options.ts';
 import { StoreComponents } from './node/components.ts';
 import type { StoreContext } from './node/context.ts';
@@ -20,6 +19,7 @@ import { createDrivers, type Driver } from './node/drivers.ts';
 import { PeerRouter } from './node/peer-router.ts';
 import { readinessFailures } from './node/readiness.ts';
 import type { StoreOptions, StorePorts } from './ports.ts';
+import { collectStats, type StoreStats } from './stats.ts';
 
 const TICK_MS = 50;
 
@@ -127,13 +127,13 @@ export class StoreNode {
 
   /** Returns the liveness failures that call for a restart: a stalled event loop or log disk. */
   fatigue(): readonly string[] {
-    return this.#components.health.fatigue();
+    return this.#components.health.livenessFailures();
   }
 
   /** Returns the store's current counters and gauges. */
-  figures(): StoreFigures {
+  figures(): StoreStats {
     const { health, loads, moveStalls, moves, service, integrity, logClock } = this.#components;
-    return makeFigures({
+    return collectStats({
       host: this.host,
       health,
       loads,
@@ -166,7 +166,7 @@ export class StoreNode {
   #createHost(ports: StorePorts, options: StoreOptions): Host {
     return new Host(ports, {
       machines: (group, prefix) => this.#createMachine(group, prefix),
-      spares: ({ gid }, data) => gid === 0 || sparesRoom(data),
+      spares: ({ gid }, data) => gid === 0 || isAllowedOnFullDisk(data),
       ...(options.tuning === undefined ? {} : { tuning: options.tuning }),
       onFatal: options.onFatal,
       onTurnEnd: () => this.#onTurnEnd(),

@@ -1,5 +1,5 @@
 import { must } from '@flotilla/base';
-import { rarePoints } from '@flotilla/ports';
+import { failpointDescriptions } from '@flotilla/ports';
 import { describe, expect, test } from 'vitest';
 import { shapeOf } from './cluster-shape.ts';
 import { replayCommand, report } from './report.ts';
@@ -78,7 +78,7 @@ describe(`${SEEDS} clusters, half of which move shards about, live through fault
   });
 
   test('nearly all rare branches were taken in them', () => {
-    const missing = Object.keys(rarePoints).filter((point) => !rare.has(point));
+    const missing = Object.keys(failpointDescriptions).filter((point) => !rare.has(point));
     expect(missing.length, `never taken: ${missing.join(', ')}`).toBeLessThanOrEqual(RARE_MISSING_MAX);
   });
 });

@@ -1,7 +1,7 @@
 // For the tests of this repository only: what they arrange single situations with. It changes without notice.
 export { checkAppends } from './checkers/exactly-once.ts';
 export { checkScans } from './checkers/scans.ts';
-export { Finale } from './finale.ts';
+export { Finale } from './final-checks.ts';
 export { type Patch, patched } from './model/patches.ts';
 export { caseOptions, caseText, readCase } from './sim-case.ts';
 export { SimCluster } from './sim-cluster.ts';

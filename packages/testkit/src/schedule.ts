@@ -1,7 +1,8 @@
 import { Prng } from '@flotilla/base';
 import { CLIENTS, REPLICAS, type Shape, shapeOf } from './cluster-shape.ts';
-import { type FrozenHarm, type FrozenStore, frozenHarms } from './healed-core.ts';
+import { type FrozenHarm, type FrozenStore, frozenHarms } from './quorum-liveness.ts';
 import type { SimulationOptions } from './simulation.ts';
+import { drawOpenPoints, type OpenPoints } from './world/failpoints.ts';
 import {
   type FaultKind,
   faultKinds,
@@ -10,7 +11,6 @@ import {
   type ScheduledFault,
 } from './world/faults.ts';
 import { lossKinds } from './world/machine-faults.ts';
-import { drawOpenPoints, type OpenPoints } from './world/rare-dice.ts';
 
 /**
  * Everything of a run that is decided before it begins, as data: what was drawn can be printed, written to a

@@ -1,13 +1,13 @@
-import { rarePoints } from '@flotilla/ports';
+import { failpointDescriptions } from '@flotilla/ports';
 import { moveTuning } from '@flotilla/store';
 import { limits } from '@flotilla/wire';
 import { CHECKPOINT_MS_MAX, type Shape, STORES_MAX } from './cluster-shape.ts';
-import { type FrozenStore, frozenHarms } from './healed-core.ts';
 import { fieldsOf, InputError, listOf, numberOf, oneOf, partOf, textOf, wholeOf } from './input.ts';
+import { type FrozenStore, frozenHarms } from './quorum-liveness.ts';
 import type { Schedule } from './schedule.ts';
 import type { SimulationOptions } from './simulation.ts';
+import type { OpenPoints } from './world/failpoints.ts';
 import { readFaults } from './world/fault-fields.ts';
-import type { OpenPoints } from './world/rare-dice.ts';
 
 /** A run kept in a file: everything that it depends on, and what it once found. */
 export interface SimCase {
@@ -134,7 +134,7 @@ function readFrozen(value: unknown, place: string, stores: readonly string[]): r
 }
 
 function readPoints(value: unknown, place: string): OpenPoints {
-  const fields = Object.entries(fieldsOf(value, place, Object.keys(rarePoints)));
+  const fields = Object.entries(fieldsOf(value, place, Object.keys(failpointDescriptions)));
   return Object.fromEntries(fields.map(([name, each]) => [name, chanceOf(each, `${place}.${name}`)]));
 }
 

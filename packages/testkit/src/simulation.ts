@@ -8,21 +8,28 @@ import type { MoveCounts } from './checkers/moves/move-tally.ts';
 import { checkScans } from './checkers/scans.ts';
 import { checkStaleReads } from './checkers/stale-reads.ts';
 import { CALLERS, CLIENTS, keysOfSingles, REPLICAS } from './cluster-shape.ts';
-import { FaultHand } from './fault-hand.ts';
-import { Finale } from './finale.ts';
-import { HealedCore } from './healed-core.ts';
+import { FaultHand } from './fault-injector.ts';
+import { Finale } from './final-checks.ts';
+import { HealedCore } from './quorum-liveness.ts';
 import { drawSchedule, FOUNDING_STORM_MS, type Schedule } from './schedule.ts';
 import { CLOCK_RATE_SPREAD, FOUNDING_MS, SimCluster, WALL_SPREAD_MS } from './sim-cluster.ts';
 import { checkSimulationOptions } from './simulation-input.ts';
-import { Echo } from './workload/echo.ts';
+import {
+  cancelSome,
+  caretaker,
+  finalizer,
+  moveShard,
+  replacer,
+  shuffler,
+} from './workload/admin-requests.ts';
+import { Echo } from './workload/command-replay.ts';
 import { type KeySpace, keySpace } from './workload/keys.ts';
 import { type Decision, Operator } from './workload/operator.ts';
 import { Recorder } from './workload/recorder.ts';
-import { StepEcho } from './workload/step-echo.ts';
-import { cancelSome, caretaker, finalizer, moveShard, replacer, shuffler } from './workload/wishes.ts';
+import { StepEcho } from './workload/step-replay.ts';
 import { Worker, type WorkerSabotage } from './workload/worker.ts';
 import { EventKind, timeWords } from './world/event-log.ts';
-import { actionWords } from './world/fault-words.ts';
+import { actionWords } from './world/fault-text.ts';
 import type { FaultKind, ScheduledFault } from './world/faults.ts';
 import { clockKinds, lossKinds } from './world/machine-faults.ts';
 import type { DiskSabotage, SimStore } from './world/sim-store.ts';

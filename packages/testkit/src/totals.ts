@@ -1,4 +1,4 @@
-import { rarePoints } from '@flotilla/ports';
+import { failpointDescriptions } from '@flotilla/ports';
 import type { SeedRun } from './sim-seeds.ts';
 import { faultKinds } from './world/faults.ts';
 
@@ -68,7 +68,7 @@ export class Totals {
   }
 
   #rareWords(): string {
-    const points = Object.keys(rarePoints);
+    const points = Object.keys(failpointDescriptions);
     const missing = points.filter((point) => !this.#rare.has(point));
     const never = missing.length === 0 ? '' : `; never ${missing.join(', ')}`;
     return `rare branches: ${this.#rare.size} of ${points.length} points were taken${never}`;

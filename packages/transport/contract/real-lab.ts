@@ -1,5 +1,5 @@
 import type { Listener } from '@flotilla/ports';
-import type { NetworkLab } from '@flotilla/ports/contract';
+import type { NetworkHarness } from '@flotilla/ports/contract';
 import { WsNetwork, type WsNetworkOptions } from '@flotilla/transport';
 
 const DEADLINE_MS = 20_000;
@@ -32,7 +32,7 @@ export class TestNetwork extends WsNetwork {
   }
 }
 
-export function realLab(options?: WsNetworkOptions): NetworkLab {
+export function realLab(options?: WsNetworkOptions): NetworkHarness {
   const network = new TestNetwork({
     ...options,
     tuning: { closeTimeoutMs: 200, greetingBytesMax: Number.POSITIVE_INFINITY, ...options?.tuning },

@@ -1,25 +1,50 @@
 export { formatAddress, type HostPort, parseAddress, senderOf } from './address.ts';
-export { RunLengthCompressor, ZstdCompressor } from './compressors.ts';
-export { Fabric } from './fabric/fabric.ts';
-export type { FabricOptions } from './fabric/options.ts';
-export { Traffic } from './fabric/traffic.ts';
-export { defaultFabricTuning, type FabricTuning } from './fabric/tuning.ts';
-export { copyOutOfFrame } from './frame-copy.ts';
+export { RunLengthCompressor, ZstdCompressor } from './codec/compressors.ts';
+export { MsgpackControlCodec } from './codec/msgpack-codec.ts';
+export { PlainControlCodec } from './codec/plain-codec.ts';
 export type { LineageStorage } from './lineage/ledger.ts';
-export { ListenError } from './listen-error.ts';
 export {
   type LinkPolicy,
   MemoryNetwork,
   MemoryNetworkHub,
   type MemoryNetworkOptions,
-} from './memory-network.ts';
-export { MsgpackColdCodec } from './msgpack-cold-codec.ts';
-export { NodeClock, NodeRandom, NodeTimers, nodeJitter } from './node-world.ts';
-export { PlainColdCodec } from './plain-cold-codec.ts';
-export type { Refusal } from './refusal.ts';
+} from './memory/network.ts';
+export type { PeerMeshOptions } from './peers/options.ts';
+export { PeerMesh } from './peers/peer-mesh.ts';
+export { Traffic } from './peers/traffic.ts';
+export { defaultPeerMeshTuning, type PeerMeshTuning } from './peers/tuning.ts';
+export { NodeClock, NodeRandom, NodeTimers, nodeJitter } from './platform/node-platform.ts';
+export { createWasmHasher } from './platform/wasm-hasher.ts';
 export { type CertificateName, certificateNameIn, certificateNameText } from './tls/certificate-name.ts';
-export { provenName } from './tls/proof.ts';
+export { provenName } from './tls/peer-verification.ts';
 export { TlsIdentity, type TlsMaterial } from './tls/tls-identity.ts';
-export { createWasmHasher } from './wasm-hasher.ts';
-export { WsNetwork, type WsNetworkOptions } from './ws-network.ts';
-export { defaultWsTuning, SUBPROTOCOL, type WsTuning } from './ws-tuning.ts';
+export { copyOutOfFrame } from './ws/frame-copy.ts';
+export { ListenError } from './ws/listen-error.ts';
+export { WsNetwork, type WsNetworkOptions } from './ws/network.ts';
+export type { Refusal } from './ws/refusal.ts';
+export { defaultWsTuning, SUBPROTOCOL, type WsTuning } from './ws/tuning.ts';
+
+// Former names, kept for compatibility.
+
+export {
+  /** @deprecated Use `MsgpackControlCodec`. */
+  MsgpackControlCodec as MsgpackColdCodec,
+} from './codec/msgpack-codec.ts';
+export {
+  /** @deprecated Use `PlainControlCodec`. */
+  PlainControlCodec as PlainColdCodec,
+} from './codec/plain-codec.ts';
+export type {
+  /** @deprecated Use `PeerMeshOptions`. */
+  PeerMeshOptions as FabricOptions,
+} from './peers/options.ts';
+export {
+  /** @deprecated Use `PeerMesh`. */
+  PeerMesh as Fabric,
+} from './peers/peer-mesh.ts';
+export {
+  /** @deprecated Use `defaultPeerMeshTuning`. */
+  defaultPeerMeshTuning as defaultFabricTuning,
+  /** @deprecated Use `PeerMeshTuning`. */
+  type PeerMeshTuning as FabricTuning,
+} from './peers/tuning.ts';

@@ -1,4 +1,4 @@
-import type { ColdValue } from '@flotilla/ports';
+import type { ControlValue } from '@flotilla/ports';
 import { expect, test } from 'vitest';
 import {
   type ChangeResult,
@@ -16,7 +16,7 @@ import type { StatusPage } from './status.ts';
 import { TRANSITION_REPLICAS_PER_PAGE, TRANSITIONS_MAX, type TransitionsPage } from './transitions.ts';
 
 test('valid requests are parsed unchanged', () => {
-  const requests: ColdValue[] = [
+  const requests: ControlValue[] = [
     { method: 'join', params: { requestId: 'r', plan: false, groups: [{ gid: 1, stores: ['s1', 's2'] }] } },
     { method: 'leave', params: { requestId: 'r', plan: true, gids: [1, 2] } },
     { method: 'move', params: { requestId: 'r', plan: true, shard: limits.shardCountMax - 1, gid: 2 } },
@@ -61,7 +61,7 @@ test('a request without a plan field is not a dry run', () => {
 });
 
 test('errors name the path of the invalid field', () => {
-  const bad: [ColdValue, string][] = [
+  const bad: [ControlValue, string][] = [
     ['join', 'request is not an object'],
     [{ method: 'fly', params: {} }, 'method is not'],
     [{ method: 'leave', params: { requestId: 'r', gids: [1, 0] } }, 'params.gids[1]'],
@@ -157,12 +157,12 @@ test('a status page is parsed and validated', () => {
     next: '',
   };
   expect(parseAdminResult('status', page)).toEqual(page);
-  const broken = { ...page, groups: [{ ...page.groups[0], term: '4' }] } as unknown as ColdValue;
+  const broken = { ...page, groups: [{ ...page.groups[0], term: '4' }] } as unknown as ControlValue;
   expect(() => parseAdminResult('status', broken)).toThrow('result.groups[0].term');
   const ahead = {
     ...page,
     stores: [{ ...page.stores[0], clockAheadMs: Number.NaN }],
-  } as unknown as ColdValue;
+  } as unknown as ControlValue;
   expect(() => parseAdminResult('status', ahead)).toThrow('result.stores[0].clockAheadMs is not a number');
   expect(() => parseAdminResult('status', { ...page, health: 'fine' })).toThrow('result.health');
 });
@@ -236,6 +236,6 @@ test('a page of moves is parsed and validated up to its limit', () => {
   const of = (count: number) => ({ ...page, moves: Array.from({ length: count }, () => move('copying')) });
   expect(parseAdminResult('moves', of(MOVES_PER_PAGE)).moves).toHaveLength(MOVES_PER_PAGE);
   expect(() => parseAdminResult('moves', of(MOVES_PER_PAGE + 1))).toThrow('result.moves');
-  const broken = { ...page, moves: [{ ...move('done'), state: 'lost' }] } as unknown as ColdValue;
+  const broken = { ...page, moves: [{ ...move('done'), state: 'lost' }] } as unknown as ControlValue;
   expect(() => parseAdminResult('moves', broken)).toThrow('result.moves[0].state is not one of waiting');
 });

@@ -1,19 +1,19 @@
 import { GID_MAX, Reader, type Retry, type StoreId, type Writer } from '@flotilla/base';
-import type { ColdValue } from '@flotilla/ports';
+import type { ControlValue } from '@flotilla/ports';
+import type { ClusterPolicy } from './config.ts';
 import {
   bytes,
   count,
   type Fields,
   fields,
   flag,
+  invalidField,
   list,
   oneOf,
   optional,
   storeId,
   text,
-  wrong,
-} from './cold-fields.ts';
-import type { ClusterPolicy } from './config.ts';
+} from './control-fields.ts';
 import { limits } from './limits.ts';
 import { readStatusPage, type StatusPage } from './status.ts';
 import { readTransitionsPage, type TransitionsPage, type TransitionsParams } from './transitions.ts';
@@ -29,7 +29,7 @@ import { readVerifyParams, readVerifyStatus, type VerifyParams, type VerifyStatu
  * Params and results are plain data. A config is sent in its own binary format (`config.ts`), because it
  * would exceed the element limit of control values. Both sides validate their input with the `parse…`
  * functions, which throw `DecodeError` with the path of the invalid field. The shapes are type aliases
- * because an interface is not assignable to `ColdValue`.
+ * because an interface is not assignable to `ControlValue`.
  */
 
 /** Mutating requests carry a client-generated ID, so that a retry receives the original response. */
@@ -218,7 +218,7 @@ export interface AdminFailure {
   readonly retry: Retry;
 }
 
-export type AdminReply = { readonly ok: true; readonly result: ColdValue } | AdminFailure;
+export type AdminReply = { readonly ok: true; readonly result: ControlValue } | AdminFailure;
 
 /** Summaries per response, at four values each; well below the element limit of control values. */
 export const CONFIG_SUMMARIES_MAX = 500;
@@ -238,20 +238,20 @@ export function readAdmin(body: Uint8Array): { readonly request: number; readonl
   return { request, cold: from.raw(from.remaining) };
 }
 
-function gid(value: ColdValue, where: string): number {
+function gid(value: ControlValue, where: string): number {
   const number = count(value, where, GID_MAX);
-  if (number === 0) throw wrong(where, 'the id of a data group: 0 is the controller group');
+  if (number === 0) throw invalidField(where, 'the id of a data group: 0 is the controller group');
   return number;
 }
 
-function joinGroup(value: ColdValue, where: string): JoinGroup {
+function joinGroup(value: ControlValue, where: string): JoinGroup {
   const group = fields(value, where);
   const at = `${where}.stores`;
   return { gid: gid(group.gid, `${where}.gid`), stores: list(group.stores, at, limits.storesMax, storeId) };
 }
 
 /** Server side: validates a client's request. */
-export function parseAdminRequest(value: ColdValue): AdminRequest {
+export function parseAdminRequest(value: ControlValue): AdminRequest {
   const request = fields(value, 'request');
   const params = fields(request.params, 'params');
   const requestId = (): string => text(params.requestId, 'params.requestId', REQUEST_ID_LENGTH_MAX);
@@ -350,7 +350,7 @@ export function parseAdminRequest(value: ColdValue): AdminRequest {
         params: { store: storeId(params.store, 'params.store'), after: text(params.after, 'params.after') },
       };
     default:
-      throw wrong('method', UNKNOWN_METHOD);
+      throw invalidField('method', UNKNOWN_METHOD);
   }
 }
 
@@ -362,7 +362,7 @@ export function isUnknownMethod({ code, message }: AdminFailure): boolean {
 }
 
 /** Client side: validates the envelope of a response. */
-export function parseAdminReply(value: ColdValue): AdminReply {
+export function parseAdminReply(value: ControlValue): AdminReply {
   const reply = fields(value, 'reply');
   if (flag(reply.ok, 'ok')) return { ok: true, result: reply.result };
   return {
@@ -373,7 +373,7 @@ export function parseAdminReply(value: ColdValue): AdminReply {
   };
 }
 
-function changeResult(value: ColdValue): ChangeResult {
+function changeResult(value: ControlValue): ChangeResult {
   const result = fields(value, 'result');
   return { ...outcome(result), plan: optional(result.plan, movePlan) };
 }
@@ -386,7 +386,7 @@ function outcome(result: Fields): Omit<ChangeResult, 'plan'> {
   };
 }
 
-function membersResult(value: ColdValue): MembersResult {
+function membersResult(value: ControlValue): MembersResult {
   const result = fields(value, 'result');
   return {
     ...outcome(result),
@@ -394,7 +394,7 @@ function membersResult(value: ColdValue): MembersResult {
   };
 }
 
-function plannedReplica(value: ColdValue, where: string): PlannedReplica {
+function plannedReplica(value: ControlValue, where: string): PlannedReplica {
   const planned = fields(value, where);
   return {
     gid: count(planned.gid, `${where}.gid`, GID_MAX),
@@ -403,7 +403,7 @@ function plannedReplica(value: ColdValue, where: string): PlannedReplica {
   };
 }
 
-function movePlan(value: ColdValue): MovePlan {
+function movePlan(value: ControlValue): MovePlan {
   const plan = fields(value, 'result.plan');
   return {
     moves: list(plan.moves, 'result.plan.moves', PLAN_MOVES_MAX, plannedShard),
@@ -413,7 +413,7 @@ function movePlan(value: ColdValue): MovePlan {
   };
 }
 
-function plannedShard(value: ColdValue, where: string): PlannedShard {
+function plannedShard(value: ControlValue, where: string): PlannedShard {
   const move = fields(value, where);
   return {
     shard: count(move.shard, `${where}.shard`),
@@ -423,7 +423,7 @@ function plannedShard(value: ColdValue, where: string): PlannedShard {
   };
 }
 
-function moveProgress(value: ColdValue, where: string): MoveProgress {
+function moveProgress(value: ControlValue, where: string): MoveProgress {
   const move = fields(value, where);
   return {
     moveId: count(move.moveId, `${where}.moveId`),
@@ -441,7 +441,7 @@ function moveProgress(value: ColdValue, where: string): MoveProgress {
   };
 }
 
-function movesPage(value: ColdValue): MovesPage {
+function movesPage(value: ControlValue): MovesPage {
   const page = fields(value, 'result');
   return {
     configNumber: count(page.configNumber, 'result.configNumber'),
@@ -450,7 +450,7 @@ function movesPage(value: ColdValue): MovesPage {
   };
 }
 
-function configSummary(value: ColdValue, where: string): ConfigSummary {
+function configSummary(value: ControlValue, where: string): ConfigSummary {
   const summary = fields(value, where);
   return {
     number: count(summary.number, `${where}.number`),
@@ -460,7 +460,7 @@ function configSummary(value: ColdValue, where: string): ConfigSummary {
   };
 }
 
-const results: { readonly [M in AdminMethod]: (value: ColdValue) => AdminResults[M] } = {
+const results: { readonly [M in AdminMethod]: (value: ControlValue) => AdminResults[M] } = {
   join: changeResult,
   leave: changeResult,
   move: changeResult,
@@ -490,6 +490,6 @@ const results: { readonly [M in AdminMethod]: (value: ColdValue) => AdminResults
 };
 
 /** Client side: validates the result of a successful response. */
-export function parseAdminResult<M extends AdminMethod>(method: M, value: ColdValue): AdminResults[M] {
+export function parseAdminResult<M extends AdminMethod>(method: M, value: ControlValue): AdminResults[M] {
   return results[method](value);
 }

@@ -1,11 +1,11 @@
 import { DecodeError, EMPTY_BYTES, Reader, utf8Encode, Writer } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
 import {
-  blankCommand,
   type Command,
   checkCommandCount,
   commandBytes,
   commandFault,
+  emptyCommand,
   Flag,
   Op,
   readCommand,
@@ -14,7 +14,7 @@ import {
 import { limits } from './limits.ts';
 
 function command(part: Partial<Command>): Command {
-  return { ...blankCommand(), key: utf8Encode('key'), ...part };
+  return { ...emptyCommand(), key: utf8Encode('key'), ...part };
 }
 
 function written(one: Command): Uint8Array {
@@ -24,7 +24,7 @@ function written(one: Command): Uint8Array {
 }
 
 function readBack(bytes: Uint8Array): Command {
-  const into = blankCommand();
+  const into = emptyCommand();
   const from = new Reader(bytes);
   readCommand(from, into);
   from.expectEnd();
@@ -54,7 +54,7 @@ describe('a command', () => {
   });
 
   test('keeps no stale fields when it is reused', () => {
-    const into = blankCommand();
+    const into = emptyCommand();
     const all = Flag.ifVersion | Flag.ifValue | Flag.ttl;
     const rich = command({ flags: all, version: 7, expected: utf8Encode('old'), ttl: 9 });
     readCommand(new Reader(written(rich)), into);
@@ -135,16 +135,16 @@ describe('the limits of a command', () => {
 });
 
 describe('the number of commands', () => {
-  const room = (count: number): Reader => new Reader(new Uint8Array(count * 16));
+  const readerFor = (count: number): Reader => new Reader(new Uint8Array(count * 16));
 
   test('may be anything from one to the limit that the bytes can hold', () => {
-    expect(() => checkCommandCount(1, room(1))).not.toThrow();
-    expect(() => checkCommandCount(limits.batchCommands, room(limits.batchCommands))).not.toThrow();
+    expect(() => checkCommandCount(1, readerFor(1))).not.toThrow();
+    expect(() => checkCommandCount(limits.batchCommands, readerFor(limits.batchCommands))).not.toThrow();
   });
 
   test('may not be zero, over the limit, or more than the bytes can hold', () => {
-    expect(() => checkCommandCount(0, room(1))).toThrow(DecodeError);
-    expect(() => checkCommandCount(limits.batchCommands + 1, room(limits.batchCommands + 1))).toThrow(
+    expect(() => checkCommandCount(0, readerFor(1))).toThrow(DecodeError);
+    expect(() => checkCommandCount(limits.batchCommands + 1, readerFor(limits.batchCommands + 1))).toThrow(
       DecodeError,
     );
     expect(() => checkCommandCount(2, new Reader(new Uint8Array(31)))).toThrow(DecodeError);

@@ -69,7 +69,7 @@ export interface Command {
 const ALL_FLAGS = 31;
 const COMMAND_BYTES_MIN = 16;
 
-export function blankCommand(): Command {
+export function emptyCommand(): Command {
   return {
     op: Op.put,
     flags: 0,

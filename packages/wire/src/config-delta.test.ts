@@ -5,9 +5,9 @@ import {
   type ClusterPolicy,
   clusterFormat,
   defaultPolicy,
-  foundedGroup,
   type GroupRecord,
   MovePhase,
+  newGroupRecord,
   type ShardRecord,
   type StoreRecord,
   writeConfig,
@@ -29,13 +29,13 @@ const empty: ClusterConfig = {
   atMs: 0,
   shards: [],
   groups: [],
-  controller: foundedGroup(0, 0, []),
+  controller: newGroupRecord(0, 0, []),
   stores: [],
   policy: defaultPolicy,
   format: 1,
 };
 
-const blank: ShardRecord = { owner: 0, epoch: 0, intent: undefined, pinned: false };
+const unassigned: ShardRecord = { owner: 0, epoch: 0, intent: undefined, pinned: false };
 
 function randomGroup(random: Prng, gid: number): GroupRecord {
   const replicas = Array.from({ length: random.below(4) }, (_, at) => ({
@@ -43,7 +43,7 @@ function randomGroup(random: Prng, gid: number): GroupRecord {
     storeId: `s${random.below(5)}`,
     storeIncarnation: `i${random.below(2)}`,
   }));
-  const group = foundedGroup(gid, random.below(3), replicas);
+  const group = newGroupRecord(gid, random.below(3), replicas);
   const add = { raftId: 9, storeId: 's9', storeIncarnation: `i${random.below(2)}` };
   const change = { id: 5, add, remove: 1, cancelling: random.chance(0.5) };
   return {
@@ -95,7 +95,7 @@ function randomPolicy(random: Prng): ClusterPolicy {
 /** Returns any valid successor config, not only one that the controller would produce. */
 function randomNext(random: Prng, old: ClusterConfig): ClusterConfig {
   const shards = Array.from({ length: shardCount }, (_, shard) =>
-    randomShard(random, old.shards[shard] ?? blank),
+    randomShard(random, old.shards[shard] ?? unassigned),
   );
   const kept = old.groups.filter(() => random.chance(0.8));
   const groups = [1, 2, 3, 4].flatMap((gid) => {
@@ -135,22 +135,22 @@ test('a delta turns the older config into exactly the newer one, also over sever
     for (const [at, from] of configs.entries()) {
       for (const to of configs.slice(at + 1)) {
         const delta = diffConfig(from, to);
-        const travelled = readConfigDelta(encoded(delta));
-        expect(travelled).toEqual(delta);
-        expect(applyConfigDelta(from, travelled)).toEqual(to);
+        const decoded = readConfigDelta(encoded(delta));
+        expect(decoded).toEqual(delta);
+        expect(applyConfigDelta(from, decoded)).toEqual(to);
       }
     }
   }
 });
 
 test('a delta of one shard in a large map is small, and the rest of the map is shared', () => {
-  const shards = Array.from({ length: 4096 }, () => ({ ...blank, owner: 1, epoch: 1 }));
+  const shards = Array.from({ length: 4096 }, () => ({ ...unassigned, owner: 1, epoch: 1 }));
   const from: ClusterConfig = { ...empty, number: 5, shards };
   const to: ClusterConfig = {
     ...from,
     number: 6,
     cause: 'done move 5 of shard 17',
-    shards: shards.map((shard, at) => (at === 17 ? { ...blank, owner: 2, epoch: 2 } : shard)),
+    shards: shards.map((shard, at) => (at === 17 ? { ...unassigned, owner: 2, epoch: 2 } : shard)),
   };
   const bytes = encoded(diffConfig(from, to));
   expect(bytes.length).toBeLessThan(120);
@@ -168,10 +168,10 @@ test('a delta includes changes to only the pin or next target, and omits an unch
   const from: ClusterConfig = { ...empty, number: 5, shards: [shard, shard, shard] };
   const moved = { ...shard, intent: { ...intent, next: 3 } };
   const to = { ...from, number: 6, shards: [{ ...shard, pinned: true }, shard, moved] };
-  const calm = diffConfig(from, to);
-  expect(calm.shards.map((patch) => patch.shard)).toEqual([0, 2]);
-  expect(calm.policy).toBeUndefined();
-  expect(applyConfigDelta(from, readConfigDelta(encoded(calm)))).toEqual(to);
+  const shardsOnly = diffConfig(from, to);
+  expect(shardsOnly.shards.map((patch) => patch.shard)).toEqual([0, 2]);
+  expect(shardsOnly.policy).toBeUndefined();
+  expect(applyConfigDelta(from, readConfigDelta(encoded(shardsOnly)))).toEqual(to);
   for (const change of [{ auto: true }, { moveBytesPerSecond: 0 }, { movesPerStore: 64 }]) {
     const policy = { ...defaultPolicy, ...change };
     const delta = diffConfig(from, { ...from, number: 6, policy });
@@ -190,7 +190,7 @@ test('a delta for another config is not applied', () => {
 });
 
 test('a delta never lowers an epoch', () => {
-  const shard = (epoch: number): ShardRecord => ({ ...blank, owner: 1, epoch });
+  const shard = (epoch: number): ShardRecord => ({ ...unassigned, owner: 1, epoch });
   const high: ClusterConfig = { ...empty, number: 1, shards: [shard(3)] };
   const low: ClusterConfig = { ...empty, number: 2, shards: [shard(2)] };
   expect(() => diffConfig(high, low)).toThrow(InvariantError);
@@ -199,9 +199,9 @@ test('a delta never lowers an epoch', () => {
 });
 
 test('a delta with an unknown shard or a different shard count is rejected', () => {
-  const map: ClusterConfig = { ...empty, number: 1, shards: [{ ...blank, owner: 1, epoch: 1 }] };
+  const map: ClusterConfig = { ...empty, number: 1, shards: [{ ...unassigned, owner: 1, epoch: 1 }] };
   const delta = diffConfig(map, { ...map, number: 2 });
-  const beyond = { ...delta, shards: [{ shard: 1, ...blank, owner: 1, epoch: 1 }] };
+  const beyond = { ...delta, shards: [{ shard: 1, ...unassigned, owner: 1, epoch: 1 }] };
   expect(() => applyConfigDelta(map, beyond)).toThrow(DecodeError);
   expect(() => applyConfigDelta(map, { ...delta, shardCount: 2 })).toThrow(DecodeError);
 });
@@ -219,10 +219,10 @@ test('a truncated or corrupt delta throws only DecodeError', () => {
     expect(() => readConfigDelta(bytes.subarray(0, length))).toThrow(DecodeError);
   }
   for (let run = 0; run < 2000; run++) {
-    const damaged = bytes.slice();
-    damaged[random.below(damaged.length)] = random.below(256);
+    const corrupt = bytes.slice();
+    corrupt[random.below(corrupt.length)] = random.below(256);
     try {
-      readConfigDelta(damaged);
+      readConfigDelta(corrupt);
     } catch (error) {
       expect(error).toBeInstanceOf(DecodeError);
     }

@@ -65,7 +65,7 @@ export interface ShardPatch extends ShardRecord {
   readonly shard: number;
 }
 
-const BLANK: ShardRecord = { owner: 0, epoch: 0, intent: undefined, pinned: false };
+const UNASSIGNED: ShardRecord = { owner: 0, epoch: 0, intent: undefined, pinned: false };
 
 function sameShard(left: ShardRecord, right: ShardRecord): boolean {
   if (left === right) return true;
@@ -151,7 +151,7 @@ export function diffConfig(from: ClusterConfig, to: ClusterConfig): ConfigDelta 
   assert(from.number === 0 || from.shards.length === shardCount, 'a cluster keeps its number of shards');
   const shards: ShardPatch[] = [];
   to.shards.forEach((record, shard) => {
-    const old = from.shards[shard] ?? BLANK;
+    const old = from.shards[shard] ?? UNASSIGNED;
     assert(
       record.epoch >= old.epoch,
       () => `epoch of shard ${shard} falls from ${old.epoch} to ${record.epoch}`,
@@ -218,7 +218,7 @@ export function applyConfigDelta(config: ClusterConfig, delta: ConfigDelta): Clu
 function patchShards(before: readonly ShardRecord[], delta: ConfigDelta): readonly ShardRecord[] {
   if (delta.shards.length === 0 && delta.shardCount === before.length) return before;
   const shards: ShardRecord[] = [...before];
-  while (shards.length < delta.shardCount) shards.push(BLANK);
+  while (shards.length < delta.shardCount) shards.push(UNASSIGNED);
   for (const { shard, owner, epoch, intent, pinned } of delta.shards) {
     const old = shards[shard];
     if (old === undefined || epoch < old.epoch) {

@@ -87,7 +87,7 @@ export interface GroupRecord {
 }
 
 /** Returns the record of a new group. `replicas` must be sorted by Raft ID. */
-export function foundedGroup(
+export function newGroupRecord(
   gid: number,
   incarnation: number,
   replicas: readonly ReplicaPlace[],
@@ -97,7 +97,7 @@ export function foundedGroup(
 }
 
 /** The attributes that a store reports about itself. */
-export interface StoreFacts {
+export interface StoreInfo {
   readonly storeId: StoreId;
   readonly incarnation: string;
   readonly address: string;
@@ -106,7 +106,7 @@ export interface StoreFacts {
   readonly zone: string;
 }
 
-export interface StoreRecord extends StoreFacts {
+export interface StoreRecord extends StoreInfo {
   /** Its replicas are being moved away, and it receives no new ones. */
   readonly draining: boolean;
 }

@@ -1,8 +1,8 @@
 import { DecodeError, utf8Encode, Writer } from '@flotilla/base';
 import { expect, test } from 'vitest';
-import { blankCommand, Op, writeCommand } from './commands.ts';
+import { emptyCommand, Op, writeCommand } from './commands.ts';
 import { beginEntry, EntryBody, writeBatchHead } from './entry.ts';
-import { entryParts, sparesRoom } from './entry-parts.ts';
+import { entryParts, isAllowedOnFullDisk } from './entry-parts.ts';
 import { MoveStep, writeMoveEntry } from './move-entries.ts';
 import { steps } from './testing/move-samples.ts';
 import { writeTimeBody } from './time-entries.ts';
@@ -19,7 +19,7 @@ const operations = Object.entries(Op);
 const batch = entryOf(EntryBody.clientBatch, operations.length, (out) => {
   writeBatchHead(out, { session: new Uint8Array(16), floor: 1 });
   operations.forEach(([name, op], shard) => {
-    writeCommand(out, { ...blankCommand(), op, shard, key: utf8Encode(name), value: utf8Encode('1') });
+    writeCommand(out, { ...emptyCommand(), op, shard, key: utf8Encode(name), value: utf8Encode('1') });
   });
 });
 
@@ -44,10 +44,10 @@ test('move steps and expiry entries are decoded into parts', () => {
 test('only entries that add data are rejected while a disk is nearly full', () => {
   const needing = steps
     .map((step) => entryOf(EntryBody.move, 0, (out) => writeMoveEntry(out, step)))
-    .filter((entry) => !sparesRoom(entry));
+    .filter((entry) => !isAllowedOnFullDisk(entry));
   expect(needing.map((entry) => entryParts(entry)[0]?.name)).toEqual(['importChunk']);
-  expect(sparesRoom(batch)).toBe(false);
-  expect(sparesRoom(new Uint8Array(0))).toBe(true);
+  expect(isAllowedOnFullDisk(batch)).toBe(false);
+  expect(isAllowedOnFullDisk(new Uint8Array(0))).toBe(true);
 });
 
 test('an empty entry has no parts, and an invalid entry throws', () => {
@@ -59,9 +59,9 @@ test('an empty entry has no parts, and an invalid entry throws', () => {
 test('an invalid entry is treated as needing disk space', () => {
   const withUnknownOp = entryOf(EntryBody.clientBatch, 2, (out) => {
     writeBatchHead(out, { session: new Uint8Array(16), floor: 1 });
-    for (const op of [Op.delete, 9 as Op]) writeCommand(out, { ...blankCommand(), op, key: utf8Encode('k') });
+    for (const op of [Op.delete, 9 as Op]) writeCommand(out, { ...emptyCommand(), op, key: utf8Encode('k') });
   });
-  expect(sparesRoom(withUnknownOp)).toBe(false);
-  expect(sparesRoom(batch.subarray(0, 40))).toBe(false);
-  expect(sparesRoom(Uint8Array.of(9, ...batch.subarray(1)))).toBe(false);
+  expect(isAllowedOnFullDisk(withUnknownOp)).toBe(false);
+  expect(isAllowedOnFullDisk(batch.subarray(0, 40))).toBe(false);
+  expect(isAllowedOnFullDisk(Uint8Array.of(9, ...batch.subarray(1)))).toBe(false);
 });

@@ -1,5 +1,5 @@
 import { DecodeError, Reader } from '@flotilla/base';
-import { blankCommand, checkCommandCount, Op, operations, readCommand } from './commands.ts';
+import { checkCommandCount, emptyCommand, Op, operations, readCommand } from './commands.ts';
 import { EntryBody, entryBodyOf, readBatchHead, readEntryHead } from './entry.ts';
 import { isSupportedFormat } from './limits.ts';
 import { MoveStep, readMoveEntry } from './move-entries.ts';
@@ -19,7 +19,7 @@ export type EntryPartName = keyof typeof Op | keyof typeof MoveStep | 'expire';
  * Actions that are rejected while a disk is nearly full. Deletes are exempt because they free space. Of the
  * move steps, only pages are rejected: the final changes must proceed, because the shard is frozen by then.
  */
-const takesRoom: ReadonlySet<EntryPartName> = new Set<EntryPartName>([
+const partsNeedingSpace: ReadonlySet<EntryPartName> = new Set<EntryPartName>([
   ...(Object.keys(Op) as (keyof typeof Op)[]).filter((name) => operations[Op[name]].needsSpace),
   'importChunk',
 ]);
@@ -42,7 +42,7 @@ export function entryParts(entry: Uint8Array): readonly EntryPart[] {
       readBatchHead(from);
       checkCommandCount(count, from);
       return Array.from({ length: count }, () => {
-        const command = blankCommand();
+        const command = emptyCommand();
         readCommand(from, command);
         return { name: nameOf(Op, command.op), shard: command.shard, key: command.key };
       });
@@ -64,9 +64,9 @@ export function entryParts(entry: Uint8Array): readonly EntryPart[] {
  * Whether a data group's entry is allowed while a disk is nearly full. It accepts any bytes: a leader rejects
  * an unknown operation individually and still proposes the batch, so such entries reach followers.
  */
-export function sparesRoom(entry: Uint8Array): boolean {
+export function isAllowedOnFullDisk(entry: Uint8Array): boolean {
   try {
-    return !entryParts(entry).some(({ name }) => takesRoom.has(name));
+    return !entryParts(entry).some(({ name }) => partsNeedingSpace.has(name));
   } catch (error) {
     if (error instanceof DecodeError) return false;
     throw error;

@@ -12,9 +12,9 @@ import { describe, expect, test } from 'vitest';
 import {
   type ClusterConfig,
   defaultPolicy,
-  foundedGroup,
   type GroupRecord,
   MovePhase,
+  newGroupRecord,
   readConfig,
   writeConfig,
 } from './config.ts';
@@ -33,12 +33,12 @@ import {
 import { limits } from './limits.ts';
 import {
   raftMessageBytes,
-  readBeatAcks,
-  readBeats,
+  readHeartbeatAcks,
+  readHeartbeats,
   readRaftMessage,
   readVoteRefusal,
-  writeBeatAcks,
-  writeBeats,
+  writeHeartbeatAcks,
+  writeHeartbeats,
   writeRaftMessage,
   writeVoteRefusal,
 } from './raft-frames.ts';
@@ -66,7 +66,7 @@ function groupOf(gid: number, replicas: number): GroupRecord {
     storeId: `s${at}`,
     storeIncarnation: 'x'.repeat(64),
   }));
-  return { ...foundedGroup(gid, gid + 1, places), leaving: gid % 2 === 0 };
+  return { ...newGroupRecord(gid, gid + 1, places), leaving: gid % 2 === 0 };
 }
 
 /** A group that has replaced a replica, and is replacing another one. */
@@ -123,8 +123,11 @@ describe('a config', () => {
 
   test('of 4,096 shards without moves takes a few tens of KiB', () => {
     const config = configOf(limits.shardCountMax);
-    const calm = { ...config, shards: config.shards.map((shard) => ({ ...shard, intent: undefined })) };
-    expect(written((out) => writeConfig(out, calm)).length).toBeLessThan(48 * 1024);
+    const withoutMoves = {
+      ...config,
+      shards: config.shards.map((shard) => ({ ...shard, intent: undefined })),
+    };
+    expect(written((out) => writeConfig(out, withoutMoves)).length).toBeLessThan(48 * 1024);
   });
 
   test('carries the cluster policy', () => {
@@ -141,8 +144,8 @@ describe('a config', () => {
     expect(() => readConfig(new Uint8Array([...bytes, 0]))).toThrow(/1 bytes too many/);
     bytes[0] = 9;
     expect(() => readConfig(bytes)).toThrow(/config format 9/);
-    const crowd = { ...configOf(0), groups: [groupOf(1, 4 * limits.replicasPerGroup + 1)] };
-    expect(() => readConfig(written((out) => writeConfig(out, crowd)))).toThrow(/29 replicas/);
+    const oversized = { ...configOf(0), groups: [groupOf(1, 4 * limits.replicasPerGroup + 1)] };
+    expect(() => readConfig(written((out) => writeConfig(out, oversized)))).toThrow(/29 replicas/);
   });
 });
 
@@ -280,12 +283,12 @@ describe('consensus traffic', () => {
     const ack = { group, from: 2, to: 1, term: 3, round: 77, quiescedAt: 6, context: EMPTY_BYTES };
     for (const count of [0, 1, limits.groupsMax]) {
       const beats = Array.from({ length: count }, () => beat);
-      expect(readBeats(written((out) => writeBeats(out, 77, beats)))).toEqual({ round: 77, beats });
+      expect(readHeartbeats(written((out) => writeHeartbeats(out, 77, beats)))).toEqual({ round: 77, beats });
       const acks = Array.from({ length: count }, () => ack);
-      expect(readBeatAcks(written((out) => writeBeatAcks(out, acks)))).toEqual(acks);
+      expect(readHeartbeatAcks(written((out) => writeHeartbeatAcks(out, acks)))).toEqual(acks);
     }
     const many = Array.from({ length: limits.groupsMax + 1 }, () => beat);
-    expect(() => readBeats(written((out) => writeBeats(out, 77, many)))).toThrow(DecodeError);
+    expect(() => readHeartbeats(written((out) => writeHeartbeats(out, 77, many)))).toThrow(DecodeError);
   });
 
   test('round-trips a vote refusal with its remaining time', () => {

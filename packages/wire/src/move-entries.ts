@@ -39,29 +39,29 @@ export interface ShardDigests {
 }
 
 /** Every step names its move and its shard. */
-interface OfMove {
+interface MoveStepBase {
   readonly moveId: number;
   readonly shard: number;
 }
 
-export interface ActivateEmpty extends OfMove {
+export interface ActivateEmpty extends MoveStepBase {
   readonly step: typeof MoveStep.activateEmpty;
   readonly epoch: number;
 }
 
-export interface BeginExport extends OfMove {
+export interface BeginExport extends MoveStepBase {
   readonly step: typeof MoveStep.beginExport;
   /** The epoch that the move leads to: one above the source's own. */
   readonly epoch: number;
 }
 
-export interface TrimExport extends OfMove {
+export interface TrimExport extends MoveStepBase {
   readonly step: typeof MoveStep.trimExport;
   /** The revision up to which the change index may be trimmed. */
   readonly to: number;
 }
 
-export interface Freeze extends OfMove {
+export interface Freeze extends MoveStepBase {
   readonly step: typeof MoveStep.freeze;
   readonly epoch: number;
   /** The source revision that the target has reached. */
@@ -70,15 +70,15 @@ export interface Freeze extends OfMove {
   readonly target: number;
 }
 
-export interface Cancel extends OfMove {
+export interface Cancel extends MoveStepBase {
   readonly step: typeof MoveStep.cancel;
 }
 
-export interface Forget extends OfMove {
+export interface Forget extends MoveStepBase {
   readonly step: typeof MoveStep.forget;
 }
 
-export interface BeginImport extends OfMove {
+export interface BeginImport extends MoveStepBase {
   readonly step: typeof MoveStep.beginImport;
   readonly epoch: number;
   readonly sourceGid: number;
@@ -88,18 +88,18 @@ export interface BeginImport extends OfMove {
 }
 
 /** A page exactly as the source encoded it; see `move-messages.ts`. */
-export interface ImportChunk extends OfMove {
+export interface ImportChunk extends MoveStepBase {
   readonly step: typeof MoveStep.importChunk;
   readonly page: Uint8Array;
 }
 
 /** A delta exactly as the source encoded it. */
-export interface ImportDelta extends OfMove {
+export interface ImportDelta extends MoveStepBase {
   readonly step: typeof MoveStep.importDelta;
   readonly delta: Uint8Array;
 }
 
-export interface Activate extends OfMove {
+export interface Activate extends MoveStepBase {
   readonly step: typeof MoveStep.activate;
   /** Final revision of the frozen source, its digests and its time. */
   readonly revision: number;
@@ -107,7 +107,7 @@ export interface Activate extends OfMove {
   readonly time: number;
 }
 
-export interface Abort extends OfMove {
+export interface Abort extends MoveStepBase {
   readonly step: typeof MoveStep.abort;
 }
 
@@ -236,7 +236,7 @@ export const MoveAnswer = {
 export type MoveAnswer = (typeof MoveAnswer)[keyof typeof MoveAnswer];
 
 /** Final state of a frozen source. */
-export interface FrozenFacts {
+export interface FrozenState {
   readonly revision: number;
   readonly time: number;
   readonly digests: ShardDigests;
@@ -248,7 +248,7 @@ export type MoveOutcome =
   | {
       readonly answer: typeof MoveAnswer.frozen;
       readonly r0: number;
-      readonly facts: FrozenFacts;
+      readonly facts: FrozenState;
       /** The changes after the requested `pos`, for an `importDelta`; empty if they do not fit in one. */
       readonly delta: Uint8Array;
     }
@@ -274,13 +274,13 @@ export type MoveOutcome =
 
 export const CURSOR_BYTES_MAX: number = 1 + limits.keyBytes;
 
-export function writeFacts(out: Writer, facts: FrozenFacts): void {
+export function writeFrozenState(out: Writer, facts: FrozenState): void {
   out.u53(facts.revision);
   out.u53(facts.time);
   writeDigests(out, facts.digests);
 }
 
-export function readFacts(from: Reader): FrozenFacts {
+export function readFrozenState(from: Reader): FrozenState {
   return { revision: from.u53(), time: from.u53(), digests: readDigests(from) };
 }
 
@@ -293,7 +293,7 @@ export function writeMoveOutcome(out: Writer, outcome: MoveOutcome): void {
       return;
     case MoveAnswer.frozen:
       out.u53(outcome.r0);
-      writeFacts(out, outcome.facts);
+      writeFrozenState(out, outcome.facts);
       out.bytes32(outcome.delta);
       return;
     case MoveAnswer.notYet:
@@ -318,7 +318,12 @@ export function readMoveOutcome(from: Reader): MoveOutcome {
     case MoveAnswer.trimmed:
       return { answer, r0: from.u53() };
     case MoveAnswer.frozen:
-      return { answer, r0: from.u53(), facts: readFacts(from), delta: from.bytes32(limits.importBytes) };
+      return {
+        answer,
+        r0: from.u53(),
+        facts: readFrozenState(from),
+        delta: from.bytes32(limits.importBytes),
+      };
     case MoveAnswer.notYet:
       return { answer, openBytes: from.u53(), r0: from.u53() };
     case MoveAnswer.staged:

@@ -2,26 +2,26 @@ import { DecodeError, EMPTY_BYTES, Prng, utf8Encode, Xxh64 } from '@flotilla/bas
 import { describe, expect, test } from 'vitest';
 import { limits } from './limits.ts';
 import {
-  AskKind,
+  CopyRequestKind,
   type Delta,
-  decodeMoveAsk,
+  decodeCopyRequest,
   decodeMoveReply,
-  decodeMoveStepAsk,
   decodeMoveStepReply,
-  encodeMoveAsk,
+  decodeMoveStepRequest,
+  encodeCopyRequest,
   encodeMoveReply,
-  encodeMoveStepAsk,
   encodeMoveStepReply,
+  encodeMoveStepRequest,
   type MoveReply,
+  MoveReplyStatus,
+  MoveStepStatus,
   openDelta,
   openPage,
   type Page,
-  StepFate,
   sealDelta,
   sealPage,
-  Verdict,
 } from './move-messages.ts';
-import { facts, longestCursor, questions, replies, stepReplies, steps } from './testing/move-samples.ts';
+import { facts, longestCursor, replies, requests, stepReplies, steps } from './testing/move-samples.ts';
 
 const hasher = new Xxh64();
 const top = Number.MAX_SAFE_INTEGER;
@@ -49,16 +49,16 @@ describe('a sealed page or delta', () => {
   });
 
   test('fails its checksum if any byte is changed, removed or added', () => {
-    const pieces = [
+    const chunks = [
       { sealed: sealPage({ ...page, next: utf8Encode('b') }, hasher), open: openPage },
       { sealed: sealDelta(delta, hasher), open: openDelta },
     ];
-    for (const { sealed, open } of pieces) {
+    for (const { sealed, open } of chunks) {
       for (let at = 0; at < sealed.length; at++) {
         for (const flip of [1, 0x80, 0xff]) {
-          const damaged = sealed.slice();
-          damaged[at] = (damaged[at] as number) ^ flip;
-          expect(open(damaged, hasher)).toBeUndefined();
+          const corrupt = sealed.slice();
+          corrupt[at] = (corrupt[at] as number) ^ flip;
+          expect(open(corrupt, hasher)).toBeUndefined();
         }
         expect(open(sealed.subarray(0, at), hasher)).toBeUndefined();
       }
@@ -89,15 +89,17 @@ describe('a sealed page or delta', () => {
 
 describe('move messages', () => {
   test('every copy request round-trips', () => {
-    expect(new Set(questions.map((question) => question.kind))).toEqual(new Set(Object.values(AskKind)));
-    for (const question of questions) {
-      const ask = { id: top, group, question };
-      expect(decodeMoveAsk(encodeMoveAsk(ask))).toEqual(ask);
+    expect(new Set(requests.map((question) => question.kind))).toEqual(
+      new Set(Object.values(CopyRequestKind)),
+    );
+    for (const question of requests) {
+      const request = { id: top, group, question };
+      expect(decodeCopyRequest(encodeCopyRequest(request))).toEqual(request);
     }
   });
 
   test('every copy reply round-trips', () => {
-    expect(new Set(replies.map((reply) => reply.verdict))).toEqual(new Set(Object.values(Verdict)));
+    expect(new Set(replies.map((reply) => reply.verdict))).toEqual(new Set(Object.values(MoveReplyStatus)));
     for (const reply of replies) {
       expect(decodeMoveReply(encodeMoveReply(top, reply))).toEqual({ id: top, reply });
     }
@@ -105,10 +107,10 @@ describe('move messages', () => {
 
   test('every step request and reply round-trips', () => {
     for (const step of steps) {
-      const ask = { id: 7, group, step };
-      expect(decodeMoveStepAsk(encodeMoveStepAsk(ask))).toEqual(ask);
+      const request = { id: 7, group, step };
+      expect(decodeMoveStepRequest(encodeMoveStepRequest(request))).toEqual(request);
     }
-    expect(new Set(stepReplies.map((reply) => reply.fate))).toEqual(new Set(Object.values(StepFate)));
+    expect(new Set(stepReplies.map((reply) => reply.fate))).toEqual(new Set(Object.values(MoveStepStatus)));
     for (const reply of stepReplies) {
       expect(decodeMoveStepReply(encodeMoveStepReply(0, reply))).toEqual({ id: 0, reply });
     }
@@ -116,9 +118,13 @@ describe('move messages', () => {
 
   test('truncated, extended and unknown messages are rejected', () => {
     const messages: readonly (readonly [(bytes: Uint8Array) => unknown, Uint8Array, number])[] = [
-      ...questions.map((question) => [decodeMoveAsk, encodeMoveAsk({ id: 1, group, question }), 20] as const),
+      ...requests.map(
+        (question) => [decodeCopyRequest, encodeCopyRequest({ id: 1, group, question }), 20] as const,
+      ),
       ...replies.map((reply) => [decodeMoveReply, encodeMoveReply(1, reply), 8] as const),
-      ...steps.map((step) => [decodeMoveStepAsk, encodeMoveStepAsk({ id: 1, group, step }), 20] as const),
+      ...steps.map(
+        (step) => [decodeMoveStepRequest, encodeMoveStepRequest({ id: 1, group, step }), 20] as const,
+      ),
       ...stepReplies.map((reply) => [decodeMoveStepReply, encodeMoveStepReply(1, reply), 8] as const),
     ];
     for (const [decode, bytes, kindAt] of messages) {
@@ -135,8 +141,8 @@ describe('move messages', () => {
 
   test('pages and deltas are accepted up to the size limit', () => {
     const carried = (length: number): readonly MoveReply[] => [
-      { verdict: Verdict.page, openBytes: 0, totalBytes: 0, page: new Uint8Array(length) },
-      { verdict: Verdict.changes, openBytes: 0, frozen: facts, delta: new Uint8Array(length) },
+      { verdict: MoveReplyStatus.page, openBytes: 0, totalBytes: 0, page: new Uint8Array(length) },
+      { verdict: MoveReplyStatus.changes, openBytes: 0, frozen: facts, delta: new Uint8Array(length) },
     ];
     for (const reply of carried(limits.importBytes)) {
       const bytes = encodeMoveReply(1, reply);
@@ -150,18 +156,18 @@ describe('move messages', () => {
   test('a decoded cursor does not share memory with its frame', () => {
     const random = new Prng(5);
     const cursor = Uint8Array.from({ length: 20 }, () => random.below(256));
-    const bytes = encodeMoveAsk({
+    const bytes = encodeCopyRequest({
       id: 1,
       group,
-      question: { kind: AskKind.page, moveId: 1, shard: 2, cursor, minView: 3, bytesMax: 4 },
+      question: { kind: CopyRequestKind.page, moveId: 1, shard: 2, cursor, minView: 3, bytesMax: 4 },
     });
-    const { question } = decodeMoveAsk(bytes);
+    const { question } = decodeCopyRequest(bytes);
     bytes.fill(0);
     expect(question).toMatchObject({ cursor });
   });
 
   test('an overlong leader id is rejected', () => {
-    const reply = { fate: StepFate.notLeader, leader: 's'.repeat(65) };
+    const reply = { fate: MoveStepStatus.notLeader, leader: 's'.repeat(65) };
     expect(() => decodeMoveStepReply(encodeMoveStepReply(1, reply))).toThrow(DecodeError);
   });
 });

@@ -3,13 +3,13 @@ import type { Hasher } from '@flotilla/ports';
 import { limits } from './limits.ts';
 import {
   CURSOR_BYTES_MAX,
-  type FrozenFacts,
+  type FrozenState,
   type MoveEntry,
   type MoveOutcome,
-  readFacts,
+  readFrozenState,
   readMoveEntry,
   readMoveOutcome,
-  writeFacts,
+  writeFrozenState,
   writeMoveEntry,
   writeMoveOutcome,
 } from './move-entries.ts';
@@ -20,9 +20,9 @@ import {
  * state, and the target applies it only if it matches the target's own state.
  *
  *   moveAsk:        id u53 · gid u32 · incarnation u53 · kind u8 · moveId u53 · shard u16 · fields by kind
- *   moveReply:      id u53 · `Verdict` u8 · fields by status
+ *   moveReply:      id u53 · `MoveReplyStatus` u8 · fields by status
  *   moveStep:       id u53 · gid u32 · incarnation u53 · step (see `move-entries.ts`)
- *   moveStepReply:  id u53 · `StepFate` u8 · fields by status
+ *   moveStepReply:  id u53 · `MoveStepStatus` u8 · fields by status
  */
 
 /**
@@ -99,7 +99,7 @@ export function writeItem(
 }
 
 /** Writes the name of a deleted item and the revision of its deletion. */
-export function writeGoneItem(
+export function writeDeletedItem(
   out: Writer,
   kind: typeof ItemKind.recordGone | typeof ItemKind.rowGone,
   name: Uint8Array,
@@ -190,18 +190,18 @@ export function openDelta(bytes: Uint8Array, hasher: Hasher): Delta | undefined 
 
 // Copy requests
 
-export const AskKind = { page: 1, changes: 2, throttle: 3 } as const;
-export type AskKind = (typeof AskKind)[keyof typeof AskKind];
+export const CopyRequestKind = { page: 1, changes: 2, throttle: 3 } as const;
+export type CopyRequestKind = (typeof CopyRequestKind)[keyof typeof CopyRequestKind];
 
-interface OfMove {
+interface MoveRef {
   readonly moveId: number;
   readonly shard: number;
 }
 
-export type MoveQuestion = OfMove &
+export type CopyRequestBody = MoveRef &
   (
     | {
-        readonly kind: typeof AskKind.page;
+        readonly kind: typeof CopyRequestKind.page;
         readonly cursor: Uint8Array;
         readonly minView: number;
         /**
@@ -209,18 +209,18 @@ export type MoveQuestion = OfMove &
          */
         readonly bytesMax: number;
       }
-    | { readonly kind: typeof AskKind.changes; readonly from: number; readonly bytesMax: number }
+    | { readonly kind: typeof CopyRequestKind.changes; readonly from: number; readonly bytesMax: number }
     /** Asks the source's leader to limit writes to the shard to this rate for the next few seconds. */
-    | { readonly kind: typeof AskKind.throttle; readonly bytesPerSecond: number }
+    | { readonly kind: typeof CopyRequestKind.throttle; readonly bytesPerSecond: number }
   );
 
-export interface MoveAsk {
+export interface CopyRequest {
   readonly id: number;
   readonly group: GroupName;
-  readonly question: MoveQuestion;
+  readonly question: CopyRequestBody;
 }
 
-export const Verdict = {
+export const MoveReplyStatus = {
   page: 1,
   changes: 2,
   noted: 3,
@@ -235,11 +235,11 @@ export const Verdict = {
   /** The store has no healthy replica of the group. */
   noReplica: 8,
 } as const;
-export type Verdict = (typeof Verdict)[keyof typeof Verdict];
+export type MoveReplyStatus = (typeof MoveReplyStatus)[keyof typeof MoveReplyStatus];
 
 export type MoveReply =
   | {
-      readonly verdict: typeof Verdict.page;
+      readonly verdict: typeof MoveReplyStatus.page;
       readonly openBytes: number;
       /** Total size of the shard's records, for progress reporting. */
       readonly totalBytes: number;
@@ -247,17 +247,20 @@ export type MoveReply =
       readonly page: Uint8Array;
     }
   | {
-      readonly verdict: typeof Verdict.changes;
+      readonly verdict: typeof MoveReplyStatus.changes;
       readonly openBytes: number;
-      readonly frozen: FrozenFacts | undefined;
+      readonly frozen: FrozenState | undefined;
       /** Sealed; used unchanged in an `importDelta`. Empty if nothing changed. */
       readonly delta: Uint8Array;
     }
-  | { readonly verdict: typeof Verdict.behind; readonly revision: number }
-  | { readonly verdict: typeof Verdict.gone; readonly r0: number }
-  | { readonly verdict: typeof Verdict.busy; readonly retryAfterMs: number }
+  | { readonly verdict: typeof MoveReplyStatus.behind; readonly revision: number }
+  | { readonly verdict: typeof MoveReplyStatus.gone; readonly r0: number }
+  | { readonly verdict: typeof MoveReplyStatus.busy; readonly retryAfterMs: number }
   | {
-      readonly verdict: typeof Verdict.noted | typeof Verdict.notSource | typeof Verdict.noReplica;
+      readonly verdict:
+        | typeof MoveReplyStatus.noted
+        | typeof MoveReplyStatus.notSource
+        | typeof MoveReplyStatus.noReplica;
     };
 
 function writeGroupName(out: Writer, group: GroupName): void {
@@ -269,45 +272,45 @@ function readGroupName(from: Reader): GroupName {
   return { gid: from.u32(), incarnation: from.u53() };
 }
 
-export function encodeMoveAsk(ask: MoveAsk): Uint8Array {
-  const { question } = ask;
+export function encodeCopyRequest(request: CopyRequest): Uint8Array {
+  const { question } = request;
   const out = new Writer(64);
-  out.u53(ask.id);
-  writeGroupName(out, ask.group);
+  out.u53(request.id);
+  writeGroupName(out, request.group);
   out.u8(question.kind);
   out.u53(question.moveId);
   out.u16(question.shard);
   switch (question.kind) {
-    case AskKind.page:
+    case CopyRequestKind.page:
       out.bytes16(question.cursor);
       out.u53(question.minView);
       out.u32(question.bytesMax);
       break;
-    case AskKind.changes:
+    case CopyRequestKind.changes:
       out.u53(question.from);
       out.u32(question.bytesMax);
       break;
-    case AskKind.throttle:
+    case CopyRequestKind.throttle:
       out.u53(question.bytesPerSecond);
   }
   return out.take();
 }
 
-export function decodeMoveAsk(body: Uint8Array): MoveAsk {
+export function decodeCopyRequest(body: Uint8Array): CopyRequest {
   const from = new Reader(body);
   const id = from.u53();
   const group = readGroupName(from);
-  const question = readQuestion(from);
+  const question = readRequestBody(from);
   from.expectEnd();
   return { id, group, question };
 }
 
-function readQuestion(from: Reader): MoveQuestion {
-  const kind = from.u8() as AskKind;
+function readRequestBody(from: Reader): CopyRequestBody {
+  const kind = from.u8() as CopyRequestKind;
   const moveId = from.u53();
   const shard = from.u16();
   switch (kind) {
-    case AskKind.page:
+    case CopyRequestKind.page:
       return {
         kind,
         moveId,
@@ -316,9 +319,9 @@ function readQuestion(from: Reader): MoveQuestion {
         minView: from.u53(),
         bytesMax: from.u32(),
       };
-    case AskKind.changes:
+    case CopyRequestKind.changes:
       return { kind, moveId, shard, from: from.u53(), bytesMax: from.u32() };
-    case AskKind.throttle:
+    case CopyRequestKind.throttle:
       return { kind, moveId, shard, bytesPerSecond: from.u53() };
     default:
       throw new DecodeError(`unknown move request kind ${kind}`, { kind });
@@ -326,29 +329,29 @@ function readQuestion(from: Reader): MoveQuestion {
 }
 
 export function encodeMoveReply(id: number, reply: MoveReply): Uint8Array {
-  const bytes = reply.verdict === Verdict.page ? reply.page.length : 64;
+  const bytes = reply.verdict === MoveReplyStatus.page ? reply.page.length : 64;
   const out = new Writer(bytes + 64);
   out.u53(id);
   out.u8(reply.verdict);
   switch (reply.verdict) {
-    case Verdict.page:
+    case MoveReplyStatus.page:
       out.u53(reply.openBytes);
       out.u53(reply.totalBytes);
       out.bytes32(reply.page);
       break;
-    case Verdict.changes:
+    case MoveReplyStatus.changes:
       out.u53(reply.openBytes);
       out.bool(reply.frozen !== undefined);
-      if (reply.frozen !== undefined) writeFacts(out, reply.frozen);
+      if (reply.frozen !== undefined) writeFrozenState(out, reply.frozen);
       out.bytes32(reply.delta);
       break;
-    case Verdict.behind:
+    case MoveReplyStatus.behind:
       out.u53(reply.revision);
       break;
-    case Verdict.gone:
+    case MoveReplyStatus.gone:
       out.u53(reply.r0);
       break;
-    case Verdict.busy:
+    case MoveReplyStatus.busy:
       out.u16(reply.retryAfterMs);
       break;
     default:
@@ -366,31 +369,31 @@ export function decodeMoveReply(body: Uint8Array): { readonly id: number; readon
 }
 
 function readReply(from: Reader): MoveReply {
-  const verdict = from.u8() as Verdict;
+  const verdict = from.u8() as MoveReplyStatus;
   switch (verdict) {
-    case Verdict.page:
+    case MoveReplyStatus.page:
       return {
         verdict,
         openBytes: from.u53(),
         totalBytes: from.u53(),
         page: from.bytes32(limits.importBytes),
       };
-    case Verdict.changes:
+    case MoveReplyStatus.changes:
       return {
         verdict,
         openBytes: from.u53(),
-        frozen: from.bool() ? readFacts(from) : undefined,
+        frozen: from.bool() ? readFrozenState(from) : undefined,
         delta: from.bytes32(limits.importBytes),
       };
-    case Verdict.behind:
+    case MoveReplyStatus.behind:
       return { verdict, revision: from.u53() };
-    case Verdict.gone:
+    case MoveReplyStatus.gone:
       return { verdict, r0: from.u53() };
-    case Verdict.busy:
+    case MoveReplyStatus.busy:
       return { verdict, retryAfterMs: from.u16() };
-    case Verdict.noted:
-    case Verdict.notSource:
-    case Verdict.noReplica:
+    case MoveReplyStatus.noted:
+    case MoveReplyStatus.notSource:
+    case MoveReplyStatus.noReplica:
       return { verdict };
     default:
       throw new DecodeError(`unknown move reply status ${verdict}`, { verdict });
@@ -399,13 +402,13 @@ function readReply(from: Reader): MoveReply {
 
 // Steps for another group's log
 
-export interface MoveStepAsk {
+export interface MoveStepRequest {
   readonly id: number;
   readonly group: GroupName;
   readonly step: MoveEntry;
 }
 
-export const StepFate = {
+export const MoveStepStatus = {
   /** Committed and applied. */
   answered: 1,
   /** Not proposed: this replica is not the leader. */
@@ -415,28 +418,28 @@ export const StepFate = {
   /** Proposed, and leadership ended: it may or may not be applied. */
   unknown: 4,
 } as const;
-export type StepFate = (typeof StepFate)[keyof typeof StepFate];
+export type MoveStepStatus = (typeof MoveStepStatus)[keyof typeof MoveStepStatus];
 
 export type MoveStepReply =
-  | { readonly fate: typeof StepFate.answered; readonly outcome: MoveOutcome }
+  | { readonly fate: typeof MoveStepStatus.answered; readonly outcome: MoveOutcome }
   /** `leader` is the last known leader's store, or empty. */
-  | { readonly fate: typeof StepFate.notLeader; readonly leader: string }
-  | { readonly fate: typeof StepFate.overloaded; readonly retryAfterMs: number }
-  | { readonly fate: typeof StepFate.unknown };
+  | { readonly fate: typeof MoveStepStatus.notLeader; readonly leader: string }
+  | { readonly fate: typeof MoveStepStatus.overloaded; readonly retryAfterMs: number }
+  | { readonly fate: typeof MoveStepStatus.unknown };
 
-export function encodeMoveStepAsk(ask: MoveStepAsk): Uint8Array {
+export function encodeMoveStepRequest(request: MoveStepRequest): Uint8Array {
   const out = new Writer(96);
-  out.u53(ask.id);
-  writeGroupName(out, ask.group);
-  writeMoveEntry(out, ask.step);
+  out.u53(request.id);
+  writeGroupName(out, request.group);
+  writeMoveEntry(out, request.step);
   return out.take();
 }
 
-export function decodeMoveStepAsk(body: Uint8Array): MoveStepAsk {
+export function decodeMoveStepRequest(body: Uint8Array): MoveStepRequest {
   const from = new Reader(body);
-  const ask = { id: from.u53(), group: readGroupName(from), step: readMoveEntry(from) };
+  const request = { id: from.u53(), group: readGroupName(from), step: readMoveEntry(from) };
   from.expectEnd();
-  return ask;
+  return request;
 }
 
 export function encodeMoveStepReply(id: number, reply: MoveStepReply): Uint8Array {
@@ -444,16 +447,16 @@ export function encodeMoveStepReply(id: number, reply: MoveStepReply): Uint8Arra
   out.u53(id);
   out.u8(reply.fate);
   switch (reply.fate) {
-    case StepFate.answered:
+    case MoveStepStatus.answered:
       writeMoveOutcome(out, reply.outcome);
       break;
-    case StepFate.notLeader:
+    case MoveStepStatus.notLeader:
       out.bytes16(utf8Encode(reply.leader));
       break;
-    case StepFate.overloaded:
+    case MoveStepStatus.overloaded:
       out.u16(reply.retryAfterMs);
       break;
-    case StepFate.unknown:
+    case MoveStepStatus.unknown:
   }
   return out.take();
 }
@@ -470,15 +473,15 @@ export function decodeMoveStepReply(body: Uint8Array): {
 }
 
 function readStepReply(from: Reader): MoveStepReply {
-  const fate = from.u8() as StepFate;
+  const fate = from.u8() as MoveStepStatus;
   switch (fate) {
-    case StepFate.answered:
+    case MoveStepStatus.answered:
       return { fate, outcome: readMoveOutcome(from) };
-    case StepFate.notLeader:
+    case MoveStepStatus.notLeader:
       return { fate, leader: utf8Decode(from.bytes16(64)) };
-    case StepFate.overloaded:
+    case MoveStepStatus.overloaded:
       return { fate, retryAfterMs: from.u16() };
-    case StepFate.unknown:
+    case MoveStepStatus.unknown:
       return { fate };
     default:
       throw new DecodeError(`unknown move step status ${fate}`, { fate });

@@ -16,13 +16,13 @@ import { limits } from './limits.ts';
 
 /**
  * Consensus traffic between two stores. A `raft` frame is a sequence of messages for any number of groups. A
- * `beat` frame carries the heartbeats of all groups that the sender leads.
+ * `heartbeat` frame carries the heartbeats of all groups that the sender leads.
  */
 
 const CONTEXT_BYTES_MAX = 256;
 const CONF_IDS_MAX = 64;
 const ENTRY_BYTES_MIN = 21;
-const LAST_TRAVELLING: number = MessageKind.timeoutNow;
+const LAST_WIRE_KIND: number = MessageKind.timeoutNow;
 
 function writeIds(out: Writer, ids: readonly RaftId[]): void {
   out.u8(ids.length);
@@ -112,7 +112,7 @@ export interface RaftEnvelope {
 export function readRaftMessage(from: Reader): RaftEnvelope {
   const group = { gid: from.u32(), incarnation: from.u53() };
   const kind = from.u8();
-  if (kind === 0 || kind > LAST_TRAVELLING)
+  if (kind === 0 || kind > LAST_WIRE_KIND)
     throw new DecodeError(`message kind ${kind} is not valid between stores`, { kind });
   const reject = from.bool();
   const sender = from.u53();
@@ -156,8 +156,8 @@ function readEntry(from: Reader): Entry {
   return { index, term, kind: kind as EntryKind, data: from.bytes32(limits.peerFrameBytes) };
 }
 
-/** One group's heartbeat inside a `beat` frame. */
-export interface Beat {
+/** One group's heartbeat inside a `heartbeat` frame. */
+export interface GroupHeartbeat {
   readonly group: GroupName;
   readonly from: RaftId;
   readonly to: RaftId;
@@ -175,33 +175,33 @@ export interface Beat {
 }
 
 /** `round` is timestamped on the sender's monotonic clock before the frame is built; acks echo it. */
-export function writeBeats(out: Writer, round: number, beats: readonly Beat[]): void {
+export function writeHeartbeats(out: Writer, round: number, beats: readonly GroupHeartbeat[]): void {
   out.u53(round);
   out.u32(beats.length);
-  for (const beat of beats) {
-    out.u32(beat.group.gid);
-    out.u53(beat.group.incarnation);
-    out.u53(beat.from);
-    out.u53(beat.to);
-    out.u53(beat.term);
-    out.u53(beat.commit);
-    out.u53(beat.leaderCommit);
-    out.u53(beat.answered);
-    out.u53(beat.quiesceAt);
-    out.bytes16(beat.context);
+  for (const heartbeat of beats) {
+    out.u32(heartbeat.group.gid);
+    out.u53(heartbeat.group.incarnation);
+    out.u53(heartbeat.from);
+    out.u53(heartbeat.to);
+    out.u53(heartbeat.term);
+    out.u53(heartbeat.commit);
+    out.u53(heartbeat.leaderCommit);
+    out.u53(heartbeat.answered);
+    out.u53(heartbeat.quiesceAt);
+    out.bytes16(heartbeat.context);
   }
 }
 
-export interface Beats {
+export interface HeartbeatFrame {
   readonly round: number;
-  readonly beats: readonly Beat[];
+  readonly beats: readonly GroupHeartbeat[];
 }
 
-export function readBeats(body: Uint8Array): Beats {
+export function readHeartbeats(body: Uint8Array): HeartbeatFrame {
   const from = new Reader(body);
   const round = from.u53();
   const count = from.count(limits.groupsMax, 70);
-  const beats: Beat[] = [];
+  const beats: GroupHeartbeat[] = [];
   for (let at = 0; at < count; at++) {
     beats.push({
       group: { gid: from.u32(), incarnation: from.u53() },
@@ -220,7 +220,7 @@ export function readBeats(body: Uint8Array): Beats {
 }
 
 /** The response to a heartbeat. Round 0 means that no promise was made, so it does not renew the lease. */
-export interface BeatAck {
+export interface HeartbeatAck {
   readonly group: GroupName;
   readonly from: RaftId;
   readonly to: RaftId;
@@ -231,7 +231,7 @@ export interface BeatAck {
   readonly context: Uint8Array;
 }
 
-export function writeBeatAcks(out: Writer, acks: readonly BeatAck[]): void {
+export function writeHeartbeatAcks(out: Writer, acks: readonly HeartbeatAck[]): void {
   out.u32(acks.length);
   for (const ack of acks) {
     out.u32(ack.group.gid);
@@ -245,10 +245,10 @@ export function writeBeatAcks(out: Writer, acks: readonly BeatAck[]): void {
   }
 }
 
-export function readBeatAcks(body: Uint8Array): BeatAck[] {
+export function readHeartbeatAcks(body: Uint8Array): HeartbeatAck[] {
   const from = new Reader(body);
   const count = from.count(limits.groupsMax, 54);
-  const acks: BeatAck[] = [];
+  const acks: HeartbeatAck[] = [];
   for (let at = 0; at < count; at++) {
     acks.push({
       group: { gid: from.u32(), incarnation: from.u53() },

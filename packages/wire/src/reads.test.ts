@@ -2,7 +2,7 @@ import { DecodeError, EMPTY_BYTES, Reader, utf8Encode, Writer } from '@flotilla/
 import { describe, expect, test } from 'vitest';
 import { limits } from './limits.ts';
 import {
-  blankRead,
+  emptyRead,
   type Read,
   ReadKind,
   ReadLevel,
@@ -16,13 +16,13 @@ function readBack(read: Read): Read {
   const out = new Writer(8);
   writeRead(out, read);
   const from = new Reader(out.finish());
-  const into = blankRead();
+  const into = emptyRead();
   readRead(from, into);
   from.expectEnd();
   return into;
 }
 
-const get: Read = { ...blankRead(), shard: 4095, epoch: 0xffff_ffff, key: utf8Encode('key') };
+const get: Read = { ...emptyRead(), shard: 4095, epoch: 0xffff_ffff, key: utf8Encode('key') };
 const scan: Read = {
   ...get,
   kind: ReadKind.scan,

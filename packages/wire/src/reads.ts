@@ -40,7 +40,7 @@ export interface Read {
   bytesMax: number;
 }
 
-export function blankRead(): Read {
+export function emptyRead(): Read {
   return {
     kind: ReadKind.get,
     shard: 0,

@@ -7,7 +7,7 @@ import {
   readBatchReply,
   readWriteHead,
   WRITE_HEAD_BYTES,
-  writeBare,
+  writeBatchStatus,
   writeBatchWait,
   writeMalformed,
   writeNotLeader,
@@ -29,7 +29,7 @@ describe('a reply frame', () => {
     writeBatchWait(out, 4, BatchStatus.notNow, 5, 'behind');
     writeMalformed(out, 5, 'no commands');
     for (const status of [BatchStatus.noGroup, BatchStatus.unknown, BatchStatus.expired] as const) {
-      writeBare(out, 6, status);
+      writeBatchStatus(out, 6, status);
     }
     const empty = beginResults(out, 7);
     endResults(out, empty);

@@ -105,7 +105,7 @@ export function writeMalformed(out: Writer, request: number, why: string): void 
   out.text(why);
 }
 
-export function writeBare(
+export function writeBatchStatus(
   out: Writer,
   request: number,
   status: typeof BatchStatus.noGroup | typeof BatchStatus.unknown | typeof BatchStatus.expired,

@@ -8,12 +8,12 @@ import {
   readResult,
   Status,
   writeConflict,
-  writeElsewhere,
   writeGap,
   writeOk,
   writePageRecord,
   writeRangeDeleted,
   writeRecord,
+  writeRedirect,
   writeRefused,
   writeStatus,
   writeWait,
@@ -47,12 +47,12 @@ describe('a result', () => {
     ['conflict', (out) => writeConflict(out, 9), { status: Status.conflict, version: 9 }],
     [
       'wrongGroup',
-      (out) => writeElsewhere(out, Status.wrongGroup, 0xffff_ffff, 7),
+      (out) => writeRedirect(out, Status.wrongGroup, 0xffff_ffff, 7),
       { status: Status.wrongGroup, gid: 0xffff_ffff, epoch: 7 },
     ],
     [
       'moved',
-      (out) => writeElsewhere(out, Status.moved, 2, 0xffff_ffff),
+      (out) => writeRedirect(out, Status.moved, 2, 0xffff_ffff),
       { status: Status.moved, gid: 2, epoch: 0xffff_ffff },
     ],
     [

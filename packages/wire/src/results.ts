@@ -100,7 +100,7 @@ export function writeConflict(out: Writer, version: number): void {
   out.u53(version);
 }
 
-export function writeElsewhere(
+export function writeRedirect(
   out: Writer,
   status: typeof Status.wrongGroup | typeof Status.moved,
   gid: number,

@@ -1,6 +1,6 @@
 import { GID_MAX, type StoreId } from '@flotilla/base';
-import type { ColdValue } from '@flotilla/ports';
-import { count, fields, flag, list, measure, oneOf, optional, storeId, text } from './cold-fields.ts';
+import type { ControlValue } from '@flotilla/ports';
+import { count, fields, finiteNumber, flag, list, oneOf, optional, storeId, text } from './control-fields.ts';
 import { limits } from './limits.ts';
 
 /** Cluster status: a summary, problems, stores, groups and moves. */
@@ -119,7 +119,7 @@ export type StatusPage = {
   readonly next: string;
 };
 
-function problem(value: ColdValue, where: string): StatusProblem {
+function problem(value: ControlValue, where: string): StatusProblem {
   const found = fields(value, where);
   return {
     severity: oneOf(found.severity, `${where}.severity`, severities),
@@ -130,7 +130,7 @@ function problem(value: ColdValue, where: string): StatusProblem {
   };
 }
 
-function storeStatus(value: ColdValue, where: string): StoreStatus {
+function storeStatus(value: ControlValue, where: string): StoreStatus {
   const status = fields(value, where);
   return {
     storeId: storeId(status.storeId, `${where}.storeId`),
@@ -141,11 +141,11 @@ function storeStatus(value: ColdValue, where: string): StoreStatus {
     replicas: count(status.replicas, `${where}.replicas`),
     leaders: count(status.leaders, `${where}.leaders`),
     version: text(status.version, `${where}.version`, 64),
-    clockAheadMs: measure(status.clockAheadMs, `${where}.clockAheadMs`),
-    roundTripMs: measure(status.roundTripMs, `${where}.roundTripMs`),
-    syncMs: measure(status.syncMs, `${where}.syncMs`),
-    writeMs: measure(status.writeMs, `${where}.writeMs`),
-    readMs: measure(status.readMs, `${where}.readMs`),
+    clockAheadMs: finiteNumber(status.clockAheadMs, `${where}.clockAheadMs`),
+    roundTripMs: finiteNumber(status.roundTripMs, `${where}.roundTripMs`),
+    syncMs: finiteNumber(status.syncMs, `${where}.syncMs`),
+    writeMs: finiteNumber(status.writeMs, `${where}.writeMs`),
+    readMs: finiteNumber(status.readMs, `${where}.readMs`),
     diskFreeBytes: count(status.diskFreeBytes, `${where}.diskFreeBytes`),
     diskTotalBytes: count(status.diskTotalBytes, `${where}.diskTotalBytes`),
   };
@@ -153,7 +153,7 @@ function storeStatus(value: ColdValue, where: string): StoreStatus {
 
 const roles = ['leader', 'follower', 'candidate', 'learner', 'unknown'] as const;
 
-function replicaStatus(value: ColdValue, where: string): ReplicaStatus {
+function replicaStatus(value: ControlValue, where: string): ReplicaStatus {
   const status = fields(value, where);
   return {
     raftId: count(status.raftId, `${where}.raftId`),
@@ -163,7 +163,7 @@ function replicaStatus(value: ColdValue, where: string): ReplicaStatus {
   };
 }
 
-function groupStatus(value: ColdValue, where: string): GroupStatus {
+function groupStatus(value: ControlValue, where: string): GroupStatus {
   const status = fields(value, where);
   const replicasMax = 4 * limits.replicasPerGroup;
   return {
@@ -174,7 +174,7 @@ function groupStatus(value: ColdValue, where: string): GroupStatus {
     replicas: list(status.replicas, `${where}.replicas`, replicasMax, replicaStatus),
     incoming: optional(status.incoming, (each) => replicaStatus(each, `${where}.incoming`)),
     shards: count(status.shards, `${where}.shards`),
-    operations: measure(status.operations, `${where}.operations`),
+    operations: finiteNumber(status.operations, `${where}.operations`),
     commitIndex: count(status.commitIndex, `${where}.commitIndex`),
     appliedIndex: count(status.appliedIndex, `${where}.appliedIndex`),
     shardsNotServing: list(
@@ -186,7 +186,7 @@ function groupStatus(value: ColdValue, where: string): GroupStatus {
   };
 }
 
-function moveStatus(value: ColdValue, where: string): MoveStatus {
+function moveStatus(value: ControlValue, where: string): MoveStatus {
   const status = fields(value, where);
   return {
     moveId: count(status.moveId, `${where}.moveId`),
@@ -198,19 +198,19 @@ function moveStatus(value: ColdValue, where: string): MoveStatus {
   };
 }
 
-function hotShard(value: ColdValue, where: string): HotShard {
+function hotShard(value: ControlValue, where: string): HotShard {
   const shard = fields(value, where);
   return {
     shard: count(shard.shard, `${where}.shard`),
     gid: count(shard.gid, `${where}.gid`, GID_MAX),
-    operations: measure(shard.operations, `${where}.operations`),
-    cpuMs: measure(shard.cpuMs, `${where}.cpuMs`),
+    operations: finiteNumber(shard.operations, `${where}.operations`),
+    cpuMs: finiteNumber(shard.cpuMs, `${where}.cpuMs`),
     bytes: count(shard.bytes, `${where}.bytes`),
   };
 }
 
 /** Client side: the result of `status`. */
-export function readStatusPage(value: ColdValue): StatusPage {
+export function readStatusPage(value: ControlValue): StatusPage {
   const page = fields(value, 'result');
   return {
     health: oneOf(page.health, 'result.health', clusterHealths),

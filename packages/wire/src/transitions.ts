@@ -1,6 +1,6 @@
 import { GID_MAX, type StoreId } from '@flotilla/base';
-import type { ColdValue } from '@flotilla/ports';
-import { count, fields, list, measure, oneOf, text } from './cold-fields.ts';
+import type { ControlValue } from '@flotilla/ports';
+import { count, fields, finiteNumber, list, oneOf, text } from './control-fields.ts';
 
 /** The recent Raft role transitions of a store's replicas, for troubleshooting. */
 
@@ -35,10 +35,10 @@ export const TRANSITIONS_MAX = 32;
 /** At about 400 values per replica, a page stays below the element limit of control values. */
 export const TRANSITION_REPLICAS_PER_PAGE = 8;
 
-function transition(value: ColdValue, where: string): Transition {
+function transition(value: ControlValue, where: string): Transition {
   const found = fields(value, where);
   return {
-    atMs: measure(found.atMs, `${where}.atMs`),
+    atMs: finiteNumber(found.atMs, `${where}.atMs`),
     role: oneOf(found.role, `${where}.role`, raftRoles),
     term: count(found.term, `${where}.term`),
     leaderId: count(found.leaderId, `${where}.leaderId`),
@@ -47,7 +47,7 @@ function transition(value: ColdValue, where: string): Transition {
   };
 }
 
-function replica(value: ColdValue, where: string): ReplicaTransitions {
+function replica(value: ControlValue, where: string): ReplicaTransitions {
   const found = fields(value, where);
   return {
     gid: count(found.gid, `${where}.gid`, GID_MAX),
@@ -58,7 +58,7 @@ function replica(value: ColdValue, where: string): ReplicaTransitions {
 }
 
 /** Client side: the result of `transitions`. */
-export function readTransitionsPage(value: ColdValue): TransitionsPage {
+export function readTransitionsPage(value: ControlValue): TransitionsPage {
   const page = fields(value, 'result');
   return {
     replicas: list(page.replicas, 'result.replicas', TRANSITION_REPLICAS_PER_PAGE, replica),

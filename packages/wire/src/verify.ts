@@ -1,6 +1,6 @@
 import { GID_MAX, type StoreId } from '@flotilla/base';
-import type { ColdValue } from '@flotilla/ports';
-import { count, type Fields, fields, list, oneOf, optional, storeId, text } from './cold-fields.ts';
+import type { ControlValue } from '@flotilla/ports';
+import { count, type Fields, fields, list, oneOf, optional, storeId, text } from './control-fields.ts';
 
 /** The first request with a new `run` starts the checks on `store`. Repeating it returns their progress. */
 export type VerifyParams = {
@@ -66,7 +66,7 @@ export function readVerifyParams(params: Fields): VerifyParams {
   };
 }
 
-export function readVerifyStatus(value: ColdValue): VerifyStatus {
+export function readVerifyStatus(value: ControlValue): VerifyStatus {
   const result = fields(value, 'result');
   return {
     total: count(result.total, 'result.total'),
@@ -77,7 +77,7 @@ export function readVerifyStatus(value: ColdValue): VerifyStatus {
   };
 }
 
-function readProblem(value: ColdValue, where: string): VerifyProblem {
+function readProblem(value: ControlValue, where: string): VerifyProblem {
   const problem = fields(value, where);
   return {
     gid: count(problem.gid, `${where}.gid`, GID_MAX),
@@ -94,7 +94,7 @@ export function readDigestRequest(request: Fields): DigestRequest {
   };
 }
 
-export function readDigestSamples(value: ColdValue): readonly DigestSample[] {
+export function readDigestSamples(value: ControlValue): readonly DigestSample[] {
   return list(fields(value, 'result').samples, 'result.samples', DIGEST_SAMPLES_MAX, (each, where) => {
     const sample = fields(each, where);
     return {

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { must } from '@flotilla/base';
 import { API, type Checker, SymbolFlags, type Symbol as TsSymbol, type Type } from 'typescript/unstable/sync';
-import { temporaryDirectory } from '../../process/harness/places.ts';
+import { temporaryDirectory } from '../../process/harness/resources.ts';
 import type { Checkout } from '../checkout.ts';
 import { REQUIRED, type Surface } from './surface.ts';
 

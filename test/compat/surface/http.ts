@@ -1,4 +1,4 @@
-import { temporaryDirectory } from '../../process/harness/places.ts';
+import { temporaryDirectory } from '../../process/harness/resources.ts';
 import type { Checkout } from '../checkout.ts';
 import type { Surface } from './surface.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Db } from '@flotilla/client';
-import { temporaryDirectory } from '../../process/harness/places.ts';
+import { temporaryDirectory } from '../../process/harness/resources.ts';
 import { workingTree } from '../checkout.ts';
 
 const GENERATED_RECORDS = 20_000;

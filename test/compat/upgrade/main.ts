@@ -1,7 +1,7 @@
 // Upgrades a cluster from the previous release to the working tree under load: `npm run test:long -- upgrade`.
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { removeDirectories } from '../../process/harness/places.ts';
+import { removeDirectories } from '../../process/harness/resources.ts';
 import { endAll } from '../../process/harness/running.ts';
 import { type Checkout, workingTree } from '../checkout.ts';
 import { installRelease } from '../releases.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import type { Db } from '@flotilla/client';
-import { freePorts, temporaryDirectory } from '../../process/harness/places.ts';
+import { freePorts, temporaryDirectory } from '../../process/harness/resources.ts';
 import type { Running } from '../../process/harness/running.ts';
 import { settled } from '../../process/harness/shards.ts';
 import { pause } from '../../process/harness/waits.ts';

@@ -1,7 +1,7 @@
 import { DecodeError, type Reader, utf8Encode, Writer, Xxh64 } from '@flotilla/base';
 import { prepareBatch } from '@flotilla/kv';
-import type { ColdValue } from '@flotilla/ports';
-import { certificateNameIn, MsgpackColdCodec, PlainColdCodec } from '@flotilla/transport';
+import type { ControlValue } from '@flotilla/ports';
+import { certificateNameIn, MsgpackControlCodec, PlainControlCodec } from '@flotilla/transport';
 import { beginFrame, FRAME_HEADER_BYTES, FrameKind, openFrame, sealFrame } from '@flotilla/wire';
 import { batchOf, bytes, command, Rig, sessionOf } from '../../../packages/kv/src/testing/rig.ts';
 import { decoders } from '../../../packages/wire/src/testing/decoders.ts';
@@ -10,7 +10,7 @@ import type { Target } from '../fuzz.ts';
 /** Fuzz targets for decoders of untrusted bytes. Each must return a value or throw `DecodeError`. */
 
 /** Returns the error message without input-specific values. */
-export function wayOf(error: unknown): string {
+export function outcomeOf(error: unknown): string {
   if (!(error instanceof DecodeError)) throw error;
   return error.message.replaceAll(/"[^"]*"|0x[0-9a-f]+|[0-9.]+/g, '#').slice(0, 60);
 }
@@ -39,9 +39,9 @@ const frames: Target = {
       const { body } = openFrame(input, hasher, 1024);
       return body.length + FRAME_HEADER_BYTES === input.length
         ? 'opened'
-        : wayOf(new Error('wrong body length'));
+        : outcomeOf(new Error('wrong body length'));
     } catch (error) {
-      return wayOf(error);
+      return outcomeOf(error);
     }
   },
 };
@@ -56,29 +56,29 @@ const messages: Target = {
       decode(input.slice(1));
       return `${name} read`;
     } catch (error) {
-      return `${name} ${wayOf(error)}`;
+      return `${name} ${outcomeOf(error)}`;
     }
   },
 };
 
-const msgpack = new MsgpackColdCodec();
-const plain = new PlainColdCodec();
-const coldSamples: readonly ColdValue[] = [
+const msgpack = new MsgpackControlCodec();
+const plain = new PlainControlCodec();
+const controlSamples: readonly ControlValue[] = [
   { method: 'join', params: { requestId: 'x', groups: [{ gid: 1, stores: ['s1', 's2'] }] } },
   [1, -1, 2 ** 40, 1.5, null, true, 'text'.repeat(20), Uint8Array.of(1, 2, 3)],
   Object.fromEntries(Array.from({ length: 20 }, (_, at) => [`key${at}`, [at]])),
 ];
 
 /** Every message that decodes must round-trip identically through both codecs. */
-const cold: Target = {
+const control: Target = {
   name: 'cold message',
-  samples: coldSamples.map((sample) => msgpack.encode(sample)),
+  samples: controlSamples.map((sample) => msgpack.encode(sample)),
   run(input) {
-    let value: ColdValue;
+    let value: ControlValue;
     try {
       value = msgpack.decode(input);
     } catch (error) {
-      return wayOf(error);
+      return outcomeOf(error);
     }
     const again = JSON.stringify(plain.decode(plain.encode(value)));
     const same = JSON.stringify(msgpack.decode(msgpack.encode(value)));
@@ -87,14 +87,14 @@ const cold: Target = {
   },
 };
 
-const plainCold: Target = {
+const plainControl: Target = {
   name: 'cold message of the simulator',
-  samples: coldSamples.map((sample) => plain.encode(sample)),
+  samples: controlSamples.map((sample) => plain.encode(sample)),
   run(input) {
     try {
       return typeof plain.decode(input);
     } catch (error) {
-      return wayOf(error);
+      return outcomeOf(error);
     }
   },
 };
@@ -113,9 +113,9 @@ const batch: Target = {
     const refusal = prepareBatch(input, 1_000_000);
     if (refusal !== undefined) return refusal.replaceAll(/[0-9]+/g, '#').slice(0, 60);
     const rig = Rig.serving();
-    const answer: Reader = rig.apply(input);
-    if (answer.remaining === 0) throw new Error('the batch produced no response');
-    return `applied ${answer.u8()}`;
+    const response: Reader = rig.apply(input);
+    if (response.remaining === 0) throw new Error('the batch produced no response');
+    return `applied ${response.u8()}`;
   },
 };
 
@@ -138,4 +138,4 @@ const certificate: Target = {
   },
 };
 
-export const readerTargets: readonly Target[] = [frames, messages, cold, plainCold, batch, certificate];
+export const readerTargets: readonly Target[] = [frames, messages, control, plainControl, batch, certificate];

@@ -1,12 +1,12 @@
 import { EMPTY_BYTES, utf8Encode, Writer, Xxh64 } from '@flotilla/base';
 import { Lane, type SocketHandler } from '@flotilla/ports';
-import { PlainColdCodec } from '@flotilla/transport';
+import { PlainControlCodec } from '@flotilla/transport';
 import {
   beginEntry,
   beginFrame,
-  blankCommand,
-  blankRead,
   EntryBody,
+  emptyCommand,
+  emptyRead,
   FrameKind,
   ReadLevel,
   Role,
@@ -20,7 +20,7 @@ import {
   writeWriteHead,
 } from '@flotilla/wire';
 import { type BenchStore, Bench as HostBench } from '../../host/bench.ts';
-import type { Sent } from '../../host/wires.ts';
+import type { Sent } from '../../host/fake-links.ts';
 import { Bench } from '../../store/bench.ts';
 import type { Target } from '../fuzz.ts';
 
@@ -65,8 +65,8 @@ const hello = {
 
 const key = utf8Encode('key');
 const shard = new Xxh64().hash(key) % SHARDS;
-const cold = (method: string, params: object): Uint8Array =>
-  new PlainColdCodec().encode({ method, params } as never);
+const encodeControl = (method: string, params: object): Uint8Array =>
+  new PlainControlCodec().encode({ method, params } as never);
 
 class ServingBench {
   #bench: Bench | undefined;
@@ -81,10 +81,10 @@ class ServingBench {
 
   /** Throws if a store failed, and discards the cluster so that the failure does not affect shrinking. */
   check(bench: Bench): void {
-    const harmed = bench.stores.flatMap(({ fatal }) => fatal);
-    if (harmed.length === 0) return;
+    const failures = bench.stores.flatMap(({ fatal }) => fatal);
+    if (failures.length === 0) return;
     this.#bench = undefined;
-    throw new Error(harmed.join('; '));
+    throw new Error(failures.join('; '));
   }
 
   guard<T>(work: () => T): T {
@@ -107,16 +107,18 @@ const clientFrames: Target = {
       writeWriteHead(out, { request: 1, gid: 1, timeLeftMs: 5_000 });
       beginEntry(out, EntryBody.clientBatch, 1);
       writeBatchHead(out, { session: new Uint8Array(16), floor: 1 });
-      writeCommand(out, { ...blankCommand(), shard, epoch: 1, key, value: key });
+      writeCommand(out, { ...emptyCommand(), shard, epoch: 1, key, value: key });
     }),
     framed(FrameKind.read, (out) => {
       const level = ReadLevel.linearizable;
       writeReadHead(out, { request: 2, gid: 1, level, maxAgeMs: 0, timeLeftMs: 5_000, count: 1 });
-      writeRead(out, { ...blankRead(), shard, epoch: 1, key });
+      writeRead(out, { ...emptyRead(), shard, epoch: 1, key });
     }),
-    framed(FrameKind.admin, (out) => writeAdmin(out, 3, cold('status', {}))),
-    framed(FrameKind.admin, (out) => writeAdmin(out, 4, cold('move', { requestId: 'r', shard: 1, gid: 1 }))),
-    framed(FrameKind.admin, (out) => writeAdmin(out, 5, cold('configs', { from: 0 }))),
+    framed(FrameKind.admin, (out) => writeAdmin(out, 3, encodeControl('status', {}))),
+    framed(FrameKind.admin, (out) =>
+      writeAdmin(out, 4, encodeControl('move', { requestId: 'r', shard: 1, gid: 1 })),
+    ),
+    framed(FrameKind.admin, (out) => writeAdmin(out, 5, encodeControl('configs', { from: 0 }))),
     framed(FrameKind.ping, (out) => out.raw(key)),
   ],
   run: (input) =>
@@ -127,17 +129,17 @@ const clientFrames: Target = {
       bench.run(2);
       forClients.check(bench);
       const [first] = client.batches.values();
-      const answer = client.frames.at(-1)?.kind ?? 0;
+      const responseKind = client.frames.at(-1)?.kind ?? 0;
       const isClosed = client.closed !== undefined;
       client.close();
-      return `${isClosed ? 'cut' : 'kept'}, frame ${answer}, status ${first?.status}`;
+      return `${isClosed ? 'cut' : 'kept'}, frame ${responseKind}, status ${first?.status}`;
     }),
 };
 
 const forPeers = new ServingBench();
 
 /** Arbitrary first frames on `/peer` and `/client`. */
-const openings: Target = {
+const handshakes: Target = {
   name: 'handshake',
   samples: [
     framed(FrameKind.hello, (out) => writeHello(out, hello)),
@@ -157,7 +159,7 @@ const openings: Target = {
   run: (input) =>
     forPeers.guard(() => {
       const bench = forPeers.next();
-      const heard = (['/peer', '/client'] as const).map((path) => {
+      const received = (['/peer', '/client'] as const).map((path) => {
         const kinds: string[] = [];
         const handler: SocketHandler = {
           onOpen: () => {},
@@ -172,7 +174,7 @@ const openings: Target = {
         return kinds.slice(0, 2).join(' ');
       });
       forPeers.check(bench);
-      return heard.join(', ');
+      return received.join(', ');
     }),
 };
 
@@ -180,24 +182,24 @@ const openings: Target = {
 function interruptedSnapshot(): {
   readonly bench: HostBench;
   readonly frames: Sent[];
-  readonly away: BenchStore;
+  readonly follower: BenchStore;
 } {
   const bench = new HostBench(3, { logKeepBytes: 2_000, snapshotSilenceMs: 2_000 }).withLeader();
   bench.write('first');
   bench.settle();
-  const away = bench.followers()[0] as BenchStore;
-  away.crash();
+  const follower = bench.followers()[0] as BenchStore;
+  follower.crash();
   for (let at = 0; at < 60; at++) bench.write(`line ${at} ${'x'.repeat(100)}`);
   bench.run(100);
   const frames: Sent[] = [];
   bench.wires.tap = (frame) => {
-    if (frame.lane !== Lane.bulk || frame.to !== away.id) return true;
+    if (frame.lane !== Lane.bulk || frame.to !== follower.id) return true;
     frames.push(frame);
     return frame.kind === FrameKind.snapshotOffer;
   };
-  away.start();
+  follower.start();
   bench.until(() => frames.some(({ kind }) => kind === FrameKind.snapshotChunk));
-  return { bench, frames, away };
+  return { bench, frames, follower };
 }
 
 /** A snapshot stream with corruption that frame checksums do not detect. */
@@ -207,7 +209,7 @@ const snapshots: Target = {
     .frames.slice(0, 2)
     .map(({ kind, body }) => Uint8Array.of(kind, ...body)),
   run(input) {
-    const { bench, frames, away } = interruptedSnapshot();
+    const { bench, frames, follower } = interruptedSnapshot();
     const [{ from, to }] = frames as [Sent];
     const kind = input[0] === FrameKind.snapshotOffer ? FrameKind.snapshotOffer : FrameKind.snapshotChunk;
     bench.wires.replay({
@@ -218,17 +220,19 @@ const snapshots: Target = {
       body: input.length < 2 ? EMPTY_BYTES : input.slice(1),
     });
     bench.run(5);
-    const way = away.events.at(-1)?.split(' ')[0] ?? 'silence';
+    const outcome = follower.events.at(-1)?.split(' ')[0] ?? 'silence';
     bench.wires.tap = () => true;
     bench.until(() => {
       const leader = bench.leaderOf();
-      return leader !== undefined && away.host.replica(1)?.applied.index === leader.replica().applied.index;
+      return (
+        leader !== undefined && follower.host.replica(1)?.applied.index === leader.replica().applied.index
+      );
     });
-    if (away.fatal.length > 0) throw new Error(away.fatal.join('; '));
-    if (away.lines().join('\n') !== bench.leader().lines().join('\n'))
+    if (follower.fatal.length > 0) throw new Error(follower.fatal.join('; '));
+    if (follower.lines().join('\n') !== bench.leader().lines().join('\n'))
       throw new Error("the follower's state differs from the leader's");
-    return way;
+    return outcome;
   },
 };
 
-export const storeTargets: readonly Target[] = [clientFrames, openings, snapshots];
+export const storeTargets: readonly Target[] = [clientFrames, handshakes, snapshots];

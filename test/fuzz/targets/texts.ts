@@ -13,7 +13,7 @@ import type { Target } from '../fuzz.ts';
 
 /** Fuzz targets for user-supplied text. Invalid input must throw a `UsageError` with a message. */
 
-function wayOf(error: unknown): string {
+function outcomeOf(error: unknown): string {
   if (!(error instanceof UsageError) || error.message === '') throw error;
   return error.message.replaceAll(/"[^"]*"|[0-9]+/g, '#').slice(0, 80);
 }
@@ -50,7 +50,7 @@ const config: Target = {
       });
       return `loaded ${loaded.bootstrap.length}`;
     } catch (error) {
-      return wayOf(error);
+      return outcomeOf(error);
     }
   },
 };
@@ -82,7 +82,7 @@ const texts: Target = {
           if (read() !== true) throw new Error(`"${text}" does not round-trip`);
           return 'read';
         } catch (error) {
-          return wayOf(error);
+          return outcomeOf(error);
         }
       })
       .join('; ');

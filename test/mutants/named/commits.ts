@@ -2,13 +2,13 @@ import { changeOf, type Mutant, mutantsOf } from './mutant.ts';
 
 const core = changeOf('raft/core.ts');
 const dispatch = changeOf('raft/dispatch.ts');
-const follower = changeOf('raft/follower.ts');
-const leader = changeOf('raft/leader.ts');
-const log = changeOf('raft/log.ts');
-const reconfigure = changeOf('raft/reconfigure.ts');
-const replication = changeOf('raft/replication.ts');
-const roles = changeOf('raft/roles.ts');
-const tracker = changeOf('raft/tracker.ts');
+const follower = changeOf('raft/replication/follower.ts');
+const leader = changeOf('raft/replication/leader.ts');
+const log = changeOf('raft/log/log.ts');
+const reconfigure = changeOf('raft/confchange/reconfigure.ts');
+const replication = changeOf('raft/replication/replication.ts');
+const roles = changeOf('raft/election/roles.ts');
+const tracker = changeOf('raft/tracker/tracker.ts');
 
 /** What is appended, what counts for a commit, and who hears of it. */
 export const commits: readonly Mutant[] = mutantsOf('raft', [

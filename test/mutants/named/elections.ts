@@ -2,13 +2,13 @@ import { changeOf, type Mutant, mutantsOf } from './mutant.ts';
 
 const core = changeOf('raft/core.ts');
 const dispatch = changeOf('raft/dispatch.ts');
-const election = changeOf('raft/election.ts');
-const follower = changeOf('raft/follower.ts');
-const leader = changeOf('raft/leader.ts');
-const log = changeOf('raft/log.ts');
-const quorum = changeOf('raft/quorum.ts');
-const roles = changeOf('raft/roles.ts');
-const tracker = changeOf('raft/tracker.ts');
+const election = changeOf('raft/election/election.ts');
+const follower = changeOf('raft/replication/follower.ts');
+const leader = changeOf('raft/replication/leader.ts');
+const log = changeOf('raft/log/log.ts');
+const quorum = changeOf('raft/tracker/quorum.ts');
+const roles = changeOf('raft/election/roles.ts');
+const tracker = changeOf('raft/tracker/tracker.ts');
 
 const ANSWER_OF_REQUEST = 'const granted = mayVote && core.log.isUpToDate(index, logTerm);';
 

@@ -1,13 +1,13 @@
 import { changeOf, type Mutant, mutantsOf } from './mutant.ts';
 
-const follower = changeOf('raft/follower.ts');
-const inflights = changeOf('raft/inflights.ts');
-const leader = changeOf('raft/leader.ts');
-const log = changeOf('raft/log.ts');
-const progress = changeOf('raft/progress.ts');
-const proposals = changeOf('raft/proposals.ts');
-const replication = changeOf('raft/replication.ts');
-const storage = changeOf('raft/storage.ts');
+const follower = changeOf('raft/replication/follower.ts');
+const inflights = changeOf('raft/tracker/inflights.ts');
+const leader = changeOf('raft/replication/leader.ts');
+const log = changeOf('raft/log/log.ts');
+const progress = changeOf('raft/tracker/progress.ts');
+const proposals = changeOf('raft/replication/proposals.ts');
+const replication = changeOf('raft/replication/replication.ts');
+const storage = changeOf('raft/log/storage.ts');
 
 /** How a leader sends: probing, windows, limits, what a follower has been told. */
 export const flow: readonly Mutant[] = mutantsOf('raft', [

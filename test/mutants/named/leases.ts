@@ -1,15 +1,15 @@
 import { changeOf, type Mutant, mutantsOf } from './mutant.ts';
 
-const arrivals = changeOf('host/arrivals.ts');
-const beats = changeOf('host/beats.ts');
-const departures = changeOf('host/departures.ts');
-const failover = changeOf('host/failover.ts');
+const arrivals = changeOf('host/messaging/inbound.ts');
+const beats = changeOf('host/replication/heartbeats.ts');
+const departures = changeOf('host/messaging/outbound.ts');
+const failover = changeOf('host/leadership/failover.ts');
 const ticker = changeOf('host/loop/ticker.ts');
 const lifecycle = changeOf('host/replica/lifecycle.ts');
-const lease = changeOf('host/lease.ts');
-const reader = changeOf('host/reads.ts');
-const replica = changeOf('host/replica.ts');
-const stallGuard = changeOf('host/stall-guard.ts');
+const lease = changeOf('host/read/lease.ts');
+const reader = changeOf('host/read/lease-reader.ts');
+const replica = changeOf('host/replica/replica.ts');
+const stallGuard = changeOf('host/loop/stall-guard.ts');
 
 const LEASE = 'thesis 6.4.1';
 const OWN = 'decision 15';
@@ -106,7 +106,7 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
     LEASE,
     lease(
       'return this.#forfeited ? Number.NEGATIVE_INFINITY :',
-      'return this.#forfeited && this.#answered.size === 0 ? Number.NEGATIVE_INFINITY :',
+      'return this.#forfeited && this.#acknowledged.size === 0 ? Number.NEGATIVE_INFINITY :',
     ),
   ],
   [
@@ -132,7 +132,7 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
     'lease-of-an-earlier-leadership',
     'a new leadership begins without a lease',
     LEASE,
-    lease('    this.#answered.clear();\n', ''),
+    lease('    this.#acknowledged.clear();\n', ''),
   ],
   [
     'half-of-the-answers-suffice',
@@ -153,7 +153,7 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
     'late-answer-shortens-a-lease',
     'the newest round that a member answered counts',
     LEASE,
-    lease('if (stamp > (this.#answered.get(from) ?? Number.NEGATIVE_INFINITY)) this', 'this'),
+    lease('if (stamp > (this.#acknowledged.get(from) ?? Number.NEGATIVE_INFINITY)) this', 'this'),
   ],
   [
     'echo-without-a-promise',

@@ -1,14 +1,14 @@
 import { changeOf, type Mutant, mutantsOf } from './mutant.ts';
 
-const follower = changeOf('raft/follower.ts');
-const leader = changeOf('raft/leader.ts');
-const membershipRules = changeOf('raft/membership.ts');
-const proposals = changeOf('raft/proposals.ts');
-const reconfigure = changeOf('raft/reconfigure.ts');
-const roles = changeOf('raft/roles.ts');
-const timers = changeOf('raft/timers.ts');
-const tracker = changeOf('raft/tracker.ts');
-const election = changeOf('raft/election.ts');
+const follower = changeOf('raft/replication/follower.ts');
+const leader = changeOf('raft/replication/leader.ts');
+const membershipRules = changeOf('raft/confchange/membership.ts');
+const proposals = changeOf('raft/replication/proposals.ts');
+const reconfigure = changeOf('raft/confchange/reconfigure.ts');
+const roles = changeOf('raft/election/roles.ts');
+const timers = changeOf('raft/election/timers.ts');
+const tracker = changeOf('raft/tracker/tracker.ts');
+const election = changeOf('raft/election/election.ts');
 
 /** Changes of membership (thesis chapter 4). */
 export const membership: readonly Mutant[] = mutantsOf('raft', [

@@ -3,14 +3,14 @@ import { changeOf, type Mutant, mutantsOf } from './mutant.ts';
 const config = changeOf('raft/config.ts');
 const core = changeOf('raft/core.ts');
 const dispatch = changeOf('raft/dispatch.ts');
-const follower = changeOf('raft/follower.ts');
-const leader = changeOf('raft/leader.ts');
-const queue = changeOf('raft/read-only.ts');
-const reading = changeOf('raft/reads.ts');
-const reconfigure = changeOf('raft/reconfigure.ts');
-const roles = changeOf('raft/roles.ts');
-const tickLease = changeOf('raft/tick-lease.ts');
-const tracker = changeOf('raft/tracker.ts');
+const follower = changeOf('raft/replication/follower.ts');
+const leader = changeOf('raft/replication/leader.ts');
+const queue = changeOf('raft/read/read-only.ts');
+const reading = changeOf('raft/read/reads.ts');
+const reconfigure = changeOf('raft/confchange/reconfigure.ts');
+const roles = changeOf('raft/election/roles.ts');
+const tickLease = changeOf('raft/read/tick-lease.ts');
+const tracker = changeOf('raft/tracker/tracker.ts');
 
 /** Linearizable reads (thesis 6.4). */
 export const reads: readonly Mutant[] = mutantsOf('raft', [

@@ -1,11 +1,11 @@
 import { changeOf, type Mutant, mutantsOf } from './mutant.ts';
 
-const follower = changeOf('raft/follower.ts');
-const leader = changeOf('raft/leader.ts');
-const log = changeOf('raft/log.ts');
-const progress = changeOf('raft/progress.ts');
-const reconfigure = changeOf('raft/reconfigure.ts');
-const replication = changeOf('raft/replication.ts');
+const follower = changeOf('raft/replication/follower.ts');
+const leader = changeOf('raft/replication/leader.ts');
+const log = changeOf('raft/log/log.ts');
+const progress = changeOf('raft/tracker/progress.ts');
+const reconfigure = changeOf('raft/confchange/reconfigure.ts');
+const replication = changeOf('raft/replication/replication.ts');
 
 /** Snapshots: when one is sent, what is sent meanwhile, what a follower makes of it. */
 export const snapshots: readonly Mutant[] = mutantsOf('raft', [

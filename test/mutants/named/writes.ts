@@ -2,10 +2,10 @@ import { changeOf, type Mutant, mutantsOf } from './mutant.ts';
 
 const core = changeOf('raft/core.ts');
 const dispatch = changeOf('raft/dispatch.ts');
-const log = changeOf('raft/log.ts');
-const ready = changeOf('raft/ready.ts');
-const reconfigure = changeOf('raft/reconfigure.ts');
-const unstable = changeOf('raft/unstable.ts');
+const log = changeOf('raft/log/log.ts');
+const ready = changeOf('raft/ready/ready.ts');
+const reconfigure = changeOf('raft/confchange/reconfigure.ts');
+const unstable = changeOf('raft/log/unstable.ts');
 
 const START = 'at start 0 ≤ first-1 ≤ applied ≤ last and commit ≤ last, or the replica takes no part';
 

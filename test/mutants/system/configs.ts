@@ -2,16 +2,16 @@ import { changeOf } from '../named/mutant.ts';
 import { type Row, sabotagesOf } from './sabotage.ts';
 import { moving, movingLong } from './worlds.ts';
 
-const cancels = changeOf('store/moves/cancels.ts');
+const cancels = changeOf('store/moves/cancellation.ts');
 const delta = changeOf('wire/config-delta.ts');
-const dismantle = changeOf('controller/dismantle.ts');
-const holder = changeOf('store/config-holder.ts');
-const join = changeOf('controller/join.ts');
-const keeper = changeOf('store/drivers/replica-keeper.ts');
-const orders = changeOf('controller/move-orders.ts');
-const settle = changeOf('controller/settle.ts');
-const shelf = changeOf('host/shelf.ts');
-const driver = changeOf('store/moves/move-driver.ts');
+const dismantle = changeOf('controller/commands/remove-group.ts');
+const holder = changeOf('store/config/holder.ts');
+const join = changeOf('controller/commands/join.ts');
+const keeper = changeOf('store/placement/replica-reconciler.ts');
+const orders = changeOf('controller/commands/move-control.ts');
+const settle = changeOf('controller/commands/settle.ts');
+const shelf = changeOf('host/replica/registry.ts');
+const driver = changeOf('store/moves/target/move-driver.ts');
 
 const rows: readonly Row[] = [
   [
@@ -56,7 +56,7 @@ const rows: readonly Row[] = [
     'a leaving group ends only when it owns nothing and no intent names it',
     ['configs'],
     movingLong,
-    dismantle('    named.add(intent.target);\n', ''),
+    dismantle('    referenced.add(intent.target);\n', ''),
   ],
   [
     'config-left-out',
@@ -80,7 +80,7 @@ const rows: readonly Row[] = [
     'a group that is founded anew is another incarnation',
     ['liveness', 'configs', 'replica identity'],
     movingLong,
-    join('foundedGroup(group.gid, number,', 'foundedGroup(group.gid, group.gid,'),
+    join('newGroupRecord(group.gid, number,', 'newGroupRecord(group.gid, group.gid,'),
   ],
   [
     'raft-id-used-twice',

@@ -2,16 +2,16 @@ import { changeOf } from '../named/mutant.ts';
 import { type Row, sabotagesOf } from './sabotage.ts';
 import { still } from './worlds.ts';
 
-const applier = changeOf('host/applier.ts');
-const appends = changeOf('host/appends.ts');
-const committer = changeOf('host/committer.ts');
+const applier = changeOf('host/loop/applier.ts');
+const appends = changeOf('host/loop/log-write.ts');
+const committer = changeOf('host/loop/committer.ts');
 const ready = changeOf('host/loop/ready-processor.ts');
-const quorum = changeOf('raft/quorum.ts');
-const replication = changeOf('raft/replication.ts');
-const receiver = changeOf('host/snapshot-receiver.ts');
-const burials = changeOf('host/burials.ts');
-const table = changeOf('storage/table/memory-table.ts');
-const tables = changeOf('storage/table/table-state-store.ts');
+const quorum = changeOf('raft/tracker/quorum.ts');
+const replication = changeOf('raft/replication/replication.ts');
+const receiver = changeOf('host/snapshot/receiver.ts');
+const burials = changeOf('host/replica/removal.ts');
+const table = changeOf('storage/memtable/memtable.ts');
+const tables = changeOf('storage/memtable/table-state-store.ts');
 
 const checkpoints = { ...still, checkpointMs: 300, faults: ['crash', 'power-cut'] } as const;
 
@@ -132,7 +132,7 @@ const rows: readonly Row[] = [
     'a checkpoint holds whole transactions',
     ['durability', 'state-machine safety'],
     checkpoints,
-    table('  seal(next: MemoryTable): void {', '  seal(next: MemoryTable): void {\n    this.commit();'),
+    table('  seal(next: Memtable): void {', '  seal(next: Memtable): void {\n    this.commit();'),
   ],
   [
     'checkpoint-answered-as-it-begins',
@@ -165,7 +165,7 @@ const rows: readonly Row[] = [
     { seconds: 12, movesMs: 400, groups: 3, faults: ['crash', 'power-cut', 'disk', 'stall'] },
     burials(
       '    this.#ports.logStore.commit([{ group, replica: tombstone }], (failure) => {',
-      `    this.releaseRemains(group, generation);
+      `    this.releaseState(group, generation);
     this.#ports.stateStore.commit(() => {});
     this.#ports.logStore.commit([{ group, replica: tombstone }], (failure) => {`,
     ),

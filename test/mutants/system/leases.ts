@@ -2,11 +2,11 @@ import { changeOf } from '../named/mutant.ts';
 import { type Row, sabotagesOf } from './sabotage.ts';
 import { still } from './worlds.ts';
 
-const departures = changeOf('host/departures.ts');
-const queue = changeOf('host/read-queue.ts');
-const reads = changeOf('host/reads.ts');
+const departures = changeOf('host/messaging/outbound.ts');
+const queue = changeOf('host/read/read-queue.ts');
+const reads = changeOf('host/read/lease-reader.ts');
 const tuning = changeOf('host/tuning.ts');
-const stalls = changeOf('host/stall-guard.ts');
+const stalls = changeOf('host/loop/stall-guard.ts');
 const staleness = changeOf('host/read/staleness.ts');
 const service = changeOf('store/rpc/service.ts');
 const lifecycle = changeOf('host/replica/lifecycle.ts');

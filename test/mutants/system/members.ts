@@ -2,10 +2,10 @@ import { changeOf } from '../named/mutant.ts';
 import { type Row, type Sabotage, sabotagesOf } from './sabotage.ts';
 import { moving, wiped } from './worlds.ts';
 
-const keeper = changeOf('store/drivers/replica-keeper.ts');
-const line = changeOf('host/membership.ts');
-const replacements = changeOf('controller/replacements.ts');
-const step = changeOf('store/drivers/member-step.ts');
+const keeper = changeOf('store/placement/replica-reconciler.ts');
+const line = changeOf('host/replica/membership.ts');
+const replacements = changeOf('controller/membership/replacements.ts');
+const step = changeOf('store/placement/member-step.ts');
 
 const rows: readonly Row[] = [
   [

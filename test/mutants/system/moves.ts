@@ -2,16 +2,16 @@ import { changeOf } from '../named/mutant.ts';
 import { type Row, sabotagesOf } from './sabotage.ts';
 import { hot, idle, moving, movingLong } from './worlds.ts';
 
-const batch = changeOf('kv/batch.ts');
-const copyReader = changeOf('kv/copy-reader.ts');
+const batch = changeOf('kv/commands/batch.ts');
+const copyReader = changeOf('kv/moves/copy-reader.ts');
 const dataGroup = changeOf('kv/data-group.ts');
-const applier = changeOf('kv/move-applier.ts');
-const sessions = changeOf('kv/session-table.ts');
-const driver = changeOf('store/moves/move-driver.ts');
-const duties = changeOf('store/moves/move-duties.ts');
-const shard = changeOf('kv/shard.ts');
-const source = changeOf('kv/move-source.ts');
-const target = changeOf('kv/move-target.ts');
+const applier = changeOf('kv/moves/applier.ts');
+const sessions = changeOf('kv/sessions/session-table.ts');
+const driver = changeOf('store/moves/target/move-driver.ts');
+const duties = changeOf('store/moves/cleanup.ts');
+const shard = changeOf('kv/shards/shard.ts');
+const source = changeOf('kv/moves/source.ts');
+const target = changeOf('kv/moves/target.ts');
 
 const notServing = 'if (shard?.state !== ShardState.serving || shard.epoch !== command.epoch) {';
 const readNotHere = '} else if (shard?.state !== ShardState.serving || shard.epoch !== read.epoch) {';
@@ -112,7 +112,7 @@ const rows: readonly Row[] = [
     ['digest'],
     moving,
     target(
-      '      if (isRecord) this.#takeRecord(shard, item);\n      else this.#takeRow(shard, item);\n',
+      '      if (isRecord) this.#applyRecord(shard, item);\n      else this.#applyRow(shard, item);\n',
       '',
     ),
   ],
@@ -122,7 +122,7 @@ const rows: readonly Row[] = [
     ['shard content'],
     moving,
     target(
-      '      if (isRecord) this.#takeRecord(shard, item);\n      else this.#takeRow(shard, item);\n',
+      '      if (isRecord) this.#applyRecord(shard, item);\n      else this.#applyRow(shard, item);\n',
       '',
     ),
     comparesNothing,
@@ -181,7 +181,7 @@ const rows: readonly Row[] = [
       'shard.state !== ShardState.absent) return',
     ),
     shard(
-      '    this.#open(moveId);\n    this.#beginCopy(moveId, epoch, index);\n    this.state = ShardState.serving;',
+      '    this.#assertMoveOpen(moveId);\n    this.#beginCopy(moveId, epoch, index);\n    this.state = ShardState.serving;',
       '    this.#beginCopy(moveId, epoch, index);\n    this.state = ShardState.serving;',
     ),
     driver(
@@ -215,8 +215,8 @@ const rows: readonly Row[] = [
     ['move steps', 'shard content'],
     moving,
     shard(
-      '    this.timeFloor = time;\n    this.#close(this.moveId);',
-      '    this.timeFloor = 0;\n    this.#close(this.moveId);',
+      '    this.timeFloor = time;\n    this.#closeMove(this.moveId);',
+      '    this.timeFloor = 0;\n    this.#closeMove(this.moveId);',
     ),
   ],
   [

@@ -2,12 +2,12 @@ import { changeOf } from '../named/mutant.ts';
 import { type Row, sabotagesOf } from './sabotage.ts';
 import { moving, outrun, still } from './worlds.ts';
 
-const batch = changeOf('kv/batch.ts');
-const clientAnswers = changeOf('client/core/answers.ts');
-const clientBatch = changeOf('client/core/batch.ts');
+const batch = changeOf('kv/commands/batch.ts');
+const clientAnswers = changeOf('client/core/batching/reply-handler.ts');
+const clientBatch = changeOf('client/core/batching/batch.ts');
 const dataGroup = changeOf('kv/data-group.ts');
-const executor = changeOf('kv/executor.ts');
-const row = changeOf('kv/session-row.ts');
+const executor = changeOf('kv/commands/executor.ts');
+const row = changeOf('kv/sessions/session-row.ts');
 const service = changeOf('store/rpc/service.ts');
 const storeNode = changeOf('store/store-node.ts');
 const writeBatch = changeOf('store/rpc/write-batch.ts');
@@ -33,9 +33,9 @@ const rows: readonly Row[] = [
     ['exactly once'],
     moving,
     batch(
-      '    row.keep(seq, this.#floor, shard.revision, executor.outcome);\n    this.#sessions.touch(row);',
+      '    row.storeResult(seq, this.#floor, shard.revision, executor.outcome);\n    this.#sessions.touch(row);',
       `    if (executor.outcome.status !== Status.conflict) {
-      row.keep(seq, this.#floor, shard.revision, executor.outcome);
+      row.storeResult(seq, this.#floor, shard.revision, executor.outcome);
       this.#sessions.touch(row);
     }`,
     ),
@@ -67,7 +67,7 @@ const rows: readonly Row[] = [
     ['state-machine safety', 'shard content'],
     still,
     dataGroup(
-      '    this.#batches.apply(entry, head, this.#lastStamp, out);',
+      '    this.#batches.apply(entry, head, this.#lastTimestamp, out);',
       '    this.#batches.apply(entry, head, Math.floor(this.#wallMs()), out);',
     ),
     dataGroup(
@@ -89,7 +89,7 @@ const rows: readonly Row[] = [
     ['linearizability', 'exactly once'],
     still,
     writeBatch(
-      '    writeBare(replies, this.#request, BatchStatus.unknown);',
+      '    writeBatchStatus(replies, this.#request, BatchStatus.unknown);',
       `    writeBatchWait(replies, this.#request, BatchStatus.notNow, 1, '');`,
     ),
   ],

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { type CallOptions, call } from './in-process.ts';
-import { freePorts, temporaryDirectory } from './places.ts';
+import { freePorts, temporaryDirectory } from './resources.ts';
 import { flotilla, type Result, Running, type StartOptions } from './running.ts';
 
 /** A local cluster of real processes, as a person starts it. */

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { Cluster, type ClusterOptions } from './cluster.ts';
-import type { Doors } from './doors.ts';
 import { call } from './in-process.ts';
-import { freePorts, temporaryDirectory } from './places.ts';
 import { ends } from './processes.ts';
+import type { Doors } from './proxies.ts';
+import { freePorts, temporaryDirectory } from './resources.ts';
 import { commandLine, type Result, type Running, runShell } from './running.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import { runHere } from '../../../packages/cli/src/testing/run-here.ts';
+import { runInProcess } from '../../../packages/cli/src/testing/run-in-process.ts';
 import type { Result, StartOptions } from './running.ts';
 
 /**
@@ -11,6 +11,6 @@ export type CallOptions = Pick<StartOptions, 'input'>;
 
 /** Runs one command to its end. Its lines are joined as those of a process: without the end of the last one. */
 export async function call(args: readonly string[], { input = '' }: CallOptions = {}): Promise<Result> {
-  const { code, out, err, bytes } = await runHere(args, { stdin: Readable.from([Buffer.from(input)]) });
+  const { code, out, err, bytes } = await runInProcess(args, { stdin: Readable.from([Buffer.from(input)]) });
   return { code, out: out.replace(/\n$/, ''), err: err.replace(/\n$/, ''), bytes };
 }

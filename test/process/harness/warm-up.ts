@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { freePorts, removeDirectories, temporaryDirectory } from './places.ts';
+import { freePorts, removeDirectories, temporaryDirectory } from './resources.ts';
 import { Running } from './running.ts';
 
 /**

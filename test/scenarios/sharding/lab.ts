@@ -19,8 +19,8 @@ import {
 import { type AdminMethod, type AdminParams, type ClusterConfig, shardOf } from '@flotilla/wire';
 import { expect } from 'vitest';
 import { Caller } from './caller.ts';
-import { fewest } from './fewest.ts';
-import { clear, type NetworkKind, spoil } from './weather.ts';
+import { fewest } from './minimum-moves.ts';
+import { clear, type NetworkKind, spoil } from './network-faults.ts';
 
 export interface LabOptions {
   /** Where each group runs when it is there. Group 1 shares its stores with the controller. */

@@ -2,7 +2,7 @@ import { utf8Encode, Xxh64 } from '@flotilla/base';
 import { CheckFailure } from '@flotilla/testkit';
 import { test } from 'vitest';
 import { Lab, type LabOptions } from './lab.ts';
-import type { NetworkKind } from './weather.ts';
+import type { NetworkKind } from './network-faults.ts';
 
 /** Shifts all seeds, so that a nightly run need not repeat what every run has seen. */
 const SHIFT = Number(process.env.FLOTILLA_SEED ?? 0);

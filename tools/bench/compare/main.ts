@@ -5,13 +5,13 @@
 //
 // Servers and callers share the machine, as they do for every system here. Rounds are interleaved, because machines
 // are not equally fast from minute to minute; the table shows medians over the rounds.
-import { countText } from '../../../packages/base/src/index.ts';
-import { dice } from '../../../packages/cli/src/bench/dice.ts';
+import { formatCount } from '../../../packages/base/src/index.ts';
 import { runLoad } from '../../../packages/cli/src/bench/load.ts';
 import { type BenchTarget, Operations } from '../../../packages/cli/src/bench/operations.ts';
+import { seededRandom } from '../../../packages/cli/src/bench/random.ts';
 import { type Workload, workloads } from '../../../packages/cli/src/bench/workloads.ts';
 import { tableLines } from '../../../packages/cli/src/text/table.ts';
-import { removeDirectories } from '../../../test/process/harness/places.ts';
+import { removeDirectories } from '../../../test/process/harness/resources.ts';
 import { endAll } from '../../../test/process/harness/running.ts';
 import { readOptions } from '../program.ts';
 import { isInstalled, type Peer, processorMs, type RunningPeer } from './peer.ts';
@@ -88,7 +88,7 @@ async function measure(peer: Peer, running: RunningPeer): Promise<Measured[]> {
   const target: BenchTarget = { put: running.put, get: running.get, append: refuse, scan: refuse };
   const found: Measured[] = [];
   const puts = operationsOf(workloads.put);
-  await puts.preload(target, dice(7));
+  await puts.preload(target, seededRandom(7));
   const warmup = {
     callers: WARMUP_CALLERS,
     rate: undefined,
@@ -137,7 +137,7 @@ function report(all: readonly Measured[], present: readonly Peer[]): void {
         workload,
         String(callers),
         name,
-        countText(of(name, 'opsPerSecond')),
+        formatCount(of(name, 'opsPerSecond')),
         Number.isFinite(ratio) ? `x ${ratio.toFixed(2)}` : '',
         of(name, 'p50Ms').toFixed(2),
         of(name, 'p99Ms').toFixed(2),

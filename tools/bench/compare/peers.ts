@@ -5,7 +5,7 @@ import { createClient } from '@redis/client';
 import { Etcd3 } from 'etcd3';
 import { connect } from '../../../packages/client/src/index.ts';
 import { Cluster } from '../../../test/process/harness/cluster.ts';
-import { freePorts, temporaryDirectory } from '../../../test/process/harness/places.ts';
+import { freePorts, temporaryDirectory } from '../../../test/process/harness/resources.ts';
 import { Running } from '../../../test/process/harness/running.ts';
 import { leaseShareText } from '../vitals.ts';
 import { bare } from './bare/peer.ts';

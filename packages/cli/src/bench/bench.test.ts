@@ -1,26 +1,26 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { dice } from './dice.ts';
 import { type Distribution, keyChoice } from './key-choice.ts';
 import { Latencies } from './latencies.ts';
 import { type LoadPlan, type LoadResult, runLoad } from './load.ts';
 import { type BenchTarget, benchKey, Operations } from './operations.ts';
+import { seededRandom } from './random.ts';
 import { compareRows, parseBenchFile, resultOf } from './result.ts';
-import { hundredths, type WorkloadName, workloads } from './workloads.ts';
+import { actionTable, type WorkloadName, workloads } from './workloads.ts';
 
 /** A fake target that counts calls and has a configurable response. */
 class Target implements BenchTarget {
-  readonly asked = { put: 0, get: 0, append: 0, scan: 0 };
+  readonly calls = { put: 0, get: 0, append: 0, scan: 0 };
   readonly keys = new Set<string>();
   inFlight = 0;
   inFlightMax = 0;
-  answer: () => Promise<void> = () => Promise.resolve();
+  respond: () => Promise<void> = () => Promise.resolve();
 
-  async #take(what: keyof Target['asked'], key: Uint8Array): Promise<void> {
-    this.asked[what]++;
+  async #take(what: keyof Target['calls'], key: Uint8Array): Promise<void> {
+    this.calls[what]++;
     this.keys.add(new TextDecoder().decode(key));
     this.inFlightMax = Math.max(this.inFlightMax, ++this.inFlight);
     try {
-      await this.answer();
+      await this.respond();
     } finally {
       this.inFlight--;
     }
@@ -42,9 +42,9 @@ const immediate = (): Promise<void> => new Promise((resolve) => setImmediate(res
 describe('keys', () => {
   const drawn = (distribution: Distribution, count: number): number[] => {
     const choose = keyChoice(distribution);
-    const roll = dice(5);
+    const random = seededRandom(5);
     const found = new Array<number>(count).fill(0);
-    for (let draw = 0; draw < 50_000; draw++) (found[choose(count, roll)] as number)++;
+    for (let draw = 0; draw < 50_000; draw++) (found[choose(count, random)] as number)++;
     return found;
   };
 
@@ -72,9 +72,9 @@ describe('keys', () => {
 
   test('stay popular while more are added', () => {
     const choose = keyChoice('zipfian');
-    const roll = dice(5);
+    const random = seededRandom(5);
     const found = new Array<number>(51_000).fill(0);
-    for (let count = 1_000; count < 51_000; count++) (found[choose(count, roll)] as number)++;
+    for (let count = 1_000; count < 51_000; count++) (found[choose(count, random)] as number)++;
     const popular = (counts: number[]): number[] =>
       [...counts.keys()]
         .sort((left, right) => (counts[right] as number) - (counts[left] as number))
@@ -86,31 +86,31 @@ describe('keys', () => {
   test('favour the newest in the latest distribution, as keys are added', () => {
     expect(drawn('latest', 100).at(-1)).toBeGreaterThan(5_000);
     const choose = keyChoice('latest');
-    const roll = dice(1);
+    const random = seededRandom(1);
     for (let count = 1; count < 2_000; count++) {
-      const key = choose(count, roll);
+      const key = choose(count, random);
       expect(key >= 0 && key < count).toBe(true);
     }
   });
 });
 
 test('the shares of every workload sum to 100', () => {
-  for (const workload of Object.values(workloads)) expect(hundredths(workload)).toHaveLength(100);
+  for (const workload of Object.values(workloads)) expect(actionTable(workload)).toHaveLength(100);
 });
 
 test('a workload follows its shares and inserts new keys', async () => {
   const target = new Target();
   const operations = operationsOf('ycsb-d', 100);
-  const roll = dice(3);
-  for (let at = 0; at < 2_000; at++) await operations.run(target, roll);
-  expect(target.asked.get + target.asked.put).toBe(2_000);
-  expect(target.asked.put / 2_000).toBeCloseTo(0.05, 1);
+  const random = seededRandom(3);
+  for (let at = 0; at < 2_000; at++) await operations.run(target, random);
+  expect(target.calls.get + target.calls.put).toBe(2_000);
+  expect(target.calls.put / 2_000).toBeCloseTo(0.05, 1);
   expect(target.keys.has(new TextDecoder().decode(benchKey(100)))).toBe(true);
   const both = new Target();
   const pairs = operationsOf('ycsb-f');
-  for (let at = 0; at < 500; at++) await pairs.run(both, roll);
-  expect(both.asked.get).toBe(500);
-  expect(both.asked.put).toBeGreaterThan(150);
+  for (let at = 0; at < 500; at++) await pairs.run(both, random);
+  expect(both.calls.get).toBe(500);
+  expect(both.calls.put).toBeGreaterThan(150);
 });
 
 test('a new key is read only after its insert and all earlier ones have settled', async () => {
@@ -122,10 +122,10 @@ test('a new key is read only after its insert and all earlier ones have settled'
     return insert.promise;
   };
   const operations = operationsOf('ycsb-d', 100);
-  const roll = dice(3);
+  const random = seededRandom(3);
   const newestRead = async (): Promise<string | undefined> => {
     await immediate();
-    for (let at = 0; at < 500; at++) operations.run(target, roll).catch(() => {});
+    for (let at = 0; at < 500; at++) operations.run(target, random).catch(() => {});
     return [...target.keys].sort().at(-1);
   };
   expect(await newestRead()).toBe('bench-0000000099');
@@ -146,7 +146,7 @@ test.each([
     keys: 600,
     valueBytes,
   });
-  await operations.preload(target, dice(7));
+  await operations.preload(target, seededRandom(7));
   expect([target.inFlightMax, target.keys.size]).toEqual([writers, 600]);
 });
 
@@ -155,9 +155,9 @@ const plan: LoadPlan = { callers: 4, rate: undefined, seconds: 0.15, warmupSecon
 test('a closed loop keeps every caller busy and counts errors separately', async () => {
   const target = new Target();
   let refused = 0;
-  target.answer = async () => {
+  target.respond = async () => {
     await immediate();
-    if (target.asked.put % 50 === 0) {
+    if (target.calls.put % 50 === 0) {
       refused++;
       throw new Error('no');
     }
@@ -165,7 +165,7 @@ test('a closed loop keeps every caller busy and counts errors separately', async
   const loaded = await runLoad(plan, operationsOf('put'), [target]);
   expect(target.inFlightMax).toBe(4);
   expect(loaded.errors).toBe(refused);
-  expect(loaded.operations + loaded.errors).toBe(target.asked.put);
+  expect(loaded.operations + loaded.errors).toBe(target.calls.put);
 });
 
 test('an open loop counts the time that an operation waited for a free caller', async () => {
@@ -175,7 +175,7 @@ test('an open loop counts the time that an operation waited for a free caller', 
     release = resolve;
   });
   // Stall the first two operations, which delays everything scheduled meanwhile.
-  target.answer = () => (target.asked.put <= 2 ? stall : immediate());
+  target.respond = () => (target.calls.put <= 2 ? stall : immediate());
   const loaded = runLoad({ ...plan, callers: 2, rate: 1_000, seconds: 0.3 }, operationsOf('put'), [target]);
   const begin = performance.now();
   while (performance.now() - begin < 100) await immediate();
@@ -193,9 +193,9 @@ describe('an open loop', () => {
 
   const after = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-  async function loadOf(change: Partial<LoadPlan>, answer: () => Promise<void>): Promise<LoadResult> {
+  async function loadOf(change: Partial<LoadPlan>, respond: () => Promise<void>): Promise<LoadResult> {
     const target = new Target();
-    target.answer = answer;
+    target.respond = respond;
     const loaded = runLoad({ ...plan, rate: 1_000, seconds: 1, ...change }, operationsOf('put'), [target]);
     await vi.runAllTimersAsync();
     return loaded;
@@ -216,18 +216,18 @@ describe('an open loop', () => {
   });
 
   test.each([0, 0.4, 0.6, 2])('reports full seconds after a warm-up of %f s', async (warmupSeconds) => {
-    const told: number[] = [];
+    const reported: number[] = [];
     const loaded = runLoad(
       { ...plan, rate: 100, seconds: 2.2, warmupSeconds },
       operationsOf('put'),
       [new Target()],
       {
-        onSecond: ({ operations }) => told.push(operations),
+        onSecond: ({ operations }) => reported.push(operations),
       },
     );
     await vi.runAllTimersAsync();
     await loaded;
-    expect(told).toEqual([100, 100]);
+    expect(reported).toEqual([100, 100]);
   });
 
   test('leaves nothing unsent while callers are free', async () => {

@@ -1,7 +1,7 @@
-import type { Dice } from './dice.ts';
+import type { RandomInt } from './random.ts';
 
 /** Picks one of `count` keys. `count` may grow between calls. */
-export type KeyChoice = (count: number, roll: Dice) => number;
+export type KeyChoice = (count: number, random: RandomInt) => number;
 
 export const distributions = ['uniform', 'zipfian', 'latest'] as const;
 export type Distribution = (typeof distributions)[number];
@@ -19,9 +19,9 @@ function zipfianRanks(): KeyChoice {
   let zeta = 0;
   const firstTwo = 1 + 0.5 ** THETA;
   const alpha = 1 / (1 - THETA);
-  return (count, roll) => {
+  return (count, random) => {
     for (; summed < count; summed++) zeta += 1 / (summed + 1) ** THETA;
-    const share = roll(FRACTIONS - 1) / FRACTIONS;
+    const share = random(FRACTIONS - 1) / FRACTIONS;
     const area = share * zeta;
     if (area < 1 || count === 1) return 0;
     if (area < firstTwo) return 1;
@@ -47,13 +47,13 @@ function scattering(count: number): (rank: number) => number {
 }
 
 export function keyChoice(distribution: Distribution): KeyChoice {
-  if (distribution === 'uniform') return (count, roll) => roll(count);
+  if (distribution === 'uniform') return (count, random) => random(count);
   const ranks = zipfianRanks();
-  if (distribution === 'latest') return (count, roll) => count - 1 - ranks(count, roll);
+  if (distribution === 'latest') return (count, random) => count - 1 - ranks(count, random);
   // Scatter over the initial count so that inserts do not remap ranks. Inserted keys take the last ranks.
   let scatter: ((rank: number) => number) | undefined;
-  return (count, roll) => {
+  return (count, random) => {
     scatter ??= scattering(count);
-    return scatter(ranks(count, roll));
+    return scatter(ranks(count, random));
   };
 }

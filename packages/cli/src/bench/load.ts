@@ -1,6 +1,6 @@
-import { type Dice, dice } from './dice.ts';
 import { Latencies } from './latencies.ts';
 import type { BenchTarget, Operations } from './operations.ts';
+import { type RandomInt, seededRandom } from './random.ts';
 
 /**
  * In a closed loop, each caller sends its next operation when the previous one completes. This measures peak
@@ -63,7 +63,7 @@ class Load {
   readonly #targets: readonly BenchTarget[];
   readonly #hooks: LoadHooks;
   readonly #latencies = new Latencies();
-  readonly #ofSecond = new Latencies();
+  readonly #latenciesOfSecond = new Latencies();
   #count = 0;
   #countOfSecond = 0;
   #errors = 0;
@@ -85,8 +85,8 @@ class Load {
   async run(): Promise<LoadResult> {
     const { callers, rate, seconds, warmupSeconds } = this.#plan;
     const end = setTimeout(() => this.#end(), (warmupSeconds + seconds) * 1000);
-    const warm = setTimeout(() => this.#beginToCount(), warmupSeconds * 1000);
-    if (warmupSeconds === 0) this.#beginToCount();
+    const warm = setTimeout(() => this.#startMeasuring(), warmupSeconds * 1000);
+    if (warmupSeconds === 0) this.#startMeasuring();
     const abort = (): void => {
       // The measurement must not start while an aborted warm-up drains.
       clearTimeout(warm);
@@ -94,8 +94,9 @@ class Load {
     };
     this.#hooks.signal?.addEventListener('abort', abort);
     let unsent = 0;
-    if (rate === undefined) await Promise.all(Array.from({ length: callers }, (_, at) => this.#call(at)));
-    else unsent = await this.#keepRate(rate);
+    if (rate === undefined)
+      await Promise.all(Array.from({ length: callers }, (_, at) => this.#runClosedLoop(at)));
+    else unsent = await this.#runOpenLoop(rate);
     for (const timer of [end, warm]) clearTimeout(timer);
     clearInterval(this.#ticker);
     this.#hooks.signal?.removeEventListener('abort', abort);
@@ -114,7 +115,7 @@ class Load {
   }
 
   /** Discards the warm-up stats, except for the total error count. */
-  #beginToCount(): void {
+  #startMeasuring(): void {
     if (this.#counting) return;
     this.#counting = true;
     this.#begin = performance.now();
@@ -122,31 +123,31 @@ class Load {
     this.#countOfSecond = 0;
     this.#errorsOfSecond = 0;
     this.#latencies.reset();
-    this.#ofSecond.reset();
+    this.#latenciesOfSecond.reset();
     let second = 0;
-    this.#ticker = setInterval(() => this.#tell(++second), 1000);
+    this.#ticker = setInterval(() => this.#reportSecond(++second), 1000);
   }
 
-  #tell(number: number): void {
+  #reportSecond(number: number): void {
     this.#hooks.onSecond?.({
       number,
       operations: this.#countOfSecond,
       errors: this.#errorsOfSecond,
-      latencies: this.#ofSecond,
+      latencies: this.#latenciesOfSecond,
     });
     this.#countOfSecond = 0;
     this.#errorsOfSecond = 0;
-    this.#ofSecond.reset();
+    this.#latenciesOfSecond.reset();
   }
 
-  async #call(caller: number): Promise<void> {
-    const roll = dice(caller + 1);
+  async #runClosedLoop(caller: number): Promise<void> {
+    const random = seededRandom(caller + 1);
     const target = this.#targets[caller % this.#targets.length] as BenchTarget;
     // No extra promise and one clock read per operation: the generator may share cores with the cluster.
     for (let dueAt = performance.now(); !this.#ended; ) {
       try {
-        await this.#operations.run(target, roll);
-        dueAt = this.#answered(dueAt);
+        await this.#operations.run(target, random);
+        dueAt = this.#recordSuccess(dueAt);
       } catch (error) {
         await this.#failed(error);
         dueAt = performance.now();
@@ -155,8 +156,8 @@ class Load {
   }
 
   /** Returns how many operations were left unsent. */
-  async #keepRate(rate: number): Promise<number> {
-    const roll = dice(1);
+  async #runOpenLoop(rate: number): Promise<number> {
+    const random = seededRandom(1);
     const begin = performance.now();
     const { callers } = this.#plan;
     const dueBy = (time: number): number => Math.ceil(((time - begin) * rate) / 1000);
@@ -167,7 +168,7 @@ class Load {
     for (;;) {
       due = dueBy(performance.now());
       for (; sent < due && this.#inFlight < callers; sent++) {
-        void this.#one(this.#targets[sent % this.#targets.length] as BenchTarget, roll, dueAt(sent));
+        void this.#runOne(this.#targets[sent % this.#targets.length] as BenchTarget, random, dueAt(sent));
       }
       if (this.#ended) break;
       if (this.#inFlight < callers) await new Promise((resolve) => setTimeout(resolve, TICK_MS));
@@ -189,28 +190,28 @@ class Load {
     });
   }
 
-  async #one(target: BenchTarget, roll: Dice, dueAt: number): Promise<void> {
+  async #runOne(target: BenchTarget, random: RandomInt, dueAt: number): Promise<void> {
     this.#inFlight += 1;
     try {
-      await this.#operations.run(target, roll);
-      this.#answered(dueAt);
+      await this.#operations.run(target, random);
+      this.#recordSuccess(dueAt);
     } catch (error) {
-      this.#waited(performance.now() - dueAt);
+      this.#recordLatency(performance.now() - dueAt);
       await this.#failed(error);
     }
     this.#inFlight -= 1;
     this.#wake?.();
   }
 
-  #waited(ms: number): void {
+  #recordLatency(ms: number): void {
     this.#latencies.add(ms);
-    this.#ofSecond.add(ms);
+    this.#latenciesOfSecond.add(ms);
   }
 
   /** Records a success and returns the current time. */
-  #answered(dueAt: number): number {
+  #recordSuccess(dueAt: number): number {
     const now = performance.now();
-    this.#waited(now - dueAt);
+    this.#recordLatency(now - dueAt);
     this.#count += 1;
     this.#countOfSecond += 1;
     return now;

@@ -1,6 +1,6 @@
-import { type Dice, randomBytes } from './dice.ts';
 import { type Distribution, type KeyChoice, keyChoice } from './key-choice.ts';
-import { type Action, hundredths, type Workload } from './workloads.ts';
+import { type RandomInt, randomBytes } from './random.ts';
+import { type Action, actionTable, type Workload } from './workloads.ts';
 
 /** The system under test. Each promise settles when its operation completes. */
 export interface BenchTarget {
@@ -55,19 +55,19 @@ export class Operations {
   #value: Uint8Array | undefined;
 
   constructor({ workload, distribution, keys, valueBytes }: OperationsPlan) {
-    this.#actions = hundredths(workload);
+    this.#actions = actionTable(workload);
     this.#choose = keyChoice(distribution);
     this.#keyCount = keys;
     this.#nextInsert = keys;
     this.#valueBytes = valueBytes;
   }
 
-  run(target: BenchTarget, roll: Dice): Promise<unknown> {
-    this.#value ??= randomBytes(this.#valueBytes, roll);
+  run(target: BenchTarget, random: RandomInt): Promise<unknown> {
+    this.#value ??= randomBytes(this.#valueBytes, random);
     const value = this.#value;
-    const action = this.#actions[roll(this.#actions.length)] as Action;
+    const action = this.#actions[random(this.#actions.length)] as Action;
     if (action === 'insert') return this.#insert(target, value);
-    const key = benchKey(this.#choose(this.#keyCount, roll));
+    const key = benchKey(this.#choose(this.#keyCount, random));
     switch (action) {
       case 'read':
         return target.get(key);
@@ -96,8 +96,8 @@ export class Operations {
   }
 
   /** Writes every key once, so that reads hit. */
-  async preload(target: BenchTarget, roll: Dice): Promise<void> {
-    const value = randomBytes(this.#valueBytes, roll);
+  async preload(target: BenchTarget, random: RandomInt): Promise<void> {
+    const value = randomBytes(this.#valueBytes, random);
     let next = 0;
     const writer = async (): Promise<void> => {
       while (next < this.#keyCount) await target.put(benchKey(next++), value);

@@ -37,11 +37,11 @@ export const workloads: Readonly<Record<WorkloadName, Workload>> = {
 };
 
 /** Returns a lookup table with one entry per percent. */
-export function hundredths({ shares }: Workload): readonly Action[] {
+export function actionTable({ shares }: Workload): readonly Action[] {
   return actions.flatMap((action) => new Array<Action>(shares[action] ?? 0).fill(action));
 }
 
 /** Whether the workload reads, and so needs preloaded keys. */
-export function reads({ shares }: Workload): boolean {
+export function needsPreload({ shares }: Workload): boolean {
   return (shares.read ?? 0) + (shares.scan ?? 0) + (shares.readAndWrite ?? 0) > 0;
 }

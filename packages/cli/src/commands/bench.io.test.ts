@@ -5,7 +5,7 @@ import { UnavailableError } from '@flotilla/client';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { Latencies } from '../bench/latencies.ts';
 import { Database } from '../database.ts';
-import { runHere } from '../testing/run-here.ts';
+import { runInProcess } from '../testing/run-in-process.ts';
 
 let directory: string;
 beforeEach(() => {
@@ -29,7 +29,13 @@ function serve(onPut: (number: number) => void = () => {}): void {
 
 test('bench prints its result even if --out cannot be written', async () => {
   serve();
-  const { code, out, err } = await runHere(['bench', '--duration=100ms', '--warmup=0s', '--out', directory]);
+  const { code, out, err } = await runInProcess([
+    'bench',
+    '--duration=100ms',
+    '--warmup=0s',
+    '--out',
+    directory,
+  ]);
   expect(out).toMatch(/^put, 128 callers, .* 0 errors/);
   expect([code, err]).toEqual([1, expect.stringContaining(`error: cannot use ${directory}`)]);
 });
@@ -41,7 +47,7 @@ test.each([
   serve((number) => number === 3 && process.emit(signal));
   const file = join(directory, 'result.json');
   const words = ['--duration=1h', '--warmup=0s', '--callers=1', '--json', '--out', file, ...more];
-  const { code, out, err } = await runHere(['bench', ...words]);
+  const { code, out, err } = await runInProcess(['bench', ...words]);
   expect([code, JSON.parse(out)]).toMatchObject([1, { errors: 0 }]);
   expect(JSON.parse(out).operations).toBeGreaterThanOrEqual(3);
   expect(JSON.parse(readFileSync(file, 'utf8')).result).toEqual(JSON.parse(out));
@@ -51,7 +57,7 @@ test.each([
 test('bench reports no result if stopped during warm-up', async () => {
   serve((number) => number === 3 && process.emit('SIGINT'));
   const file = join(directory, 'result.json');
-  const { code, out, err } = await runHere(['bench', '--warmup=1h', '--out', file]);
+  const { code, out, err } = await runInProcess(['bench', '--warmup=1h', '--out', file]);
   expect([code, out, existsSync(file)]).toEqual([1, '', false]);
   expect(err).toContain('stopped by a signal during warm-up: nothing was measured');
 });
@@ -63,7 +69,7 @@ test('a progress line includes the errors of that second, if any', async () => {
     if (number <= 4) vi.advanceTimersByTime(1_000);
     else process.emit('SIGINT');
   });
-  const { err } = await runHere(['bench', '--duration=1h', '--warmup=0s', '--callers=1']);
+  const { err } = await runInProcess(['bench', '--duration=1h', '--warmup=0s', '--callers=1']);
   expect(err).toMatch(/^1 s: 0 operations, 2 errors, p50 .*\n2 s: 1 operation, p50 /m);
 });
 
@@ -84,7 +90,7 @@ test.each([
       return file;
     });
     for (const form of [[], ['--json']]) {
-      const ran = await runHere(['bench', '--compare', files.join(','), ...form]);
+      const ran = await runInProcess(['bench', '--compare', files.join(','), ...form]);
       expect(ran).toMatchObject({ code: 0, err: warning });
     }
   },

@@ -1,7 +1,7 @@
 import { UnavailableError } from '@flotilla/client';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { Database } from '../database.ts';
-import { runHere } from '../testing/run-here.ts';
+import { runInProcess } from '../testing/run-in-process.ts';
 
 beforeEach(() => void vi.spyOn(Database, 'open').mockRejectedValue(new UnavailableError('no cluster')));
 afterEach(() => void vi.restoreAllMocks());
@@ -12,7 +12,7 @@ test.each([
   ['--warmup', '600h', '--warmup: "600h" is out of range: use 0ms to 240h'],
   ['--warmup', '5', '--warmup: "5" is not a duration'],
 ])('bench refuses %s %s, and names the flag', async (flag, text, message) => {
-  expect(await runHere(['bench', flag, text])).toMatchObject({
+  expect(await runInProcess(['bench', flag, text])).toMatchObject({
     code: 1,
     err: expect.stringContaining(message),
   });

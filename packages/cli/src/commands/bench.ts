@@ -1,16 +1,16 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import { countText, formatChoices, plural } from '@flotilla/base';
+import { formatChoices, formatCount, plural } from '@flotilla/base';
 import { durationText, parseDuration } from '@flotilla/server/texts';
 import type { Command } from 'commander';
 import { type Distribution, distributions } from '../bench/key-choice.ts';
 import type { LoadPlan, Second } from '../bench/load.ts';
 import type { BenchTarget, OperationsPlan } from '../bench/operations.ts';
 import type { BenchFile, BenchResult } from '../bench/result.ts';
-import { reads, type Workload, type WorkloadName, workloads } from '../bench/workloads.ts';
+import { needsPreload, type Workload, type WorkloadName, workloads } from '../bench/workloads.ts';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import type { Database } from '../database.ts';
 import { CommandFailure, ExitCode, failureOf, QuietExit } from '../failure.ts';
-import { at } from '../globals.ts';
+import { parseOption } from '../globals.ts';
 import { untilSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
 import { tableLines } from '../text/table.ts';
@@ -21,7 +21,7 @@ const CONNECTIONS_MAX = 256;
 /** Warm-up plus duration must fit in a timer: a delay above 596 hours fires immediately. */
 const TIME_MS_MAX = 240 * 3_600_000;
 
-function whole(options: Options, name: string, least: number, most: number): number {
+function integerOption(options: Options, name: string, least: number, most: number): number {
   const text = String(options[name]);
   const number = Number(text);
   if (/^\d+$/.test(text) && number >= least && number <= most) return number;
@@ -31,7 +31,7 @@ function whole(options: Options, name: string, least: number, most: number): num
 
 function secondsOf(options: Options, name: string, leastMs: number): number {
   const text = String(options[name]);
-  const ms = at(`--${name}`, () => parseDuration(text));
+  const ms = parseOption(`--${name}`, () => parseDuration(text));
   if (ms >= leastMs && ms <= TIME_MS_MAX) return ms / 1000;
   const range = `${durationText(leastMs)} to ${durationText(TIME_MS_MAX)}`;
   throw new CommandFailure(`--${name}: "${text}" is out of range: use ${range}`);
@@ -47,7 +47,7 @@ function workloadOf(options: Options): Workload {
   const workload = workloads[name as WorkloadName];
   if (options.reads === undefined) return workload;
   if (name !== 'mix') throw new CommandFailure('--reads requires --workload mix');
-  const read = whole(options, 'reads', 0, 100);
+  const read = integerOption(options, 'reads', 0, 100);
   return { ...workload, shares: { read, write: 100 - read } };
 }
 
@@ -63,15 +63,15 @@ function operationsOf(options: Options): OperationsPlan {
   return {
     workload,
     distribution: distribution satisfies Distribution,
-    keys: whole(options, 'keys', 1, 10_000_000),
-    valueBytes: whole(options, 'valueSize', 0, 1_048_576),
+    keys: integerOption(options, 'keys', 1, 10_000_000),
+    valueBytes: integerOption(options, 'valueSize', 0, 1_048_576),
   };
 }
 
 function loadOf(options: Options): LoadPlan {
   return {
-    callers: whole(options, 'callers', 1, CALLERS_MAX),
-    rate: options.rate === undefined ? undefined : whole(options, 'rate', 1, RATE_MAX),
+    callers: integerOption(options, 'callers', 1, CALLERS_MAX),
+    rate: options.rate === undefined ? undefined : integerOption(options, 'rate', 1, RATE_MAX),
     seconds: secondsOf(options, 'duration', 100),
     warmupSeconds: secondsOf(options, 'warmup', 0),
   };
@@ -129,8 +129,8 @@ function resultText(result: BenchResult): string {
     ['max', result.maxMs],
   ].map(([name, ms]) => `${name} ${(ms as number).toFixed(2)} ms`);
   return (
-    `${workload}, ${callers} callers, ${seconds.toFixed(1)} s: ${countText(operations)} operations, ` +
-    `${countText(opsPerSecond)}/s, ${countText(errors)} errors; ${latency.join(', ')}`
+    `${workload}, ${callers} callers, ${seconds.toFixed(1)} s: ${formatCount(operations)} operations, ` +
+    `${formatCount(opsPerSecond)}/s, ${formatCount(errors)} errors; ${latency.join(', ')}`
   );
 }
 
@@ -177,30 +177,30 @@ export const benchCommand: CommandSpec = {
       return compare(output, [before, after]);
     }
     const [operationsPlan, load] = [operationsOf(options), loadOf(options)];
-    const connections = whole(options, 'connections', 1, CONNECTIONS_MAX);
-    const [{ Operations }, { runLoad }, { resultOf }, { dice }] = await Promise.all([
+    const connections = integerOption(options, 'connections', 1, CONNECTIONS_MAX);
+    const [{ Operations }, { runLoad }, { resultOf }, { seededRandom }] = await Promise.all([
       import('../bench/operations.ts'),
       import('../bench/load.ts'),
       import('../bench/result.ts'),
-      import('../bench/dice.ts'),
+      import('../bench/random.ts'),
     ]);
     const databases = [];
     for (let made = 0; made < connections; made++) databases.push(await context.database());
     const targets = databases.map((database) => targetOf(database, context));
     const operations = new Operations(operationsPlan);
-    if (reads(operationsPlan.workload)) {
+    if (needsPreload(operationsPlan.workload)) {
       output.note(`preloading ${plural(operationsPlan.keys, 'key')}`);
-      await operations.preload(targets[0] as BenchTarget, dice(7));
+      await operations.preload(targets[0] as BenchTarget, seededRandom(7));
     }
     if (load.warmupSeconds > 0) output.note(`warming up for ${load.warmupSeconds} s`);
-    let told = false;
+    let hasReportedError = false;
     const { loaded, wasStopped } = await untilSignal(async (signal) => {
       const loaded = await runLoad(load, operations, targets, {
         signal,
         onSecond: (second) => output.note(secondText(second)),
         onError: (error) => {
-          if (!told) output.note(`first error: ${failureOf(error).report.message}`);
-          told = true;
+          if (!hasReportedError) output.note(`first error: ${failureOf(error).report.message}`);
+          hasReportedError = true;
         },
       });
       return { loaded, wasStopped: signal.aborted };

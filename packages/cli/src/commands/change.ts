@@ -9,7 +9,7 @@ export function planOption(command: Command): void {
   command.option('--plan', 'dry run: show which shards would move');
 }
 
-export async function tellChange(context: Context, result: ChangeResult, onlyPlan: boolean): Promise<void> {
+export async function printChange(context: Context, result: ChangeResult, onlyPlan: boolean): Promise<void> {
   const { output } = context;
   const { configNumber, changed, message, plan } = result;
   if (!onlyPlan) {

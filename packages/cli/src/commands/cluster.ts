@@ -1,10 +1,10 @@
 import type { Command } from 'commander';
 import type { CommandSpec } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
-import { bytesOfArgument, jsonField, shown } from '../text/bytes.ts';
+import { bytesOfArgument, jsonField, printable } from '../text/bytes.ts';
 import { configJson, configLines, summaryLine } from '../text/config.ts';
 import { gidOf, groupsOf, numberOf, storeIdOf } from './arguments.ts';
-import { planOption, tellChange } from './change.ts';
+import { planOption, printChange } from './change.ts';
 
 /** Commands for groups and the cluster config. */
 
@@ -29,7 +29,7 @@ const join: CommandSpec = {
     }
     const plan = options.plan === true;
     const database = await context.database();
-    await tellChange(context, await database.join(groups, plan), plan);
+    await printChange(context, await database.join(groups, plan), plan);
   },
 };
 
@@ -42,7 +42,7 @@ const leave: CommandSpec = {
     const gids = args.map((text) => gidOf(text));
     const plan = options.plan === true;
     const database = await context.database();
-    await tellChange(context, await database.leave(gids, plan), plan);
+    await printChange(context, await database.leave(gids, plan), plan);
   },
 };
 
@@ -91,12 +91,12 @@ const where: CommandSpec = {
       const place = { shard, group: gid, epoch, leader, replicas: places, config: configNumber };
       await output.value({ ...jsonField('key', key, hex), ...place });
     } else if (gid === 0) {
-      await output.line(`${shown(key, hex)} -> shard ${shard}, which no group owns yet`);
+      await output.line(`${printable(key, hex)} -> shard ${shard}, which no group owns yet`);
     } else {
       const places = replicas.map(({ storeId, address }) => `${storeId} ${address}`).join(', ');
       const led = leader === '' ? 'no leader now' : `leader ${leader}`;
       await output.line(
-        `${shown(key, hex)} -> shard ${shard}, group ${gid}, epoch ${epoch}, ${led}, replicas ${places}`,
+        `${printable(key, hex)} -> shard ${shard}, group ${gid}, epoch ${epoch}, ${led}, replicas ${places}`,
       );
     }
     if (leader === '') throw new QuietExit(ExitCode.unavailable);

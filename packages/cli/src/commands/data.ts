@@ -4,7 +4,7 @@ import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import type { WriteConditions } from '../database.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { readAll } from '../stdin.ts';
-import { bytesOfArgument, hexOf, jsonField, jsonRecord, shown } from '../text/bytes.ts';
+import { bytesOfArgument, hexOf, jsonField, jsonRecord, printable } from '../text/bytes.ts';
 
 /** Key-value commands. */
 
@@ -64,7 +64,7 @@ function conditionsOf(options: Options): WriteConditions {
 }
 
 /** Prints `ok, version 7`, or the key and its version as JSON. */
-async function changed(
+async function printWriteResult(
   context: Context,
   key: Uint8Array,
   options: Options,
@@ -89,7 +89,7 @@ const put: CommandSpec = {
     const conditions = conditionsOf(options);
     const value = await valueBytes(args[1], options, context);
     const database = await context.database();
-    await changed(context, key, options, await database.put(key, value, conditions));
+    await printWriteResult(context, key, options, await database.put(key, value, conditions));
   },
 };
 
@@ -127,7 +127,7 @@ const del: CommandSpec = {
     const key = keyOf(args, options);
     const conditions = conditionsOf(options);
     const database = await context.database();
-    await changed(context, key, options, await database.delete(key, conditions));
+    await printWriteResult(context, key, options, await database.delete(key, conditions));
   },
 };
 
@@ -145,7 +145,7 @@ const append: CommandSpec = {
     const conditions = conditionsOf(options);
     const value = await valueBytes(args[1], options, context);
     const database = await context.database();
-    await changed(context, key, options, await database.append(key, value, conditions));
+    await printWriteResult(context, key, options, await database.append(key, value, conditions));
   },
 };
 
@@ -190,7 +190,7 @@ const cas: CommandSpec = {
     const value = bytesOf(args[2] ?? '', 'the new value', options);
     const conditions = { ...conditionsOf(options), ifValue: expected };
     const database = await context.database();
-    await changed(context, key, options, await database.put(key, value, conditions));
+    await printWriteResult(context, key, options, await database.put(key, value, conditions));
   },
 };
 
@@ -220,9 +220,9 @@ const scan: CommandSpec = {
       if (output.closed) break;
       if (options.keys === true) {
         const { key } = record;
-        await (output.json ? output.value(jsonField('key', key, hex)) : output.line(shown(key, hex)));
+        await (output.json ? output.value(jsonField('key', key, hex)) : output.line(printable(key, hex)));
       } else if (output.json) await output.value(jsonRecord(record, hex));
-      else await output.line(`${shown(record.key, hex)}\t${shown(record.value, hex)}`);
+      else await output.line(`${printable(record.key, hex)}\t${printable(record.value, hex)}`);
     }
   },
 };

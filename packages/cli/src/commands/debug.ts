@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
-import { bytesText } from '@flotilla/base';
+import { formatBytes } from '@flotilla/base';
 import type { CommandSpec } from '../command-spec.ts';
 import { gatherBundle } from '../debug/bundle.ts';
 import { CommandFailure } from '../failure.ts';
@@ -12,7 +12,7 @@ import { version } from '../version.ts';
 const BUNDLE_FORMAT = 1;
 
 /** `flotilla-debug-20260131T120000Z.json.gz` */
-function usualName(atMs: number): string {
+function defaultFileName(atMs: number): string {
   return `flotilla-debug-${new Date(atMs).toISOString().replace(/[-:]|\.\d+/g, '')}.json.gz`;
 }
 
@@ -54,10 +54,10 @@ export const debugCommand: CommandSpec = {
       for (const each of missing) output.note(`Missing: ${each}`);
       return output.write(packed);
     }
-    const file = (options.out as string | undefined) ?? usualName(atMs);
+    const file = (options.out as string | undefined) ?? defaultFileName(atMs);
     writeFileSync(file, packed, { mode: 0o600 });
     if (output.json) return output.value({ file, bytes: packed.length, missing });
-    await output.line(`${file}, ${bytesText(packed.length)}, read with: gunzip -c ${file}`);
+    await output.line(`${file}, ${formatBytes(packed.length)}, read with: gunzip -c ${file}`);
     await output.line(
       "The bundle contains status, findings, moves, configs, and each store's metrics and Raft role changes.",
     );

@@ -5,7 +5,7 @@ import { plural } from '@flotilla/base';
 import type { Command } from 'commander';
 import type { CommandSpec, Options } from '../command-spec.ts';
 import { Database } from '../database.ts';
-import { checkData, type DevOptions, forgottenStores, planDev } from '../dev/plan.ts';
+import { checkData, type DevOptions, omittedStores, planDev } from '../dev/plan.ts';
 import { checkPortsFree } from '../dev/ports.ts';
 import { Supervisor } from '../dev/supervisor.ts';
 import { CommandFailure } from '../failure.ts';
@@ -13,7 +13,7 @@ import { CommandFailure } from '../failure.ts';
 /** Defaults for a new cluster. Not passed to commander, so that explicit flags can be detected. */
 const newCluster: Options = { groups: '2', shards: '64' };
 
-function whole(options: Options, name: string, least: number, most: number): number {
+function integerOption(options: Options, name: string, least: number, most: number): number {
   const text = String(options[name]);
   const number = Number(text);
   if (/^\d+$/.test(text) && number >= least && number <= most) return number;
@@ -21,15 +21,15 @@ function whole(options: Options, name: string, least: number, most: number): num
 }
 
 function devOptions(options: Options, directory: string): DevOptions {
-  const shards = whole(options, 'shards', 1, 4096);
-  const groups = whole(options, 'groups', 0, 64);
+  const shards = integerOption(options, 'shards', 1, 4096);
+  const groups = integerOption(options, 'groups', 0, 64);
   if (groups > shards) {
     throw new CommandFailure(`--groups ${groups} is more than --shards ${shards}: each group needs a shard`);
   }
   return {
     directory,
-    stores: whole(options, 'stores', 1, 32),
-    port: whole(options, 'port', 1, 65_535),
+    stores: integerOption(options, 'stores', 1, 32),
+    port: integerOption(options, 'port', 1, 65_535),
     groups,
     shards,
   };
@@ -72,7 +72,7 @@ export const devCommand: CommandSpec = {
     const continues = checkData(plan);
     mkdirSync(place, { recursive: true, mode: 0o700 });
     const ignored = continues ? ignoredFlags(options) : [];
-    const forgotten = forgottenStores(place, plan).map(
+    const forgotten = omittedStores(place, plan).map(
       (id) => `warning: ${place} also holds store ${id}, which is not started: increase --stores to start it`,
     );
     const supervisor = new Supervisor({
@@ -81,7 +81,7 @@ export const devCommand: CommandSpec = {
       restart: options.restart === true,
       temporaryDirectory: ephemeral ? place : undefined,
       output,
-      greeting: [clusterText({ ...settings, directory: place }, continues), ...ignored, ...forgotten],
+      banner: [clusterText({ ...settings, directory: place }, continues), ...ignored, ...forgotten],
       open: () => Database.open(plan.endpoints, globals.timeoutMs),
     });
     await supervisor.run();

@@ -80,7 +80,7 @@ const top: CommandSpec = {
           signal,
           poll: () => database.status(signal),
           pause: () => sleep(intervalMs, undefined, { signal }).catch(() => {}),
-          isRead: () => !output.closed,
+          isOutputOpen: () => !output.closed,
         },
         terminal ??
           (async (found) => {

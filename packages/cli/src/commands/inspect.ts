@@ -1,6 +1,6 @@
 import type { EntryReport, StoppedLogs, StoppedState, StoppedStore } from '@flotilla/server/inspect';
 import type { Command } from 'commander';
-import { ownInvocation, runInPlace } from '../child-command.ts';
+import { ownInvocation, runInForeground } from '../child-command.ts';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { entryJson, entryLines, logLines, replicaLines, storeLines } from '../text/inspect.ts';
@@ -16,14 +16,14 @@ const CORRUPTION = 'FLOTILLA_CORRUPTION';
 /** Signals that indicate corruption rather than an external kill. */
 const crashes: readonly (string | undefined)[] = ['SIGABRT', 'SIGBUS', 'SIGSEGV'];
 
-interface Choice {
+interface Selection {
   readonly gid: number | undefined;
   readonly from: number;
   readonly limit: number;
   readonly withKeys: boolean;
 }
 
-function choiceOf(gid: string | undefined, options: Options): Choice {
+function selectionOf(gid: string | undefined, options: Options): Selection {
   return {
     gid: gid === undefined ? undefined : gidOf(gid, 0),
     from: numberOf(String(options.from), 'a log index'),
@@ -32,31 +32,35 @@ function choiceOf(gid: string | undefined, options: Options): Choice {
   };
 }
 
-interface Told {
+interface InspectSummary {
   readonly groups: number;
-  readonly isDamaged: boolean;
+  readonly isCorrupt: boolean;
 }
 
-async function tellLogs({ output }: Context, stopped: StoppedLogs, choice: Choice): Promise<Told> {
+async function printLogs(
+  { output }: Context,
+  stopped: StoppedLogs,
+  choice: Selection,
+): Promise<InspectSummary> {
   const { entryReports, reportLog } = await import('@flotilla/server/inspect');
   let groups = 0;
-  let isDamaged = false;
+  let isCorrupt = false;
   for (const log of stopped.logs(choice.gid)) {
     groups++;
     const report = reportLog(log);
-    isDamaged ||= report.damage.length > 0;
+    isCorrupt ||= report.damage.length > 0;
     if (output.json) await output.value(report);
     else for (const line of logLines(report)) await output.line(line);
-    if (choice.gid !== undefined) await tellEntries(output, entryReports(log, choice.from), choice);
+    if (choice.gid !== undefined) await printEntries(output, entryReports(log, choice.from), choice);
     await output.flush();
   }
-  return { groups, isDamaged };
+  return { groups, isCorrupt };
 }
 
-async function tellEntries(
+async function printEntries(
   output: Context['output'],
   entries: Iterable<EntryReport>,
-  { limit, withKeys }: Choice,
+  { limit, withKeys }: Selection,
 ): Promise<void> {
   const shown: EntryReport[] = [];
   let next: EntryReport | undefined;
@@ -70,33 +74,37 @@ async function tellEntries(
   if (next !== undefined) output.note(`There are more entries: --from ${next.index} shows them.`);
 }
 
-async function tellState({ output }: Context, stopped: StoppedState, { gid }: Choice): Promise<Told> {
+async function printState(
+  { output }: Context,
+  stopped: StoppedState,
+  { gid }: Selection,
+): Promise<InspectSummary> {
   const { replicaReports } = await import('@flotilla/server/inspect');
   let groups = 0;
-  let isDamaged = false;
+  let isCorrupt = false;
   for (const replica of replicaReports(stopped, gid)) {
     groups++;
-    isDamaged ||= replica.damage.length > 0;
+    isCorrupt ||= replica.damage.length > 0;
     if (output.json) await output.value(replica);
     else for (const line of replicaLines(replica)) await output.line(line);
     await output.flush();
   }
-  return { groups, isDamaged };
+  return { groups, isCorrupt };
 }
 
-async function look<S extends StoppedStore>(
+async function inspect<S extends StoppedStore>(
   { output }: Context,
   stopped: S,
-  { gid }: Choice,
-  tell: (stopped: S) => Promise<Told>,
+  { gid }: Selection,
+  print: (stopped: S) => Promise<InspectSummary>,
 ): Promise<void> {
   try {
     const { identity, damage } = stopped;
     if (output.json) await output.value({ store: identity, damage });
     else for (const line of storeLines(stopped)) await output.line(line);
     await output.flush();
-    const { groups, isDamaged } = await tell(stopped);
-    if (isDamaged || damage.length > 0) throw new QuietExit(ExitCode.degraded);
+    const { groups, isCorrupt } = await print(stopped);
+    if (isCorrupt || damage.length > 0) throw new QuietExit(ExitCode.degraded);
     if (groups === 0 && gid !== undefined) {
       throw new CommandFailure(`the store has no data for group ${gid}: omit the group ID to see all groups`);
     }
@@ -125,22 +133,22 @@ export const inspectCommand: CommandSpec = {
     if (what !== 'log' && what !== 'state') {
       throw new CommandFailure(`cannot inspect "${what}": use inspect log or inspect state`);
     }
-    const choice = choiceOf(gid, options);
+    const choice = selectionOf(gid, options);
     if (options.inPlace === true) {
       const { openStoppedLogs, openStoppedState } = await import('@flotilla/server/inspect');
       if (what === 'log') {
         const logs = await openStoppedLogs(directory);
-        await look(context, logs, choice, (logs) => tellLogs(context, logs, choice));
+        await inspect(context, logs, choice, (logs) => printLogs(context, logs, choice));
       } else {
         const state = await openStoppedState(directory);
-        await look(context, state, choice, (state) => tellState(context, state, choice));
+        await inspect(context, state, choice, (state) => printState(context, state, choice));
       }
       return;
     }
     const flags = ['--from', String(choice.from), '--limit', String(choice.limit), IN_PLACE];
     if (choice.withKeys) flags.push('--keys');
     if (context.output.json) flags.push('--json');
-    const { code, signal } = await runInPlace(ownInvocation(['inspect', ...args, ...flags]));
+    const { code, signal } = await runInForeground(ownInvocation(['inspect', ...args, ...flags]));
     if (crashes.includes(signal)) {
       throw new CommandFailure(
         `${directory}: corrupt ${what} pages stopped the inspection. The output so far is valid; ` +

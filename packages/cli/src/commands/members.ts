@@ -4,11 +4,11 @@ import type { Command } from 'commander';
 import type { CommandSpec, Context } from '../command-spec.ts';
 import type { Database } from '../database.ts';
 import { CommandFailure } from '../failure.ts';
-import { replicasUnderWay, type Watched } from '../members/progress.ts';
+import { activeReplacements, type Watched } from '../members/progress.ts';
 import { watchReplicas } from '../members/watch.ts';
 import { untilSignal } from '../moves/until-signal.ts';
 import { gidOf, storeIdOf } from './arguments.ts';
-import { tellChange } from './change.ts';
+import { printChange } from './change.ts';
 
 /** Membership commands. They wait for completion, but the change continues if they are interrupted. */
 
@@ -17,7 +17,7 @@ function planOption(command: Command): void {
 }
 
 /** Returns whether there is a change to wait for. */
-async function tellResult({ output }: Context, result: MembersResult, onlyPlan: boolean): Promise<boolean> {
+async function printResult({ output }: Context, result: MembersResult, onlyPlan: boolean): Promise<boolean> {
   if (output.json) await output.value(result);
   else for (const line of result.message.split('\n')) await output.line(onlyPlan ? `plan: ${line}` : line);
   await output.flush();
@@ -32,7 +32,7 @@ async function wait({ output }: Context, database: Database, watched: Watched): 
         signal,
         poll: async () => {
           const [config, status] = await Promise.all([database.config(), database.status()]);
-          return replicasUnderWay(config, status, watched);
+          return activeReplacements(config, status, watched);
         },
         pause: (ms) => sleep(ms, undefined, { signal }).catch(() => {}),
       },
@@ -50,7 +50,7 @@ async function storesOf(database: Database, gid: number): Promise<readonly strin
   return (group?.replicas ?? []).map((place) => place.storeId);
 }
 
-async function tellStores({ output }: Context, gid: number, stores: readonly string[]): Promise<void> {
+async function printStores({ output }: Context, gid: number, stores: readonly string[]): Promise<void> {
   if (output.json) await output.value({ gid, stores });
   else await output.line(`group ${gid} runs on ${stores.join(', ')}`);
 }
@@ -76,13 +76,13 @@ const replace: CommandSpec = {
       }
       const database = await context.database();
       const wanted = await storesOf(database, gid);
-      await tellResult(context, await database.cancelReplace(gid), false);
+      await printResult(context, await database.cancelReplace(gid), false);
       if (!(await wait(context, database, { gid }))) return;
       const stores = await storesOf(database, gid);
       if (stores.join() !== wanted.join()) {
         throw new CommandFailure(`too late to cancel: group ${gid} runs on ${stores.join(', ')}`);
       }
-      await tellStores(context, gid, stores);
+      await printStores(context, gid, stores);
       return;
     }
     if (from === undefined || to === undefined) {
@@ -91,12 +91,12 @@ const replace: CommandSpec = {
     const places = { from: storeIdOf(from, '--from'), to: storeIdOf(to, '--to') };
     const database = await context.database();
     const result = await database.replace(gid, places, onlyPlan);
-    if (!(await tellResult(context, result, onlyPlan)) || !(await wait(context, database, { gid }))) return;
+    if (!(await printResult(context, result, onlyPlan)) || !(await wait(context, database, { gid }))) return;
     const stores = await storesOf(database, gid);
     if (!stores.includes(places.to)) {
       throw new CommandFailure(`the replacement was cancelled: group ${gid} runs on ${stores.join(', ')}`);
     }
-    await tellStores(context, gid, stores);
+    await printStores(context, gid, stores);
   },
 };
 
@@ -116,11 +116,12 @@ const drain: CommandSpec = {
       throw new CommandFailure('--undo and --plan are mutually exclusive');
     const database = await context.database();
     if (options.undo === true) {
-      await tellResult(context, await database.undrain(store), false);
+      await printResult(context, await database.undrain(store), false);
       return;
     }
     const result = await database.drain(store, onlyPlan);
-    if (!(await tellResult(context, result, onlyPlan)) || !(await wait(context, database, { store }))) return;
+    if (!(await printResult(context, result, onlyPlan)) || !(await wait(context, database, { store })))
+      return;
     if (output.json) await output.value({ store, replicas: 0 });
     else {
       await output.line(
@@ -137,7 +138,7 @@ const forget: CommandSpec = {
   async run(context, args) {
     const store = storeIdOf(args[0] as string, 'the store');
     const database = await context.database();
-    await tellChange(context, await database.forget(store), false);
+    await printChange(context, await database.forget(store), false);
   },
 };
 

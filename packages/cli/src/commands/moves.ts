@@ -8,7 +8,7 @@ import { untilSignal } from '../moves/until-signal.ts';
 import { type WatchSource, watchChanges, watchLive } from '../moves/watch.ts';
 import { type MoveInput, snapshotLines } from '../text/moves.ts';
 import { gidOf, moveOf, numberOf } from './arguments.ts';
-import { planOption, tellChange } from './change.ts';
+import { planOption, printChange } from './change.ts';
 
 /** Commands for moving shards between groups. */
 
@@ -22,7 +22,7 @@ const move: CommandSpec = {
     const gid = gidOf(args[1] as string);
     const plan = options.plan === true;
     const database = await context.database();
-    await tellChange(context, await database.move(shard, gid, plan), plan);
+    await printChange(context, await database.move(shard, gid, plan), plan);
   },
 };
 
@@ -34,7 +34,7 @@ const rebalance: CommandSpec = {
   async run(context, _args, options) {
     const plan = options.plan === true;
     const database = await context.database();
-    await tellChange(context, await database.rebalance(plan), plan);
+    await printChange(context, await database.rebalance(plan), plan);
   },
 };
 
@@ -62,7 +62,7 @@ const moves: CommandSpec = {
     const { output } = context;
     const all = options.all === true;
     const database = await context.database();
-    const tell = async (found: readonly MoveInput[]): Promise<void> => {
+    const print = async (found: readonly MoveInput[]): Promise<void> => {
       if (output.json) for (const each of found) await output.value(each);
       else for (const line of snapshotLines(found)) await output.line(line);
     };
@@ -72,12 +72,12 @@ const moves: CommandSpec = {
     } else if (options.watch === true) {
       await untilSignal((signal) =>
         watchChanges(sourceOf(database, all, signal), async (changed) => {
-          await tell([changed]);
+          await print([changed]);
           await output.flush();
         }),
       );
     } else {
-      await tell(await database.moves(all));
+      await print(await database.moves(all));
     }
   },
 };
@@ -90,7 +90,7 @@ function onMove(verb: 'pause' | 'resume' | 'cancel', summary: string): CommandSp
     async run(context, args) {
       const name = moveOf(args[0] as string);
       const database = await context.database();
-      await tellChange(context, await database[verb](name), false);
+      await printChange(context, await database[verb](name), false);
     },
   };
 }
@@ -144,7 +144,7 @@ const policy: CommandSpec = {
     const change = policyOf(options);
     const database = await context.database();
     if (Object.keys(change).length > 0) {
-      await tellChange(context, await database.policy(change), false);
+      await printChange(context, await database.policy(change), false);
       return;
     }
     const { policy: now } = await database.config();

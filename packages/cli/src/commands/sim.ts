@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { nodeInvocation, runInPlace } from '../child-command.ts';
+import { nodeInvocation, runInForeground } from '../child-command.ts';
 import type { CommandSpec } from '../command-spec.ts';
 import { CommandFailure, QuietExit } from '../failure.ts';
 import { version } from '../version.ts';
@@ -28,7 +28,7 @@ export const simCommand: CommandSpec = {
   async run({ output }, args) {
     // Commander consumed --json as a global flag, so add it back.
     const flags = output.json ? ['--json'] : [];
-    const { code = 1 } = await runInPlace(nodeInvocation(simulator(), [...args, ...flags]));
+    const { code = 1 } = await runInForeground(nodeInvocation(simulator(), [...args, ...flags]));
     if (code !== 0) throw new QuietExit(code as 1);
   },
 };

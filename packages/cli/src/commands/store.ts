@@ -43,9 +43,9 @@ export const storeCommand: CommandSpec = {
       const { placeholder, help, fallback } = settings[name];
       const flag =
         placeholder === undefined ? `--${kebab(name)}` : `--${kebab(name)} <${placeholder.toLowerCase()}>`;
-      const usual =
+      const defaultText =
         fallback === undefined || fallback === '' || fallback === 'false' ? '' : `; default ${fallback}`;
-      command.addOption(new Option(flag, `${help} (${environmentName(name)}${usual})`));
+      command.addOption(new Option(flag, `${help} (${environmentName(name)}${defaultText})`));
     }
     command.addOption(new Option('--exit-with-parent', 'stop when standard input closes').hideHelp());
   },

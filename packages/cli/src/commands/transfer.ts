@@ -1,4 +1,4 @@
-import { bytesText, countText, plural, timeText } from '@flotilla/base';
+import { formatBytes, formatCount, formatDuration, plural } from '@flotilla/base';
 import type { CommandSpec } from '../command-spec.ts';
 import { untilSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
@@ -14,35 +14,35 @@ import { loadFailure, loadLines } from '../transfer/load.ts';
 const LOAD_TIMEOUT_MS = 30_000;
 
 /** Maximum failures reported when a load aborts. Other writes in flight usually fail for the same reason. */
-const FAILURES_TOLD = 3;
+const REPORTED_FAILURES_MAX = 3;
 
 /** Reports failed lines immediately if the load continues, or in line order at the end if it aborts. */
 class Failures {
   readonly #output: Output;
   readonly #file: string;
-  readonly #beforeTelling: () => void;
+  readonly #beforeReport: () => void;
   #kept: { readonly line: number; readonly message: string }[] = [];
 
-  constructor(output: Output, file: string, beforeTelling: () => void) {
+  constructor(output: Output, file: string, beforeReport: () => void) {
     this.#output = output;
     this.#file = file;
-    this.#beforeTelling = beforeTelling;
+    this.#beforeReport = beforeReport;
   }
 
   add(line: number, message: string, endsLoad: boolean): Promise<void> {
     if (endsLoad) this.#kept.push({ line, message });
-    else this.#tell(line, message);
-    return this.#output.notesTaken();
+    else this.#report(line, message);
+    return this.#output.notesFlushed();
   }
 
-  tellRest(): void {
+  flush(): void {
     this.#kept.sort((left, right) => left.line - right.line);
-    for (const { line, message } of this.#kept.slice(0, FAILURES_TOLD)) this.#tell(line, message);
+    for (const { line, message } of this.#kept.slice(0, REPORTED_FAILURES_MAX)) this.#report(line, message);
     this.#kept = [];
   }
 
-  #tell(line: number, message: string): void {
-    this.#beforeTelling();
+  #report(line: number, message: string): void {
+    this.#beforeReport();
     const output = this.#output;
     const file = this.#file;
     if (output.json) output.note(JSON.stringify({ event: 'line-failed', file, line, message }));
@@ -77,7 +77,7 @@ const load: CommandSpec = {
         onProgress: (stored, endOffset) => progress.update(endOffset, total, stored),
       }),
     );
-    failures.tellRest();
+    failures.flush();
     progress.clear();
     const seconds = progress.elapsedMs / 1000;
     const { stored, failed, bytes, resumeLine } = summary;
@@ -85,9 +85,9 @@ const load: CommandSpec = {
       const complete = resumeLine === undefined;
       await output.value({ event: 'loaded', stored, failed, bytes, seconds, complete, resumeLine });
     } else {
-      const rate = `${countText(stored / Math.max(seconds, 0.001))}/s`;
+      const rate = `${formatCount(stored / Math.max(seconds, 0.001))}/s`;
       await output.line(
-        `stored ${plural(stored, 'record')} (${bytesText(bytes)}) in ${timeText(progress.elapsedMs)}, ${rate}` +
+        `stored ${plural(stored, 'record')} (${formatBytes(bytes)}) in ${formatDuration(progress.elapsedMs)}, ${rate}` +
           (failed > 0 ? `; ${plural(failed, 'line')} failed` : ''),
       );
     }

@@ -1,4 +1,4 @@
-import { bytesText, countText, plural } from '@flotilla/base';
+import { formatBytes, formatCount, plural } from '@flotilla/base';
 import type { VerifyReport } from '@flotilla/client';
 import type { Command } from 'commander';
 import type { CommandSpec } from '../command-spec.ts';
@@ -23,7 +23,7 @@ const outcomes = {
 function reportLines({ result, total, verified, bytes, problems }: VerifyReport): string[] {
   const { title, advice } = outcomes[result];
   return [
-    `${title}: ${countText(verified)} of ${plural(total, 'replica')} passed, ${bytesText(bytes)} read`,
+    `${title}: ${formatCount(verified)} of ${plural(total, 'replica')} passed, ${formatBytes(bytes)} read`,
     ...problems.map(
       ({ store, gid, kind, detail }) =>
         `  ${store}${gid === undefined ? '' : `, group ${gid}`}: ${kind}: ${detail}`,

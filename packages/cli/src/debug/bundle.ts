@@ -38,7 +38,7 @@ export interface Bundle {
 }
 
 /** Number of recent config summaries to include. */
-const CONFIGS_TOLD = 200;
+const CONFIGS_MAX = 200;
 
 async function listOf<T>(items: AsyncIterable<T>): Promise<readonly T[]> {
   const list: T[] = [];
@@ -58,7 +58,7 @@ export async function gatherBundle(sources: BundleSources): Promise<Bundle> {
     }
   };
   const status = await sources.status();
-  const first = Math.max(1, status.configNumber - CONFIGS_TOLD + 1);
+  const first = Math.max(1, status.configNumber - CONFIGS_MAX + 1);
   const storePart = async ({ storeId, address, up }: Status['stores'][number]): Promise<StorePart> => {
     if (!up) {
       missing.push(`store ${storeId}: not responding`);

@@ -41,7 +41,7 @@ export function planDev(options: DevOptions): DevPlan {
   }
   const ids = Array.from({ length: stores }, (_, at) => idOf(at));
   const endpoints = ids.map((_, at) => `${HOST}:${port + at}`);
-  const founders = ids.slice(0, REPLICAS);
+  const bootstrapIds = ids.slice(0, REPLICAS);
   return {
     endpoints,
     groups: Object.fromEntries(
@@ -53,7 +53,8 @@ export function planDev(options: DevOptions): DevPlan {
       const others = endpoints.filter((endpoint) => endpoint !== address);
       const args = ['store', '--id', id, '--listen', address, '--data', data];
       if (others.length > 0) args.push('--join', others.join(','));
-      if (founders.includes(id)) args.push('--bootstrap', founders.join(','), '--shards', String(shards));
+      if (bootstrapIds.includes(id))
+        args.push('--bootstrap', bootstrapIds.join(','), '--shards', String(shards));
       return { id, address, data, args };
     }),
   };
@@ -107,7 +108,7 @@ export function checkData(plan: DevPlan): boolean {
 }
 
 /** Returns the stores that have data but are not in the plan. */
-export function forgottenStores(directory: string, plan: DevPlan): string[] {
+export function omittedStores(directory: string, plan: DevPlan): string[] {
   let names: string[];
   try {
     names = readdirSync(directory);

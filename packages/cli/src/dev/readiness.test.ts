@@ -26,7 +26,7 @@ async function readyMs(
     close: async () => {},
   } as unknown as Database;
   const plan = planDev({ directory: 'dev', stores: 2, port: 7401, groups: 1, shards: 1 });
-  const ready = makeReady(async () => database, plan, { wanted: () => true, onSlow: () => {} });
+  const ready = makeReady(async () => database, plan, { shouldContinue: () => true, onSlow: () => {} });
   await vi.runAllTimersAsync();
   await ready;
   return performance.now() - begin;

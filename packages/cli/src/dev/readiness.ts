@@ -13,7 +13,7 @@ const PAUSE_MS = 50;
  * Minimum time before and between progress notes. Reasons contain varying times, so deduplication is not
  * enough.
  */
-const SILENCE_MS = 5_000;
+const REPORT_INTERVAL_MS = 5_000;
 /** How long to wait for a healthy status once shards are served. It normally takes a few heartbeats. */
 const HEALTH_MS = 3_000;
 /** How long to wait for stores without replicas to register, since the user's next command may name them. */
@@ -23,7 +23,7 @@ const FINALIZE_MS = 10_000;
 
 export interface ReadinessWatch {
   /** Returns false to cancel the wait. */
-  readonly wanted: () => boolean;
+  readonly shouldContinue: () => boolean;
   /** Called with the reason when the wait is long. */
   readonly onSlow: (why: string) => void;
 }
@@ -37,8 +37,8 @@ export interface Readiness {
 
 class Waiter {
   readonly #watch: ReadinessWatch;
-  #toldAtMs = performance.now();
-  #told = '';
+  #reportedAtMs = performance.now();
+  #lastReason = '';
 
   constructor(watch: ReadinessWatch) {
     this.#watch = watch;
@@ -46,14 +46,14 @@ class Waiter {
 
   /** Retries until the attempt succeeds. Returns undefined if cancelled. */
   async until<T>(attempt: () => Promise<T>): Promise<T | undefined> {
-    while (this.#watch.wanted()) {
+    while (this.#watch.shouldContinue()) {
       try {
         return await attempt();
       } catch (error) {
         const why = failureOf(error).report.message;
-        if (performance.now() - this.#toldAtMs > SILENCE_MS && why !== this.#told) {
-          this.#toldAtMs = performance.now();
-          this.#told = why;
+        if (performance.now() - this.#reportedAtMs > REPORT_INTERVAL_MS && why !== this.#lastReason) {
+          this.#reportedAtMs = performance.now();
+          this.#lastReason = why;
           this.#watch.onSlow(why);
         }
         await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
@@ -64,7 +64,7 @@ class Waiter {
 }
 
 /** A readiness condition that does not hold yet. */
-class NotYet extends CommandFailure {}
+class NotReadyError extends CommandFailure {}
 
 /** Resolves when every group accepts writes, or to undefined if cancelled. */
 export async function makeReady(
@@ -76,7 +76,7 @@ export async function makeReady(
   const database = await waiter.until(open);
   if (database === undefined) return undefined;
   try {
-    await waiter.until(() => joinFirst(database, plan));
+    await waiter.until(() => createInitialGroups(database, plan));
     const isServed = await waiter.until(() => probeShards(database));
     const registeredByMs = performance.now() + REGISTER_MS;
     const ids = plan.stores.map(({ id }) => id);
@@ -89,7 +89,7 @@ export async function makeReady(
     const deadline = performance.now() + (isServed === true ? HEALTH_MS : 0);
     return await waiter.until(async () => {
       const { headline, health } = await database.status();
-      if (health !== 'healthy' && performance.now() < deadline) throw new NotYet(headline);
+      if (health !== 'healthy' && performance.now() < deadline) throw new NotReadyError(headline);
       return { headline, health, notFinalized };
     });
   } finally {
@@ -101,7 +101,7 @@ export async function makeReady(
  * Creates the groups of a new cluster in one change, so that shards are spread without moves. Does nothing on
  * an existing cluster, where a removed group must not reappear.
  */
-async function joinFirst(database: Database, plan: DevPlan): Promise<void> {
+async function createInitialGroups(database: Database, plan: DevPlan): Promise<void> {
   const { groups, shards, stores } = await database.config();
   const isNew = groups.length === 0 && shards.every(({ epoch }) => epoch === 0);
   if (!isNew || Object.keys(plan.groups).length === 0) return;
@@ -123,7 +123,7 @@ async function finalize(database: Database, deadlineMs: number): Promise<string 
 function checkRegistered(stores: readonly { readonly storeId: string }[], ids: readonly string[]): void {
   const known = new Set(stores.map(({ storeId }) => storeId));
   const absent = [...new Set(ids)].filter((id) => !known.has(id));
-  if (absent.length > 0) throw new NotYet(`${absent.join(', ')} did not register yet`);
+  if (absent.length > 0) throw new NotReadyError(`${absent.join(', ')} did not register yet`);
 }
 
 /** Returns false if the cluster has no data group to write to. */
@@ -131,7 +131,7 @@ async function probeShards(database: Database): Promise<boolean> {
   const { groups, shards } = await database.config();
   if (groups.length === 0 && shards.length > 0) return false;
   const unowned = shards.filter(({ owner }) => owner === 0).length;
-  if (unowned > 0) throw new NotYet(`${unowned} of ${shards.length} shards have no group yet`);
+  if (unowned > 0) throw new NotReadyError(`${unowned} of ${shards.length} shards have no group yet`);
   // A random 32-byte prefix matches no key.
   await database.deletePrefix(randomBytes(32));
   return true;

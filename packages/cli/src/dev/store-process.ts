@@ -18,14 +18,14 @@ export interface StoreProcessHooks {
 }
 
 /** A fatal error in the log: either a CLI error or a `fatal` event. */
-interface LastLine {
+interface FatalLogLine {
   readonly event?: unknown;
   readonly reason?: unknown;
   readonly error?: { readonly message?: unknown };
 }
 
 /** Variables that the user may have set for another cluster. Local stores must not inherit them. */
-const ofOtherClusters = {
+const clearedVariables = {
   FLOTILLA_ADVERTISE: undefined,
   FLOTILLA_BOOTSTRAP: undefined,
   FLOTILLA_JOIN: undefined,
@@ -57,7 +57,7 @@ export class StoreProcess {
     const { file, args } = ownInvocation([...plan.args, '--json', '--exit-with-parent']);
     this.#child = spawn(file, args, {
       stdio: ['pipe', 'pipe', log],
-      env: { ...process.env, ...ofOtherClusters },
+      env: { ...process.env, ...clearedVariables },
     });
     closeSync(log);
     this.#child.stdin?.on('error', () => {});
@@ -95,7 +95,7 @@ export class StoreProcess {
   }
 
   /** Returns the last fatal error that this process logged, if any. */
-  lastWords(): string | undefined {
+  fatalMessage(): string | undefined {
     let text: string;
     try {
       text = readFileSync(this.logFile).subarray(this.#logStart).toString('utf8');
@@ -103,7 +103,7 @@ export class StoreProcess {
       return undefined;
     }
     for (const line of text.split('\n').reverse()) {
-      const report = parseEvent(line) as LastLine | undefined;
+      const report = parseEvent(line) as FatalLogLine | undefined;
       if (report?.event === 'fatal' && typeof report.reason === 'string') return report.reason;
       if (typeof report?.error?.message === 'string') return report.error.message;
     }

@@ -33,12 +33,12 @@ test("the cluster shuts down with an error if a restarting store's log cannot be
     restart: true,
     temporaryDirectory: undefined,
     output: new Output({ json: false, stdout: new PassThrough(), stderr: new PassThrough() }),
-    greeting: [],
+    banner: [],
     open: () => new Promise(() => {}),
   }).run();
-  const heard = once(s2.stdout, 'data');
+  const received = once(s2.stdout, 'data');
   s2.stdout.write('{"event":"listening"}\n');
-  await heard;
+  await received;
 
   rmSync(logDirectory, { recursive: true });
   writeFileSync(logDirectory, '');

@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
 import { backoffMs } from '@flotilla/base';
-import { onAskedToEnd } from '@flotilla/server/signals';
+import { onShutdownSignal } from '@flotilla/server/signals';
 import { ownInvocation, shellLine } from '../child-command.ts';
 import type { Database } from '../database.ts';
 import { CommandFailure, ExitCode, failureOf } from '../failure.ts';
@@ -12,11 +12,11 @@ import { exitText, type StoreExit, StoreProcess } from './store-process.ts';
 /** Starts, monitors and stops the processes of a local cluster. */
 
 const GRACE_MS = 15_000;
-const STAY_MS = 1_000_000_000;
-const REVIVE_MS_MIN = 250;
-const REVIVE_MS_MAX = 5_000;
+const KEEPALIVE_MS = 1_000_000_000;
+const RESTART_MS_MIN = 250;
+const RESTART_MS_MAX = 5_000;
 /** Uptime after which the restart backoff resets. */
-const FINE_MS = 10_000;
+const STABLE_MS = 10_000;
 
 export interface SupervisorOptions {
   readonly plan: DevPlan;
@@ -26,11 +26,11 @@ export interface SupervisorOptions {
   readonly temporaryDirectory: string | undefined;
   readonly output: Output;
   /** Printed once the signal handlers are installed. */
-  readonly greeting: readonly string[];
+  readonly banner: readonly string[];
   readonly open: () => Promise<Database>;
 }
 
-interface Seat {
+interface Child {
   readonly plan: StorePlan;
   process: StoreProcess;
   startedMs: number;
@@ -39,12 +39,12 @@ interface Seat {
 
 export class Supervisor {
   readonly #options: SupervisorOptions;
-  readonly #seats: Seat[] = [];
+  readonly #children: Child[] = [];
   readonly #listening = new Set<string>();
   #stopping = false;
   #ready = false;
   #failure: CommandFailure | undefined;
-  #allGone: () => void = () => {};
+  #onAllExited: () => void = () => {};
 
   constructor(options: SupervisorOptions) {
     this.#options = options;
@@ -53,43 +53,47 @@ export class Supervisor {
   /** Resolves after shutdown. Rejects if a store fails to start or restart. */
   async run(): Promise<void> {
     const gone = new Promise<void>((resolve) => {
-      this.#allGone = resolve;
+      this.#onAllExited = resolve;
     });
-    const unlisten = onAskedToEnd(['SIGINT', 'SIGTERM', 'SIGHUP'], {
+    const unlisten = onShutdownSignal(['SIGINT', 'SIGTERM', 'SIGHUP'], {
       asked: () => this.#stop(),
       askedAgain: () => this.#kill(),
     });
     // Signal handlers do not keep the event loop alive, and all stores may be down until restarted manually.
-    const stay = setInterval(() => {}, STAY_MS);
-    for (const line of this.#options.greeting) this.#options.output.note(line);
+    const keepalive = setInterval(() => {}, KEEPALIVE_MS);
+    for (const line of this.#options.banner) this.#options.output.note(line);
     try {
-      for (const plan of this.#options.plan.stores) this.#seats.push(this.#seat(plan));
+      for (const plan of this.#options.plan.stores) this.#children.push(this.#createChild(plan));
       // Stop waiting for readiness if the cluster shuts down first.
       await Promise.race([this.#untilReady(), gone]);
       await gone;
     } finally {
-      clearInterval(stay);
+      clearInterval(keepalive);
       unlisten();
       const { temporaryDirectory } = this.#options;
       if (temporaryDirectory !== undefined) rmSync(temporaryDirectory, { recursive: true, force: true });
     }
     if (this.#failure !== undefined) throw this.#failure;
-    await this.#tell('stopped', {}, 'stopped');
+    await this.#report('stopped', {}, 'stopped');
   }
 
   async #untilReady(): Promise<void> {
     const { plan, output, open } = this.#options;
     const begin = performance.now();
     const readiness = await makeReady(open, plan, {
-      wanted: () => !this.#stopping,
+      shouldContinue: () => !this.#stopping,
       onSlow: (why) => output.note(`still waiting: ${why}`),
     });
     if (readiness === undefined || this.#stopping) return;
     this.#ready = true;
     const seconds = ((performance.now() - begin) / 1000).toFixed(1);
     const console = `http://${plan.endpoints[0]}/console`;
-    const stores = this.#seats.map(({ plan: { id, address }, process: { pid } }) => ({ id, pid, address }));
-    await this.#tell(
+    const stores = this.#children.map(({ plan: { id, address }, process: { pid } }) => ({
+      id,
+      pid,
+      address,
+    }));
+    await this.#report(
       'ready',
       { endpoints: plan.endpoints, console, stores },
       `ready  endpoints ${plan.endpoints.join(',')}  console ${console}  (${seconds} s)`,
@@ -100,14 +104,14 @@ export class Supervisor {
     if (readiness.health !== 'healthy') output.note(`warning: ${readiness.headline}`);
   }
 
-  #seat(plan: StorePlan): Seat {
-    const seat: Seat = {
+  #createChild(plan: StorePlan): Child {
+    const child: Child = {
       plan,
       process: this.#start(plan),
       startedMs: performance.now(),
       restarts: 0,
     };
-    return seat;
+    return child;
   }
 
   #start(plan: StorePlan): StoreProcess {
@@ -120,71 +124,81 @@ export class Supervisor {
   }
 
   #exited(plan: StorePlan, exit: StoreExit): void {
-    const seat = this.#seats.find((each) => each.plan.id === plan.id);
-    const words = seat?.process.lastWords();
+    const child = this.#children.find((each) => each.plan.id === plan.id);
+    const fatalMessage = child?.process.fatalMessage();
     if (!this.#stopping) {
-      if (this.#ready || this.#listening.has(plan.id)) this.#lost(plan, exit, words, seat);
+      if (this.#ready || this.#listening.has(plan.id))
+        this.#onUnexpectedExit(plan, exit, fatalMessage, child);
       else {
         // The store never started listening, so a retry would not help.
-        const why = words ?? `it ${exitText(exit)}; its log is ${seat?.process.logFile}`;
+        const why = fatalMessage ?? `it ${exitText(exit)}; its log is ${child?.process.logFile}`;
         this.#failure ??= new CommandFailure(`store ${plan.id} did not start: ${why}`, exitCodeOf(exit));
         this.#stop();
       }
     }
-    if (this.#stopping && this.#seats.every((each) => !each.process.running)) this.#allGone();
+    if (this.#stopping && this.#children.every((each) => !each.process.running)) this.#onAllExited();
   }
 
-  #lost(plan: StorePlan, exit: StoreExit, words: string | undefined, seat: Seat | undefined): void {
+  #onUnexpectedExit(
+    plan: StorePlan,
+    exit: StoreExit,
+    fatalMessage: string | undefined,
+    child: Child | undefined,
+  ): void {
     const { restart, output } = this.#options;
     const command = shellLine(ownInvocation(plan.args));
-    const why = words === undefined ? '' : ` (${words})`;
-    if (restart && seat !== undefined) {
-      if (performance.now() - seat.startedMs > FINE_MS) seat.restarts = 0;
-      const pause = backoffMs(seat.restarts++, REVIVE_MS_MIN, REVIVE_MS_MAX);
-      setTimeout(() => this.#revive(seat), pause);
+    const why = fatalMessage === undefined ? '' : ` (${fatalMessage})`;
+    if (restart && child !== undefined) {
+      if (performance.now() - child.startedMs > STABLE_MS) child.restarts = 0;
+      const pause = backoffMs(child.restarts++, RESTART_MS_MIN, RESTART_MS_MAX);
+      setTimeout(() => this.#restart(child), pause);
     }
     const { code, signal } = exit;
     const text = `store ${plan.id} ${exitText(exit)}${why}. ${restart ? 'Restarting it.' : `Start it again with:\n  ${command}`}`;
-    void this.#tell('store-ended', { id: plan.id, code, signal, restart, command }, text).then(() =>
+    void this.#report('store-ended', { id: plan.id, code, signal, restart, command }, text).then(() =>
       output.flush(),
     );
   }
 
-  #revive(seat: Seat): void {
+  #restart(child: Child): void {
     if (this.#stopping) return;
-    seat.startedMs = performance.now();
+    child.startedMs = performance.now();
     try {
-      seat.process = this.#start(seat.plan);
+      child.process = this.#start(child.plan);
     } catch (error) {
       // As on the first start, this needs user action.
       const { exitCode, report } = failureOf(error);
-      const message = `store ${seat.plan.id} could not be restarted: ${report.message}. All stores were stopped: fix the cause and run flotilla dev again`;
+      const message = `store ${child.plan.id} could not be restarted: ${report.message}. All stores were stopped: fix the cause and run flotilla dev again`;
       this.#failure ??= new CommandFailure(message, exitCode, report.code);
       this.#stop();
       return;
     }
-    const { pid } = seat.process;
-    void this.#tell('store-started', { id: seat.plan.id, pid }, `store ${seat.plan.id} was started again`);
+    const { pid } = child.process;
+    void this.#report(
+      'store-started',
+      { id: child.plan.id, pid },
+      `store ${child.plan.id} was started again`,
+    );
   }
 
   /** Stops the stores, and kills them after the grace period. */
   #stop(): void {
     if (this.#stopping) return;
     this.#stopping = true;
-    const running = this.#seats.filter((seat) => seat.process.running);
+    const running = this.#children.filter((child) => child.process.running);
     if (running.length === 0) {
-      this.#allGone();
+      this.#onAllExited();
       return;
     }
-    for (const seat of running) seat.process.stop();
+    for (const child of running) child.process.stop();
     setTimeout(() => this.#kill(), GRACE_MS).unref();
   }
 
   #kill(): void {
-    for (const seat of this.#seats) seat.process.kill();
+    for (const child of this.#children) child.process.kill();
   }
 
-  async #tell(event: string, fields: Readonly<Record<string, unknown>>, text: string): Promise<void> {
+  async #report(event: string, fields: Readonly<Record<string, unknown>>, text: string): Promise<void> {
     const { output } = this.#options;
     await (output.json ? output.value({ event, ...fields }) : output.line(text));
     await output.flush();

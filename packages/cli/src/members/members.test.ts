@@ -1,14 +1,14 @@
 import type { ClusterConfig, ClusterStatus } from '@flotilla/client';
 import { expect, test } from 'vitest';
 import type { Output } from '../output.ts';
-import { progressText, type ReplicaProgress, replicasUnderWay, type Watched } from './progress.ts';
+import { activeReplacements, progressText, type ReplicaProgress, type Watched } from './progress.ts';
 import { watchReplicas } from './watch.ts';
 
 const places = ['s1', 's2', 's3'].map((storeId, at) => ({ raftId: at + 1, storeId, storeIncarnation: 'i' }));
 const add = { raftId: 4, storeId: 's4', storeIncarnation: 'i' };
 
 /** Group 1 is replacing its replica on s1. Group 2 has no change in progress. */
-function seen(
+function progressLines(
   cancelling: boolean,
   incoming: object | undefined,
   watched: Watched = { gid: 1 },
@@ -22,28 +22,28 @@ function seen(
   const status = {
     groups: [{ gid: 1, leader: 's2', commitIndex: 3_200, incoming }],
   } as unknown as ClusterStatus;
-  return replicasUnderWay(config, status, watched).map(progressText);
+  return activeReplacements(config, status, watched).map(progressText);
 }
 
 test('progress shows the phase and log lag of a replacement', () => {
-  expect(seen(false, undefined)).toEqual(['group 1  s1 -> s4  waiting for the new store']);
-  expect(seen(false, { role: 'unknown', match: 0 })).toEqual([
+  expect(progressLines(false, undefined)).toEqual(['group 1  s1 -> s4  waiting for the new store']);
+  expect(progressLines(false, { role: 'unknown', match: 0 })).toEqual([
     'group 1  s1 -> s4  waiting for the new store',
   ]);
-  expect(seen(false, { role: 'learner', match: 200 })).toEqual([
+  expect(progressLines(false, { role: 'learner', match: 200 })).toEqual([
     'group 1  s1 -> s4  copying, 3,000 entries to go',
   ]);
-  expect(seen(false, { role: 'follower', match: 3_200 })).toEqual(['group 1  s1 -> s4  joining']);
-  expect(seen(true, { role: 'learner', match: 0 })).toEqual(['group 1  s1 -> s4  cancelling']);
-  expect(seen(false, undefined, { gid: 2 })).toEqual([]);
+  expect(progressLines(false, { role: 'follower', match: 3_200 })).toEqual(['group 1  s1 -> s4  joining']);
+  expect(progressLines(true, { role: 'learner', match: 0 })).toEqual(['group 1  s1 -> s4  cancelling']);
+  expect(progressLines(false, undefined, { gid: 2 })).toEqual([]);
 });
 
 test("drain progress lists all remaining replicas, including the controller's", () => {
-  expect(seen(false, undefined, { store: 's1' })).toEqual([
+  expect(progressLines(false, undefined, { store: 's1' })).toEqual([
     'group 1  s1 -> s4  waiting for the new store',
     'group 2  s1  queued',
   ]);
-  expect(seen(false, undefined, { store: 's2' })).toEqual([
+  expect(progressLines(false, undefined, { store: 's2' })).toEqual([
     'controller  s2  queued',
     'group 1  s2  queued',
     'group 2  s2  queued',
@@ -53,15 +53,15 @@ test("drain progress lists all remaining replicas, including the controller's", 
 test('a lost quorum is reported with the missing stores, but an election is not', () => {
   const groups = [{ gid: 1, replicas: places }];
   const config = { controller: { gid: 0, replicas: [] }, groups } as unknown as ClusterConfig;
-  const told = (...roles: readonly string[]): readonly string[] => {
+  const linesFor = (...roles: readonly string[]): readonly string[] => {
     const replicas = places.map((place, at) => ({ ...place, role: roles[at] }));
     const status = { groups: [{ gid: 1, leader: '', replicas }] } as unknown as ClusterStatus;
-    return replicasUnderWay(config, status, { store: 's1' }).map(progressText);
+    return activeReplacements(config, status, { store: 's1' }).map(progressText);
   };
-  expect(told('candidate', 'unknown', 'unknown')).toEqual([
+  expect(linesFor('candidate', 'unknown', 'unknown')).toEqual([
     'group 1  s1  waiting for a quorum: the replicas on s2, s3 are unavailable; see flotilla doctor',
   ]);
-  expect(told('candidate', 'follower', 'unknown')).toEqual(['group 1  s1  queued']);
+  expect(linesFor('candidate', 'follower', 'unknown')).toEqual(['group 1  s1  queued']);
 });
 
 const copying: ReplicaProgress = { gid: 1, from: 's1', to: 's4', phase: 'copying', lag: 9 };
@@ -69,7 +69,7 @@ const copying: ReplicaProgress = { gid: 1, from: 's1', to: 's4', phase: 'copying
 async function watch(polls: readonly (readonly ReplicaProgress[] | Error)[], stopAfter = 99) {
   const lines: string[] = [];
   const stop = new AbortController();
-  let asked = 0;
+  let pollCount = 0;
   const output = {
     terminal: undefined,
     json: false,
@@ -80,8 +80,8 @@ async function watch(polls: readonly (readonly ReplicaProgress[] | Error)[], sto
     signal: stop.signal,
     pause: async () => {},
     poll: async () => {
-      const found = polls[asked++] as readonly ReplicaProgress[] | Error;
-      if (asked >= stopAfter) stop.abort();
+      const found = polls[pollCount++] as readonly ReplicaProgress[] | Error;
+      if (pollCount >= stopAfter) stop.abort();
       if (found instanceof Error) throw found;
       return found;
     },
@@ -90,11 +90,11 @@ async function watch(polls: readonly (readonly ReplicaProgress[] | Error)[], sto
 }
 
 test('each phase is printed once, and transient errors are retried', async () => {
-  const passing = Object.assign(new Error('no leader'), { retry: 'backoff' });
+  const transient = Object.assign(new Error('no leader'), { retry: 'backoff' });
   const polls = [
     [copying],
     [{ ...copying, lag: 4 }],
-    passing,
+    transient,
     [{ ...copying, phase: 'joining' as const }],
     [],
   ];

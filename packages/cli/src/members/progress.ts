@@ -30,7 +30,7 @@ export interface ReplicaProgress {
 /** One group, or all replicas of a store. */
 export type Watched = { readonly gid: number } | { readonly store: string };
 
-export function replicasUnderWay(
+export function activeReplacements(
   config: ClusterConfig,
   status: ClusterStatus,
   watched: Watched,
@@ -64,7 +64,7 @@ function steps(config: ClusterConfig, status: ClusterStatus, watched: Watched): 
   });
 }
 
-const phaseWords: Readonly<Record<ReplicaPhase, string>> = {
+const phaseLabels: Readonly<Record<ReplicaPhase, string>> = {
   queued: 'queued',
   waiting: 'waiting for the new store',
   copying: 'copying',
@@ -82,5 +82,5 @@ export function progressText({ gid, from, to, phase, lag, missing }: ReplicaProg
     missing === undefined
       ? ''
       : `: the replicas on ${missing.join(', ')} are unavailable; see flotilla doctor`;
-  return `${name}  ${way}  ${phaseWords[phase]}${left}${why}`;
+  return `${name}  ${way}  ${phaseLabels[phase]}${left}${why}`;
 }

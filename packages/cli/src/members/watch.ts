@@ -21,7 +21,7 @@ export interface ReplicaSource {
 export async function watchReplicas(source: ReplicaSource, output: Output): Promise<boolean> {
   const { terminal } = output;
   const frame = terminal === undefined ? undefined : new Frame(terminal);
-  const told = new Map<number, string>();
+  const printed = new Map<number, string>();
   let failures = 0;
   try {
     while (!source.signal.aborted) {
@@ -30,13 +30,13 @@ export async function watchReplicas(source: ReplicaSource, output: Output): Prom
         found = await source.poll();
         failures = 0;
       } catch (error) {
-        const isPassing = (error as { readonly retry?: string }).retry === 'backoff';
+        const isTransient = (error as { readonly retry?: string }).retry === 'backoff';
         if (source.signal.aborted) return false;
-        if (!isPassing || ++failures > FAILURES_MAX) throw error;
+        if (!isTransient || ++failures > FAILURES_MAX) throw error;
       }
       if (found !== undefined) {
         frame?.draw([...found.map(progressText), leftText(found.length)]);
-        if (frame === undefined) for (const each of found) await tellPhase(each, told, output);
+        if (frame === undefined) for (const each of found) await printPhase(each, printed, output);
         if (found.length === 0) return true;
       }
       await source.pause(POLL_MS);
@@ -47,10 +47,14 @@ export async function watchReplicas(source: ReplicaSource, output: Output): Prom
   }
 }
 
-async function tellPhase(each: ReplicaProgress, told: Map<number, string>, output: Output): Promise<void> {
+async function printPhase(
+  each: ReplicaProgress,
+  printed: Map<number, string>,
+  output: Output,
+): Promise<void> {
   const phase = `${each.phase} ${each.to}`;
-  if (told.get(each.gid) === phase) return;
-  told.set(each.gid, phase);
+  if (printed.get(each.gid) === phase) return;
+  printed.set(each.gid, phase);
   await (output.json ? output.value(each) : output.line(progressText(each)));
   await output.flush();
 }

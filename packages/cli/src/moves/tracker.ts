@@ -27,14 +27,14 @@ export class MoveTracker {
   }
 
   /** Merges a poll result and returns the moves that changed. */
-  take(polled: readonly MoveInput[]): MoveInput[] {
+  update(polled: readonly MoveInput[]): MoveInput[] {
     const gone = new Set(this.#moves.keys());
     const changed: MoveInput[] = [];
     const note = (move: MoveInput): void => {
       const name = moveName(move);
       const before = this.#moves.get(name);
       this.#moves.set(name, move);
-      if (before === undefined || !isAlike(before, move)) changed.push(move);
+      if (before === undefined || !isUnchanged(before, move)) changed.push(move);
     };
     for (const move of polled) {
       const name = moveName(move);
@@ -53,7 +53,7 @@ export class MoveTracker {
 }
 
 /** Ignores age, rate and ETA, which change on every poll. */
-function isAlike(left: MoveInput, right: MoveInput): boolean {
+function isUnchanged(left: MoveInput, right: MoveInput): boolean {
   return (
     left.state === right.state &&
     left.bytes === right.bytes &&

@@ -49,7 +49,7 @@ class Script implements WatchSource {
   };
 }
 
-const passing = Object.assign(new Error('the controller has no leader'), { retry: 'backoff' });
+const transient = Object.assign(new Error('the controller has no leader'), { retry: 'backoff' });
 
 describe('the live view', () => {
   test('redraws in place, exits when all moves finish, and keeps the last frame', async () => {
@@ -140,7 +140,7 @@ describe('the live view', () => {
 
   test('survives a leader change and shows the poll error', async () => {
     const terminal = new FakeTerminal();
-    const script = new Script([[move(4)], passing, passing, [done(4)]]);
+    const script = new Script([[move(4)], transient, transient, [done(4)]]);
     const notes: (string | undefined)[] = [];
     script.onPause = () => notes.push(terminal.screen[2]);
     await watchLive(script, terminal);
@@ -150,11 +150,11 @@ describe('the live view', () => {
   });
 
   test('fails on a persistent error and restores the cursor', async () => {
-    const forGood = Object.assign(new Error('this store knows no moves'), { retry: 'never' });
+    const permanent = Object.assign(new Error('this store knows no moves'), { retry: 'never' });
     for (const [lists, polls] of [
-      [[[move(4)], passing], 7],
-      [[[move(4)], forGood], 2],
-      [[passing], 1],
+      [[[move(4)], transient], 7],
+      [[[move(4)], permanent], 2],
+      [[transient], 1],
     ] as const) {
       const terminal = new FakeTerminal();
       const script = new Script(lists);
@@ -184,7 +184,7 @@ describe('the live view', () => {
 
 describe('a stream of changes', () => {
   test('reports each move and each change, and ends when all moves finish', async () => {
-    const told: string[] = [];
+    const reported: string[] = [];
     const script = new Script([
       [done(1), move(4, { bytes: 10 }), move(5)],
       [done(1), move(4, { bytes: 10, ageMs: 300, etaMs: 5, bytesPerSecond: 7 }), move(5)],
@@ -193,9 +193,9 @@ describe('a stream of changes', () => {
       [done(1), done(4)],
     ]);
     await watchChanges(script, async ({ shard, state, bytes, problem }) => {
-      told.push(`${shard} ${state} ${bytes} ${problem}`.trim());
+      reported.push(`${shard} ${state} ${bytes} ${problem}`.trim());
     });
-    expect(told).toEqual([
+    expect(reported).toEqual([
       '4 copying 10',
       '5 copying 0',
       '4 copying 90',
@@ -206,8 +206,8 @@ describe('a stream of changes', () => {
   });
 
   test('is empty without moves', async () => {
-    const told: MoveInput[] = [];
-    await watchChanges(new Script([[]]), async (each) => void told.push(each));
-    expect(told).toEqual([]);
+    const reported: MoveInput[] = [];
+    await watchChanges(new Script([[]]), async (each) => void reported.push(each));
+    expect(reported).toEqual([]);
   });
 });

@@ -21,36 +21,36 @@ export interface WatchSource {
   readonly all: boolean;
 }
 
-interface Picture {
+interface PollResult {
   readonly tracker: MoveTracker;
   /** Moves that changed in this poll. */
   readonly changed: readonly MoveInput[];
   readonly elapsedMs: number;
   /** Why the poll failed; empty on success. */
-  readonly trouble: string;
+  readonly pollError: string;
 }
 
-async function* pictures(source: WatchSource): AsyncGenerator<Picture, void, undefined> {
+async function* pollMoves(source: WatchSource): AsyncGenerator<PollResult, void, undefined> {
   const { signal } = source;
   const tracker = new MoveTracker(source.all);
   const beginMs = source.nowMs();
   let failures = 0;
   while (!signal.aborted) {
     let changed: readonly MoveInput[] = [];
-    let trouble = '';
+    let pollError = '';
     try {
-      changed = tracker.take(await source.poll());
+      changed = tracker.update(await source.poll());
       failures = 0;
     } catch (error) {
       if (signal.aborted) return;
       failures++;
-      const isPassing = (error as { readonly retry?: string }).retry === 'backoff';
+      const isTransient = (error as { readonly retry?: string }).retry === 'backoff';
       // Without an earlier result there is nothing to keep displaying.
-      if (!isPassing || failures > FAILURES_MAX || tracker.moves.length === 0) throw error;
-      trouble = `no response from the cluster: ${(error as Error).message}`;
+      if (!isTransient || failures > FAILURES_MAX || tracker.moves.length === 0) throw error;
+      pollError = `no response from the cluster: ${(error as Error).message}`;
     }
-    yield { tracker, changed, elapsedMs: source.nowMs() - beginMs, trouble };
-    if (trouble === '' && tracker.isOver) return;
+    yield { tracker, changed, elapsedMs: source.nowMs() - beginMs, pollError };
+    if (pollError === '' && tracker.isOver) return;
     await source.pause(POLL_MS);
   }
 }
@@ -58,18 +58,18 @@ async function* pictures(source: WatchSource): AsyncGenerator<Picture, void, und
 /** Reports each move's initial state and every change. */
 export async function watchChanges(
   source: WatchSource,
-  tell: (move: MoveInput) => Promise<void>,
+  onChange: (move: MoveInput) => Promise<void>,
 ): Promise<void> {
-  for await (const { changed } of pictures(source)) for (const move of changed) await tell(move);
+  for await (const { changed } of pollMoves(source)) for (const move of changed) await onChange(move);
 }
 
 /** Redraws the moves in place, if there are any. The last frame stays on screen. */
 export async function watchLive(source: WatchSource, terminal: Terminal): Promise<void> {
   const frame = new Frame(terminal);
   try {
-    for await (const { tracker, elapsedMs, trouble } of pictures(source)) {
+    for await (const { tracker, elapsedMs, pollError } of pollMoves(source)) {
       const { moves } = tracker;
-      if (moves.length > 0) frame.draw(liveLines(moves, elapsedMs, trouble, terminal));
+      if (moves.length > 0) frame.draw(liveLines(moves, elapsedMs, pollError, terminal));
     }
   } finally {
     frame.end();

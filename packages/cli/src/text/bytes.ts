@@ -80,7 +80,7 @@ export function jsonRecord(record: RecordLike, forceHex = false): Record<string,
 }
 
 /** Formats bytes on one line, quoting text that contains control characters. */
-export function shown(bytes: Uint8Array, forceHex = false): string {
+export function printable(bytes: Uint8Array, forceHex = false): string {
   const text = forceHex ? undefined : textOf(bytes);
   if (text === undefined) return `0x${hexOf(bytes)}`;
   return /[\p{Cc}\u2028\u2029]/u.test(text) ? JSON.stringify(text) : text;

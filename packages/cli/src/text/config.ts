@@ -51,7 +51,7 @@ export function rangesText(numbers: readonly number[]): string {
   return parts.join(',');
 }
 
-function momentText(atMs: number): string {
+function timestampText(atMs: number): string {
   return atMs === 0
     ? 'unknown'
     : new Date(atMs)
@@ -83,7 +83,7 @@ function groupRow(config: ConfigInput, group: GroupInput): string[] {
 }
 
 export function configLines(config: ConfigInput): string[] {
-  const head = `config ${config.number}: ${causeText(config)} at ${momentText(config.atMs)}`;
+  const head = `config ${config.number}: ${causeText(config)} at ${timestampText(config.atMs)}`;
   const groups = tableLines(
     [{ title: 'GROUP', align: 'right' }, { title: 'STORES' }, { title: 'SHARDS' }, { title: '' }],
     [config.controller, ...config.groups].map((group) => groupRow(config, group)),
@@ -92,13 +92,13 @@ export function configLines(config: ConfigInput): string[] {
     [{ title: 'STORE' }, { title: 'ADDRESS' }, { title: 'ZONE' }],
     config.stores.map((store) => [store.storeId, store.address, store.zone]),
   );
-  const nobody = shardsOf(config, 0);
-  const unowned = nobody.length === 0 ? [] : ['', `without owner: ${shardsText(nobody)}`];
+  const unassigned = shardsOf(config, 0);
+  const unowned = unassigned.length === 0 ? [] : ['', `without owner: ${shardsText(unassigned)}`];
   return [head, '', ...groups, ...unowned, '', ...stores];
 }
 
 export function summaryLine(summary: ConfigSummaryInput): string {
-  return `${summary.number}\t${momentText(summary.atMs)}\t${causeText(summary)}`;
+  return `${summary.number}\t${timestampText(summary.atMs)}\t${causeText(summary)}`;
 }
 
 /** Keeps the config's field names. A shard's number is its array index. */

@@ -1,4 +1,4 @@
-import { bytesText, plural } from '@flotilla/base';
+import { formatBytes, plural } from '@flotilla/base';
 import { problemLines, type StatusInput } from './status.ts';
 import { latencyText } from './top.ts';
 
@@ -15,7 +15,7 @@ export function doctorLines(status: StatusInput): string[] {
   return lines;
 }
 
-function syncWords({ storeId, syncMs }: { readonly storeId: string; readonly syncMs: number }): string {
+function syncText({ storeId, syncMs }: { readonly storeId: string; readonly syncMs: number }): string {
   if (syncMs === 0) return 'no recent writes';
   return `the slowest log commit takes ${latencyText(syncMs)}, on ${storeId}`;
 }
@@ -30,12 +30,12 @@ function measured({ stores, groups, moves }: StatusInput): string[] {
   const link = extreme(({ roundTripMs }) => roundTripMs);
   if (clock === undefined || disk === undefined || link === undefined || slow === undefined) return [];
   const replicas = groups.flatMap((group) => group.replicas);
-  const sound = replicas.filter(({ role }) => role !== 'unknown').length;
+  const active = replicas.filter(({ role }) => role !== 'unknown').length;
   return [
     `stores: ${up.length} of ${stores.length} up`,
-    `replicas: ${sound} of ${replicas.length} active`,
+    `replicas: ${active} of ${replicas.length} active`,
     `clocks: ${clock.storeId} has the largest offset, ${Math.round(Math.abs(clock.clockAheadMs))} ms`,
-    `disks: ${disk.storeId} has the least free space, ${bytesText(disk.diskFreeBytes)}; ${syncWords(slow)}`,
+    `disks: ${disk.storeId} has the least free space, ${formatBytes(disk.diskFreeBytes)}; ${syncText(slow)}`,
     `network: the slowest round trip takes ${latencyText(link.roundTripMs)}, from ${link.storeId}`,
     `versions: ${[...new Set(up.map(({ version }) => version))].join(', ')}`,
     `moves: ${moves.length === 0 ? 'none in progress' : plural(moves.length, 'shard')}`,

@@ -1,6 +1,6 @@
-import { bytesText, countText, plural } from '@flotilla/base';
+import { formatBytes, formatCount, plural } from '@flotilla/base';
 import type { EntryReport, LogReport, ReplicaReport, StoppedStore } from '@flotilla/server/inspect';
-import { jsonField, shown } from './bytes.ts';
+import { jsonField, printable } from './bytes.ts';
 import { tableLines } from './table.ts';
 
 /** Renders the store's identity. As in every section, corruption is listed last, where it is easy to find. */
@@ -10,10 +10,10 @@ export function storeLines({ identity, damage }: Pick<StoppedStore, 'identity' |
     identity === undefined
       ? 'store with unknown identity'
       : `store ${identity.storeId} of cluster ${identity.clusterId}, incarnation ${identity.incarnation}`;
-  return [name, ...damageLines(damage), ''];
+  return [name, ...corruptionLines(damage), ''];
 }
 
-function damageLines(damage: readonly string[]): string[] {
+function corruptionLines(damage: readonly string[]): string[] {
   return damage.map((each) => `  DAMAGED: ${each}`);
 }
 
@@ -32,17 +32,19 @@ export function logLines(log: LogReport): string[] {
   }
   const spans = terms.map(
     ({ term, entries, bytes }) =>
-      `${plural(entries, 'entry', 'entries')} of term ${term} with ${bytesText(bytes)}`,
+      `${plural(entries, 'entry', 'entries')} of term ${term} with ${formatBytes(bytes)}`,
   );
   lines.push(
     last < first
       ? `  no entries; the next one is ${first}`
       : `  entries ${first} to ${last}: ${spans.join(', ')}`,
   );
-  const named = Object.entries(commands).map(([name, count]) => `${name} ${countText(count)}`);
+  const named = Object.entries(commands).map(([name, count]) => `${name} ${formatCount(count)}`);
   if (named.length > 0) lines.push(`  commands: ${named.join(', ')}`);
   lines.push(
-    ...(damage.length === 0 ? ['  all checksums match, and no entries are missing'] : damageLines(damage)),
+    ...(damage.length === 0
+      ? ['  all checksums match, and no entries are missing']
+      : corruptionLines(damage)),
   );
   return [...lines, ''];
 }
@@ -50,7 +52,7 @@ export function logLines(log: LogReport): string[] {
 function commandsText({ parts, damage }: EntryReport, withKeys: boolean): string {
   if (damage !== undefined) return `DAMAGED: ${damage}`;
   if (withKeys) {
-    return parts.map(({ name, key }) => (key === undefined ? name : `${name} ${shown(key)}`)).join(', ');
+    return parts.map(({ name, key }) => (key === undefined ? name : `${name} ${printable(key)}`)).join(', ');
   }
   const names = parts.map(({ name }) => name);
   return [...new Set(names)]
@@ -97,7 +99,7 @@ export function replicaLines(replica: ReplicaReport): string[] {
   if (configNumber !== undefined) lines.push(`  newest config: ${configNumber}`);
   if (shards.length > 0) lines.push(...shardTable(shards).map((line) => `  ${line}`));
   const checked = appliedIndex === undefined ? 'all checksums' : 'all checksums and totals';
-  lines.push(...(damage.length === 0 ? [`  ${checked} match`] : damageLines(damage)));
+  lines.push(...(damage.length === 0 ? [`  ${checked} match`] : corruptionLines(damage)));
   return [...lines, ''];
 }
 
@@ -117,9 +119,9 @@ function shardTable(shards: ReplicaReport['shards']): string[] {
       state,
       String(epoch),
       String(revision),
-      countText(records),
-      bytesText(bytes),
-      countText(sessions),
+      formatCount(records),
+      formatBytes(bytes),
+      formatCount(sessions),
     ]),
   );
 }

@@ -108,16 +108,16 @@ describe('the summary of moves', () => {
   });
 
   test('visits each move a constant number of times', () => {
-    let looks = 0;
+    let visits = 0;
     const watched = {
       ...move(0),
       get totalBytes() {
-        looks++;
+        visits++;
         return MIB;
       },
     };
     summaryLine([watched, ...Array.from({ length: 100 }, (_, at) => waiting(1 + at))], 0);
-    expect(looks).toBeLessThan(10);
+    expect(visits).toBeLessThan(10);
   });
 
   test('shows the elapsed time when all moves have finished', () => {

@@ -1,4 +1,4 @@
-import { bytesText, plural, timeText } from '@flotilla/base';
+import { formatBytes, formatDuration, plural } from '@flotilla/base';
 import { rangesText } from './config.ts';
 import { barText } from './progress.ts';
 import { alignedLines, tableLines, width } from './table.ts';
@@ -68,17 +68,17 @@ function percentText(move: MoveInput): string {
 }
 
 function rateText(bytesPerSecond: number): string {
-  return bytesPerSecond > 0 ? `${bytesText(Math.round(bytesPerSecond))}/s` : '';
+  return bytesPerSecond > 0 ? `${formatBytes(Math.round(bytesPerSecond))}/s` : '';
 }
 
 function pauseText(ms: number): string {
-  return ms < 1000 ? `${ms} ms` : timeText(ms);
+  return ms < 1000 ? `${ms} ms` : formatDuration(ms);
 }
 
 /** The remaining time or, after the cutover, the measured write pause. */
 function timesText(move: MoveInput): string {
   if (move.pauseMs !== undefined) return `writes paused ${pauseText(move.pauseMs)}`;
-  return hasEnded(move) || move.etaMs === undefined ? '' : `${timeText(move.etaMs)} left`;
+  return hasEnded(move) || move.etaMs === undefined ? '' : `${formatDuration(move.etaMs)} left`;
 }
 
 /** Why the move is stalled. */
@@ -87,8 +87,8 @@ function problemText({ problem }: MoveInput): string {
 }
 
 function amountText(move: MoveInput): string {
-  if (hasEnded(move)) return bytesText(move.bytes);
-  return move.totalBytes === 0 ? '' : `${bytesText(move.bytes)} of ${bytesText(move.totalBytes)}`;
+  if (hasEnded(move)) return formatBytes(move.bytes);
+  return move.totalBytes === 0 ? '' : `${formatBytes(move.bytes)} of ${formatBytes(move.totalBytes)}`;
 }
 
 /** One line per move and no header, for use with wc and cut. */
@@ -130,13 +130,13 @@ export function planLines(plan: PlanInput): string[] {
       from === 0 ? '-' : String(from),
       String(to),
       String(shards.length),
-      bytesText(bytes),
+      formatBytes(bytes),
       rangesText(shards.sort((left, right) => left - right)),
     ]),
   );
   const listed = plan.count > plan.moves.length ? ` (the first ${plan.moves.length} of them are listed)` : '';
-  const whole = `${plural(plan.count, 'shard')}${listed}, ${bytesText(plan.bytes)}`;
-  return [...table, '', `${whole}, about ${timeText(plan.seconds * 1000)} on lightly loaded stores`];
+  const whole = `${plural(plan.count, 'shard')}${listed}, ${formatBytes(plan.bytes)}`;
+  return [...table, '', `${whole}, about ${formatDuration(plan.seconds * 1000)} on lightly loaded stores`];
 }
 
 function meanSize(moves: readonly MoveInput[]): number {
@@ -152,17 +152,17 @@ function sizeOf(move: MoveInput, meanBytes: number): number {
 function countsText(moves: readonly MoveInput[]): string {
   const count = (...states: readonly string[]): number =>
     moves.filter(({ state }) => states.includes(state)).length;
-  const underWay = moves.length - count(...endedStates, ...idleStates);
+  const running = moves.length - count(...endedStates, ...idleStates);
   const counts = [
     [count('done'), 'done'],
     [count('cancelled'), 'cancelled'],
     [count('ended'), 'ended (unknown)'],
-    [underWay, 'in progress'],
+    [running, 'in progress'],
     [count('waiting'), 'waiting'],
     [count('paused'), 'paused'],
   ] as const;
-  const told = counts.filter(([number]) => number > 0).map(([number, what]) => `${number} ${what}`);
-  return told.join(', ');
+  const parts = counts.filter(([number]) => number > 0).map(([number, what]) => `${number} ${what}`);
+  return parts.join(', ');
 }
 
 export function summaryLine(moves: readonly MoveInput[], elapsedMs: number): string {
@@ -171,8 +171,8 @@ export function summaryLine(moves: readonly MoveInput[], elapsedMs: number): str
   const rate = open.reduce((sum, { bytesPerSecond }) => sum + bytesPerSecond, 0);
   const meanBytes = meanSize(moves);
   const left = open.reduce((sum, move) => sum + Math.max(0, sizeOf(move, meanBytes) - move.bytes), 0);
-  if (open.length === 0) parts.push(`took ${timeText(elapsedMs)}`);
-  else if (rate > 0) parts.push(rateText(rate), `about ${timeText((left / rate) * 1000)} left`);
+  if (open.length === 0) parts.push(`took ${formatDuration(elapsedMs)}`);
+  else if (rate > 0) parts.push(rateText(rate), `about ${formatDuration((left / rate) * 1000)} left`);
   const pauses = moves.flatMap(({ pauseMs }) => (pauseMs === undefined ? [] : [pauseMs]));
   if (pauses.length > 0) parts.push(`longest write pause ${pauseText(Math.max(...pauses))}`);
   return parts.join('; ');
@@ -198,15 +198,17 @@ function withBars(moves: readonly MoveInput[], columns: number): string[] {
   const widest = (lines: readonly string[]): number =>
     lines.reduce((most, line) => Math.max(most, width(line)), 0);
   const leftWidth = widest(left);
-  const room = Math.min(BAR_WIDTH_MAX, columns - 1 - leftWidth - widest(right) - 6);
+  const available = Math.min(BAR_WIDTH_MAX, columns - 1 - leftWidth - widest(right) - 6);
   return moves.map((move, at) => {
     const begin = (left[at] as string).padEnd(leftWidth);
     // The problem text may be long, so it goes last and does not affect the bar width.
     const problem = problemText(move);
     if (isIdle(move)) return [begin, problem].join('  ').trimEnd();
-    const bar = hasEnded(move) ? ' '.repeat(Math.max(0, room) + 2) : barText(shareOf(move) ?? 0, room);
+    const bar = hasEnded(move)
+      ? ' '.repeat(Math.max(0, available) + 2)
+      : barText(shareOf(move) ?? 0, available);
     const end = [right[at], problem].filter((part) => part !== '');
-    return [begin, ...(room < BAR_WIDTH_MIN ? [] : [bar]), ...end].join('  ').trimEnd();
+    return [begin, ...(available < BAR_WIDTH_MIN ? [] : [bar]), ...end].join('  ').trimEnd();
   });
 }
 
@@ -226,9 +228,9 @@ export function liveLines(
   screen: Screen,
 ): string[] {
   // One line for the summary, one for the cursor below it.
-  const room = Math.max(0, screen.rows - 2 - (note === '' ? 0 : 1));
+  const available = Math.max(0, screen.rows - 2 - (note === '' ? 0 : 1));
   const lines: string[] = [];
-  if (moves.length <= room) {
+  if (moves.length <= available) {
     lines.push(...withBars(moves, screen.columns));
   } else {
     const idle = moves.filter(isIdle);
@@ -237,9 +239,9 @@ export function liveLines(
       ...idle.filter(({ problem }) => problem !== ''),
       ...idle.filter(({ problem }) => problem === ''),
     ];
-    const hidden = open.splice(Math.max(0, room - 1));
+    const hidden = open.splice(Math.max(0, available - 1));
     lines.push(...withBars(open, screen.columns));
-    if (hidden.length > 0 && room > 0) lines.push(`and ${countsText(hidden)}`);
+    if (hidden.length > 0 && available > 0) lines.push(`and ${countsText(hidden)}`);
   }
   lines.push(summaryLine(moves, elapsedMs));
   if (note !== '') lines.push(note);

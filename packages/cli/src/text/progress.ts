@@ -1,4 +1,4 @@
-import { countText, timeText } from '@flotilla/base';
+import { formatCount, formatDuration } from '@flotilla/base';
 import type { Output } from '../output.ts';
 
 const REDRAW_MS = 100;
@@ -16,25 +16,25 @@ export interface ProgressState {
 /** `[=====>    ] 52 %  10,412 records  9,870/s  1.0 s left` in at most `columns` characters. */
 export function progressLine(state: ProgressState, noun: string, columns: number): string {
   const seconds = Math.max(state.elapsedMs, 1) / 1000;
-  const rate = `${countText(state.count / seconds)}/s`;
-  const parts = [`${countText(state.count)} ${noun}`, rate];
+  const rate = `${formatCount(state.count / seconds)}/s`;
+  const parts = [`${formatCount(state.count)} ${noun}`, rate];
   const share = state.total > 0 ? Math.min(1, state.done / state.total) : undefined;
   if (share !== undefined) {
     const leftMs = share > 0 ? (state.elapsedMs / share) * (1 - share) : undefined;
     parts.unshift(`${Math.floor(share * 100)} %`);
-    parts.push(leftMs === undefined ? 'time left unknown' : `${timeText(leftMs)} left`);
+    parts.push(leftMs === undefined ? 'time left unknown' : `${formatDuration(leftMs)} left`);
   }
   const text = parts.join('  ');
-  const room = Math.min(BAR_WIDTH_MAX, columns - text.length - 5);
-  if (share === undefined || room < 5) return text.slice(0, Math.max(0, columns - 1));
-  return `${barText(share, room)} ${text}`;
+  const barWidth = Math.min(BAR_WIDTH_MAX, columns - text.length - 5);
+  if (share === undefined || barWidth < 5) return text.slice(0, Math.max(0, columns - 1));
+  return `${barText(share, barWidth)} ${text}`;
 }
 
-/** `[====>     ]` with `room` characters inside. */
-export function barText(share: number, room: number): string {
-  const filled = Math.round(share * room);
+/** `[====>     ]` with `barWidth` characters inside. */
+export function barText(share: number, barWidth: number): string {
+  const filled = Math.round(share * barWidth);
   const bar = '='.repeat(Math.max(0, filled - 1)) + (filled > 0 ? '>' : '');
-  return `[${bar.padEnd(room)}]`;
+  return `[${bar.padEnd(barWidth)}]`;
 }
 
 /** A progress line that is redrawn in place. Prints nothing unless stderr is a terminal. */

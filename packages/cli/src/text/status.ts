@@ -1,4 +1,4 @@
-import { bytesText, plural } from '@flotilla/base';
+import { formatBytes, plural } from '@flotilla/base';
 import { ExitCode } from '../failure.ts';
 import { tableLines } from './table.ts';
 
@@ -115,7 +115,7 @@ function storeTable(status: StatusInput): string[] {
       store.address,
       String(store.replicas),
       String(store.leaders),
-      store.up ? bytesText(store.diskFreeBytes) : '',
+      store.up ? formatBytes(store.diskFreeBytes) : '',
       store.version,
       store.zone,
     ]),

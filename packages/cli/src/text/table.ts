@@ -22,8 +22,8 @@ export function alignedLines(aligns: readonly Align[], rows: readonly (readonly 
     used
       .map((at) => {
         const cell = cells[at] ?? '';
-        const blanks = ' '.repeat((widths[at] as number) - width(cell));
-        return aligns[at] === 'right' ? blanks + cell : cell + blanks;
+        const padding = ' '.repeat((widths[at] as number) - width(cell));
+        return aligns[at] === 'right' ? padding + cell : cell + padding;
       })
       .join('  ')
       .trimEnd(),

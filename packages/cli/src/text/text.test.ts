@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { bytesOfHex, bytesOfText, jsonField, jsonRecord, shown } from './bytes.ts';
+import { bytesOfHex, bytesOfText, jsonField, jsonRecord, printable } from './bytes.ts';
 import { progressLine } from './progress.ts';
 import { tableLines } from './table.ts';
 
@@ -23,12 +23,12 @@ describe('formatted bytes', () => {
   });
 
   test('contain no raw control characters', () => {
-    expect([shown(bytes(0x61, 0x20)), shown(bytes(0x0a)), shown(bytes(0xff)), shown(bytes(0x1b))]).toEqual([
-      'a ',
-      '"\\n"',
-      '0xff',
-      '"\\u001b"',
-    ]);
+    expect([
+      printable(bytes(0x61, 0x20)),
+      printable(bytes(0x0a)),
+      printable(bytes(0xff)),
+      printable(bytes(0x1b)),
+    ]).toEqual(['a ', '"\\n"', '0xff', '"\\u001b"']);
   });
 
   test('are parsed from hexadecimal with an optional prefix, in either case', () => {

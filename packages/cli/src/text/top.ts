@@ -1,10 +1,10 @@
-import { bytesText, countText } from '@flotilla/base';
+import { formatBytes, formatCount } from '@flotilla/base';
 import type { StatusInput } from './status.ts';
 import { type Column, tableLines } from './table.ts';
 
 /** Renders the `top` screen: cluster health, then the load of stores, groups and shards. */
 
-export interface Room {
+export interface ScreenSize {
   readonly columns: number;
   readonly rows: number;
 }
@@ -15,12 +15,12 @@ interface Section {
 }
 
 /** Truncates the longest lists to fit, leaving one row for the cursor. */
-export function topLines(status: StatusInput, { columns, rows }: Room, trouble = ''): string[] {
+export function topLines(status: StatusInput, { columns, rows }: ScreenSize, pollError = ''): string[] {
   const { headline, problems, groups } = status;
   const operations = groups.reduce((sum, group) => sum + group.operations, 0);
-  const head = [trouble === '' ? headline : trouble];
+  const head = [pollError === '' ? headline : pollError];
   for (const { severity, what } of problems) if (severity !== 'advice') head.push(`- ${what}`);
-  head.push(`${countText(operations)} operations/s`);
+  head.push(`${formatCount(operations)} operations/s`);
   const sections = [storeSection(status), groupSection(status), shardSection(status)].filter(
     (section) => section.rows.length > 0,
   );
@@ -32,9 +32,9 @@ export function topLines(status: StatusInput, { columns, rows }: Room, trouble =
 }
 
 /** Shortens the longest list until all fit. */
-function fitted(sections: readonly Section[], room: number): readonly Section[] {
+function fitted(sections: readonly Section[], rowsMax: number): readonly Section[] {
   const lengths = sections.map(({ rows }) => rows.length);
-  for (let excess = lengths.reduce((sum, length) => sum + length, 0) - room; excess > 0; excess--) {
+  for (let excess = lengths.reduce((sum, length) => sum + length, 0) - rowsMax; excess > 0; excess--) {
     const longest = Math.max(...lengths);
     if (longest === 0) break;
     lengths[lengths.lastIndexOf(longest)] = longest - 1;
@@ -74,10 +74,10 @@ function storeSection({ stores, groups }: StatusInput): Section {
               storeId,
               'up',
               String(leaders),
-              countText(load(storeId)),
+              formatCount(load(storeId)),
               ...[readMs, writeMs, syncMs, roundTripMs].map(latencyText),
               `${clockAheadMs > 0 ? '+' : ''}${Math.round(clockAheadMs)} ms`,
-              bytesText(diskFreeBytes),
+              formatBytes(diskFreeBytes),
             ]
           : [storeId, 'down'],
     ),
@@ -100,7 +100,7 @@ function groupSection({ groups }: StatusInput): Section {
         const lag = Math.max(0, ...replicas.map(({ match }) => commitIndex - match));
         const name = gid === 0 ? 'controller' : String(gid);
         if (leader === '') return [name, 'none', '', String(shards)];
-        const counts = [String(shards), countText(operations), String(commitIndex), countText(lag)];
+        const counts = [String(shards), formatCount(operations), String(commitIndex), formatCount(lag)];
         return [name, leader, String(term), ...counts];
       }),
   );
@@ -112,9 +112,9 @@ function shardSection({ hottest }: StatusInput): Section {
     hottest.map(({ shard, gid, operations, cpuMs, bytes }) => [
       String(shard),
       String(gid),
-      countText(operations),
+      formatCount(operations),
       `${(cpuMs / 10).toFixed(1)} %`,
-      bytesText(bytes),
+      formatBytes(bytes),
     ]),
   );
 }

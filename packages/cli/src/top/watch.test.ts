@@ -5,20 +5,20 @@ import type { StatusInput } from '../text/status.ts';
 import { watchTop } from './watch.ts';
 
 /** Returns scripted poll results in order, then aborts. An error is a failed poll. */
-function sourceOf(answers: readonly (StatusInput | Error)[], onPause: () => void = () => {}) {
+function sourceOf(results: readonly (StatusInput | Error)[], onPause: () => void = () => {}) {
   const stop = new AbortController();
   let at = 0;
   return {
     signal: stop.signal,
-    isRead: () => true,
+    isOutputOpen: () => true,
     poll: async () => {
-      const answer = answers[at++] as StatusInput | Error;
-      if (answer instanceof Error) throw answer;
-      return answer;
+      const result = results[at++] as StatusInput | Error;
+      if (result instanceof Error) throw result;
+      return result;
     },
     pause: async () => {
       onPause();
-      if (at === answers.length) stop.abort();
+      if (at === results.length) stop.abort();
     },
   };
 }
@@ -26,9 +26,9 @@ function sourceOf(answers: readonly (StatusInput | Error)[], onPause: () => void
 test('top redraws through an outage and restores the cursor', async () => {
   const terminal = new FakeTerminal();
   const heads: (string | undefined)[] = [];
-  const answers = [status(), new Error('no leader'), status({ headline: 'Healthy again.' })];
+  const results = [status(), new Error('no leader'), status({ headline: 'Healthy again.' })];
   await watchTop(
-    sourceOf(answers, () => heads.push(terminal.screen[0])),
+    sourceOf(results, () => heads.push(terminal.screen[0])),
     terminal,
   );
   expect(heads).toEqual([
@@ -48,9 +48,9 @@ test('a failed first poll is an error', async () => {
 });
 
 test('each status is reported once, until the output closes', async () => {
-  const told: string[] = [];
-  const answers = [status({ headline: '1' }), new Error('passing'), status({ headline: '2' }), status()];
-  const source = { ...sourceOf(answers), isRead: () => told.length < 2 };
-  await watchTop(source, async ({ headline }) => void told.push(headline));
-  expect(told).toEqual(['1', '2']);
+  const reported: string[] = [];
+  const results = [status({ headline: '1' }), new Error('passing'), status({ headline: '2' }), status()];
+  const source = { ...sourceOf(results), isOutputOpen: () => reported.length < 2 };
+  await watchTop(source, async ({ headline }) => void reported.push(headline));
+  expect(reported).toEqual(['1', '2']);
 });

@@ -11,7 +11,7 @@ export interface TopSource {
   readonly pause: () => Promise<void>;
   readonly signal: AbortSignal;
   /** Returns false once the output is closed. */
-  readonly isRead: () => boolean;
+  readonly isOutputOpen: () => boolean;
 }
 
 /** Redraws a terminal, or passes each status to a callback. Rejects only if the first poll fails. */
@@ -23,17 +23,17 @@ export async function watchTop(
   const frame = typeof to === 'function' ? undefined : new Frame(to);
   let last: StatusInput | undefined;
   try {
-    while (!signal.aborted && source.isRead()) {
-      let trouble = '';
+    while (!signal.aborted && source.isOutputOpen()) {
+      let pollError = '';
       try {
         last = await source.poll();
         if (typeof to === 'function') await to(last);
       } catch (error) {
         if (signal.aborted) return;
         if (last === undefined) throw error;
-        trouble = `no response from the cluster; showing stale data: ${(error as Error).message}`;
+        pollError = `no response from the cluster; showing stale data: ${(error as Error).message}`;
       }
-      if (typeof to !== 'function') frame?.draw(topLines(last, to, trouble));
+      if (typeof to !== 'function') frame?.draw(topLines(last, to, pollError));
       await source.pause();
     }
   } finally {

@@ -10,7 +10,7 @@ import type { Line } from './line-reader.ts';
  * last line for a key wins.
  */
 
-const TWICE = 'loading a record twice is safe';
+const RETRY_IS_SAFE = 'loading a record twice is safe';
 
 const STOPPED = new CommandFailure('the load was stopped by a signal', ExitCode.refused, 'FLOTILLA_ABORTED');
 
@@ -44,7 +44,7 @@ export interface LoadSummary {
 }
 
 /** An unknown outcome outranks an outage, which outranks a rejection. */
-function gravity({ exitCode, report }: Failure): number {
+function severity({ exitCode, report }: Failure): number {
   return (exitCode === ExitCode.unavailable ? 1 : 0) + (report.outcome === 'unknown' ? 2 : 0);
 }
 
@@ -102,7 +102,7 @@ export async function loadLines(
       bytes += size;
     } catch (error) {
       const failure = failureOf(error);
-      if (writeFailure === undefined || gravity(failure) > gravity(writeFailure)) writeFailure = failure;
+      if (writeFailure === undefined || severity(failure) > severity(writeFailure)) writeFailure = failure;
       await fail(line, failure.report.message, failure.exitCode === ExitCode.unavailable);
     } finally {
       keysInFlight.delete(name);
@@ -158,20 +158,20 @@ export function loadFailure(name: string, summary: LoadSummary): CommandFailure 
   const howFar = resumeLine === undefined ? '' : `${resumeText(resumeLine)}. `;
   if (writeFailure === undefined && interruption !== undefined) {
     const { exitCode, report } = interruption;
-    const advice = `Load ${name} again, from the start or from that line: ${TWICE}`;
+    const advice = `Load ${name} again, from the start or from that line: ${RETRY_IS_SAFE}`;
     return new CommandFailure(`${report.message}. ${howFar}${advice}`, exitCode, report.code, report);
   }
   if (writeFailure === undefined) {
     const advice =
       resumeLine === undefined
-        ? `Correct these lines and load them again: ${TWICE}`
+        ? `Correct these lines and load them again: ${RETRY_IS_SAFE}`
         : 'Correct the line and load the file again, or use --continue-on-error to skip bad lines';
     return new CommandFailure(`${lines} could not be stored. ${howFar}${advice}`);
   }
   const { exitCode, report } = writeFailure;
   const what = report.outcome === 'unknown' ? 'may not have been stored' : 'could not be stored';
   const also = interruption === undefined ? '' : `, and ${interruption.report.message}`;
-  const advice = `Resolve the cause and load the file again: ${TWICE}`;
+  const advice = `Resolve the cause and load the file again: ${RETRY_IS_SAFE}`;
   return new CommandFailure(`${lines} ${what}${also}. ${howFar}${advice}`, exitCode, report.code, report);
 }
 

@@ -1,4 +1,4 @@
-import { listed, plural } from '@flotilla/base';
+import { formatList, plural } from '@flotilla/base';
 import type { UpgradeStatus } from '@flotilla/client';
 import { tableLines } from '../text/table.ts';
 
@@ -16,7 +16,7 @@ export function upgradeHeadline({
       return `Ready: the cluster uses format ${format}; flotilla upgrade finalize switches it to format ${targetFormat}`;
     case 'finalizing': {
       const switched = `${groups - pendingGroups.length} of ${plural(groups, 'group')}`;
-      return `Finalizing: ${switched} switched to format ${format}; waiting for ${pendingGroups.length === 1 ? 'group' : 'groups'} ${listed(pendingGroups)}`;
+      return `Finalizing: ${switched} switched to format ${format}; waiting for ${pendingGroups.length === 1 ? 'group' : 'groups'} ${formatList(pendingGroups)}`;
     }
     case 'finalized':
       return `Finalized: the cluster uses format ${format}`;

@@ -1,16 +1,16 @@
 import { assert, DecodeError, hexEncode } from '@flotilla/base';
 import type { TimerId } from '@flotilla/ports';
 import type { AdminMethod, AdminParams, ClientWelcome } from '@flotilla/wire';
-import { AdminCall } from './admin-call.ts';
-import { fullJitterMs } from './back-off.ts';
-import { Dispatcher } from './dispatcher.ts';
-import { type ClientFailure, type FailureCode, failure, troubles } from './failure.ts';
-import type { Link, LinkOwner } from './link.ts';
-import { Links } from './links.ts';
-import type { Operation, ReadOperation, WriteOperation } from './operation.ts';
+import { Dispatcher } from './batching/dispatcher.ts';
+import { InitialConnection } from './connection/initial-connection.ts';
+import type { Link, LinkOwner } from './connection/link.ts';
+import { Links } from './connection/links.ts';
+import { type ClientFailure, type FailureCode, failure, retryReasons } from './failure.ts';
+import { AdminCall } from './operations/admin-call.ts';
+import type { Operation, ReadOperation, WriteOperation } from './operations/operation.ts';
 import { type ClientOptions, type ClientPorts, type Settings, settingsOf, tuning } from './options.ts';
-import { Routes } from './routes.ts';
-import { Starter } from './starter.ts';
+import { fullJitterMs } from './retry/backoff.ts';
+import { Routes } from './routing/routes.ts';
 
 interface RouteWait {
   readonly done: (failure: ClientFailure | undefined) => void;
@@ -32,14 +32,14 @@ export class ClientCore implements LinkOwner {
   readonly #calls = new Set<AdminCall>();
   readonly #routeWaits = new Set<RouteWait>();
   #clusterId: string;
-  #starter: Starter | undefined;
-  #pulseTimer: TimerId | undefined;
-  #pulsedMs = 0;
+  #initialConnection: InitialConnection | undefined;
+  #keepaliveTimer: TimerId | undefined;
+  #lastKeepaliveMs = 0;
   #configTimer: TimerId | undefined;
-  #isAskingConfig = false;
+  #isFetchingConfig = false;
   #configFailures = 0;
   /** The last config request failed. */
-  #isConfigOut = false;
+  #lastFetchFailed = false;
   #closed = false;
 
   constructor(ports: ClientPorts, options: ClientOptions) {
@@ -70,10 +70,15 @@ export class ClientCore implements LinkOwner {
 
   /** Opens the first connection. Operations may be submitted before it is established. */
   start(done: (failure: ClientFailure | undefined) => void): void {
-    assert(this.#starter === undefined && !this.#closed, 'a client is started once');
-    this.#starter = new Starter(this.ports, this.links, this.settings.connectTimeoutMs, done);
-    this.#starter.begin();
-    this.#pulse();
+    assert(this.#initialConnection === undefined && !this.#closed, 'a client is started once');
+    this.#initialConnection = new InitialConnection(
+      this.ports,
+      this.links,
+      this.settings.connectTimeoutMs,
+      done,
+    );
+    this.#initialConnection.begin();
+    this.#keepalive();
   }
 
   /** The deadline of an operation that begins now. */
@@ -100,7 +105,7 @@ export class ClientCore implements LinkOwner {
       const wait: RouteWait = { done, timer: undefined };
       wait.timer = this.ports.timers.set(deadlineMs - this.ports.clock.monoMs(), () => {
         this.#routeWaits.delete(wait);
-        done(failure('unavailable', `${troubles.noConfig.text} (${this.links.describe()})`));
+        done(failure('unavailable', `${retryReasons.noConfig.text} (${this.links.describe()})`));
       });
       this.#routeWaits.add(wait);
       this.#needConfig();
@@ -138,8 +143,8 @@ export class ClientCore implements LinkOwner {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    this.#starter?.stop();
-    for (const timer of [this.#pulseTimer, this.#configTimer]) {
+    this.#initialConnection?.stop();
+    for (const timer of [this.#keepaliveTimer, this.#configTimer]) {
       if (timer !== undefined) this.ports.timers.clear(timer);
     }
     this.#dispatcher.close(CLOSED);
@@ -162,13 +167,13 @@ export class ClientCore implements LinkOwner {
   }
 
   onUp(_link: Link): void {
-    this.#starter?.onUp();
+    this.#initialConnection?.onUp();
     for (const call of [...this.#calls]) call.attempt();
     this.#dispatcher.wake();
   }
 
   onDown(_link: Link): void {
-    this.#starter?.onDown();
+    this.#initialConnection?.onDown();
     this.#dispatcher.wake();
   }
 
@@ -208,11 +213,11 @@ export class ClientCore implements LinkOwner {
     }
   }
 
-  #pulse(): void {
-    this.#pulseTimer = this.ports.timers.set(tuning.pulse, () => this.#pulse());
+  #keepalive(): void {
+    this.#keepaliveTimer = this.ports.timers.set(tuning.keepalive, () => this.#keepalive());
     const now = this.ports.clock.monoMs();
-    const isLate = now - this.#pulsedMs > 2 * tuning.pulse;
-    this.#pulsedMs = now;
+    const isLate = now - this.#lastKeepaliveMs > 2 * tuning.keepalive;
+    this.#lastKeepaliveMs = now;
     // After a stall of this process, read pending input before declaring a store silent.
     if (isLate) return;
     for (const link of this.links.all()) link.pulse(now);
@@ -220,33 +225,33 @@ export class ClientCore implements LinkOwner {
 
   /** Schedules a config fetch, backing off while fetches return nothing newer. */
   #needConfig(): void {
-    if (this.#isAskingConfig || this.#configTimer !== undefined || this.#closed) return;
+    if (this.#isFetchingConfig || this.#configTimer !== undefined || this.#closed) return;
     const jitter = fullJitterMs(this.ports.random, this.#configFailures);
     const delay = Math.min(
-      tuning.configAskMax,
-      Math.max(this.#configFailures === 0 ? 0 : tuning.configAskMin, jitter),
+      tuning.configFetchMax,
+      Math.max(this.#configFailures === 0 ? 0 : tuning.configFetchMin, jitter),
     );
     this.#configTimer = this.ports.timers.set(delay, () => {
       this.#configTimer = undefined;
-      this.#askConfig();
+      this.#fetchConfig();
     });
   }
 
-  #askConfig(): void {
-    this.#isAskingConfig = true;
+  #fetchConfig(): void {
+    this.#isFetchingConfig = true;
     const before = this.routes.config?.number ?? -1;
     // The connected stores may be partitioned from the controller.
-    if (this.#isConfigOut && this.links.isConnected) this.links.dialAnother(this.ports.clock.monoMs());
+    if (this.#lastFetchFailed && this.links.isConnected) this.links.dialAnother(this.ports.clock.monoMs());
     this.admin('config', { number: undefined }, this.deadlineMs(tuning.backoffMax), (call) => {
-      this.#isAskingConfig = false;
-      this.#isConfigOut = call.result === undefined;
+      this.#isFetchingConfig = false;
+      this.#lastFetchFailed = call.result === undefined;
       try {
         if (call.result !== undefined) this.onConfig(call.result.config);
       } catch (error) {
         if (!(error instanceof DecodeError)) throw error;
       }
-      const isNews = (this.routes.config?.number ?? -1) > before;
-      if (!isNews) this.#configFailures = Math.min(8, this.#configFailures + 1);
+      const isNewer = (this.routes.config?.number ?? -1) > before;
+      if (!isNewer) this.#configFailures = Math.min(8, this.#configFailures + 1);
       if (this.#dispatcher.parkedOperations > 0 || this.#routeWaits.size > 0) this.#needConfig();
     });
   }

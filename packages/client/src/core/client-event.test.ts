@@ -25,6 +25,6 @@ test('connects and disconnects emit events', () => {
 
 test('a config emits one event, however many stores send it', () => {
   const harness = new Harness({ shards: 4 }).warm();
-  const told = harness.events.filter(({ event }) => event === 'config');
-  expect(told).toEqual([{ event: 'config', number: harness.core.routes.config?.number }]);
+  const configEvents = harness.events.filter(({ event }) => event === 'config');
+  expect(configEvents).toEqual([{ event: 'config', number: harness.core.routes.config?.number }]);
 });

@@ -1,5 +1,5 @@
 import type { StoreId } from '@flotilla/base';
-import type { Trouble } from './failure.ts';
+import type { RetryReason } from './failure.ts';
 
 /** Diagnostic events for conditions that the client handles transparently. */
 export type ClientEvent =
@@ -8,7 +8,7 @@ export type ClientEvent =
       readonly event: 'retry';
       readonly shard: number;
       readonly gid: number;
-      readonly reason: Trouble['kind'];
+      readonly reason: RetryReason['kind'];
     }
   /** The client now routes by this config. */
   | { readonly event: 'config'; readonly number: number }

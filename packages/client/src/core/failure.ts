@@ -51,12 +51,12 @@ export function failure(
 }
 
 /** Why an attempt failed. Used in the error message if the operation times out. */
-export interface Trouble {
+export interface RetryReason {
   readonly kind: 'route' | 'unreachable' | 'leaderless' | 'overload' | 'not-ready' | 'lost' | 'session';
   readonly text: string;
 }
 
-type TroubleName =
+type RetryReasonName =
   | 'noConfig'
   | 'noOwner'
   | 'noGroup'
@@ -72,7 +72,7 @@ type TroubleName =
   | 'badSession'
   | 'sessions';
 
-export const troubles: { readonly [name in TroubleName]: Trouble } = {
+export const retryReasons: { readonly [name in RetryReasonName]: RetryReason } = {
   noConfig: { kind: 'route', text: 'no store has sent a cluster config yet' },
   noOwner: { kind: 'route', text: 'no group owns this shard yet: join a group with `flotilla join`' },
   noGroup: { kind: 'route', text: 'the group is not in the latest known config' },

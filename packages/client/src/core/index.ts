@@ -1,11 +1,18 @@
-export { AdminCall } from './admin-call.ts';
 export { ClientCore } from './client-core.ts';
 export type { ClientEvent } from './client-event.ts';
-export { DeleteRange } from './delete-range.ts';
-export { type ClientFailure, type FailureCode, failure, type Trouble } from './failure.ts';
-export { GetMany, type ReadChoice } from './get-many.ts';
-export { BY_KEY, Operation, Phase, ReadOperation, WriteOperation } from './operation.ts';
+export { type ClientFailure, type FailureCode, failure, type RetryReason } from './failure.ts';
+export { AdminCall } from './operations/admin-call.ts';
+export { DeleteRange } from './operations/delete-range.ts';
+export { GetMany, type ReadChoice } from './operations/get-many.ts';
+export { BY_KEY, Operation, Phase, ReadOperation, WriteOperation } from './operations/operation.ts';
+export { boundedRange, isEmptyRange, type KeyRange, prefixRange, shardsOfRange } from './operations/range.ts';
+export { ScanCursor, type ScanOptions } from './operations/scan.ts';
 export { type ClientOptions, type ClientPorts, type Settings, settingsOf } from './options.ts';
-export { boundedRange, isEmptyRange, type KeyRange, prefixRange, shardsOfRange } from './range.ts';
-export { Routes } from './routes.ts';
-export { ScanCursor, type ScanOptions } from './scan.ts';
+export { Routes } from './routing/routes.ts';
+
+// Former names, kept for compatibility.
+
+export type {
+  /** @deprecated Use `RetryReason`. */
+  RetryReason as Trouble,
+} from './failure.ts';

@@ -1,5 +1,5 @@
 import { assert } from '@flotilla/base';
-import type { Clock, ColdCodec, Hasher, Network, Random, RareBranches, Timers } from '@flotilla/ports';
+import type { Clock, ControlCodec, Failpoints, Hasher, Network, Random, Timers } from '@flotilla/ports';
 import { limits } from '@flotilla/wire';
 import type { ClientEvent } from './client-event.ts';
 
@@ -10,10 +10,10 @@ export interface ClientPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly hasher: Hasher;
-  readonly coldCodec: ColdCodec;
+  readonly coldCodec: ControlCodec;
   /** Called synchronously; must not re-enter the core. */
   readonly observe?: (event: ClientEvent) => void;
-  readonly rare?: RareBranches | undefined;
+  readonly rare?: Failpoints | undefined;
 }
 
 export interface ClientOptions {
@@ -83,19 +83,19 @@ export function settingsOf(options: ClientOptions): Settings {
 /** Internal tuning constants. Durations are in ms. */
 export const tuning = {
   /** A store that does not accept a connection within this time is skipped. */
-  skip: 200,
+  slowDial: 200,
   /** Initial dials of a single endpoint. With one of three stores down, one start in 6,561 fails. */
-  loneDials: 8,
+  singleEndpointDials: 8,
   /** Delay before the next parallel dial of a single endpoint; long enough to spare a busy store. */
-  loneSkip: 1_000,
+  singleEndpointRedial: 1_000,
   handshake: 3_000,
   /** Silence before a ping, and before closing, while requests are in flight. */
-  askBusy: 1_000,
+  pingBusy: 1_000,
   deadBusy: 3_000,
   /** The same for an idle connection. */
-  askIdle: 5_000,
+  pingIdle: 5_000,
   deadIdle: 15_000,
-  pulse: 500,
+  keepalive: 500,
   backoffMin: 25,
   backoffMax: 2_000,
   /** Maximum backoff while a group has no leader. */
@@ -107,9 +107,9 @@ export const tuning = {
   /** Maximum jitter in the backoff of a throttled write. */
   throttleMax: 500,
   /** Maximum shards tried concurrently at their move targets while the source is unreachable. */
-  detoursMax: 64,
-  configAskMin: 25,
-  configAskMax: 1_000,
+  fallbacksMax: 64,
+  configFetchMin: 25,
+  configFetchMax: 1_000,
   /** Minimum interval between deadline sweeps. */
   sweepMin: 5,
   /** Maximum commands in a batch to an unconfirmed leader. */

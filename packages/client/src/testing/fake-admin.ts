@@ -1,12 +1,12 @@
-import type { ColdValue } from '@flotilla/ports';
+import type { ControlValue } from '@flotilla/ports';
 import { type AdminRequest, FrameKind, parseAdminRequest, readAdmin, writeAdmin } from '@flotilla/wire';
 import type { FakeCluster } from './fake-cluster.ts';
 import { jsonCodec } from './json-codec.ts';
 
 /** Installs an admin handler on every store. Returns the live list of received requests. */
-export function answerAdmin(
+export function handleAdmin(
   cluster: FakeCluster,
-  answer: (request: AdminRequest, attempt: number) => ColdValue | 'break',
+  respond: (request: AdminRequest, attempt: number) => ControlValue | 'break',
 ): AdminRequest[] {
   const seen: AdminRequest[] = [];
   for (const store of cluster.stores.values()) {
@@ -14,7 +14,7 @@ export function answerAdmin(
       const { request, cold } = readAdmin(body);
       const parsed = parseAdminRequest(jsonCodec.decode(cold));
       seen.push(parsed);
-      const value = answer(parsed, seen.length);
+      const value = respond(parsed, seen.length);
       if (value === 'break') {
         store.ends.delete(end);
         end.close('reset');

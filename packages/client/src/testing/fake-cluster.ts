@@ -2,8 +2,8 @@ import { type VirtualTime, Writer, Xxh64 } from '@flotilla/base';
 import {
   type ClusterConfig,
   defaultPolicy,
-  foundedGroup,
   MovePhase,
+  newGroupRecord,
   type ShardRecord,
   shardOf,
   writeConfig,
@@ -33,11 +33,11 @@ export class FakeCluster {
   readonly leaders: Map<number, string> = new Map();
   readonly seen: Seen[] = [];
   /** Shard records that configs report instead of the actual state. */
-  readonly shown: Map<number, ShardRecord> = new Map();
+  readonly configOverrides: Map<number, ShardRecord> = new Map();
   /** The stores that hold each group's replicas; by default, all stores. */
-  readonly places: Map<number, readonly string[]> = new Map();
+  readonly placements: Map<number, readonly string[]> = new Map();
   /** Removed groups, which are in no config and have no replicas. */
-  readonly dismantled: Set<number> = new Set();
+  readonly removedGroups: Set<number> = new Set();
   clusterId = 'fleet';
   configNumber = 1;
   sessions = 0;
@@ -68,7 +68,7 @@ export class FakeCluster {
   }
 
   storesOf(gid: number): readonly string[] {
-    return this.places.get(gid) ?? [...this.stores.keys()];
+    return this.placements.get(gid) ?? [...this.stores.keys()];
   }
 
   shard(number: number): FakeShard {
@@ -96,16 +96,16 @@ export class FakeCluster {
     const replicasOf = (gid: number) =>
       this.storesOf(gid).map((storeId, at) => ({ raftId: at + 1, storeId, storeIncarnation: 'i' }));
     const gids = [...this.leaders.keys()]
-      .filter((gid) => !this.dismantled.has(gid))
+      .filter((gid) => !this.removedGroups.has(gid))
       .sort((left, right) => left - right);
     return {
       number: this.configNumber,
       cause: 'test',
       author: 'test',
       atMs: 0,
-      shards: this.shards.map((shard, at) => this.shown.get(at) ?? recordOf(shard)),
-      groups: gids.map((gid) => foundedGroup(gid, 1, replicasOf(gid))),
-      controller: foundedGroup(0, 0, replicasOf(0)),
+      shards: this.shards.map((shard, at) => this.configOverrides.get(at) ?? recordOf(shard)),
+      groups: gids.map((gid) => newGroupRecord(gid, 1, replicasOf(gid))),
+      controller: newGroupRecord(0, 0, replicasOf(0)),
       stores: [...this.stores.values()].map((store) => ({
         storeId: store.id,
         incarnation: 'i',
@@ -121,7 +121,7 @@ export class FakeCluster {
 
   /** Makes later configs keep reporting the shard's current state. */
   freezeConfigOf(shard: number): void {
-    this.shown.set(shard, recordOf(this.shard(shard)));
+    this.configOverrides.set(shard, recordOf(this.shard(shard)));
   }
 
   /** Pushes a new config to every client. */

@@ -6,11 +6,11 @@ import {
   ReadKind,
   Status,
   writeConflict,
-  writeElsewhere,
   writeGap,
   writeOk,
   writeRangeDeleted,
   writeRecord,
+  writeRedirect,
   writeWait,
 } from '@flotilla/wire';
 
@@ -101,7 +101,7 @@ export class FakeShard {
     this.rows.set(session, row);
   }
 
-  answer(out: Writer, gid: number, read: Read): void {
+  serveRead(out: Writer, gid: number, read: Read): void {
     if (!this.#admit(out, gid, read.epoch)) return;
     if (read.kind === ReadKind.get) {
       const record = this.records.get(hexEncode(read.key));
@@ -146,16 +146,16 @@ export class FakeShard {
       return false;
     }
     if (gid === this.owner && move?.state === 'frozen') {
-      writeElsewhere(out, Status.moved, move.target, this.epoch + 1);
+      writeRedirect(out, Status.moved, move.target, this.epoch + 1);
       return false;
     }
     if (gid === this.owner && epoch === this.epoch) return true;
     if (gid === this.frozenIn && gid !== this.owner) {
-      writeElsewhere(out, Status.moved, this.owner, this.epoch);
+      writeRedirect(out, Status.moved, this.owner, this.epoch);
       return false;
     }
     const [owner, at] = this.givesHints || gid === this.owner ? [this.owner, this.epoch] : [0, 0];
-    writeElsewhere(out, Status.wrongGroup, owner, at);
+    writeRedirect(out, Status.wrongGroup, owner, at);
     return false;
   }
 

@@ -3,10 +3,10 @@ import {
   BatchStatus,
   beginFrame,
   beginResults,
-  blankCommand,
-  blankRead,
   type ClusterConfig,
   type Command,
+  emptyCommand,
+  emptyRead,
   endResults,
   FrameKind,
   limits,
@@ -24,11 +24,11 @@ import {
   Status,
   sealFrame,
   WRITE_HEAD_BYTES,
-  writeBare,
+  writeBatchStatus,
   writeBatchWait,
   writeClientWelcome,
-  writeElsewhere,
   writeNotLeader,
+  writeRedirect,
   writeRefusal,
   writeWait,
 } from '@flotilla/wire';
@@ -166,7 +166,7 @@ export class FakeStore implements FakePeer {
     const batch = readBatchHead(commandsFrom);
     const commands: SeenWrite['commands'][number][] = [];
     for (let at = 0; at < entryHead.count; at++) {
-      const command = blankCommand();
+      const command = emptyCommand();
       readCommand(commandsFrom, command);
       commands.push({ ...command, seq: batch.floor + command.seqOffset, name: utf8Decode(command.key) });
     }
@@ -196,7 +196,7 @@ export class FakeStore implements FakePeer {
     const head = readReadHead(from);
     const reads: SeenRead['reads'][number][] = [];
     for (let at = 0; at < head.count; at++) {
-      const read = blankRead();
+      const read = emptyRead();
       readRead(from, read);
       reads.push({ ...read, name: utf8Decode(read.key) });
     }
@@ -212,7 +212,7 @@ export class FakeStore implements FakePeer {
     };
     this.#respond(end, seen, request, reads.length, (out, at) => {
       const read = reads[at] as Read;
-      this.#cluster.shard(read.shard).answer(out, gid, read);
+      this.#cluster.shard(read.shard).serveRead(out, gid, read);
     });
   }
 
@@ -228,7 +228,7 @@ export class FakeStore implements FakePeer {
     const needsLeader = seen.kind === 'write' || seen.head.level === 0;
     let action = this.script(seen);
     const isHere = this.#cluster.storesOf(seen.gid).includes(this.id);
-    if (action === 'serve' && (!isHere || this.#cluster.dismantled.has(seen.gid)))
+    if (action === 'serve' && (!isHere || this.#cluster.removedGroups.has(seen.gid)))
       action = { bare: BatchStatus.noGroup };
     if (action === 'serve' && needsLeader && leader !== this.id) action = { notLeader: leader };
     if (action === 'ignore') return;
@@ -243,7 +243,7 @@ export class FakeStore implements FakePeer {
       if (typeof act === 'object' && 'notLeader' in act) {
         writeNotLeader(out, request, act.notLeader, this.#cluster.stores.get(act.notLeader)?.address ?? '');
       } else if (typeof act === 'object' && 'bare' in act) {
-        writeBare(out, request, act.bare);
+        writeBatchStatus(out, request, act.bare);
       } else if (typeof act === 'object' && 'wait' in act) {
         writeBatchWait(out, request, act.wait, act.ms, 'queue is full');
       } else {
@@ -270,15 +270,15 @@ export class FakeStore implements FakePeer {
 }
 
 /** Common results for scripts. */
-export const answers: {
+export const scriptedResults: {
   readonly moved: (gid: number, epoch: number) => (out: Writer) => void;
   readonly wrongGroup: (gid: number, epoch: number) => (out: Writer) => void;
   readonly notReady: (ms: number) => (out: Writer) => void;
   readonly sessionExpired: (out: Writer) => void;
   readonly badSession: (out: Writer) => void;
 } = {
-  moved: (gid, epoch) => (out) => writeElsewhere(out, Status.moved, gid, epoch),
-  wrongGroup: (gid, epoch) => (out) => writeElsewhere(out, Status.wrongGroup, gid, epoch),
+  moved: (gid, epoch) => (out) => writeRedirect(out, Status.moved, gid, epoch),
+  wrongGroup: (gid, epoch) => (out) => writeRedirect(out, Status.wrongGroup, gid, epoch),
   notReady: (ms) => (out) => writeWait(out, Status.notReady, ms),
   sessionExpired: (out) => out.u8(Status.sessionExpired),
   badSession: (out) => out.u8(Status.badSession),

@@ -180,7 +180,7 @@ export class Harness {
   }
 
   /** Returns each `session/seq` that executed more than once, across all shards. */
-  doubles(): string[] {
+  duplicates(): string[] {
     const counts = new Map<string, number>();
     for (const shard of this.cluster.shards) {
       for (const name of shard.executed) counts.set(name, (counts.get(name) ?? 0) + 1);

@@ -1,13 +1,13 @@
-import { type ClusterConfig, clusterFormat, type StoreFacts } from '@flotilla/wire';
-import type { SetFormatCommand } from '../command.ts';
-import { type Decision, refused, unchanged } from '../decision.ts';
-import { listed } from '../words.ts';
+import { type ClusterConfig, clusterFormat, type StoreInfo } from '@flotilla/wire';
+import { formatList } from '../text.ts';
+import type { SetFormatCommand } from './command.ts';
+import { type Decision, refused, unchanged } from './decision.ts';
 
 /** Identifies one data directory in a {@link SetFormatCommand}. Store ids contain no slash. */
 export function incarnationName({
   storeId,
   incarnation,
-}: Pick<StoreFacts, 'storeId' | 'incarnation'>): string {
+}: Pick<StoreInfo, 'storeId' | 'incarnation'>): string {
   return `${storeId}/${incarnation}`;
 }
 
@@ -17,7 +17,7 @@ export function openMovesBlocker({ shards }: ClusterConfig): string | undefined 
     intent === undefined ? [] : [`shard ${shard} in move ${intent.moveId}`],
   );
   if (moves.length === 0) return undefined;
-  return `moves are open (${listed(moves, 8)}): let them finish or cancel them; see flotilla moves`;
+  return `moves are open (${formatList(moves, 8)}): let them finish or cancel them; see flotilla moves`;
 }
 
 /** Both preconditions are checked at apply, because a store may register or a move may open after the proposal. */
@@ -27,7 +27,7 @@ export function setFormat(config: ClusterConfig, { format, incarnations }: SetFo
   const raised = new Set(incarnations);
   const missing = config.stores.filter((store) => !raised.has(incarnationName(store)));
   if (missing.length > 0) {
-    const stores = listed(missing.map(({ storeId }) => storeId));
+    const stores = formatList(missing.map(({ storeId }) => storeId));
     return refused(
       'format-not-raised',
       `no confirmation of storage format ${format} from ${stores}: try again`,

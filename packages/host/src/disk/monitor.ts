@@ -1,15 +1,15 @@
 import type { StoreId } from '@flotilla/base';
 import type { LogSink, PeerLinks } from '@flotilla/ports';
 import { FrameKind } from '@flotilla/wire';
-import type { Applier } from '../applier.ts';
-import type { Committer } from '../committer.ts';
-import type { DiskRoom } from '../disk-room.ts';
-import { DiskWaits } from '../disk-waits.ts';
-import { Notice } from '../notice.ts';
+import type { Applier } from '../loop/applier.ts';
+import type { Committer } from '../loop/committer.ts';
 import type { HostTuning } from '../tuning.ts';
+import { ConditionBroadcast } from './condition-broadcast.ts';
+import type { FreeSpace } from './free-space.ts';
+import { DiskWaitTimes } from './wait-times.ts';
 
 interface Dependencies {
-  readonly space: DiskRoom;
+  readonly space: FreeSpace;
   readonly committer: Committer;
   readonly applier: Applier;
   readonly links: PeerLinks;
@@ -21,13 +21,13 @@ interface Dependencies {
 /** Tracks whether the local disks are full or slow, and exchanges these conditions with the peers. */
 export class DiskMonitor {
   readonly #deps: Dependencies;
-  readonly #waits: DiskWaits;
-  readonly #slowState: Notice;
+  readonly #waits: DiskWaitTimes;
+  readonly #slowState: ConditionBroadcast;
 
   constructor(deps: Dependencies) {
     this.#deps = deps;
-    this.#waits = new DiskWaits(deps.tuning);
-    this.#slowState = new Notice(deps.links, deps.now, FrameKind.stateSlow, FrameKind.stateQuick);
+    this.#waits = new DiskWaitTimes(deps.tuning);
+    this.#slowState = new ConditionBroadcast(deps.links, deps.now, FrameKind.stateSlow, FrameKind.stateQuick);
   }
 
   get isFull(): boolean {
@@ -50,13 +50,13 @@ export class DiskMonitor {
   }
 
   broadcast(peers: readonly StoreId[]): void {
-    this.#deps.space.shortage.tell(peers, this.isFull);
-    this.#slowState.tell(peers, this.isStateSlow);
+    this.#deps.space.shortage.broadcast(peers, this.isFull);
+    this.#slowState.broadcast(peers, this.isStateSlow);
   }
 
   /** Returns false if the frame is not a disk condition. */
   onFrame(storeId: StoreId, kind: number): boolean {
-    return this.#deps.space.shortage.take(storeId, kind) || this.#slowState.take(storeId, kind);
+    return this.#deps.space.shortage.onFrame(storeId, kind) || this.#slowState.onFrame(storeId, kind);
   }
 
   dropped(storeId: StoreId): void {
@@ -68,7 +68,11 @@ export class DiskMonitor {
   tick(now: number): string | undefined {
     const { committer, applier, log } = this.#deps;
     const wasSlow = this.isStateSlow;
-    this.#waits.tick(now, { log: committer.pendingMs(now), state: applier.pendingMs(now) }, applier.hasRoom);
+    this.#waits.tick(
+      now,
+      { log: committer.pendingMs(now), state: applier.pendingMs(now) },
+      applier.hasCapacity,
+    );
     const { whyStuck, isStateSlow } = this.#waits;
     if (whyStuck !== undefined) return whyStuck;
     if (isStateSlow && !wasSlow) log.log('warn', 'slow-state', {});

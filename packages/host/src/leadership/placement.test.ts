@@ -1,7 +1,7 @@
-import { neverRare } from '@flotilla/ports';
-import { type ClusterConfig, foundedGroup } from '@flotilla/wire';
+import { noFailpoints } from '@flotilla/ports';
+import { type ClusterConfig, newGroupRecord } from '@flotilla/wire';
 import { expect, test } from 'vitest';
-import type { Replica } from '../replica.ts';
+import type { Replica } from '../replica/replica.ts';
 import { LeaderPlacement, type PlacementFacts } from './placement.ts';
 import { preferredLeaders } from './preferred-leaders.ts';
 
@@ -12,8 +12,8 @@ function configOf(groups: readonly string[], hostOf: (id: string) => string = (i
   const ids = [...new Set(groups.join(''))].sort();
   return {
     number: 1,
-    controller: foundedGroup(0, 0, replicasOf(ids.slice(0, 3).join(''))),
-    groups: groups.map((on, at) => foundedGroup(at + 1, 1, replicasOf(on))),
+    controller: newGroupRecord(0, 0, replicasOf(ids.slice(0, 3).join(''))),
+    groups: groups.map((on, at) => newGroupRecord(at + 1, 1, replicasOf(on))),
     stores: ids.map((storeId) => ({
       storeId,
       incarnation: 'i',
@@ -47,7 +47,7 @@ test('balancing starts after ten minutes, moves one leadership every 30 s, and s
       registry: { all: () => replicas },
       disks: { isFull: false },
       now: () => now,
-      rare: neverRare,
+      rare: noFailpoints,
     } as unknown as ConstructorParameters<typeof LeaderPlacement>[0]);
     placement.transferTo = (_, to) => given.push(to) > 0;
     const facts: PlacementFacts = {

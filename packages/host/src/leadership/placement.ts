@@ -1,13 +1,13 @@
 import { EMPTY_BYTES, type RaftId, type StoreId } from '@flotilla/base';
-import { Lane, type LogSink, type PeerIdentity, type PeerLinks, type RareBranches } from '@flotilla/ports';
+import { type Failpoints, Lane, type LogSink, type PeerIdentity, type PeerLinks } from '@flotilla/ports';
 import { type ClusterConfig, FrameKind } from '@flotilla/wire';
-import type { Applier } from '../applier.ts';
 import type { DiskMonitor } from '../disk/monitor.ts';
-import type { LeadershipTransfer } from '../hand-away.ts';
-import type { Replica } from '../replica.ts';
-import type { ReplicaShelf } from '../shelf.ts';
+import type { Applier } from '../loop/applier.ts';
+import type { ReplicaRegistry } from '../replica/registry.ts';
+import type { Replica } from '../replica/replica.ts';
 import type { HostTuning } from '../tuning.ts';
 import { preferredLeaders } from './preferred-leaders.ts';
+import type { LeadershipTransfer } from './transfer.ts';
 
 /** Delay between attempts of a slow store, in election timeouts. Its peers may be as slow and transfer everything back. */
 const SLOW_DISK_RETRY = 10;
@@ -52,7 +52,7 @@ interface Candidate {
 }
 
 interface Dependencies {
-  readonly registry: ReplicaShelf;
+  readonly registry: ReplicaRegistry;
   readonly transfers: LeadershipTransfer;
   readonly disks: DiskMonitor;
   readonly applier: Applier;
@@ -61,7 +61,7 @@ interface Dependencies {
   readonly log: LogSink;
   readonly tuning: HostTuning;
   readonly now: () => number;
-  readonly rare: RareBranches;
+  readonly rare: Failpoints;
 }
 
 /**
@@ -121,7 +121,7 @@ export class LeaderPlacement {
       log.log('warn', 'slow-disk', { pendingMs: Math.round(slowCommitMs) });
       this.#transferAll();
     }
-    if (!isStateSlow && applier.hasRoom) return;
+    if (!isStateSlow && applier.hasCapacity) return;
     for (const replica of registry.all()) {
       // Elections compare only logs, so the winner may have a long apply backlog before it can serve.
       if (replica.isLeader && (isStateSlow || (!replica.isServing && applier.isBehind(replica))))

@@ -1,7 +1,7 @@
 import type { LogSink } from '@flotilla/ports';
 import type { HostOptions } from '../host-ports.ts';
-import type { Replica } from '../replica.ts';
-import type { SnapshotSender } from '../snapshot-sender.ts';
+import type { Replica } from '../replica/replica.ts';
+import type { SnapshotSender } from '../snapshot/sender.ts';
 
 /** A replica's latest leadership as the tracker has processed it. The Raft core may be ahead. */
 export class LeadershipState {

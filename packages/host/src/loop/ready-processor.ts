@@ -1,29 +1,29 @@
 import { APPEND_THREAD, APPLY_THREAD, type Message } from '@flotilla/base';
-import type { LogStore, RareBranches } from '@flotilla/ports';
-import { makeLogWrite } from '../appends.ts';
-import type { Applier } from '../applier.ts';
-import type { Arrivals } from '../arrivals.ts';
-import type { AppendWork, Committer } from '../committer.ts';
-import type { Departures } from '../departures.ts';
+import type { Failpoints, LogStore } from '@flotilla/ports';
 import type { LeadershipTracker } from '../leadership/tracker.ts';
+import type { InboundMessages } from '../messaging/inbound.ts';
+import type { OutboundMessages } from '../messaging/outbound.ts';
+import type { Replica } from '../replica/replica.ts';
 import type { ReplicaRunner } from '../replica/runner.ts';
-import type { Replica } from '../replica.ts';
+import type { StateObserver } from '../replica/state-observer.ts';
 import type { SnapshotInstaller } from '../snapshot/installer.ts';
-import type { Witness } from '../witness.ts';
+import type { Applier } from './applier.ts';
+import type { AppendWork, Committer } from './committer.ts';
+import { makeLogWrite } from './log-write.ts';
 import type { TurnScheduler } from './scheduler.ts';
 
 interface Dependencies {
   readonly scheduler: TurnScheduler;
   readonly runner: ReplicaRunner;
-  readonly inbound: Arrivals;
-  readonly outbound: Departures;
+  readonly inbound: InboundMessages;
+  readonly outbound: OutboundMessages;
   readonly leadership: LeadershipTracker;
-  readonly observer: Witness;
+  readonly observer: StateObserver;
   readonly committer: Committer;
   readonly applier: Applier;
   readonly installer: SnapshotInstaller;
   readonly logStore: LogStore;
-  readonly rare: RareBranches;
+  readonly rare: Failpoints;
 }
 
 /** Takes each Ready from the Raft cores and routes its messages to the log, the applier or the network. */
@@ -81,7 +81,7 @@ export class ReadyProcessor {
       for (const message of ready.messages) this.#route(replica, message);
       leadership.update(replica);
     }
-    observer.look(raft, replica.seen);
+    observer.observe(raft, replica.seen);
   }
 
   #route(replica: Replica, message: Message): void {

@@ -1,5 +1,5 @@
 import type { Timers } from '@flotilla/ports';
-import type { Replica } from '../replica.ts';
+import type { Replica } from '../replica/replica.ts';
 import type { Turn } from './turn.ts';
 
 /** Decides when the next turn runs, and tracks the replicas that it has to process. */

@@ -1,28 +1,28 @@
 import type { StoreId } from '@flotilla/base';
-import type { PeerIdentity, RareBranches, TimerId, Timers } from '@flotilla/ports';
-import type { Applier } from '../applier.ts';
+import type { Failpoints, PeerIdentity, TimerId, Timers } from '@flotilla/ports';
 import type { DiskMonitor } from '../disk/monitor.ts';
 import type { LeaderPlacement } from '../leadership/placement.ts';
-import type { Quiescence } from '../quiescence.ts';
-import type { ReadDesk } from '../read-desk.ts';
+import type { ReadScheduler } from '../read/read-scheduler.ts';
+import type { ReplicaRegistry } from '../replica/registry.ts';
+import type { Replica } from '../replica/replica.ts';
 import type { ReplicaRunner } from '../replica/runner.ts';
-import type { Replica } from '../replica.ts';
+import type { Quiescence } from '../replication/quiescence.ts';
 import type { GroupWaker } from '../replication/waker.ts';
-import type { ReplicaShelf } from '../shelf.ts';
-import type { SnapshotReceiver } from '../snapshot-receiver.ts';
-import type { SnapshotSender } from '../snapshot-sender.ts';
-import type { StallGuard } from '../stall-guard.ts';
+import type { SnapshotReceiver } from '../snapshot/receiver.ts';
+import type { SnapshotSender } from '../snapshot/sender.ts';
 import type { HostTuning } from '../tuning.ts';
+import type { Applier } from './applier.ts';
 import type { TurnScheduler } from './scheduler.ts';
+import type { StallGuard } from './stall-guard.ts';
 
 interface Dependencies {
   readonly scheduler: TurnScheduler;
   readonly runner: ReplicaRunner;
-  readonly registry: ReplicaShelf;
+  readonly registry: ReplicaRegistry;
   readonly stalls: StallGuard;
   readonly quiescence: Quiescence;
   readonly waker: GroupWaker;
-  readonly reads: ReadDesk;
+  readonly reads: ReadScheduler;
   readonly applier: Applier;
   readonly sender: SnapshotSender;
   readonly receiver: SnapshotReceiver;
@@ -32,7 +32,7 @@ interface Dependencies {
   readonly timers: Timers;
   readonly tuning: HostTuning;
   readonly now: () => number;
-  readonly rare: RareBranches;
+  readonly rare: Failpoints;
   readonly fatal: (reason: string) => void;
 }
 

@@ -1,15 +1,15 @@
-import type { RareBranches } from '@flotilla/ports';
-import type { AppendPacer } from '../append-pacer.ts';
-import type { Applier } from '../applier.ts';
-import type { Committer } from '../committer.ts';
+import type { Failpoints } from '@flotilla/ports';
 import type { HostOptions } from '../host-ports.ts';
-import type { Mail } from '../mail.ts';
-import type { Outbox } from '../outbox.ts';
-import type { ReadDesk } from '../read-desk.ts';
-import type { SnapshotSender } from '../snapshot-sender.ts';
-import type { StallGuard } from '../stall-guard.ts';
+import type { FrameDispatcher } from '../messaging/frame-dispatcher.ts';
+import type { Outbox } from '../messaging/outbox.ts';
+import type { ReadScheduler } from '../read/read-scheduler.ts';
+import type { AppendPacer } from '../replication/append-pacer.ts';
+import type { SnapshotSender } from '../snapshot/sender.ts';
+import type { Applier } from './applier.ts';
+import type { Committer } from './committer.ts';
 import type { ReadyProcessor } from './ready-processor.ts';
 import type { TurnScheduler } from './scheduler.ts';
+import type { StallGuard } from './stall-guard.ts';
 
 /** Passes in one turn before it yields to the event loop. */
 const PASSES_MAX = 8;
@@ -19,16 +19,16 @@ const APPLY_MS_MAX = 5;
 interface Dependencies {
   readonly scheduler: TurnScheduler;
   readonly stalls: StallGuard;
-  readonly dispatcher: Mail;
+  readonly dispatcher: FrameDispatcher;
   readonly ready: ReadyProcessor;
   readonly outbox: Outbox;
   readonly pacer: AppendPacer;
   readonly committer: Committer;
   readonly applier: Applier;
-  readonly reads: ReadDesk;
+  readonly reads: ReadScheduler;
   readonly sender: SnapshotSender;
   readonly onTurnEnd: HostOptions['onTurnEnd'];
-  readonly rare: RareBranches;
+  readonly rare: Failpoints;
 }
 
 /**
@@ -46,7 +46,7 @@ export class Turn {
   run(): void {
     const { scheduler, stalls, dispatcher, outbox, pacer, sender, onTurnEnd } = this.#deps;
     stalls.observe();
-    dispatcher.open();
+    dispatcher.dispatch();
     this.#runPasses();
     if (!scheduler.isStopped) this.#serveReads();
     // Any step may hit a fatal error, after which no frame or reply may be sent.
@@ -85,7 +85,7 @@ export class Turn {
 
   #serveReads(): void {
     const { scheduler, reads, ready } = this.#deps;
-    for (const replica of reads.answer()) scheduler.markDirty(replica);
+    for (const replica of reads.serve()) scheduler.markDirty(replica);
     if (scheduler.hasDirty) ready.process();
   }
 }

@@ -1,22 +1,22 @@
 import type { StoreId } from '@flotilla/base';
 import type { Lane, PeerIdentity, PeerLinks } from '@flotilla/ports';
 import { FrameKind } from '@flotilla/wire';
-import type { AppendPacer } from '../append-pacer.ts';
 import type { DiskMonitor } from '../disk/monitor.ts';
-import type { Failover } from '../failover.ts';
 import type { HostOptions } from '../host-ports.ts';
+import type { Failover } from '../leadership/failover.ts';
 import type { LeaderPlacement } from '../leadership/placement.ts';
 import type { TurnScheduler } from '../loop/scheduler.ts';
-import type { Mail } from '../mail.ts';
-import type { Outbox } from '../outbox.ts';
-import type { ReplicaShelf } from '../shelf.ts';
-import type { SnapshotReceiver } from '../snapshot-receiver.ts';
-import type { SnapshotSender } from '../snapshot-sender.ts';
+import type { ReplicaRegistry } from '../replica/registry.ts';
+import type { AppendPacer } from '../replication/append-pacer.ts';
+import type { SnapshotReceiver } from '../snapshot/receiver.ts';
+import type { SnapshotSender } from '../snapshot/sender.ts';
+import type { FrameDispatcher } from './frame-dispatcher.ts';
+import type { Outbox } from './outbox.ts';
 
 interface Dependencies {
   readonly scheduler: TurnScheduler;
-  readonly registry: ReplicaShelf;
-  readonly dispatcher: Mail;
+  readonly registry: ReplicaRegistry;
+  readonly dispatcher: FrameDispatcher;
   readonly outbox: Outbox;
   readonly pacer: AppendPacer;
   readonly sender: SnapshotSender;
@@ -60,7 +60,7 @@ export class PeerEvents {
     // Conditions bypass the inbox, so that they cannot outlive the connection that reported them.
     if (disks.onFrame(storeId, kind)) return;
     if (kind === FrameKind.draining) placement.peerStopping(storeId);
-    else if (dispatcher.take({ storeId, lane, kind, body })) scheduler.requestTurn();
+    else if (dispatcher.enqueue({ storeId, lane, kind, body })) scheduler.requestTurn();
   }
 
   #onDown(storeId: StoreId): void {

@@ -1,4 +1,4 @@
-import type { Replica } from '../replica.ts';
+import type { Replica } from '../replica/replica.ts';
 
 /** Bounds the age of a replica's applied state, using only the local clock. */
 export class Staleness {

@@ -1,5 +1,5 @@
-import type { Replica } from '../replica.ts';
-import type { SnapshotBackoffs } from '../snapshot-sender.ts';
+import type { SnapshotBackoffs } from '../snapshot/sender.ts';
+import type { Replica } from './replica.ts';
 
 /** Released members of `Replica` that now live in its subsystem state. They exist only for external callers. */
 export abstract class DeprecatedReplicaMembers {

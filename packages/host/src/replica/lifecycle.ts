@@ -1,30 +1,30 @@
 import type { GroupName, RaftId } from '@flotilla/base';
-import type { RareBranches } from '@flotilla/ports';
+import type { Failpoints } from '@flotilla/ports';
 import type { ReplicaPlace } from '@flotilla/wire';
-import type { Applier } from '../applier.ts';
-import type { Failover } from '../failover.ts';
-import { isNewerFormat } from '../faults.ts';
+import type { Failover } from '../leadership/failover.ts';
 import type { LeadershipTracker } from '../leadership/tracker.ts';
+import type { Applier } from '../loop/applier.ts';
 import type { TurnScheduler } from '../loop/scheduler.ts';
-import type { ReadDesk } from '../read-desk.ts';
-import type { Replica } from '../replica.ts';
+import type { ReadScheduler } from '../read/read-scheduler.ts';
 import type { GroupWaker } from '../replication/waker.ts';
-import type { ReplicaShelf } from '../shelf.ts';
-import type { SnapshotReceiver } from '../snapshot-receiver.ts';
+import type { SnapshotReceiver } from '../snapshot/receiver.ts';
 import type { HostTuning } from '../tuning.ts';
+import { isNewerFormat } from './faults.ts';
+import type { ReplicaRegistry } from './registry.ts';
+import type { Replica } from './replica.ts';
 
 interface Dependencies {
   readonly scheduler: TurnScheduler;
-  readonly registry: ReplicaShelf;
+  readonly registry: ReplicaRegistry;
   readonly failover: Failover;
   readonly leadership: LeadershipTracker;
   readonly waker: GroupWaker;
-  readonly reads: ReadDesk;
+  readonly reads: ReadScheduler;
   readonly applier: Applier;
   readonly receiver: SnapshotReceiver;
   readonly tuning: HostTuning;
   readonly now: () => number;
-  readonly rare: RareBranches;
+  readonly rare: Failpoints;
 }
 
 /** Brings replicas into the host loop, and takes them out when they are removed or fail. */
@@ -54,7 +54,7 @@ export class ReplicaLifecycle {
     registry.create(group, raftId, initialMembers, (replica, refused) => {
       if (scheduler.isStopped) return;
       if (replica !== undefined) {
-        if (replica.raft.promotable) failover.founded(replica);
+        if (replica.raft.promotable) failover.created(replica);
         scheduler.schedule(replica);
       }
       done(refused);
@@ -66,7 +66,7 @@ export class ReplicaLifecycle {
     if (scheduler.isStopped) return;
     const replica = registry.find(group);
     if (replica !== undefined) this.#detach(replica);
-    registry.bury(group, lastRaftId, (refused) => {
+    registry.remove(group, lastRaftId, (refused) => {
       if (!scheduler.isStopped) done(refused);
     });
   }

@@ -1,7 +1,7 @@
 import { Fifo } from '@flotilla/base';
-import type { RareBranches } from '@flotilla/ports';
+import type { Failpoints } from '@flotilla/ports';
 import type { RaftNode } from '@flotilla/raft';
-import type { Proposal, Refusal } from '../machine.ts';
+import type { Proposal, Refusal } from './state-machine.ts';
 
 /** A proposal that is in the log and waits to be applied. */
 interface Pending {
@@ -14,7 +14,7 @@ interface Pending {
 const shortageOf = { overloaded: 'group-uncommitted', transferring: 'leader-transfer' } as const;
 
 interface Dependencies {
-  readonly rare: RareBranches;
+  readonly rare: Failpoints;
   readonly gid: number;
   readonly raft: RaftNode;
   /** Bytes proposed but not applied, shared by all groups of the store. */

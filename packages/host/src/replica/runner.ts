@@ -1,9 +1,9 @@
 import type { Message } from '@flotilla/base';
 import { RaftStateError } from '@flotilla/raft';
-import { isReplicaFault } from '../faults.ts';
 import type { HostOptions } from '../host-ports.ts';
 import type { TurnScheduler } from '../loop/scheduler.ts';
-import type { Replica } from '../replica.ts';
+import { isReplicaFault } from './faults.ts';
+import type { Replica } from './replica.ts';
 
 interface Dependencies {
   readonly scheduler: TurnScheduler;

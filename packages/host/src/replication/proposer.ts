@@ -1,22 +1,22 @@
-import type { RareBranches } from '@flotilla/ports';
-import { refusalOf } from '../admission.ts';
-import type { Applier } from '../applier.ts';
-import type { DiskRoom } from '../disk-room.ts';
+import type { Failpoints } from '@flotilla/ports';
+import type { FreeSpace } from '../disk/free-space.ts';
+import type { Applier } from '../loop/applier.ts';
 import type { TurnScheduler } from '../loop/scheduler.ts';
-import type { Proposal } from '../machine.ts';
-import type { Replica } from '../replica.ts';
-import type { ReplicaShelf } from '../shelf.ts';
+import type { ReplicaRegistry } from '../replica/registry.ts';
+import type { Replica } from '../replica/replica.ts';
+import type { Proposal } from '../replica/state-machine.ts';
 import type { HostTuning } from '../tuning.ts';
 import type { GroupWaker } from './waker.ts';
+import { checkAdmission } from './write-throttle.ts';
 
 interface Dependencies {
   readonly scheduler: TurnScheduler;
-  readonly registry: ReplicaShelf;
+  readonly registry: ReplicaRegistry;
   readonly applier: Applier;
-  readonly space: DiskRoom;
+  readonly space: FreeSpace;
   readonly waker: GroupWaker;
   readonly tuning: HostTuning;
-  readonly rare: RareBranches;
+  readonly rare: Failpoints;
 }
 
 /** Admits proposals to the queue of their replica, or rejects them under backpressure. */
@@ -29,7 +29,7 @@ export class Proposer {
 
   propose(replica: Replica, proposal: Proposal): void {
     const { scheduler, registry, applier, space, waker, tuning, rare } = this.#deps;
-    const refusal = refusalOf(replica, proposal, {
+    const refusal = checkAdmission(replica, proposal, {
       room: space,
       budgetBytes: registry.budget.bytes,
       isApplyBehind: applier.isBehind(replica),

@@ -1,18 +1,18 @@
 import { MessageKind } from '@flotilla/base';
-import { plainMessage } from '../beats.ts';
-import type { Departures } from '../departures.ts';
 import type { TurnScheduler } from '../loop/scheduler.ts';
-import type { Quiescence } from '../quiescence.ts';
-import type { Replica } from '../replica.ts';
-import type { ReplicaShelf } from '../shelf.ts';
+import type { OutboundMessages } from '../messaging/outbound.ts';
+import type { ReplicaRegistry } from '../replica/registry.ts';
+import type { Replica } from '../replica/replica.ts';
+import { plainMessage } from './heartbeats.ts';
+import type { Quiescence } from './quiescence.ts';
 
 const CHECK_INTERVAL_MS = 500;
 
 interface Dependencies {
   readonly scheduler: TurnScheduler;
-  readonly registry: ReplicaShelf;
+  readonly registry: ReplicaRegistry;
   readonly quiescence: Quiescence;
-  readonly outbound: Departures;
+  readonly outbound: OutboundMessages;
 }
 
 /** Wakes quiesced groups, which cannot detect a failed leader through missing heartbeats. */
@@ -49,7 +49,7 @@ export class GroupWaker {
   tick(now: number): void {
     if (now < this.#nextCheckAt) return;
     this.#nextCheckAt = now + CHECK_INTERVAL_MS;
-    const unresponsive = this.#deps.quiescence.doubtful();
+    const unresponsive = this.#deps.quiescence.unresponsiveStores();
     if (unresponsive.size === 0) return;
     for (const replica of this.#deps.registry.all()) {
       const leader = replica.quiet.isQuiesced ? replica.leaderStore() : undefined;

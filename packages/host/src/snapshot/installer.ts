@@ -1,13 +1,13 @@
 import { CorruptionError, type Message } from '@flotilla/base';
 import type { LogSink, StateStore } from '@flotilla/ports';
-import type { Arrivals } from '../arrivals.ts';
-import { decodeMeta, metaKey } from '../layout.ts';
-import type { Replica } from '../replica.ts';
-import { releaseGeneration, type SnapshotReceiver } from '../snapshot-receiver.ts';
-import type { SnapshotSender } from '../snapshot-sender.ts';
+import type { InboundMessages } from '../messaging/inbound.ts';
+import { decodeMeta, metaKey } from '../replica/layout.ts';
+import type { Replica } from '../replica/replica.ts';
+import { releaseGeneration, type SnapshotReceiver } from './receiver.ts';
+import type { SnapshotSender } from './sender.ts';
 
 interface Dependencies {
-  readonly inbound: Arrivals;
+  readonly inbound: InboundMessages;
   readonly sender: SnapshotSender;
   readonly receiver: SnapshotReceiver;
   readonly stateStore: StateStore;

@@ -1,13 +1,13 @@
 import { CorruptionError, prefixEnd, Scratch } from '@flotilla/base';
 import type { Hasher, StateCheck, StateView } from '@flotilla/ports';
-import { changeWeight } from '../change-index.ts';
-import { DigestSum } from '../digest.ts';
-import { getU32 } from '../fields.ts';
-import { expiryKey, GROUP_SHARD, GroupKind, headEnd, KeySpace, Kind } from '../keys.ts';
-import { isSoundRecord, recordExpiresAt } from '../record-table.ts';
-import { isSoundRow } from '../session-row.ts';
-import { Shard } from '../shard.ts';
-import { readShard } from '../shard-record.ts';
+import { changeWeight } from '../moves/change-index.ts';
+import { DigestSum } from '../records/digest.ts';
+import { getU32 } from '../records/fields.ts';
+import { expiryKey, GROUP_SHARD, GroupKind, KeySpace, Kind, kindPrefixEnd } from '../records/keys.ts';
+import { isValidRecord, recordExpiresAt } from '../records/record-table.ts';
+import { isValidRow } from '../sessions/session-row.ts';
+import { Shard } from '../shards/shard.ts';
+import { readShard } from '../shards/shard-record.ts';
 
 const HASH_BYTES = 8;
 const itemScratch = new Scratch();
@@ -40,7 +40,7 @@ export class ShardCheck implements StateCheck {
     const keys = new KeySpace(prefix);
     const head = keys.head(GROUP_SHARD, 0, GroupKind.shard);
     let check: ShardCheck | undefined;
-    view.scan(new Shard(from, keys).key, headEnd(head), (key, value) => {
+    view.scan(new Shard(from, keys).key, kindPrefixEnd(head), (key, value) => {
       const shard = new Shard((key[head.length] as number) * 256 + (key[head.length + 1] as number), keys);
       readShard(value, shard);
       check = new ShardCheck(shard, keys, hasher);
@@ -70,7 +70,7 @@ export class ShardCheck implements StateCheck {
         this.#visitRecord(name, value);
         return;
       case Kind.row:
-        this.#require(isSoundRow(value), 'a session row is malformed');
+        this.#require(isValidRow(value), 'a session row is malformed');
         this.#require(this.#addItem(this.#rows, name, value), 'a session row does not match its hash');
         this.#rowCount++;
         return;
@@ -102,7 +102,7 @@ export class ShardCheck implements StateCheck {
   }
 
   #visitRecord(name: Uint8Array, value: Uint8Array): void {
-    this.#require(isSoundRecord(value), 'a record is malformed');
+    this.#require(isValidRecord(value), 'a record is malformed');
     this.#require(this.#addItem(this.#records, name, value), 'a record does not match its hash');
     this.#recordCount++;
     const expiresAt = recordExpiresAt(value);

@@ -1,8 +1,8 @@
 import { concatBytes, hexEncode, Reader, Xxh64 } from '@flotilla/base';
 import { type Delta, ItemKind, openDelta, openPage, type Page } from '@flotilla/wire';
-import { DigestSum } from '../digest.ts';
-import { getOrdered, getU32, getU53 } from '../fields.ts';
-import { Kind } from '../keys.ts';
+import { DigestSum } from '../records/digest.ts';
+import { getOrdered, getU32, getU53 } from '../records/fields.ts';
+import { Kind } from '../records/keys.ts';
 import type { Rig } from './rig.ts';
 
 /** Inspects a rig's state by reading its store directly. */

@@ -9,16 +9,16 @@ export class MemoryStore implements StateStore {
   #keys: Uint8Array[] = [];
   #values: Uint8Array[] = [];
   #lent: Uint8Array | undefined;
-  readonly #isKind: boolean;
+  readonly #isZeroCopy: boolean;
   #visiting = false;
 
   /** Pass true to return stored buffers without copying, for benchmarks. */
-  constructor(isKind = false) {
-    this.#isKind = isKind;
+  constructor(isZeroCopy = false) {
+    this.#isZeroCopy = isZeroCopy;
   }
 
   #lend(bytes: Uint8Array): Uint8Array {
-    if (this.#isKind) return bytes;
+    if (this.#isZeroCopy) return bytes;
     this.#lent = bytes.slice();
     return this.#lent;
   }
@@ -30,7 +30,7 @@ export class MemoryStore implements StateStore {
   }
 
   /** Returns the index of the first key at or above `key`. */
-  #at(key: Uint8Array): number {
+  #lowerBound(key: Uint8Array): number {
     let low = 0;
     let high = this.#keys.length;
     while (low < high) {
@@ -48,7 +48,7 @@ export class MemoryStore implements StateStore {
 
   get(key: Uint8Array): Uint8Array | undefined {
     this.#enter();
-    const at = this.#at(key);
+    const at = this.#lowerBound(key);
     return this.#has(at, key) ? this.#lend(this.#values[at] as Uint8Array) : undefined;
   }
 
@@ -59,18 +59,18 @@ export class MemoryStore implements StateStore {
     options?: { readonly reverse?: boolean },
   ): void {
     this.#enter();
-    const begin = this.#at(from);
-    const end = to === undefined ? this.#keys.length : this.#at(to);
+    const begin = this.#lowerBound(from);
+    const end = to === undefined ? this.#keys.length : this.#lowerBound(to);
     const step = options?.reverse ? -1 : 1;
     this.#visiting = true;
     try {
       for (let at = options?.reverse ? end - 1 : begin; at >= begin && at < end; at += step) {
         const key = (this.#keys[at] as Uint8Array).slice();
         const value = (this.#values[at] as Uint8Array).slice();
-        const goesOn = visit(key, value);
+        const shouldContinue = visit(key, value);
         key.fill(0xee);
         value.fill(0xee);
-        if (!goesOn) break;
+        if (!shouldContinue) break;
       }
     } finally {
       this.#visiting = false;
@@ -80,7 +80,7 @@ export class MemoryStore implements StateStore {
   put(key: Uint8Array, value: Uint8Array): void {
     this.#enter();
     assert(key.length <= 1900, () => `a key of ${key.length} bytes`);
-    const at = this.#at(key);
+    const at = this.#lowerBound(key);
     if (this.#has(at, key)) {
       this.#values[at] = value.slice();
     } else {
@@ -91,7 +91,7 @@ export class MemoryStore implements StateStore {
 
   delete(key: Uint8Array): void {
     this.#enter();
-    const at = this.#at(key);
+    const at = this.#lowerBound(key);
     if (!this.#has(at, key)) return;
     this.#keys.splice(at, 1);
     this.#values.splice(at, 1);
@@ -99,8 +99,8 @@ export class MemoryStore implements StateStore {
 
   deleteRange(from: Uint8Array, to: Uint8Array): void {
     this.#enter();
-    const begin = this.#at(from);
-    const count = this.#at(to) - begin;
+    const begin = this.#lowerBound(from);
+    const count = this.#lowerBound(to) - begin;
     this.#keys.splice(begin, count);
     this.#values.splice(begin, count);
   }
@@ -134,13 +134,13 @@ export class MemoryStore implements StateStore {
 }
 
 /** Simulates tombstones that are never compacted, and counts how many of them scans pass over. */
-export class LateStore extends MemoryStore {
-  walkedOver = 0;
-  readonly #gone: Uint8Array[] = [];
+export class TombstoneCountingStore extends MemoryStore {
+  tombstonesScanned = 0;
+  readonly #tombstones: Uint8Array[] = [];
 
   override delete(key: Uint8Array): void {
     super.delete(key);
-    this.#gone.push(key);
+    this.#tombstones.push(key);
   }
 
   override scan(
@@ -151,18 +151,18 @@ export class LateStore extends MemoryStore {
     let end = to;
     super.scan(from, to, (key, value) => {
       const at = key.slice();
-      const goesOn = visit(key, value);
-      if (!goesOn) end = at;
-      return goesOn;
+      const shouldContinue = visit(key, value);
+      if (!shouldContinue) end = at;
+      return shouldContinue;
     });
-    for (const key of this.#gone) {
-      if (compareBytes(from, key) <= 0 && compareBytes(key, end) < 0) this.walkedOver++;
+    for (const key of this.#tombstones) {
+      if (compareBytes(from, key) <= 0 && compareBytes(key, end) < 0) this.tombstonesScanned++;
     }
   }
 }
 
 /** Fails every get with a checksum error. */
-export class RottenStore extends MemoryStore {
+export class CorruptStore extends MemoryStore {
   override get(key: Uint8Array): Uint8Array | undefined {
     throw new CorruptionError(`checksum mismatch for a key of ${key.length} bytes`);
   }

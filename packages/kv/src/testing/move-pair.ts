@@ -1,6 +1,6 @@
 import { assert } from '@flotilla/base';
 import { type MoveEntry, MoveStep, Status } from '@flotilla/wire';
-import { ShardState } from '../shard.ts';
+import { ShardState } from '../shards/shard.ts';
 import { latin1, MoveReference, type PlainOutcome, type PlainStep, plainOutcome } from './move-reference.ts';
 import { deltaBytes, digestOf, pageBytes, sumOf } from './plain-items.ts';
 import { Rig } from './rig.ts';
@@ -17,9 +17,9 @@ export class MovePair {
   #keys = 0;
 
   constructor() {
-    const isMuchOpen = (after: number): boolean =>
+    const exceedsFreezeLimit = (after: number): boolean =>
       this.#big.filter((revision) => revision > after).length > 1;
-    this.reference = new MoveReference(sumOf, isMuchOpen);
+    this.reference = new MoveReference(sumOf, exceedsFreezeLimit);
   }
 
   step(step: PlainStep): { readonly actual: PlainOutcome; readonly expected: PlainOutcome } {
@@ -64,9 +64,9 @@ export class MovePair {
       sums: reference.state === 'importing' ? sumOf(reference.items) : undefined,
     };
     if (status === undefined) {
-      const blank = { state: ShardState.absent, fence: 0, hintGid: 0, hintEpoch: 0 };
+      const initial = { state: ShardState.absent, fence: 0, hintGid: 0, hintEpoch: 0 };
       const rest = { moveId: 0, epoch: 0, revision: 0, timeFloor: 0 };
-      const actual = { ...blank, ...rest, exported: undefined, staged: undefined, sums: undefined };
+      const actual = { ...initial, ...rest, exported: undefined, staged: undefined, sums: undefined };
       return { actual, expected };
     }
     const { openExport, staging } = status;

@@ -13,21 +13,21 @@ export interface PlainItem {
   readonly body: string | undefined;
 }
 
-export interface PlainPiece {
+export interface PlainChunk {
   readonly moveId: number;
   readonly shard: number;
-  readonly isDamaged: boolean;
+  readonly isCorrupt: boolean;
   readonly items: readonly PlainItem[];
 }
 
-export interface PlainPage extends PlainPiece {
+export interface PlainPage extends PlainChunk {
   readonly cursor: string;
   readonly view: number;
   readonly next: string;
   readonly isLast: boolean;
 }
 
-export interface PlainDelta extends PlainPiece {
+export interface PlainDelta extends PlainChunk {
   readonly from: number;
   readonly to: number;
 }
@@ -84,14 +84,14 @@ export class MoveReference {
   items: Map<string, PlainItem> = new Map();
   readonly #sum: (items: ReadonlyMap<string, PlainItem>) => PlainDigests;
   /** Whether the changes after a revision exceed the freeze limit. */
-  readonly #isMuchOpen: (after: number) => boolean;
+  readonly #exceedsFreezeLimit: (after: number) => boolean;
 
   constructor(
     sum: (items: ReadonlyMap<string, PlainItem>) => PlainDigests,
-    isMuchOpen: (after: number) => boolean,
+    exceedsFreezeLimit: (after: number) => boolean,
   ) {
     this.#sum = sum;
-    this.#isMuchOpen = isMuchOpen;
+    this.#exceedsFreezeLimit = exceedsFreezeLimit;
   }
 
   /** `now` is the entry's timestamp. */
@@ -121,7 +121,7 @@ export class MoveReference {
         if (isFrozenBy) return this.#frozen();
         if (!isExporting || m <= this.fence || step.epoch !== this.epoch + 1) return closed;
         const isInside = r0 <= step.pos && step.pos <= this.revision;
-        if (!isInside || this.#isMuchOpen(step.pos)) return { answer: MoveAnswer.notYet, r0 };
+        if (!isInside || this.#exceedsFreezeLimit(step.pos)) return { answer: MoveAnswer.notYet, r0 };
         this.state = 'frozen';
         this.moveId = m;
         this.fence = m;
@@ -165,26 +165,26 @@ export class MoveReference {
           this.epoch = step.epoch;
           this.staged = { cursor: '', isComplete: false, pos: step.base };
         }
-        return this.#standing(m);
+        return this.#importProgress(m);
       }
 
       case MoveStep.importChunk: {
         const { page } = step;
         const { staged } = this;
-        if (!isImportingBy || staged === undefined || !isOwn(page, m)) return this.#standing(m);
-        if (staged.isComplete || page.cursor !== staged.cursor) return this.#standing(m);
-        if (page.view < staged.pos) return this.#standing(m);
+        if (!isImportingBy || staged === undefined || !isOwn(page, m)) return this.#importProgress(m);
+        if (staged.isComplete || page.cursor !== staged.cursor) return this.#importProgress(m);
+        if (page.view < staged.pos) return this.#importProgress(m);
         for (const item of page.items) this.items.set(item.name, item);
         staged.cursor = page.isLast ? END : page.next;
         staged.isComplete = page.isLast;
-        return this.#standing(m);
+        return this.#importProgress(m);
       }
 
       case MoveStep.importDelta: {
         const { delta } = step;
         const { staged } = this;
-        if (!isImportingBy || staged === undefined || !isOwn(delta, m)) return this.#standing(m);
-        if (delta.from > staged.pos || delta.to <= staged.pos) return this.#standing(m);
+        if (!isImportingBy || staged === undefined || !isOwn(delta, m)) return this.#importProgress(m);
+        if (delta.from > staged.pos || delta.to <= staged.pos) return this.#importProgress(m);
         for (const item of delta.items) {
           if (item.name >= staged.cursor) continue;
           if ((this.items.get(item.name)?.revision ?? 0) >= item.revision) continue;
@@ -192,7 +192,7 @@ export class MoveReference {
           else this.items.set(item.name, item);
         }
         staged.pos = delta.to;
-        return this.#standing(m);
+        return this.#importProgress(m);
       }
 
       case MoveStep.activate: {
@@ -229,7 +229,7 @@ export class MoveReference {
     return { answer: MoveAnswer.frozen, r0, revision: this.revision, time: this.timeFloor };
   }
 
-  #standing(m: number): PlainOutcome {
+  #importProgress(m: number): PlainOutcome {
     if (this.state === 'importing' && this.moveId === m) return { answer: MoveAnswer.staged, ...this.staged };
     const isServing = this.state === 'serving' && this.moveId === m;
     return { answer: isServing ? MoveAnswer.active : MoveAnswer.stale };
@@ -253,8 +253,8 @@ export class MoveReference {
   }
 }
 
-function isOwn(piece: PlainPiece, moveId: number): boolean {
-  return !piece.isDamaged && piece.moveId === moveId && piece.shard === 0;
+function isOwn(chunk: PlainChunk, moveId: number): boolean {
+  return !chunk.isCorrupt && chunk.moveId === moveId && chunk.shard === 0;
 }
 
 /** Reduces a group's outcome to the fields that the model predicts. */

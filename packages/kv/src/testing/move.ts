@@ -1,16 +1,16 @@
 import { assert } from '@flotilla/base';
 import {
-  AskKind,
-  type FrozenFacts,
+  CopyRequestKind,
+  type FrozenState,
   limits,
   MoveAnswer,
   type MoveOutcome,
   type MoveReply,
+  MoveReplyStatus,
   MoveStep,
-  Verdict,
 } from '@flotilla/wire';
 import type { DataGroup } from '../data-group.ts';
-import type { ShardStatus, StagingStatus } from '../shard-status.ts';
+import type { ShardStatus, StagingStatus } from '../shards/shard-status.ts';
 import type { Rig } from './rig.ts';
 
 type Reply<V extends MoveReply['verdict']> = Extract<MoveReply, { readonly verdict: V }>;
@@ -35,7 +35,7 @@ export class Move {
   readonly moveId: number;
   readonly number: number;
   readonly epoch: number;
-  facts: FrozenFacts | undefined;
+  facts: FrozenState | undefined;
 
   constructor(source: Rig, target: Rig, options: MoveOptions = {}) {
     this.source = source;
@@ -50,17 +50,17 @@ export class Move {
   }
 
   /** The shard's status in the source group. */
-  get given(): ShardStatus {
+  get sourceShard(): ShardStatus {
     return statusOf(this.source, this.number);
   }
 
   /** The shard's status in the target group. */
-  get taken(): ShardStatus {
+  get targetShard(): ShardStatus {
     return statusOf(this.target, this.number);
   }
 
   get staging(): StagingStatus {
-    const { staging } = this.taken;
+    const { staging } = this.targetShard;
     assert(staging !== undefined, 'nothing is staged');
     return staging;
   }
@@ -80,40 +80,46 @@ export class Move {
 
   begin(): void {
     this.beginExport();
-    this.beginImport(this.given.openExport?.r0 ?? 0);
+    this.beginImport(this.sourceShard.openExport?.r0 ?? 0);
   }
 
   page(
     cursor: Uint8Array = this.staging.cursor,
     minView = 0,
     replica: DataGroup = this.source.group,
-  ): Reply<typeof Verdict.page> {
-    const question = { kind: AskKind.page, ...this.#of, cursor, minView, bytesMax: limits.importPieceBytes };
-    return replied(replica.answer(question), Verdict.page);
+  ): Reply<typeof MoveReplyStatus.page> {
+    const request = {
+      kind: CopyRequestKind.page,
+      ...this.#of,
+      cursor,
+      minView,
+      bytesMax: limits.importPieceBytes,
+    };
+    return expectReply(replica.answer(request), MoveReplyStatus.page);
   }
 
   changes(
     from: number = this.staging.pos,
     replica: DataGroup = this.source.group,
-  ): Reply<typeof Verdict.changes> {
-    return replied(
-      replica.answer({ kind: AskKind.changes, ...this.#of, from, bytesMax: limits.importPieceBytes }),
-      Verdict.changes,
+  ): Reply<typeof MoveReplyStatus.changes> {
+    return expectReply(
+      replica.answer({ kind: CopyRequestKind.changes, ...this.#of, from, bytesMax: limits.importPieceBytes }),
+      MoveReplyStatus.changes,
     );
   }
 
-  takePage(page: Uint8Array = this.page().page): MoveOutcome {
+  importPage(page: Uint8Array = this.page().page): MoveOutcome {
     return this.target.step({ step: MoveStep.importChunk, ...this.#of, page });
   }
 
-  takeDelta(delta: Uint8Array = this.changes().delta): MoveOutcome {
+  importDelta(delta: Uint8Array = this.changes().delta): MoveOutcome {
     return this.target.step({ step: MoveStep.importDelta, ...this.#of, delta });
   }
 
   /** Imports all remaining pages and returns their count. */
   copy(): number {
     let count = 0;
-    for (; !this.staging.isComplete; count++) this.takePage();
+    for (; !this.staging.isComplete; count++) this.importPage();
     return count;
   }
 
@@ -123,7 +129,7 @@ export class Move {
     for (;;) {
       const { delta } = this.changes();
       if (delta.length === 0) return count;
-      this.takeDelta(delta);
+      this.importDelta(delta);
       count++;
     }
   }
@@ -152,7 +158,7 @@ export class Move {
     return this.target.step({ step: MoveStep.abort, ...this.#of });
   }
 
-  activate(facts: FrozenFacts | undefined = this.facts): MoveOutcome {
+  activate(facts: FrozenState | undefined = this.facts): MoveOutcome {
     assert(facts !== undefined, 'the source is not frozen');
     return this.target.step({ step: MoveStep.activate, ...this.#of, ...facts });
   }
@@ -160,8 +166,8 @@ export class Move {
   /** Catches up, freezes and activates. All pages must have been imported. */
   finish(): MoveOutcome {
     this.catchUp();
-    const outcome = answered(this.freeze(), MoveAnswer.frozen);
-    if (outcome.delta.length > 0) this.takeDelta(outcome.delta);
+    const outcome = expectOutcome(this.freeze(), MoveAnswer.frozen);
+    if (outcome.delta.length > 0) this.importDelta(outcome.delta);
     return this.activate();
   }
 
@@ -178,12 +184,12 @@ function statusOf(rig: Rig, number: number): ShardStatus {
   return status;
 }
 
-export function replied<V extends MoveReply['verdict']>(reply: MoveReply, verdict: V): Reply<V> {
+export function expectReply<V extends MoveReply['verdict']>(reply: MoveReply, verdict: V): Reply<V> {
   assert(reply.verdict === verdict, () => `verdict ${reply.verdict} instead of ${verdict}`);
   return reply as Reply<V>;
 }
 
-export function answered<A extends MoveAnswer>(outcome: MoveOutcome, answer: A): Outcome<A> {
+export function expectOutcome<A extends MoveAnswer>(outcome: MoveOutcome, answer: A): Outcome<A> {
   assert(outcome.answer === answer, () => `answer ${outcome.answer} instead of ${answer}`);
   return outcome as Outcome<A>;
 }

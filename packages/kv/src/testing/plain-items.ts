@@ -81,21 +81,21 @@ export function itemsOf(items: readonly PlainItem[]): Uint8Array {
   return out.finish();
 }
 
-function damaged(bytes: Uint8Array, isDamaged: boolean): Uint8Array {
-  if (isDamaged) bytes[bytes.length >> 1] = (bytes[bytes.length >> 1] as number) ^ 1;
+function corruptIf(bytes: Uint8Array, isCorrupt: boolean): Uint8Array {
+  if (isCorrupt) bytes[bytes.length >> 1] = (bytes[bytes.length >> 1] as number) ^ 1;
   return bytes;
 }
 
 export function pageBytes(page: PlainPage): Uint8Array {
   const { moveId, shard, view, isLast } = page;
   const head = { moveId, shard, cursor: raw(page.cursor), view, next: raw(page.next), isLast };
-  return damaged(sealPage({ ...head, items: itemsOf(page.items) }, new Xxh64()), page.isDamaged);
+  return corruptIf(sealPage({ ...head, items: itemsOf(page.items) }, new Xxh64()), page.isCorrupt);
 }
 
 export function deltaBytes(delta: PlainDelta): Uint8Array {
   const { moveId, shard, from, to } = delta;
-  return damaged(
+  return corruptIf(
     sealDelta({ moveId, shard, from, to, items: itemsOf(delta.items) }, new Xxh64()),
-    delta.isDamaged,
+    delta.isCorrupt,
   );
 }

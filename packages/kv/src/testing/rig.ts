@@ -1,10 +1,10 @@
 import { must, Reader, utf8Encode, Writer, Xxh64 } from '@flotilla/base';
 import {
   beginEntry,
-  blankCommand,
-  blankRead,
   type Command,
   EntryBody,
+  emptyCommand,
+  emptyRead,
   type MoveAnswer,
   type MoveEntry,
   type MoveOutcome,
@@ -18,11 +18,11 @@ import {
   writeBatchHead,
   writeCommand,
 } from '@flotilla/wire';
+import { prepareBatch } from '../commands/prepare.ts';
 import { DataGroup, moveEntry, timeEntry } from '../data-group.ts';
-import { KeySpace } from '../keys.ts';
-import { prepareBatch } from '../prepare.ts';
-import { Shard } from '../shard.ts';
-import { readShard, writeShard } from '../shard-record.ts';
+import { KeySpace } from '../records/keys.ts';
+import { Shard } from '../shards/shard.ts';
+import { readShard, writeShard } from '../shards/shard-record.ts';
 import { MemoryStore } from './memory-store.ts';
 
 /** Test harness for one data group without consensus: entries are applied immediately. */
@@ -64,11 +64,11 @@ export function sessionOf(openedAt: number, tag = 1): Uint8Array {
 }
 
 export function command(part: Partial<Command>): Command {
-  return { ...blankCommand(), epoch: EPOCH, key: bytes('k'), ...part };
+  return { ...emptyCommand(), epoch: EPOCH, key: bytes('k'), ...part };
 }
 
 export function read(part: Partial<Read>): Read {
-  return { ...blankRead(), epoch: EPOCH, ...part };
+  return { ...emptyRead(), epoch: EPOCH, ...part };
 }
 
 /** Encodes a batch as a client sends it, without a timestamp. */

@@ -2,8 +2,8 @@ import type { IncomingMessage } from 'node:http';
 import { VirtualTime } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
 import { parseTokens } from '../config/texts.ts';
-import { Attempts } from './attempts.ts';
-import { Gate } from './gate.ts';
+import { Authenticator } from './authenticator.ts';
+import { FailedAttempts } from './failed-attempts.ts';
 import { TokenList } from './tokens.ts';
 
 const good = 'a-token-of-a-good-length';
@@ -39,7 +39,7 @@ describe('the token file', () => {
 
 describe('failed attempts', () => {
   test('block only their sender, for a minute, after five within a minute', () => {
-    const attempts = new Attempts();
+    const attempts = new FailedAttempts();
     for (let ms = 0; ms < 4; ms++) attempts.failed('a', ms);
     expect(attempts.waitMs('a', 4)).toBe(0);
     attempts.failed('a', 59_999);
@@ -49,14 +49,14 @@ describe('failed attempts', () => {
   });
 
   test('do not block when spread over more than a minute', () => {
-    const attempts = new Attempts();
+    const attempts = new FailedAttempts();
     for (let ms = 0; ms < 4; ms++) attempts.failed('a', ms);
     attempts.failed('a', 60_000);
     expect(attempts.waitMs('a', 60_000)).toBe(0);
   });
 
   test('are tracked for the 4,096 most recent senders', () => {
-    const attempts = new Attempts();
+    const attempts = new FailedAttempts();
     const failed = (sender: string) => {
       for (let count = 0; count < 5; count++) attempts.failed(sender, 0);
     };
@@ -71,30 +71,30 @@ describe('failed attempts', () => {
 describe('authentication', () => {
   const time = new VirtualTime();
   const lines: string[] = [];
-  const makeGate = (tokens?: string) => {
+  const makeAuthenticator = (tokens?: string) => {
     const list = tokens === undefined ? undefined : new TokenList(tokens);
-    return new Gate({
+    return new Authenticator({
       identity: undefined,
       tokens: list && (() => list),
       clock: time,
       log: { log: (_level, event) => lines.push(event) },
     });
   };
-  const ask = (authorization?: string, remoteAddress = '10.0.0.1') =>
+  const request = (authorization?: string, remoteAddress = '10.0.0.1') =>
     ({ headers: { authorization }, socket: { remoteAddress } }) as unknown as IncomingMessage;
   const basic = (pair: string) => `Basic ${Buffer.from(pair).toString('base64')}`;
 
   test('is disabled without TLS or tokens', () => {
-    expect(makeGate().refusal(ask())).toBeUndefined();
+    expect(makeAuthenticator().refusal(request())).toBeUndefined();
   });
 
   test('accepts a bearer token or a Basic auth password', () => {
-    const gate = makeGate(good);
-    expect(gate.refusal(ask(`Bearer ${good}`))).toBeUndefined();
-    expect(gate.refusal(ask(`bearer ${good}`))).toBeUndefined();
-    expect(gate.refusal(ask(basic(`anybody:${good}`)))).toBeUndefined();
+    const authenticator = makeAuthenticator(good);
+    expect(authenticator.refusal(request(`Bearer ${good}`))).toBeUndefined();
+    expect(authenticator.refusal(request(`bearer ${good}`))).toBeUndefined();
+    expect(authenticator.refusal(request(basic(`anybody:${good}`)))).toBeUndefined();
     for (const none of [undefined, '', 'Bearer', 'Digest x', good]) {
-      expect(gate.refusal(ask(none))).toEqual({
+      expect(authenticator.refusal(request(none))).toEqual({
         status: 401,
         text: 'authentication requires a token, or a certificate of this cluster',
       });
@@ -102,20 +102,23 @@ describe('authentication', () => {
   });
 
   test('blocks a sender after five invalid tokens, but always accepts a valid one', () => {
-    const gate = makeGate(good);
-    const statuses = Array.from({ length: 6 }, () => gate.refusal(ask(`Bearer ${next}`))?.status);
+    const authenticator = makeAuthenticator(good);
+    const statuses = Array.from(
+      { length: 6 },
+      () => authenticator.refusal(request(`Bearer ${next}`))?.status,
+    );
     expect(statuses).toEqual([401, 401, 401, 401, 401, 429]);
-    expect(gate.refusal(ask(`Bearer ${next}`))?.text).toMatch(/try again in 60 s$/);
-    expect(gate.refusal(ask(`Bearer ${next}`, '10.0.0.2'))?.status).toBe(401);
-    expect(gate.refusal(ask(`Bearer ${good}`))).toBeUndefined();
+    expect(authenticator.refusal(request(`Bearer ${next}`))?.text).toMatch(/try again in 60 s$/);
+    expect(authenticator.refusal(request(`Bearer ${next}`, '10.0.0.2'))?.status).toBe(401);
+    expect(authenticator.refusal(request(`Bearer ${good}`))).toBeUndefined();
     expect(lines.filter((event) => event === 'token-wrong')).toHaveLength(6);
     time.advance(60_000);
-    expect(gate.refusal(ask(`Bearer ${next}`))?.status).toBe(401);
+    expect(authenticator.refusal(request(`Bearer ${next}`))?.status).toBe(401);
   });
 
   test('does not count a missing token as a failed attempt', () => {
-    const gate = makeGate(good);
-    for (let count = 0; count < 10; count++) gate.refusal(ask());
-    expect(gate.refusal(ask(`Bearer ${good}`))).toBeUndefined();
+    const authenticator = makeAuthenticator(good);
+    for (let count = 0; count < 10; count++) authenticator.refusal(request());
+    expect(authenticator.refusal(request(`Bearer ${good}`))).toBeUndefined();
   });
 });

@@ -54,16 +54,16 @@ export class Secrets {
   /** Polls until the store's timers are stopped. */
   #arm(): void {
     this.#options.timers.set(POLL_MS, () => {
-      this.#look();
+      this.#poll();
       this.#arm();
     });
   }
 
-  #look(): void {
+  #poll(): void {
     const { log } = this.#options;
     for (const files of this.#watched) {
       const { paths } = files;
-      const result = files.look();
+      const result = files.reload();
       if (result === 'changed') log.log('info', 'secrets-reloaded', { paths });
       else if (result !== 'same') log.log('warn', 'secrets-not-reloaded', { paths, why: result.message });
     }
@@ -97,7 +97,7 @@ export class Secrets {
 
 interface Watched {
   readonly paths: readonly string[];
-  look(): 'same' | 'changed' | Error;
+  reload(): 'same' | 'changed' | Error;
 }
 
 /** A value built from several files and rebuilt when any of them changes. */
@@ -111,16 +111,16 @@ class WatchedFiles<T> implements Watched {
     this.paths = paths;
     this.#make = make;
     // Stat before reading, so that the next poll detects a concurrent change.
-    this.#seen = this.#stamp();
+    this.#seen = this.#fingerprint();
     this.value = this.#read();
   }
 
-  look(): 'same' | 'changed' | Error {
+  reload(): 'same' | 'changed' | Error {
     try {
-      const stamp = this.#stamp();
-      if (stamp === this.#seen) return 'same';
+      const fingerprint = this.#fingerprint();
+      if (fingerprint === this.#seen) return 'same';
       this.value = this.#read();
-      this.#seen = stamp;
+      this.#seen = fingerprint;
       return 'changed';
     } catch (error) {
       return error as Error;
@@ -128,23 +128,23 @@ class WatchedFiles<T> implements Watched {
   }
 
   /** Follows symlinks, which Kubernetes uses to swap a secret's files atomically. */
-  #stamp(): string {
-    return this.paths.map((path) => fileWork(path, () => stampOf(path))).join(' ');
+  #fingerprint(): string {
+    return this.paths.map((path) => withPathInError(path, () => fingerprintOf(path))).join(' ');
   }
 
   #read(): T {
-    const texts = this.paths.map((path) => fileWork(path, () => readFileSync(path, 'utf8')));
-    return fileWork(this.paths.join(', '), () => this.#make(texts));
+    const texts = this.paths.map((path) => withPathInError(path, () => readFileSync(path, 'utf8')));
+    return withPathInError(this.paths.join(', '), () => this.#make(texts));
   }
 }
 
-function stampOf(path: string): string {
+function fingerprintOf(path: string): string {
   const { mtimeMs, size, ino } = statSync(path);
   return `${mtimeMs}/${size}/${ino}`;
 }
 
 /** Adds the path to any error. */
-function fileWork<T>(path: string, work: () => T): T {
+function withPathInError<T>(path: string, work: () => T): T {
   try {
     return work();
   } catch (cause) {

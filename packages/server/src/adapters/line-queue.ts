@@ -4,7 +4,7 @@ const RETRY_MS = 50;
 /** A failed store must exit within a second. */
 const FLUSH_WAIT_MS = 500;
 /** The queue is trimmed to this size halfway through a flush. */
-const LAST_WORDS_BYTES = 8 * 1024;
+const FLUSH_TAIL_BYTES = 8 * 1024;
 
 /** A non-blocking write. Returns the bytes written, or throws like `writeSync` if none can be. */
 export type WriteSome = (bytes: Uint8Array) => number;
@@ -23,7 +23,7 @@ export class LineQueue {
   readonly #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
   /** The unwritten part of the current line. */
-  #rest: Uint8Array | undefined;
+  #remainder: Uint8Array | undefined;
   #dropped = 0;
   #retry: NodeJS.Timeout | undefined;
 
@@ -45,7 +45,7 @@ export class LineQueue {
   flush(): void {
     const pause = new Int32Array(new SharedArrayBuffer(4));
     for (let ms = 0; this.#advance() === 'EAGAIN' && ms < FLUSH_WAIT_MS; ms += 10) {
-      if (ms === FLUSH_WAIT_MS / 2) this.#dropBeyond(LAST_WORDS_BYTES);
+      if (ms === FLUSH_WAIT_MS / 2) this.#dropBeyond(FLUSH_TAIL_BYTES);
       Atomics.wait(pause, 0, 0, 10);
     }
   }
@@ -61,11 +61,11 @@ export class LineQueue {
   /** Writes as much as possible. Returns the error code if data remains. */
   #advance(): string | undefined {
     for (;;) {
-      this.#rest ??= this.#takeOldest();
-      if (this.#rest !== undefined) {
+      this.#remainder ??= this.#takeOldest();
+      if (this.#remainder !== undefined) {
         try {
-          const written = this.#writeSome(this.#rest);
-          this.#rest = written < this.#rest.length ? this.#rest.subarray(written) : undefined;
+          const written = this.#writeSome(this.#remainder);
+          this.#remainder = written < this.#remainder.length ? this.#remainder.subarray(written) : undefined;
         } catch (error) {
           this.#retryLater();
           return (error as NodeJS.ErrnoException).code;

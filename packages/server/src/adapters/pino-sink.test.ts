@@ -58,7 +58,7 @@ describe('log lines', () => {
 });
 
 /** A sink whose destination accepts `room` bytes and then fails with `code`. */
-function cloggedSink(code: string) {
+function blockedSink(code: string) {
   const destination = { room: 0, refusals: 0, opensAfter: Number.POSITIVE_INFINITY, text: '' };
   const sink = new PinoSink({
     level: 'error',
@@ -86,7 +86,7 @@ describe('log lines that cannot be written', () => {
   afterEach(() => void vi.useRealTimers());
 
   test.each(['EAGAIN', 'ENOSPC', 'EIO', 'EPIPE'])('after %s are retried, intact and in order', (code) => {
-    const { destination, sink, lines } = cloggedSink(code);
+    const { destination, sink, lines } = blockedSink(code);
     destination.room = 10;
     for (const event of ['first', 'second']) sink.log('error', event, {});
     vi.advanceTimersByTime(1_000);
@@ -96,8 +96,8 @@ describe('log lines that cannot be written', () => {
   });
 
   test.each([0, 1, 5])('queue up to 1 MiB; %i more evict the oldest and are counted', (more) => {
-    const { destination, sink, lines } = cloggedSink('EAGAIN');
-    const sample = cloggedSink('EAGAIN');
+    const { destination, sink, lines } = blockedSink('EAGAIN');
+    const sample = blockedSink('EAGAIN');
     sample.destination.opensAfter = 0;
     sample.sink.log('error', 'line', { text: '' });
     const textOf = (at: number): string => String(at).padEnd(1024 - sample.destination.text.length);
@@ -111,7 +111,7 @@ describe('log lines that cannot be written', () => {
   });
 
   test('are flushed at exit if the reader catches up', () => {
-    const { destination, sink, lines } = cloggedSink('EAGAIN');
+    const { destination, sink, lines } = blockedSink('EAGAIN');
     destination.opensAfter = 3;
     sink.log('error', 'fatal', {});
     sink.flush();
@@ -119,7 +119,7 @@ describe('log lines that cannot be written', () => {
   });
 
   test('are trimmed to the newest at exit if the reader is slow', () => {
-    const { destination, sink, lines } = cloggedSink('EAGAIN');
+    const { destination, sink, lines } = blockedSink('EAGAIN');
     for (let at = 0; at < 100; at++) sink.log('error', 'line', { text: 'x'.repeat(1_000) });
     sink.log('error', 'fatal', {});
     destination.refusals = 0;
@@ -133,7 +133,7 @@ describe('log lines that cannot be written', () => {
     ['EAGAIN', 51],
     ['ENOSPC', 1],
   ])('after %s delay the exit for at most %i attempts', (code, tries) => {
-    const { destination, sink } = cloggedSink(code);
+    const { destination, sink } = blockedSink(code);
     sink.log('error', 'fatal', {});
     destination.refusals = 0;
     sink.flush();

@@ -7,7 +7,7 @@ function load(sources: Partial<ConfigSources>) {
   return loadConfig({ environment: {}, file: undefined, ...sources, flags: { id: 's1', ...sources.flags } });
 }
 
-function mistakeOf(sources: Partial<ConfigSources>): string {
+function errorOf(sources: Partial<ConfigSources>): string {
   try {
     load(sources);
   } catch (error) {
@@ -67,31 +67,31 @@ describe('store settings', () => {
 
   test('a file error names the file, line and field', () => {
     const file = yaml('data: d\n\nlisten: a:b\n');
-    expect(mistakeOf({ file })).toMatch(/^store\.yaml:3: listen: "a:b" is not an address/);
+    expect(errorOf({ file })).toMatch(/^store\.yaml:3: listen: "a:b" is not an address/);
   });
 
   test('an unknown field suggests the closest setting', () => {
-    expect(mistakeOf({ file: yaml('data: d\nlistne: 1\n') })).toBe(
+    expect(errorOf({ file: yaml('data: d\nlistne: 1\n') })).toBe(
       'store.yaml:2: listne: no such setting; did you mean listen?',
     );
   });
 
   test('invalid YAML or a wrong structure is reported with its line', () => {
-    expect(mistakeOf({ file: yaml('data: d\n\tlisten: 1') })).toMatch(/^store\.yaml:2: invalid YAML/);
-    expect(mistakeOf({ file: yaml('- a\n') })).toMatch(/^store\.yaml:1: expected one setting per line/);
-    expect(mistakeOf({ file: yaml('data:\n  a: 1\n') })).toMatch(
+    expect(errorOf({ file: yaml('data: d\n\tlisten: 1') })).toMatch(/^store\.yaml:2: invalid YAML/);
+    expect(errorOf({ file: yaml('- a\n') })).toMatch(/^store\.yaml:1: expected one setting per line/);
+    expect(errorOf({ file: yaml('data:\n  a: 1\n') })).toMatch(
       /^store\.yaml:1: data: expected a single value/,
     );
   });
 
   test('an environment error names the variable', () => {
     const environment = { FLOTILLA_SHARDS: '0', FLOTILLA_DATA: 'd' };
-    expect(mistakeOf({ environment })).toBe('FLOTILLA_SHARDS: "0" is not a number of shards: use 1 to 4096');
+    expect(errorOf({ environment })).toBe('FLOTILLA_SHARDS: "0" is not a number of shards: use 1 to 4096');
   });
 
   test('all errors are reported together, one per line', () => {
     const flags = { id: '-', heartbeat: '50', logLevel: 'loud' };
-    const lines = mistakeOf({ flags }).split('\n');
+    const lines = errorOf({ flags }).split('\n');
     expect(lines.map((line) => line.split(/[: ]/)[0])).toEqual([
       '--id',
       '--data',
@@ -102,24 +102,22 @@ describe('store settings', () => {
 
   test('a non-loopback address without TLS requires --insecure', () => {
     const flags = { data: 'd', listen: '10.1.2.3:7401' };
-    expect(mistakeOf({ flags })).toMatch(/^--listen: 10\.1\.2\.3:7401 can be reached from other machines/);
+    expect(errorOf({ flags })).toMatch(/^--listen: 10\.1\.2\.3:7401 can be reached from other machines/);
     expect(load({ flags: { ...flags, insecure: true } }).config.listen).toBe('10.1.2.3:7401');
   });
 
   test('TLS needs all three files and makes --insecure unnecessary', () => {
     const flags = { data: 'd', listen: '10.1.2.3:7401', tlsCert: 's1.crt', tlsKey: 's1.key' };
     expect(load({ flags: { ...flags, tlsCa: 'ca.crt' } }).config.tlsCa).toBe('ca.crt');
-    expect(mistakeOf({ flags })).toBe(
-      '--tls-cert: TLS needs all three of --tls-cert, --tls-key and --tls-ca',
-    );
+    expect(errorOf({ flags })).toBe('--tls-cert: TLS needs all three of --tls-cert, --tls-key and --tls-ca');
     const environment = { FLOTILLA_TLS_CA: 'ca.crt' };
-    expect(mistakeOf({ flags: { data: 'd' }, environment })).toMatch(/^FLOTILLA_TLS_CA: TLS needs all three/);
+    expect(errorOf({ flags: { data: 'd' }, environment })).toMatch(/^FLOTILLA_TLS_CA: TLS needs all three/);
   });
 
   test('a secret passed as a path is rejected without being echoed', () => {
     for (const name of ['TLS_CERT', 'TLS_KEY', 'TLS_CA', 'TOKEN_FILE']) {
       for (const text of ['-----BEGIN PRIVATE KEY----- secret', 'secret\nsecret']) {
-        expect(mistakeOf({ flags: { data: 'd' }, environment: { [`FLOTILLA_${name}`]: text } })).toBe(
+        expect(errorOf({ flags: { data: 'd' }, environment: { [`FLOTILLA_${name}`]: text } })).toBe(
           `FLOTILLA_${name}: this looks like file contents rather than a path: write it to a file and pass the path`,
         );
       }
@@ -130,7 +128,7 @@ describe('store settings', () => {
     const allow = (connectionsPerAddress: string) => ({ flags: { data: 'd', connectionsPerAddress } });
     expect(load({ flags: { data: 'd' } }).config.connectionsPerAddress).toBe(1024);
     for (const count of [1, 4096]) expect(load(allow(`${count}`)).config.connectionsPerAddress).toBe(count);
-    for (const count of ['0', '4097', 'many']) expect(mistakeOf(allow(count))).toMatch(/use 1 to 4096$/);
+    for (const count of ['0', '4097', 'many']) expect(errorOf(allow(count))).toMatch(/use 1 to 4096$/);
   });
 
   test('origins must have a scheme and no path', () => {
@@ -141,31 +139,33 @@ describe('store settings', () => {
     ]);
     expect(listed('')).toEqual([]);
     for (const origins of ['https://a.example/', 'a.example', '*', 'null']) {
-      expect(mistakeOf({ flags: { data: 'd', origins } })).toMatch(/is not a web origin/);
+      expect(errorOf({ flags: { data: 'd', origins } })).toMatch(/is not a web origin/);
     }
   });
 
   test('a wildcard address requires --advertise', () => {
     const flags = { data: 'd', listen: '0.0.0.0:7401', insecure: true };
-    expect(mistakeOf({ flags })).toMatch(/^--advertise: 0\.0\.0\.0:7401 is a wildcard address/);
+    expect(errorOf({ flags })).toMatch(/^--advertise: 0\.0\.0\.0:7401 is a wildcard address/);
   });
 
   test('--bootstrap lists one to seven distinct stores, including this one', () => {
-    const found = (bootstrap: string) => mistakeOf({ flags: { data: 'd', id: 's9', bootstrap } });
-    expect(found('s1,s2')).toMatch(/^--bootstrap: this store is s9, which is not among s1,s2/);
-    expect(found('s9,s9')).toBe('--bootstrap: store s9 is named twice');
-    expect(found('s1,s2,s3,s4,s5,s6,s7,s9')).toMatch(/^--bootstrap: 8 stores cannot bootstrap group 0/);
+    const bootstrapError = (bootstrap: string) => errorOf({ flags: { data: 'd', id: 's9', bootstrap } });
+    expect(bootstrapError('s1,s2')).toMatch(/^--bootstrap: this store is s9, which is not among s1,s2/);
+    expect(bootstrapError('s9,s9')).toBe('--bootstrap: store s9 is named twice');
+    expect(bootstrapError('s1,s2,s3,s4,s5,s6,s7,s9')).toMatch(
+      /^--bootstrap: 8 stores cannot bootstrap group 0/,
+    );
   });
 
   test('a store outside the bootstrap list is accepted with --join', () => {
     const flags = { data: 'd', id: 's4', bootstrap: 's1,s2,s3' };
-    expect(mistakeOf({ flags })).toMatch(/^--bootstrap: .* s1,s2,s3: add it to the list, or set --join$/);
+    expect(errorOf({ flags })).toMatch(/^--bootstrap: .* s1,s2,s3: add it to the list, or set --join$/);
     expect(load({ flags: { ...flags, join: 's1:7401' } }).config.join).toEqual(['s1:7401']);
   });
 
   test('an election timeout of a few heartbeats is refused', () => {
     const flags = { data: 'd', electionTimeout: '400ms' };
-    expect(mistakeOf({ flags })).toMatch(/^--election-timeout: use at least twelve heartbeats/);
+    expect(errorOf({ flags })).toMatch(/^--election-timeout: use at least twelve heartbeats/);
   });
 
   test('a slow heartbeat disables leases by default and conflicts with --lease on', () => {
@@ -173,12 +173,12 @@ describe('store settings', () => {
     const { config, origins } = load({ flags });
     expect(config).toMatchObject({ heartbeat: 250, electionTimeout: 5_000, lease: false });
     expect(origins.lease).toBe('off, since heartbeats are slow');
-    expect(mistakeOf({ flags: { ...flags, lease: 'on' } })).toMatch(/^--heartbeat: a lease lasts 135ms/);
+    expect(errorOf({ flags: { ...flags, lease: 'on' } })).toMatch(/^--heartbeat: a lease lasts 135ms/);
   });
 
   test('an empty variable counts as unset', () => {
     const flags = { data: 'd', listen: '10.1.2.3:7401' };
-    expect(mistakeOf({ flags, environment: { FLOTILLA_INSECURE: '' } })).toMatch(/^--listen: .* without TLS/);
+    expect(errorOf({ flags, environment: { FLOTILLA_INSECURE: '' } })).toMatch(/^--listen: .* without TLS/);
     const environment = { FLOTILLA_HEARTBEAT: '', FLOTILLA_TLS_CA: '' };
     expect(load({ flags: { data: 'd' }, environment }).config).toMatchObject({
       heartbeat: 50,
@@ -187,7 +187,7 @@ describe('store settings', () => {
   });
 
   test('missing required settings are reported', () => {
-    expect(mistakeOf({ flags: { id: undefined } })).toBe(
+    expect(errorOf({ flags: { id: undefined } })).toBe(
       '--id is missing: specify a permanent store ID, like s1\n' +
         '--data is missing: specify the data directory',
     );

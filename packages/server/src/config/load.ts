@@ -3,10 +3,10 @@ import { type ErrorDetails, UsageError } from '@flotilla/base';
 import type * as Yaml from 'yaml';
 import {
   canHoldLease,
-  checkTogether,
+  crossValidate,
   environmentName,
   kebab,
-  type Mistake,
+  type SettingError,
   type StoreConfig,
   settingNames,
   settings,
@@ -33,17 +33,17 @@ const required: Readonly<Partial<Record<keyof StoreConfig, string>>> = {
   data: 'specify the data directory',
 };
 
-interface Found {
+interface RawValue {
   readonly value: unknown;
   readonly origin: string;
 }
 
-function mistakesError(mistakes: readonly string[], details: ErrorDetails = {}): UsageError {
+function settingsError(mistakes: readonly string[], details: ErrorDetails = {}): UsageError {
   return new UsageError(mistakes.join('\n'), { ...details, mistakes });
 }
 
 /** Returns the file's values and their locations. Throws unless it is a mapping of known settings. */
-function readFile(path: string, text: string): ReadonlyMap<string, Found> {
+function readFile(path: string, text: string): ReadonlyMap<string, RawValue> {
   // Loaded lazily, because the parser has about seventy modules.
   const yaml: typeof Yaml = createRequire(import.meta.url)('yaml');
   const { isMap, isScalar, LineCounter, parseDocument, visit } = yaml;
@@ -52,12 +52,12 @@ function readFile(path: string, text: string): ReadonlyMap<string, Found> {
   const place = (offset: number): string => `${path}:${lines.linePos(offset).line}`;
   const [fault] = document.errors;
   if (fault !== undefined) {
-    throw mistakesError([`${place(fault.pos[0])}: invalid YAML: ${fault.message}`], { path });
+    throw settingsError([`${place(fault.pos[0])}: invalid YAML: ${fault.message}`], { path });
   }
-  const found = new Map<string, Found>();
+  const found = new Map<string, RawValue>();
   if (document.contents === null) return found;
   if (!isMap(document.contents)) {
-    throw mistakesError([`${path}:1: expected one setting per line, like "listen: 127.0.0.1:7401"`], {
+    throw settingsError([`${path}:1: expected one setting per line, like "listen: 127.0.0.1:7401"`], {
       path,
     });
   }
@@ -82,15 +82,15 @@ function readFile(path: string, text: string): ReadonlyMap<string, Found> {
     const node = value as { toJSON?: () => unknown } | null;
     found.set(name, { value: isScalar(value) ? value.value : node?.toJSON?.(), origin });
   }
-  if (mistakes.length > 0) throw mistakesError(mistakes, { path });
+  if (mistakes.length > 0) throw settingsError(mistakes, { path });
   return found;
 }
 
 function find(
   name: keyof StoreConfig,
   sources: ConfigSources,
-  file: ReadonlyMap<string, Found>,
-): Found | undefined {
+  file: ReadonlyMap<string, RawValue>,
+): RawValue | undefined {
   const flag = sources.flags[name];
   if (flag !== undefined) return { value: String(flag), origin: `--${kebab(name)}` };
   const variable = environmentName(name);
@@ -122,15 +122,15 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
     if (result.success) values[name] = result.data;
     else mistakes.push(`${found.origin}: ${result.error.issues.map((issue) => issue.message).join('; ')}`);
   }
-  if (mistakes.length > 0) throw mistakesError(mistakes);
+  if (mistakes.length > 0) throw settingsError(mistakes);
   const given = values as unknown as StoreConfig;
   const withoutLease = origins.lease === 'default' && !canHoldLease(given);
   if (withoutLease) origins.lease = 'off, since heartbeats are slow';
   const config = withoutLease ? { ...given, lease: false } : given;
-  const together = checkTogether(config).map(({ setting, text }: Mistake) => {
+  const conflicts = crossValidate(config).map(({ setting, text }: SettingError) => {
     const origin = origins[setting] as string;
     return `${origin === 'default' || origin === 'not given' ? `--${kebab(setting)}` : origin}: ${text}`;
   });
-  if (together.length > 0) throw mistakesError(together);
+  if (conflicts.length > 0) throw settingsError(conflicts);
   return { config, origins: origins as LoadedConfig['origins'] };
 }

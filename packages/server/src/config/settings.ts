@@ -78,12 +78,12 @@ const listText: Scalar = z.union([z.string(), z.array(scalar).transform((items) 
   error: 'expected a list: a,b,c or one item per line',
 });
 
-const someText = parsed((text) => {
+const nonEmptyText = parsed((text) => {
   if (text.trim() === '') throw new UsageError('it is empty');
   return text;
 });
 
-const secretPath = parsed(parseSecretPath, someText);
+const secretPath = parsed(parseSecretPath, nonEmptyText);
 const address = parsed((text) => addressText(parseAddress(text)));
 const duration = parsed(parseDuration);
 
@@ -153,7 +153,7 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
     help: 'address advertised to peers and clients; defaults to --listen',
   },
   data: {
-    schema: someText,
+    schema: nonEmptyText,
     fallback: undefined,
     placeholder: 'DIR',
     help: 'data directory, created if missing',
@@ -277,7 +277,7 @@ export function environmentName(name: string): string {
   return `FLOTILLA_${kebab(name).replaceAll('-', '_').toUpperCase()}`;
 }
 
-export interface Mistake {
+export interface SettingError {
   readonly setting: keyof StoreConfig;
   readonly text: string;
 }
@@ -294,42 +294,42 @@ export function canHoldLease({ heartbeat }: StoreConfig): boolean {
 }
 
 /** Validates constraints that involve several settings. */
-export function checkTogether(config: StoreConfig): readonly Mistake[] {
-  const mistakes: Mistake[] = [];
+export function crossValidate(config: StoreConfig): readonly SettingError[] {
+  const errors: SettingError[] = [];
   const { host } = parseAddress(config.listen);
   const tls = (['tlsCert', 'tlsKey', 'tlsCa'] as const).filter((setting) => config[setting] !== undefined);
   if (tls.length > 0 && tls.length < 3) {
     const text = 'TLS needs all three of --tls-cert, --tls-key and --tls-ca';
-    mistakes.push({ setting: tls[0] as keyof StoreConfig, text });
+    errors.push({ setting: tls[0] as keyof StoreConfig, text });
   }
   if (!isLoopback(host) && !config.insecure && tls.length === 0) {
     const text =
       `${config.listen} can be reached from other machines without TLS: set --tls-cert, --tls-key and --tls-ca, ` +
       'listen on 127.0.0.1, or pass --insecure if the network is trusted';
-    mistakes.push({ setting: 'listen', text });
+    errors.push({ setting: 'listen', text });
   }
   if (isWildcard(host) && config.advertise === undefined) {
     const text = `${config.listen} is a wildcard address: set --advertise to a reachable address of this machine`;
-    mistakes.push({ setting: 'advertise', text });
+    errors.push({ setting: 'advertise', text });
   }
   const { id, bootstrap } = config;
   if (bootstrap.length > 0 && !bootstrap.includes(id) && config.join.length === 0) {
     const text = `this store is ${id}, which is not among ${bootstrap.join(',')}: add it to the list, or set --join`;
-    mistakes.push({ setting: 'bootstrap', text });
+    errors.push({ setting: 'bootstrap', text });
   }
   if (config.heartbeat < 10 || config.heartbeat > 10_000) {
-    mistakes.push({ setting: 'heartbeat', text: 'use 10ms to 10s' });
+    errors.push({ setting: 'heartbeat', text: 'use 10ms to 10s' });
   }
   if (config.lease && !canHoldLease(config)) {
     const text = `a lease lasts 135ms and must outlive a lost heartbeat: use at most ${HEARTBEAT_WITH_LEASE_MS_MAX}ms, or --lease off`;
-    mistakes.push({ setting: 'heartbeat', text });
+    errors.push({ setting: 'heartbeat', text });
   }
   if (config.electionTimeout < 12 * config.heartbeat || config.electionTimeout < 600) {
     const text =
       'use at least twelve heartbeats and 600ms, so that a few lost heartbeats do not trigger an election';
-    mistakes.push({ setting: 'electionTimeout', text });
+    errors.push({ setting: 'electionTimeout', text });
   } else if (config.electionTimeout > 600_000) {
-    mistakes.push({ setting: 'electionTimeout', text: 'use at most 10m' });
+    errors.push({ setting: 'electionTimeout', text: 'use at most 10m' });
   }
-  return mistakes;
+  return errors;
 }

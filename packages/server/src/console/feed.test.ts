@@ -6,18 +6,18 @@ import { ConsoleFeed } from './feed.ts';
 
 let time: VirtualTime;
 let feed: ConsoleFeed;
-let surveys: number;
+let polls: number;
 
 beforeEach(() => {
   time = new VirtualTime();
-  surveys = 0;
+  polls = 0;
   const status = { configNumber: 1, health: 'healthy', groups: [] } as unknown as ClusterOverview['status'];
   feed = new ConsoleFeed({
     storeId: 's1',
     clock: time,
     timers: time,
     overview: (done) => {
-      surveys++;
+      polls++;
       done({ status, owners: [1], operations: [5], bytes: [9], moves: [] });
     },
     configs: (from, done) => done([{ number: 1, cause: `from ${from}`, author: 'a', atMs: 7 }]),
@@ -40,14 +40,14 @@ function open() {
 
 test('browsers share one poll per second, which stops when none is connected', () => {
   time.advance(5_000);
-  expect(surveys).toBe(0);
+  expect(polls).toBe(0);
   const pages = [open(), open()];
   time.advance(3_500);
-  expect(surveys).toBe(4);
+  expect(polls).toBe(4);
   expect(pages.map(({ views }) => views.length)).toEqual([4, 3]);
   for (const { handler } of pages) handler?.onClose('gone');
   time.advance(10_000);
-  expect(surveys).toBe(4);
+  expect(polls).toBe(4);
   expect(open().views).toHaveLength(1);
 });
 

@@ -3,7 +3,7 @@ import type { ClusterEvent, ClusterOverview, ClusterView, ConfigSummary, MovePro
 import { Timeline } from './timeline.ts';
 
 const PERIOD_MS = 1_000;
-const PAGES_MAX = 32;
+const SUBSCRIBERS_MAX = 32;
 /** Maximum configs backfilled into the timeline. */
 const CONFIGS_MAX = 100;
 /** A slow browser skips views. Missed events are included in its next one. */
@@ -23,14 +23,14 @@ export interface FeedOptions {
 const MOVES_MAX = 200;
 
 /** Returns active moves, running ones first. */
-function underWay(moves: readonly MoveProgress[]): readonly MoveProgress[] {
+function activeMoves(moves: readonly MoveProgress[]): readonly MoveProgress[] {
   const open = moves.filter(({ state }) => state !== 'done' && state !== 'cancelled');
   const waits = ({ state }: MoveProgress): number => Number(state === 'waiting');
   return open.sort((one, other) => waits(one) - waits(other)).slice(0, MOVES_MAX);
 }
 
 /** A connected browser. */
-interface Page {
+interface Subscriber {
   readonly socket: Socket;
   /** Positions in the event and load histories as of the last view sent. */
   events: number;
@@ -44,10 +44,10 @@ interface Page {
 export class ConsoleFeed {
   readonly #options: FeedOptions;
   readonly #timeline = new Timeline();
-  readonly #pages = new Set<Page>();
+  readonly #subscribers = new Set<Subscriber>();
   readonly #text = new TextEncoder();
   #timer: TimerId | undefined;
-  #isAsking = false;
+  #isPolling = false;
 
   constructor(options: FeedOptions) {
     this.#options = options;
@@ -55,39 +55,39 @@ export class ConsoleFeed {
 
   /** Returns undefined if too many browsers are connected. */
   accept(socket: Socket): SocketHandler | undefined {
-    if (this.#pages.size >= PAGES_MAX) return undefined;
-    const page: Page = { socket, events: 0, loads: 0 };
+    if (this.#subscribers.size >= SUBSCRIBERS_MAX) return undefined;
+    const subscriber: Subscriber = { socket, events: 0, loads: 0 };
     return {
       onOpen: () => {
-        this.#pages.add(page);
+        this.#subscribers.add(subscriber);
         if (this.#timer !== undefined) return;
         this.#timeline.resume(this.#options.electionsSince(this.#timeline.seenMs));
-        this.#look();
+        this.#poll();
       },
       onMessage: () => {},
-      onClose: () => void this.#pages.delete(page),
+      onClose: () => void this.#subscribers.delete(subscriber),
     };
   }
 
   stop(): void {
-    this.#pages.clear();
+    this.#subscribers.clear();
     if (this.#timer !== undefined) this.#options.timers.clear(this.#timer);
     this.#timer = undefined;
   }
 
-  #look(): void {
+  #poll(): void {
     const { timers, overview, configs } = this.#options;
     this.#timer = timers.set(PERIOD_MS, () => {
       this.#timer = undefined;
-      if (this.#pages.size > 0) this.#look();
+      if (this.#subscribers.size > 0) this.#poll();
     });
     // An unresponsive store can make a poll outlast the interval.
-    if (this.#isAsking) return;
-    this.#isAsking = true;
+    if (this.#isPolling) return;
+    this.#isPolling = true;
     overview((next) => {
       const show = (): void => {
-        this.#isAsking = false;
-        this.#show(next);
+        this.#isPolling = false;
+        this.#broadcast(next);
       };
       const { configNumber: newest } = next.status;
       const { configNumber: known } = this.#timeline;
@@ -96,28 +96,28 @@ export class ConsoleFeed {
         return;
       }
       configs(Math.max(known + 1, newest - CONFIGS_MAX), (summaries) => {
-        this.#timeline.takeConfigs(summaries);
+        this.#timeline.recordConfigs(summaries);
         show();
       });
     });
   }
 
-  #show(overview: ClusterOverview): void {
+  #broadcast(overview: ClusterOverview): void {
     const { storeId, clock } = this.#options;
     const atMs = clock.wallMs();
-    this.#timeline.take(atMs, overview);
+    this.#timeline.record(atMs, overview);
     const { events, loads } = this.#timeline;
-    const common = { ...overview, moves: underWay(overview.moves), atMs, storeId };
-    for (const page of this.#pages) {
-      if (page.socket.bufferedBytes > BUFFERED_MAX) continue;
+    const common = { ...overview, moves: activeMoves(overview.moves), atMs, storeId };
+    for (const subscriber of this.#subscribers) {
+      if (subscriber.socket.bufferedBytes > BUFFERED_MAX) continue;
       const view: ClusterView = {
         ...common,
-        events: events.since(page.events),
-        loads: loads.since(page.loads),
+        events: events.since(subscriber.events),
+        loads: loads.since(subscriber.loads),
       };
-      page.events = events.count;
-      page.loads = loads.count;
-      page.socket.send(this.#text.encode(JSON.stringify(view)));
+      subscriber.events = events.count;
+      subscriber.loads = loads.count;
+      subscriber.socket.send(this.#text.encode(JSON.stringify(view)));
     }
   }
 }

@@ -24,13 +24,13 @@ function move(state: MoveState, pauseMs?: number): MoveProgress {
 
 test('each change between overviews is recorded once, and the initial state is not', () => {
   const timeline = new Timeline();
-  timeline.take(1, overviewOf({ health: 'degraded', moves: [move('done', 12)] }));
+  timeline.record(1, overviewOf({ health: 'degraded', moves: [move('done', 12)] }));
   expect(timeline.events.since(0)).toEqual([]);
-  timeline.take(2, overviewOf({}));
-  timeline.take(3, overviewOf({ leader: '' }));
-  timeline.take(4, overviewOf({ leader: 's2', term: 3, moves: [move('copying')] }));
-  timeline.take(5, overviewOf({ leader: 's2', term: 3, moves: [move('done', 12.4)] }));
-  timeline.take(6, overviewOf({ leader: 's2', term: 3, moves: [move('done', 12.4)] }));
+  timeline.record(2, overviewOf({}));
+  timeline.record(3, overviewOf({ leader: '' }));
+  timeline.record(4, overviewOf({ leader: 's2', term: 3, moves: [move('copying')] }));
+  timeline.record(5, overviewOf({ leader: 's2', term: 3, moves: [move('done', 12.4)] }));
+  timeline.record(6, overviewOf({ leader: 's2', term: 3, moves: [move('done', 12.4)] }));
   expect(timeline.events.since(0)).toEqual([
     { atMs: 2, kind: 'health', what: 'healthy' },
     { atMs: 4, kind: 'election', what: 's2 leads group 1 in term 3' },
@@ -41,8 +41,8 @@ test('each change between overviews is recorded once, and the initial state is n
 test('configs are recorded once with their own timestamp, except move completions', () => {
   const timeline = new Timeline();
   const config = (number: number, cause: string) => ({ number, cause, author: 'a', atMs: number * 10 });
-  timeline.takeConfigs([config(1, 'join 1'), config(2, 'done move 1 of shard 4')]);
-  timeline.takeConfigs([config(2, 'done move 1 of shard 4'), config(3, 'leave 1')]);
+  timeline.recordConfigs([config(1, 'join 1'), config(2, 'done move 1 of shard 4')]);
+  timeline.recordConfigs([config(2, 'done move 1 of shard 4'), config(3, 'leave 1')]);
   expect(timeline.configNumber).toBe(3);
   expect(timeline.events.since(0)).toEqual([
     { atMs: 10, kind: 'config', what: 'config 1: join 1' },
@@ -53,7 +53,7 @@ test('configs are recorded once with their own timestamp, except move completion
 test('load is sampled every five seconds, and bands preserve the total', () => {
   const timeline = new Timeline();
   const operations = Array.from({ length: 1_000 }, (_, shard) => shard);
-  for (let atMs = 100_000; atMs <= 110_000; atMs += 1_000) timeline.take(atMs, overviewOf({ operations }));
+  for (let atMs = 100_000; atMs <= 110_000; atMs += 1_000) timeline.record(atMs, overviewOf({ operations }));
   const loads = timeline.loads.since(0);
   expect(loads.map(({ atMs }) => atMs)).toEqual([100_000, 105_000, 110_000]);
   expect(loads[0]?.bands).toHaveLength(256);

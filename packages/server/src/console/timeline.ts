@@ -33,8 +33,8 @@ export class Timeline {
   }
 
   /** Records an overview. The first one is only a baseline. */
-  take(atMs: number, next: ClusterOverview): void {
-    this.takeConfigs([]);
+  record(atMs: number, next: ClusterOverview): void {
+    this.recordConfigs([]);
     this.seenMs = atMs;
     const last = this.#last;
     this.#last = next;
@@ -54,7 +54,7 @@ export class Timeline {
    * Records config changes in order. Configs that complete a move are skipped, since the move has its own
    * event.
    */
-  takeConfigs(summaries: readonly ConfigSummary[]): void {
+  recordConfigs(summaries: readonly ConfigSummary[]): void {
     const found = [...this.#missed];
     this.#missed = [];
     for (const { number, cause, atMs } of summaries) {
@@ -77,8 +77,8 @@ export class Timeline {
       if (leader === '' || (group?.leader === leader && group.term === term)) continue;
       const what = electionText(leader, gid, term);
       // The backfill may already include it.
-      const isTold = this.events.since(0).some((event) => event.what === what);
-      if (!isTold) this.events.push({ atMs, kind: 'election', what });
+      const isRecorded = this.events.since(0).some((event) => event.what === what);
+      if (!isRecorded) this.events.push({ atMs, kind: 'election', what });
     }
   }
 

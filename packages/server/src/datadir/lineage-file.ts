@@ -3,7 +3,7 @@ import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DecodeError } from '@flotilla/base';
 import type { LogSink } from '@flotilla/ports';
-import { type DataDirectory, syncFolder } from '@flotilla/storage';
+import { type DataDirectory, syncDirectory } from '@flotilla/storage';
 import type { LineageStorage } from '@flotilla/transport';
 import { type Lineage, readLineage, writeLineage } from '@flotilla/wire';
 import { decodeChecksummed, encodeChecksummed } from './checksummed.ts';
@@ -46,7 +46,7 @@ export class LineageFile implements LineageStorage {
     const bytes = encodeChecksummed(FORMAT, (out) => writeLineage(out, lineage));
     await writeFile(temporary, bytes, { mode: 0o600, flush: true });
     await rename(temporary, this.#path);
-    await syncFolder(this.#directory.path);
+    await syncDirectory(this.#directory.path);
   }
 }
 

@@ -2,7 +2,7 @@ import { CONTROLLER_GID, DecodeError, type Entry, EntryKind, type GroupName } fr
 import { decodeControllerRequest, readControllerEntryHead } from '@flotilla/controller';
 import { decodeConfChange } from '@flotilla/raft';
 import type { StoredLog } from '@flotilla/storage';
-import { MsgpackColdCodec } from '@flotilla/transport';
+import { MsgpackControlCodec } from '@flotilla/transport';
 import { EntryBody, entryBodyOf, entryParts, readEntryHead } from '@flotilla/wire';
 
 /** One command in an entry. A client batch has several. */
@@ -21,7 +21,7 @@ export interface EntryReport {
   readonly damage: string | undefined;
 }
 
-const codec = new MsgpackColdCodec();
+const codec = new MsgpackControlCodec();
 
 function part(name: string, shard?: number, key?: Uint8Array): PartReport {
   return { name, shard, key };

@@ -42,14 +42,14 @@ const stateNames = Object.keys(ShardState) as (keyof typeof ShardState)[];
  * Yields each replica before reading the next. Throws `CorruptionError` if corruption hides further groups.
  */
 export function* replicaReports(stopped: StoppedState, gid?: number): Generator<ReplicaReport> {
-  let damaged = 0;
-  const state = stopped.view(() => damaged++);
+  let corruptValues = 0;
+  const state = stopped.view(() => corruptValues++);
   for (const replica of storedReplicas(state, gid)) {
     const damage: string[] = replica.broken === undefined ? [] : [replica.broken];
     const content = contentOf(replica, state, damage);
     // Report a count instead of one identical line per value.
-    if (damaged > 0) damage.push(`values that are unreadable or fail their checksum: ${damaged}`);
-    damaged = 0;
+    if (corruptValues > 0) damage.push(`values that are unreadable or fail their checksum: ${corruptValues}`);
+    corruptValues = 0;
     const { group, generation, meta } = replica;
     yield {
       ...group,
@@ -65,7 +65,7 @@ export function* replicaReports(stopped: StoppedState, gid?: number): Generator<
       damage,
     };
   }
-  if (damaged > 0)
+  if (corruptValues > 0)
     throw new CorruptionError('the state of other groups cannot be read: its pages are corrupt');
 }
 

@@ -88,9 +88,9 @@ describe('the alert rules', () => {
     ['FlotillaMoveStuck', 0, 2],
     ['FlotillaClockOff', 0.02, -1.5],
     ['FlotillaCertificateExpires', 90 * 86_400, 13 * 86_400],
-  ])('%s is quiet at %d and fires at %d', (name, well, ill) => {
+  ])('%s is quiet at %d and fires at %d', (name, healthy, unhealthy) => {
     const expression = alerts.find(({ alert }) => alert === name)?.expr ?? '';
-    expect([fires(expression, well), fires(expression, ill)]).toEqual([false, true]);
+    expect([fires(expression, healthy), fires(expression, unhealthy)]).toEqual([false, true]);
   });
 
   const promtool = (...args: readonly string[]) => spawnSync('promtool', args, { encoding: 'utf8' });

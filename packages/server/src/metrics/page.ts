@@ -35,9 +35,9 @@ export function metricsPage(): string {
     ]);
     return `## ${title}\n\n${table(rows)}`;
   });
-  const ofProcess = new ProcessMetrics();
+  const processMetrics = new ProcessMetrics();
   const rows = processNames.map((name) => {
-    const { kind = 'unknown', help = '' } = ofProcess.describe(name) ?? {};
+    const { kind = 'unknown', help = '' } = processMetrics.describe(name) ?? {};
     return [`\`${name}\``, kind, help];
   });
   const process = `## Process\n\nA selection of the standard \`prom-client\` metrics:\n\n${table(rows)}`;

@@ -1,5 +1,5 @@
 import type { DiskSpace, PeerStatus } from '@flotilla/ports';
-import type { StoreFigures } from '@flotilla/store';
+import type { StoreStats } from '@flotilla/store';
 import type { Traffic } from '@flotilla/transport';
 import { moveStates } from '@flotilla/wire';
 import type { Metric, Reading } from './metric.ts';
@@ -7,7 +7,7 @@ import type { Metric, Reading } from './metric.ts';
 /** A snapshot of everything that the store metrics read. */
 export interface StoreReadings {
   readonly ready: boolean;
-  readonly figures: StoreFigures;
+  readonly stats: StoreStats;
   readonly disk: DiskSpace;
   readonly peers: readonly PeerStatus[];
   readonly traffic: Traffic;
@@ -35,7 +35,7 @@ function area(title: string, rows: readonly Row[]): MetricArea {
   return { title, metrics };
 }
 
-function times(title: string, rows: readonly Row[]): MetricArea {
+function histogramArea(title: string, rows: readonly Row[]): MetricArea {
   const { metrics } = area(title, rows);
   return { title, metrics: metrics.map((metric) => ({ ...metric, kind: 'histogram' })) };
 }
@@ -56,129 +56,125 @@ function inSeconds(ms: number | undefined): number | undefined {
 export const metricAreas: readonly MetricArea[] = [
   area('Health', [
     ['ready', '1 if this store is ready for clients, as reported by /readyz.', ({ ready }) => Number(ready)],
-    ['config_number', 'Latest config number known to this store.', ({ figures }) => figures.configNumber],
-    ['replicas', 'Replicas on this store, including quarantined ones.', ({ figures }) => figures.replicas],
+    ['config_number', 'Latest config number known to this store.', ({ stats }) => stats.configNumber],
+    ['replicas', 'Replicas on this store, including quarantined ones.', ({ stats }) => stats.replicas],
     [
       'replicas_quarantined',
       'Replicas taken out of service because of corruption.',
-      ({ figures }) => figures.quarantined,
+      ({ stats }) => stats.quarantined,
     ],
     [
       'certificate_left_seconds',
       'Time until the store or CA certificate expires; absent without TLS.',
       ({ certificateLeftMs }) => (certificateLeftMs === undefined ? [] : certificateLeftMs / 1_000),
     ],
-    ['groups_led', 'Groups that this store leads.', ({ figures }) => figures.leaders],
-    [
-      'groups_without_leader',
-      'Groups whose local replica knows no leader.',
-      ({ figures }) => figures.leaderless,
-    ],
+    ['groups_led', 'Groups that this store leads.', ({ stats }) => stats.leaders],
+    ['groups_without_leader', 'Groups whose local replica knows no leader.', ({ stats }) => stats.leaderless],
     [
       'groups_quiesced',
       'Idle groups on this store that have suspended heartbeats.',
-      ({ figures }) => figures.quiesced,
+      ({ stats }) => stats.quiesced,
     ],
     [
       'groups_stuck',
       'Groups whose local replica has pending work but made no progress for five seconds.',
-      ({ figures }) => figures.stuck,
+      ({ stats }) => stats.stuck,
     ],
   ]),
   area('Consensus', [
     [
       'leader_changes_total',
       'Leader changes seen by local replicas, including re-election in a new term.',
-      ({ figures }) => figures.host.leaderChanges,
+      ({ stats }) => stats.host.leaderChanges,
     ],
     [
       'elections_started_total',
       'Elections started by local replicas.',
-      ({ figures }) => figures.host.electionsStarted,
+      ({ stats }) => stats.host.electionsStarted,
     ],
-    ['elections_won_total', 'Elections won by local replicas.', ({ figures }) => figures.host.electionsWon],
+    ['elections_won_total', 'Elections won by local replicas.', ({ stats }) => stats.host.electionsWon],
     [
       'replication_lag_entries',
       'Entries not acknowledged by the peer; maximum over the groups led by this store.',
-      ({ figures }) => figures.lagOf,
+      ({ stats }) => stats.lagOf,
       'peer',
     ],
     [
       'apply_lag_entries',
       'Committed entries not yet applied; maximum over local replicas.',
-      ({ figures }) => figures.applyLag,
+      ({ stats }) => stats.applyLag,
     ],
     [
       'uncommitted_bytes',
       'Bytes proposed on this store and not yet applied, summed over groups.',
-      ({ figures }) => figures.host.uncommittedBytes,
+      ({ stats }) => stats.host.uncommittedBytes,
     ],
-    ['snapshots_sent_total', 'Snapshots sent successfully.', ({ figures }) => figures.host.snapshotsSent],
+    ['snapshots_sent_total', 'Snapshots sent successfully.', ({ stats }) => stats.host.snapshotsSent],
     [
       'snapshots_failed_total',
       'Outgoing snapshots that failed or were rejected.',
-      ({ figures }) => figures.host.snapshotsFailed,
+      ({ stats }) => stats.host.snapshotsFailed,
     ],
     [
       'snapshots_installed_total',
       'Snapshots installed on this store.',
-      ({ figures }) => figures.host.snapshotsInstalled,
+      ({ stats }) => stats.host.snapshotsInstalled,
     ],
     [
       'snapshots_active',
       'Snapshot transfers in progress.',
-      ({ figures: { host } }) => [
+      ({ stats: { host } }) => [
         ['in', host.snapshotsReceiving],
         ['out', host.snapshotsSending],
       ],
       'direction',
     ],
   ]),
-  times('Times', [
+  histogramArea('Times', [
     [
       'election_seconds',
       'Time that a local replica spent without a leader.',
-      ({ figures }) => figures.host.electionMs,
+      ({ stats }) => stats.host.electionMs,
     ],
     [
       'commit_seconds',
       'Time from leader append to quorum commit; samples one write per group at a time.',
-      ({ figures }) => figures.host.commitMs,
+      ({ stats }) => stats.host.commitMs,
     ],
     [
       'log_sync_seconds',
       'Duration of a durable log commit, shared by all groups.',
-      ({ figures }) => figures.host.logSyncMs,
+      ({ stats }) => stats.host.logSyncMs,
     ],
     [
       'state_sync_seconds',
       'Duration of a durable state commit, which runs in the background.',
-      ({ figures }) => figures.host.stateSyncMs,
+      ({ stats }) => stats.host.stateSyncMs,
     ],
     [
       'apply_seconds',
       'Time to apply one batch of committed entries of one group.',
-      ({ figures }) => figures.host.applyMs,
+      ({ stats }) => stats.host.applyMs,
     ],
     [
       'read_seconds',
       'Time from receiving a read batch to responding; samples 1 batch in 16.',
-      ({ figures }) => figures.service.readMs,
+      ({ stats }) => stats.service.readMs,
     ],
   ]),
   area('Clients', [
-    ['client_connections', 'Open client connections.', ({ figures }) => figures.connections],
-    ['client_requests_in_flight', 'Accepted batches awaiting a response.', ({ figures }) => figures.inFlight],
+    ['client_connections', 'Open client connections.', ({ stats }) => stats.connections],
+    ['client_requests_in_flight', 'Accepted batches awaiting a response.', ({ stats }) => stats.inFlight],
     [
       'writes_total',
       'Write commands received for groups led by this store.',
-      ({ figures }) => figures.service.writes,
+      ({ stats }) => stats.service.writes,
     ],
-    ['reads_total', 'Read operations received.', ({ figures }) => figures.service.reads],
+    ['reads_total', 'Read operations received.', ({ stats }) => stats.service.reads],
     [
       'read_batches_total',
       'Read batches by consistency mechanism: lease, quorum (ReadIndex) or stale.',
-      ({ figures: { host, service } }) => [
+      ({ stats: { host, service } }) => [
         ['lease', host.leaseReads],
         ['quorum', host.indexReads],
         ['stale', service.staleBatches],
@@ -188,18 +184,18 @@ export const metricAreas: readonly MetricArea[] = [
     [
       'writes_refused_total',
       'Rejected write batches, by reason. Clients retry them.',
-      ({ figures }) => Object.entries(figures.service.refused),
+      ({ stats }) => Object.entries(stats.service.refused),
       'reason',
     ],
     [
       'writes_throttled_total',
       'Writes throttled so that a shard move can catch up.',
-      ({ figures }) => figures.writesThrottled,
+      ({ stats }) => stats.writesThrottled,
     ],
     [
       'busy_group_operations',
       'Operations per second of the ten busiest groups led by this store, averaged over 30 seconds.',
-      ({ figures }) => figures.busiest.map(({ gid, operations }) => [gid, operations]),
+      ({ stats }) => stats.busiest.map(({ gid, operations }) => [gid, operations]),
       'group',
     ],
   ]),
@@ -239,20 +235,16 @@ export const metricAreas: readonly MetricArea[] = [
     ],
     ['peer_refusals_total', 'Peer handshakes rejected by this store.', ({ traffic }) => traffic.refusals],
     ['peer_dials_total', 'Connection attempts to peers.', ({ traffic }) => traffic.dials],
-    [
-      'inbox_bytes',
-      'Bytes received from peers and not yet processed.',
-      ({ figures }) => figures.host.inboxBytes,
-    ],
+    ['inbox_bytes', 'Bytes received from peers and not yet processed.', ({ stats }) => stats.host.inboxBytes],
     [
       'inbox_dropped_total',
       'Incoming peer frames dropped because the inbox was full.',
-      ({ figures }) => figures.host.inboxDropped,
+      ({ stats }) => stats.host.inboxDropped,
     ],
     [
       'clock_ahead_seconds',
       "Offset of this store's clock from the cluster median; positive if ahead.",
-      ({ figures }) => figures.clockAheadMs / 1_000,
+      ({ stats }) => stats.clockAheadMs / 1_000,
     ],
   ]),
   area('Disk', [
@@ -266,75 +258,67 @@ export const metricAreas: readonly MetricArea[] = [
       'Size of the file system that holds the data directory.',
       ({ disk }) => disk.totalBytes(),
     ],
-    [
-      'log_pending_seconds',
-      'Age of the pending log commit.',
-      ({ figures }) => figures.host.logPendingMs / 1_000,
-    ],
+    ['log_pending_seconds', 'Age of the pending log commit.', ({ stats }) => stats.host.logPendingMs / 1_000],
     [
       'state_pending_seconds',
       'Age of the oldest pending state commit.',
-      ({ figures }) => figures.host.statePendingMs / 1_000,
+      ({ stats }) => stats.host.statePendingMs / 1_000,
     ],
-    [
-      'state_pending_bytes',
-      'Bytes of applied state not yet durable.',
-      ({ figures }) => figures.host.stateBytes,
-    ],
+    ['state_pending_bytes', 'Bytes of applied state not yet durable.', ({ stats }) => stats.host.stateBytes],
     [
       'state_slow',
       '1 while the disk cannot keep up with state changes, so leadership should move elsewhere.',
-      ({ figures }) => Number(figures.host.isStateSlow),
+      ({ stats }) => Number(stats.host.isStateSlow),
     ],
   ]),
   area('Shard moves', [
     [
       'moves',
       'Active moves into groups led by this store, by state.',
-      ({ figures }) => openStates.map((state) => [state, figures.moves.states.get(state) ?? 0]),
+      ({ stats }) => openStates.map((state) => [state, stats.moves.states.get(state) ?? 0]),
       'state',
     ],
     [
       'moves_stuck',
       'Moves into groups led by this store with no progress for a minute, excluding paused or queued moves.',
-      ({ figures }) => figures.stuckMoves,
+      ({ stats }) => stats.stuckMoves,
     ],
     [
       'moves_ended_total',
       'Moves that finished while this store led the target group, by result.',
-      ({ figures }) => Object.entries(figures.moves.ended),
+      ({ stats }) => Object.entries(stats.moves.ended),
       'result',
     ],
     [
       'move_bytes_total',
       'Bytes copied by moves into groups led by this store.',
-      ({ figures }) => figures.moves.bytes,
+      ({ stats }) => stats.moves.bytes,
     ],
-    ['move_restarts_total', 'Shard copies that were restarted.', ({ figures }) => figures.moves.restarts],
+    ['move_restarts_total', 'Shard copies that were restarted.', ({ stats }) => stats.moves.restarts],
   ]),
-  times('Shard move cutover', [
+  histogramArea('Shard move cutover', [
     [
       'move_pause_seconds',
       'Write pause of a moving shard, from the freeze request to activation in the target group.',
-      ({ figures }) => figures.moves.pauseMs,
+      ({ stats }) => stats.moves.pauseMs,
     ],
   ]),
   area('Integrity', [
     [
       'scrub_bytes_total',
       'Bytes that the scrub has read and checked.',
-      ({ figures }) => figures.integrity.scrubbedBytes,
+      ({ stats }) => stats.integrity.scrubbedBytes,
     ],
     [
       'replica_checks_total',
       'Integrity checks of replicas on this store, by result.',
-      ({ figures }) => Object.entries(figures.integrity.checks),
+      ({ stats }) => Object.entries(stats.integrity.checks),
       'result',
     ],
     [
       'replica_rebuilds_total',
       'Automatic rebuilds started for replicas on this store.',
-      ({ figures }) => figures.integrity.rebuilds,
+      ({ stats }) => stats.integrity.rebuilds,
     ],
   ]),
 ];

@@ -1,6 +1,6 @@
 import { closeSync, fstatSync, openSync } from 'node:fs';
 import { CorruptionError } from '@flotilla/base';
-import { checkMetaPages, PAGE_BYTES_MIN, readMetaPages, usedBytesOf } from '../meta-pages.ts';
+import { checkMetaPages, PAGE_BYTES_MIN, readMetaPages, usedBytesOf } from '../lmdb/meta-pages.ts';
 import { Commit } from './commit.ts';
 import { TreeCursor } from './cursor.ts';
 import { META_PAGES } from './page.ts';

@@ -1,5 +1,5 @@
 import { CorruptionError } from '@flotilla/base';
-import { MetaField, type MetaPage } from '../meta-pages.ts';
+import { MetaField, type MetaPage } from '../lmdb/meta-pages.ts';
 import { TreeCursor } from './cursor.ts';
 import { META_PAGES, PAGE_HEADER_BYTES, PAGES_MAX, PageField, PageKind, u64At, viewOf } from './page.ts';
 import { corruptPage, type PageFile } from './page-file.ts';

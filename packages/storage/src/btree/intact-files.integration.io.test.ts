@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { EMPTY_BYTES, Prng } from '@flotilla/base';
 import { expect, onTestFinished, test } from 'vitest';
-import { LmdbEnvironment, type LmdbTransaction } from '../lmdb-environment.ts';
-import { temporaryDirectory } from '../lmdb-harness.ts';
-import { storedRange } from '../lmdb-range.ts';
+import { LmdbEnvironment, type LmdbTransaction } from '../lmdb/environment.ts';
+import { storedRange } from '../lmdb/range.ts';
+import { temporaryDirectory } from '../lmdb/test-harness.ts';
 import { Commit } from './commit.ts';
 import { TreeCursor } from './cursor.ts';
 

@@ -1,6 +1,6 @@
 import { closeSync, fstatSync, openSync, readSync, writeSync } from 'node:fs';
 import { assert, CorruptionError } from '@flotilla/base';
-import { type MetaPages, readMetaPages } from '../meta-pages.ts';
+import { type MetaPages, readMetaPages } from '../lmdb/meta-pages.ts';
 
 /** Direct access to the pages of an LMDB data file. Unlike a memory map, it cannot crash the process. */
 export class PageFile {

@@ -1,6 +1,6 @@
-import { DataDirectoryError } from '../errors.ts';
-import { readIdentity } from '../identity.ts';
-import type { LmdbEnvironment } from '../lmdb-environment.ts';
+import type { LmdbEnvironment } from '../lmdb/environment.ts';
+import { DataDirectoryError } from './errors.ts';
+import { readIdentity } from './identity.ts';
 
 /** The fraction of a map at which a warning is due if the map cannot grow. */
 const MAP_WARNING_FRACTION = 0.75;

@@ -11,10 +11,10 @@ import { join } from 'node:path';
 import { VirtualTime } from '@flotilla/base';
 import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { checkFileLength } from '../btree/check-file.ts';
-import { type DataDirectory, openDataDirectory } from '../data-directory.ts';
-import { LmdbEnvironment } from '../lmdb-environment.ts';
-import { realTimers, type TemporaryDirectory, temporaryDirectory } from '../lmdb-harness.ts';
-import { openStoppedLogs, openStoppedState } from '../stopped-directory.ts';
+import { LmdbEnvironment } from '../lmdb/environment.ts';
+import { realTimers, type TemporaryDirectory, temporaryDirectory } from '../lmdb/test-harness.ts';
+import { type DataDirectory, openDataDirectory } from './data-directory.ts';
+import { openStoppedLogs, openStoppedState } from './stopped-directory.ts';
 
 let temporary: TemporaryDirectory;
 let path: string;

@@ -2,8 +2,8 @@ import { type BigIntStats, closeSync, fstatSync, openSync, readSync, statSync } 
 import { basename, dirname, resolve } from 'node:path';
 import { u64At, viewOf } from '../btree/page.ts';
 import { rootAt } from '../btree/tree.ts';
-import { DataDirectoryError } from '../errors.ts';
-import { MetaField, type MetaPage, readMetaPages, usedBytesOf } from '../meta-pages.ts';
+import { DataDirectoryError } from '../datadir/errors.ts';
+import { MetaField, type MetaPage, readMetaPages, usedBytesOf } from './meta-pages.ts';
 
 /**
  * Detects that another process deleted, moved, replaced or truncated an open data file. Writes and syncs to such a

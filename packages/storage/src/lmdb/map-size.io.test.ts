@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { openDataDirectory } from '../data-directory.ts';
+import { openDataDirectory } from '../datadir/data-directory.ts';
 import { addressSpace } from '../datadir/process-limits.ts';
-import { LmdbEnvironment } from '../lmdb-environment.ts';
-import { openState, realTimers, type TemporaryDirectory, temporaryDirectory } from '../lmdb-harness.ts';
+import { LmdbEnvironment } from './environment.ts';
 import { initialMapBytes } from './map-size.ts';
+import { openState, realTimers, type TemporaryDirectory, temporaryDirectory } from './test-harness.ts';
 
 vi.mock(import('../datadir/process-limits.ts'), { spy: true });
 vi.mock(import('./map-size.ts'), { spy: true });

@@ -1,5 +1,5 @@
+import { DataDirectoryError } from '../datadir/errors.ts';
 import { type AddressSpace, addressSpace } from '../datadir/process-limits.ts';
-import { DataDirectoryError } from '../errors.ts';
 
 /**
  * Sizes LMDB's memory maps. When a transaction outgrows the map, the `lmdb` package maps the file again at twice the

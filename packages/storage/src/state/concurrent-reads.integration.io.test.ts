@@ -4,9 +4,9 @@ import { EMPTY_BYTES, must, Prng, Xxh64 } from '@flotilla/base';
 import type { StateSnapshot, StateView } from '@flotilla/ports';
 import * as lmdb from 'lmdb';
 import { expect, onTestFinished, test } from 'vitest';
-import { LmdbEnvironment } from '../lmdb-environment.ts';
-import { realTimers, temporaryDirectory } from '../lmdb-harness.ts';
-import { LmdbStateStore } from '../lmdb-state-store.ts';
+import { LmdbEnvironment } from '../lmdb/environment.ts';
+import { realTimers, temporaryDirectory } from '../lmdb/test-harness.ts';
+import { LmdbStateStore } from './lmdb-state-store.ts';
 
 const KEYS = 600;
 const keyOf = (at: number): Uint8Array => Uint8Array.of(1, at >> 8, at & 255);

@@ -4,9 +4,9 @@ import { correctOneBit } from '../btree/bit-search.ts';
 import { type CursorOptions, TreeCursor } from '../btree/cursor.ts';
 import type { PageFile } from '../btree/page-file.ts';
 import { attempt } from '../log-recovery.ts';
-import { keyMatcher, verifiedState } from '../state-format.ts';
-import { TailJoiner } from '../value-tails.ts';
+import { keyMatcher, verifiedState } from './state-format.ts';
 import type { StateVersion } from './state-version.ts';
+import { TailJoiner } from './value-tails.ts';
 
 const LARGE_RECORDS_MAX = 16_384;
 

@@ -4,12 +4,12 @@ import { correctOneBit } from '../btree/bit-search.ts';
 import { type CursorOptions, NO_NODE, TreeCursor } from '../btree/cursor.ts';
 import type { Page } from '../btree/page.ts';
 import type { PageFile } from '../btree/page-file.ts';
-import type { LmdbTable } from '../lmdb-environment.ts';
+import type { LmdbTable } from '../lmdb/environment.ts';
 import { attempt } from '../log-recovery.ts';
-import { encodeState, verifiedState } from '../state-format.ts';
-import { headBytesOf, TailJoiner } from '../value-tails.ts';
 import { RecordVerifier } from './record-verifier.ts';
+import { encodeState, verifiedState } from './state-format.ts';
 import type { StateVersion } from './state-version.ts';
+import { headBytesOf, TailJoiner } from './value-tails.ts';
 
 /** After a removal LMDB may merge a page with its sibling, and the result with the next one. */
 const SIBLING_REACH = 2;

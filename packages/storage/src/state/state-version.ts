@@ -4,9 +4,9 @@ import { Commit } from '../btree/commit.ts';
 import { TreeCursor } from '../btree/cursor.ts';
 import type { PageFile } from '../btree/page-file.ts';
 import type { Tree } from '../btree/tree.ts';
-import { COMMIT_KEY, noteOf } from '../commit-record.ts';
-import type { KeyRange } from '../key-ranges.ts';
-import { decodeAhead } from '../state-format.ts';
+import { COMMIT_KEY, noteOf } from '../lmdb/commit-record.ts';
+import type { KeyRange } from './key-ranges.ts';
+import { decodeAhead } from './state-format.ts';
 
 /** The state file as of one commit. LMDB leaves its pages intact during the next commit, and while a read transaction pins it. */
 export interface StateVersion {

@@ -11,7 +11,7 @@ import {
   replacementsAhead,
 } from '@flotilla/controller';
 import type { Host, Replica } from '@flotilla/host';
-import type { ColdCodec, ColdValue } from '@flotilla/ports';
+import type { ControlCodec, ControlValue } from '@flotilla/ports';
 import {
   type AdminReply,
   type AdminRequest,
@@ -19,12 +19,12 @@ import {
   type GroupRecord,
   PLAN_MOVES_MAX,
 } from '@flotilla/wire';
-import { ControllerProposal } from '../controller-proposal.ts';
-import { makeMovePlan, shardLoads } from './move-plan.ts';
+import { ControllerProposal } from '../config/controller-proposal.ts';
+import { makeMovePlan, shardLoads } from './moves/move-plan.ts';
 import type { Relay } from './relay.ts';
-import { replaceProblem, silentTargetText } from './replace-check.ts';
-import { type Answer, failure, success } from './replies.ts';
-import type { StoreReport } from './report.ts';
+import { downTargetWarning, replaceProblem } from './replace-check.ts';
+import { failure, type Respond, success } from './replies.ts';
+import type { StoreReport } from './status/report.ts';
 
 /** Controller commands that only stores may send. */
 export type InternalCommand = Extract<
@@ -69,7 +69,7 @@ type Reports = ReadonlyMap<StoreId, StoreReport>;
 export interface ChangesOptions {
   readonly storeId: StoreId;
   readonly host: Host;
-  readonly codec: ColdCodec;
+  readonly codec: ControlCodec;
   readonly relay: Relay;
   readonly stampFor: (replica: Replica) => number;
   /** Surveys all stores. The map contains those that responded. */
@@ -84,10 +84,10 @@ export class Changes {
     this.#options = options;
   }
 
-  request(request: ChangeRequest, author: string, hops: number, reply: Answer): void {
+  request(request: ChangeRequest, author: string, hops: number, reply: Respond): void {
     const { relay } = this.#options;
     if (this.#leader() === undefined) {
-      relay.passOn(0, { ...request, author } as unknown as ColdValue, hops, reply);
+      relay.toLeader(0, { ...request, author } as unknown as ControlValue, hops, reply);
       return;
     }
     if (request.method === 'replace') {
@@ -99,7 +99,7 @@ export class Changes {
       return;
     }
     if (request.method !== 'rebalance' && request.method !== 'drain') {
-      this.#carryOut(request, commandOf(request), author, undefined, reply);
+      this.#execute(request, commandOf(request), author, undefined, reply);
       return;
     }
     this.#options.reports((reports) => {
@@ -109,11 +109,11 @@ export class Changes {
         return;
       }
       const command = request.method === 'drain' ? commandOf(request) : rebalanceCommand(replica, reports);
-      this.#carryOut(request, command, author, reports, reply);
+      this.#execute(request, command, author, reports, reply);
     });
   }
 
-  #replace(request: Extract<ChangeRequest, { method: 'replace' }>, author: string, reply: Answer): void {
+  #replace(request: Extract<ChangeRequest, { method: 'replace' }>, author: string, reply: Respond): void {
     const { gid, from, to } = request.params;
     const groupOf = (replica: Replica | undefined): GroupRecord | undefined => {
       if (replica === undefined) return undefined;
@@ -121,7 +121,7 @@ export class Changes {
       return [controller, ...groups].find((group) => group.gid === gid);
     };
     // Read before the survey, because the reports would not describe a replica that is created during it.
-    const gone = groupOf(this.#leader())?.replicas.find((place) => place.storeId === from);
+    const outgoing = groupOf(this.#leader())?.replicas.find((place) => place.storeId === from);
     this.#options.reports((reports) => {
       const replica = this.#leader();
       // Until it has applied earlier terms, a leader could mistake a retry for a new request and reject it.
@@ -131,8 +131,8 @@ export class Changes {
       }
       // Skip the checks for a retry: the group is either mid-change, or the controller has the stored result.
       const isOpen = groupOf(replica)?.change !== undefined;
-      const isLookedAt = !isOpen && !this.#isRepeat(replica, request);
-      const problem = isLookedAt
+      const isChecked = !isOpen && !this.#isRetry(replica, request);
+      const problem = isChecked
         ? replaceProblem(machineOf(replica).config, reports, this.#isConnected, request.params)
         : undefined;
       if (problem !== undefined) {
@@ -140,13 +140,13 @@ export class Changes {
         return;
       }
       // The change that is open now may have ended by the time this command is applied.
-      const damaged = isLookedAt && from === to ? gone?.raftId : undefined;
-      this.#carryOut(request, { kind: 'replace', gid, from, to, damaged }, author, undefined, reply);
+      const damaged = isChecked && from === to ? outgoing?.raftId : undefined;
+      this.#execute(request, { kind: 'replace', gid, from, to, damaged }, author, undefined, reply);
     });
   }
 
   /** The store must be stopped first, or it would register again immediately and receive replicas. */
-  #forget(request: Extract<ChangeRequest, { method: 'forget' }>, author: string, reply: Answer): void {
+  #forget(request: Extract<ChangeRequest, { method: 'forget' }>, author: string, reply: Respond): void {
     const replica = this.#leader();
     if (replica?.isServing !== true) {
       reply(leaderChanged('its new leader is not ready yet'));
@@ -155,26 +155,26 @@ export class Changes {
     const { store } = request.params;
     const command = commandOf(request);
     const { answer } = machineOf(replica).preview(command);
-    const isNew = !this.#isRepeat(replica, request);
+    const isNew = !this.#isRetry(replica, request);
     if (isNew && answer.ok && answer.changed && this.#isConnected(store)) {
       const what = `store ${store} is still connected: stop it permanently first`;
       reply(failure('store-connected', `${what}, or it will rejoin immediately`));
-    } else this.#carryOut(request, command, author, undefined, reply);
+    } else this.#execute(request, command, author, undefined, reply);
   }
 
-  #isRepeat(replica: Replica, { params }: ChangeRequest): boolean {
+  #isRetry(replica: Replica, { params }: ChangeRequest): boolean {
     return machineOf(replica).hasAnswered(params.requestId);
   }
 
   /** Handles a command from a store. The driver that sent it is responsible for retries. */
-  internal(command: InternalCommand, author: string, hops: number, reply: Answer): void {
+  internal(command: InternalCommand, author: string, hops: number, reply: Respond): void {
     const replica = this.#leader();
     if (replica !== undefined) {
       this.#propose(replica, command, '', author, reply);
       return;
     }
     const entry = encodeControllerEntry(this.#options.codec, command, '', author);
-    this.#options.relay.passOn(0, { internal: 'command', entry }, hops, reply);
+    this.#options.relay.toLeader(0, { internal: 'command', entry }, hops, reply);
   }
 
   /** Balances by load, if this store leads the controller group and anything would move. */
@@ -199,28 +199,28 @@ export class Changes {
     return replica?.isLeader === true ? replica : undefined;
   }
 
-  #carryOut(
+  #execute(
     request: ChangeRequest,
     command: ControllerCommand,
     author: string,
     reports: Reports | undefined,
-    reply: Answer,
+    reply: Respond,
   ): void {
     const replica = this.#leader();
     if (replica === undefined) {
       reply(leaderChanged('its leader just changed'));
       return;
     }
-    const isAsked = replacementsFor(request);
+    const isRequested = replacementsFor(request);
     if ('plan' in request.params && request.params.plan) {
-      this.#preview(replica, command, isAsked, reports, reply);
+      this.#preview(replica, command, isRequested, reports, reply);
       return;
     }
     const { requestId } = request.params;
     this.#propose(replica, command, requestId, author, (answer) => {
-      if (answer.ok && isAsked !== undefined) {
+      if (answer.ok && isRequested !== undefined) {
         const ahead = replacementsAhead(machineOf(replica).config);
-        reply(this.#withReplicas(answer.result as ChangeResult, ahead.filter(isAsked), reports));
+        reply(this.#withReplicas(answer.result as ChangeResult, ahead.filter(isRequested), reports));
       } else if (!answer.ok || !('plan' in request.params)) reply(answer);
       else this.#withPlan(replica, answer.result as Omit<ChangeResult, 'plan'>, undefined, reports, reply);
     });
@@ -229,9 +229,9 @@ export class Changes {
   #preview(
     replica: Replica,
     command: ControllerCommand,
-    isAsked: IsAsked | undefined,
+    isRequested: ReplacementFilter | undefined,
     reports: Reports | undefined,
-    reply: Answer,
+    reply: Respond,
   ): void {
     if (!replica.isServing) {
       reply(leaderChanged('its new leader is not ready yet'));
@@ -239,9 +239,9 @@ export class Changes {
     }
     const preview = machineOf(replica).preview(command);
     const { answer, after } = preview;
-    if (answer.ok && isAsked !== undefined) {
+    if (answer.ok && isRequested !== undefined) {
       const ahead = answer.changed ? replacementsAhead(after) : [];
-      reply(this.#withReplicas(answer, ahead.filter(isAsked), reports));
+      reply(this.#withReplicas(answer, ahead.filter(isRequested), reports));
     } else if (answer.ok) this.#withPlan(replica, answer, preview, reports, reply);
     else reply(answer);
   }
@@ -252,7 +252,7 @@ export class Changes {
     reports: Reports | undefined,
   ): AdminReply {
     const shown = replicas.slice(0, PLAN_MOVES_MAX).map(({ gid, from, to }) => ({ gid, from, to }));
-    const warning = reports === undefined ? '' : silentTargetText(replicas, reports, this.#isConnected);
+    const warning = reports === undefined ? '' : downTargetWarning(replicas, reports, this.#isConnected);
     return success({ configNumber, changed, message: message + warning, replicas: shown });
   }
 
@@ -262,7 +262,7 @@ export class Changes {
     result: Omit<ChangeResult, 'plan'>,
     preview: Preview | undefined,
     reports: Reports | undefined,
-    reply: Answer,
+    reply: Respond,
   ): void {
     const machine = machineOf(replica);
     let planned: readonly PlannedMove[];
@@ -289,7 +289,7 @@ export class Changes {
     command: ControllerCommand,
     requestId: string,
     author: string,
-    reply: Answer,
+    reply: Respond,
   ): void {
     const { host, codec, stampFor } = this.#options;
     let proposal: ControllerProposal;
@@ -321,10 +321,10 @@ export class Changes {
   }
 }
 
-type IsAsked = (replacement: Replacement) => boolean;
+type ReplacementFilter = (replacement: Replacement) => boolean;
 
 /** Returns a filter for the pending replacements that a request concerns; undefined for a shard request. */
-function replacementsFor(request: ChangeRequest): IsAsked | undefined {
+function replacementsFor(request: ChangeRequest): ReplacementFilter | undefined {
   switch (request.method) {
     case 'replace':
     case 'cancelReplace':

@@ -10,7 +10,7 @@ import {
   parseAdminResult,
   writeConfig,
 } from '@flotilla/wire';
-import { type Answer, failure, success } from './replies.ts';
+import { failure, type Respond, success } from './replies.ts';
 
 /** Timeout for confirming leadership. It is shorter than the timeout of a forwarding store. */
 const CONFIRM_MS = 2_000;
@@ -22,7 +22,7 @@ export function leaderInDoubt(): AdminReply {
 }
 
 /** Whether the response would state or imply that no config follows `newest`. */
-export function asksForEnd({ method, params }: ConfigsRequest, newest: number): boolean {
+export function dependsOnLatest({ method, params }: ConfigsRequest, newest: number): boolean {
   if (method === 'configs') return Math.max(1, params.from) + params.limit > newest;
   return params.number === undefined || params.number > newest;
 }
@@ -34,8 +34,8 @@ export function asksForEnd({ method, params }: ConfigsRequest, newest: number): 
 export function configRead(
   replica: Replica,
   request: ConfigsRequest,
-  askedAtMs: number,
-  reply: Answer,
+  requestedAtMs: number,
+  reply: Respond,
 ): ReadBatch {
   let answer = leaderInDoubt();
   return {
@@ -45,7 +45,7 @@ export function configRead(
     deliver: () => reply(answer),
     refused: () => reply(leaderInDoubt()),
     expired: (nowMs) => {
-      if (nowMs - askedAtMs < CONFIRM_MS) return false;
+      if (nowMs - requestedAtMs < CONFIRM_MS) return false;
       // The host drops an expired read without another callback.
       reply(leaderInDoubt());
       return true;
@@ -71,7 +71,7 @@ function configReply(machine: ControllerGroup, { number }: AdminParams['config']
 }
 
 /** Converts the reply to a `config` request, which another store may have encoded, for the client's protocol. */
-export function configAnswer(reply: Answer, protocol: number): Answer {
+export function configResponder(reply: Respond, protocol: number): Respond {
   return (answer) => {
     if (!answer.ok) return reply(answer);
     const { config } = parseAdminResult('config', answer.result);

@@ -1,9 +1,9 @@
 import type { StoreId } from '@flotilla/base';
 import type { Host } from '@flotilla/host';
-import type { ColdCodec, ColdValue, PeerLinks } from '@flotilla/ports';
+import type { ControlCodec, ControlValue, PeerLinks } from '@flotilla/ports';
 import type { ClusterConfig } from '@flotilla/wire';
-import type { Forwarding } from '../forwarding.ts';
-import { type Answer, failure, readReply } from './replies.ts';
+import type { Forwarding } from './forwarding.ts';
+import { failure, type Respond, readReply } from './replies.ts';
 
 const FORWARD_MS = 5_000;
 
@@ -11,7 +11,7 @@ export interface RelayOptions {
   readonly storeId: StoreId;
   readonly host: Host;
   readonly links: PeerLinks;
-  readonly codec: ColdCodec;
+  readonly codec: ControlCodec;
   readonly forwarding: () => Forwarding;
   readonly config: () => ClusterConfig;
 }
@@ -26,33 +26,33 @@ export class Relay {
     this.#options = options;
   }
 
-  passOn(gid: number, question: ColdValue, hops: number, reply: Answer): void {
+  toLeader(gid: number, request: ControlValue, hops: number, reply: Respond): void {
     const target = this.#leaderStore(gid);
     const { codec } = this.#options;
-    const words = gid === 0 ? 'the controller group' : `group ${gid}`;
+    const groupName = gid === 0 ? 'the controller group' : `group ${gid}`;
     if (target === undefined) {
-      reply(failure('no-leader', `no store that could lead ${words} is reachable: try again`, 'backoff'));
+      reply(failure('no-leader', `no store that could lead ${groupName} is reachable: try again`, 'backoff'));
       return;
     }
     const options = { hops, timeoutMs: FORWARD_MS };
-    this.#options.forwarding().ask(target, codec.encode(question), options, (outcome) => {
+    this.#options.forwarding().request(target, codec.encode(request), options, (outcome) => {
       if (outcome.kind === 'answer') {
         reply(readReply(codec, outcome.cold, target));
       } else if (outcome.kind === 'not-sent') {
-        const what = `${words} has no leader known to store ${target}: try again`;
+        const what = `${groupName} has no leader known to store ${target}: try again`;
         reply(failure('no-leader', what, 'backoff'));
       } else {
-        const what = `store ${target} did not answer a forwarded request for ${words}`;
+        const what = `store ${target} did not answer a forwarded request for ${groupName}`;
         reply(failure('no-answer', `${what}: the change may or may not have happened; try again`, 'backoff'));
       }
     });
   }
 
   /** Forwards a request that only this store can serve. A missing response is not retryable. */
-  passTo(store: StoreId, question: ColdValue, hops: number, reply: Answer): void {
+  toStore(store: StoreId, request: ControlValue, hops: number, reply: Respond): void {
     const { codec, forwarding, storeId } = this.#options;
     const options = { hops, timeoutMs: FORWARD_MS };
-    forwarding().ask(store, codec.encode(question), options, (outcome) => {
+    forwarding().request(store, codec.encode(request), options, (outcome) => {
       if (outcome.kind === 'answer') reply(readReply(codec, outcome.cold, store));
       else reply(failure('no-answer', `store ${store} does not answer store ${storeId}`));
     });

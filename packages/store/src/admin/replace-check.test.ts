@@ -1,14 +1,14 @@
 import type { ClusterConfig } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { replaceProblem } from './replace-check.ts';
-import type { StoreReport } from './report.ts';
+import type { StoreReport } from './status/report.ts';
 
 const stores = ['s1', 's2', 's3'];
 
 /** Checks an in-place replacement in a group with some corrupt replicas, while all stores respond. */
 function problemOf(
   members: readonly string[],
-  damaged: readonly string[],
+  corrupt: readonly string[],
   from: string,
   { absent = '', newDisk = '' } = {},
 ) {
@@ -21,13 +21,13 @@ function problemOf(
   } as unknown as ClusterConfig;
   const reports = new Map(
     members.map((storeId, at) => {
-      const broken = damaged.includes(storeId) ? 'checksum mismatch' : '';
+      const broken = corrupt.includes(storeId) ? 'checksum mismatch' : '';
       const held = storeId === absent ? [] : [{ gid: 1, incarnation: 1, raftId: at + 1, broken }];
       return [storeId, { storeId, replicas: held }];
     }),
   ) as unknown as ReadonlyMap<string, StoreReport>;
-  const wish = { requestId: 'r', plan: false, gid: 1, from, to: from };
-  return replaceProblem(config, reports, () => true, wish);
+  const params = { requestId: 'r', plan: false, gid: 1, from, to: from };
+  return replaceProblem(config, reports, () => true, params);
 }
 
 test('a corrupt replica is replaced in place only while the others form a quorum', () => {

@@ -2,7 +2,7 @@ import type { StoreId } from '@flotilla/base';
 import type { Replacement } from '@flotilla/controller';
 import type { AdminParams, AdminReply, ClusterConfig, GroupRecord } from '@flotilla/wire';
 import { failure } from './replies.ts';
-import type { StoreReport } from './report.ts';
+import type { StoreReport } from './status/report.ts';
 
 /**
  * Returns the reason to reject a replacement given the stores' current state, or undefined. The controller
@@ -26,15 +26,15 @@ export function replaceProblem(
     );
   }
   // A connected store that did not report in time is busy, and probably healthy.
-  const isSound = (storeId: StoreId): boolean => {
+  const isHealthy = (storeId: StoreId): boolean => {
     const report = reports.get(storeId);
-    return report === undefined ? isConnected(storeId) : holdsSound(group, report);
+    return report === undefined ? isConnected(storeId) : hasHealthyReplica(group, report);
   };
   const others = group.replicas.map((place) => place.storeId).filter((id) => id !== from);
-  const lost = others.filter((id) => !isSound(id));
+  const lost = others.filter((id) => !isHealthy(id));
   if (from === to) {
-    if (isSound(from) || isStillToCome(config, group, reports.get(from))) {
-      const [code, state] = isSound(from)
+    if (isHealthy(from) || isPendingCreation(config, group, reports.get(from))) {
+      const [code, state] = isHealthy(from)
         ? ['replica-sound', 'healthy']
         : ['replica-pending', 'not created yet'];
       return failure(
@@ -51,7 +51,7 @@ export function replaceProblem(
       `${name} ${rest}, so a new replica could not be populated: keep the data directory of ${from}`,
     );
   }
-  if (lost.length === 0 || !isSound(from)) return undefined;
+  if (lost.length === 0 || !isHealthy(from)) return undefined;
   return failure(
     'quorum-endangered',
     `${name} has no healthy replica on ${lost.join(', ')} now, and needs the one on ${from}: start that store, or replace ` +
@@ -63,7 +63,7 @@ export function replaceProblem(
  * Returns a warning if a drain sends replicas to a store that is down; otherwise empty. It is not an error,
  * because two permanently failed stores that are each other's target could then never be drained.
  */
-export function silentTargetText(
+export function downTargetWarning(
   replacements: readonly Replacement[],
   reports: ReadonlyMap<StoreId, StoreReport>,
   isConnected: (storeId: StoreId) => boolean,
@@ -77,7 +77,7 @@ export function silentTargetText(
  * Whether the store still has the right data directory but has not created the replica yet. That replica will
  * be healthy, and a healthy replica is never replaced in place, so the replacement would wait forever.
  */
-function isStillToCome(
+function isPendingCreation(
   { stores }: ClusterConfig,
   group: GroupRecord,
   report: StoreReport | undefined,
@@ -91,7 +91,7 @@ function isStillToCome(
   return !isThere && place?.storeIncarnation === store?.incarnation;
 }
 
-function holdsSound({ gid, incarnation }: GroupRecord, { replicas }: StoreReport): boolean {
+function hasHealthyReplica({ gid, incarnation }: GroupRecord, { replicas }: StoreReport): boolean {
   const replica = replicas.find((each) => each.gid === gid && each.incarnation === incarnation);
   return replica?.broken === '';
 }

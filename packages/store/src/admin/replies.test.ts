@@ -1,11 +1,11 @@
 import { UsageError, utf8Encode } from '@flotilla/base';
-import type { ColdCodec, ColdValue } from '@flotilla/ports';
+import type { ControlCodec, ControlValue } from '@flotilla/ports';
 import { expect, test } from 'vitest';
 import { encodeReply, success } from './replies.ts';
 
 test('an oversized response becomes a failure', () => {
-  const sent: ColdValue[] = [];
-  const codec: ColdCodec = {
+  const sent: ControlValue[] = [];
+  const codec: ControlCodec = {
     encode: (value) => {
       if (JSON.stringify(value).length > 200) throw new UsageError('too many elements');
       sent.push(value);

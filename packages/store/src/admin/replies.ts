@@ -1,8 +1,8 @@
 import { DecodeError, type StoreId, UsageError } from '@flotilla/base';
-import type { ColdCodec, ColdValue } from '@flotilla/ports';
+import type { ControlCodec, ControlValue } from '@flotilla/ports';
 import type { AdminFailure, AdminReply } from '@flotilla/wire';
 
-export type Answer = (reply: AdminReply) => void;
+export type Respond = (reply: AdminReply) => void;
 
 export function failure(code: string, message: string, retry: AdminFailure['retry'] = 'never'): AdminFailure {
   return { ok: false, code, message, retry };
@@ -10,18 +10,18 @@ export function failure(code: string, message: string, retry: AdminFailure['retr
 
 /** Wraps an admin result. Results are plain data, which the compiler cannot infer from their types. */
 export function success(result: object): AdminReply {
-  return { ok: true, result: result as ColdValue };
+  return { ok: true, result: result as ControlValue };
 }
 
-export function objectOf(value: ColdValue): { readonly [key: string]: ColdValue } {
+export function objectOf(value: ControlValue): { readonly [key: string]: ControlValue } {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array || Array.isArray(value)) {
     throw new DecodeError('a request between stores must be an object');
   }
-  return value as { readonly [key: string]: ColdValue };
+  return value as { readonly [key: string]: ControlValue };
 }
 
 /** An oversized response is a bug, but it becomes an error reply instead of crashing the store. */
-export function encodeReply(codec: ColdCodec, reply: AdminReply): Uint8Array {
+export function encodeReply(codec: ControlCodec, reply: AdminReply): Uint8Array {
   try {
     return codec.encode({ ...reply });
   } catch (cause) {
@@ -31,9 +31,9 @@ export function encodeReply(codec: ColdCodec, reply: AdminReply): Uint8Array {
 }
 
 /** Returns a failure if the other store's response cannot be decoded, for example because it is newer. */
-export function readReply(codec: ColdCodec, cold: Uint8Array, from: StoreId): AdminReply {
+export function readReply(codec: ControlCodec, payload: Uint8Array, from: StoreId): AdminReply {
   try {
-    const value = objectOf(codec.decode(cold));
+    const value = objectOf(codec.decode(payload));
     if (typeof value.ok === 'boolean') return value as unknown as AdminReply;
   } catch (cause) {
     if (!(cause instanceof DecodeError)) throw cause;

@@ -1,7 +1,7 @@
 import { DecodeError, type StoreId, UsageError } from '@flotilla/base';
 import { type ControllerGroup, decodeControllerRequest, readControllerEntryHead } from '@flotilla/controller';
 import type { Host, Replica } from '@flotilla/host';
-import type { ColdCodec, ColdValue, PeerLinks, Timers } from '@flotilla/ports';
+import type { ControlCodec, ControlValue, PeerLinks, Timers } from '@flotilla/ports';
 import {
   type AdminParams,
   type AdminReply,
@@ -16,33 +16,33 @@ import {
   parseAdminResult,
   readDigestRequest,
 } from '@flotilla/wire';
-import type { Forwarding } from '../forwarding.ts';
 import type { Health } from '../health.ts';
 import type { Integrity } from '../integrity/integrity.ts';
 import type { StoreFormat } from '../upgrade/store-format.ts';
 import { UpgradeAdmin } from '../upgrade/upgrade-admin.ts';
 import { Changes, type InternalCommand } from './changes.ts';
 import {
-  asksForEnd,
   type ConfigsRequest,
-  configAnswer,
   configRead,
+  configResponder,
+  dependsOnLatest,
   leaderInDoubt,
   storedReply,
 } from './configs.ts';
-import type { LoadMeter } from './load-meter.ts';
-import type { MoveWatch } from './move-watch.ts';
-import { listMoves, type MovesSeen, makeMovesPage } from './moves-page.ts';
-import { decodeMovesReport, encodeMovesReport, type MovesReport } from './moves-report.ts';
-import { makeOverview } from './overview.ts';
+import type { Forwarding } from './forwarding.ts';
+import { listMoves, type MovesSurvey, makeMovesPage } from './moves/moves-page.ts';
+import { decodeMovesReport, encodeMovesReport, type MovesReport } from './moves/moves-report.ts';
+import type { MoveStallDetector } from './moves/stall-detector.ts';
 import { Relay } from './relay.ts';
-import { type Answer, encodeReply, failure, objectOf, success } from './replies.ts';
-import { decodeReport, makeReport, reportReply, type StoreReport } from './report.ts';
-import { makeStatus, wholeStatus } from './status.ts';
+import { encodeReply, failure, objectOf, type Respond, success } from './replies.ts';
+import type { LoadMeter } from './status/load-meter.ts';
+import { makeOverview } from './status/overview.ts';
+import { decodeReport, makeReport, reportReply, type StoreReport } from './status/report.ts';
+import { makeStatus, wholeStatus } from './status/status.ts';
+import { transitionsPage } from './status/transitions.ts';
+import type { Vitals } from './status/vitals.ts';
 import { Survey } from './survey.ts';
-import { transfer } from './transfer.ts';
-import { transitionsPage } from './transitions.ts';
-import type { Vitals } from './vitals.ts';
+import { transferLeader } from './transfer-leader.ts';
 
 /** How long later pages of moves reuse the last survey, which collects every move from every store. */
 const PAGING_MS = 1_000;
@@ -55,7 +55,7 @@ export interface AdminRouterOptions {
   readonly links: PeerLinks;
   readonly timers: Timers;
   readonly now: () => number;
-  readonly codec: ColdCodec;
+  readonly codec: ControlCodec;
   readonly forwarding: () => Forwarding;
   readonly stampFor: (replica: Replica) => number;
   readonly config: () => ClusterConfig;
@@ -64,7 +64,7 @@ export interface AdminRouterOptions {
   /** Open and recently ended moves into groups that this store leads. */
   readonly moves: () => readonly MoveProgress[];
   readonly loads: LoadMeter;
-  readonly watch: MoveWatch;
+  readonly watch: MoveStallDetector;
   readonly health: Health;
   readonly integrity: Integrity;
 }
@@ -79,7 +79,7 @@ export class AdminRouter {
   readonly #survey: Survey;
   readonly #changes: Changes;
   readonly #upgrades: UpgradeAdmin;
-  #lastMoves: (MovesSeen & { readonly atMs: number }) | undefined;
+  #lastMoves: (MovesSurvey & { readonly atMs: number }) | undefined;
 
   constructor(options: AdminRouterOptions) {
     this.#options = options;
@@ -95,40 +95,45 @@ export class AdminRouter {
 
   /** Handles a client's request. Returns false, after replying with an error, if it is malformed. */
   fromClient(
-    cold: Uint8Array,
+    payload: Uint8Array,
     author: string,
     protocol: number,
-    answer: (cold: Uint8Array) => void,
+    answer: (payload: Uint8Array) => void,
   ): boolean {
     const reply = this.#replyTo(answer);
     let request: AdminRequest | undefined;
     try {
-      request = parseAdminRequest(this.#options.codec.decode(cold));
-      this.#handle(request, author, 0, request.method === 'config' ? configAnswer(reply, protocol) : reply);
+      request = parseAdminRequest(this.#options.codec.decode(payload));
+      this.#handle(
+        request,
+        author,
+        0,
+        request.method === 'config' ? configResponder(reply, protocol) : reply,
+      );
     } catch (cause) {
       reply(refusalFor(cause));
     }
     return request !== undefined;
   }
 
-  overloaded(answer: (cold: Uint8Array) => void): void {
+  overloaded(answer: (payload: Uint8Array) => void): void {
     const what = 'this connection has too many requests in flight: wait for their responses';
     this.#replyTo(answer)(failure('overloaded', what, 'backoff'));
   }
 
   /** Handles a request from another store: either a forwarded client request or an internal one. */
-  fromStore(from: StoreId, cold: Uint8Array, hops: number, answer: (cold: Uint8Array) => void): void {
+  fromStore(from: StoreId, payload: Uint8Array, hops: number, answer: (payload: Uint8Array) => void): void {
     const { codec } = this.#options;
     const reply = this.#replyTo(answer);
     try {
-      const value = objectOf(codec.decode(cold));
+      const value = objectOf(codec.decode(payload));
       const isSurvey =
         value.internal === 'report' || value.internal === 'moves' || value.internal === 'formats';
       if (isSurvey && typeof value.about === 'string' && value.about !== this.#options.storeId) {
         const { about } = value;
-        this.#survey.passOn(value, about, hops, (cold) => {
-          if (cold === undefined) reply(failure('no-answer', `store ${about} does not answer`, 'backoff'));
-          else answer(cold);
+        this.#survey.relay(value, about, hops, (payload) => {
+          if (payload === undefined) reply(failure('no-answer', `store ${about} does not answer`, 'backoff'));
+          else answer(payload);
         });
       } else if (value.internal === 'report') {
         reply(success(reportReply(this.#ownReport())));
@@ -157,7 +162,7 @@ export class AdminRouter {
   }
 
   /** A replacement that this store requests by itself. It passes the same checks as an operator's. */
-  replace(params: AdminParams['replace'], done: Answer): void {
+  replace(params: AdminParams['replace'], done: Respond): void {
     this.#changes.request({ method: 'replace', params }, `store ${this.#options.storeId}`, 0, done);
   }
 
@@ -194,11 +199,11 @@ export class AdminRouter {
     });
   }
 
-  #replyTo(answer: (cold: Uint8Array) => void): Answer {
+  #replyTo(answer: (payload: Uint8Array) => void): Respond {
     return (reply) => answer(encodeReply(this.#options.codec, reply));
   }
 
-  #handle(request: AdminRequest, author: string, hops: number, reply: Answer): void {
+  #handle(request: AdminRequest, author: string, hops: number, reply: Respond): void {
     switch (request.method) {
       case 'transferLeader':
         this.#transfer(request, author, hops, reply);
@@ -222,7 +227,7 @@ export class AdminRouter {
       case 'verify':
         if (request.params.store === this.#options.storeId)
           this.#options.integrity.verify(request.params, reply);
-        else this.#relay.passTo(request.params.store, { ...request, author }, hops, reply);
+        else this.#relay.toStore(request.params.store, { ...request, author }, hops, reply);
         return;
       case 'transitions':
         this.#transitions(request, author, hops, reply);
@@ -232,14 +237,14 @@ export class AdminRouter {
     }
   }
 
-  #configs(request: ConfigsRequest, author: string, hops: number, reply: Answer): void {
+  #configs(request: ConfigsRequest, author: string, hops: number, reply: Respond): void {
     const replica = this.#options.host.replica(0);
     if (replica === undefined || !replica.isServing) {
-      this.#relay.passOn(0, { ...request, author } as unknown as ColdValue, hops, reply);
+      this.#relay.toLeader(0, { ...request, author } as unknown as ControlValue, hops, reply);
       return;
     }
     const machine = replica.machine as ControllerGroup;
-    if (asksForEnd(request, machine.config.number)) {
+    if (dependsOnLatest(request, machine.config.number)) {
       this.#options.host.read(replica, configRead(replica, request, this.#options.now(), reply));
       return;
     }
@@ -255,31 +260,31 @@ export class AdminRouter {
     request: Extract<AdminRequest, { method: 'transferLeader' }>,
     author: string,
     hops: number,
-    reply: Answer,
+    reply: Respond,
   ): void {
     const { gid, store } = request.params;
     const replica = this.#options.host.replica(gid);
     if (replica?.isLeader === true) {
-      transfer(this.#options, replica, store, reply);
+      transferLeader(this.#options, replica, store, reply);
       return;
     }
     if (gid !== 0 && !this.#options.config().groups.some((group) => group.gid === gid)) {
       reply(failure('unknown-group', `there is no group ${gid}: see flotilla config`));
       return;
     }
-    this.#relay.passOn(gid, { ...request, author } as unknown as ColdValue, hops, reply);
+    this.#relay.toLeader(gid, { ...request, author } as unknown as ControlValue, hops, reply);
   }
 
   #transitions(
     request: Extract<AdminRequest, { method: 'transitions' }>,
     author: string,
     hops: number,
-    reply: Answer,
+    reply: Respond,
   ): void {
     const { store, after } = request.params;
     const { storeId, host } = this.#options;
     if (store === storeId) reply(success(transitionsPage(host.replicas(), after)));
-    else this.#relay.passTo(store, { ...request, author }, hops, reply);
+    else this.#relay.toStore(store, { ...request, author }, hops, reply);
   }
 
   // Surveys
@@ -293,7 +298,7 @@ export class AdminRouter {
     this.#survey.ask({ internal: 'report' }, this.#ownReport(), decodeReport, done);
   }
 
-  #status(after: string, reply: Answer): void {
+  #status(after: string, reply: Respond): void {
     const { clusterId, config } = this.#options;
     this.#reports((reports) => {
       reply(success(makeStatus({ clusterId: clusterId(), config: config(), reports, after })));
@@ -310,7 +315,7 @@ export class AdminRouter {
     };
   }
 
-  #moves({ all, after }: AdminParams['moves'], reply: Answer): void {
+  #moves({ all, after }: AdminParams['moves'], reply: Respond): void {
     const { config, now } = this.#options;
     const last = this.#lastMoves;
     if (after !== '' && last?.all === all && now() - last.atMs < PAGING_MS) {
@@ -343,7 +348,7 @@ function refusalFor(cause: unknown): AdminReply {
 }
 
 /** Decodes a store's controller command, with the same encoding and validation as a log entry. */
-function commandOf(codec: ColdCodec, entry: ColdValue): InternalCommand {
+function commandOf(codec: ControlCodec, entry: ControlValue): InternalCommand {
   if (!(entry instanceof Uint8Array))
     throw new DecodeError('a command between stores must be an encoded entry');
   const { body, format } = readControllerEntryHead(entry);

@@ -1,30 +1,30 @@
 import { DecodeError, type StoreId } from '@flotilla/base';
-import type { ColdCodec, ColdValue, PeerLinks } from '@flotilla/ports';
+import type { ControlCodec, ControlValue, PeerLinks } from '@flotilla/ports';
 import type { ClusterConfig } from '@flotilla/wire';
-import type { Forwarding } from '../forwarding.ts';
+import type { Forwarding } from './forwarding.ts';
 import { objectOf } from './replies.ts';
 
 const REPORT_MS = 600;
 /** Extra timeout for a relayed request. */
 const RELAY_MS = 200;
 /** Number of relays used for a store that is not directly reachable. */
-const HELPERS_MAX = 2;
+const RELAYS_MAX = 2;
 
-type Question = { readonly [name: string]: ColdValue };
+type SurveyRequest = { readonly [name: string]: ControlValue };
 
 /** All fields of a store's reply, including `report`. */
-export type ReplyFields = { readonly [name: string]: ColdValue };
+export type ReplyFields = { readonly [name: string]: ControlValue };
 
 export interface SurveyOptions {
   readonly storeId: StoreId;
   readonly links: PeerLinks;
-  readonly codec: ColdCodec;
+  readonly codec: ControlCodec;
   readonly forwarding: () => Forwarding;
   readonly config: () => ClusterConfig;
 }
 
 /** A store to query, possibly through a relay. */
-interface Ask {
+interface Route {
   readonly about: StoreId;
   readonly through: StoreId;
 }
@@ -42,7 +42,7 @@ export class Survey {
 
   /** `own` is this store's report. Late and undecodable responses are omitted. */
   ask<T>(
-    question: Question,
+    request: SurveyRequest,
     own: T,
     decode: (report: Uint8Array, fields: ReplyFields) => T,
     done: (reports: ReadonlyMap<StoreId, T>) => void,
@@ -52,50 +52,50 @@ export class Survey {
     const others = config()
       .stores.map((store) => store.storeId)
       .filter((id) => id !== storeId);
-    const near = others.filter((id) => links.isUp(id)).map((id) => ({ about: id, through: id }));
-    const take = ({ about }: Ask, cold: Uint8Array): void => {
-      const report = this.#read(cold, decode);
+    const direct = others.filter((id) => links.isUp(id)).map((id) => ({ about: id, through: id }));
+    const take = ({ about }: Route, payload: Uint8Array): void => {
+      const report = this.#read(payload, decode);
       if (report !== undefined) reports.set(about, report);
     };
-    this.#round(near, question, take, () => {
-      const helpers = [...reports.keys()].filter((id) => id !== storeId).slice(0, HELPERS_MAX);
+    this.#round(direct, request, take, () => {
+      const relays = [...reports.keys()].filter((id) => id !== storeId).slice(0, RELAYS_MAX);
       const missing = others.filter((id) => !reports.has(id));
-      const far = missing.flatMap((about) => helpers.map((through) => ({ about, through })));
-      this.#round(far, question, take, () => done(reports));
+      const relayed = missing.flatMap((about) => relays.map((through) => ({ about, through })));
+      this.#round(relayed, request, take, () => done(reports));
     });
   }
 
   /** Relays a request for a store that cannot reach `about`. Responds with undefined if that fails too. */
-  passOn(
-    question: ColdValue,
+  relay(
+    request: ControlValue,
     about: StoreId,
     hops: number,
-    answer: (cold: Uint8Array | undefined) => void,
+    answer: (payload: Uint8Array | undefined) => void,
   ): void {
     const { codec, forwarding } = this.#options;
-    forwarding().ask(about, codec.encode(question), { hops, timeoutMs: REPORT_MS }, (outcome) => {
+    forwarding().request(about, codec.encode(request), { hops, timeoutMs: REPORT_MS }, (outcome) => {
       answer(outcome.kind === 'answer' ? outcome.cold : undefined);
     });
   }
 
   #round(
-    asks: readonly Ask[],
-    question: Question,
-    take: (ask: Ask, cold: Uint8Array) => void,
+    routes: readonly Route[],
+    request: SurveyRequest,
+    take: (ask: Route, payload: Uint8Array) => void,
     done: () => void,
   ): void {
     const { codec, forwarding } = this.#options;
-    let open = asks.length;
+    let open = routes.length;
     if (open === 0) {
       done();
       return;
     }
-    for (const ask of asks) {
-      const isFar = ask.about !== ask.through;
-      const cold = codec.encode(isFar ? { ...question, about: ask.about } : question);
+    for (const ask of routes) {
+      const isRelayed = ask.about !== ask.through;
+      const payload = codec.encode(isRelayed ? { ...request, about: ask.about } : request);
       // The relay applies the same timeout as a direct request.
-      const timeoutMs = isFar ? REPORT_MS + RELAY_MS : REPORT_MS;
-      forwarding().ask(ask.through, cold, { hops: 0, timeoutMs }, (outcome) => {
+      const timeoutMs = isRelayed ? REPORT_MS + RELAY_MS : REPORT_MS;
+      forwarding().request(ask.through, payload, { hops: 0, timeoutMs }, (outcome) => {
         if (outcome.kind === 'answer') take(ask, outcome.cold);
         open--;
         if (open === 0) done();
@@ -103,9 +103,9 @@ export class Survey {
     }
   }
 
-  #read<T>(cold: Uint8Array, decode: (report: Uint8Array, fields: ReplyFields) => T): T | undefined {
+  #read<T>(payload: Uint8Array, decode: (report: Uint8Array, fields: ReplyFields) => T): T | undefined {
     try {
-      const { result } = objectOf(this.#options.codec.decode(cold));
+      const { result } = objectOf(this.#options.codec.decode(payload));
       const fields = objectOf(result);
       return fields.report instanceof Uint8Array ? decode(fields.report, fields) : undefined;
     } catch (cause) {

@@ -1,8 +1,8 @@
 import type { StoreId } from '@flotilla/base';
 import { ControllerGroup } from '@flotilla/controller';
 import type { Host, Replica } from '@flotilla/host';
-import { entryFormats, type ReplicaPlace, type StoreFacts } from '@flotilla/wire';
-import { ControllerProposal } from '../controller-proposal.ts';
+import { entryFormats, type ReplicaPlace, type StoreInfo } from '@flotilla/wire';
+import { ControllerProposal } from '../config/controller-proposal.ts';
 import type { StoreOptions, StorePorts } from '../ports.ts';
 
 /** How long the leader waits to learn the formats of a bootstrap store before it assumes the oldest. */
@@ -72,7 +72,7 @@ export class FirstConfig {
     host.propose(replica, proposal);
   }
 
-  #factsOf({ storeId, storeIncarnation: incarnation }: ReplicaPlace): StoreFacts {
+  #factsOf({ storeId, storeIncarnation: incarnation }: ReplicaPlace): StoreInfo {
     const { ports, store } = this.#options;
     const { address, addressVersion, zone } = store;
     if (storeId === store.storeId) return { storeId, incarnation, address, addressVersion, zone };

@@ -1,8 +1,8 @@
 import type { StoreId } from '@flotilla/base';
 import { type Host, isWaitingForUpgrade, type Replica } from '@flotilla/host';
 import type { AdminParams, ClusterConfig, GroupRecord, ReplicaPlace, VerifyProblem } from '@flotilla/wire';
-import type { Answer } from '../admin/replies.ts';
-import type { Forwarding } from '../forwarding.ts';
+import type { Forwarding } from '../admin/forwarding.ts';
+import type { Respond } from '../admin/replies.ts';
 import type { StorePorts } from '../ports.ts';
 import type { IntegrityTuning } from './tuning.ts';
 
@@ -14,7 +14,7 @@ export interface IntegrityContext {
   readonly forwarding: Forwarding;
   readonly tuning: IntegrityTuning;
   readonly config: () => ClusterConfig;
-  readonly replace: (params: AdminParams['replace'], done: Answer) => void;
+  readonly replace: (params: AdminParams['replace'], done: Respond) => void;
   readonly reconcileReplicas: () => void;
   readonly commitFailed: (cause: Error) => void;
   readonly isStopped: () => boolean;

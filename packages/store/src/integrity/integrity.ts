@@ -1,7 +1,7 @@
 import type { Replica } from '@flotilla/host';
 import type { AdminReply, DigestRequest, StatusProblem, VerifyParams } from '@flotilla/wire';
-import { groupWords } from '../admin/findings/scene.ts';
-import { type Answer, failure, success } from '../admin/replies.ts';
+import { formatGroup } from '../admin/findings/context.ts';
+import { failure, type Respond, success } from '../admin/replies.ts';
 import { Checker } from './checker.ts';
 import { type IntegrityContext, localGids } from './context.ts';
 import { DigestSampler } from './digest-sampler.ts';
@@ -54,7 +54,7 @@ export class Integrity {
     this.#sampler.applied(replica);
   }
 
-  verify(params: VerifyParams, reply: Answer): void {
+  verify(params: VerifyParams, reply: Respond): void {
     this.#runs.request(params, reply);
   }
 
@@ -81,7 +81,7 @@ export class Integrity {
   conditions(): StatusProblem[] {
     const problem = (gid: number, state: string, evidence: string): StatusProblem => ({
       severity: 'warning',
-      what: `the replica of ${groupWords(gid)} on ${this.#context.storeId} ${state}`,
+      what: `the replica of ${formatGroup(gid)} on ${this.#context.storeId} ${state}`,
       evidence,
       next: 'check the disk and keep the data directory; a replica is rebuilt only when the others form a verified quorum',
       command: `flotilla verify --group ${gid}`,

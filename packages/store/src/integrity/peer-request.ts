@@ -1,7 +1,7 @@
 import { DecodeError, type StoreId } from '@flotilla/base';
-import type { ColdValue } from '@flotilla/ports';
+import type { ControlValue } from '@flotilla/ports';
 import { parseAdminReply } from '@flotilla/wire';
-import type { ForwardOutcome } from '../forwarding.ts';
+import type { ForwardOutcome } from '../admin/forwarding.ts';
 import type { IntegrityContext } from './context.ts';
 
 const TIMEOUT_MS = 5_000;
@@ -12,8 +12,8 @@ export type PeerReply<T> = { readonly result: T } | { readonly error: string };
 export function askPeer<T>(
   context: IntegrityContext,
   store: StoreId,
-  request: ColdValue,
-  parse: (result: ColdValue) => T,
+  request: ControlValue,
+  parse: (result: ControlValue) => T,
   done: (reply: PeerReply<T>) => void,
 ): void {
   const { codec } = context.ports;
@@ -29,7 +29,7 @@ export function askPeer<T>(
       return { error: `the reply of ${store} is invalid: ${cause.message}` };
     }
   };
-  context.forwarding.ask(store, codec.encode(request), { hops: 0, timeoutMs: TIMEOUT_MS }, (outcome) => {
+  context.forwarding.request(store, codec.encode(request), { hops: 0, timeoutMs: TIMEOUT_MS }, (outcome) => {
     if (!context.isStopped()) done(read(outcome));
   });
 }

@@ -5,7 +5,7 @@ import {
   type VerifyProblem,
   type VerifyStatus,
 } from '@flotilla/wire';
-import { type Answer, failure, success } from '../admin/replies.ts';
+import { failure, type Respond, success } from '../admin/replies.ts';
 import type { Checker } from './checker.ts';
 import { type IntegrityContext, localGids, type Problem, schedule } from './context.ts';
 import type { IntegrityStats } from './stats.ts';
@@ -36,7 +36,7 @@ export class VerifyRuns {
     this.#stats = stats;
   }
 
-  request(params: VerifyParams, reply: Answer): void {
+  request(params: VerifyParams, reply: Respond): void {
     const run = this.#runs.get(params.run) ?? this.#start(params);
     if (run === undefined) {
       reply(

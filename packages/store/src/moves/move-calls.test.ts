@@ -2,33 +2,36 @@ import { DecodeError, Prng, type StoreId, VirtualTime } from '@flotilla/base';
 import type { Host } from '@flotilla/host';
 import type { Lane, PeerLinks } from '@flotilla/ports';
 import {
-  AskKind,
-  decodeMoveAsk,
-  decodeMoveStepAsk,
+  CopyRequestKind,
+  decodeCopyRequest,
+  decodeMoveStepRequest,
   encodeMoveReply,
   encodeMoveStepReply,
   FrameKind,
-  foundedGroup,
   MoveAnswer,
   type MoveEntry,
   type MoveReply,
+  MoveReplyStatus,
   MoveStep,
   type MoveStepReply,
-  StepFate,
-  Verdict,
+  MoveStepStatus,
+  newGroupRecord,
 } from '@flotilla/wire';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { MoveCalls } from './move-calls.ts';
-import { SourceDesk } from './source-desk.ts';
-import { StepDesk } from './step-desk.ts';
-import { Throttle } from './throttle.ts';
+import { CopyHandler } from './source/copy-handler.ts';
+import { StepHandler } from './step-handler.ts';
+import { WriteThrottle } from './throttle/write-throttle.ts';
 
 const places = ['s1', 's2', 's3'].map((storeId, at) => ({ raftId: at + 1, storeId, storeIncarnation: 'a' }));
-const group = foundedGroup(7, 3, places);
-const question = { kind: AskKind.changes, moveId: 17, shard: 4, from: 9, bytesMax: 4_096 } as const;
+const group = newGroupRecord(7, 3, places);
+const question = { kind: CopyRequestKind.changes, moveId: 17, shard: 4, from: 9, bytesMax: 4_096 } as const;
 const freeze: MoveEntry = { step: MoveStep.freeze, moveId: 17, shard: 4, epoch: 2, pos: 9, target: 8 };
-const noted: MoveReply = { verdict: Verdict.noted };
-const opened: MoveStepReply = { fate: StepFate.answered, outcome: { answer: MoveAnswer.opened, r0: 5 } };
+const noted: MoveReply = { verdict: MoveReplyStatus.noted };
+const opened: MoveStepReply = {
+  fate: MoveStepStatus.answered,
+  outcome: { answer: MoveAnswer.opened, r0: 5 },
+};
 
 let time: VirtualTime;
 let sent: { to: StoreId; lane: Lane; kind: number; body: Uint8Array }[];
@@ -45,10 +48,10 @@ function callsOf(storeId: StoreId, seed = 1): MoveCalls {
   } as unknown as PeerLinks;
   const host = { replica: () => undefined } as unknown as Host;
   const timers = time;
-  const throttle = new Throttle(() => time.monoMs());
-  const sourceDesk = new SourceDesk({ host, links, timers, throttle });
-  const stepDesk = new StepDesk({ host, links, stampFor: () => 0 });
-  return new MoveCalls({ storeId, host, links, timers, random: new Prng(seed), sourceDesk, stepDesk });
+  const throttle = new WriteThrottle(() => time.monoMs());
+  const copyHandler = new CopyHandler({ host, links, timers, throttle });
+  const stepHandler = new StepHandler({ host, links, stampFor: () => 0 });
+  return new MoveCalls({ storeId, host, links, timers, random: new Prng(seed), copyHandler, stepHandler });
 }
 
 beforeEach(() => {
@@ -67,7 +70,7 @@ describe('a copy request', () => {
 
   test('goes to the chosen store and completes once', () => {
     const replies = ask();
-    const { id, question: asked } = decodeMoveAsk(sent[0]?.body as Uint8Array);
+    const { id, question: asked } = decodeCopyRequest(sent[0]?.body as Uint8Array);
     expect(sent).toMatchObject([{ to: 's2', kind: FrameKind.moveAsk }]);
     expect(asked).toEqual(question);
     calls.onReply('s3', encodeMoveReply(id, noted));
@@ -98,7 +101,7 @@ describe('a copy request', () => {
     const replies = ask('s9');
     expect(replies).toEqual([]);
     time.advance(0);
-    expect(replies).toEqual([{ verdict: Verdict.noReplica }]);
+    expect(replies).toEqual([{ verdict: MoveReplyStatus.noReplica }]);
     expect(sent).toEqual([]);
   });
 
@@ -107,7 +110,7 @@ describe('a copy request', () => {
     const other = callsOf('s9', 2);
     const replies: (MoveReply | undefined)[] = [];
     other.ask('s2', group, question, (reply) => replies.push(reply));
-    const [former, present] = sent.map(({ body }) => decodeMoveAsk(body).id);
+    const [former, present] = sent.map(({ body }) => decodeCopyRequest(body).id);
     expect(former).not.toBe(present);
     other.onReply('s2', encodeMoveReply(former as number, noted));
     expect(replies).toEqual([]);
@@ -131,14 +134,14 @@ describe('a step for another group', () => {
   function answer(reply: MoveStepReply): void {
     const last = sent.at(-1);
     if (last === undefined) throw new Error('nothing was sent');
-    calls.onStepReply(last.to, encodeMoveStepReply(decodeMoveStepAsk(last.body).id, reply));
+    calls.onStepReply(last.to, encodeMoveStepReply(decodeMoveStepRequest(last.body).id, reply));
   }
 
   const to = (): readonly StoreId[] => sent.map((frame) => frame.to);
 
   test('follows the hints to the leader, and remembers it', () => {
     const replies = step();
-    answer({ fate: StepFate.notLeader, leader: 's3' });
+    answer({ fate: MoveStepStatus.notLeader, leader: 's3' });
     answer(opened);
     expect(to()).toEqual(['s1', 's3']);
     expect(replies).toEqual([opened]);
@@ -152,7 +155,7 @@ describe('a step for another group', () => {
     answer(opened);
     expect(calls.leaderOf(group)).toBe('s1');
     const replies = step();
-    for (let hop = 0; hop < 5; hop++) answer({ fate: StepFate.notLeader, leader: '' });
+    for (let hop = 0; hop < 5; hop++) answer({ fate: MoveStepStatus.notLeader, leader: '' });
     time.advance(0);
     expect(replies).toEqual([undefined]);
     expect(calls.leaderOf(group)).toBeUndefined();
@@ -161,7 +164,7 @@ describe('a step for another group', () => {
   test('tries reachable replicas a bounded number of times when there are no hints', () => {
     down.add('s2');
     const replies = step();
-    for (let hop = 0; hop < 5; hop++) answer({ fate: StepFate.notLeader, leader: '' });
+    for (let hop = 0; hop < 5; hop++) answer({ fate: MoveStepStatus.notLeader, leader: '' });
     time.advance(0);
     expect(replies).toEqual([undefined]);
     expect(new Set(to())).toEqual(new Set(['s1', 's3']));
@@ -180,21 +183,21 @@ describe('a step for another group', () => {
   test('terminates when two replicas name each other as leader', () => {
     const replies = step();
     for (let hop = 0; hop < 5; hop++) {
-      answer({ fate: StepFate.notLeader, leader: to().at(-1) === 's1' ? 's2' : 's1' });
+      answer({ fate: MoveStepStatus.notLeader, leader: to().at(-1) === 's1' ? 's2' : 's1' });
     }
     time.advance(0);
     expect(replies).toEqual([undefined]);
   });
 
-  test.each<MoveStepReply>([{ fate: StepFate.unknown }, { fate: StepFate.overloaded, retryAfterMs: 50 }])(
-    'leaves the retry to the caller after %o',
-    (reply) => {
-      const replies = step();
-      answer(reply);
-      expect(replies).toEqual([reply]);
-      expect(sent.length).toBe(1);
-    },
-  );
+  test.each<MoveStepReply>([
+    { fate: MoveStepStatus.unknown },
+    { fate: MoveStepStatus.overloaded, retryAfterMs: 50 },
+  ])('leaves the retry to the caller after %o', (reply) => {
+    const replies = step();
+    answer(reply);
+    expect(replies).toEqual([reply]);
+    expect(sent.length).toBe(1);
+  });
 
   test('fails when no replica is reachable', () => {
     for (const storeId of ['s1', 's2', 's3']) down.add(storeId);
@@ -212,7 +215,7 @@ describe('the step handler', () => {
     ['activate empty', { step: MoveStep.activateEmpty, moveId: 17, shard: 4, epoch: 2 }],
     ['import', { step: MoveStep.importChunk, moveId: 17, shard: 4, page: new Uint8Array(3) }],
   ] as const)('rejects a remote request to %s', (_what, step) => {
-    const desk = new StepDesk({ host: {} as Host, links: {} as PeerLinks, stampFor: () => 0 });
-    expect(() => desk.take(group, step, () => {})).toThrow(DecodeError);
+    const handler = new StepHandler({ host: {} as Host, links: {} as PeerLinks, stampFor: () => 0 });
+    expect(() => handler.handle(group, step, () => {})).toThrow(DecodeError);
   });
 });

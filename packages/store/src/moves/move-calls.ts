@@ -2,26 +2,26 @@ import type { GroupName, StoreId } from '@flotilla/base';
 import type { Host } from '@flotilla/host';
 import { Lane, type PeerLinks, type Random, type Timers } from '@flotilla/ports';
 import {
+  type CopyRequestBody,
   decodeMoveReply,
   decodeMoveStepReply,
-  encodeMoveAsk,
-  encodeMoveStepAsk,
+  encodeCopyRequest,
+  encodeMoveStepRequest,
   FrameKind,
   type GroupRecord,
   limits,
   type MoveEntry,
-  type MoveQuestion,
   type MoveReply,
   type MoveStepReply,
-  StepFate,
+  MoveStepStatus,
 } from '@flotilla/wire';
 import { PendingCalls } from './pending-calls.ts';
-import type { SourceDesk } from './source-desk.ts';
-import type { StepDesk } from './step-desk.ts';
+import type { CopyHandler } from './source/copy-handler.ts';
+import type { StepHandler } from './step-handler.ts';
 
 /** Timeouts before another store is tried. Reading a page takes a few ms; a step takes a commit. */
-const ASK_MS = 1_000;
-const STEP_MS = 1_500;
+const COPY_TIMEOUT_MS = 1_000;
+const STEP_TIMEOUT_MS = 1_500;
 /** Attempts beyond one per replica, to allow for stale leader hints. */
 const EXTRA_HOPS = 2;
 
@@ -31,8 +31,8 @@ export interface MoveCallsOptions {
   readonly links: PeerLinks;
   readonly timers: Timers;
   readonly random: Random;
-  readonly sourceDesk: SourceDesk;
-  readonly stepDesk: StepDesk;
+  readonly copyHandler: CopyHandler;
+  readonly stepHandler: StepHandler;
 }
 
 /** The reply is undefined if no leader was found or none responded. The step may still have been applied. */
@@ -44,7 +44,7 @@ interface StepCall {
   readonly done: StepDone;
   hopsLeft: number;
   /** Round-robin index into the replicas, used while the leader is unknown. */
-  turn: number;
+  nextIndex: number;
 }
 
 /**
@@ -53,14 +53,14 @@ interface StepCall {
  */
 export class MoveCalls {
   readonly #options: MoveCallsOptions;
-  readonly #asks: PendingCalls<MoveReply>;
+  readonly #copyRequests: PendingCalls<MoveReply>;
   readonly #steps: PendingCalls<MoveStepReply>;
   /** Last known leader by gid. Only a hint, which responses correct. */
   readonly #leaders = new Map<number, StoreId>();
 
   constructor(options: MoveCallsOptions) {
     this.#options = options;
-    this.#asks = new PendingCalls(options.timers, options.random.fork('questions'));
+    this.#copyRequests = new PendingCalls(options.timers, options.random.fork('questions'));
     this.#steps = new PendingCalls(options.timers, options.random.fork('steps'));
   }
 
@@ -68,28 +68,28 @@ export class MoveCalls {
   ask(
     storeId: StoreId,
     group: GroupName,
-    question: MoveQuestion,
+    question: CopyRequestBody,
     done: (reply: MoveReply | undefined) => void,
   ): void {
-    const { storeId: own, links, timers, sourceDesk } = this.#options;
+    const { storeId: own, links, timers, copyHandler } = this.#options;
     if (storeId === own) {
-      timers.soon(() => sourceDesk.take(group, question, done));
+      timers.soon(() => copyHandler.handle(group, question, done));
       return;
     }
     const send = (id: number): boolean => {
-      const frame = encodeMoveAsk({ id, group, question });
+      const frame = encodeCopyRequest({ id, group, question });
       return links.send(storeId, Lane.bulk, FrameKind.moveAsk, frame, 'normal');
     };
-    this.#asks.open(storeId, ASK_MS, send, done);
+    this.#copyRequests.open(storeId, COPY_TIMEOUT_MS, send, done);
   }
 
   /** Finds the group's leader and sends it a step. */
   step(group: GroupRecord, step: MoveEntry, done: StepDone): void {
-    const turn = Math.max(
+    const nextIndex = Math.max(
       0,
       group.replicas.findIndex((place) => place.storeId === this.leaderOf(group)),
     );
-    this.#hop({ group, step, done, hopsLeft: group.replicas.length + EXTRA_HOPS, turn });
+    this.#hop({ group, step, done, hopsLeft: group.replicas.length + EXTRA_HOPS, nextIndex });
   }
 
   /** Returns the group's last known leader. */
@@ -101,7 +101,7 @@ export class MoveCalls {
 
   onReply(from: StoreId, body: Uint8Array): void {
     const { id, reply } = decodeMoveReply(body);
-    this.#asks.settle(from, id, reply);
+    this.#copyRequests.settle(from, id, reply);
   }
 
   onStepReply(from: StoreId, body: Uint8Array): void {
@@ -110,29 +110,29 @@ export class MoveCalls {
   }
 
   peerDown(storeId: StoreId): void {
-    this.#asks.peerDown(storeId);
+    this.#copyRequests.peerDown(storeId);
     this.#steps.peerDown(storeId);
   }
 
   #hop(call: StepCall): void {
-    const { storeId: own, timers, stepDesk } = this.#options;
+    const { storeId: own, timers, stepHandler } = this.#options;
     const storeId = this.#nextStore(call);
     if (storeId === undefined) {
       timers.soon(() => call.done(undefined));
       return;
     }
     call.hopsLeft--;
-    const settled = (reply: MoveStepReply | undefined): void => this.#hopped(call, storeId, reply);
+    const settled = (reply: MoveStepReply | undefined): void => this.#onHopReply(call, storeId, reply);
     if (storeId === own) {
-      timers.soon(() => stepDesk.take(call.group, call.step, settled));
+      timers.soon(() => stepHandler.handle(call.group, call.step, settled));
       return;
     }
     const send = (id: number): boolean => {
       const { gid, incarnation } = call.group;
-      const frame = encodeMoveStepAsk({ id, group: { gid, incarnation }, step: call.step });
+      const frame = encodeMoveStepRequest({ id, group: { gid, incarnation }, step: call.step });
       return this.#options.links.send(storeId, Lane.consensus, FrameKind.moveStep, frame, 'normal');
     };
-    this.#steps.open(storeId, STEP_MS, send, settled);
+    this.#steps.open(storeId, STEP_TIMEOUT_MS, send, settled);
   }
 
   /** Returns the next reachable store in round-robin order. */
@@ -141,18 +141,18 @@ export class MoveCalls {
     const { storeId: own, links } = this.#options;
     if (call.hopsLeft <= 0) return undefined;
     for (let tried = 0; tried < replicas.length; tried++) {
-      const place = replicas[call.turn % replicas.length];
-      call.turn++;
+      const place = replicas[call.nextIndex % replicas.length];
+      call.nextIndex++;
       if (place !== undefined && (place.storeId === own || links.isUp(place.storeId))) return place.storeId;
     }
     return undefined;
   }
 
-  #hopped(call: StepCall, storeId: StoreId, reply: MoveStepReply | undefined): void {
-    if (reply === undefined || reply.fate === StepFate.notLeader) {
+  #onHopReply(call: StepCall, storeId: StoreId, reply: MoveStepReply | undefined): void {
+    if (reply === undefined || reply.fate === MoveStepStatus.notLeader) {
       const hint = reply?.leader ?? '';
       const at = call.group.replicas.findIndex((place) => place.storeId === hint);
-      if (at >= 0 && hint !== storeId) call.turn = at;
+      if (at >= 0 && hint !== storeId) call.nextIndex = at;
       if (this.#leaders.get(call.group.gid) === storeId) this.#leaders.delete(call.group.gid);
       this.#hop(call);
       return;

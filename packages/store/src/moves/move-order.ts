@@ -1,6 +1,6 @@
 import type { GroupRecord } from '@flotilla/wire';
 import { type ClusterConfig, MovePhase } from '@flotilla/wire';
-import type { MoveName } from './pieces.ts';
+import type { MoveName } from './target/chunks.ts';
 
 /** An open move, as recorded in the config. */
 export interface MoveOrder extends MoveName {

@@ -1,7 +1,7 @@
 import type { InternalCommand } from '../admin/changes.ts';
+import type { MoveContext } from './context.ts';
 import { moveKey } from './move-order.ts';
-import type { MoveWorld } from './move-world.ts';
-import type { MoveName } from './pieces.ts';
+import type { MoveName } from './target/chunks.ts';
 
 /** Maximum number of moves per command. */
 const MOVES_MAX = 500;
@@ -12,28 +12,29 @@ export type ReportKind = 'done' | 'cancelled' | 'tooLate';
 
 /** Reports move outcomes to the controller, one batch at a time, until a config reflects them. */
 export class MoveReports {
-  readonly #world: MoveWorld;
+  readonly #context: MoveContext;
   readonly #kind: ReportKind;
   /** Accepted reports, with the time at which each may be resent. */
-  readonly #told = new Map<string, number>();
-  #isOpen = false;
+  readonly #reported = new Map<string, number>();
+  #isInFlight = false;
 
-  constructor(world: MoveWorld, kind: ReportKind) {
-    this.#world = world;
+  constructor(context: MoveContext, kind: ReportKind) {
+    this.#context = context;
     this.#kind = kind;
   }
 
   /** `moves` lists all outcomes that the latest config does not reflect yet. */
-  tell(moves: readonly MoveName[]): void {
-    const nowMs = this.#world.now();
-    for (const [key, untilMs] of [...this.#told]) if (nowMs >= untilMs) this.#told.delete(key);
-    if (this.#isOpen) return;
-    const due = moves.filter((move) => !this.#told.has(moveKey(move))).slice(0, MOVES_MAX);
+  report(moves: readonly MoveName[]): void {
+    const nowMs = this.#context.now();
+    for (const [key, untilMs] of [...this.#reported]) if (nowMs >= untilMs) this.#reported.delete(key);
+    if (this.#isInFlight) return;
+    const due = moves.filter((move) => !this.#reported.has(moveKey(move))).slice(0, MOVES_MAX);
     if (due.length === 0) return;
-    this.#isOpen = true;
-    this.#world.command(this.#command(due), (reply) => {
-      this.#isOpen = false;
-      if (reply.ok) for (const move of due) this.#told.set(moveKey(move), this.#world.now() + SETTLE_MS);
+    this.#isInFlight = true;
+    this.#context.command(this.#command(due), (reply) => {
+      this.#isInFlight = false;
+      if (reply.ok)
+        for (const move of due) this.#reported.set(moveKey(move), this.#context.now() + SETTLE_MS);
     });
   }
 

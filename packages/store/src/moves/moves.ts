@@ -1,52 +1,52 @@
 import type { StoreId } from '@flotilla/base';
 import { type ClusterConfig, FrameKind, type MoveProgress } from '@flotilla/wire';
-import { Cancels } from './cancels.ts';
+import { CancellationDriver } from './cancellation.ts';
+import { MoveCleanup } from './cleanup.ts';
+import type { MoveContext } from './context.ts';
 import { MoveCalls } from './move-calls.ts';
-import { MoveDriver } from './move-driver.ts';
-import { MoveDuties } from './move-duties.ts';
-import { MoveFigures } from './move-figures.ts';
 import { type MoveOrder, ordersOf } from './move-order.ts';
-import type { MoveWorld } from './move-world.ts';
-import { SourceDesk } from './source-desk.ts';
-import { StepDesk } from './step-desk.ts';
-import { Throttle } from './throttle.ts';
+import { CopyHandler } from './source/copy-handler.ts';
+import { MoveStats } from './stats.ts';
+import { StepHandler } from './step-handler.ts';
+import { MoveDriver } from './target/move-driver.ts';
+import { WriteThrottle } from './throttle/write-throttle.ts';
 
 /**
  * The store's move subsystem. It drives moves into groups that the store leads, serves copies from local
  * replicas, cleans up after ended moves, and carries out cancellations for the controller.
  */
 export class Moves {
-  readonly throttle: Throttle;
-  readonly figures: MoveFigures = new MoveFigures();
-  readonly #world: MoveWorld;
-  readonly #sourceDesk: SourceDesk;
-  readonly #stepDesk: StepDesk;
+  readonly throttle: WriteThrottle;
+  readonly stats: MoveStats = new MoveStats();
+  readonly #context: MoveContext;
+  readonly #copyHandler: CopyHandler;
+  readonly #stepHandler: StepHandler;
   readonly #calls: MoveCalls;
   readonly #driver: MoveDriver;
-  readonly #duties: MoveDuties;
-  readonly #cancels: Cancels;
+  readonly #cleanup: MoveCleanup;
+  readonly #cancels: CancellationDriver;
   #orders: readonly MoveOrder[] = [];
   #ordered: ClusterConfig | undefined;
-  #isPlanned = false;
+  #isScheduled = false;
   #isStopped = false;
   /** A full planning pass is needed, not just steps of individual runs. */
   #isPlanDue = false;
 
-  constructor(world: MoveWorld) {
-    const { storeId, host, links, timers, random, stampFor, now, rare } = world;
-    this.#world = world;
-    this.throttle = new Throttle(now);
-    this.#sourceDesk = new SourceDesk({ host, links, timers, throttle: this.throttle, rare });
-    this.#stepDesk = new StepDesk({ host, links, stampFor, rare });
-    const desks = { sourceDesk: this.#sourceDesk, stepDesk: this.#stepDesk };
+  constructor(context: MoveContext) {
+    const { storeId, host, links, timers, random, stampFor, now, rare } = context;
+    this.#context = context;
+    this.throttle = new WriteThrottle(now);
+    this.#copyHandler = new CopyHandler({ host, links, timers, throttle: this.throttle, rare });
+    this.#stepHandler = new StepHandler({ host, links, stampFor, rare });
+    const desks = { copyHandler: this.#copyHandler, stepHandler: this.#stepHandler };
     this.#calls = new MoveCalls({ storeId, host, links, timers, random, ...desks });
-    this.#driver = new MoveDriver(world, this.#calls, this.figures, () => this.#wake());
-    this.#duties = new MoveDuties(world);
-    this.#cancels = new Cancels(world, this.#calls, () => this.changed());
+    this.#driver = new MoveDriver(context, this.#calls, this.stats, () => this.#wake());
+    this.#cleanup = new MoveCleanup(context);
+    this.#cancels = new CancellationDriver(context, this.#calls, () => this.changed());
   }
 
   budgetsTaken(): Readonly<Record<string, number>> {
-    return { moveSteps: this.#stepDesk.open, moveCancels: this.#cancels.asking };
+    return { moveSteps: this.#stepHandler.open, moveCancels: this.#cancels.inFlight };
   }
 
   /** Returns open and recently ended moves into groups that this store leads. */
@@ -56,12 +56,12 @@ export class Moves {
 
   /** Starts new moves and retries unanswered requests. All other work is event-driven. */
   tick(): void {
-    const config = this.#world.config();
+    const config = this.#context.config();
     if (config !== this.#ordered) this.#orders = ordersOf(config);
     this.#ordered = config;
     this.#driver.plan(this.#orders);
     this.#cancels.tick(this.#orders);
-    this.#duties.tick();
+    this.#cleanup.tick();
   }
 
   /** Schedules a planning pass after an event that may affect every move, such as a new config. */
@@ -74,13 +74,13 @@ export class Moves {
   onFrame(from: StoreId, kind: number, body: Uint8Array): boolean {
     switch (kind) {
       case FrameKind.moveAsk:
-        this.#sourceDesk.onFrame(from, body);
+        this.#copyHandler.onFrame(from, body);
         return true;
       case FrameKind.moveReply:
         this.#calls.onReply(from, body);
         return true;
       case FrameKind.moveStep:
-        this.#stepDesk.onFrame(from, body);
+        this.#stepHandler.onFrame(from, body);
         return true;
       case FrameKind.moveStepReply:
         this.#calls.onStepReply(from, body);
@@ -100,13 +100,13 @@ export class Moves {
 
   /** Coalesces wake-ups into one pass per turn of the event loop. */
   #wake(): void {
-    if (this.#isPlanned) return;
-    this.#isPlanned = true;
-    this.#world.timers.soon(() => {
-      this.#isPlanned = false;
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#context.timers.soon(() => {
+      this.#isScheduled = false;
       if (this.#isStopped) return;
-      const isTurnFree = this.#driver.work();
-      if (!isTurnFree && !this.#isPlanDue) return;
+      const needsPlan = this.#driver.work();
+      if (!needsPlan && !this.#isPlanDue) return;
       this.#isPlanDue = false;
       this.tick();
     });

@@ -1,9 +1,15 @@
 import { Reader, Writer } from '@flotilla/base';
 import type { Proposal, Refusal } from '@flotilla/host';
 import { moveEntry } from '@flotilla/kv';
-import { type MoveEntry, type MoveStepReply, readMoveOutcome, StepFate, stampEntry } from '@flotilla/wire';
+import {
+  type MoveEntry,
+  type MoveStepReply,
+  MoveStepStatus,
+  readMoveOutcome,
+  stampEntry,
+} from '@flotilla/wire';
 
-export interface StepProposalParts {
+export interface StepProposalOptions {
   readonly step: MoveEntry;
   readonly stamp: () => number;
   /** Whether the step is allowed on a nearly full disk. True unless it imports data. */
@@ -15,20 +21,20 @@ export interface StepProposalParts {
 /** A proposal of one move step. */
 export class StepProposal implements Proposal {
   readonly data: Uint8Array;
-  readonly #parts: StepProposalParts;
+  readonly #options: StepProposalOptions;
   readonly #out = new Writer(64);
 
-  constructor(parts: StepProposalParts) {
-    this.#parts = parts;
-    this.data = moveEntry(parts.step, 0);
+  constructor(options: StepProposalOptions) {
+    this.#options = options;
+    this.data = moveEntry(options.step, 0);
   }
 
   spares(): boolean {
-    return this.#parts.spares;
+    return this.#options.spares;
   }
 
   prepare(): void {
-    stampEntry(this.data, this.#parts.stamp());
+    stampEntry(this.data, this.#options.stamp());
   }
 
   out(): Writer {
@@ -36,18 +42,21 @@ export class StepProposal implements Proposal {
   }
 
   applied(): void {
-    this.#parts.done({ fate: StepFate.answered, outcome: readMoveOutcome(new Reader(this.#out.take())) });
+    this.#options.done({
+      fate: MoveStepStatus.answered,
+      outcome: readMoveOutcome(new Reader(this.#out.take())),
+    });
   }
 
   refused(refusal: Refusal): void {
-    this.#parts.done(
+    this.#options.done(
       refusal.kind === 'overloaded'
-        ? { fate: StepFate.overloaded, retryAfterMs: refusal.retryAfterMs }
-        : { fate: StepFate.notLeader, leader: '' },
+        ? { fate: MoveStepStatus.overloaded, retryAfterMs: refusal.retryAfterMs }
+        : { fate: MoveStepStatus.notLeader, leader: '' },
     );
   }
 
   lost(): void {
-    this.#parts.done({ fate: StepFate.unknown });
+    this.#options.done({ fate: MoveStepStatus.unknown });
   }
 }

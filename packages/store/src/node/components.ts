@@ -1,27 +1,27 @@
-import { LoadMeter } from '../admin/load-meter.ts';
-import { MoveWatch } from '../admin/move-watch.ts';
+import { Forwarding } from '../admin/forwarding.ts';
+import { MoveStallDetector } from '../admin/moves/stall-detector.ts';
 import { AdminRouter } from '../admin/router.ts';
+import { LoadMeter } from '../admin/status/load-meter.ts';
 import { VitalsCollector } from '../admin/status/vitals-collector.ts';
-import type { ConfigHolder } from '../config-holder.ts';
-import { Founder } from '../drivers/founder.ts';
-import { LogTimeMonitor } from '../drivers/log-time-monitor.ts';
-import { ReplicaKeeper } from '../drivers/replica-keeper.ts';
-import { ConfigSubscriber } from '../drivers/subscriber.ts';
-import { Forwarding } from '../forwarding.ts';
+import { Bootstrapper } from '../bootstrap/bootstrapper.ts';
+import type { ConfigHolder } from '../config/holder.ts';
+import { ConfigSubscriber } from '../config/subscriber.ts';
 import { Health } from '../health.ts';
 import { Integrity } from '../integrity/integrity.ts';
 import { integrityTuning } from '../integrity/tuning.ts';
 import { lineageConditions } from '../lineage/conflicts.ts';
-import { moveTuning } from '../moves/move-tuning.ts';
+import { LogClock } from '../log-clock.ts';
 import { Moves } from '../moves/moves.ts';
+import { moveTuning } from '../moves/tuning.ts';
 import { LeaderPlacementDriver } from '../placement/leader-placement-driver.ts';
+import { ReplicaReconciler } from '../placement/replica-reconciler.ts';
 import { serveAdminFrame } from '../rpc/admin-frame.ts';
 import { RpcService } from '../rpc/service.ts';
 import { sessionIssuer } from '../rpc/session-issuer.ts';
-import { Stamps } from '../stamps.ts';
 import { StoreFormat } from '../upgrade/store-format.ts';
 import { UpgradeDriver } from '../upgrade/upgrade-driver.ts';
 import type { StoreContext } from './context.ts';
+import { LogTimeMonitor } from './log-time-monitor.ts';
 import { PeerSelector } from './peer-selector.ts';
 
 export interface ComponentOptions {
@@ -34,7 +34,7 @@ export interface ComponentOptions {
 
 /** Creates a store's components and connects them. It has no state or behaviour of its own. */
 export class StoreComponents {
-  readonly logClock: Stamps;
+  readonly logClock: LogClock;
   readonly format: StoreFormat;
   readonly moves: Moves;
   readonly service: RpcService;
@@ -42,22 +42,22 @@ export class StoreComponents {
   readonly integrity: Integrity;
 
   readonly peers: PeerSelector;
-  readonly bootstrapper: Founder;
+  readonly bootstrapper: Bootstrapper;
   readonly subscriber: ConfigSubscriber;
-  readonly replicas: ReplicaKeeper;
+  readonly replicas: ReplicaReconciler;
   readonly leaderPlacement: LeaderPlacementDriver;
   readonly upgrades: UpgradeDriver;
 
   readonly health: Health;
   readonly loads: LoadMeter;
-  readonly moveStalls: MoveWatch;
+  readonly moveStalls: MoveStallDetector;
   readonly logTime: LogTimeMonitor;
   readonly vitals: VitalsCollector;
   readonly admin: AdminRouter;
 
   constructor(context: StoreContext, { holder, shardCount, adoptClusterId, commitFailed }: ComponentOptions) {
     const { ports, options, host, now } = context;
-    this.logClock = new Stamps(ports.clock, ports.links, ports.rare);
+    this.logClock = new LogClock(ports.clock, ports.links, ports.rare);
     this.format = new StoreFormat(options.storageFormat, options.formatMax);
     this.moves = new Moves({
       ...context,
@@ -92,7 +92,7 @@ export class StoreComponents {
 
     // Membership and placement
     this.peers = new PeerSelector(context);
-    this.bootstrapper = new Founder({
+    this.bootstrapper = new Bootstrapper({
       ...context,
       bootstrap: options.bootstrap,
       random: ports.random.fork('cluster id'),
@@ -104,18 +104,18 @@ export class StoreComponents {
       holder,
       peers: () => [...host.connectedPeers()].map((peer) => peer.storeId),
     });
-    this.replicas = new ReplicaKeeper(context);
+    this.replicas = new ReplicaReconciler(context);
     this.leaderPlacement = new LeaderPlacementDriver({ ...context, stamps: this.logClock });
     this.upgrades = new UpgradeDriver({ ...context, format: this.format });
 
     // Monitoring and administration
     this.health = new Health(host, now);
     this.loads = new LoadMeter(host, now);
-    this.moveStalls = new MoveWatch(() => this.moves.progress(), now);
+    this.moveStalls = new MoveStallDetector(() => this.moves.progress(), now);
     this.logTime = new LogTimeMonitor(this.logClock, ports.log);
     this.vitals = new VitalsCollector(context, {
       logClock: this.logClock,
-      readMs: () => this.service.figures.readMs,
+      readMs: () => this.service.stats.readMs,
       conditions: [
         () => this.integrity.conditions(),
         () => this.upgrades.conditions(),

@@ -2,7 +2,7 @@ import type { StoreId } from '@flotilla/base';
 import type { Host, Replica } from '@flotilla/host';
 import type { ClusterConfig } from '@flotilla/wire';
 import type { InternalCommand } from '../admin/changes.ts';
-import type { Answer } from '../admin/replies.ts';
+import type { Respond } from '../admin/replies.ts';
 import type { StoreOptions, StorePorts } from '../ports.ts';
 
 /** The dependencies that a store's components share. */
@@ -23,5 +23,5 @@ export interface StoreContext extends Pick<StorePorts, 'codec' | 'hasher' | 'lin
   /** Returns the timestamp for the replica's next entry. */
   readonly stampFor: (replica: Replica) => number;
   /** Sends a command to the controller. After a failure its outcome may be unknown. */
-  readonly command: (command: InternalCommand, done: Answer) => void;
+  readonly command: (command: InternalCommand, done: Respond) => void;
 }

@@ -1,9 +1,9 @@
 import type { ClusterConfig } from '@flotilla/wire';
 import { FirstConfig } from '../bootstrap/first-config.ts';
-import { AutoRebalance } from '../drivers/auto-rebalance.ts';
-import { MemberDriver } from '../drivers/member-driver.ts';
-import { Registrar } from '../drivers/registrar.ts';
-import { UpkeepDriver } from '../drivers/upkeep.ts';
+import { Registrar } from '../bootstrap/registrar.ts';
+import { ExpiryDriver } from '../expiry/expiry-driver.ts';
+import { AutoRebalance } from '../placement/auto-rebalance.ts';
+import { MemberDriver } from '../placement/member-driver.ts';
 import type { StoreComponents } from './components.ts';
 import type { StoreContext } from './context.ts';
 import { LogTimeObserver } from './log-time-observer.ts';
@@ -32,7 +32,7 @@ export function createDrivers(context: StoreContext, components: StoreComponents
     components.leaderPlacement,
     new MemberDriver({ ...context, mayRestartRebuild: (gid) => integrity.mayRestartRebuild(gid) }),
     integrity,
-    new UpkeepDriver({ ...context, nowStamp: () => logClock.nowMs() }),
+    new ExpiryDriver({ ...context, nowStamp: () => logClock.nowMs() }),
     components.loads,
     components.moveStalls,
     components.health,

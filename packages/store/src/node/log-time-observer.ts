@@ -1,15 +1,15 @@
 import type { Host, ReplicaWatch } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
-import type { Stamps } from '../stamps.ts';
+import type { LogClock } from '../log-clock.ts';
 
 /** Feeds the log clock with the peers' clock offsets and the latest timestamp of any local group. */
 export class LogTimeObserver {
   readonly #host: Host;
-  readonly #logClock: Stamps;
+  readonly #logClock: LogClock;
   readonly #watch: ReplicaWatch;
   #newestTime = 0;
 
-  constructor(host: Host, logClock: Stamps) {
+  constructor(host: Host, logClock: LogClock) {
     this.#host = host;
     this.#logClock = logClock;
     this.#watch = host.watch();
@@ -20,6 +20,6 @@ export class LogTimeObserver {
     for (const { machine } of this.#watch()) {
       if (machine instanceof DataGroup) this.#newestTime = Math.max(this.#newestTime, machine.newestTime);
     }
-    this.#logClock.hear(this.#newestTime);
+    this.#logClock.advanceTo(this.#newestTime);
   }
 }

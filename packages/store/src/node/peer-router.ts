@@ -27,7 +27,7 @@ export class PeerRouter {
     if (clusterId === '' || moves.onFrame(from, kind, body)) return;
     // A config carries no cluster ID, and one from another cluster would remove this cluster's replicas.
     if (this.#context.links.clusterOf(from) !== clusterId) return;
-    if (kind === FrameKind.configAsk) subscriber.onAsk(from, body);
+    if (kind === FrameKind.configAsk) subscriber.onPoll(from, body);
     else if (kind === FrameKind.config) subscriber.onConfig(body);
     else if (kind === FrameKind.configDelta) subscriber.onDelta(from, body);
   }
@@ -36,7 +36,7 @@ export class PeerRouter {
     const { forwarding, moves, peers, subscriber } = this.#receivers;
     if (isUp) {
       peers.select();
-      subscriber.ask(storeId);
+      subscriber.poll(storeId);
     } else {
       forwarding.peerDown(storeId);
       moves.peerDown(storeId);

@@ -1,6 +1,6 @@
 import { groupNameText } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
-import { groupWords } from '../admin/findings/scene.ts';
+import { formatGroup } from '../admin/findings/context.ts';
 import { type Health, stoppedText } from '../health.ts';
 import { lineageReadiness } from '../lineage/conflicts.ts';
 import type { StoreContext } from './context.ts';
@@ -11,7 +11,7 @@ export function readinessFailures(context: StoreContext, health: Health, isShutt
   const reasons = [...lineageReadiness(links.peers()), ...membershipFailures(context)];
   if (isShuttingDown) reasons.push('this store is draining');
   for (const { group, why } of host.unopened()) reasons.push(stoppedText(groupNameText(group), why));
-  for (const gid of missingGroups(context)) reasons.push(`${groupWords(gid)} has no replica here yet`);
+  for (const gid of missingGroups(context)) reasons.push(`${formatGroup(gid)} has no replica here yet`);
   const incoming = incomingReplicas(context);
   for (const replica of host.replicas()) {
     const problem = incoming.has(replica) ? undefined : health.problemOf(replica);

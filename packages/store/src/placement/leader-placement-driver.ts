@@ -2,12 +2,12 @@ import type { RaftId, StoreId } from '@flotilla/base';
 import type { Host } from '@flotilla/host';
 import type { LogSink } from '@flotilla/ports';
 import type { ClusterConfig } from '@flotilla/wire';
-import type { Stamps } from '../stamps.ts';
+import type { LogClock } from '../log-clock.ts';
 
 export interface LeaderPlacementDriverOptions {
   readonly storeId: StoreId;
   readonly host: Host;
-  readonly stamps: Pick<Stamps, 'isTrusted' | 'storesOff'>;
+  readonly stamps: Pick<LogClock, 'isTrusted' | 'storesOff'>;
   readonly log: LogSink;
   readonly config: () => ClusterConfig;
 }

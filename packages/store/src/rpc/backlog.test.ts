@@ -10,7 +10,7 @@ const MIB = 1_048_576;
 class FakeClient implements BackloggedClient {
   readonly #clients: Set<FakeClient>;
   waitingBytes: number;
-  idleLooks = 0;
+  idleSamples = 0;
   readonly reads: boolean;
 
   constructor(clients: Set<FakeClient>, waitingBytes: number, reads: boolean) {
@@ -19,11 +19,11 @@ class FakeClient implements BackloggedClient {
     this.reads = reads;
   }
 
-  look(): void {
-    this.idleLooks = this.reads ? 0 : this.idleLooks + 1;
+  sample(): void {
+    this.idleSamples = this.reads ? 0 : this.idleSamples + 1;
   }
 
-  cut(): void {
+  disconnect(): void {
     this.#clients.delete(this);
   }
 }
@@ -35,22 +35,22 @@ describe('the reply backlog of all clients', () => {
     clients = new Set();
     backlog = new Backlog(clients);
   });
-  const come = (count: number, bytes: number, reads: boolean) =>
+  const addClients = (count: number, bytes: number, reads: boolean) =>
     Array.from({ length: count }, () => new FakeClient(clients, bytes, reads));
 
   test('disconnects clients that do not read once it exceeds 384 MiB', () => {
-    const readers = come(16, 16 * MIB, true);
-    const [first, second] = come(2, 64 * MIB, false);
+    const readers = addClients(16, 16 * MIB, true);
+    const [first, second] = addClients(2, 64 * MIB, false);
     backlog.sent(64 * MIB);
     expect(clients.size).toBe(18);
-    const [late] = come(1, 1, false);
+    const [late] = addClients(1, 1, false);
     backlog.sent(64 * MIB);
     expect([...clients]).toEqual([...readers, second, late]);
-    expect(first?.idleLooks).toBe(2);
+    expect(first?.idleSamples).toBe(2);
   });
 
   test('is recomputed after every 64 MiB sent', () => {
-    come(1, 400 * MIB, false);
+    addClients(1, 400 * MIB, false);
     backlog.sent(64 * MIB - 1);
     expect(clients.size).toBe(1);
     backlog.sent(1);
@@ -58,7 +58,7 @@ describe('the reply backlog of all clients', () => {
   });
 
   test('is large while it exceeds 192 MiB', () => {
-    const [client] = come(1, 192 * MIB, true) as [FakeClient];
+    const [client] = addClients(1, 192 * MIB, true) as [FakeClient];
     const isLarge = (waitingBytes: number): boolean => {
       client.waitingBytes = waitingBytes;
       backlog.sent(64 * MIB);
@@ -137,12 +137,12 @@ describe('client connections', () => {
   test('are admitted once they send the cluster ID in a hello or a ping', () => {
     const vouched: string[] = [];
     const vouch = (standing: string): void => void vouched.push(standing);
-    const stranger = connected(true, '', vouch);
+    const unauthenticated = connected(true, '', vouch);
     const ping = (text: string): void => {
       const out = new Writer();
       beginFrame(out);
       out.raw(utf8Encode(text));
-      stranger.onMessage(sealFrame(out, FrameKind.ping, hasher));
+      unauthenticated.onMessage(sealFrame(out, FrameKind.ping, hasher));
     };
     ping('d');
     expect(vouched).toEqual([]);

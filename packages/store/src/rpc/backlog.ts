@@ -1,17 +1,17 @@
 /** Limit on unread replies across all clients. Above it, clients that do not read are disconnected. */
 const BYTES_MAX = 402_653_184;
 /** Above this total, the per-client limit is lowered. */
-const BYTES_MANY = BYTES_MAX / 2;
+const BYTES_HIGH = BYTES_MAX / 2;
 /** The total is recomputed each time this many bytes have been sent. */
-const LOOK_BYTES = 67_108_864;
+const SAMPLE_BYTES = 67_108_864;
 
 export interface BackloggedClient {
   /** Bytes buffered for this client. */
   readonly waitingBytes: number;
   /** Consecutive samples in which the client read nothing. */
-  readonly idleLooks: number;
-  look(): void;
-  cut(why: string): void;
+  readonly idleSamples: number;
+  sample(): void;
+  disconnect(why: string): void;
 }
 
 /**
@@ -35,26 +35,26 @@ export class Backlog {
 
   sent(bytes: number): void {
     this.#sentBytes += bytes;
-    if (this.#sentBytes < LOOK_BYTES) return;
+    if (this.#sentBytes < SAMPLE_BYTES) return;
     this.#sentBytes = 0;
     let waitingBytes = 0;
     for (const client of this.#clients) {
-      client.look();
+      client.sample();
       waitingBytes += client.waitingBytes;
     }
-    this.#isLarge = waitingBytes > BYTES_MANY;
-    if (waitingBytes > BYTES_MAX) this.#cutDown(waitingBytes);
+    this.#isLarge = waitingBytes > BYTES_HIGH;
+    if (waitingBytes > BYTES_MAX) this.#shed(waitingBytes);
   }
 
-  #cutDown(waitingBytes: number): void {
+  #shed(waitingBytes: number): void {
     const worstFirst = [...this.#clients].sort(
-      (left, right) => right.idleLooks - left.idleLooks || right.waitingBytes - left.waitingBytes,
+      (left, right) => right.idleSamples - left.idleSamples || right.waitingBytes - left.waitingBytes,
     );
     let left = waitingBytes;
     for (const client of worstFirst) {
       if (left <= BYTES_MAX) return;
       left -= client.waitingBytes;
-      client.cut(
+      client.disconnect(
         'it does not read its replies, and the reply buffers of all clients exceed their shared limit',
       );
     }

@@ -1,9 +1,9 @@
 import { DecodeError, EMPTY_BYTES, equalBytes, utf8Encode, Writer } from '@flotilla/base';
 import {
+  type Failpoints,
   type Hasher,
   type LogSink,
-  neverRare,
-  type RareBranches,
+  noFailpoints,
   type Socket,
   type SocketHandler,
   type TimerId,
@@ -23,7 +23,7 @@ import {
   writeClientWelcome,
   writeRefusal,
 } from '@flotilla/wire';
-import type { ConfigChange } from '../config-holder.ts';
+import type { ConfigChange } from '../config/holder.ts';
 import type { Backlog, BackloggedClient } from './backlog.ts';
 
 const HELLO_MS = 3_000;
@@ -32,9 +32,9 @@ const REPLY_BYTES_SOFT = 262_144;
 /** A larger reply buffer is released with its frame, so that a connection does not retain its peak size. */
 const KEPT_BYTES_MAX = 65_536;
 /** Reads are deferred once a client has more than this unread, until it is down to half. */
-const CROWDED_BYTES = 8_388_608;
+const CONGESTED_BYTES = 8_388_608;
 /** The same threshold while the total backlog of all clients is large. */
-const CROWDED_BYTES_MIN = 524_288;
+const CONGESTED_BYTES_MIN = 524_288;
 /**
  * A client with more than this unread is disconnected. A client that reads never reaches it: the last
  * admitted reads add 3 MiB to the backpressure threshold, and all other replies are small.
@@ -56,7 +56,7 @@ export interface ConnectionOwner {
   /** The connection has replies to send at the end of this turn. */
   readonly onReplies: (connection: ClientConnection) => void;
   readonly backlog: Backlog;
-  readonly rare?: RareBranches | undefined;
+  readonly rare?: Failpoints | undefined;
 }
 
 /**
@@ -66,17 +66,17 @@ export interface ConnectionOwner {
 export class ClientConnection implements SocketHandler, BackloggedClient {
   readonly #owner: ConnectionOwner;
   readonly #socket: Socket;
-  readonly #rare: RareBranches;
+  readonly #failpoints: Failpoints;
   readonly #replies: Writer = new Writer(1024);
   #state: 'greeting' | 'open' | 'closed' = 'greeting';
   #helloTimer: TimerId;
   /** The number of the last config sent to this client. */
-  #toldConfig = 0;
+  #sentConfig = 0;
   #isCrowded = false;
   #sentBytes = 0;
   /** Bytes that the client had read at the last sample. */
   #readBytes = 0;
-  idleLooks = 0;
+  idleSamples = 0;
   /** Requests that await a reply. */
   inFlight = 0;
   /** Negotiated in the handshake. Everything sent to this client must be valid in it. */
@@ -85,8 +85,8 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
   constructor(owner: ConnectionOwner, socket: Socket) {
     this.#owner = owner;
     this.#socket = socket;
-    this.#rare = owner.rare ?? neverRare;
-    this.#helloTimer = owner.timers.set(HELLO_MS, () => this.cut('no hello in time'));
+    this.#failpoints = owner.rare ?? noFailpoints;
+    this.#helloTimer = owner.timers.set(HELLO_MS, () => this.disconnect('no hello in time'));
     beginFrame(this.#replies);
   }
 
@@ -114,7 +114,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
         limits.clientFrameBytes + FRAME_HEADER_BYTES,
       );
       if (this.#state !== 'open') {
-        this.#greeted(kind, body);
+        this.#onHello(kind, body);
         return;
       }
       // A new client learns the cluster ID from the welcome and echoes it before sending anything large.
@@ -122,7 +122,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
       this.#owner.onFrame(this, kind, body);
     } catch (cause) {
       if (!(cause instanceof DecodeError)) throw cause;
-      this.cut(cause.message);
+      this.disconnect(cause.message);
     }
   }
 
@@ -147,7 +147,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
    * remains; otherwise new reads would take the freed capacity and starve the retries.
    */
   isCrowded(): boolean {
-    const bytesMax = this.#owner.backlog.isLarge ? CROWDED_BYTES_MIN : CROWDED_BYTES;
+    const bytesMax = this.#owner.backlog.isLarge ? CONGESTED_BYTES_MIN : CONGESTED_BYTES;
     this.#isCrowded = this.waitingBytes > (this.#isCrowded ? bytesMax / 2 : bytesMax);
     return this.#isCrowded;
   }
@@ -156,10 +156,10 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
     return this.#socket.bufferedBytes;
   }
 
-  look(): void {
+  sample(): void {
     const { waitingBytes } = this;
     const readBytes = this.#sentBytes - waitingBytes;
-    this.idleLooks = waitingBytes === 0 || readBytes > this.#readBytes ? 0 : this.idleLooks + 1;
+    this.idleSamples = waitingBytes === 0 || readBytes > this.#readBytes ? 0 : this.idleSamples + 1;
     this.#readBytes = readBytes;
   }
 
@@ -171,7 +171,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
       return;
     }
     const isFull = this.#replies.length > REPLY_BYTES_SOFT;
-    if (isFull || this.#rare.take('reply-at-once')) this.flush();
+    if (isFull || this.#failpoints.take('reply-at-once')) this.flush();
     else this.#owner.onReplies(this);
   }
 
@@ -189,19 +189,19 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
     this.#sentBytes += frame.length;
     this.#owner.backlog.sent(frame.length);
     const isSlow = this.waitingBytes > BUFFERED_BYTES_MAX;
-    if (isSlow || this.#rare.take('client-cut')) this.cut('it does not read its replies');
+    if (isSlow || this.#failpoints.take('client-cut')) this.disconnect('it does not read its replies');
   }
 
   /** Sends only the delta if the client has the config that it is based on. */
   pushConfig(change: ConfigChange): void {
-    if (this.#state !== 'open' || this.#rare.take('client-config-skipped')) return;
-    const isNext = change.delta !== undefined && this.#toldConfig === change.from;
-    if (isNext && !this.#rare.take('client-config-whole')) {
+    if (this.#state !== 'open' || this.#failpoints.take('client-config-skipped')) return;
+    const isNext = change.delta !== undefined && this.#sentConfig === change.from;
+    if (isNext && !this.#failpoints.take('client-config-whole')) {
       this.sendFrame(FrameKind.configDelta, configForProtocol(change.delta, this.protocol));
     } else {
       this.sendFrame(FrameKind.config, configForProtocol(change.encoded, this.protocol));
     }
-    this.#toldConfig = change.config.number;
+    this.#sentConfig = change.config.number;
   }
 
   sendFrame(kind: number, body: Uint8Array): void {
@@ -219,7 +219,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
     this.#socket.close(reason);
   }
 
-  #greeted(kind: number, body: Uint8Array): void {
+  #onHello(kind: number, body: Uint8Array): void {
     if (kind !== FrameKind.hello) throw new DecodeError(`frame kind ${kind} before a hello`, { kind });
     const hello = readHello(body);
     const cluster = this.#owner.clusterId();
@@ -255,14 +255,14 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
     this.#state = 'open';
     this.protocol = version;
     const config = owner.config();
-    this.#toldConfig = config.number;
+    this.#sentConfig = config.number;
     const out = new Writer(4096);
     beginFrame(out);
     writeClientWelcome(out, {
       protocol: version,
       clusterId: owner.clusterId(),
       storeId: owner.storeId,
-      session: this.#rare.take('session-withheld') ? EMPTY_BYTES : owner.newSession(),
+      session: this.#failpoints.take('session-withheld') ? EMPTY_BYTES : owner.newSession(),
       wallMs: owner.wallMs(),
       config: configForProtocol(config.encoded, version),
     });
@@ -279,7 +279,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
     this.#socket.close(code);
   }
 
-  cut(why: string): void {
+  disconnect(why: string): void {
     if (this.#state === 'closed') return;
     this.#owner.log.log('warn', 'client-cut', { from: this.remoteAddress, why });
     this.#finish();

@@ -2,7 +2,7 @@ import { DecodeError, Reader, type Writer } from '@flotilla/base';
 import { ControllerGroup } from '@flotilla/controller';
 import type { Host, Refusal, Replica } from '@flotilla/host';
 import { DataGroup, prepareBatch } from '@flotilla/kv';
-import type { Hasher, PeerLinks, RarePoint, Socket, SocketHandler } from '@flotilla/ports';
+import type { Failpoint, Hasher, PeerLinks, Socket, SocketHandler } from '@flotilla/ports';
 import {
   BatchStatus,
   entryCount,
@@ -12,19 +12,19 @@ import {
   readReadHead,
   readWriteHead,
   WRITE_HEAD_BYTES,
-  writeBare,
+  writeBatchStatus,
   writeBatchWait,
   writeMalformed,
   writeNotLeader,
 } from '@flotilla/wire';
-import type { ConfigChange } from '../config-holder.ts';
-import type { Throttle } from '../moves/throttle.ts';
-import type { Stamps } from '../stamps.ts';
+import type { ConfigChange } from '../config/holder.ts';
+import type { LogClock } from '../log-clock.ts';
+import type { WriteThrottle } from '../moves/throttle/write-throttle.ts';
 import { Backlog } from './backlog.ts';
 import { ClientConnection, type ConnectionOwner } from './client-connection.ts';
 import { RangeDeletes } from './range-deletes.ts';
-import { RESULT_BYTES_SOFT, ReadWork } from './read-work.ts';
-import { ServiceFigures, type TurnedAway } from './service-figures.ts';
+import { ClientReadBatch, RESULT_BYTES_SOFT } from './read-batch.ts';
+import { type EarlyRejection, ServiceStats } from './service-stats.ts';
 import { type BatchOwner, WriteBatch } from './write-batch.ts';
 
 export interface ServiceOptions
@@ -32,8 +32,8 @@ export interface ServiceOptions
   readonly host: Host;
   readonly links: PeerLinks;
   readonly hasher: Hasher;
-  readonly stamps: Stamps;
-  readonly throttle: Throttle;
+  readonly stamps: LogClock;
+  readonly throttle: WriteThrottle;
   readonly now: () => number;
   readonly shardCount: () => number;
   readonly onAdmin: (connection: ClientConnection, body: Uint8Array) => void;
@@ -41,7 +41,7 @@ export interface ServiceOptions
 
 /** Serves client requests: validates batches, passes them to the host and batches the replies. */
 export class RpcService implements BatchOwner {
-  readonly figures: ServiceFigures = new ServiceFigures();
+  readonly stats: ServiceStats = new ServiceStats();
   readonly #options: ServiceOptions;
   readonly #connections = new Set<ClientConnection>();
   readonly #withReplies = new Set<ClientConnection>();
@@ -58,7 +58,7 @@ export class RpcService implements BatchOwner {
   }
 
   accept(socket: Socket): SocketHandler | undefined {
-    const isFull = this.#connections.size >= limits.connections || this.#takes('client-turned-away');
+    const isFull = this.#connections.size >= limits.connections || this.#hitsFailpoint('client-turned-away');
     if (this.#draining || isFull) return undefined;
     const connection = new ClientConnection(
       {
@@ -124,7 +124,7 @@ export class RpcService implements BatchOwner {
   }
 
   writeRefused(refusal: Refusal): void {
-    this.figures.writeRefused(refusal);
+    this.stats.writeRefused(refusal);
   }
 
   rangesEnded(keys: number): void {
@@ -132,7 +132,7 @@ export class RpcService implements BatchOwner {
   }
 
   readAnswered(arrivedAtMs: number): void {
-    this.figures.readAnswered(arrivedAtMs, this.#options.now);
+    this.stats.readAnswered(arrivedAtMs, this.#options.now);
   }
 
   #onFrame(connection: ClientConnection, kind: number, body: Uint8Array): void {
@@ -167,11 +167,11 @@ export class RpcService implements BatchOwner {
     if (this.#options.host.replica(gid) !== undefined) connection.vouch();
     const replica = this.#admit(connection, request, gid, timeLeftMs);
     if (typeof replica === 'string') {
-      this.figures.refused[replica]++;
+      this.stats.refused[replica]++;
       return;
     }
     if (!replica.isLeader) {
-      this.figures.refused['not-leader']++;
+      this.stats.refused['not-leader']++;
       this.writeNotLeader(connection.replies, request, replica);
       connection.replied();
       return;
@@ -191,7 +191,7 @@ export class RpcService implements BatchOwner {
       connection.replied();
       return;
     }
-    this.figures.writes += entryCount(entry);
+    this.stats.writes += entryCount(entry);
     const rangeKeys = ranges.keys - keysBefore;
     this.#options.host.propose(replica, new WriteBatch(this, replica, connection, request, entry, rangeKeys));
   }
@@ -208,10 +208,10 @@ export class RpcService implements BatchOwner {
       connection.replied();
       return;
     }
-    this.figures.reads += head.count;
+    this.stats.reads += head.count;
     const now = this.#options.now();
-    const bytesMax = this.#takes('read-page-cut') ? 0 : RESULT_BYTES_SOFT;
-    const work = new ReadWork(this, replica, connection, { head, body, at: from.at, bytesMax }, now);
+    const bytesMax = this.#hitsFailpoint('read-page-cut') ? 0 : RESULT_BYTES_SOFT;
+    const work = new ClientReadBatch(this, replica, connection, { head, body, at: from.at, bytesMax }, now);
     if (head.level === ReadLevel.stale) {
       this.#readStale(replica, work, connection, head.request, head.maxAgeMs);
     } else if (head.level === ReadLevel.linearizable && !replica.isLeader) {
@@ -224,14 +224,14 @@ export class RpcService implements BatchOwner {
 
   #readStale(
     replica: Replica,
-    work: ReadWork,
+    work: ClientReadBatch,
     connection: ClientConnection,
     request: number,
     maxAgeMs: number,
   ): void {
     const staleness = this.#options.host.stalenessMs(replica);
     if (staleness <= maxAgeMs) {
-      this.figures.staleBatches++;
+      this.stats.staleBatches++;
       this.#options.host.readNow(replica, work);
       return;
     }
@@ -243,7 +243,7 @@ export class RpcService implements BatchOwner {
     connection.replied();
   }
 
-  #takes(point: RarePoint): boolean {
+  #hitsFailpoint(point: Failpoint): boolean {
     return this.#options.rare?.take(point) === true;
   }
 
@@ -253,19 +253,19 @@ export class RpcService implements BatchOwner {
     request: number,
     gid: number,
     timeLeftMs: number,
-  ): Replica | TurnedAway {
+  ): Replica | EarlyRejection {
     const { replies } = connection;
     const replica = gid === 0 ? undefined : this.#options.host.replica(gid);
-    let why: TurnedAway;
+    let why: EarlyRejection;
     if (connection.inFlight > limits.inFlightRequests) {
       const what = `this connection has ${limits.inFlightRequests} requests in flight`;
       writeBatchWait(replies, request, BatchStatus.overloaded, 50, what);
       why = 'in-flight';
     } else if (timeLeftMs === 0) {
-      writeBare(replies, request, BatchStatus.expired);
+      writeBatchStatus(replies, request, BatchStatus.expired);
       why = 'expired';
     } else if (replica === undefined || replica.broken !== undefined) {
-      writeBare(replies, request, BatchStatus.noGroup);
+      writeBatchStatus(replies, request, BatchStatus.noGroup);
       why = 'no-group';
     } else {
       return replica;

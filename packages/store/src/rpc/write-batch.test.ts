@@ -1,8 +1,8 @@
 import { Writer } from '@flotilla/base';
 import {
   beginEntry,
-  blankCommand,
   EntryBody,
+  emptyCommand,
   makeSession,
   Op,
   writeBatchHead,
@@ -16,9 +16,9 @@ function batchOf(ops: readonly Op[]): WriteBatch {
   beginEntry(out, EntryBody.clientBatch, ops.length);
   writeBatchHead(out, { session: makeSession(1, { u32: () => 7 }), floor: 1 });
   for (const op of ops)
-    writeCommand(out, { ...blankCommand(), op, key: Uint8Array.of(1), value: new Uint8Array(0) });
-  const nobody = undefined as never;
-  return new WriteBatch(nobody, nobody, nobody, 1, out.finish(), 0);
+    writeCommand(out, { ...emptyCommand(), op, key: Uint8Array.of(1), value: new Uint8Array(0) });
+  const unused = undefined as never;
+  return new WriteBatch(unused, unused, unused, 1, out.finish(), 0);
 }
 
 test('a batch of only deletes is allowed on a nearly full disk', () => {

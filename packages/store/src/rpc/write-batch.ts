@@ -4,9 +4,9 @@ import {
   BatchStatus,
   beginResults,
   endResults,
-  sparesRoom,
+  isAllowedOnFullDisk,
   stampEntry,
-  writeBare,
+  writeBatchStatus,
   writeBatchWait,
 } from '@flotilla/wire';
 import type { ClientConnection } from './client-connection.ts';
@@ -49,7 +49,7 @@ export class WriteBatch implements Proposal {
   }
 
   spares(): boolean {
-    return sparesRoom(this.data);
+    return isAllowedOnFullDisk(this.data);
   }
 
   prepare(): void {
@@ -82,7 +82,7 @@ export class WriteBatch implements Proposal {
     const { replies } = this.#connection;
     // A state machine that stopped during this entry may have written a partial reply.
     if (this.#resultsAt >= 0) replies.length = this.#resultsAt - 5;
-    writeBare(replies, this.#request, BatchStatus.unknown);
+    writeBatchStatus(replies, this.#request, BatchStatus.unknown);
     this.#replied();
   }
 

@@ -1,11 +1,11 @@
-import { listed, type StoreId } from '@flotilla/base';
+import { formatList, type StoreId } from '@flotilla/base';
 import { incarnationName } from '@flotilla/controller';
 import type { Host } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
-import type { ColdValue } from '@flotilla/ports';
+import type { ControlValue } from '@flotilla/ports';
 import { type AdminReply, type ClusterConfig, encodeUpgradeStatus, type UpgradeStatus } from '@flotilla/wire';
 import type { Changes } from '../admin/changes.ts';
-import { type Answer, failure, success } from '../admin/replies.ts';
+import { failure, type Respond, success } from '../admin/replies.ts';
 import type { Survey } from '../admin/survey.ts';
 import { decodeFormatReport, encodeFormatReport, type FormatReport } from './format-report.ts';
 import type { StoreFormat } from './store-format.ts';
@@ -33,11 +33,11 @@ export class UpgradeAdmin {
     this.#options = options;
   }
 
-  status(reply: Answer): void {
+  status(reply: Respond): void {
     this.#inspect(reply, (status) => reply({ ok: true, result: encodeUpgradeStatus(status) }));
   }
 
-  finalize(author: string, reply: Answer): void {
+  finalize(author: string, reply: Respond): void {
     this.#inspect(reply, ({ format, targetFormat, blockers }) => {
       if (format >= targetFormat) {
         const message = `the cluster already uses format ${format}`;
@@ -51,11 +51,11 @@ export class UpgradeAdmin {
   }
 
   /** Answers the survey of another store. */
-  report(raiseTo: ColdValue): AdminReply {
+  report(raiseTo: ControlValue): AdminReply {
     return success({ report: encodeFormatReport(this.#ownReport(raiseTo)) });
   }
 
-  #inspect(reply: Answer, done: (status: UpgradeStatus) => void): void {
+  #inspect(reply: Respond, done: (status: UpgradeStatus) => void): void {
     const { host, format, config } = this.#options;
     if (config().number === 0) {
       reply(failure('not-founded', 'this store has no cluster config yet: try again', 'backoff'));
@@ -68,7 +68,7 @@ export class UpgradeAdmin {
   }
 
   /** The entry stops older binaries even if it is refused, so it is proposed only after all stores have excluded them. */
-  #setFormat(format: number, reports: Reports, author: string, reply: Answer): void {
+  #setFormat(format: number, reports: Reports, author: string, reply: Respond): void {
     const { config, changes } = this.#options;
     const incarnations: string[] = [];
     const pending: StoreId[] = [];
@@ -80,7 +80,7 @@ export class UpgradeAdmin {
     }
     if (pending.length > 0) {
       // This code makes the client retry, and report an unknown outcome if it gives up: rollback may have ended.
-      const message = `waiting for ${listed(pending)} to raise the storage format: finalize again, and check the store logs if this persists`;
+      const message = `waiting for ${formatList(pending)} to raise the storage format: finalize again, and check the store logs if this persists`;
       reply(failure('unknown-outcome', message, 'backoff'));
       return;
     }
@@ -96,7 +96,7 @@ export class UpgradeAdmin {
     );
   }
 
-  #ownReport(raiseTo: ColdValue): FormatReport {
+  #ownReport(raiseTo: ControlValue): FormatReport {
     const { incarnation, host, format, config } = this.#options;
     // A store without a config may have no identity on disk yet.
     if (Number.isInteger(raiseTo) && config().number > 0) format.raise(raiseTo as number);

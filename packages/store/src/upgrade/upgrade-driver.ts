@@ -1,7 +1,7 @@
 import type { Host, Replica, ReplicaWatch } from '@flotilla/host';
 import { DataGroup, upgradeEntry } from '@flotilla/kv';
 import { type ClusterConfig, clusterFormat, type StatusProblem } from '@flotilla/wire';
-import { QuietProposal } from '../controller-proposal.ts';
+import { BackgroundProposal } from '../config/controller-proposal.ts';
 import type { StoreFormat } from './store-format.ts';
 
 export interface UpgradeDriverOptions {
@@ -64,6 +64,6 @@ export class UpgradeDriver {
       if (machine.format < format) this.#checkedFormat = 0;
     };
     // The entry does not advance log time, so it needs no stamp.
-    this.#options.host.propose(replica, new QuietProposal(upgradeEntry(format), () => {}, settled));
+    this.#options.host.propose(replica, new BackgroundProposal(upgradeEntry(format), () => {}, settled));
   }
 }

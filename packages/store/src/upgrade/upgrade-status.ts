@@ -1,4 +1,4 @@
-import { groupNameText, listed, type StoreId } from '@flotilla/base';
+import { formatList, groupNameText, type StoreId } from '@flotilla/base';
 import { openMovesBlocker } from '@flotilla/controller';
 import type { PeerIdentity } from '@flotilla/ports';
 import {
@@ -60,7 +60,7 @@ function blockersOf(
   { config, targetFormat }: UpgradeFacts,
 ): readonly string[] {
   const names = (wanted: StoreUpgradeStatus['state']): string =>
-    listed(stores.filter(({ state }) => state === wanted).map(({ storeId }) => storeId));
+    formatList(stores.filter(({ state }) => state === wanted).map(({ storeId }) => storeId));
   const outdated = names('outdated');
   const unreachable = names('unreachable');
   const moves = openMovesBlocker(config);

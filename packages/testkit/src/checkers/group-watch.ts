@@ -1,6 +1,6 @@
 import { type ConfState, type Entry, type GroupName, groupNameText } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import { ConfLine } from './conf-line.ts';
+import { ConfLine } from './conf-history.ts';
 import { CheckFailure } from './failure.ts';
 import type { ReplicaWatch } from './replica-watch.ts';
 

@@ -1,11 +1,11 @@
 import { Numbers } from './numbers.ts';
 import {
+  describePath,
   type Fault,
   type SearchLimits,
   type SearchResult,
   type Violation,
   type World,
-  wordsOf,
 } from './search.ts';
 
 /** A world with subsumption: a state need not be explored if another one *covers* all its behaviours. */
@@ -18,18 +18,18 @@ export interface CoveringWorld extends World {
   rank(row: Uint32Array): number;
 }
 
-const PIECE_ROWS = 1 << 14;
-const LOOK_AT_CLOCK = 256;
-const PLACES_FIRST = 1 << 16;
+const CHUNK_ROWS = 1 << 14;
+const CLOCK_CHECK_INTERVAL = 256;
+const INITIAL_SLOTS = 1 << 16;
 
 /** Explores every state or one that covers it. Not breadth-first, so counterexamples may not be minimal. */
 export class CoveringSearch {
   readonly #world: CoveringWorld;
   readonly #limits: SearchLimits;
   /** State rows by ID, in chunks that are never reallocated. */
-  readonly #pieces: Uint32Array[] = [];
+  readonly #chunks: Uint32Array[] = [];
   /** Hash table from key to its latest state ID + 1; 0 marks an empty slot. */
-  #places = new Uint32Array(PLACES_FIRST);
+  #slots = new Uint32Array(INITIAL_SLOTS);
   #keys = 0;
   /** By state: ID + 1 of the previous uncovered state with the same key. */
   readonly #before = new Numbers();
@@ -57,12 +57,12 @@ export class CoveringSearch {
     const seconds = (): number => (performance.now() - begun) / 1000;
     const row = new Uint32Array(this.#world.width);
     this.#world.begin(row);
-    this.#find(row, 0);
+    this.#add(row, 0);
     let isOver = false;
     let states = 0;
     for (let turn = 1; this.#left > 0 && this.#violation === undefined && !isOver; turn++) {
       const id = this.#take();
-      if (turn % LOOK_AT_CLOCK === 0) {
+      if (turn % CLOCK_CHECK_INTERVAL === 0) {
         isOver = seconds() > this.#limits.seconds || this.#parents.length >= this.#limits.states;
       }
       if (this.#covered.get(id) === 1) continue;
@@ -92,30 +92,30 @@ export class CoveringSearch {
         return;
       }
       this.#transitions++;
-      this.#find(next, id + 1);
+      this.#add(next, id + 1);
     });
-    if (broken !== undefined) this.#break(broken.fault, id, broken.next, broken.fault);
+    if (broken !== undefined) this.#recordViolation(broken.fault, id, broken.next, broken.fault);
   }
 
   /** Adds a reached state unless a known state covers it. */
-  #find(row: Uint32Array, parent: number): void {
+  #add(row: Uint32Array, parent: number): void {
     const world = this.#world;
-    const place = this.#place(row);
-    const last = this.#places[place] as number;
+    const slot = this.#findSlot(row);
+    const last = this.#slots[slot] as number;
     for (let at = last; at !== 0; at = this.#before.get(at - 1))
       if (world.covers(this.#row(at - 1), row)) return;
     const first = this.#dropCovered(last, row);
     const id = this.#parents.length;
-    if (id % PIECE_ROWS === 0) this.#pieces.push(new Uint32Array(PIECE_ROWS * world.width));
+    if (id % CHUNK_ROWS === 0) this.#chunks.push(new Uint32Array(CHUNK_ROWS * world.width));
     this.#row(id).set(row);
     this.#parents.push(parent);
     this.#covered.push(0);
     this.#before.push(first);
-    this.#places[place] = id + 1;
-    if (last === 0 && ++this.#keys * 2 > this.#places.length) this.#grow();
+    this.#slots[slot] = id + 1;
+    if (last === 0 && ++this.#keys * 2 > this.#slots.length) this.#grow();
     const fault = world.fault(row);
     if (fault !== undefined && this.#counts(fault)) {
-      this.#break(fault, parent - 1, row.slice());
+      this.#recordViolation(fault, parent - 1, row.slice());
       return;
     }
     const rank = world.rank(row);
@@ -152,12 +152,12 @@ export class CoveringSearch {
   }
 
   /** Records a violation. `inEvent` is set if it lies in the last event rather than the resulting state. */
-  #break({ what, harm }: Fault, from: number, last: Uint32Array, inEvent?: Fault): void {
-    const way: Uint32Array[] = [last];
-    for (let at = from + 1; at !== 0; at = this.#parents.get(at - 1)) way.unshift(this.#row(at - 1));
-    const story = this.#world.story();
-    const trace = wordsOf(this.#world, story, way, inEvent);
-    this.#violation ??= { what, harm, trace, state: story.state(last) };
+  #recordViolation({ what, harm }: Fault, from: number, last: Uint32Array, inEvent?: Fault): void {
+    const path: Uint32Array[] = [last];
+    for (let at = from + 1; at !== 0; at = this.#parents.get(at - 1)) path.unshift(this.#row(at - 1));
+    const formatter = this.#world.traceFormatter();
+    const trace = describePath(this.#world, formatter, path, inEvent);
+    this.#violation ??= { what, harm, trace, state: formatter.state(last) };
   }
 
   /** Returns the depth of the search tree. */
@@ -174,23 +174,23 @@ export class CoveringSearch {
   /** Returns a state's row in a shared buffer, valid until the next call. */
   #read(id: number): Uint32Array {
     const { width } = this.#world;
-    const piece = this.#pieces[Math.floor(id / PIECE_ROWS)] as Uint32Array;
-    const begin = (id % PIECE_ROWS) * width;
-    for (let at = 0; at < width; at++) this.#probe[at] = piece[begin + at] as number;
+    const chunk = this.#chunks[Math.floor(id / CHUNK_ROWS)] as Uint32Array;
+    const begin = (id % CHUNK_ROWS) * width;
+    for (let at = 0; at < width; at++) this.#probe[at] = chunk[begin + at] as number;
     return this.#probe;
   }
 
   #row(id: number): Uint32Array {
     const { width } = this.#world;
-    const begin = (id % PIECE_ROWS) * width;
-    return (this.#pieces[Math.floor(id / PIECE_ROWS)] as Uint32Array).subarray(begin, begin + width);
+    const begin = (id % CHUNK_ROWS) * width;
+    return (this.#chunks[Math.floor(id / CHUNK_ROWS)] as Uint32Array).subarray(begin, begin + width);
   }
 
   /** Returns the slot that holds, or would hold, the row's key. */
-  #place(row: Uint32Array): number {
-    const mask = this.#places.length - 1;
+  #findSlot(row: Uint32Array): number {
+    const mask = this.#slots.length - 1;
     let at = this.#hash(row) & mask;
-    for (let there = this.#places[at] as number; there !== 0; there = this.#places[at] as number) {
+    for (let there = this.#slots[at] as number; there !== 0; there = this.#slots[at] as number) {
       if (this.#sameKey(there - 1, row)) return at;
       at = (at + 1) & mask;
     }
@@ -198,9 +198,9 @@ export class CoveringSearch {
   }
 
   #sameKey(id: number, row: Uint32Array): boolean {
-    const piece = this.#pieces[Math.floor(id / PIECE_ROWS)] as Uint32Array;
-    const begin = (id % PIECE_ROWS) * this.#world.width;
-    for (let at = 0; at < this.#world.keyWords; at++) if (piece[begin + at] !== row[at]) return false;
+    const chunk = this.#chunks[Math.floor(id / CHUNK_ROWS)] as Uint32Array;
+    const begin = (id % CHUNK_ROWS) * this.#world.width;
+    for (let at = 0; at < this.#world.keyWords; at++) if (chunk[begin + at] !== row[at]) return false;
     return true;
   }
 
@@ -215,8 +215,8 @@ export class CoveringSearch {
   }
 
   #grow(): void {
-    const old = this.#places;
-    this.#places = new Uint32Array(old.length * 2);
-    for (const head of old) if (head !== 0) this.#places[this.#place(this.#row(head - 1))] = head;
+    const old = this.#slots;
+    this.#slots = new Uint32Array(old.length * 2);
+    for (const head of old) if (head !== 0) this.#slots[this.#findSlot(this.#row(head - 1))] = head;
   }
 }

@@ -6,7 +6,7 @@ import { equalBytes, Xxh64 } from '@flotilla/base';
 export class Interner {
   readonly #hasher = new Xxh64();
   readonly #items: Uint8Array[] = [];
-  #places: Uint32Array = new Uint32Array(1024);
+  #slots: Uint32Array = new Uint32Array(1024);
   #mask = 1023;
 
   get size(): number {
@@ -16,13 +16,13 @@ export class Interner {
   /** The bytes must not change afterwards. */
   number(bytes: Uint8Array): number {
     let at = this.#hasher.hash(bytes) & this.#mask;
-    for (let there = this.#places[at] as number; there !== 0; there = this.#places[at] as number) {
+    for (let there = this.#slots[at] as number; there !== 0; there = this.#slots[at] as number) {
       if (equalBytes(this.#items[there - 1] as Uint8Array, bytes)) return there - 1;
       at = (at + 1) & this.#mask;
     }
     this.#items.push(bytes);
     const number = this.#items.length - 1;
-    this.#places[at] = number + 1;
+    this.#slots[at] = number + 1;
     if (this.#items.length * 2 > this.#mask) this.#grow();
     return number;
   }
@@ -33,11 +33,11 @@ export class Interner {
 
   #grow(): void {
     this.#mask = this.#mask * 2 + 1;
-    this.#places = new Uint32Array(this.#mask + 1);
+    this.#slots = new Uint32Array(this.#mask + 1);
     this.#items.forEach((bytes, number) => {
       let at = this.#hasher.hash(bytes) & this.#mask;
-      while (this.#places[at] !== 0) at = (at + 1) & this.#mask;
-      this.#places[at] = number + 1;
+      while (this.#slots[at] !== 0) at = (at + 1) & this.#mask;
+      this.#slots[at] = number + 1;
     });
   }
 }

@@ -33,11 +33,11 @@ const GRACE_MS = 120_000;
 const ERROR_LENGTH_MAX = 4000;
 
 /** Reports each search result. Rejects if the process fails or is aborted. */
-function runJob(job: Job, signal: AbortSignal, tell: (line: JobLine) => void): Promise<void> {
+function runJob(job: Job, signal: AbortSignal, onResult: (line: JobLine) => void): Promise<void> {
   const args = ['--conditions=flotilla-source', child, JSON.stringify(job)];
   const running = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'], signal });
   const timer = setTimeout(() => running.kill('SIGKILL'), job.seconds * 1000 + GRACE_MS);
-  createInterface({ input: running.stdout }).on('line', (line) => tell(JSON.parse(line) as JobLine));
+  createInterface({ input: running.stdout }).on('line', (line) => onResult(JSON.parse(line) as JobLine));
   let errors = '';
   running.stderr.on('data', (data: Buffer) => {
     errors = (errors + data.toString()).slice(-ERROR_LENGTH_MAX);
@@ -55,20 +55,20 @@ function runJob(job: Job, signal: AbortSignal, tell: (line: JobLine) => void): P
 
 /** Runs jobs with bounded concurrency. If one fails, the others are aborted. */
 export async function runJobs(
-  atOnce: number,
+  concurrency: number,
   jobs: readonly Job[],
-  tell: (job: Job, line: JobLine) => void,
+  onResult: (job: Job, line: JobLine) => void,
 ): Promise<void> {
   const left = [...jobs];
   const stop = new AbortController();
   const worker = async (): Promise<void> => {
     for (let job = left.shift(); job !== undefined; job = left.shift()) {
       const running = job;
-      await runJob(running, stop.signal, (line) => tell(running, line));
+      await runJob(running, stop.signal, (line) => onResult(running, line));
     }
   };
   try {
-    await Promise.all(Array.from({ length: atOnce }, worker));
+    await Promise.all(Array.from({ length: concurrency }, worker));
   } finally {
     stop.abort();
   }

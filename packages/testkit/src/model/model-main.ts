@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { type Job, runJobs } from './jobs.ts';
-import { type Model, models, type SearchBounds, type WrongRule } from './models.ts';
+import { type FaultyVariant, type Model, models, type SearchBounds } from './models.ts';
 import type { SearchResult, Violation } from './search.ts';
 
 /** `npm run model`: model-checks the production code, then verifies that faulty variants are detected. */
@@ -21,7 +21,7 @@ Options:
   --list          list the searches and variants`;
 
 /** More concurrent searches would compete with other tests for memory and cores. */
-const AT_ONCE_MAX = 2;
+const CONCURRENCY_MAX = 2;
 const VARIANT_SECONDS = 60;
 /** About 100 bytes each. */
 const STATES_MAX = 20_000_000;
@@ -102,7 +102,7 @@ function columns(...cells: readonly (string | number)[]): string {
   return String(first).padEnd(35) + rest.map((cell) => String(cell).padStart(12)).join('  ');
 }
 
-function tell(violation: Violation): void {
+function printViolation(violation: Violation): void {
   violation.trace.forEach((words, at) => {
     console.log(`  ${String(at + 1).padStart(3)}  ${words}`);
   });
@@ -111,10 +111,12 @@ function tell(violation: Violation): void {
 }
 
 /** Groups the searches into jobs. A search with patches needs its own process. */
-function jobsOf(chosen: readonly SearchBounds[], options: Options, atOnce: number): readonly Job[] {
+function jobsOf(chosen: readonly SearchBounds[], options: Options, concurrency: number): readonly Job[] {
   const plain = chosen.filter(({ patches }) => patches.length === 0);
   const others = chosen.filter(({ patches }) => patches.length > 0);
-  const parts = Array.from({ length: atOnce }, (_, part) => plain.filter((__, at) => at % atOnce === part));
+  const parts = Array.from({ length: concurrency }, (_, part) =>
+    plain.filter((__, at) => at % concurrency === part),
+  );
   const rest = {
     model: options.model.name,
     variant: undefined,
@@ -137,7 +139,7 @@ async function explore(options: Options): Promise<boolean> {
   const chosen = model.bounds.filter(({ name, isLarge }) =>
     options.search === undefined ? options.minutes >= LARGE_MINUTES || !isLarge : name === options.search,
   );
-  const atOnce = Math.min(AT_ONCE_MAX, availableParallelism(), chosen.length);
+  const concurrency = Math.min(CONCURRENCY_MAX, availableParallelism(), chosen.length);
   console.log(
     columns(
       'search',
@@ -151,15 +153,15 @@ async function explore(options: Options): Promise<boolean> {
       'seconds',
     ),
   );
-  let isRight = true;
-  await runJobs(atOnce, jobsOf(chosen, options, atOnce), (_, { search, result }) => {
+  let passed = true;
+  await runJobs(concurrency, jobsOf(chosen, options, concurrency), (_, { search, result }) => {
     console.log(resultLine(search, result, options));
     if (result.violation === undefined) return;
-    isRight = false;
-    tell(result.violation);
+    passed = false;
+    printViolation(result.violation);
     console.log(`replay: npm run model -- ${model.name} --search ${search} --clean --seed ${options.seed}`);
   });
-  return isRight;
+  return passed;
 }
 
 function resultLine(search: string, result: SearchResult, { model, seed }: Options): string {
@@ -185,21 +187,21 @@ async function findVariants(options: Options): Promise<boolean> {
   const chosen = model.variants.filter(
     ({ name }) => options.variant === undefined || name === options.variant,
   );
-  console.log(columns(`faulty ${model.wrongName}`, 'events', 'states', 'seconds', 'found'));
+  console.log(columns(`faulty ${model.variantNoun}`, 'events', 'states', 'seconds', 'found'));
   const jobs = chosen.map(({ name, bounds }) => {
     const rest = { seconds: VARIANT_SECONDS, states: STATES_MAX, seed: 0, isShortest: options.isShortest };
     return { model: model.name, searches: [bounds], variant: name, ...rest };
   });
   let missed = 0;
-  await runJobs(Math.min(AT_ONCE_MAX, availableParallelism()), jobs, (job, { result }) => {
-    const variant = model.variants.find(({ name }) => name === job.variant) as WrongRule;
+  await runJobs(Math.min(CONCURRENCY_MAX, availableParallelism()), jobs, (job, { result }) => {
+    const variant = model.variants.find(({ name }) => name === job.variant) as FaultyVariant;
     const { violation, states, seconds } = result;
     const found = violation === undefined ? `NOT FOUND: ${variant.harm}` : variant.harm;
     console.log(columns(variant.name, violation?.trace.length ?? '-', states, seconds.toFixed(1), found));
     if (violation === undefined) missed++;
-    else if (options.variant !== undefined) tell(violation);
+    else if (options.variant !== undefined) printViolation(violation);
   });
-  console.log(`${chosen.length - missed} of ${chosen.length} faulty ${model.wrongName}s found`);
+  console.log(`${chosen.length - missed} of ${chosen.length} faulty ${model.variantNoun}s found`);
   return missed === 0;
 }
 

@@ -19,7 +19,7 @@ export interface SearchBounds {
 }
 
 /** A faulty variant: the code under test with one rule removed. */
-export interface WrongRule {
+export interface FaultyVariant {
   readonly name: string;
   readonly rule: string;
   readonly harm: string;
@@ -33,9 +33,9 @@ export interface Model {
   readonly name: string;
   readonly about: string;
   /** The noun for a variant in the output. */
-  readonly wrongName: string;
+  readonly variantNoun: string;
   readonly bounds: readonly SearchBounds[];
-  readonly variants: readonly WrongRule[];
+  readonly variants: readonly FaultyVariant[];
   /** If true, searches in one process share its time equally. Otherwise each may use all remaining time. */
   readonly sharesTime: boolean;
 }
@@ -44,7 +44,7 @@ export const models: readonly Model[] = [
   {
     name: 'move',
     about: 'moves of one shard in the real groups and the real controller',
-    wrongName: 'protocol',
+    variantNoun: 'protocol',
     bounds: moveBounds,
     variants: moveVariants,
     sharesTime: true,
@@ -52,7 +52,7 @@ export const models: readonly Model[] = [
   {
     name: 'raft',
     about: 'three nodes with the real consensus core, their disks and their network',
-    wrongName: 'core',
+    variantNoun: 'core',
     bounds: raftBounds,
     variants: raftVariants,
     sharesTime: false,

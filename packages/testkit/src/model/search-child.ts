@@ -1,5 +1,5 @@
 import type { Job, JobLine } from './jobs.ts';
-import { models, type SearchBounds, type WrongRule } from './models.ts';
+import { type FaultyVariant, models, type SearchBounds } from './models.ts';
 import { allBounds as moveBounds } from './move/bounds.ts';
 import { loadWith, noAssertions } from './patches.ts';
 import { allBounds as raftBounds } from './raft/bounds.ts';
@@ -23,7 +23,7 @@ function named<T extends { readonly name: string }>(all: readonly T[], name: str
 const job = JSON.parse(found(process.argv[2], 'job')) as Job;
 const model = named(models, job.model);
 const chosen: readonly SearchBounds[] = job.searches.map((search) => named(model.bounds, search));
-const variant: WrongRule | undefined =
+const variant: FaultyVariant | undefined =
   job.variant === undefined ? undefined : named(model.variants, job.variant);
 const isRaft = model.name === 'raft';
 const unused = loadWith(
@@ -63,7 +63,7 @@ async function raftSearch(): Promise<(name: string, limits: SearchLimits) => Sea
   };
 }
 
-const isAboutWays = variant?.harm === 'nobody serves' || variant?.harm === 'never cleaned up';
+const isLivenessVariant = variant?.harm === 'nobody serves' || variant?.harm === 'never cleaned up';
 const end = performance.now() + job.seconds * 1000;
 for (const [at, { name }] of chosen.entries()) {
   const shares = model.sharesTime ? chosen.length - at : 1;
@@ -71,7 +71,7 @@ for (const [at, { name }] of chosen.entries()) {
     seconds: Math.max(1, (end - performance.now()) / 1000 / shares),
     states: job.states,
     sought: variant?.harm,
-    followsWaysHome: variant === undefined || isAboutWays,
+    checksLiveness: variant === undefined || isLivenessVariant,
   };
   const line: JobLine = { search: name, result: explore(name, limits) };
   console.log(JSON.stringify(line));

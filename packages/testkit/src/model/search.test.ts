@@ -4,25 +4,25 @@ import {
   type Advance,
   type Event,
   type Fault,
-  type Home,
+  type Liveness,
   Search,
   type SearchLimits,
-  type Story,
+  type TraceFormatter,
   type World,
 } from './search.ts';
 import { Walks } from './walk.ts';
 
-const limits: SearchLimits = { seconds: 60, states: 1_000_000, followsWaysHome: true, sought: undefined };
+const limits: SearchLimits = { seconds: 60, states: 1_000_000, checksLiveness: true, sought: undefined };
 
 function fault(what: string, harm?: string): Fault {
   return { what, harm };
 }
 
 /** A bounded grid. Each step from the origin moves right or up, and the liveness goal is the origin. */
-class Grid implements World, Home {
+class Grid implements World, Liveness {
   readonly width = 2;
   readonly symmetry = 1;
-  readonly home: Home = this;
+  readonly liveness: Liveness = this;
   readonly size: number;
   constructor(size: number) {
     this.size = size;
@@ -30,12 +30,12 @@ class Grid implements World, Home {
   begin(row: Uint32Array): void {
     row.fill(0);
   }
-  each(row: Uint32Array, tell: (next: Uint32Array, event: Event) => void): void {
+  each(row: Uint32Array, visit: (next: Uint32Array, event: Event) => void): void {
     for (const at of [0, 1]) {
       const next = row.slice();
       next[at] = (next[at] as number) + 1;
       if ((next[at] as number) > this.size) continue;
-      tell(next, {
+      visit(next, {
         kind: at,
         left: next[0] as number,
         right: next[1] as number,
@@ -59,7 +59,7 @@ class Grid implements World, Home {
   deadEnd(): Fault {
     return fault('the goal is unreachable', 'lost');
   }
-  story(): Story {
+  traceFormatter(): TraceFormatter {
     return {
       event: (_, { kind }) => ['right', 'up'][kind] ?? 'back',
       state: (row) => [`at ${row.join()}`],
@@ -114,7 +114,7 @@ describe('a search', () => {
     expect(violation?.what).toBe('the goal is unreachable');
     expect(violation?.trace).toHaveLength(3);
     expect(violation?.trace.at(-1)).toBe('with no further faults:');
-    expect(new Search(new Stuck(3), { ...limits, followsWaysHome: false }).run().isWhole).toBe(true);
+    expect(new Search(new Stuck(3), { ...limits, checksLiveness: false }).run().isWhole).toBe(true);
   });
 
   test('finds a livelock', () => {
@@ -136,7 +136,7 @@ describe('a search', () => {
         return row[1] === 5 ? fault('a large thing', 'pain') : undefined;
       }
     }
-    const sought = { ...limits, followsWaysHome: false, sought: 'pain' };
+    const sought = { ...limits, checksLiveness: false, sought: 'pain' };
     expect(new Search(new Both(9), sought).run().violation).toMatchObject({
       what: 'a large thing',
       harm: 'pain',

@@ -10,18 +10,18 @@ export interface World {
    * Visits every successor of a state. The row and event passed to the callback are reused. The event's
    * `fault` is a violation in the transition itself.
    */
-  each(row: Uint32Array, tell: (next: Uint32Array, event: Event) => void): void;
+  each(row: Uint32Array, visit: (next: Uint32Array, event: Event) => void): void;
   /** Returns the invariant that this state violates, if any. */
   fault(row: Uint32Array): Fault | undefined;
   /** The liveness check, if any: a fault-free schedule that must reach a goal state. */
-  readonly home: Home | undefined;
+  readonly liveness: Liveness | undefined;
   /** The average number of symmetric states represented by each state passed to `fault`. */
   readonly symmetry: number;
   /** Returns a formatter for a trace that starts at the initial state. */
-  story(): Story;
+  traceFormatter(): TraceFormatter;
 }
 
-export interface Home {
+export interface Liveness {
   /** Turns the row into the state after the next step. */
   advance(row: Uint32Array): Advance;
   /** Classifies a state in which the schedule is stuck or loops. */
@@ -29,7 +29,7 @@ export interface Home {
 }
 
 /** Formats one trace. Events must be passed in order. */
-export interface Story {
+export interface TraceFormatter {
   /** Describes an event, given the state before it. */
   event(row: Uint32Array, event: Event): string;
   /** Describes the final state. */
@@ -84,14 +84,14 @@ export interface SearchLimits {
   readonly seconds: number;
   readonly states: number;
   /** Checks liveness: the fault-free schedule must reach the goal from every state. */
-  readonly followsWaysHome: boolean;
+  readonly checksLiveness: boolean;
   /** If set, only this kind of violation ends the search. */
   readonly sought: string | undefined;
 }
 
-const WAY_HOME_MAX = 200;
-const WAY_TOLD_MAX = 40;
-const LOOK_AT_CLOCK = 256;
+const GOAL_STEPS_MAX = 200;
+const TRACED_STEPS_MAX = 40;
+const CLOCK_CHECK_INTERVAL = 256;
 
 /**
  * Breadth-first search, so the first violation has the shortest trace. Each new state is checked for safety
@@ -105,12 +105,12 @@ export class Search {
   /** By state: parent ID + 2; 1 for the initial state; 0 if only the liveness check visited it. */
   readonly #parents: Numbers = new Numbers();
   /** By state: steps to the goal + 1; 0 if unknown. */
-  readonly #homeward: Numbers = new Numbers();
+  readonly #stepsToGoal: Numbers = new Numbers();
   readonly #row: Uint32Array;
   readonly #probe: Uint32Array;
   #transitions = 0;
-  #wayHome = 0;
-  #story: (() => Violation) | undefined;
+  #longestGoalPath = 0;
+  #buildViolation: (() => Violation) | undefined;
 
   constructor(world: World, limits: SearchLimits) {
     this.#world = world;
@@ -124,59 +124,62 @@ export class Search {
     const begun = performance.now();
     const seconds = (): number => (performance.now() - begun) / 1000;
     this.#world.begin(this.#row);
-    this.#find(this.#row, 1);
+    this.#add(this.#row, 1);
     let at = 0;
     let depth = 0;
     let layerEnd = this.#queue.length;
     let isOver = false;
-    while (at < this.#queue.length && this.#story === undefined && !isOver) {
+    while (at < this.#queue.length && this.#buildViolation === undefined && !isOver) {
       if (at === layerEnd) {
         depth++;
         layerEnd = this.#queue.length;
       }
       this.#expand(this.#queue.get(at));
       at++;
-      if (at % LOOK_AT_CLOCK === 0) isOver = seconds() > this.#limits.seconds || this.#table.isFull;
+      if (at % CLOCK_CHECK_INTERVAL === 0) isOver = seconds() > this.#limits.seconds || this.#table.isFull;
     }
     return {
       states: this.#queue.length,
       transitions: this.#transitions,
       depth,
-      isWhole: this.#story === undefined && at === this.#queue.length,
+      isWhole: this.#buildViolation === undefined && at === this.#queue.length,
       frontier: this.#queue.length - at,
       symmetry: this.#world.symmetry,
-      wayHome: this.#wayHome,
+      wayHome: this.#longestGoalPath,
       seconds: seconds(),
-      violation: this.#story?.(),
+      violation: this.#buildViolation?.(),
     };
   }
 
   #expand(id: number): void {
     this.#table.read(id, this.#row);
     this.#world.each(this.#row, (next, event) => {
-      if (this.#story !== undefined) return;
+      if (this.#buildViolation !== undefined) return;
       if (this.#counts(event.fault)) {
         const last = next.slice();
-        this.#break(event.fault, next, (story) =>
-          wordsOf(this.#world, story, [...this.#way(id), last], event.fault),
+        this.#recordViolation(event.fault, next, (traceFormatter) =>
+          describePath(this.#world, traceFormatter, [...this.#pathTo(id), last], event.fault),
         );
         return;
       }
       this.#transitions++;
-      this.#find(next, id + 2);
+      this.#add(next, id + 2);
     });
   }
 
   /** Adds a reached state and checks it if it is new. */
-  #find(row: Uint32Array, parent: number): void {
+  #add(row: Uint32Array, parent: number): void {
     const id = this.#enter(row);
     if (this.#parents.get(id) !== 0) return;
     this.#parents.set(id, parent);
     this.#queue.push(id);
     const fault = this.#world.fault(row);
-    if (this.#counts(fault)) this.#break(fault, row, (story) => wordsOf(this.#world, story, this.#way(id)));
-    else if (this.#limits.followsWaysHome && this.#world.home !== undefined)
-      this.#goHome(this.#world.home, id, row);
+    if (this.#counts(fault))
+      this.#recordViolation(fault, row, (traceFormatter) =>
+        describePath(this.#world, traceFormatter, this.#pathTo(id)),
+      );
+    else if (this.#limits.checksLiveness && this.#world.liveness !== undefined)
+      this.#checkLiveness(this.#world.liveness, id, row);
   }
 
   #counts(fault: Fault | undefined): fault is Fault {
@@ -189,98 +192,106 @@ export class Search {
     const id = this.#table.add(row);
     if (id === size) {
       this.#parents.push(0);
-      this.#homeward.push(0);
+      this.#stepsToGoal.push(0);
     }
     return id;
   }
 
   /** Follows the fault-free schedule to the goal or to a state that was already checked. */
-  #goHome(home: Home, id: number, row: Uint32Array): void {
-    if (this.#homeward.get(id) !== 0) return;
-    const way = [id];
+  #checkLiveness(liveness: Liveness, id: number, row: Uint32Array): void {
+    if (this.#stepsToGoal.get(id) !== 0) return;
+    const path = [id];
     const probe = this.#probe;
     probe.set(row);
     let rest = 0;
     for (;;) {
-      const { progress, event } = home.advance(probe);
+      const { progress, event } = liveness.advance(probe);
       if (progress === 'home') break;
       const isBroken = event.fault !== undefined && this.#counts(event.fault);
-      if (progress === 'stuck' || isBroken || way.length > WAY_HOME_MAX) {
-        const fault = isBroken ? event.fault : home.deadEnd(probe);
+      if (progress === 'stuck' || isBroken || path.length > GOAL_STEPS_MAX) {
+        const fault = isBroken ? event.fault : liveness.deadEnd(probe);
         // Ignore violations of other kinds.
-        if (this.#counts(fault)) this.#breakWay(home, id, way.length, fault);
+        if (this.#counts(fault)) this.#recordLivenessViolation(liveness, id, path.length, fault);
         break;
       }
       const next = this.#enter(probe);
-      rest = this.#homeward.get(next);
+      rest = this.#stepsToGoal.get(next);
       if (rest !== 0) break;
-      way.push(next);
+      path.push(next);
     }
-    for (let at = way.length - 1; at >= 0; at--) this.#homeward.set(way[at] as number, ++rest);
-    this.#wayHome = Math.max(this.#wayHome, rest - 1);
+    for (let at = path.length - 1; at >= 0; at--) this.#stepsToGoal.set(path[at] as number, ++rest);
+    this.#longestGoalPath = Math.max(this.#longestGoalPath, rest - 1);
   }
 
   /** Records a liveness violation, appending the fault-free steps to the trace. */
-  #breakWay(home: Home, id: number, steps: number, fault: Fault): void {
-    this.#break(fault, this.#probe, (story) => {
+  #recordLivenessViolation(liveness: Liveness, id: number, steps: number, fault: Fault): void {
+    this.#recordViolation(fault, this.#probe, (traceFormatter) => {
       const row = new Uint32Array(this.#world.width);
       const before = new Uint32Array(this.#world.width);
-      const words = [...wordsOf(this.#world, story, this.#way(id)), 'with no further faults:'];
+      const lines = [
+        ...describePath(this.#world, traceFormatter, this.#pathTo(id)),
+        'with no further faults:',
+      ];
       this.#table.read(id, row);
-      for (let step = 0; step < Math.min(steps, WAY_TOLD_MAX); step++) {
+      for (let step = 0; step < Math.min(steps, TRACED_STEPS_MAX); step++) {
         before.set(row);
-        const { progress, event } = home.advance(row);
+        const { progress, event } = liveness.advance(row);
         if (progress !== 'went') break;
-        words.push(story.event(before, event));
+        lines.push(traceFormatter.event(before, event));
       }
-      return words;
+      return lines;
     });
   }
 
   /** Records the first violation. The trace is built later, because `each` is not reentrant. */
-  #break({ what, harm }: Fault, row: Uint32Array, tell: (story: Story) => readonly string[]): void {
+  #recordViolation(
+    { what, harm }: Fault,
+    row: Uint32Array,
+    visit: (traceFormatter: TraceFormatter) => readonly string[],
+  ): void {
     const last = row.slice();
-    this.#story ??= () => {
-      const story = this.#world.story();
-      return { what, harm, trace: tell(story), state: story.state(last) };
+    this.#buildViolation ??= () => {
+      const traceFormatter = this.#world.traceFormatter();
+      return { what, harm, trace: visit(traceFormatter), state: traceFormatter.state(last) };
     };
   }
 
   /** Returns the path from the initial state to this one, inclusive. */
-  #way(id: number): readonly Uint32Array[] {
-    const way: Uint32Array[] = [];
+  #pathTo(id: number): readonly Uint32Array[] {
+    const path: Uint32Array[] = [];
     for (let at = id + 2; at > 1; at = this.#parents.get(at - 2)) {
       const row = new Uint32Array(this.#world.width);
       this.#table.read(at - 2, row);
-      way.unshift(row);
+      path.unshift(row);
     }
-    return way;
+    return path;
   }
 }
 
 /** Recomputes and describes the events along a path. `fault` is the last event's violation, if any. */
-export function wordsOf(
+export function describePath(
   world: World,
-  story: Story,
-  way: readonly Uint32Array[],
+  traceFormatter: TraceFormatter,
+  path: readonly Uint32Array[],
   fault?: Fault,
 ): readonly string[] {
-  const words: string[] = [];
-  for (const [at, row] of way.slice(0, -1).entries()) {
-    const wanted = way[at + 1] as Uint32Array;
-    const isLast = at === way.length - 2;
+  const lines: string[] = [];
+  for (const [at, row] of path.slice(0, -1).entries()) {
+    const wanted = path[at + 1] as Uint32Array;
+    const isLast = at === path.length - 2;
     let found: Event | undefined;
     world.each(row, (next, { kind, left, right, fault: wrong }) => {
-      const fits = wrong?.what === (isLast ? fault?.what : undefined);
-      if (found === undefined && fits && isEqual(next, wanted)) found = { kind, left, right, fault: wrong };
+      const matches = wrong?.what === (isLast ? fault?.what : undefined);
+      if (found === undefined && matches && isEqual(next, wanted))
+        found = { kind, left, right, fault: wrong };
     });
-    words.push(
+    lines.push(
       found === undefined
         ? 'an event that cannot be reproduced: the model is not deterministic'
-        : story.event(row, found),
+        : traceFormatter.event(row, found),
     );
   }
-  return words;
+  return lines;
 }
 
 function isEqual(left: Uint32Array, right: Uint32Array): boolean {

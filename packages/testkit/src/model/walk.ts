@@ -3,8 +3,8 @@ import type { Event, Fault, SearchLimits, SearchResult, Violation, World } from 
 
 /** The maximum length of a walk. */
 const STEPS_MAX = 400;
-const WAY_HOME_MAX = 400;
-const LOOK_AT_CLOCK = 16;
+const GOAL_STEPS_MAX = 400;
+const CLOCK_CHECK_INTERVAL = 16;
 
 /**
  * Random walks through a state space too large to enumerate. Each step picks an enabled event uniformly,
@@ -20,7 +20,7 @@ export class Walks {
   /** The events of the current walk. */
   #taken: Event[] = [];
   #steps = 0;
-  #wayHome = 0;
+  #longestGoalPath = 0;
   #violation: Violation | undefined;
 
   constructor(world: World, limits: SearchLimits, seed: number) {
@@ -37,7 +37,7 @@ export class Walks {
     let walks = 0;
     let depth = 0;
     while (this.#violation === undefined) {
-      if (walks % LOOK_AT_CLOCK === 0 && seconds() > this.#limits.seconds) break;
+      if (walks % CLOCK_CHECK_INTERVAL === 0 && seconds() > this.#limits.seconds) break;
       this.#walk();
       depth = Math.max(depth, this.#taken.length);
       walks++;
@@ -49,7 +49,7 @@ export class Walks {
       isWhole: false,
       frontier: 0,
       symmetry: this.#world.symmetry,
-      wayHome: this.#wayHome,
+      wayHome: this.#longestGoalPath,
       seconds: seconds(),
       violation: this.#violation,
     };
@@ -63,9 +63,9 @@ export class Walks {
       const { kind, left, right, fault } = this.#event;
       this.#taken.push({ kind, left, right, fault });
       this.#steps++;
-      const found = fault ?? this.#world.fault(this.#next) ?? this.#homeFault();
+      const found = fault ?? this.#world.fault(this.#next) ?? this.#livenessFault();
       if (found !== undefined) {
-        this.#violation = this.#story(found);
+        this.#violation = this.#buildViolation(found);
         return;
       }
       this.#row.set(this.#next);
@@ -84,35 +84,35 @@ export class Walks {
     return count > 0;
   }
 
-  #homeFault(): Fault | undefined {
-    const { home } = this.#world;
+  #livenessFault(): Fault | undefined {
+    const { liveness: home } = this.#world;
     if (home === undefined) return undefined;
     const row = this.#next.slice();
-    for (let step = 0; step < WAY_HOME_MAX; step++) {
+    for (let step = 0; step < GOAL_STEPS_MAX; step++) {
       const { progress, event } = home.advance(row);
       if (event.fault !== undefined) return event.fault;
       if (progress === 'stuck') return home.deadEnd(row);
       if (progress === 'went') continue;
-      this.#wayHome = Math.max(this.#wayHome, step);
+      this.#longestGoalPath = Math.max(this.#longestGoalPath, step);
       return undefined;
     }
     return home.deadEnd(row);
   }
 
   /** Replays the walk to build its trace. */
-  #story({ what, harm }: Fault): Violation {
+  #buildViolation({ what, harm }: Fault): Violation {
     const row = new Uint32Array(this.#world.width);
     const next = new Uint32Array(this.#world.width);
     this.#world.begin(row);
-    const story = this.#world.story();
+    const formatter = this.#world.traceFormatter();
     const trace = this.#taken.map((event) => {
-      const words = story.event(row, event);
+      const text = formatter.event(row, event);
       this.#world.each(row, (candidate, { kind, left, right }) => {
         if (kind === event.kind && left === event.left && right === event.right) next.set(candidate);
       });
       row.set(next);
-      return words;
+      return text;
     });
-    return { what, harm, trace, state: story.state(row) };
+    return { what, harm, trace, state: formatter.state(row) };
   }
 }

@@ -1,7 +1,7 @@
-import { FaultHand } from '../fault-hand.ts';
+import { FaultHand } from '../fault-injector.ts';
 import type { SimCluster } from '../sim-cluster.ts';
 import { EventKind } from '../world/event-log.ts';
-import { actionWords } from '../world/fault-words.ts';
+import { actionWords } from '../world/fault-text.ts';
 import { makeSchedule } from '../world/faults.ts';
 
 /** What programs of users must live with. Disks that lose what they had kept are left to tests of the stores. */

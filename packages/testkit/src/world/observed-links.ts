@@ -1,6 +1,6 @@
 import { type Prng, Reader, type StoreId } from '@flotilla/base';
 import type { Lane, PeerHandler, PeerLinks, PeerStatus, Timers, Urgency } from '@flotilla/ports';
-import { FrameKind, readBeats, readRaftMessage } from '@flotilla/wire';
+import { FrameKind, readHeartbeats, readRaftMessage } from '@flotilla/wire';
 import type { StoreWatch } from './store-watch.ts';
 
 /** What happens to frames of one kind on their way, whatever connection carries them. */
@@ -87,7 +87,7 @@ export class ObservedLinks implements PeerLinks {
         watch.find(group)?.sends(message);
       }
     } else if (kind === FrameKind.beat) {
-      for (const beat of readBeats(body).beats) watch.find(beat.group)?.leads(beat.term);
+      for (const beat of readHeartbeats(body).beats) watch.find(beat.group)?.leads(beat.term);
     }
   }
 

@@ -1,6 +1,6 @@
 import { ClientCore, type ClientOptions, type ClientPorts } from '@flotilla/client/core';
 import type { Timers } from '@flotilla/ports';
-import { type MemoryNetwork, MsgpackColdCodec } from '@flotilla/transport';
+import { type MemoryNetwork, MsgpackControlCodec } from '@flotilla/transport';
 import { GatedNetwork } from './gated-network.ts';
 import { NodeClock, NodeTimers } from './node-clock.ts';
 import { ProcessGate } from './process-gate.ts';
@@ -41,7 +41,7 @@ export class SimClient {
       clock: this.clock,
       random: random.fork('core'),
       hasher: world.hasher,
-      coldCodec: new MsgpackColdCodec(),
+      coldCodec: new MsgpackControlCodec(),
       rare: world.rare.of(id),
     };
     this.core = parts.makeCore?.(ports, options) ?? new ClientCore(ports, options);

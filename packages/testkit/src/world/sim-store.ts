@@ -9,7 +9,7 @@ import {
   type StateCopy,
 } from '@flotilla/storage';
 import { type MoveTuning, StoreNode } from '@flotilla/store';
-import { Fabric, type MemoryNetwork, MsgpackColdCodec, RunLengthCompressor } from '@flotilla/transport';
+import { type MemoryNetwork, MsgpackControlCodec, PeerMesh, RunLengthCompressor } from '@flotilla/transport';
 import { type AddressEntry, entryFormats, type Lineage } from '@flotilla/wire';
 import { CheckFailure } from '../checkers/failure.ts';
 import type { DiskImage } from './disk-copies/copy-process.ts';
@@ -58,7 +58,7 @@ export interface SimStoreOptions {
 interface Life {
   readonly gate: ProcessGate;
   readonly network: MemoryNetwork;
-  readonly fabric: Fabric;
+  readonly fabric: PeerMesh;
   readonly node: StoreNode;
   readonly state: StateView;
   /** Either of the two, whichever is read first. */
@@ -177,7 +177,7 @@ export class SimStore {
     const rare = world.rare.of(`${this.id} ${life}`);
     const watch = new StoreWatch(world.checker, world.contents, this.id, this.losses);
     watch.opens(this.#log);
-    const fabric = new Fabric({
+    const fabric = new PeerMesh({
       identity: { storeId: this.id, incarnation: this.#incarnation },
       address: this.address,
       clusterId: this.#clusterId ?? '',
@@ -236,7 +236,7 @@ export class SimStore {
         },
         log,
         rare,
-        codec: new MsgpackColdCodec(),
+        codec: new MsgpackControlCodec(),
       },
       {
         storeId: this.id,
@@ -287,7 +287,7 @@ export class SimStore {
     this.#begin(gated, node, fabric);
   }
 
-  #begin(network: GatedNetwork, node: StoreNode, fabric: Fabric): void {
+  #begin(network: GatedNetwork, node: StoreNode, fabric: PeerMesh): void {
     node.start();
     network.listen(
       this.address,

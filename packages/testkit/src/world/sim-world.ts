@@ -8,8 +8,8 @@ import { ConfigChecker } from '../checkers/moves/config-checker.ts';
 import { MoveChecker } from '../checkers/moves/move-checker.ts';
 import { MoveTally } from '../checkers/moves/move-tally.ts';
 import { EventKind, EventLog } from './event-log.ts';
+import { RareDice } from './failpoints.ts';
 import type { FrameFaults } from './observed-links.ts';
-import { RareDice } from './rare-dice.ts';
 import { type LinkQuality, quietLinks, SimLinks } from './sim-links.ts';
 import { WatchedTime } from './watched-time.ts';
 

@@ -1,9 +1,9 @@
 import { Prng, VirtualTime } from '@flotilla/base';
-import { clockContract, randomContract, timersContract, type WorldLab } from '@flotilla/ports/contract';
+import { clockContract, randomContract, type TimeHarness, timersContract } from '@flotilla/ports/contract';
 import { MemoryNetworkHub } from '@flotilla/transport';
 import { describe, expect, test } from 'vitest';
 import { EventLog } from './event-log.ts';
-import { actionWords } from './fault-words.ts';
+import { actionWords } from './fault-text.ts';
 import { type FaultAction, faultKinds, makeSchedule } from './faults.ts';
 import { GatedNetwork } from './gated-network.ts';
 import { NodeClock, NodeTimers } from './node-clock.ts';
@@ -11,7 +11,7 @@ import { ProcessGate } from './process-gate.ts';
 import { quietLinks, SimLinks } from './sim-links.ts';
 import { WatchedTime } from './watched-time.ts';
 
-function labOf(rate: number): () => WorldLab {
+function labOf(rate: number): () => TimeHarness {
   return () => {
     const time = new VirtualTime();
     const clock = new NodeClock(time, { rate, originMs: 1234.5 });

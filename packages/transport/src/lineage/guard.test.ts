@@ -1,8 +1,8 @@
 import { must } from '@flotilla/base';
 import { type AddressEntry, type Lineage, lineageLimits } from '@flotilla/wire';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { FabricLab, type LabStore } from '../../contract/fabric-lab.ts';
-import type { FabricOptions } from '../fabric/options.ts';
+import { type LabStore, MeshLab } from '../../contract/mesh-lab.ts';
+import type { PeerMeshOptions } from '../peers/options.ts';
 
 interface Disk {
   readonly storeId: string;
@@ -16,12 +16,12 @@ interface Disk {
 const IDS = ['s1', 's2', 's3'];
 const MANY = 2 * lineageLimits.recentStarts;
 
-let lab: FabricLab;
+let lab: MeshLab;
 let running: Map<string, LabStore>;
 let disks: [Disk, Disk, Disk];
 let saves: number;
 
-const blank = (storeId: string, incarnation = 'first'): Disk => ({
+const emptyDisk = (storeId: string, incarnation = 'first'): Disk => ({
   storeId,
   incarnation,
   sequence: 0,
@@ -45,9 +45,9 @@ function crash(...machines: string[]): void {
 }
 
 /** Restarts the machine on that disk. The name of a machine is also its address. */
-function start(disk: Disk, machine = disk.storeId, changes: Partial<FabricOptions> = {}): void {
+function start(disk: Disk, machine = disk.storeId, changes: Partial<PeerMeshOptions> = {}): void {
   crash(machine);
-  const options: Partial<FabricOptions> = {
+  const options: Partial<PeerMeshOptions> = {
     identity: { storeId: disk.storeId, incarnation: disk.incarnation },
     address: machine,
     seeds: IDS,
@@ -98,10 +98,10 @@ function expectS3Refused(): void {
 }
 
 beforeEach(() => {
-  lab = new FabricLab();
+  lab = new MeshLab();
   running = new Map();
   saves = 0;
-  disks = [blank('s1'), blank('s2'), blank('s3')];
+  disks = [emptyDisk('s1'), emptyDisk('s2'), emptyDisk('s3')];
   for (const disk of disks) start(disk);
   commit();
 });
@@ -146,7 +146,7 @@ describe('a rolled-back store is refused', () => {
     commit();
     start(copy);
     expectS3Refused();
-    start(blank('s3', 'second'));
+    start(emptyDisk('s3', 'second'));
     expectFullMesh();
     start(copy);
     expectS3Refused();
@@ -219,7 +219,7 @@ describe('clones of a majority', () => {
 
   test('do not capture an original that is wiped', () => {
     crash(...IDS);
-    start(blank('s3', 'second'));
+    start(emptyDisk('s3', 'second'));
     settle();
     start(disks[0]);
     start(disks[1]);

@@ -10,10 +10,10 @@ import {
   readLineagePosition,
   writeLineagePosition,
 } from '@flotilla/wire';
-import type { Verdict } from '../fabric/greeting.ts';
-import type { Link } from '../fabric/link.ts';
-import type { PeerMap } from '../fabric/peer.ts';
-import type { QuietLog } from '../fabric/quiet-log.ts';
+import type { Rejection } from '../peers/handshake/hello.ts';
+import type { Link } from '../peers/link.ts';
+import type { PeerMap } from '../peers/peer.ts';
+import type { RateLimitedLog } from '../peers/rate-limited-log.ts';
 import { currentPosition, type DirectoryId, findDivergence, findPeer } from './history.ts';
 import { LineageLedger, type LineageStorage } from './ledger.ts';
 
@@ -23,7 +23,7 @@ export interface GuardOptions {
   readonly peers: PeerMap;
   readonly clock: Clock;
   readonly random: Random;
-  readonly log: QuietLog;
+  readonly log: RateLimitedLog;
 }
 
 /**
@@ -36,7 +36,7 @@ export interface GuardOptions {
 export class LineageGuard {
   readonly #self: DirectoryId;
   readonly #peers: PeerMap;
-  readonly #log: QuietLog;
+  readonly #log: RateLimitedLog;
   readonly #ledger: LineageLedger;
   readonly #announced = new WeakMap<Link, LineagePosition>();
 
@@ -46,7 +46,7 @@ export class LineageGuard {
     this.#log = log;
     const onSaved = (error: Error | undefined): void => {
       if (error === undefined) this.#announceToAll();
-      else log.seldom('', 'warn', 'lineage-not-saved', { error });
+      else log.logLimited('', 'warn', 'lineage-not-saved', { error });
     };
     this.#ledger = new LineageLedger({ storage, clock, random, onSaved });
     this.#ledger.beginStart();
@@ -58,7 +58,7 @@ export class LineageGuard {
   }
 
   /** Why there must be no link to the sender. A sender without a lineage is an earlier release, and passes. */
-  judge(theirs: Hello): Verdict | undefined {
+  validate(theirs: Hello): Rejection | undefined {
     if (theirs.lineage === undefined) return undefined;
     const local = this.#checkSelf(theirs, theirs.lineage);
     const remote = this.#checkPeer(theirs, theirs.lineage);
@@ -72,7 +72,7 @@ export class LineageGuard {
     const subject = conflict.outdated === 'self' ? 'this store' : `${storeId} at ${address}`;
     const message = `${subject} runs on a rolled-back or cloned data directory (${evidence}): ${lineageRemedy}`;
     if (conflict.outdated === 'self') {
-      this.#log.seldom(storeId, 'error', 'data-directory-outdated', { refusedBy: storeId, message });
+      this.#log.logLimited(storeId, 'error', 'data-directory-outdated', { refusedBy: storeId, message });
     }
     return { code: LINEAGE_CONFLICT, message };
   }
@@ -81,9 +81,11 @@ export class LineageGuard {
    * Two copies of one directory that meet cannot tell which is the original. If peers hold records they decide, and
    * the `second-run` refusal, which stops its recipient, is not used.
    */
-  judgeCopy(theirs: Hello, verdict: Verdict): Verdict {
+  reclassifyCopy(theirs: Hello, rejection: Rejection): Rejection {
     const peersDecide = theirs.lineage !== undefined && this.#ledger.lineage.peers.length > 0;
-    return verdict.code === 'second-run' && peersDecide ? { ...verdict, code: 'directory-copy' } : verdict;
+    return rejection.code === 'second-run' && peersDecide
+      ? { ...rejection, code: 'directory-copy' }
+      : rejection;
   }
 
   /** Sends this store's durable position, unless the link has carried it already. */

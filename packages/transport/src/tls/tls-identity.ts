@@ -39,7 +39,7 @@ export class TlsIdentity {
       throw new UsageError('a certificate requires its key: provide both or neither');
     }
     this.name = own[0] === undefined ? undefined : nameOf(own[0]);
-    const isIssued = own.some((each) => authorities.some((authority) => comesFrom(each, authority)));
+    const isIssued = own.some((each) => authorities.some((authority) => isIssuedBy(each, authority)));
     if (own.length > 0 && !isIssued) {
       throw new UsageError('the certificate was not issued by the configured CA, so peers would reject it');
     }
@@ -82,7 +82,7 @@ function certificatesIn(pem: string, what: string): X509Certificate[] {
   }
 }
 
-function comesFrom(certificate: X509Certificate, authority: X509Certificate): boolean {
+function isIssuedBy(certificate: X509Certificate, authority: X509Certificate): boolean {
   return certificate.checkIssued(authority) && certificate.verify(authority.publicKey);
 }
 

@@ -1,6 +1,6 @@
 import { EMPTY_BYTES, MessageKind, Reader, utf8Encode, Writer, Xxh64 } from '@flotilla/base';
-import { blankCommand, readCommand, writeCommand } from '../commands.ts';
-import { type ClusterConfig, defaultPolicy, foundedGroup, readConfig, writeConfig } from '../config.ts';
+import { emptyCommand, readCommand, writeCommand } from '../commands.ts';
+import { type ClusterConfig, defaultPolicy, newGroupRecord, readConfig, writeConfig } from '../config.ts';
 import { diffConfig, readConfigDelta, writeConfigDelta } from '../config-delta.ts';
 import { beginEntry, EntryBody, readBatchHead, readEntryHead, writeBatchHead } from '../entry.ts';
 import { entryParts } from '../entry-parts.ts';
@@ -16,30 +16,30 @@ import {
 } from '../handshake.ts';
 import { readMoveEntry, readMoveOutcome, writeMoveEntry, writeMoveOutcome } from '../move-entries.ts';
 import {
-  decodeMoveAsk,
+  decodeCopyRequest,
   decodeMoveReply,
-  decodeMoveStepAsk,
   decodeMoveStepReply,
-  encodeMoveAsk,
+  decodeMoveStepRequest,
+  encodeCopyRequest,
   encodeMoveReply,
-  encodeMoveStepAsk,
   encodeMoveStepReply,
+  encodeMoveStepRequest,
   openDelta,
   openPage,
   sealDelta,
   sealPage,
 } from '../move-messages.ts';
 import {
-  readBeatAcks,
-  readBeats,
+  readHeartbeatAcks,
+  readHeartbeats,
   readRaftMessage,
   readVoteRefusal,
-  writeBeatAcks,
-  writeBeats,
+  writeHeartbeatAcks,
+  writeHeartbeats,
   writeRaftMessage,
   writeVoteRefusal,
 } from '../raft-frames.ts';
-import { blankRead, ReadKind, readRead, readReadHead, writeRead, writeReadHead } from '../reads.ts';
+import { emptyRead, ReadKind, readRead, readReadHead, writeRead, writeReadHead } from '../reads.ts';
 import { BatchStatus, readBatchReply, readWriteHead, writeBatchWait, writeWriteHead } from '../requests.ts';
 import { beginPage, endPage, readResult, writePageRecord, writeRefused } from '../results.ts';
 import {
@@ -50,7 +50,7 @@ import {
   writeSnapshotOffer,
 } from '../snapshot-frames.ts';
 import { readTimeBody, writeTimeBody } from '../time-entries.ts';
-import { outcomes, questions, replies, stepReplies, steps } from './move-samples.ts';
+import { outcomes, replies, requests, stepReplies, steps } from './move-samples.ts';
 
 /** This package's decoders of external input, each with a valid sample, for fuzz tests. */
 
@@ -95,7 +95,7 @@ const config: ClusterConfig = {
   ],
   groups: [
     {
-      ...foundedGroup(1, 2, replicas),
+      ...newGroupRecord(1, 2, replicas),
       change: {
         id: 3,
         add: { raftId: 2, storeId: 's2', storeIncarnation: 'i' },
@@ -104,7 +104,7 @@ const config: ClusterConfig = {
       },
     },
   ],
-  controller: foundedGroup(0, 0, replicas),
+  controller: newGroupRecord(0, 0, replicas),
   stores: [
     { storeId: 's1', incarnation: 'i', address: 'a:1', addressVersion: 1, zone: 'z', draining: false },
   ],
@@ -128,8 +128,8 @@ export type Decoder = readonly [string, (bytes: Uint8Array) => unknown, Uint8Arr
 export const decoders: readonly Decoder[] = [
   [
     'command',
-    (bytes) => readCommand(new Reader(bytes), blankCommand()),
-    written((out) => writeCommand(out, { ...blankCommand(), key: utf8Encode('k'), flags: 31 })),
+    (bytes) => readCommand(new Reader(bytes), emptyCommand()),
+    written((out) => writeCommand(out, { ...emptyCommand(), key: utf8Encode('k'), flags: 31 })),
   ],
   ['entry head', readEntryHead, written((out) => beginEntry(out, EntryBody.clientBatch, 20))],
   [
@@ -138,7 +138,7 @@ export const decoders: readonly Decoder[] = [
     written((out) => {
       beginEntry(out, EntryBody.clientBatch, 1);
       writeBatchHead(out, { session: new Uint8Array(16), floor: 1 });
-      writeCommand(out, { ...blankCommand(), key: utf8Encode('k') });
+      writeCommand(out, { ...emptyCommand(), key: utf8Encode('k') });
     }),
   ],
   [
@@ -163,8 +163,8 @@ export const decoders: readonly Decoder[] = [
   ],
   [
     'read',
-    (bytes) => readRead(new Reader(bytes), blankRead()),
-    written((out) => writeRead(out, { ...blankRead(), kind: ReadKind.scan, key: utf8Encode('k') })),
+    (bytes) => readRead(new Reader(bytes), emptyRead()),
+    written((out) => writeRead(out, { ...emptyRead(), kind: ReadKind.scan, key: utf8Encode('k') })),
   ],
   [
     'read head',
@@ -240,9 +240,9 @@ export const decoders: readonly Decoder[] = [
   ],
   [
     'beats',
-    readBeats,
+    readHeartbeats,
     written((out) =>
-      writeBeats(out, 1, [
+      writeHeartbeats(out, 1, [
         {
           group,
           from: 1,
@@ -259,9 +259,11 @@ export const decoders: readonly Decoder[] = [
   ],
   [
     'beat acks',
-    readBeatAcks,
+    readHeartbeatAcks,
     written((out) =>
-      writeBeatAcks(out, [{ group, from: 1, to: 2, term: 3, round: 4, quiescedAt: 0, context: EMPTY_BYTES }]),
+      writeHeartbeatAcks(out, [
+        { group, from: 1, to: 2, term: 3, round: 4, quiescedAt: 0, context: EMPTY_BYTES },
+      ]),
     ),
   ],
   [
@@ -298,11 +300,11 @@ export const decoders: readonly Decoder[] = [
       written((out) => writeMoveOutcome(out, outcome)),
     ],
   ),
-  ...questions.map(
+  ...requests.map(
     (question): Decoder => [
       `move question ${question.kind}`,
-      decodeMoveAsk,
-      encodeMoveAsk({ id: 1, group, question }),
+      decodeCopyRequest,
+      encodeCopyRequest({ id: 1, group, question }),
     ],
   ),
   ...replies.map((reply, at): Decoder => [`move reply ${at}`, decodeMoveReply, encodeMoveReply(1, reply)]),
@@ -311,8 +313,8 @@ export const decoders: readonly Decoder[] = [
     .map(
       (step): Decoder => [
         'move step for another log',
-        decodeMoveStepAsk,
-        encodeMoveStepAsk({ id: 1, group, step }),
+        decodeMoveStepRequest,
+        encodeMoveStepRequest({ id: 1, group, step }),
       ],
     ),
   ...stepReplies.map(

@@ -1,19 +1,19 @@
 import { EMPTY_BYTES, utf8Encode } from '@flotilla/base';
 import {
   CURSOR_BYTES_MAX,
-  type FrozenFacts,
+  type FrozenState,
   MoveAnswer,
   type MoveEntry,
   type MoveOutcome,
   MoveStep,
 } from '../move-entries.ts';
 import {
-  AskKind,
-  type MoveQuestion,
+  type CopyRequestBody,
+  CopyRequestKind,
   type MoveReply,
+  MoveReplyStatus,
   type MoveStepReply,
-  StepFate,
-  Verdict,
+  MoveStepStatus,
 } from '../move-messages.ts';
 
 /** One sample of each move message, with maximum numbers and lengths. */
@@ -21,9 +21,9 @@ import {
 const top = Number.MAX_SAFE_INTEGER;
 const of = { moveId: top, shard: 0xffff };
 const epoch = 0xffff_ffff;
-const piece = utf8Encode('a sealed piece');
+const chunk = utf8Encode('a sealed piece');
 
-export const facts: FrozenFacts = {
+export const facts: FrozenState = {
   revision: top,
   time: top,
   digests: { records: { hi: 0xffff_ffff, lo: 1 }, rows: { hi: 2, lo: 0xffff_fffe } },
@@ -46,7 +46,7 @@ export const steps: readonly MoveEntry[] = [
     sourceIncarnation: top,
     base: top,
   },
-  { step: MoveStep.importChunk, ...of, page: piece },
+  { step: MoveStep.importChunk, ...of, page: chunk },
   { step: MoveStep.importDelta, ...of, delta: EMPTY_BYTES },
   { step: MoveStep.activate, ...of, revision: top, digests: facts.digests, time: top },
   { step: MoveStep.abort, ...of },
@@ -56,7 +56,7 @@ export const outcomes: readonly MoveOutcome[] = [
   { answer: MoveAnswer.active },
   { answer: MoveAnswer.stale },
   { answer: MoveAnswer.opened, r0: top },
-  { answer: MoveAnswer.frozen, r0: 0, facts, delta: piece },
+  { answer: MoveAnswer.frozen, r0: 0, facts, delta: chunk },
   { answer: MoveAnswer.closed },
   { answer: MoveAnswer.refused },
   { answer: MoveAnswer.notYet, openBytes: top, r0: 3 },
@@ -70,28 +70,28 @@ export const outcomes: readonly MoveOutcome[] = [
   { answer: MoveAnswer.aborted },
 ];
 
-export const questions: readonly MoveQuestion[] = [
-  { kind: AskKind.page, ...of, cursor: longestCursor, minView: top, bytesMax: 0xffff_ffff },
-  { kind: AskKind.changes, ...of, from: top, bytesMax: 0xffff_ffff },
-  { kind: AskKind.throttle, ...of, bytesPerSecond: top },
+export const requests: readonly CopyRequestBody[] = [
+  { kind: CopyRequestKind.page, ...of, cursor: longestCursor, minView: top, bytesMax: 0xffff_ffff },
+  { kind: CopyRequestKind.changes, ...of, from: top, bytesMax: 0xffff_ffff },
+  { kind: CopyRequestKind.throttle, ...of, bytesPerSecond: top },
 ];
 
 export const replies: readonly MoveReply[] = [
-  { verdict: Verdict.page, openBytes: top, totalBytes: top, page: piece },
-  { verdict: Verdict.changes, openBytes: 0, frozen: undefined, delta: piece },
-  { verdict: Verdict.changes, openBytes: top, frozen: facts, delta: EMPTY_BYTES },
-  { verdict: Verdict.noted },
-  { verdict: Verdict.notSource },
-  { verdict: Verdict.behind, revision: top },
-  { verdict: Verdict.gone, r0: top },
-  { verdict: Verdict.busy, retryAfterMs: 0xffff },
-  { verdict: Verdict.noReplica },
+  { verdict: MoveReplyStatus.page, openBytes: top, totalBytes: top, page: chunk },
+  { verdict: MoveReplyStatus.changes, openBytes: 0, frozen: undefined, delta: chunk },
+  { verdict: MoveReplyStatus.changes, openBytes: top, frozen: facts, delta: EMPTY_BYTES },
+  { verdict: MoveReplyStatus.noted },
+  { verdict: MoveReplyStatus.notSource },
+  { verdict: MoveReplyStatus.behind, revision: top },
+  { verdict: MoveReplyStatus.gone, r0: top },
+  { verdict: MoveReplyStatus.busy, retryAfterMs: 0xffff },
+  { verdict: MoveReplyStatus.noReplica },
 ];
 
 export const stepReplies: readonly MoveStepReply[] = [
-  ...outcomes.map((outcome) => ({ fate: StepFate.answered, outcome })),
-  { fate: StepFate.notLeader, leader: '' },
-  { fate: StepFate.notLeader, leader: 's'.repeat(64) },
-  { fate: StepFate.overloaded, retryAfterMs: 0xffff },
-  { fate: StepFate.unknown },
+  ...outcomes.map((outcome) => ({ fate: MoveStepStatus.answered, outcome })),
+  { fate: MoveStepStatus.notLeader, leader: '' },
+  { fate: MoveStepStatus.notLeader, leader: 's'.repeat(64) },
+  { fate: MoveStepStatus.overloaded, retryAfterMs: 0xffff },
+  { fate: MoveStepStatus.unknown },
 ];

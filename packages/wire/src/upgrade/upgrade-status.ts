@@ -1,6 +1,6 @@
 import { Reader, type StoreId, Writer } from '@flotilla/base';
-import type { ColdValue } from '@flotilla/ports';
-import { bytes, count, fields, list, oneOf, text } from '../cold-fields.ts';
+import type { ControlValue } from '@flotilla/ports';
+import { bytes, count, fields, list, oneOf, text } from '../control-fields.ts';
 import { limits } from '../limits.ts';
 
 const upgradeStates = [
@@ -41,7 +41,7 @@ export type UpgradeStatus = {
 };
 
 /** Stores and groups are packed into bytes: a large cluster would exceed the element limit of admin replies. */
-export function encodeUpgradeStatus({ stores, pendingGroups, ...summary }: UpgradeStatus): ColdValue {
+export function encodeUpgradeStatus({ stores, pendingGroups, ...summary }: UpgradeStatus): ControlValue {
   const out = new Writer(256);
   out.u32(stores.length);
   for (const store of stores) {
@@ -55,7 +55,7 @@ export function encodeUpgradeStatus({ stores, pendingGroups, ...summary }: Upgra
   return { ...summary, lists: out.take() };
 }
 
-export function readUpgradeStatus(value: ColdValue): UpgradeStatus {
+export function readUpgradeStatus(value: ControlValue): UpgradeStatus {
   const result = fields(value, 'result');
   const from = new Reader(bytes(result.lists, 'result.lists'));
   return {

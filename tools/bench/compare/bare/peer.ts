@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { pack, unpack } from 'msgpackr';
 import { WebSocket } from 'ws';
-import { freePorts, temporaryDirectory } from '../../../../test/process/harness/places.ts';
+import { freePorts, temporaryDirectory } from '../../../../test/process/harness/resources.ts';
 import { Running } from '../../../../test/process/harness/running.ts';
 import { type Peer, type RunningPeer, stopAll } from '../peer.ts';
 import type { Call } from './node.ts';

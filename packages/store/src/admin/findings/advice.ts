@@ -1,5 +1,5 @@
-import { bytesText, listed, timeWords } from '@flotilla/base';
-import { groupsWords, groupWords, type Scene } from './scene.ts';
+import { formatBytes, formatList, formatRoundedDuration } from '@flotilla/base';
+import { type FindingContext, formatGroup, formatGroups } from './context.ts';
 
 /** Clock skew from which advice is given. */
 
@@ -9,28 +9,28 @@ const ROUND_TRIP_MS = 100;
 /** Several times the sync latency of a spinning disk. */
 const SYNC_MS = 50;
 /** Replica lag in entries. A replica this far behind cannot stand in when another one fails. */
-const BEHIND = 10_000;
-const ROOM_BYTES = 2 * 2 ** 30;
+const LAG_ENTRIES = 10_000;
+const LOW_SPACE_BYTES = 2 * 2 ** 30;
 
-export function findAdvice(scene: Scene): void {
-  versions(scene);
-  clocks(scene);
-  roundTrips(scene);
-  behind(scene);
-  slowDisks(scene);
-  slowStates(scene);
-  smallRoom(scene);
-  draining(scene);
+export function findAdvice(context: FindingContext): void {
+  versions(context);
+  clocks(context);
+  roundTrips(context);
+  laggingReplicas(context);
+  slowDisks(context);
+  slowStates(context);
+  lowDiskSpace(context);
+  draining(context);
 }
 
-function versions({ reports, say }: Scene): void {
+function versions({ reports, addProblem: say }: FindingContext): void {
   const stores = new Map<string, string[]>();
   for (const [storeId, { vitals }] of reports) {
     stores.set(vitals.version, [...(stores.get(vitals.version) ?? []), storeId]);
   }
   if (stores.size < 2) return;
   const parts = [...stores].map(
-    ([version, ids]) => `${listed(ids)} ${ids.length === 1 ? 'runs' : 'run'} ${version}`,
+    ([version, ids]) => `${formatList(ids)} ${ids.length === 1 ? 'runs' : 'run'} ${version}`,
   );
   say({
     severity: 'warning',
@@ -41,14 +41,14 @@ function versions({ reports, say }: Scene): void {
   });
 }
 
-function clocks({ reports, say }: Scene): void {
+function clocks({ reports, addProblem: say }: FindingContext): void {
   for (const [storeId, { vitals }] of reports) {
     const offMs = Math.abs(vitals.aheadMs);
     // Skew above two seconds is reported as a warning instead.
     if (offMs < CLOCK_AHEAD_MS || offMs > 2_000) continue;
     say({
       severity: 'advice',
-      what: `the clock of store ${storeId} is ${timeWords(offMs)} ${vitals.aheadMs > 0 ? 'ahead' : 'behind'}`,
+      what: `the clock of store ${storeId} is ${formatRoundedDuration(offMs)} ${vitals.aheadMs > 0 ? 'ahead' : 'behind'}`,
       evidence: 'compared with the median of the clocks of all stores',
       next: 'check time synchronisation on that machine',
       command: 'chronyc tracking',
@@ -56,14 +56,14 @@ function clocks({ reports, say }: Scene): void {
   }
 }
 
-function roundTrips({ reports, say }: Scene): void {
+function roundTrips({ reports, addProblem: say }: FindingContext): void {
   for (const [from, { vitals }] of reports) {
     for (const { storeId, isUp, rttMs } of vitals.links) {
-      const isTold = from > storeId && reports.has(storeId);
-      if (!isUp || rttMs < ROUND_TRIP_MS || isTold) continue;
+      const isDuplicate = from > storeId && reports.has(storeId);
+      if (!isUp || rttMs < ROUND_TRIP_MS || isDuplicate) continue;
       say({
         severity: 'advice',
-        what: `a round trip between stores ${from} and ${storeId} takes ${timeWords(rttMs)}`,
+        what: `a round trip between stores ${from} and ${storeId} takes ${formatRoundedDuration(rttMs)}`,
         evidence: 'writes across this link wait for it, and each read needs a quorum round trip',
         next: 'if this latency is expected, raise --heartbeat and --election-timeout and set --lease off on all stores',
         command: 'flotilla help store',
@@ -73,7 +73,7 @@ function roundTrips({ reports, say }: Scene): void {
 }
 
 /** A draining store receives no new replicas, which is easy to forget. */
-function draining({ config, groups, reports, say }: Scene): void {
+function draining({ config, groups, reports, addProblem: say }: FindingContext): void {
   for (const { storeId } of config.stores.filter((store) => store.draining)) {
     const held = groups.filter(({ replicas, incoming }) =>
       [...replicas, incoming].some((replica) => replica?.storeId === storeId),
@@ -82,7 +82,7 @@ function draining({ config, groups, reports, say }: Scene): void {
       say({
         severity: 'advice',
         what: `store ${storeId} is draining`,
-        evidence: `remaining replicas: ${groupsWords(held.map(({ gid }) => gid))}`,
+        evidence: `remaining replicas: ${formatGroups(held.map(({ gid }) => gid))}`,
         next: 'watch its progress, or cancel the drain with --undo',
         command: `flotilla drain ${storeId}`,
       });
@@ -99,20 +99,20 @@ function draining({ config, groups, reports, say }: Scene): void {
   }
 }
 
-function slowDisks({ reports, say }: Scene): void {
+function slowDisks({ reports, addProblem: say }: FindingContext): void {
   for (const [storeId, { vitals }] of reports) {
     if (vitals.syncMs < SYNC_MS) continue;
     say({
       severity: 'advice',
       what: `the disk of store ${storeId} is slow`,
-      evidence: `a log commit took ${timeWords(vitals.syncMs)} on average over the last few seconds`,
+      evidence: `a log commit took ${formatRoundedDuration(vitals.syncMs)} on average over the last few seconds`,
       next: 'check what else uses the disk; every write waits for the disks of a quorum',
       command: 'iostat -x 1',
     });
   }
 }
 
-function slowStates({ reports, say }: Scene): void {
+function slowStates({ reports, addProblem: say }: FindingContext): void {
   for (const [storeId, { vitals }] of reports) {
     if (!vitals.isStateSlow) continue;
     say({
@@ -128,13 +128,13 @@ function slowStates({ reports, say }: Scene): void {
 }
 
 /** An early warning, at the same threshold as the alert. Nothing is rejected yet. */
-function smallRoom({ reports, say }: Scene): void {
+function lowDiskSpace({ reports, addProblem: say }: FindingContext): void {
   for (const [storeId, { vitals }] of reports) {
     const { diskFreeBytes, diskRoom } = vitals;
-    if (diskRoom !== 'enough' || diskFreeBytes >= ROOM_BYTES) continue;
+    if (diskRoom !== 'enough' || diskFreeBytes >= LOW_SPACE_BYTES) continue;
     say({
       severity: 'advice',
-      what: `the disk of store ${storeId} has ${bytesText(diskFreeBytes)} left`,
+      what: `the disk of store ${storeId} has ${formatBytes(diskFreeBytes)} left`,
       evidence:
         'below 512 MiB it accepts no new replicas; below 256 MiB the groups that it leads reject writes',
       next: 'add disk space, delete unneeded data, or move shards to other groups',
@@ -143,13 +143,13 @@ function smallRoom({ reports, say }: Scene): void {
   }
 }
 
-function behind({ groups, say }: Scene): void {
+function laggingReplicas({ groups, addProblem: say }: FindingContext): void {
   for (const { gid, replicas, commitIndex } of groups) {
     for (const { storeId, role, match } of replicas) {
-      if (role === 'unknown' || role === 'leader' || commitIndex - match < BEHIND) continue;
+      if (role === 'unknown' || role === 'leader' || commitIndex - match < LAG_ENTRIES) continue;
       say({
         severity: 'advice',
-        what: `the replica of ${groupWords(gid)} on ${storeId} is ${commitIndex - match} entries behind`,
+        what: `the replica of ${formatGroup(gid)} on ${storeId} is ${commitIndex - match} entries behind`,
         evidence: `the leader has committed index ${commitIndex}; the replica has acknowledged ${match}`,
         next: 'it catches up automatically; if the lag grows, check the disk and network of that store',
         command: 'flotilla top',

@@ -1,18 +1,18 @@
-import { listed } from '@flotilla/base';
+import { formatList } from '@flotilla/base';
 import { isWaitingForUpgrade } from '@flotilla/host';
+import { type FindingContext, formatGroup, formatGroups } from './context.ts';
 import { leaderlessProblem, storesWithLostData, toleratedFailures } from './quorum.ts';
-import { groupsWords, groupWords, type Scene } from './scene.ts';
 
 /** Finds problems with groups and the shards that they own. */
-export function findInGroups(scene: Scene): void {
-  const { groups, reports, say } = scene;
+export function findInGroups(context: FindingContext): void {
+  const { groups, reports, addProblem: say } = context;
   for (const group of groups) {
-    if (group.leader === '') say(leaderlessProblem(group, scene));
+    if (group.leader === '') say(leaderlessProblem(group, context));
     else if (group.shardsNotServing.length > 0) {
       say({
         severity: 'critical',
         what: `group ${group.gid} does not serve ${group.shardsNotServing.length} of its ${group.shards} shards`,
-        evidence: `its leader ${group.leader} holds no serving copy of ${listed(group.shardsNotServing)}`,
+        evidence: `its leader ${group.leader} holds no serving copy of ${formatList(group.shardsNotServing)}`,
         next: 'a new leader needs a moment: check again, and read the log of its store if this persists',
         command: 'flotilla status',
       });
@@ -23,7 +23,7 @@ export function findInGroups(scene: Scene): void {
     if (stuck === '') continue;
     say({
       severity: gid === 0 || shards > 0 ? 'critical' : 'warning',
-      what: `${groupWords(gid)} is making no progress`,
+      what: `${formatGroup(gid)} is making no progress`,
       evidence: `its leader on ${leader} is ${stuck}`,
       next: 'check the disks and logs of the named stores',
       command: 'flotilla top',
@@ -35,54 +35,54 @@ export function findInGroups(scene: Scene): void {
       if (isWaitingForUpgrade(broken)) {
         say({
           severity: 'warning',
-          what: `the replica of ${groupWords(gid)} on ${storeId} is waiting for a newer binary`,
+          what: `the replica of ${formatGroup(gid)} on ${storeId} is waiting for a newer binary`,
           evidence: broken,
           next: `restart ${storeId} with a newer version of Flotilla: its data is intact`,
           command: 'flotilla upgrade status',
         });
         continue;
       }
-      const goesOn = groups.some((group) => group.gid === gid && group.leader !== '');
+      const hasLeader = groups.some((group) => group.gid === gid && group.leader !== '');
       say({
         severity: 'warning',
-        what: `the replica of ${groupWords(gid)} on ${storeId} stopped`,
+        what: `the replica of ${formatGroup(gid)} on ${storeId} stopped`,
         evidence: broken,
-        next: goesOn
+        next: hasLeader
           ? 'the group continues without it: replace it, copying its data first if you want to investigate'
           : 'keep its data directory: the group has no leader, and the data may be needed for recovery',
-        command: goesOn ? `flotilla replace ${gid} --from ${storeId} --to ${storeId}` : 'flotilla doctor',
+        command: hasLeader ? `flotilla replace ${gid} --from ${storeId} --to ${storeId}` : 'flotilla doctor',
       });
     }
   }
-  unfilled(scene);
+  lostReplicas(context);
   for (const { gid, incoming } of groups) {
     if (incoming === undefined || reports.has(incoming.storeId)) continue;
     say({
       severity: 'warning',
-      what: `${groupWords(gid)} is waiting for its new replica on ${incoming.storeId}`,
+      what: `${formatGroup(gid)} is waiting for its new replica on ${incoming.storeId}`,
       evidence: `store ${incoming.storeId} does not answer`,
       next: 'start that store, or drain it to place the replica elsewhere',
       command: `flotilla drain ${incoming.storeId}`,
     });
   }
-  homeless(scene);
+  unassignedShards(context);
 }
 
 /**
  * A store restarted without its data. Until its replicas are rebuilt, their groups tolerate one failure
  * fewer.
  */
-function unfilled(scene: Scene): void {
-  const { config, say } = scene;
+function lostReplicas(context: FindingContext): void {
+  const { config, addProblem: say } = context;
   const recoverable = [config.controller, ...config.groups]
-    .map((record) => ({ record, lost: storesWithLostData(record, scene) }))
+    .map((record) => ({ record, lost: storesWithLostData(record, context) }))
     .filter(({ record, lost }) => lost.length <= toleratedFailures(record));
   for (const { storeId } of config.stores) {
     const gids = recoverable.filter(({ lost }) => lost.includes(storeId)).map(({ record }) => record.gid);
     if (gids.length === 0) continue;
     say({
       severity: 'warning',
-      what: `${storeId} has lost its replicas of ${groupsWords(gids)}`,
+      what: `${storeId} has lost its replicas of ${formatGroups(gids)}`,
       evidence: 'it restarted with an empty data directory or a missing replica',
       next: 'they are being rebuilt, a few at a time: do not stop another store until that finishes',
       command: 'flotilla status',
@@ -91,7 +91,7 @@ function unfilled(scene: Scene): void {
 }
 
 /** A shard that has never had an owner indicates incomplete setup, not an outage. */
-function homeless({ config, say }: Scene): void {
+function unassignedShards({ config, addProblem: say }: FindingContext): void {
   const { shards, stores, groups } = config;
   const unowned = shards.filter(({ owner }) => owner === 0);
   if (unowned.length === 0 || config.number === 0) return;

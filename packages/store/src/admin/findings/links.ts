@@ -1,10 +1,10 @@
 import type { StoreId } from '@flotilla/base';
-import type { LinkReport } from '../vitals.ts';
-import type { Scene } from './scene.ts';
+import type { LinkReport } from '../status/vitals.ts';
+import type { FindingContext } from './context.ts';
 import { SILENT_MS } from './stores.ts';
 
 /** A connection as reported by one of its ends. */
-interface End {
+interface LinkEnd {
   readonly from: StoreId;
   readonly to: StoreId;
   readonly link: LinkReport;
@@ -14,28 +14,29 @@ interface End {
  * Finds full and one-way partitions between running stores. Groups continue while a quorum is connected, but
  * partitioned replicas fall behind although no store is down.
  */
-export function findInLinks(scene: Scene): void {
-  const { reports } = scene;
+export function findInLinks(context: FindingContext): void {
+  const { reports } = context;
   for (const [storeId, { vitals }] of reports) {
     for (const link of vitals.links) {
       const back = reports.get(link.storeId)?.vitals.links.find((each) => each.storeId === storeId);
       if (back === undefined) continue;
-      const there: End = { from: storeId, to: link.storeId, link };
-      if (isDeaf(link) && isDeaf(back)) {
-        if (storeId < link.storeId) slow(there, back, scene);
-      } else if (isDeaf(link)) oneWay(there, scene);
-      else if (storeId < link.storeId) cut(there, { from: link.storeId, to: storeId, link: back }, scene);
+      const forward: LinkEnd = { from: storeId, to: link.storeId, link };
+      if (isUnacknowledged(link) && isUnacknowledged(back)) {
+        if (storeId < link.storeId) slow(forward, back, context);
+      } else if (isUnacknowledged(link)) oneWay(forward, context);
+      else if (storeId < link.storeId)
+        partition(forward, { from: link.storeId, to: storeId, link: back }, context);
     }
   }
 }
 
 /** The peer's messages arrive, but it does not acknowledge this store's. */
-function isDeaf({ isUp, silentMs, unansweredMs }: LinkReport): boolean {
+function isUnacknowledged({ isUp, silentMs, unansweredMs }: LinkReport): boolean {
   return isUp && silentMs < SILENT_MS && unansweredMs >= SILENT_MS;
 }
 
 /** Messages arrive in both directions, so this is not a partition. */
-function slow({ from, to, link }: End, back: LinkReport, { say }: Scene): void {
+function slow({ from, to, link }: LinkEnd, back: LinkReport, { addProblem: say }: FindingContext): void {
   const seconds = Math.round(Math.min(link.unansweredMs, back.unansweredMs) / 1_000);
   say({
     severity: 'warning',
@@ -46,7 +47,7 @@ function slow({ from, to, link }: End, back: LinkReport, { say }: Scene): void {
   });
 }
 
-function oneWay({ from, to, link }: End, { say }: Scene): void {
+function oneWay({ from, to, link }: LinkEnd, { addProblem: say }: FindingContext): void {
   say({
     severity: 'warning',
     what: `the network from store ${from} to store ${to} is cut in this direction only`,
@@ -56,18 +57,18 @@ function oneWay({ from, to, link }: End, { say }: Scene): void {
   });
 }
 
-function cut(there: End, back: End, { config, say }: Scene): void {
-  const isDown = ({ link }: End): boolean => !link.isUp && link.silentMs >= SILENT_MS;
+function partition(forward: LinkEnd, back: LinkEnd, { config, addProblem: say }: FindingContext): void {
+  const isDown = ({ link }: LinkEnd): boolean => !link.isUp && link.silentMs >= SILENT_MS;
   // Require silence at both ends, because a store that has just started may still be connecting.
-  if (!isDown(there) || !isDown(back)) return;
-  const address = config.stores.find(({ storeId }) => storeId === there.to)?.address ?? '';
+  if (!isDown(forward) || !isDown(back)) return;
+  const address = config.stores.find(({ storeId }) => storeId === forward.to)?.address ?? '';
   const [host = '', port = ''] = address.split(/:(?=\d+$)/);
-  const says = [there, back].filter(({ link }) => link.trouble !== '');
+  const withErrors = [forward, back].filter(({ link }) => link.trouble !== '');
   say({
     severity: 'warning',
-    what: `stores ${there.from} and ${there.to} are running but cannot reach each other`,
-    evidence: says.map(({ from, link }) => `${from} says: ${link.trouble}`).join('; '),
-    next: `check the network between them; on the machine of ${there.from}, try`,
+    what: `stores ${forward.from} and ${forward.to} are running but cannot reach each other`,
+    evidence: withErrors.map(({ from, link }) => `${from} says: ${link.trouble}`).join('; '),
+    next: `check the network between them; on the machine of ${forward.from}, try`,
     command: `nc -vz ${host} ${port}`,
   });
 }

@@ -1,34 +1,34 @@
-import { listed, timeWords } from '@flotilla/base';
+import { formatList, formatRoundedDuration } from '@flotilla/base';
 import type { ClusterConfig, GroupStatus } from '@flotilla/wire';
-import type { StuckMove } from '../move-watch.ts';
-import type { Scene } from './scene.ts';
+import type { StuckMove } from '../moves/stall-detector.ts';
+import type { FindingContext } from './context.ts';
 
 /** Finds moves that leave shards unavailable, and stalled moves. */
-export function findInMoves(scene: Scene): void {
-  for (const [source, target, shards] of stranded(scene)) {
-    const [are, them] = shards.length === 1 ? ['shard', 'it'] : ['shards', 'them'];
-    scene.say({
+export function findInMoves(context: FindingContext): void {
+  for (const [source, target, shards] of stranded(context)) {
+    const [noun, them] = shards.length === 1 ? ['shard', 'it'] : ['shards', 'them'];
+    context.addProblem({
       severity: 'critical',
-      what: `${are} ${listed(shards)} ${shards.length === 1 ? 'is' : 'are'} not served by any group`,
+      what: `${noun} ${formatList(shards)} ${shards.length === 1 ? 'is' : 'are'} not served by any group`,
       evidence: `group ${source} has frozen ${them} for a move to group ${target.gid}, which has no leader`,
       next: `restore the quorum of group ${target.gid}: the move then completes automatically`,
       command: '',
     });
   }
-  for (const { stuck } of scene.reports.values()) {
+  for (const { stuck } of context.reports.values()) {
     for (const move of stuck) {
       // Ignore a move that has ended since its driver reported it.
-      if (scene.config.shards[move.shard]?.intent?.moveId === move.moveId) tellStuck(move, scene);
+      if (context.config.shards[move.shard]?.intent?.moveId === move.moveId) reportStalled(move, context);
     }
   }
 }
 
-function tellStuck(move: StuckMove, { config, say }: Scene): void {
+function reportStalled(move: StuckMove, { config, addProblem: say }: FindingContext): void {
   const { moveId, shard, source, target, stillMs, problem } = move;
   const from = source === 0 ? '' : ` from group ${source}`;
   say({
     severity: 'warning',
-    what: `move ${moveId} of shard ${shard}${from} to group ${target} has made no progress for ${timeWords(stillMs)}`,
+    what: `move ${moveId} of shard ${shard}${from} to group ${target} has made no progress for ${formatRoundedDuration(stillMs)}`,
     evidence: problem,
     ...adviceFor(move, config),
   });
@@ -60,7 +60,7 @@ function stranded({
   config,
   groups,
   reports,
-}: Scene): readonly (readonly [number, GroupStatus, readonly number[]])[] {
+}: FindingContext): readonly (readonly [number, GroupStatus, readonly number[]])[] {
   const found = new Map<string, readonly [number, GroupStatus, number[]]>();
   for (const { replicas } of reports.values()) {
     for (const { gid, frozen } of replicas) {

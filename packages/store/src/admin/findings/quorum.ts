@@ -1,9 +1,12 @@
-import { listed, type StoreId } from '@flotilla/base';
+import { formatList, type StoreId } from '@flotilla/base';
 import type { GroupRecord, GroupStatus, StatusProblem } from '@flotilla/wire';
-import { groupWords, type Scene, startCommand } from './scene.ts';
+import { type FindingContext, formatGroup, startCommand } from './context.ts';
 
 /** The stores that no longer have the data directory in which their replica of the group was created. */
-export function storesWithLostData({ replicas }: GroupRecord, { config, reports }: Scene): StoreId[] {
+export function storesWithLostData(
+  { replicas }: GroupRecord,
+  { config, reports }: FindingContext,
+): StoreId[] {
   return replicas
     .filter(({ storeId, storeIncarnation }) => {
       // The store's own report comes first: without a controller quorum the config is not updated.
@@ -21,18 +24,18 @@ export function toleratedFailures({ replicas }: GroupRecord): number {
 }
 
 /** Explains why a group has no leader. */
-export function leaderlessProblem({ gid, shards }: GroupStatus, scene: Scene): StatusProblem {
-  const { config, reports } = scene;
+export function leaderlessProblem({ gid, shards }: GroupStatus, context: FindingContext): StatusProblem {
+  const { config, reports } = context;
   const record = config.groups.find((group) => group.gid === gid) ?? config.controller;
   const stores = record.replicas.map(({ storeId }) => storeId);
-  const lost = storesWithLostData(record, scene);
+  const lost = storesWithLostData(record, context);
   const remaining = stores.filter((storeId) => !lost.includes(storeId));
   const down = remaining.filter((storeId) => !reports.has(storeId));
   const stopped = remaining.filter((storeId) =>
     reports.get(storeId)?.replicas.some((replica) => replica.gid === gid && replica.broken !== ''),
   );
   const fact = (ids: readonly StoreId[], state: string): string[] =>
-    ids.length === 0 ? [] : [`${ids.length} of its ${stores.length} replicas ${state}: ${listed(ids)}`];
+    ids.length === 0 ? [] : [`${ids.length} of its ${stores.length} replicas ${state}: ${formatList(ids)}`];
   const evidence = [
     ...fact(lost, 'restarted with an empty data directory'),
     ...fact(stopped, 'stopped'),
@@ -40,15 +43,15 @@ export function leaderlessProblem({ gid, shards }: GroupStatus, scene: Scene): S
   ].join('; ');
   const isEmpty = gid !== 0 && shards === 0;
   const severity = isEmpty ? 'warning' : 'critical';
-  const what = `${groupWords(gid)} has no leader`;
+  const what = `${formatGroup(gid)} has no leader`;
   if (lost.length > toleratedFailures(record)) {
     const keep =
-      remaining.length === 0 ? '' : `; keep the data of ${listed(remaining)}, which is all that remains`;
+      remaining.length === 0 ? '' : `; keep the data of ${formatList(remaining)}, which is all that remains`;
     return {
       severity,
-      what: `${groupWords(gid)} has lost the disks of a quorum`,
+      what: `${formatGroup(gid)} has lost the disks of a quorum`,
       evidence,
-      next: `waiting will not help: restart ${listed(lost)} on the original data directories if they still exist${keep}; see docs/operations/failures.md`,
+      next: `waiting will not help: restart ${formatList(lost)} on the original data directories if they still exist${keep}; see docs/operations/failures.md`,
       command: '',
     };
   }
@@ -60,7 +63,7 @@ export function leaderlessProblem({ gid, shards }: GroupStatus, scene: Scene): S
   if (missing > 0) {
     const some = missing === down.length ? '' : `at least ${missing === 1 ? 'one' : missing} of `;
     const command = startCommand(config, down[0] ?? '');
-    return { severity, what, evidence, next: `start ${some}${listed(down)}`, command };
+    return { severity, what, evidence, next: `start ${some}${formatList(down)}`, command };
   }
   return {
     // A new group has no leader at first, which is harmless while it owns no shards.

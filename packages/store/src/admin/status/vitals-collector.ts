@@ -1,13 +1,13 @@
 import type { Histogram } from '@flotilla/base';
 import { hostTuning } from '@flotilla/host';
+import type { LogClock } from '../../log-clock.ts';
 import type { StoreContext } from '../../node/context.ts';
-import type { Stamps } from '../../stamps.ts';
 import { type ConditionSource, collectConditions } from '../conditions.ts';
-import { Pace } from '../pace.ts';
-import { makeVitals, type Vitals } from '../vitals.ts';
+import { RecentLatency } from './recent-latency.ts';
+import { makeVitals, type Vitals } from './vitals.ts';
 
 export interface VitalsSources {
-  readonly logClock: Stamps;
+  readonly logClock: LogClock;
   readonly readMs: () => Histogram;
   readonly conditions: readonly ConditionSource[];
 }
@@ -16,17 +16,17 @@ export interface VitalsSources {
 export class VitalsCollector {
   readonly #context: StoreContext;
   readonly #sources: VitalsSources;
-  readonly #syncLatency: Pace;
-  readonly #writeLatency: Pace;
-  readonly #readLatency: Pace;
+  readonly #syncLatency: RecentLatency;
+  readonly #writeLatency: RecentLatency;
+  readonly #readLatency: RecentLatency;
 
   constructor(context: StoreContext, sources: VitalsSources) {
     const { host, now } = context;
     this.#context = context;
     this.#sources = sources;
-    this.#syncLatency = new Pace(() => host.figures().logSyncMs, now);
-    this.#writeLatency = new Pace(() => host.figures().commitMs, now);
-    this.#readLatency = new Pace(sources.readMs, now);
+    this.#syncLatency = new RecentLatency(() => host.figures().logSyncMs, now);
+    this.#writeLatency = new RecentLatency(() => host.figures().commitMs, now);
+    this.#readLatency = new RecentLatency(sources.readMs, now);
   }
 
   tick(): void {

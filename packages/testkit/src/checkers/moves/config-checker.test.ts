@@ -2,18 +2,18 @@ import { Xxh64 } from '@flotilla/base';
 import {
   type ClusterConfig,
   defaultPolicy,
-  foundedGroup,
   MovePhase,
   MoveStep,
+  newGroupRecord,
   type ShardRecord,
 } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { ConfigChecker } from './config-checker.ts';
+import { A, B, PaperGroups, SHARD } from './fake-groups.fixture.ts';
 import { MoveTally } from './move-tally.ts';
-import { A, B, PaperGroups, SHARD } from './paper-groups.fixture.ts';
 
 const group = ({ gid, incarnation }: typeof A): ClusterConfig['controller'] =>
-  foundedGroup(gid, incarnation, [{ raftId: 1, storeId: `s${gid}`, storeIncarnation: 'x' }]);
+  newGroupRecord(gid, incarnation, [{ raftId: 1, storeId: `s${gid}`, storeIncarnation: 'x' }]);
 
 const empty: ShardRecord = { owner: 0, epoch: 0, intent: undefined, pinned: false };
 

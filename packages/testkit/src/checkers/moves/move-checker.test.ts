@@ -1,7 +1,7 @@
 import { MoveStep } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { CheckFailure } from '../failure.ts';
-import { A, B, batch, PaperGroups, SHARD } from './paper-groups.fixture.ts';
+import { A, B, batch, PaperGroups, SHARD } from './fake-groups.fixture.ts';
 
 function failureOf(act: () => void): CheckFailure {
   try {

@@ -9,7 +9,7 @@ import {
   readTimeBody,
   type ShardDigests,
 } from '@flotilla/wire';
-import { stepName } from '../../world/fault-words.ts';
+import { stepName } from '../../world/fault-text.ts';
 import { CheckFailure } from '../failure.ts';
 import { SessionModel } from './session-model.ts';
 import { differences, factsWords, NOTHING_KNOWN, type ShardFacts } from './shard-facts.ts';

@@ -1,8 +1,8 @@
 import { hexEncode, Reader } from '@flotilla/base';
 import {
-  blankCommand,
   commandFault,
   type EntryHead,
+  emptyCommand,
   isRefused,
   readBatchHead,
   readCommand,
@@ -30,7 +30,7 @@ interface Row {
 export class SessionModel {
   /** By shard and session. */
   readonly #rows = new Map<string, Row>();
-  readonly #command = blankCommand();
+  readonly #command = emptyCommand();
 
   /** Shards that a batch speaks of, and how many of its commands each of them executes. */
   apply(

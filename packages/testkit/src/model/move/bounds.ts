@@ -28,7 +28,7 @@ export interface Bounds {
   /** Released ranges are deleted after an arbitrary delay. */
   readonly removesLate: boolean;
   /** The number of pages that arrive corrupted but with a valid checksum. */
-  readonly damages: number;
+  readonly corruptions: number;
   /** Log time ranges from 0 to this value, in units of `unitMs`. */
   readonly timeMax: number;
   readonly unitMs: number;
@@ -41,9 +41,9 @@ export interface Bounds {
 }
 
 /** One item in each page, one revision in each delta. */
-const SMALL_PIECES = [1];
+const SMALL_CHUNKS = [1];
 /** Also everything in one page, and any number of revisions in a delta. */
-const ALL_PIECES = [1, 4096];
+const ALL_CHUNKS = [1, 4096];
 
 function append(key: string, value: string): Write {
   return { op: 'append', key, value };
@@ -55,7 +55,7 @@ const x3 = append('x', '3');
 const deleteX: Write = { op: 'delete', key: 'x' };
 const appendXIfAbsent: Write = { op: 'appendIfAbsent', key: 'x', value: '4' };
 
-const least = {
+const defaults = {
   groups: 2,
   isUnassigned: false,
   moves: 1,
@@ -65,10 +65,10 @@ const least = {
   trims: 0,
   giveUps: 0,
   programs: [],
-  pieceBytes: SMALL_PIECES,
+  pieceBytes: SMALL_CHUNKS,
   changesEarly: false,
   removesLate: false,
-  damages: 0,
+  corruptions: 0,
   timeMax: 0,
   unitMs: 1,
   isLarge: false,
@@ -79,36 +79,36 @@ const least = {
 /** Ordered from smallest to largest. */
 export const allBounds: readonly Bounds[] = [
   {
-    ...least,
+    ...defaults,
     name: 'two-writes',
     about: 'two keys in two pages, and a floor that rises',
     programs: [[x1, y2]],
-    pieceBytes: ALL_PIECES,
+    pieceBytes: ALL_CHUNKS,
     changesEarly: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'damage',
     about: 'a page corrupted in transit, detectable only by the digest',
-    damages: 1,
+    corruptions: 1,
     programs: [[x1]],
     patches: [
       {
-        file: 'packages/kv/src/staged-items.ts',
+        file: 'packages/kv/src/moves/staged-items.ts',
         find: 'if (!isSame) return undefined;',
         replace: '',
       },
     ],
   },
   {
-    ...least,
+    ...defaults,
     name: 'deletes',
     about: 'keys deleted and recreated during the copy',
     programs: [[x1, deleteX, x3]],
     changesEarly: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'range-deletes',
     about: 'many keys under one revision',
     trims: 1,
@@ -116,7 +116,7 @@ export const allBounds: readonly Bounds[] = [
     changesEarly: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'one-write',
     about: 'there and back with one write and its retries',
     moves: 2,
@@ -124,14 +124,14 @@ export const allBounds: readonly Bounds[] = [
     programs: [[x1]],
   },
   {
-    ...least,
+    ...defaults,
     name: 'conditions',
     about: 'failed conditions, whose results must move with the shard',
     programs: [[x1, deleteX], [appendXIfAbsent]],
     changesEarly: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'trimmed',
     about: 'change indexes trimmed before the target has read them',
     trims: 1,
@@ -140,7 +140,7 @@ export const allBounds: readonly Bounds[] = [
     changesEarly: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'give-ups',
     about: 'a client that gives up and whose write comes late',
     moves: 2,
@@ -148,21 +148,21 @@ export const allBounds: readonly Bounds[] = [
     programs: [[x1, y2]],
   },
   {
-    ...least,
+    ...defaults,
     name: 'no-writes',
     about: 'fences: messages of old moves, late by any number of moves',
     moves: 3,
     cancels: 2,
   },
   {
-    ...least,
+    ...defaults,
     name: 'early-changes',
     about: 'changes between pages, from replicas of any age',
     programs: [[x1], [x3, y2]],
     changesEarly: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'first-assignment',
     about: 'a first assignment that is cancelled or redirected before activation',
     groups: 2,
@@ -172,7 +172,7 @@ export const allBounds: readonly Bounds[] = [
     cancels: 2,
   },
   {
-    ...least,
+    ...defaults,
     name: 'three-groups',
     about: 'moves and cancellations among three groups',
     groups: 3,
@@ -180,7 +180,7 @@ export const allBounds: readonly Bounds[] = [
     cancels: 2,
   },
   {
-    ...least,
+    ...defaults,
     name: 'leaves',
     about: 'groups that leave, are removed with their last shard and are recreated',
     groups: 3,
@@ -189,7 +189,7 @@ export const allBounds: readonly Bounds[] = [
     cancels: 1,
   },
   {
-    ...least,
+    ...defaults,
     name: 'late-removal',
     about: 'released ranges deleted after an arbitrary delay',
     moves: 2,
@@ -198,7 +198,7 @@ export const allBounds: readonly Bounds[] = [
     removesLate: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'ttl',
     about: 'records that expire, on logs whose times differ',
     programs: [
@@ -211,7 +211,7 @@ export const allBounds: readonly Bounds[] = [
     unitMs: 1000,
   },
   {
-    ...least,
+    ...defaults,
     name: 'redirects',
     about: 'moves redirected while in progress',
     groups: 3,
@@ -220,7 +220,7 @@ export const allBounds: readonly Bounds[] = [
     cancels: 1,
   },
   {
-    ...least,
+    ...defaults,
     name: 'sessions',
     about: 'sessions that expire, on logs whose times differ',
     moves: 1,
@@ -229,7 +229,7 @@ export const allBounds: readonly Bounds[] = [
     unitMs: 900_000,
   },
   {
-    ...least,
+    ...defaults,
     name: 'mixed',
     about: 'two clients, deletes, conditions and a trim',
     trims: 1,
@@ -240,7 +240,7 @@ export const allBounds: readonly Bounds[] = [
     changesEarly: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'deep',
     about: 'four moves there and back, with a write',
     moves: 4,
@@ -248,7 +248,7 @@ export const allBounds: readonly Bounds[] = [
     programs: [[x1]],
   },
   {
-    ...least,
+    ...defaults,
     name: 'two-writers',
     about: 'two clients through three moves',
     moves: 3,
@@ -257,7 +257,7 @@ export const allBounds: readonly Bounds[] = [
     programs: [[x1], [x3]],
   },
   {
-    ...least,
+    ...defaults,
     name: 'two-writers-long',
     about: 'two clients with two writes each through three moves',
     moves: 3,
@@ -269,7 +269,7 @@ export const allBounds: readonly Bounds[] = [
     isLarge: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'mixed-long',
     about: 'deletes, conditions and a trim through three moves',
     moves: 3,
@@ -283,7 +283,7 @@ export const allBounds: readonly Bounds[] = [
     isLarge: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'three-groups-writes',
     about: 'a client that gives up, and a trim, through three groups',
     groups: 3,
@@ -295,7 +295,7 @@ export const allBounds: readonly Bounds[] = [
     isLarge: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'wide',
     about: 'random walks: three groups, two clients and many faults, without expiry',
     groups: 3,
@@ -308,13 +308,13 @@ export const allBounds: readonly Bounds[] = [
       [x1, deleteX, y2],
       [x3, appendXIfAbsent, { op: 'deleteAll' }],
     ],
-    pieceBytes: ALL_PIECES,
+    pieceBytes: ALL_CHUNKS,
     changesEarly: true,
     removesLate: true,
     walks: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'wide-times',
     about: 'random walks: two clients, sessions and records that expire, logs whose times differ',
     moves: 4,
@@ -324,7 +324,7 @@ export const allBounds: readonly Bounds[] = [
       [x1, { op: 'put', key: 'y', value: '5', ttl: 1 }, deleteX],
       [{ op: 'putIfAbsent', key: 'y', value: '6', ttl: 2 }, x3],
     ],
-    pieceBytes: ALL_PIECES,
+    pieceBytes: ALL_CHUNKS,
     changesEarly: true,
     timeMax: 4,
     unitMs: 900_000,

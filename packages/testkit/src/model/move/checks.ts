@@ -1,8 +1,8 @@
 import { ShardState } from '@flotilla/kv';
 import { PairTable } from '../pair-table.ts';
 import type { Fault } from '../search.ts';
-import { brokenPromise, SHARD } from './group-facts.ts';
-import { STAMP, stateWords } from './group-machine.ts';
+import { SHARD, stagingViolation } from './group-facts.ts';
+import { BASE_TIMESTAMP, stateNames } from './group-machine.ts';
 import { readsText } from './ledger.ts';
 import { asFault, gidOf, type MoveModel, placeOf } from './move-model.ts';
 import { Flag } from './moves.ts';
@@ -14,8 +14,8 @@ export class Checks {
   /** By history: the content ID of the records and session rows that its writes produce. */
   readonly #contents: number[] = [];
   /** By group state: the result of reading all keys. */
-  readonly #shown: string[] = [];
-  readonly #promises = new PairTable();
+  readonly #readResults: string[] = [];
+  readonly #stagingChecks = new PairTable();
   readonly #broken: (string | undefined)[] = [];
 
   constructor(model: MoveModel) {
@@ -35,7 +35,7 @@ export class Checks {
         };
       server = place;
     }
-    return this.#contentFault(row, server) ?? this.#configFault(row, server) ?? this.#promiseFault(row);
+    return this.#contentFault(row, server) ?? this.#configFault(row, server) ?? this.#stagingFault(row);
   }
 
   /** Classifies a state from which running drivers cannot reach the goal. */
@@ -79,12 +79,12 @@ export class Checks {
   #readsFault(row: Uint32Array, state: number): string | undefined {
     const { bounds, groups, layout, ledger } = this.#model;
     const { status, lastStamp } = groups.facts(state);
-    const now = (Math.max(status?.timeFloor ?? 0, lastStamp) - STAMP) / bounds.unitMs;
-    let shown = this.#shown[state];
+    const now = (Math.max(status?.timeFloor ?? 0, lastStamp) - BASE_TIMESTAMP) / bounds.unitMs;
+    let shown = this.#readResults[state];
     if (shown === undefined) {
       const reads = contentReads.map((read) => ({ ...read, epoch: status?.epoch ?? 0 }));
       shown = readsText(KEYS, groups.reads(state, reads));
-      this.#shown[state] = shown;
+      this.#readResults[state] = shown;
     }
     const wanted = ledger.reads(row[layout.account] as number, KEYS, now);
     return shown === wanted ? undefined : `reads returned "${shown}", expected "${wanted}"`;
@@ -97,15 +97,15 @@ export class Checks {
     const place = placeOf(record.owner);
     const { status } = this.#model.facts(row, place);
     if (server === place && status?.epoch === record.epoch) return undefined;
-    const is = status === undefined ? 'Absent' : `${stateWords[status.state]} at epoch ${status.epoch}`;
+    const is = status === undefined ? 'Absent' : `${stateNames[status.state]} at epoch ${status.epoch}`;
     const what = `group ${record.owner} should serve at epoch ${record.epoch} according to the config, but is ${is}`;
     return { harm: 'nobody serves', what };
   }
 
   /** The staged copy must be consistent with the current source up to its position. */
-  #promiseFault(row: Uint32Array): Fault | undefined {
+  #stagingFault(row: Uint32Array): Fault | undefined {
     const { bounds, groups, layout } = this.#model;
-    if (bounds.damages > 0) return undefined;
+    if (bounds.corruptions > 0) return undefined;
     const count = this.#model.moveCount(row);
     for (let at = 0; at < count; at++) {
       const { moveId, source, target } = this.#model.move(row, at);
@@ -115,19 +115,19 @@ export class Checks {
       const staged = groups.facts(to).status;
       if (staged?.staging === undefined || staged.moveId !== moveId) continue;
       if (groups.facts(from).status?.openExport?.moveId !== moveId) continue;
-      const fault = this.#promise(from, to);
+      const fault = this.#checkStaging(from, to);
       if (fault !== undefined)
         return asFault(`the staging invariant is violated in group ${gidOf(target)}: ${fault}`);
     }
     return undefined;
   }
 
-  #promise(from: number, to: number): string | undefined {
-    const known = this.#promises.get(from, to);
+  #checkStaging(from: number, to: number): string | undefined {
+    const known = this.#stagingChecks.get(from, to);
     if (known !== undefined) return this.#broken[known];
     const { groups } = this.#model;
-    this.#promises.set(from, to, this.#broken.length);
-    const fault = brokenPromise(groups.facts(from), groups.facts(to));
+    this.#stagingChecks.set(from, to, this.#broken.length);
+    const fault = stagingViolation(groups.facts(from), groups.facts(to));
     this.#broken.push(fault);
     return fault;
   }

@@ -2,19 +2,19 @@ import { must, Writer } from '@flotilla/base';
 import {
   type ControllerCommand,
   ControllerGroup,
-  decodeControllerAnswer,
+  decodeControllerResponse,
   encodeControllerEntry,
 } from '@flotilla/controller';
-import { PlainColdCodec } from '@flotilla/transport';
-import { type ClusterConfig, type StoreFacts, writeConfig } from '@flotilla/wire';
+import { PlainControlCodec } from '@flotilla/transport';
+import { type ClusterConfig, type StoreInfo, writeConfig } from '@flotilla/wire';
 import { Interner } from '../interner.ts';
 import { PairTable } from '../pair-table.ts';
 import { CellStore } from './cell-store.ts';
 
 const PREFIX = new Uint8Array([0x63]);
-const codec = new PlainColdCodec();
+const codec = new PlainControlCodec();
 
-function storeRecord(at: number): StoreFacts {
+function storeRecord(at: number): StoreInfo {
   return { storeId: `s${at}`, incarnation: 'i', address: `h${at}:1`, addressVersion: 1, zone: '' };
 }
 
@@ -23,7 +23,7 @@ export function storeOf(gid: number): string {
   return `s${gid}`;
 }
 
-interface Kept {
+interface SavedState {
   readonly config: ClusterConfig;
   readonly state: Uint8Array;
   readonly index: number;
@@ -35,7 +35,7 @@ interface Kept {
  */
 export class ControllerMachine {
   readonly #configs = new Interner();
-  readonly #kept: Kept[] = [];
+  readonly #saved: SavedState[] = [];
   readonly #store = new CellStore(false);
   readonly #group: ControllerGroup;
   readonly #commands: ControllerCommand[] = [];
@@ -48,7 +48,7 @@ export class ControllerMachine {
   }
 
   /** Returns the state of a bootstrapped cluster with one shard and no groups. */
-  founded(stores: number): number {
+  bootstrapped(stores: number): number {
     this.#store.thaw(new CellStore(false).freeze());
     this.#group.load();
     const records = Array.from({ length: stores }, (_, at) => storeRecord(at + 1));
@@ -63,20 +63,20 @@ export class ControllerMachine {
       stores: records,
     } as const;
     this.#group.apply(1, encodeControllerEntry(codec, found, '', 'model'), out);
-    return this.#take(1);
+    return this.#intern(1);
   }
 
   config(state: number): ClusterConfig {
-    return (this.#kept[state] as Kept).config;
+    return (this.#saved[state] as SavedState).config;
   }
 
-  #take(index: number): number {
+  #intern(index: number): number {
     const { config } = this.#group;
     const out = new Writer(256);
     writeConfig(out, { ...config, cause: '', author: '', atMs: 0 });
     const size = this.#configs.size;
     const state = this.#configs.number(out.finish());
-    if (state === size) this.#kept.push({ config, state: this.#store.freeze(), index });
+    if (state === size) this.#saved.push({ config, state: this.#store.freeze(), index });
     return state;
   }
 
@@ -89,7 +89,7 @@ export class ControllerMachine {
     return this.#commands.length - 1;
   }
 
-  words(command: number): string {
+  describe(command: number): string {
     const { kind, ...rest } = this.#commands[command] as ControllerCommand;
     return `${kind} ${JSON.stringify(rest)}`;
   }
@@ -97,14 +97,14 @@ export class ControllerMachine {
   apply(state: number, command: number): number {
     const known = this.#applied.get(state, command);
     if (known !== undefined) return known;
-    const { state: bytes, index } = this.#kept[state] as Kept;
+    const { state: bytes, index } = this.#saved[state] as SavedState;
     this.#store.thaw(bytes);
     this.#group.load();
     const out = new Writer(256);
     const request = this.#commands[command] as ControllerCommand;
     this.#group.apply(index + 1, encodeControllerEntry(codec, request, '', 'model'), out);
-    const answer = decodeControllerAnswer(codec, out.finish());
-    const next = answer.ok && answer.changed ? this.#take(index + 1) : state;
+    const answer = decodeControllerResponse(codec, out.finish());
+    const next = answer.ok && answer.changed ? this.#intern(index + 1) : state;
     this.#applied.set(state, command, next, this.#messages.length);
     this.#messages.push(answer.message);
     return next;

@@ -3,7 +3,7 @@ import type { ControllerCommand } from '@flotilla/controller';
 import { type MoveEntry, MoveStep, readEntryHead } from '@flotilla/wire';
 import { type ControllerMachine, storeOf } from './controller-machine.ts';
 import { SHARD } from './group-facts.ts';
-import { type GroupMachine, STAMP } from './group-machine.ts';
+import { BASE_TIMESTAMP, type GroupMachine } from './group-machine.ts';
 import type { Move, MoveList } from './moves.ts';
 import { attemptEntry, type SentWrite } from './writes.ts';
 
@@ -44,7 +44,7 @@ export class Entries {
     const key = ((move * SMALL + step) * SMALL + value) * SMALL + time + 1;
     const known = this.#steps.get(key);
     if (known !== undefined) return known;
-    const stamp = time < 0 ? 0 : STAMP + time * this.#unitMs;
+    const stamp = time < 0 ? 0 : BASE_TIMESTAMP + time * this.#unitMs;
     const entry = this.#groups.step(stepOf(this.#moves.move(move), step, value), stamp);
     this.#steps.set(key, entry);
     return entry;
@@ -69,7 +69,7 @@ export class Entries {
   /** Returns an entry's log time in units; negative if it has none. */
   timeOf(entry: number): number {
     const { stamp } = readEntryHead(this.#groups.entryBytes(entry));
-    return (stamp - STAMP) / this.#unitMs;
+    return (stamp - BASE_TIMESTAMP) / this.#unitMs;
   }
 
   /** Returns the command that reports a move's outcome to the controller. */

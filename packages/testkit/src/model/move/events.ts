@@ -3,13 +3,13 @@ import { MoveStep, sessionLimits } from '@flotilla/wire';
 import { PairTable } from '../pair-table.ts';
 import type { Fault } from '../search.ts';
 import { SHARD } from './group-facts.ts';
-import { STAMP } from './group-machine.ts';
-import type { Harm } from './harm.ts';
+import { BASE_TIMESTAMP } from './group-machine.ts';
 import { Counter } from './layout.ts';
 import { resultText } from './ledger.ts';
 import { legal } from './legal.ts';
 import { asFault, type MoveModel } from './move-model.ts';
 import { Flag, flagsOf, hasBase, numberOf, REVISIONS } from './moves.ts';
+import type { ViolationKind } from './violations.ts';
 import type { SentWrite } from './writes.ts';
 
 /** Event kinds and their numeric arguments. `place` is a group's index in the state row. */
@@ -21,13 +21,13 @@ export const EventKind = {
   /** The controller applies a command: its number. */
   command: 2,
   /** A client receives a response: client. */
-  hear: 3,
+  receive: 3,
   /** A client gives up: client. */
   giveUp: 4,
   /** A released range is deleted: place, range index. */
   remove: 5,
   /** A corrupted page is applied: place, entry. */
-  damage: 6,
+  corrupt: 6,
   /** A group that is no longer in the config is deleted: place. */
   drop: 7,
 } as const;
@@ -38,7 +38,7 @@ export interface Sink {
   next(row: Uint32Array, kind: EventKind, left: number, right: number, fault: Fault | undefined): void;
 }
 
-function harmful(harm: Harm, what: string): Fault {
+function makeFault(harm: ViolationKind, what: string): Fault {
   return { harm, what };
 }
 
@@ -67,7 +67,7 @@ export class Events {
     const model = this.#model;
     const count = model.moveCount(row);
     for (let at = 0; at < count; at++) this.#ofMove(at);
-    this.#orders(count);
+    this.#operatorCommands(count);
     this.#clients();
     for (let place = 0; place < model.layout.groups; place++) {
       if (row[model.layout.group(place)] === model.gone) continue;
@@ -77,12 +77,12 @@ export class Events {
     }
   }
 
-  #tell(kind: EventKind, left: number, right: number, fault: Fault | undefined): void {
-    this.#sink?.next(this.#next, kind, left, right, fault ?? this.#turnClock());
+  #emit(kind: EventKind, left: number, right: number, fault: Fault | undefined): void {
+    this.#sink?.next(this.#next, kind, left, right, fault ?? this.#advanceClock());
   }
 
   /** Checks that the shard's log time never decreases, even across owners. */
-  #turnClock(): Fault | undefined {
+  #advanceClock(): Fault | undefined {
     const { bounds, layout } = this.#model;
     if (bounds.timeMax === 0) return undefined;
     for (let place = 0; place < layout.groups; place++) {
@@ -90,7 +90,7 @@ export class Events {
       const now = this.now(this.#next, place);
       const clock = layout.count(this.#next, Counter.clock);
       if (now < clock)
-        return harmful('time goes back', `the time of the shard goes back from ${clock} to ${now}`);
+        return makeFault('time goes back', `the time of the shard goes back from ${clock} to ${now}`);
       layout.setCount(this.#next, Counter.clock, now);
     }
     return undefined;
@@ -99,7 +99,7 @@ export class Events {
   /** The shard's time in a group, in units. */
   now(row: Uint32Array, place: number): number {
     const { status, lastStamp } = this.#model.facts(row, place);
-    return (Math.max(status?.timeFloor ?? 0, lastStamp) - STAMP) / this.#model.bounds.unitMs;
+    return (Math.max(status?.timeFloor ?? 0, lastStamp) - BASE_TIMESTAMP) / this.#model.bounds.unitMs;
   }
 
   /** Applies an entry whose result is unused. */
@@ -109,14 +109,14 @@ export class Events {
     if (groups.apply(before, entry) === before && groups.fault === undefined) return;
     this.#next.set(this.#row);
     const fault = this.#model.step(this.#next, place, entry);
-    this.#tell(EventKind.entry, place, entry, fault);
+    this.#emit(EventKind.entry, place, entry, fault);
   }
 
   /** Applies an entry whose result enables further steps. */
-  #ask(place: number, at: number, entry: number): void {
+  #request(place: number, at: number, entry: number): void {
     this.#next.set(this.#row);
-    const fault = this.#model.ask(this.#next, place, at, entry);
-    if (fault !== undefined || this.#differs()) this.#tell(EventKind.entry, place, entry, fault);
+    const fault = this.#model.request(this.#next, place, at, entry);
+    if (fault !== undefined || this.#differs()) this.#emit(EventKind.entry, place, entry, fault);
   }
 
   #differs(): boolean {
@@ -150,7 +150,8 @@ export class Events {
     const { target } = this.#model.moves.move(numberOf(word));
     if (!this.#reaches(word, target, Flag.targetGone)) return;
     this.#step(target, this.#model.entry(this.#row, at, MoveStep.activateEmpty));
-    if (legal.cancel(flagsOf(word))) this.#ask(target, at, this.#model.entry(this.#row, at, MoveStep.abort));
+    if (legal.cancel(flagsOf(word)))
+      this.#request(target, at, this.#model.entry(this.#row, at, MoveStep.abort));
   }
 
   #inSource(at: number, word: number, place: number): void {
@@ -162,9 +163,9 @@ export class Events {
     const open = status?.openExport?.moveId === moveId ? status.openExport : undefined;
     this.#step(place, model.entry(this.#row, at, MoveStep.beginExport));
     for (let time = 0; time <= model.bounds.timeMax; time++) {
-      this.#ask(place, at, model.entry(this.#row, at, MoveStep.freeze, open?.r0 ?? 0, time));
+      this.#request(place, at, model.entry(this.#row, at, MoveStep.freeze, open?.r0 ?? 0, time));
     }
-    if (legal.cancel(flags)) this.#ask(place, at, model.entry(this.#row, at, MoveStep.cancel));
+    if (legal.cancel(flags)) this.#request(place, at, model.entry(this.#row, at, MoveStep.cancel));
     if (legal.forget(flags)) this.#step(place, model.entry(this.#row, at, MoveStep.forget));
     if (open !== undefined) this.#trims(place, at, open.r0, status?.revision ?? 0);
   }
@@ -180,7 +181,7 @@ export class Events {
       this.#next.set(this.#row);
       const fault = this.#model.step(this.#next, place, entry);
       layout.setCount(this.#next, Counter.trims, used + 1);
-      this.#tell(EventKind.entry, place, entry, fault);
+      this.#emit(EventKind.entry, place, entry, fault);
     }
   }
 
@@ -193,44 +194,44 @@ export class Events {
       this.#step(place, this.#model.entry(this.#row, at, MoveStep.beginImport, base));
     }
     const state = this.#row[layout.group(place)] as number;
-    for (const entry of this.#fitting(state, this.#row[layout.pool(at)] as number)) {
+    for (const entry of this.#effectiveEntries(state, this.#row[layout.pool(at)] as number)) {
       this.#step(place, entry);
     }
     const activate = this.#row[layout.activate(at)] as number;
     if (activate > 0) this.#step(place, activate - 1);
     if (legal.abort(flagsOf(word))) this.#step(place, this.#model.entry(this.#row, at, MoveStep.abort));
-    this.#damages(place, this.#row[layout.pool(at)] as number);
+    this.#corruptPages(place, this.#row[layout.pool(at)] as number);
   }
 
   /** Returns the pages and deltas in the pool that have an effect in this state. */
-  #fitting(state: number, pool: number): readonly number[] {
+  #effectiveEntries(state: number, pool: number): readonly number[] {
     const known = this.#effective.get(state, pool);
     if (known !== undefined) return this.#lists[known] as readonly number[];
     const { bounds, groups } = this.#model;
     const isWhole = groups.facts(state).status?.staging?.isComplete === true;
-    const fitting = groups.pools.entries(pool).filter((entry) => {
+    const effective = groups.pools.entries(pool).filter((entry) => {
       if (!bounds.changesEarly && !isWhole && groups.stepOf(entry)?.step === MoveStep.importDelta)
         return false;
       return groups.apply(state, entry) !== state || groups.fault !== undefined;
     });
     this.#effective.set(state, pool, this.#lists.length);
-    this.#lists.push(fitting);
-    return fitting;
+    this.#lists.push(effective);
+    return effective;
   }
 
-  #damages(place: number, pool: number): void {
+  #corruptPages(place: number, pool: number): void {
     const { bounds, groups, layout } = this.#model;
-    const used = layout.count(this.#row, Counter.damages);
-    if (used >= bounds.damages) return;
+    const used = layout.count(this.#row, Counter.corruptions);
+    if (used >= bounds.corruptions) return;
     const before = this.#row[layout.group(place)] as number;
     for (const whole of groups.pools.entries(pool)) {
-      const entry = groups.damaged(whole);
+      const entry = groups.corrupted(whole);
       if (entry === undefined) continue;
       if (groups.apply(before, entry) === before && groups.fault === undefined) continue;
       this.#next.set(this.#row);
       const fault = this.#model.step(this.#next, place, entry);
-      layout.setCount(this.#next, Counter.damages, used + 1);
-      this.#tell(EventKind.damage, place, entry, fault);
+      layout.setCount(this.#next, Counter.corruptions, used + 1);
+      this.#emit(EventKind.corrupt, place, entry, fault);
     }
   }
 
@@ -242,17 +243,17 @@ export class Events {
     if (counter !== undefined) {
       layout.setCount(this.#next, counter, layout.count(this.#row, counter) + 1);
     }
-    this.#tell(EventKind.command, command, 0, undefined);
+    this.#emit(EventKind.command, command, 0, undefined);
   }
 
   #drop(place: number): void {
     this.#next.set(this.#row);
     this.#next[this.#model.layout.group(place)] = this.#model.gone;
-    this.#tell(EventKind.drop, place, 0, undefined);
+    this.#emit(EventKind.drop, place, 0, undefined);
   }
 
   /** Enumerates operator commands. */
-  #orders(count: number): void {
+  #operatorCommands(count: number): void {
     const model = this.#model;
     const { bounds, layout } = model;
     const config = model.config(this.#row);
@@ -281,20 +282,20 @@ export class Events {
       if (sent.place > open) continue;
       for (let place = 0; place < layout.groups; place++) this.#attempt(place, sent, sent.place === open);
       if (sent.place !== open) continue;
-      if (results[sent.number] !== undefined) this.#goOn(EventKind.hear, sent.client);
+      if (results[sent.number] !== undefined) this.#advanceClient(EventKind.receive, sent.client);
       else if (layout.count(this.#row, Counter.giveUps) < bounds.giveUps)
-        this.#goOn(EventKind.giveUp, sent.client);
+        this.#advanceClient(EventKind.giveUp, sent.client);
     }
   }
 
-  #goOn(kind: EventKind, client: number): void {
+  #advanceClient(kind: EventKind, client: number): void {
     const { layout, ledger } = this.#model;
     this.#next.set(this.#row);
-    this.#next[layout.account] = ledger.goOn(this.#row[layout.account] as number, client);
+    this.#next[layout.account] = ledger.advanceClient(this.#row[layout.account] as number, client);
     if (kind === EventKind.giveUp) {
       layout.setCount(this.#next, Counter.giveUps, layout.count(this.#row, Counter.giveUps) + 1);
     }
-    this.#tell(kind, client, 0, undefined);
+    this.#emit(kind, client, 0, undefined);
   }
 
   /** Applies a write or its retry, using the group's current epoch so that the epoch check passes. */
@@ -309,16 +310,18 @@ export class Events {
       const { fault, answer, isFailed } = groups;
       this.#next.set(this.#row);
       this.#next[layout.group(place)] = after;
-      const judged = isFailed ? undefined : this.#judge(place, before, after, sent, isAwaited, answer);
-      const wrong = judged ?? asFault(fault);
+      const writeFault = isFailed
+        ? undefined
+        : this.#checkWrite(place, before, after, sent, isAwaited, answer);
+      const wrong = writeFault ?? asFault(fault);
       if (wrong === undefined && after === before) continue;
       this.#model.learn(this.#next, place);
-      this.#tell(EventKind.attempt, place, entry, wrong);
+      this.#emit(EventKind.attempt, place, entry, wrong);
     }
   }
 
   /** Checks a write's result against the reference model and records its execution. */
-  #judge(
+  #checkWrite(
     place: number,
     before: number,
     after: number,
@@ -329,30 +332,30 @@ export class Events {
     const { groups, layout, ledger, bounds } = this.#model;
     const account = this.#row[layout.account] as number;
     const first = ledger.account(account).results[sent.number];
-    const said = this.#said(answer);
+    const actual = this.#resultText(answer);
     const { state } = groups.facts(before);
-    const wrong = (is: string): Fault => harmful('wrong content', `${sent.name} ${is}`);
+    const wrong = (is: string): Fault => makeFault('wrong content', `${sent.name} ${is}`);
     if (groups.content(after) !== groups.content(before)) {
-      if (first !== undefined) return harmful('executed twice', `${sent.name} is executed a second time`);
+      if (first !== undefined) return makeFault('executed twice', `${sent.name} is executed a second time`);
       const now = this.now(this.#next, place);
       const next = ledger.execute(account, sent.number, now);
       this.#next[layout.account] = next;
       const wanted = ledger.account(next).results[sent.number];
-      return said === wanted ? undefined : wrong(`returned "${said}", expected "${wanted}"`);
+      return actual === wanted ? undefined : wrong(`returned "${actual}", expected "${wanted}"`);
     }
     if (state !== ShardState.serving) return undefined;
-    if (said === 'sessionExpired') {
+    if (actual === 'sessionExpired') {
       const isOver = this.now(this.#next, place) * bounds.unitMs >= sessionLimits.life;
       return isAwaited && !isOver ? wrong('found its session expired too early') : undefined;
     }
-    if (said === 'belowFloor')
+    if (actual === 'belowFloor')
       return isAwaited ? wrong('is below the floor, and its client waits for it') : undefined;
-    return said === first
+    return actual === first
       ? undefined
-      : wrong(`returned "${said}", but its first result was "${first ?? 'nothing'}"`);
+      : wrong(`returned "${actual}", but its first result was "${first ?? 'nothing'}"`);
   }
 
-  #said(answer: number): string {
+  #resultText(answer: number): string {
     const known = this.#texts[answer];
     if (known !== undefined) return known;
     const text = resultText(this.#model.groups.result(answer));
@@ -366,7 +369,7 @@ export class Events {
     if (bounds.timeMax === 0) return;
     const before = this.#row[layout.group(place)] as number;
     for (let time = 0; time <= bounds.timeMax; time++) {
-      const stamp = STAMP + time * bounds.unitMs;
+      const stamp = BASE_TIMESTAMP + time * bounds.unitMs;
       const entry = groups.entry(timeEntry([{ shard: SHARD, items: 1000 }], stamp));
       const after = groups.apply(before, entry);
       if (after === before && groups.fault === undefined) continue;
@@ -378,7 +381,7 @@ export class Events {
         this.#next[layout.account] = ledger.remove(account, this.now(this.#next, place));
       }
       this.#model.learn(this.#next, place);
-      this.#tell(EventKind.entry, place, entry, asFault(fault));
+      this.#emit(EventKind.entry, place, entry, asFault(fault));
     }
   }
 
@@ -389,7 +392,7 @@ export class Events {
     for (let at = 0; at < groups.facts(before).releasedCount; at++) {
       this.#next.set(this.#row);
       this.#next[layout.group(place)] = groups.remove(before, at);
-      this.#tell(EventKind.remove, place, at, asFault(groups.fault));
+      this.#emit(EventKind.remove, place, at, asFault(groups.fault));
     }
   }
 }

@@ -26,7 +26,7 @@ export interface Item {
   /** Kind and name, as in a cursor. */
   readonly id: string;
   /** A description for traces. */
-  readonly words: string;
+  readonly label: string;
   readonly revision: number;
   readonly bytes: Uint8Array;
 }
@@ -68,7 +68,7 @@ export function itemId(kind: number, name: Uint8Array): string {
   return `${kind}${hexEncode(name)}`;
 }
 
-function itemWords(kind: number, name: Uint8Array): string {
+function itemLabel(kind: number, name: Uint8Array): string {
   // The model's session IDs differ in their last byte.
   return kind === KeyKind.row ? `the row of session ${name[name.length - 1]}` : utf8Decode(name);
 }
@@ -102,10 +102,10 @@ function collect(store: CellStore, copy: number, index: number): Found {
       indexed.set(itemId(name[8] as number, name.subarray(9)), orderedAt(key, NAME_AT));
     }
     if (generation !== copy || (kind !== KeyKind.record && kind !== KeyKind.row)) return;
-    const words = itemWords(kind, name);
+    const label = itemLabel(kind, name);
     const from = new Reader(bytes, REVISION_AT[kind]);
     const id = itemId(kind, name);
-    items.set(id, { id, words, revision: from.u53(), bytes });
+    items.set(id, { id, label, revision: from.u53(), bytes });
     content.u8(kind);
     content.bytes16(name);
     content.bytes32(bytes);
@@ -115,7 +115,7 @@ function collect(store: CellStore, copy: number, index: number): Found {
     hash.raw(bytes.subarray(0, hashAt));
     hasher.hash(hash.bytes.subarray(0, hash.length));
     const stored = new Reader(bytes, hashAt);
-    if (stored.u32() !== hasher.low || stored.u32() !== hasher.high) wrongHash ??= words;
+    if (stored.u32() !== hasher.low || stored.u32() !== hasher.high) wrongHash ??= label;
     const sum = (BigInt(hasher.high) << 32n) | BigInt(hasher.low);
     if (kind === KeyKind.record) sums.records = (sums.records + sum) % TWO_64;
     else sums.rows = (sums.rows + sum) % TWO_64;
@@ -124,7 +124,11 @@ function collect(store: CellStore, copy: number, index: number): Found {
 }
 
 /** Returns the generations that the shard record references and whether any others hold data. */
-function namesIn(store: CellStore): { copies: readonly number[]; generationMax: number; isSwept: boolean } {
+function generationsIn(store: CellStore): {
+  copies: readonly number[];
+  generationMax: number;
+  isSwept: boolean;
+} {
   let copies: readonly number[] = [];
   const found = new Set<number>();
   store.keys.forEach((key, at) => {
@@ -140,7 +144,7 @@ function namesIn(store: CellStore): { copies: readonly number[]; generationMax: 
 
 export function readFacts(group: DataGroup, store: CellStore): GroupFacts {
   const status = group.shard(SHARD);
-  const { copies, generationMax, isSwept } = namesIn(store);
+  const { copies, generationMax, isSwept } = generationsIn(store);
   const hasCopy = status !== undefined && status.state !== ShardState.absent;
   const copy = hasCopy ? status.generation : 0;
   const index = copies.find((generation) => generation !== copy) ?? 0;
@@ -173,7 +177,7 @@ function faultOf(status: ShardStatus | undefined, found: Found, group: DataGroup
       return 'an export is open on a shard that is neither Serving nor Frozen';
     for (const item of found.items.values()) {
       if (item.revision > openExport.r0 && found.indexed.get(item.id) !== item.revision) {
-        return `the change index lacks the change to ${item.words} at revision ${item.revision}`;
+        return `the change index lacks the change to ${item.label} at revision ${item.revision}`;
       }
     }
   }
@@ -190,7 +194,7 @@ function faultOf(status: ShardStatus | undefined, found: Found, group: DataGroup
  * Checks the staging invariant: every copied item equals the source's, unless its current revision in the
  * source is above `pos`. Returns the violation, if any.
  */
-export function brokenPromise(source: GroupFacts, target: GroupFacts): string | undefined {
+export function stagingViolation(source: GroupFacts, target: GroupFacts): string | undefined {
   const staging = target.status?.staging;
   if (staging === undefined) return undefined;
   const cursor = staging.cursor;
@@ -199,16 +203,16 @@ export function brokenPromise(source: GroupFacts, target: GroupFacts): string | 
   for (const item of source.items.values()) {
     if (!isCopied(item.id) || item.revision > staging.pos) continue;
     const staged = target.items.get(item.id);
-    if (staged === undefined) return `${item.words} is missing in the copy up to revision ${staging.pos}`;
+    if (staged === undefined) return `${item.label} is missing in the copy up to revision ${staging.pos}`;
     if (compareBytes(staged.bytes, item.bytes) !== 0)
-      return `${item.words} differs in the copy up to revision ${staging.pos}`;
+      return `${item.label} differs in the copy up to revision ${staging.pos}`;
   }
   for (const staged of target.items.values()) {
-    if (!isCopied(staged.id)) return `${staged.words} is in the copy before its page`;
+    if (!isCopied(staged.id)) return `${staged.label} is in the copy before its page`;
     // Deletions before r0 are no longer indexed, so this copy cannot complete and must restart.
     if ((source.status?.openExport?.r0 ?? 0) > staging.pos) continue;
     if (source.items.has(staged.id) || (source.indexed.get(staged.id) ?? 0) > staging.pos) continue;
-    return `${staged.words} is deleted in the source but present in the copy up to revision ${staging.pos}`;
+    return `${staged.label} is deleted in the source but present in the copy up to revision ${staging.pos}`;
   }
   return undefined;
 }

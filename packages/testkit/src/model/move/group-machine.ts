@@ -1,16 +1,17 @@
 import { compareBytes, EMPTY_BYTES, must, Reader, Writer, Xxh64 } from '@flotilla/base';
 import { DataGroup, moveEntry, ShardState } from '@flotilla/kv';
 import {
-  AskKind,
-  blankRead,
+  CopyRequestKind,
   ENTRY_HEAD_BYTES,
   EntryBody,
-  type FrozenFacts,
+  emptyRead,
+  type FrozenState,
   ItemKind,
   limits,
   MoveAnswer,
   type MoveEntry,
   type MoveOutcome,
+  MoveReplyStatus,
   MoveStep,
   openPage,
   type Read,
@@ -20,7 +21,6 @@ import {
   readResult,
   Status,
   sealPage,
-  Verdict,
 } from '@flotilla/wire';
 import { Interner } from '../interner.ts';
 import { PairTable } from '../pair-table.ts';
@@ -29,7 +29,7 @@ import { type GroupFacts, PREFIX, readFacts, SHARD } from './group-facts.ts';
 import { Pools } from './pools.ts';
 
 /** The base log time, used by entries whose time is irrelevant. */
-export const STAMP = 1_000_000;
+export const BASE_TIMESTAMP = 1_000_000;
 
 const hasher = new Xxh64();
 
@@ -44,7 +44,7 @@ const refusals: ReadonlySet<MoveAnswer> = new Set([
 ]);
 
 /** Read statuses that expose stored data. */
-const shown: ReadonlySet<Status> = new Set([Status.record, Status.absent, Status.page]);
+const dataStatuses: ReadonlySet<Status> = new Set([Status.record, Status.absent, Status.page]);
 
 export interface MachineOptions {
   /** Removal of released ranges is an event of its own. */
@@ -54,17 +54,17 @@ export interface MachineOptions {
   /** Page start positions, one for every possible item. */
   readonly cursors: readonly Uint8Array[];
   /** Pages may be corrupted, so hash and digest mismatches are expected. */
-  readonly expectsDamage: boolean;
+  readonly expectsCorruption: boolean;
 }
 
 /** The responses of a source in one state for one move. */
 export interface SourceFacts {
   readonly r0: number;
   /** Entries with pages and changes, as a pool. */
-  readonly pieces: number;
+  readonly chunks: number;
   /** The Activate entry; undefined until the source is frozen. */
   readonly activate: number | undefined;
-  readonly frozen: FrozenFacts | undefined;
+  readonly frozen: FrozenState | undefined;
 }
 
 const APPLY_FAULT = 0x8000_0000;
@@ -87,7 +87,7 @@ export class GroupMachine {
   readonly #applied = new PairTable(1 << 16);
   readonly #faults = new Map<string, string>();
   readonly #removed = new PairTable();
-  readonly #damaged = new Map<number, number | undefined>();
+  readonly #corrupted = new Map<number, number | undefined>();
   readonly #sources = new PairTable();
   readonly #sourceFacts: (SourceFacts | undefined)[] = [];
   readonly #store: CellStore;
@@ -116,11 +116,11 @@ export class GroupMachine {
   }
 
   /** State of a group that has not applied anything. */
-  blank(): number {
+  empty(): number {
     this.#opened = -1;
     this.#store.thaw(new CellStore(false).freeze());
     this.#group.load();
-    return this.#take();
+    return this.#intern();
   }
 
   facts(state: number): GroupFacts {
@@ -172,7 +172,7 @@ export class GroupMachine {
   }
 
   /** Interns the store's current state and returns its ID. */
-  #take(): number {
+  #intern(): number {
     const size = this.#states.size;
     const state = this.#states.number(this.#store.freeze());
     if (state < size) return state;
@@ -191,7 +191,7 @@ export class GroupMachine {
     this.#store.thaw(this.#states.bytes(state));
     this.#store.removeReleased(at);
     this.#group.load();
-    const next = this.#take();
+    const next = this.#intern();
     this.fault = this.facts(next).fault;
     this.#removed.set(state, at, next);
     return next;
@@ -200,15 +200,15 @@ export class GroupMachine {
   /**
    * Returns the page with one bit of its last item flipped and a valid checksum; undefined for other entries.
    */
-  damaged(entry: number): number | undefined {
-    const known = this.#damaged.get(entry);
-    if (known !== undefined || this.#damaged.has(entry)) return known;
-    const made = this.#damage(entry);
-    this.#damaged.set(entry, made);
+  corrupted(entry: number): number | undefined {
+    const known = this.#corrupted.get(entry);
+    if (known !== undefined || this.#corrupted.has(entry)) return known;
+    const made = this.#corrupt(entry);
+    this.#corrupted.set(entry, made);
     return made;
   }
 
-  #damage(entry: number): number | undefined {
+  #corrupt(entry: number): number | undefined {
     const step = this.stepOf(entry);
     if (step?.step !== MoveStep.importChunk) return undefined;
     const page = must(openPage(step.page, hasher), 'a source seals its pages');
@@ -232,7 +232,7 @@ export class GroupMachine {
       this.#group.apply(index, this.entryBytes(entry), out);
       this.#group.flush();
       this.#group.durable(index);
-      next = this.#take();
+      next = this.#intern();
       if (next !== state) this.#opened = -1;
       this.fault = this.#stepFault(state, next, entry, out.finish());
     } catch (error) {
@@ -255,7 +255,7 @@ export class GroupMachine {
   #stepFault(state: number, next: number, entry: number, answer: Uint8Array): string | undefined {
     const before = this.facts(state);
     const after = this.facts(next);
-    if (after.fault !== undefined && !this.#options.expectsDamage) return after.fault;
+    if (after.fault !== undefined && !this.#options.expectsCorruption) return after.fault;
     // Ignore log time, which any entry may advance.
     const isSame =
       this.content(state) === this.content(next) &&
@@ -264,7 +264,7 @@ export class GroupMachine {
     if (isStep) {
       const outcome = readMoveOutcome(new Reader(answer));
       if (refusals.has(outcome.answer) && !isSame) return 'an entry that was refused changed the shard';
-      if (outcome.answer === MoveAnswer.digest && !this.#options.expectsDamage)
+      if (outcome.answer === MoveAnswer.digest && !this.#options.expectsCorruption)
         return 'the digests of source and target differ';
     }
     if ((after.status?.fence ?? 0) < (before.status?.fence ?? 0)) return 'the fence decreased';
@@ -272,7 +272,7 @@ export class GroupMachine {
       if (this.content(state) !== this.content(next)) return 'a frozen shard changed';
     }
     if (!isStep && !isSame && before.state !== ShardState.serving) {
-      return `a client's command changed a shard that is ${stateWords[before.state]}`;
+      return `a client's command changed a shard that is ${stateNames[before.state]}`;
     }
     const [from, to] = [before.status, after.status];
     if (from?.staging && to?.staging && from.generation === to.generation) {
@@ -286,8 +286,10 @@ export class GroupMachine {
   /** Only a serving shard may serve reads. */
   #readFault(facts: GroupFacts): string | undefined {
     if (facts.state === ShardState.serving) return undefined;
-    const result = this.#read({ ...blankRead(), shard: SHARD, epoch: facts.status?.epoch ?? 1 });
-    return shown.has(result.status) ? `a shard that is ${stateWords[facts.state]} served a read` : undefined;
+    const result = this.#read({ ...emptyRead(), shard: SHARD, epoch: facts.status?.epoch ?? 1 });
+    return dataStatuses.has(result.status)
+      ? `a shard that is ${stateNames[facts.state]} served a read`
+      : undefined;
   }
 
   #read(read: Read): Result {
@@ -314,58 +316,58 @@ export class GroupMachine {
   source(state: number, moveId: number): SourceFacts | undefined {
     const known = this.#sources.get(state, moveId);
     if (known !== undefined) return this.#sourceFacts[known];
-    const facts = this.#ask(state, moveId);
+    const facts = this.#querySource(state, moveId);
     this.#sources.set(state, moveId, this.#sourceFacts.length);
     this.#sourceFacts.push(facts);
     return facts;
   }
 
-  #ask(state: number, moveId: number): SourceFacts | undefined {
+  #querySource(state: number, moveId: number): SourceFacts | undefined {
     const { status } = this.facts(state);
     const open = status?.openExport;
     if (status === undefined || open === undefined || open.moveId !== moveId) return undefined;
     this.#open(state);
-    const pieces = new Set<number>();
+    const chunks = new Set<number>();
     let activate: number | undefined;
-    let frozen: FrozenFacts | undefined;
+    let frozen: FrozenState | undefined;
     for (const reader of this.#readers) {
       if (reader !== this.#group) reader.load();
       for (const cursor of this.#options.cursors) {
         const reply = reader.answer({
-          kind: AskKind.page,
+          kind: CopyRequestKind.page,
           moveId,
           shard: SHARD,
           cursor,
           minView: 0,
           bytesMax: limits.importPieceBytes,
         });
-        if (reply.verdict !== Verdict.page) continue;
+        if (reply.verdict !== MoveReplyStatus.page) continue;
         const { page } = reply;
-        pieces.add(this.step({ step: MoveStep.importChunk, moveId, shard: SHARD, page }));
+        chunks.add(this.step({ step: MoveStep.importChunk, moveId, shard: SHARD, page }));
       }
       for (let from = 0; from <= status.revision; from++) {
         const reply = reader.answer({
-          kind: AskKind.changes,
+          kind: CopyRequestKind.changes,
           moveId,
           shard: SHARD,
           from,
           bytesMax: limits.importPieceBytes,
         });
-        if (reply.verdict !== Verdict.changes) continue;
+        if (reply.verdict !== MoveReplyStatus.changes) continue;
         if (reply.delta.length > 0) {
           const { delta } = reply;
-          pieces.add(this.step({ step: MoveStep.importDelta, moveId, shard: SHARD, delta }));
+          chunks.add(this.step({ step: MoveStep.importDelta, moveId, shard: SHARD, delta }));
         }
         if (reply.frozen === undefined) continue;
         frozen = reply.frozen;
         activate = this.step({ step: MoveStep.activate, moveId, shard: SHARD, ...reply.frozen });
       }
     }
-    return { r0: open.r0, pieces: this.pools.of([...pieces]), activate, frozen };
+    return { r0: open.r0, chunks: this.pools.of([...chunks]), activate, frozen };
   }
 }
 
-export const stateWords: Readonly<Record<ShardState, string>> = {
+export const stateNames: Readonly<Record<ShardState, string>> = {
   [ShardState.absent]: 'Absent',
   [ShardState.importing]: 'Importing',
   [ShardState.serving]: 'Serving',

@@ -6,7 +6,7 @@ export const Counter = {
   cancels: 1,
   trims: 2,
   giveUps: 3,
-  damages: 4,
+  corruptions: 4,
   clock: 5,
   leaves: 6,
 } as const;

@@ -19,7 +19,7 @@ const keys = ['x', 'y'];
 
 function run(...events: readonly (readonly [write: number | 'removal', now: number])[]) {
   const ledger = new Ledger(writes);
-  let account = ledger.blank();
+  let account = ledger.empty();
   for (const [write, now] of events) {
     account = write === 'removal' ? ledger.remove(account, now) : ledger.execute(account, write, now);
   }
@@ -58,9 +58,9 @@ test('a range delete counts only unexpired records', () => {
 
 test('an account is identified by its events and client positions', () => {
   const ledger = new Ledger(writes);
-  const begun = ledger.execute(ledger.blank(), appendX, 0);
-  const on = ledger.goOn(begun, 0);
-  expect(ledger.goOn(ledger.execute(ledger.blank(), appendX, 0), 0)).toBe(on);
+  const begun = ledger.execute(ledger.empty(), appendX, 0);
+  const on = ledger.advanceClient(begun, 0);
+  expect(ledger.advanceClient(ledger.execute(ledger.empty(), appendX, 0), 0)).toBe(on);
   expect(ledger.account(on).history).toBe(ledger.account(begun).history);
   expect(on).not.toBe(begun);
   expect(ledger.account(on).places).toEqual([1, 0]);

@@ -22,7 +22,7 @@ export interface Account {
 const REMOVAL = 15;
 const TIMES = 16;
 /** Cache key base for advancing a client, above all event numbers. */
-const GO_ON = 1 << 16;
+const ADVANCE_CLIENT = 1 << 16;
 
 interface Cell {
   readonly value: string;
@@ -48,7 +48,7 @@ export class Ledger {
     this.#clients = 1 + Math.max(-1, ...writes.map(({ client }) => client));
   }
 
-  blank(): number {
+  empty(): number {
     return this.#number([], new Array<number>(this.#clients).fill(0));
   }
 
@@ -63,7 +63,7 @@ export class Ledger {
     const results = new Array<string | undefined>(this.#writes.length).fill(undefined);
     let cells: ReadonlyMap<string, Cell> = new Map();
     events.forEach((event, at) => {
-      const [after, result] = this.#happen(cells, event, at + 1);
+      const [after, result] = this.#applyEvent(cells, event, at + 1);
       cells = after;
       if (event % TIMES !== REMOVAL) results[event % TIMES] = result;
     });
@@ -76,7 +76,7 @@ export class Ledger {
     return number;
   }
 
-  #happen(
+  #applyEvent(
     before: ReadonlyMap<string, Cell>,
     event: number,
     revision: number,
@@ -90,19 +90,19 @@ export class Ledger {
       cells.clear();
       return [cells, `deleted ${count} @${revision}`];
     }
-    const there = cells.get(write.key);
+    const existing = cells.get(write.key);
     if (write.op === 'delete') {
       cells.delete(write.key);
-      return [cells, `ok @${there === undefined ? 0 : revision}`];
+      return [cells, `ok @${existing === undefined ? 0 : revision}`];
     }
-    const isBound = write.op === 'appendIfAbsent' || write.op === 'putIfAbsent';
-    if (isBound && there !== undefined) return [cells, `conflict @${there.version}`];
+    const isConditional = write.op === 'appendIfAbsent' || write.op === 'putIfAbsent';
+    if (isConditional && existing !== undefined) return [cells, `conflict @${existing.version}`];
     const isPut = write.op === 'put' || write.op === 'putIfAbsent';
     cells.set(write.key, {
-      value: isPut ? write.value : (there?.value ?? '') + write.value,
+      value: isPut ? write.value : (existing?.value ?? '') + write.value,
       version: revision,
-      createVersion: there?.createVersion ?? revision,
-      expiresAt: isPut ? now + write.ttl : (there?.expiresAt ?? 0),
+      createVersion: existing?.createVersion ?? revision,
+      expiresAt: isPut ? now + write.ttl : (existing?.expiresAt ?? 0),
     });
     return [cells, `ok @${revision}`];
   }
@@ -130,8 +130,8 @@ export class Ledger {
   }
 
   /** Advances a client to its next write. */
-  goOn(account: number, client: number): number {
-    return this.#after(account, GO_ON + client, () => {
+  advanceClient(account: number, client: number): number {
+    return this.#after(account, ADVANCE_CLIENT + client, () => {
       const { events, places } = this.account(account);
       return this.#number(
         events,

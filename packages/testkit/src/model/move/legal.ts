@@ -11,8 +11,8 @@ export const legal = {
   /** Target leader: the same condition for a staged copy. */
   abort: (flags: number): boolean => (flags & (Flag.removed | Flag.abortDue)) !== 0,
   /** Controller leader: the move is being cancelled. For a first assignment, the target decides. */
-  cancel: (flags: number): boolean => (flags & Flag.cancelAsked) !== 0,
+  cancel: (flags: number): boolean => (flags & Flag.cancelRequested) !== 0,
   done: (flags: number): boolean => (flags & Flag.served) !== 0,
-  cancelled: (flags: number): boolean => (flags & Flag.saidCancelled) !== 0,
-  tooLate: (flags: number): boolean => (flags & Flag.saidTooLate) !== 0,
+  cancelled: (flags: number): boolean => (flags & Flag.returnedCancelled) !== 0,
+  tooLate: (flags: number): boolean => (flags & Flag.returnedTooLate) !== 0,
 } as const;

@@ -8,20 +8,20 @@ import type { Bounds } from './bounds.ts';
 import { ControllerMachine } from './controller-machine.ts';
 import { Entries, type PlainStep, type ReportKind } from './entries.ts';
 import { type GroupFacts, SHARD } from './group-facts.ts';
-import { GroupMachine, STAMP } from './group-machine.ts';
+import { BASE_TIMESTAMP, GroupMachine } from './group-machine.ts';
 import { Layout } from './layout.ts';
 import { Ledger } from './ledger.ts';
 import { Flag, flagsOf, type Move, MoveList, numberOf, openMove, withBase, withFlag } from './moves.ts';
 import { cursorsOf, type SentWrite, sentWrites } from './writes.ts';
 
 /** What a step's result enables: a flag, a pool of chunks and an Activate entry (ID + 1). */
-interface Heard {
+interface StepEffects {
   readonly flag: number;
   readonly pool: number;
   readonly activate: number;
 }
 
-const nothing: Heard = { flag: 0, pool: 0, activate: 0 };
+const nothing: StepEffects = { flag: 0, pool: 0, activate: 0 };
 
 /**
  * The states and transitions of one shard, a few groups, the controller and some clients. An event applies
@@ -37,8 +37,8 @@ export class MoveModel {
   readonly writes: readonly SentWrite[];
   readonly entries: Entries;
   /** By answer and move. */
-  readonly #heard = new PairTable();
-  readonly #answers: Heard[] = [];
+  readonly #effectIds = new PairTable();
+  readonly #answers: StepEffects[] = [];
   /** The states of a deleted group and of a newly created one. */
   gone = 0;
   #start = 0;
@@ -58,7 +58,7 @@ export class MoveModel {
       cursors: cursorsOf(this.writes),
       removesLate: bounds.removesLate,
       pieceBytes: bounds.pieceBytes,
-      expectsDamage: bounds.damages > 0,
+      expectsCorruption: bounds.corruptions > 0,
     });
     this.ledger = new Ledger(this.writes);
     this.entries = new Entries(this.groups, this.controller, this.moves, bounds.unitMs);
@@ -68,12 +68,12 @@ export class MoveModel {
   begin(row: Uint32Array): void {
     const { layout, controller } = this;
     row.fill(0);
-    row[layout.account] = this.ledger.blank();
+    row[layout.account] = this.ledger.empty();
     // All logs begin at the same time, so that the first entry of each changes nothing else.
-    this.gone = this.groups.blank();
-    this.#start = this.groups.apply(this.gone, this.groups.entry(timeEntry([], STAMP)));
+    this.gone = this.groups.empty();
+    this.#start = this.groups.apply(this.gone, this.groups.entry(timeEntry([], BASE_TIMESTAMP)));
     for (let place = 0; place < layout.groups; place++) row[layout.group(place)] = this.#start;
-    this.#oldest = controller.founded(layout.groups);
+    this.#oldest = controller.bootstrapped(layout.groups);
     row[layout.config] = this.#oldest;
     for (let place = 0; place < layout.groups; place++) {
       this.command(row, this.entries.join(gidOf(place)));
@@ -130,7 +130,7 @@ export class MoveModel {
     if (after === before) return;
     row[layout.config] = after;
     const config = controller.config(after);
-    this.#foundAnew(row, controller.config(before), config);
+    this.#resetNewGroups(row, controller.config(before), config);
     const open = openMove(config, placeOf);
     const count = this.moveCount(row);
     let isKnown = open === undefined;
@@ -139,7 +139,7 @@ export class MoveModel {
       isKnown ||= isOpen;
       if (!isOpen) this.#flag(row, at, Flag.removed);
       else if (config.shards[SHARD]?.intent?.phase === MovePhase.cancelling) {
-        this.#flag(row, at, Flag.cancelAsked);
+        this.#flag(row, at, Flag.cancelRequested);
       }
     }
     if (!isKnown) {
@@ -159,7 +159,7 @@ export class MoveModel {
     for (const config of [this.#oldest, row[this.layout.config] as number]) {
       const duty = this.duty(state, config);
       if (duty === undefined) continue;
-      const at = this.concerned(row, place, duty);
+      const at = this.moveIndexOf(row, place, duty);
       if (at !== undefined)
         this.#flag(row, at, duty.step === MoveStep.forget ? Flag.forgetDue : Flag.abortDue);
     }
@@ -180,7 +180,7 @@ export class MoveModel {
   }
 
   /** Returns the index of the step's move, unless the group was recreated after that move began. */
-  concerned(row: Uint32Array, place: number, { step, moveId }: MoveEntry): number | undefined {
+  moveIndexOf(row: Uint32Array, place: number, { step, moveId }: MoveEntry): number | undefined {
     for (let at = this.moveCount(row) - 1; at >= 0; at--) {
       const move = this.move(row, at);
       if (move.moveId !== moveId) continue;
@@ -192,7 +192,7 @@ export class MoveModel {
   }
 
   /** Resets each group that the config adds, as a new incarnation. */
-  #foundAnew(row: Uint32Array, before: ClusterConfig, after: ClusterConfig): void {
+  #resetNewGroups(row: Uint32Array, before: ClusterConfig, after: ClusterConfig): void {
     for (const { gid } of after.groups) {
       if (before.groups.some((group) => group.gid === gid)) continue;
       const place = placeOf(gid);
@@ -223,11 +223,11 @@ export class MoveModel {
   }
 
   /** Applies a move step and records what its result enables. */
-  ask(row: Uint32Array, place: number, at: number, entry: number): Fault | undefined {
+  request(row: Uint32Array, place: number, at: number, entry: number): Fault | undefined {
     const fault = this.step(row, place, entry);
     if (this.groups.isFailed) return fault;
     const number = numberOf(row[this.layout.move(at)] as number);
-    const { flag, pool, activate } = this.#hear(this.groups.answer, number);
+    const { flag, pool, activate } = this.#effectsOf(this.groups.answer, number);
     if (flag !== 0) this.#flag(row, at, flag);
     if (pool !== 0)
       row[this.layout.pool(at)] = this.groups.pools.union(row[this.layout.pool(at)] as number, pool);
@@ -239,26 +239,26 @@ export class MoveModel {
     );
   }
 
-  #hear(answer: number, number: number): Heard {
-    const known = this.#heard.get(answer, number);
-    if (known !== undefined) return this.#answers[known] as Heard;
-    const heard = this.#understand(answer, number);
-    this.#heard.set(answer, number, this.#answers.length);
-    this.#answers.push(heard);
-    return heard;
+  #effectsOf(answer: number, number: number): StepEffects {
+    const known = this.#effectIds.get(answer, number);
+    if (known !== undefined) return this.#answers[known] as StepEffects;
+    const effects = this.#decodeEffects(answer, number);
+    this.#effectIds.set(answer, number, this.#answers.length);
+    this.#answers.push(effects);
+    return effects;
   }
 
-  #understand(answer: number, number: number): Heard {
+  #decodeEffects(answer: number, number: number): StepEffects {
     const outcome = this.groups.outcome(answer);
     const { moveId } = this.moves.move(number);
     const of = { moveId, shard: SHARD };
     switch (outcome.answer) {
       case MoveAnswer.cancelled:
       case MoveAnswer.aborted:
-        return { ...nothing, flag: Flag.saidCancelled };
+        return { ...nothing, flag: Flag.returnedCancelled };
       case MoveAnswer.tooLate:
       case MoveAnswer.active:
-        return { ...nothing, flag: Flag.saidTooLate };
+        return { ...nothing, flag: Flag.returnedTooLate };
       case MoveAnswer.frozen: {
         const { delta, facts } = outcome;
         const last = { step: MoveStep.importDelta, ...of, delta } as const;
@@ -293,7 +293,7 @@ export class MoveModel {
       row[word] = withBase(row[word] as number, facts.r0);
       if (facts.frozen !== undefined) row[word] = withBase(row[word] as number, facts.frozen.revision);
       if (facts.activate !== undefined) row[layout.activate(at)] = facts.activate + 1;
-      row[layout.pool(at)] = groups.pools.union(row[layout.pool(at)] as number, facts.pieces);
+      row[layout.pool(at)] = groups.pools.union(row[layout.pool(at)] as number, facts.chunks);
     }
   }
 }

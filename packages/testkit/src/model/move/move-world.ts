@@ -1,15 +1,15 @@
-import type { Advance, Event, Fault, Home, Story, World } from '../search.ts';
+import type { Advance, Event, Fault, Liveness, TraceFormatter, World } from '../search.ts';
 import type { Bounds } from './bounds.ts';
 import { Checks } from './checks.ts';
 import { type EventKind, Events } from './events.ts';
 import { MoveModel } from './move-model.ts';
 import { Schedule } from './schedule.ts';
-import { eventWords, rowWords } from './words.ts';
+import { describeEvent, describeRow } from './trace-text.ts';
 
 /** Adapts the move model to the search interface. */
-export class MoveWorld implements World, Home {
+export class MoveWorld implements World, Liveness {
   readonly width: number;
-  readonly home: Home = this;
+  readonly liveness: Liveness = this;
   readonly symmetry: number = 1;
   readonly model: MoveModel;
   readonly #events: Events;
@@ -29,7 +29,7 @@ export class MoveWorld implements World, Home {
     this.model.begin(row);
   }
 
-  each(row: Uint32Array, tell: (next: Uint32Array, event: Event) => void): void {
+  each(row: Uint32Array, visit: (next: Uint32Array, event: Event) => void): void {
     const event = this.#event;
     this.#events.each(row, {
       next(next, kind, left, right, fault) {
@@ -37,7 +37,7 @@ export class MoveWorld implements World, Home {
         event.left = left;
         event.right = right;
         event.fault = fault;
-        tell(next, event);
+        visit(next, event);
       },
     });
   }
@@ -56,10 +56,10 @@ export class MoveWorld implements World, Home {
     return this.#checks.deadEnd(row);
   }
 
-  story(): Story {
+  traceFormatter(): TraceFormatter {
     return {
-      event: (row, { kind, left, right }) => eventWords(this.model, row, kind as EventKind, left, right),
-      state: (row) => rowWords(this.model, row),
+      event: (row, { kind, left, right }) => describeEvent(this.model, row, kind as EventKind, left, right),
+      state: (row) => describeRow(this.model, row),
     };
   }
 }

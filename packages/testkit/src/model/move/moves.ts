@@ -20,7 +20,7 @@ export interface Move {
  */
 export const Flag = {
   /** Some config had it in the phase `cancelling`. */
-  cancelAsked: 1,
+  cancelRequested: 1,
   /** Some config newer than it had no intent for it. */
   removed: 2,
   /** A driver decided to delete the source's frozen copy. */
@@ -28,9 +28,9 @@ export const Flag = {
   /** A driver decided to delete the target's staged copy. */
   abortDue: 8,
   /** The source (for a first assignment, the target) returned `cancelled`. */
-  saidCancelled: 16,
+  returnedCancelled: 16,
   /** The source (for a first assignment, the target) returned `tooLate`. */
-  saidTooLate: 32,
+  returnedTooLate: 32,
   /** The target activated the shard. */
   served: 64,
   /** The source or target group was removed and recreated, so it receives no steps of this move. */

@@ -15,9 +15,9 @@ export type Progress =
   /** No driver has work, but the goal is not reached. */
   | 'stuck';
 
-const said = [
-  [Flag.saidCancelled, 'cancelled'],
-  [Flag.saidTooLate, 'tooLate'],
+const reported = [
+  [Flag.returnedCancelled, 'cancelled'],
+  [Flag.returnedTooLate, 'tooLate'],
 ] as const;
 
 /**
@@ -48,10 +48,10 @@ export class Schedule {
       row.set(this.#next);
       return 'went';
     }
-    return this.#isHome() ? 'home' : 'stuck';
+    return this.#isGoal() ? 'home' : 'stuck';
   }
 
-  #isHome(): boolean {
+  #isGoal(): boolean {
     const model = this.#model;
     const record = model.config(this.#row).shards[SHARD];
     if (record === undefined || record.intent !== undefined) return false;
@@ -63,7 +63,7 @@ export class Schedule {
     return true;
   }
 
-  #went(kind: EventKind, left: number, right: number): boolean {
+  #recordStep(kind: EventKind, left: number, right: number): boolean {
     this.kind = kind;
     this.left = left;
     this.right = right;
@@ -74,19 +74,19 @@ export class Schedule {
   #step(place: number, entry: number): boolean {
     this.#next.set(this.#row);
     this.fault = this.#model.step(this.#next, place, entry);
-    return this.#went(EventKind.entry, place, entry);
+    return this.#recordStep(EventKind.entry, place, entry);
   }
 
-  #ask(place: number, at: number, entry: number): boolean {
+  #request(place: number, at: number, entry: number): boolean {
     this.#next.set(this.#row);
-    this.fault = this.#model.ask(this.#next, place, at, entry);
-    return this.#went(EventKind.entry, place, entry);
+    this.fault = this.#model.request(this.#next, place, at, entry);
+    return this.#recordStep(EventKind.entry, place, entry);
   }
 
   #command(command: number): boolean {
     this.#next.set(this.#row);
     this.#model.command(this.#next, command);
-    return this.#went(EventKind.command, command, 0);
+    return this.#recordStep(EventKind.command, command, 0);
   }
 
   /** Advances the move in the config, if any. */
@@ -107,11 +107,11 @@ export class Schedule {
 
   #cancel(at: number, move: Move): boolean {
     const model = this.#model;
-    for (const [flag, kind] of said) {
+    for (const [flag, kind] of reported) {
       if (model.hasFlag(this.#row, at, flag)) return this.#command(model.report(this.#row, at, kind));
     }
     const step = move.source === undefined ? MoveStep.abort : MoveStep.cancel;
-    return this.#ask(move.source ?? move.target, at, model.entry(this.#row, at, step));
+    return this.#request(move.source ?? move.target, at, model.entry(this.#row, at, step));
   }
 
   /** Runs the copy step that the store's own `nextStep` chooses for a leader with current information. */
@@ -119,18 +119,18 @@ export class Schedule {
     const model = this.#model;
     const { groups, layout } = model;
     const { target } = move;
-    const said = groups.source(this.#row[layout.group(source)] as number, move.moveId);
+    const reported = groups.source(this.#row[layout.group(source)] as number, move.moveId);
     const { status: from } = model.facts(this.#row, source);
     const { status: to } = model.facts(this.#row, target);
     const step = nextStep({
       moveId: move.moveId,
       shard: to,
       isHeldBack: false,
-      r0: said?.r0,
-      frozen: said?.frozen,
+      r0: reported?.r0,
+      frozen: reported?.frozen,
       isFreezeInDoubt: false,
       isSourceUnsure: false,
-      openBytes: said !== undefined && from?.revision === to?.staging?.pos ? 0 : undefined,
+      openBytes: reported !== undefined && from?.revision === to?.staging?.pos ? 0 : undefined,
       isCatchingUp: false,
       isClosingIn: false,
       isImporting: false,
@@ -144,20 +144,20 @@ export class Schedule {
       case 'begin-import':
         return this.#step(target, model.entry(row, at, MoveStep.beginImport, step.base));
       case 'page':
-        return this.#piece(target, said?.pieces, MoveStep.importChunk);
+        return this.#applyChunk(target, reported?.chunks, MoveStep.importChunk);
       case 'changes':
-        return this.#piece(target, said?.pieces, MoveStep.importDelta);
+        return this.#applyChunk(target, reported?.chunks, MoveStep.importDelta);
       case 'freeze':
-        return this.#ask(source, at, model.entry(row, at, MoveStep.freeze, step.pos, 0));
+        return this.#request(source, at, model.entry(row, at, MoveStep.freeze, step.pos, 0));
       case 'activate':
-        return said?.activate !== undefined && this.#step(target, said.activate);
+        return reported?.activate !== undefined && this.#step(target, reported.activate);
       default:
         return false;
     }
   }
 
   /** Applies the source's first page or delta that advances the copy. */
-  #piece(target: number, pool: number | undefined, kind: MoveStep): boolean {
+  #applyChunk(target: number, pool: number | undefined, kind: MoveStep): boolean {
     const { groups } = this.#model;
     if (pool === undefined) return false;
     for (const entry of groups.pools.entries(pool)) {
@@ -174,7 +174,7 @@ export class Schedule {
       const state = this.#row[layout.group(place)] as number;
       const duty = model.duty(state, this.#row[layout.config] as number);
       if (duty === undefined) continue;
-      const at = model.concerned(this.#row, place, duty);
+      const at = model.moveIndexOf(this.#row, place, duty);
       if (at === undefined) continue;
       const step = duty.step === MoveStep.forget ? MoveStep.forget : MoveStep.abort;
       return this.#step(place, model.entry(this.#row, at, step));
@@ -188,7 +188,7 @@ export class Schedule {
       if (!this.#model.isLeftOver(this.#row, place)) continue;
       this.#next.set(this.#row);
       this.#next[layout.group(place)] = gone;
-      return this.#went(EventKind.drop, place, 0);
+      return this.#recordStep(EventKind.drop, place, 0);
     }
     return false;
   }
@@ -201,7 +201,7 @@ export class Schedule {
       this.#next.set(this.#row);
       this.#next[layout.group(place)] = groups.remove(state, 0);
       this.fault = asFault(groups.fault);
-      return this.#went(EventKind.remove, place, 0);
+      return this.#recordStep(EventKind.remove, place, 0);
     }
     return false;
   }

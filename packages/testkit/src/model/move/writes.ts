@@ -1,10 +1,10 @@
 import { assert, concatBytes, EMPTY_BYTES, utf8Encode, Writer } from '@flotilla/base';
 import {
   beginEntry,
-  blankCommand,
-  blankRead,
   type Command,
   EntryBody,
+  emptyCommand,
+  emptyRead,
   Flag,
   ItemKind,
   Op,
@@ -15,7 +15,7 @@ import {
   writeCommand,
 } from '@flotilla/wire';
 import { SHARD } from './group-facts.ts';
-import { STAMP } from './group-machine.ts';
+import { BASE_TIMESTAMP } from './group-machine.ts';
 
 /** A client write in the model. */
 export type Write =
@@ -44,12 +44,14 @@ export const KEYS: readonly string[] = ['x', 'y'];
 export function cursorsOf(writes: readonly SentWrite[]): readonly Uint8Array[] {
   const names = KEYS.map((key) => concatBytes(Uint8Array.of(ItemKind.record), utf8Encode(key)));
   const clients = [...new Set(writes.map(({ client }) => client))];
-  const rows = clients.map((client) => concatBytes(Uint8Array.of(ItemKind.row), sessionOf(client, STAMP)));
+  const rows = clients.map((client) =>
+    concatBytes(Uint8Array.of(ItemKind.row), sessionOf(client, BASE_TIMESTAMP)),
+  );
   return [EMPTY_BYTES, ...names, ...rows];
 }
 
 export const contentReads: readonly Read[] = KEYS.map((key) => ({
-  ...blankRead(),
+  ...emptyRead(),
   kind: ReadKind.get,
   shard: SHARD,
   key: utf8Encode(key),
@@ -68,7 +70,7 @@ export function sentWrites(programs: readonly (readonly Write[])[]): readonly Se
   return sent;
 }
 
-export function writeWords({ name, write }: SentWrite): string {
+export function describeWrite({ name, write }: SentWrite): string {
   switch (write.op) {
     case 'append':
       return `${name} (append ${write.value} to ${write.key})`;
@@ -86,23 +88,23 @@ export function writeWords({ name, write }: SentWrite): string {
 }
 
 function commandOf(write: Write, epoch: number, unitMs: number): Command {
-  const blank = { ...blankCommand(), shard: SHARD, epoch };
+  const base = { ...emptyCommand(), shard: SHARD, epoch };
   switch (write.op) {
     case 'append':
     case 'appendIfAbsent': {
       const flags = write.op === 'append' ? 0 : Flag.ifAbsent;
-      return { ...blank, op: Op.append, flags, key: utf8Encode(write.key), value: utf8Encode(write.value) };
+      return { ...base, op: Op.append, flags, key: utf8Encode(write.key), value: utf8Encode(write.value) };
     }
     case 'put':
     case 'putIfAbsent': {
       const flags = Flag.ttl | (write.op === 'put' ? 0 : Flag.ifAbsent);
       const ttl = write.ttl * unitMs;
-      return { ...blank, op: Op.put, flags, ttl, key: utf8Encode(write.key), value: utf8Encode(write.value) };
+      return { ...base, op: Op.put, flags, ttl, key: utf8Encode(write.key), value: utf8Encode(write.value) };
     }
     case 'delete':
-      return { ...blank, op: Op.delete, key: utf8Encode(write.key) };
+      return { ...base, op: Op.delete, key: utf8Encode(write.key) };
     case 'deleteAll':
-      return { ...blank, op: Op.deleteRange, key: utf8Encode('a') };
+      return { ...base, op: Op.deleteRange, key: utf8Encode('a') };
   }
 }
 
@@ -125,9 +127,9 @@ export function sessionOf(client: number, openedAt: number): Uint8Array {
 export function attemptEntry(sent: SentWrite, epoch: number, time: number, unitMs: number): Uint8Array {
   const out = new Writer(128);
   beginEntry(out, EntryBody.clientBatch, 1);
-  writeBatchHead(out, { session: sessionOf(sent.client, STAMP), floor: sent.place + 1 });
+  writeBatchHead(out, { session: sessionOf(sent.client, BASE_TIMESTAMP), floor: sent.place + 1 });
   writeCommand(out, commandOf(sent.write, epoch, unitMs));
   const entry = out.finish();
-  stampEntry(entry, STAMP + time * unitMs);
+  stampEntry(entry, BASE_TIMESTAMP + time * unitMs);
   return entry;
 }

@@ -25,7 +25,7 @@ export interface Bounds extends Settings {
   /** After the first election, no node campaigns until all conf changes are proposed. */
   readonly changesFirst: boolean;
   /** Rounds of heartbeats. */
-  readonly beats: number;
+  readonly heartbeats: number;
   /** The maximum number of pending writes per node. */
   readonly writesMax: number;
   /** A follower may forget its leader. */
@@ -43,12 +43,12 @@ export interface Bounds extends Settings {
 /** Disables a counter's limit. */
 const UNCOUNTED = 15;
 
-export function foundedConf({ voters, learners }: Bounds): ConfState {
+export function initialConf({ voters, learners }: Bounds): ConfState {
   return { voters, votersOutgoing: [], learners, learnersNext: [], autoLeave: false };
 }
 
 /** Minimal bounds. Multiple pending writes, vote rejections and stale messages are off to save states. */
-const least = {
+const defaults = {
   preVote: false,
   checkQuorum: false,
   entriesOneByOne: false,
@@ -60,7 +60,7 @@ const least = {
   changes: 0,
   offered: [],
   crashes: 0,
-  beats: 0,
+  heartbeats: 0,
   campaigns: UNCOUNTED,
   changesFirst: false,
   writesMax: 1,
@@ -100,13 +100,13 @@ const shrinks: readonly ConfChange[] = pairs
  */
 export const allBounds: readonly Bounds[] = [
   {
-    ...least,
+    ...defaults,
     name: 'elections',
     about: 'two terms, vote rejections that carry the commit index',
     refusals: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'one-term',
     about: 'one term, one crash, disks up to two writes behind',
     terms: 1,
@@ -116,7 +116,7 @@ export const allBounds: readonly Bounds[] = [
     dropsOld: false,
   },
   {
-    ...least,
+    ...defaults,
     name: 'check-quorum',
     about: 'one term, leaders that fail the quorum check, followers that forget their leader',
     terms: 1,
@@ -125,16 +125,16 @@ export const allBounds: readonly Bounds[] = [
     refusals: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'swap-small',
     about: 'two voters, one of them replaced by joint consensus',
     voters: [1, 2],
     changes: 1,
     offered: swaps,
   },
-  { ...least, name: 'heartbeats', about: 'two terms, one round of heartbeats', beats: 1 },
+  { ...defaults, name: 'heartbeats', about: 'two terms, one round of heartbeats', heartbeats: 1 },
   {
-    ...least,
+    ...defaults,
     name: 'learner',
     about: 'two voters and a learner, one proposal',
     voters: [1, 2],
@@ -142,21 +142,21 @@ export const allBounds: readonly Bounds[] = [
     proposals: 1,
   },
   {
-    ...least,
+    ...defaults,
     name: 'proposal',
     about: 'two terms, one proposal',
     proposals: 1,
   },
-  { ...least, name: 'crash', about: 'two terms, one proposal, one crash', proposals: 1, crashes: 1 },
+  { ...defaults, name: 'crash', about: 'two terms, one proposal, one crash', proposals: 1, crashes: 1 },
   {
-    ...least,
+    ...defaults,
     name: 'crash-two',
     about: 'two terms, two proposals, one crash',
     proposals: 2,
     crashes: 1,
   },
   {
-    ...least,
+    ...defaults,
     name: 'swap',
     about: 'two terms, one proposal, one of two voters replaced by joint consensus',
     voters: [1, 2],
@@ -165,7 +165,7 @@ export const allBounds: readonly Bounds[] = [
     offered: swaps,
   },
   {
-    ...least,
+    ...defaults,
     name: 'pending-changes',
     about: 'one campaign, two of three voters removed one after the other',
     terms: 1,
@@ -174,7 +174,7 @@ export const allBounds: readonly Bounds[] = [
     offered: removals,
   },
   {
-    ...least,
+    ...defaults,
     name: 'crash-small',
     about: 'two terms, one crash, refused votes, disks up to two writes behind',
     crashes: 1,
@@ -182,26 +182,26 @@ export const allBounds: readonly Bounds[] = [
     writesMax: 2,
   },
   {
-    ...least,
+    ...defaults,
     name: 'pre-vote',
     about: 'two terms, three campaigns that begin with pre-votes, followers that forget their leader',
     campaigns: 3,
     forgets: true,
-    beats: 1,
+    heartbeats: 1,
     preVote: true,
     refusals: true,
     dropsOld: false,
     isLarge: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'late',
     about: 'two terms, delayed messages from an earlier term',
     dropsOld: false,
     isLarge: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'crash-late',
     about: 'two terms, one crash, delayed messages from an earlier term',
     dropsOld: false,
@@ -209,7 +209,7 @@ export const allBounds: readonly Bounds[] = [
     isLarge: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'shrink',
     about: 'two terms, three campaigns, two of three voters removed at once by joint consensus',
     campaigns: 3,
@@ -218,7 +218,7 @@ export const allBounds: readonly Bounds[] = [
     isLarge: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'three-terms',
     about: 'three terms, refused votes',
     terms: 3,
@@ -227,7 +227,7 @@ export const allBounds: readonly Bounds[] = [
     isLarge: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'figure-8',
     about: 'four terms, entries one by one (paper, figure 8)',
     terms: 4,
@@ -236,7 +236,7 @@ export const allBounds: readonly Bounds[] = [
     isLarge: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'unapplied-change',
     about: 'two campaigns, the second after proposals to remove two of three voters in turn',
     campaigns: 2,
@@ -246,7 +246,7 @@ export const allBounds: readonly Bounds[] = [
     isLarge: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'two-removals',
     about: 'two campaigns, one proposal, two of three voters removed one after the other',
     campaigns: 2,
@@ -256,7 +256,7 @@ export const allBounds: readonly Bounds[] = [
     isLarge: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'wide',
     about:
       'states at three terms, three proposals, two changes, one crash, heartbeats, disks two writes behind',
@@ -266,13 +266,13 @@ export const allBounds: readonly Bounds[] = [
     offered: [...swaps, ...removals, ...additions],
     crashes: 1,
     keepsCommit: true,
-    beats: 2,
+    heartbeats: 2,
     writesMax: 2,
     refusals: true,
     forgets: true,
   },
   {
-    ...least,
+    ...defaults,
     name: 'walks',
     about: 'random walks: four terms, three proposals, two changes, two crashes, pre-vote, check-quorum',
     preVote: true,
@@ -284,7 +284,7 @@ export const allBounds: readonly Bounds[] = [
     offered: [...swaps, ...removals, ...additions, ...demotions],
     crashes: 2,
     keepsCommit: true,
-    beats: 4,
+    heartbeats: 4,
     writesMax: 3,
     refusals: true,
     forgets: true,

@@ -2,16 +2,16 @@ import { type Message, MessageKind } from '@flotilla/base';
 import { PairTable } from '../pair-table.ts';
 import type { Fault } from '../search.ts';
 import type { Facts } from './facts.ts';
-import type { Harm } from './harm.ts';
 import type { Histories, History } from './history.ts';
 import { isPrefix, isSameEntry, type NodeMachine } from './node-machine.ts';
-import { decideAlike, decides, quorumsMeet } from './quorums.ts';
+import { haveSameQuorums, isQuorum, quorumsIntersect } from './quorums.ts';
+import type { ViolationKind } from './violations.ts';
 
 const NODES = 3;
 /** The fault ID that means no fault. */
 const NONE = 0;
 
-function fault(what: string, harm: Harm): Fault {
+function fault(what: string, harm: ViolationKind): Fault {
   return { what, harm };
 }
 
@@ -51,13 +51,13 @@ export class Checks {
     if (lost !== undefined) return lost;
     // A node that wins an older term late can no longer commit anything.
     const isLater = after.term > (known.terms[known.confIndex - 1] ?? 0);
-    if (isNew && isLater && !quorumsMeet(after.conf, known.conf)) {
+    if (isNew && isLater && !quorumsIntersect(after.conf, known.conf)) {
       return fault(
         `node ${after.id} leads with a quorum disjoint from one of the latest configuration`,
         'quorums apart',
       );
     }
-    return commits ? this.#unfounded(next, after) : undefined;
+    return commits ? this.#commitQuorumFault(next, after) : undefined;
   }
 
   /** Checks leader completeness for the leaders of this term and later ones. */
@@ -65,21 +65,21 @@ export class Checks {
     for (let at = 0; at < NODES; at++) {
       const facts = this.#machine.facts(row[at] as number);
       if (facts.role !== 'leader' || facts.term < term) continue;
-      const lost = missing(history, facts);
+      const lost = leaderCompletenessFault(history, facts);
       if (lost !== undefined) return lost;
     }
     return undefined;
   }
 
   /** A leader may commit only entries that are durable on a quorum. */
-  #unfounded(row: Uint32Array, leader: Facts): Fault | undefined {
+  #commitQuorumFault(row: Uint32Array, leader: Facts): Fault | undefined {
     const wanted = leader.log.slice(0, leader.committed);
     let holders = 0;
     for (let at = 0; at < NODES; at++) {
       const facts = this.#machine.facts(row[at] as number);
       if (isPrefix(wanted, facts.disk)) holders |= 1 << (facts.id - 1);
     }
-    if (decides(holders, leader.conf)) return undefined;
+    if (isQuorum(holders, leader.conf)) return undefined;
     const { id, committed } = leader;
     return fault(
       `node ${id} commits index ${committed}, which is not durable on a quorum`,
@@ -101,7 +101,7 @@ export class Checks {
     if (known !== undefined) return this.#faults[known];
     const facts = this.#machine.facts(cell);
     const history = this.#histories.get(number);
-    const found = againstHistory(facts, history) ?? strange(facts, history);
+    const found = againstHistory(facts, history) ?? logMatchingFault(facts, history);
     this.#againstHistory.set(cell, number, this.#faultNumber(found));
     return found;
   }
@@ -116,7 +116,7 @@ export class Checks {
    * True if the message can never affect the node again. The durable term never decreases, but a term held
    * only in memory may be lost in a crash.
    */
-  isOver(facts: Facts, { kind, term, from, index }: Message, mayCrash: boolean): boolean {
+  isObsolete(facts: Facts, { kind, term, from, index }: Message, mayCrash: boolean): boolean {
     const { refusals, forgets, changes, checkQuorum } = this.#machine.bounds;
     const safeTerm = mayCrash ? facts.diskTerm : facts.term;
     if (term < safeTerm) return true;
@@ -148,7 +148,7 @@ export class Checks {
 }
 
 /** Leader completeness: a leader has every entry committed in earlier terms. */
-function missing(history: History, leader: Facts): Fault | undefined {
+function leaderCompletenessFault(history: History, leader: Facts): Fault | undefined {
   const { id, term, log } = leader;
   for (const [at, entry] of history.committed.entries()) {
     if ((history.terms[at] as number) >= term) continue;
@@ -184,7 +184,7 @@ function againstHistory(facts: Facts, history: History): Fault | undefined {
 }
 
 /** Log matching: up to its last entry of a term, a log is a prefix of the log of that term's leader. */
-function strange(facts: Facts, { led }: History): Fault | undefined {
+function logMatchingFault(facts: Facts, { led }: History): Fault | undefined {
   for (const log of [facts.log, facts.disk]) {
     for (const [at, { term }] of log.entries()) {
       if (log[at + 1]?.term === term) continue;
@@ -201,7 +201,7 @@ function strange(facts: Facts, { led }: History): Fault | undefined {
 
 /** Returns the history updated with a newly applied configuration, or undefined if it is unchanged. */
 function withConf(history: History, before: Facts, { applied, appliedIndex }: Facts): History | undefined {
-  if (appliedIndex <= history.confIndex || decideAlike(applied, before.applied)) return undefined;
+  if (appliedIndex <= history.confIndex || haveSameQuorums(applied, before.applied)) return undefined;
   return { ...history, conf: applied, confIndex: appliedIndex };
 }
 

@@ -29,7 +29,7 @@ export function renamed(renaming: Renaming, id: RaftId): RaftId {
   return id <= 0 ? id : (renaming[id - 1] as RaftId);
 }
 
-export class Out {
+export class Encoder {
   readonly #renaming: Renaming;
   readonly #bytes: number[] = [];
 
@@ -116,7 +116,7 @@ function renamedChange(data: Uint8Array, renaming: Renaming): Uint8Array {
   return encodeConfChange({ transition, changes: others, context });
 }
 
-export class In {
+export class Decoder {
   readonly #from: Uint8Array;
   #at = 0;
 
@@ -193,7 +193,7 @@ export class In {
 }
 
 export function bytesOf(message: Message, renaming: Renaming): Uint8Array {
-  const out = new Out(renaming);
+  const out = new Encoder(renaming);
   out.message(message);
   return out.finish();
 }

@@ -1,9 +1,9 @@
 import { type ConfState, type Entry, must } from '@flotilla/base';
 import { Interner } from '../interner.ts';
-import { IDENTITY, In, Out, type Renaming } from './codec.ts';
+import { Decoder, Encoder, IDENTITY, type Renaming } from './codec.ts';
 
 /** A term that had a leader, and that leader's longest log. */
-export interface Led {
+export interface LeaderLog {
   readonly term: number;
   readonly log: readonly Entry[];
 }
@@ -11,7 +11,7 @@ export interface Led {
 /** The history variables that the checks need. */
 export interface History {
   /** By term. */
-  readonly led: readonly Led[];
+  readonly led: readonly LeaderLog[];
   readonly committed: readonly Entry[];
   /** The term in which each entry was committed. */
   readonly terms: readonly number[];
@@ -21,7 +21,7 @@ export interface History {
 }
 
 /** Returns the initial history for a configuration. */
-export function beginning(conf: ConfState): History {
+export function initialHistory(conf: ConfState): History {
   return { led: [], committed: [], terms: [], confIndex: 0, conf };
 }
 
@@ -31,7 +31,7 @@ export class Histories {
   readonly #items: History[] = [];
 
   number(history: History, renaming: Renaming = IDENTITY): number {
-    const out = new Out(renaming);
+    const out = new Encoder(renaming);
     out.list(history.led, ({ term, log }) => {
       out.byte(term);
       out.entries(log);
@@ -46,7 +46,7 @@ export class Histories {
   get(number: number): History {
     const known = this.#items[number];
     if (known !== undefined) return known;
-    const from = new In(this.#interner.bytes(number));
+    const from = new Decoder(this.#interner.bytes(number));
     const history = {
       led: from.list(() => ({ term: from.byte(), log: from.entries() })),
       committed: from.entries(),

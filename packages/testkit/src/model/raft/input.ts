@@ -4,7 +4,7 @@ export const InputKind = {
   propose: 1,
   write: 2,
   apply: 3,
-  beat: 4,
+  heartbeat: 4,
   crashKeeping: 5,
   crashLosing: 6,
   forget: 7,

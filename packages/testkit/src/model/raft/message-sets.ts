@@ -1,7 +1,7 @@
 import type { Message } from '@flotilla/base';
 import { Interner } from '../interner.ts';
 import { PairTable } from '../pair-table.ts';
-import { bytesOf, IDENTITY, In, type Renaming } from './codec.ts';
+import { bytesOf, Decoder, IDENTITY, type Renaming } from './codec.ts';
 
 /** Interns messages and sets of messages. The empty set is 0. */
 export class MessageSets {
@@ -32,7 +32,7 @@ export class MessageSets {
   message(number: number): Message {
     const known = this.#decoded[number];
     if (known !== undefined) return known;
-    const message = new In(this.#messages.bytes(number)).message();
+    const message = new Decoder(this.#messages.bytes(number)).message();
     this.#decoded[number] = message;
     return message;
   }

@@ -3,14 +3,14 @@ import type { ConfChange } from '@flotilla/raft';
 import { Interner } from '../interner.ts';
 import { PairTable } from '../pair-table.ts';
 import type { Fault } from '../search.ts';
-import { type Bounds, foundedConf } from './bounds.ts';
+import { type Bounds, initialConf } from './bounds.ts';
 import { bytesOf, IDENTITY, type Renaming } from './codec.ts';
 import { type Facts, factsOf } from './facts.ts';
-import type { Harm } from './harm.ts';
 import { InputKind } from './input.ts';
 import { MessageSets } from './message-sets.ts';
-import { quorumsMeet } from './quorums.ts';
+import { quorumsIntersect } from './quorums.ts';
 import { Replica } from './replica.ts';
+import type { ViolationKind } from './violations.ts';
 
 /** The result of applying an input to a node. */
 export interface Outcome {
@@ -19,7 +19,7 @@ export interface Outcome {
   /** Sets of messages, by receiver. */
   readonly sent: readonly number[];
   /** True if durable entries were truncated. */
-  readonly cutsDisk: boolean;
+  readonly truncatesDisk: boolean;
   readonly fault: Fault | undefined;
 }
 
@@ -34,7 +34,7 @@ const RENAMED: Renaming = [2, 3, 1];
 
 const DATA = Uint8Array.of(120);
 
-function fault(what: string, harm: Harm): Fault {
+function fault(what: string, harm: ViolationKind): Fault {
   return { what, harm };
 }
 
@@ -63,7 +63,7 @@ export class NodeMachine {
   }
 
   begin(id: RaftId): number {
-    const replica = new Replica(id, this.bounds, foundedConf(this.bounds));
+    const replica = new Replica(id, this.bounds, initialConf(this.bounds));
     replica.settle();
     return this.#cells.number(replica.freeze(IDENTITY));
   }
@@ -122,28 +122,31 @@ export class NodeMachine {
   }
 
   #run(cell: number, input: number): Outcome {
-    const stays: Outcome = { cell, sent: [], cutsDisk: false, fault: undefined };
+    const unchanged: Outcome = { cell, sent: [], truncatesDisk: false, fault: undefined };
     const replica = this.replica(cell);
     const before = this.facts(cell);
     let result = 'ok';
     try {
-      if (!this.#may(replica, input)) return stays;
-      result = this.#give(replica, input) ?? 'ok';
+      if (!this.#isEnabled(replica, input)) return unchanged;
+      result = this.#applyInput(replica, input) ?? 'ok';
       replica.settle();
     } catch (error) {
-      return { ...stays, fault: fault(`node ${replica.id}: ${(error as Error).message}`, 'core stops') };
+      return { ...unchanged, fault: fault(`node ${replica.id}: ${(error as Error).message}`, 'core stops') };
     }
     if (result === 'inconsistent' || result === 'malformed') {
-      return { ...stays, fault: fault(`node ${replica.id} rejects a message as ${result}`, 'core stops') };
+      return {
+        ...unchanged,
+        fault: fault(`node ${replica.id} rejects a message as ${result}`, 'core stops'),
+      };
     }
-    if (replica.writes.length > this.bounds.writesMax) return stays;
+    if (replica.writes.length > this.bounds.writesMax) return unchanged;
     const next = this.#cells.number(replica.freeze(IDENTITY));
     const isCrash = input === InputKind.crashKeeping || input === InputKind.crashLosing;
     return {
       cell: next,
       sent: this.#send(replica.sent),
-      cutsDisk: !isPrefix(before.disk, this.facts(next).disk),
-      fault: promiseFault(replica) ?? stepFault(before, this.facts(next), isCrash) ?? applyFault(replica),
+      truncatesDisk: !isPrefix(before.disk, this.facts(next).disk),
+      fault: durabilityFault(replica) ?? stepFault(before, this.facts(next), isCrash) ?? applyFault(replica),
     };
   }
 
@@ -157,14 +160,14 @@ export class NodeMachine {
   }
 
   /** True if the input is enabled in this state and within the bounds. */
-  #may(replica: Replica, input: number): boolean {
+  #isEnabled(replica: Replica, input: number): boolean {
     const { role, term, leaderId } = replica.core;
     const isLeader = role === 'leader';
     switch (input) {
       case InputKind.campaign:
         return !isLeader && term < this.bounds.terms;
       case InputKind.propose:
-      case InputKind.beat:
+      case InputKind.heartbeat:
         return isLeader;
       case InputKind.write:
         return replica.writes.length > 0;
@@ -197,7 +200,7 @@ export class NodeMachine {
     });
   }
 
-  #give(replica: Replica, input: number): string | undefined {
+  #applyInput(replica: Replica, input: number): string | undefined {
     switch (input) {
       case InputKind.campaign:
         replica.node.campaign();
@@ -210,8 +213,8 @@ export class NodeMachine {
       case InputKind.apply:
         replica.apply();
         return undefined;
-      case InputKind.beat:
-        replica.beat();
+      case InputKind.heartbeat:
+        replica.heartbeat();
         return undefined;
       case InputKind.crashKeeping:
       case InputKind.crashLosing:
@@ -233,7 +236,7 @@ export class NodeMachine {
 }
 
 /** Detects a vote, acknowledgement, append or heartbeat sent before its supporting state is durable. */
-function promiseFault(replica: Replica): Fault | undefined {
+function durabilityFault(replica: Replica): Fault | undefined {
   const { term, vote, entries } = replica.disk;
   for (const message of replica.sent) {
     const { kind, to, index, reject } = message;
@@ -281,7 +284,7 @@ function stepFault(before: Facts, after: Facts, isCrash: boolean): Fault | undef
 /** Checks that the quorums of consecutive configurations intersect. */
 function applyFault({ id, applied, disk }: Replica): Fault | undefined {
   for (const [at, conf] of applied.entries()) {
-    if (quorumsMeet(conf, applied[at + 1] ?? disk.conf)) continue;
+    if (quorumsIntersect(conf, applied[at + 1] ?? disk.conf)) continue;
     return fault(
       `node ${id} applies a configuration with a quorum disjoint from a previous one`,
       'quorums apart',

@@ -51,7 +51,7 @@ function explore(
   dropsOld: boolean,
 ): { readonly states: number; readonly nodes: ReadonlySet<string> } {
   const world = new WatchedWorld({ ...bounds, allOrders, dropsOld });
-  const limits = { seconds: 600, states: 10_000_000, sought: undefined, followsWaysHome: false };
+  const limits = { seconds: 600, states: 10_000_000, sought: undefined, checksLiveness: false };
   const { states, isWhole } = new CoveringSearch(world, limits).run();
   if (!isWhole) throw new Error(`search ${bounds.name} did not finish`);
   return { states, nodes: world.nodes() };

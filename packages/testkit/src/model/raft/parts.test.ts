@@ -1,10 +1,10 @@
 import { type Message, MessageKind } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
-import { bytesOf, IDENTITY, In, renamed } from './codec.ts';
+import { bytesOf, Decoder, IDENTITY, renamed } from './codec.ts';
 import { Histories } from './history.ts';
 import { MessageSets } from './message-sets.ts';
 import { opened } from './opened-source.ts';
-import { decides, quorumsMeet } from './quorums.ts';
+import { isQuorum, quorumsIntersect } from './quorums.ts';
 
 function conf(voters: readonly number[], votersOutgoing: readonly number[] = []) {
   return { voters, votersOutgoing, learners: [], learnersNext: [], autoLeave: false };
@@ -31,17 +31,17 @@ function vote(from: number, to: number): Message {
 
 describe('the Raft model', () => {
   test('detects disjoint quorums', () => {
-    expect(quorumsMeet(conf([1, 2, 3]), conf([1, 2]))).toBe(true);
-    expect(quorumsMeet(conf([1, 2, 3]), conf([1]))).toBe(false);
-    expect(quorumsMeet(conf([1, 2, 3]), conf([1], [1, 2, 3]))).toBe(true);
-    expect(decides(0b001, conf([1], [1, 2, 3]))).toBe(false);
-    expect(decides(0b011, conf([1], [1, 2, 3]))).toBe(true);
+    expect(quorumsIntersect(conf([1, 2, 3]), conf([1, 2]))).toBe(true);
+    expect(quorumsIntersect(conf([1, 2, 3]), conf([1]))).toBe(false);
+    expect(quorumsIntersect(conf([1, 2, 3]), conf([1], [1, 2, 3]))).toBe(true);
+    expect(isQuorum(0b001, conf([1], [1, 2, 3]))).toBe(false);
+    expect(isQuorum(0b011, conf([1], [1, 2, 3]))).toBe(true);
   });
 
   test('round-trips messages, with and without permuted IDs', () => {
     const message = vote(1, 3);
-    expect(new In(bytesOf(message, IDENTITY)).message()).toEqual(message);
-    expect(new In(bytesOf(message, [3, 1, 2])).message()).toMatchObject({ from: 3, to: 2 });
+    expect(new Decoder(bytesOf(message, IDENTITY)).message()).toEqual(message);
+    expect(new Decoder(bytesOf(message, [3, 1, 2])).message()).toMatchObject({ from: 3, to: 2 });
     expect(renamed([3, 1, 2], 0)).toBe(0);
   });
 

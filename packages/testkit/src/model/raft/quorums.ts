@@ -11,21 +11,21 @@ function holdsMajority(set: number, voters: readonly RaftId[]): boolean {
 }
 
 /** True if the node set (bit `id - 1` per node) is a quorum of the configuration. */
-export function decides(set: number, { voters, votersOutgoing }: ConfState): boolean {
+export function isQuorum(set: number, { voters, votersOutgoing }: ConfState): boolean {
   return holdsMajority(set, voters) && holdsMajority(set, votersOutgoing);
 }
 
 /** True if both configurations have the same quorums. */
-export function decideAlike(left: ConfState, right: ConfState): boolean {
-  for (let set = 0; set <= ALL; set++) if (decides(set, left) !== decides(set, right)) return false;
+export function haveSameQuorums(left: ConfState, right: ConfState): boolean {
+  for (let set = 0; set <= ALL; set++) if (isQuorum(set, left) !== isQuorum(set, right)) return false;
   return true;
 }
 
 /** True if every quorum of one configuration intersects every quorum of the other. */
-export function quorumsMeet(left: ConfState, right: ConfState): boolean {
+export function quorumsIntersect(left: ConfState, right: ConfState): boolean {
   for (let one = 0; one <= ALL; one++) {
     // The complement is the largest disjoint set.
-    if (decides(one, left) && decides(ALL & ~one, right)) return false;
+    if (isQuorum(one, left) && isQuorum(ALL & ~one, right)) return false;
   }
   return true;
 }

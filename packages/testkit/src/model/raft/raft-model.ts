@@ -1,10 +1,10 @@
 import { assert } from '@flotilla/base';
 import { PairTable } from '../pair-table.ts';
 import type { Event, Fault } from '../search.ts';
-import { type Bounds, foundedConf } from './bounds.ts';
+import { type Bounds, initialConf } from './bounds.ts';
 import { Checks } from './checks.ts';
 import { IDENTITY, type Renaming } from './codec.ts';
-import { beginning, Histories } from './history.ts';
+import { Histories, initialHistory } from './history.ts';
 import { InputKind } from './input.ts';
 import { NodeMachine, type Outcome } from './node-machine.ts';
 
@@ -32,7 +32,7 @@ const COUNTER_MASK = (1 << COUNTER_BITS) - 1;
 /** The bits above the counters hold the node that must step next, or 0 for any node. */
 const TURN_SHIFT = 20;
 const COUNTERS = (1 << TURN_SHIFT) - 1;
-const Counter = { proposals: 0, changes: 1, crashes: 2, beats: 3, campaigns: 4 } as const;
+const Counter = { proposals: 0, changes: 1, crashes: 2, heartbeats: 3, campaigns: 4 } as const;
 type Counter = (typeof Counter)[keyof typeof Counter];
 
 interface Step {
@@ -52,9 +52,9 @@ export class RaftModel {
   readonly #steps: (readonly Step[])[] = [];
   readonly #kept = new PairTable();
   readonly #keptBeforeCrash = new PairTable();
-  readonly #renamedCells: Numbering;
-  readonly #renamedSets: Numbering;
-  readonly #renamedHistories: Numbering;
+  readonly #renamedCells: RenamingCache;
+  readonly #renamedSets: RenamingCache;
+  readonly #renamedHistories: RenamingCache;
   readonly #next = new Uint32Array(WIDTH);
   readonly #least = new Uint32Array(WIDTH);
   readonly #canonical = { renaming: 0, orbit: 1 };
@@ -65,12 +65,12 @@ export class RaftModel {
     this.bounds = bounds;
     this.machine = new NodeMachine(bounds);
     this.checks = new Checks(this.machine, this.histories);
-    this.#limits = [bounds.proposals, bounds.changes, bounds.crashes, bounds.beats, bounds.campaigns];
+    this.#limits = [bounds.proposals, bounds.changes, bounds.crashes, bounds.heartbeats, bounds.campaigns];
     this.#inputs = inputsOf(bounds);
     const { machine, histories } = this;
-    this.#renamedCells = new Numbering((cell, by) => machine.rename(cell, RENAMINGS[by] as Renaming));
-    this.#renamedSets = new Numbering((set, by) => machine.sets.rename(set, RENAMINGS[by] as Renaming));
-    this.#renamedHistories = new Numbering((number, by) =>
+    this.#renamedCells = new RenamingCache((cell, by) => machine.rename(cell, RENAMINGS[by] as Renaming));
+    this.#renamedSets = new RenamingCache((set, by) => machine.sets.rename(set, RENAMINGS[by] as Renaming));
+    this.#renamedHistories = new RenamingCache((number, by) =>
       histories.number(histories.get(number), RENAMINGS[by] as Renaming),
     );
   }
@@ -78,16 +78,16 @@ export class RaftModel {
   begin(row: Uint32Array): void {
     row.fill(0);
     for (let at = 0; at < NODES; at++) row[at] = this.machine.begin(at + 1);
-    row[HISTORY] = this.histories.number(beginning(foundedConf(this.bounds)));
+    row[HISTORY] = this.histories.number(initialHistory(initialConf(this.bounds)));
     this.canonical(row);
   }
 
-  each(row: Uint32Array, tell: (next: Uint32Array, event: Event) => void): void {
+  each(row: Uint32Array, visit: (next: Uint32Array, event: Event) => void): void {
     const turn = turnOf(row[BUDGET] as number);
     for (let at = 0; at < NODES; at++) {
       if (turn !== 0 && turn !== at + 1) continue;
       const steps = this.#stepsOf(row[at] as number, row[INBOX + at] as number);
-      for (const { input, outcome } of steps) this.#give(row, at, input, outcome, tell);
+      for (const { input, outcome } of steps) this.#applyInput(row, at, input, outcome, visit);
     }
   }
 
@@ -108,12 +108,12 @@ export class RaftModel {
   }
 
   /** Applies one input to one node and visits the successor, if the state changes. */
-  #give(
+  #applyInput(
     row: Uint32Array,
     at: number,
     input: number,
     outcome: Outcome,
-    tell: (next: Uint32Array, event: Event) => void,
+    visit: (next: Uint32Array, event: Event) => void,
   ): void {
     const next = this.#next;
     next.set(row);
@@ -127,16 +127,16 @@ export class RaftModel {
       if (limit < COUNTER_MASK) next[BUDGET] = budget + (1 << (counter * COUNTER_BITS));
     }
     next[at] = outcome.cell;
-    const isTold = this.#deliver(row, next, at, outcome);
-    if (!isTold && outcome.cell === row[at] && outcome.fault === undefined) return;
+    const sentNew = this.#deliver(row, next, at, outcome);
+    if (!sentNew && outcome.cell === row[at] && outcome.fault === undefined) return;
     const event = this.#event;
     event.kind = input;
     event.left = at;
     event.fault = this.checks.step(row, next, at, HISTORY) ?? outcome.fault;
-    if (!this.bounds.allOrders && !isTold && next[HISTORY] === row[HISTORY] && !outcome.cutsDisk)
+    if (!this.bounds.allOrders && !sentNew && next[HISTORY] === row[HISTORY] && !outcome.truncatesDisk)
       next[BUDGET] = (next[BUDGET] as number) | ((at + 1) << TURN_SHIFT);
     event.right = this.canonical(next).renaming;
-    tell(next, event);
+    visit(next, event);
   }
 
   fault(row: Uint32Array): Fault | undefined {
@@ -151,7 +151,7 @@ export class RaftModel {
 
   /** Adds the sent messages to the inboxes. Returns true if any is new and can affect its receiver. */
   #deliver(row: Uint32Array, next: Uint32Array, at: number, { sent }: Outcome): boolean {
-    let isNews = false;
+    let hasNew = false;
     const { crashes, dropsOld } = this.bounds;
     const mayCrash = usedCrashes(next[BUDGET] as number) < crashes;
     for (let to = 0; to < NODES; to++) {
@@ -161,9 +161,9 @@ export class RaftModel {
       const kept = mayBeOver ? this.#keep(next[to] as number, inbox, mayCrash) : inbox;
       next[INBOX + to] = kept;
       if (inbox === before || kept === before) continue;
-      isNews ||= kept !== (mayBeOver ? this.#keep(next[to] as number, before, mayCrash) : before);
+      hasNew ||= kept !== (mayBeOver ? this.#keep(next[to] as number, before, mayCrash) : before);
     }
-    return isNews;
+    return hasNew;
   }
 
   /** Returns the inbox without the messages that can no longer affect the node. */
@@ -176,9 +176,9 @@ export class RaftModel {
     const left: number[] = [];
     for (const number of sets.members(inbox)) {
       const message = sets.message(number);
-      if (this.checks.isOver(facts, message, mayCrash)) continue;
+      if (this.checks.isObsolete(facts, message, mayCrash)) continue;
       const isSettled = this.checks.isSettled(facts, message, mayCrash);
-      left.push(isSettled ? this.#inShort(cell, number) : number);
+      left.push(isSettled ? this.#simplifyAppend(cell, number) : number);
     }
     const kept = sets.of(left);
     table.set(cell, inbox, kept);
@@ -186,7 +186,7 @@ export class RaftModel {
   }
 
   /** Strips the irrelevant fields from an append, provided that the outcome stays the same. */
-  #inShort(cell: number, message: number): number {
+  #simplifyAppend(cell: number, message: number): number {
     const short = this.machine.sets.emptied(message);
     const [long, brief] = [message, short].map((each) =>
       this.machine.outcome(cell, InputKind.message + each),
@@ -283,7 +283,7 @@ export function coversBudget(left: number, right: number): boolean {
 function inputsOf(bounds: Bounds): readonly number[] {
   const inputs: number[] = [InputKind.campaign, InputKind.write, InputKind.apply];
   if (bounds.proposals > 0) inputs.push(InputKind.propose);
-  if (bounds.beats > 0) inputs.push(InputKind.beat);
+  if (bounds.heartbeats > 0) inputs.push(InputKind.heartbeat);
   if (bounds.crashes > 0) inputs.push(InputKind.crashKeeping, InputKind.crashLosing);
   if (bounds.forgets) inputs.push(InputKind.forget);
   if (bounds.checkQuorum) inputs.push(InputKind.electionTime);
@@ -299,14 +299,14 @@ const INVERSE: readonly Renaming[] = RENAMINGS.map(inverse);
 
 function counterOf(input: number): Counter | undefined {
   if (input === InputKind.propose) return Counter.proposals;
-  if (input === InputKind.beat) return Counter.beats;
+  if (input === InputKind.heartbeat) return Counter.heartbeats;
   if (input === InputKind.campaign) return Counter.campaigns;
   if (input === InputKind.crashKeeping || input === InputKind.crashLosing) return Counter.crashes;
   return input >= InputKind.change && input < InputKind.message ? Counter.changes : undefined;
 }
 
 /** Memoizes a function of an interned ID and a permutation. */
-class Numbering {
+class RenamingCache {
   readonly #make: (number: number, by: number) => number;
   /** Result + 1; 0 if not yet computed. */
   #known = new Uint32Array(1 << 12);

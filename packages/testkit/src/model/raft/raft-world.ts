@@ -1,5 +1,5 @@
 import type { CoveringWorld } from '../covering-search.ts';
-import type { Event, Fault, Story } from '../search.ts';
+import type { Event, Fault, TraceFormatter } from '../search.ts';
 import type { Bounds } from './bounds.ts';
 import {
   BUDGET,
@@ -12,7 +12,7 @@ import {
   usedCrashes,
   WIDTH,
 } from './raft-model.ts';
-import { RaftStory } from './words.ts';
+import { RaftTraceFormatter } from './trace-text.ts';
 
 /** Above the rank of any state before a crash. */
 const RANK_OF_CRASH = 300;
@@ -22,7 +22,7 @@ export class RaftWorld implements CoveringWorld {
   readonly width: number = WIDTH;
   readonly keyWords: number = KEY_WORDS;
   /** Liveness is not checked. */
-  readonly home: undefined = undefined;
+  readonly liveness: undefined = undefined;
   readonly model: RaftModel;
   readonly #ranks: number[] = [];
   #states = 0;
@@ -36,8 +36,8 @@ export class RaftWorld implements CoveringWorld {
     this.model.begin(row);
   }
 
-  each(row: Uint32Array, tell: (next: Uint32Array, event: Event) => void): void {
-    this.model.each(row, tell);
+  each(row: Uint32Array, visit: (next: Uint32Array, event: Event) => void): void {
+    this.model.each(row, visit);
   }
 
   fault(row: Uint32Array): Fault | undefined {
@@ -76,7 +76,7 @@ export class RaftWorld implements CoveringWorld {
     return rank;
   }
 
-  story(): Story {
-    return new RaftStory(this.model);
+  traceFormatter(): TraceFormatter {
+    return new RaftTraceFormatter(this.model);
   }
 }

@@ -22,7 +22,7 @@ import {
   type StepResult,
 } from '@flotilla/raft';
 import { MemoryStorage } from '@flotilla/raft/testing';
-import { bytesOf, IDENTITY, In, Out, type Renaming } from './codec.ts';
+import { bytesOf, Decoder, Encoder, IDENTITY, type Renaming } from './codec.ts';
 import { checkShape, type OpenCore, type OpenNode } from './open-core.ts';
 
 const ROLES: readonly Role[] = ['follower', 'pre-candidate', 'candidate', 'leader'];
@@ -77,7 +77,7 @@ export class Replica {
   readonly id: RaftId;
   readonly settings: Settings;
   /** The group's initial configuration. */
-  readonly founded: ConfState;
+  readonly initialConf: ConfState;
   storage: MemoryStorage = new MemoryStorage();
   node: RaftNode;
   writes: Write[] = [];
@@ -88,11 +88,11 @@ export class Replica {
   /** Outgoing messages to other nodes. */
   sent: Message[] = [];
 
-  constructor(id: RaftId, settings: Settings, founded: ConfState) {
+  constructor(id: RaftId, settings: Settings, initialConf: ConfState) {
     this.id = id;
     this.settings = settings;
-    this.founded = founded;
-    this.storage.setConfState(founded);
+    this.initialConf = initialConf;
+    this.storage.setConfState(initialConf);
     this.node = this.#start(0);
   }
 
@@ -159,7 +159,7 @@ export class Replica {
     this.node.proposeConfChange(change);
   }
 
-  beat(): void {
+  heartbeat(): void {
     this.node.tick();
   }
 
@@ -173,15 +173,15 @@ export class Replica {
 
   /** Completes the oldest write and delivers its responses. */
   write(): StepResult {
-    const order = this.writes.shift();
-    assert(order !== undefined, 'there is a write to do');
+    const request = this.writes.shift();
+    assert(request !== undefined, 'there is a write to do');
     const { disk } = this;
-    const { term, vote } = order.term !== 0 ? order : disk;
-    if (order.entries.length > 0) this.storage.append(order.entries);
-    this.storage.setHardState({ term, vote, commit: Math.max(order.commit, disk.commit) });
-    this.sent.push(...order.toOthers);
+    const { term, vote } = request.term !== 0 ? request : disk;
+    if (request.entries.length > 0) this.storage.append(request.entries);
+    this.storage.setHardState({ term, vote, commit: Math.max(request.commit, disk.commit) });
+    this.sent.push(...request.toOthers);
     let result: StepResult = 'ok';
-    for (const message of order.toSelf) {
+    for (const message of request.toSelf) {
       const answer = this.node.step(message);
       if (answer !== 'ok') result = answer;
     }
@@ -225,7 +225,7 @@ export class Replica {
    */
   crash(keepsState: boolean): void {
     const applied = keepsState ? this.core.log.$applied : 0;
-    if (!keepsState) this.storage.setConfState(this.founded);
+    if (!keepsState) this.storage.setConfState(this.initialConf);
     this.writes = [];
     this.applies = [];
     this.node = this.#start(applied);
@@ -236,14 +236,14 @@ export class Replica {
     while (this.node.hasReady()) {
       const ready: Ready = this.node.ready();
       for (const message of ready.messages) {
-        if (message.to === APPEND_THREAD) this.#order(message);
-        else if (message.to === APPLY_THREAD) this.#orderApply(message.entries);
+        if (message.to === APPEND_THREAD) this.#queueWrite(message);
+        else if (message.to === APPLY_THREAD) this.#queueApply(message.entries);
         else if (!this.#isLost(message)) this.sent.push(message);
       }
     }
   }
 
-  #orderApply(entries: readonly Entry[]): void {
+  #queueApply(entries: readonly Entry[]): void {
     const changes = entries.some(({ kind }) => kind !== EntryKind.normal);
     if (changes || this.applies.length > 0) this.applies.push(entries);
     else this.#apply(entries);
@@ -253,9 +253,9 @@ export class Replica {
    * Queues an append request. If it writes nothing, its messages to peers are merged into the previous write
    * or sent immediately, since the network can delay them anyway. Duplicate responses are dropped.
    */
-  #order({ term, vote, entries, responses }: Message): void {
+  #queueWrite({ term, vote, entries, responses }: Message): void {
     const known = this.#promised();
-    const isNews = term !== 0 && (term !== known.term || vote !== known.vote);
+    const changesHardState = term !== 0 && (term !== known.term || vote !== known.vote);
     const last = this.writes.at(-1);
     const toSelf = responses.filter(({ to }) => to === this.id);
     const toOthers = responses.filter(
@@ -264,11 +264,11 @@ export class Replica {
         !this.#isLost(message) &&
         !this.writes.some((write) => holds(write.toOthers, message)),
     );
-    if (isNews || entries.length > 0) {
+    if (changesHardState || entries.length > 0) {
       const commit = this.settings.keepsCommit ? this.core.log.$committed : 0;
       this.writes.push({
-        term: isNews ? term : 0,
-        vote: isNews ? vote : 0,
+        term: changesHardState ? term : 0,
+        vote: changesHardState ? vote : 0,
         commit,
         entries,
         toSelf,
@@ -278,9 +278,9 @@ export class Replica {
     }
     if (last === undefined) this.sent.push(...toOthers);
     else this.writes[this.writes.length - 1] = { ...last, toOthers: [...last.toOthers, ...toOthers] };
-    const news = toSelf.filter((message) => last === undefined || !holds(last.toSelf, message));
-    if (news.length > 0)
-      this.writes.push({ term: 0, vote: 0, commit: 0, entries: [], toSelf: news, toOthers: [] });
+    const newResponses = toSelf.filter((message) => last === undefined || !holds(last.toSelf, message));
+    if (newResponses.length > 0)
+      this.writes.push({ term: 0, vote: 0, commit: 0, entries: [], toSelf: newResponses, toOthers: [] });
   }
 
   #isLost({ kind, reject }: Message): boolean {
@@ -314,9 +314,9 @@ export class Replica {
       unstable.$offsetInProgress === log.lastIndex + 1,
       'all entries must have been submitted to storage',
     );
-    const out = new Out(renaming);
+    const out = new Encoder(renaming);
     out.id(this.id);
-    out.conf(this.founded);
+    out.conf(this.initialConf);
     out.byte(ROLES.indexOf(core.role));
     out.byte(core.term);
     for (const id of [core.vote, core.leaderId, core.transferee]) out.id(id);
@@ -347,7 +347,7 @@ export class Replica {
   }
 
   /** Only a leader has meaningful progress, and only a candidate has votes. */
-  #freezeMembers(out: Out, renaming: Renaming): void {
+  #freezeMembers(out: Encoder, renaming: Renaming): void {
     const { core } = this;
     const { members, $votes } = core.tracker;
     const byNewId = (left: RaftId, right: RaftId): number =>
@@ -370,7 +370,7 @@ export class Replica {
   }
 
   static thaw(bytes: Uint8Array, settings: Settings): Replica {
-    const from = new In(bytes);
+    const from = new Decoder(bytes);
     const replica = new Replica(from.id(), settings, from.conf());
     const { core } = replica;
     const { log, tracker } = core;
@@ -404,7 +404,7 @@ export class Replica {
       commit: from.byte(),
       entries: from.entries(),
       toSelf: from.messages(),
-      toOthers: from.list(() => new In(from.bytes()).message()),
+      toOthers: from.list(() => new Decoder(from.bytes()).message()),
     }));
     replica.applies = from.list(() => from.entries());
     from.expectEnd();
@@ -417,7 +417,7 @@ export class Replica {
     return replica;
   }
 
-  #thawMembers(from: In): void {
+  #thawMembers(from: Decoder): void {
     const { role, tracker } = this.core;
     if (role === 'leader') {
       for (const progress of tracker.members) {

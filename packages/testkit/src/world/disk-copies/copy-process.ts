@@ -1,7 +1,7 @@
 import type { LogSink } from '@flotilla/ports';
 import { type MemoryLogStore, type MemoryStateStore, MemoryTableStore } from '@flotilla/storage';
 import { StoreNode, type StoreOptions } from '@flotilla/store';
-import { Fabric, MsgpackColdCodec, RunLengthCompressor } from '@flotilla/transport';
+import { MsgpackControlCodec, PeerMesh, RunLengthCompressor } from '@flotilla/transport';
 import { type AddressEntry, entryFormats, type Lineage } from '@flotilla/wire';
 import { NodeClock, NodeTimers } from '../node-clock.ts';
 import { ProcessGate } from '../process-gate.ts';
@@ -50,7 +50,7 @@ export function startCopy(
     image.log.stall();
     image.state.stall();
   };
-  const fabric = new Fabric({
+  const fabric = new PeerMesh({
     identity: { storeId, incarnation },
     address,
     clusterId,
@@ -78,7 +78,7 @@ export function startCopy(
       links: fabric,
       disk: { freeBytes: () => DISK_BYTES, vacantBytes: () => DISK_BYTES, totalBytes: () => DISK_BYTES },
       log,
-      codec: new MsgpackColdCodec(),
+      codec: new MsgpackControlCodec(),
     },
     {
       ...image.settings,

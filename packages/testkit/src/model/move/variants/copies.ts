@@ -1,13 +1,13 @@
 import {
   batch,
   copyReader,
-  fitsDelta,
-  fitsPage,
+  deltaCheck,
   index,
   isReady,
   noDigest,
   noRowDigest,
   notServed,
+  pageCheck,
   patch,
   shard,
   source,
@@ -48,7 +48,7 @@ export const copies: readonly Variant[] = [
     rule: 'a page starts at the staging cursor',
     harm: 'wrong content',
     bounds: 'early-changes',
-    patches: [patch(target, fitsPage, 'if (page.view < staging.pos) return;'), noDigest],
+    patches: [patch(target, pageCheck, 'if (page.view < staging.pos) return;'), noDigest],
   },
   {
     name: 'not-all-pages',
@@ -93,14 +93,14 @@ export const copies: readonly Variant[] = [
     rule: 'a delta starts at or before the staging position',
     harm: 'wrong content',
     bounds: 'two-writes',
-    patches: [patch(target, fitsDelta, 'if (delta.to <= staging.pos) return;'), noDigest],
+    patches: [patch(target, deltaCheck, 'if (delta.to <= staging.pos) return;'), noDigest],
   },
   {
     name: 'changes-below-the-trim',
     rule: 'a source does not serve changes that it has trimmed',
     harm: 'wrong content',
     bounds: 'trimmed',
-    patches: [patch(source, 'if (question.from < open.r0) return', 'if (false) return'), noDigest],
+    patches: [patch(source, 'if (request.from < open.r0) return', 'if (false) return'), noDigest],
   },
   {
     name: 'index-not-stored',
@@ -133,8 +133,8 @@ export const copies: readonly Variant[] = [
     bounds: 'deletes',
     patches: [
       patch(
-        'kv/src/record-table.ts',
-        'this.#note(shard, key, shard.revision, Math.floor(this.#storedBytes / REMOVED_PER_WEIGHT));',
+        'kv/src/records/record-table.ts',
+        'this.#recordChange(shard, key, shard.revision, Math.floor(this.#storedBytes / REMOVED_PER_WEIGHT));',
         '{}',
       ),
       noDigest,
@@ -146,7 +146,11 @@ export const copies: readonly Variant[] = [
     harm: 'wrong content',
     bounds: 'range-deletes',
     patches: [
-      patch(index, 'if (last !== revision) whole = changes.length;', 'whole = changes.length;'),
+      patch(
+        index,
+        'if (last !== revision) completeCount = changes.length;',
+        'completeCount = changes.length;',
+      ),
       noDigest,
     ],
   },
@@ -182,6 +186,6 @@ export const copies: readonly Variant[] = [
     rule: 'a page is not older than the base of a restarted copy',
     harm: 'wrong content',
     bounds: 'trimmed',
-    patches: [patch(target, fitsPage, 'if (!equalBytes(page.cursor, staging.cursor)) return;'), noDigest],
+    patches: [patch(target, pageCheck, 'if (!equalBytes(page.cursor, staging.cursor)) return;'), noDigest],
   },
 ];

@@ -22,7 +22,7 @@ export const ownership: readonly Variant[] = [
     bounds: 'first-assignment',
     patches: [
       patch(
-        'controller/src/intents.ts',
+        'controller/src/planner/intents.ts',
         'if (intent.phase === MovePhase.moving) {\n    if (gid === intent.target)',
         'if (owner === 0) return { ...record, intent: { ...intent, moveId: number, target: gid } };\n  if (intent.phase === MovePhase.moving) {\n    if (gid === intent.target)',
       ),
@@ -58,8 +58,8 @@ export const ownership: readonly Variant[] = [
     patches: [
       patch(
         source,
-        'const open = exportOf(shard, moveId);\n    if (open === undefined) return notGiven(shard, moveId);\n    if (shard.state === ShardState.serving) {',
-        'const open = exportOf(shard, moveId) ?? (shard.state === ShardState.frozen ? shard.openExport : undefined);\n    if (open === undefined) return notGiven(shard, moveId);\n    if (shard.state === ShardState.serving) {',
+        'const open = exportOf(shard, moveId);\n    if (open === undefined) return exportRejected(shard, moveId);\n    if (shard.state === ShardState.serving) {',
+        'const open = exportOf(shard, moveId) ?? (shard.state === ShardState.frozen ? shard.openExport : undefined);\n    if (open === undefined) return exportRejected(shard, moveId);\n    if (shard.state === ShardState.serving) {',
       ),
     ],
   },
@@ -103,7 +103,7 @@ export const ownership: readonly Variant[] = [
     rule: 'a leaving group ends only when it owns nothing and no intent names it',
     harm: 'content lost',
     bounds: 'leaves',
-    patches: [patch('controller/src/dismantle.ts', 'named.add(owner);', '')],
+    patches: [patch('controller/src/commands/remove-group.ts', 'referenced.add(owner);', '')],
   },
   {
     name: 'cancel-drops-the-intent',
@@ -112,7 +112,7 @@ export const ownership: readonly Variant[] = [
     bounds: 'no-writes',
     patches: [
       patch(
-        'controller/src/move-orders.ts',
+        'controller/src/commands/move-control.ts',
         'return { ...record, pinned: false, intent: { ...intent, phase: MovePhase.cancelling, next: 0 } };',
         'return { ...record, pinned: false, intent: undefined };',
       ),
@@ -133,9 +133,9 @@ export const ownership: readonly Variant[] = [
     patches: [
       patch(
         source,
-        'if (open === undefined) return notGiven(shard, moveId);\n    if (shard.state === ShardState.serving) {',
+        'if (open === undefined) return exportRejected(shard, moveId);\n    if (shard.state === ShardState.serving) {',
         `if (open === undefined) {
-      if (shard.state !== ShardState.serving || shard.epoch + 1 !== step.epoch) return notGiven(shard, moveId);
+      if (shard.state !== ShardState.serving || shard.epoch + 1 !== step.epoch) return exportRejected(shard, moveId);
       shard.freeze(moveId, step.target, time);
       return { answer: MoveAnswer.frozen, r0: 0, facts: factsOf(shard), delta: EMPTY_BYTES };
     }
@@ -170,7 +170,7 @@ export const ownership: readonly Variant[] = [
     bounds: 'no-writes',
     patches: [
       patch(
-        'controller/src/settle.ts',
+        'controller/src/commands/settle.ts',
         'if (record.intent?.moveId !== moveId || ended.has(shard)) continue;',
         'if (record.intent === undefined || ended.has(shard)) continue;',
       ),
@@ -190,8 +190,8 @@ export const ownership: readonly Variant[] = [
     bounds: 'trimmed',
     patches: [
       patch(
-        'store/src/moves/next-step.ts',
-        'if (view.r0 !== undefined && view.r0 > place.pos && base !== undefined && !isHeldBack) {',
+        'store/src/moves/target/next-step.ts',
+        'if (view.r0 !== undefined && view.r0 > position.pos && base !== undefined && !isHeldBack) {',
         'if (base === undefined) {',
       ),
     ],
@@ -230,8 +230,8 @@ export const ownership: readonly Variant[] = [
     patches: [
       patch(
         source,
-        'if (!isGivenBy(shard, moveId, step.epoch) || !isNewer) return notGiven(shard, moveId);',
-        'if (shard.state !== ShardState.serving || shard.epoch + 1 !== step.epoch || !isNewer) return notGiven(shard, moveId);',
+        'if (!canExport(shard, moveId, step.epoch) || !isNewer) return exportRejected(shard, moveId);',
+        'if (shard.state !== ShardState.serving || shard.epoch + 1 !== step.epoch || !isNewer) return exportRejected(shard, moveId);',
       ),
     ],
   },

@@ -1,10 +1,10 @@
 import {
   batch,
   copyReader,
-  fitsPage,
   keepRow,
   noDigest,
   noRowDigest,
+  pageCheck,
   patch,
   shard,
   target,
@@ -18,7 +18,7 @@ export const sessions: readonly Variant[] = [
     rule: 'a page is not older than the deltas already applied',
     harm: 'executed twice',
     bounds: 'early-changes',
-    patches: [patch(target, fitsPage, 'if (!equalBytes(page.cursor, staging.cursor)) return;'), noDigest],
+    patches: [patch(target, pageCheck, 'if (!equalBytes(page.cursor, staging.cursor)) return;'), noDigest],
   },
   {
     name: 'failed-condition-not-stamped',
@@ -29,7 +29,7 @@ export const sessions: readonly Variant[] = [
       patch(
         batch,
         keepRow,
-        'row.keep(seq, this.#floor, executor.outcome.status === Status.conflict ? row.revision : shard.revision, executor.outcome);',
+        'row.storeResult(seq, this.#floor, executor.outcome.status === Status.conflict ? row.revision : shard.revision, executor.outcome);',
       ),
       noRowDigest,
     ],
@@ -40,7 +40,7 @@ export const sessions: readonly Variant[] = [
     harm: 'executed twice',
     bounds: 'one-write',
     patches: [
-      patch(batch, keepRow, 'row.keep(seq, this.#floor, row.revision, executor.outcome);'),
+      patch(batch, keepRow, 'row.storeResult(seq, this.#floor, row.revision, executor.outcome);'),
       noRowDigest,
     ],
   },
@@ -82,7 +82,7 @@ export const sessions: readonly Variant[] = [
     bounds: 'two-writes',
     patches: [
       patch(
-        'kv/src/session-row.ts',
+        'kv/src/sessions/session-row.ts',
         "assert(at === end, 'a stored session row ends inside a result');",
         "assert(at === end, 'a stored session row ends inside a result');\n    this.floor = 0;",
       ),
@@ -95,7 +95,7 @@ export const sessions: readonly Variant[] = [
     bounds: 'sessions',
     patches: [
       patch(
-        'kv/src/session-row.ts',
+        'kv/src/sessions/session-row.ts',
         'return sessionOpenedAt(session) + sessionLimits.life;',
         'return sessionOpenedAt(session) + sessionLimits.use;',
       ),

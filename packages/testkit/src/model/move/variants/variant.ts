@@ -1,5 +1,5 @@
 import type { Patch } from '../../patches.ts';
-import type { Harm } from '../harm.ts';
+import type { ViolationKind } from '../violations.ts';
 
 /**
  * The production code with one protocol rule removed. Assertions and internal invariant checks are disabled,
@@ -10,7 +10,7 @@ export interface Variant {
   /** The rule that is left out. */
   readonly rule: string;
   /** The expected violation. */
-  readonly harm: Harm;
+  readonly harm: ViolationKind;
   /** The search that finds it. */
   readonly bounds: string;
   readonly patches: readonly Patch[];
@@ -22,13 +22,13 @@ export function patch(file: string, find: string, replace: string): Patch {
 }
 
 /** The patched files. */
-export const target = 'kv/src/move-target.ts';
-export const source = 'kv/src/move-source.ts';
-export const batch = 'kv/src/batch.ts';
-export const shard = 'kv/src/shard.ts';
-export const index = 'kv/src/change-index.ts';
-export const copyReader = 'kv/src/copy-reader.ts';
-export const duties = 'store/src/moves/move-duties.ts';
+export const target = 'kv/src/moves/target.ts';
+export const source = 'kv/src/moves/source.ts';
+export const batch = 'kv/src/commands/batch.ts';
+export const shard = 'kv/src/shards/shard.ts';
+export const index = 'kv/src/moves/change-index.ts';
+export const copyReader = 'kv/src/moves/copy-reader.ts';
+export const duties = 'store/src/moves/cleanup.ts';
 
 const digests = 'if (!shard.records.equals(digests.records) || !shard.rows.equals(digests.rows)) {';
 
@@ -38,8 +38,8 @@ export const noDigest: Patch = patch(target, digests, 'if (false) {');
 export const noRowDigest: Patch = patch(target, digests, 'if (!shard.records.equals(digests.records)) {');
 
 /** Source fragments shared by several variants. */
-export const keepRow = 'row.keep(seq, this.#floor, shard.revision, executor.outcome);';
+export const keepRow = 'row.storeResult(seq, this.#floor, shard.revision, executor.outcome);';
 export const notServed = 'if (shard?.state !== ShardState.serving || shard.epoch !== command.epoch) {';
-export const fitsPage = 'if (!equalBytes(page.cursor, staging.cursor) || page.view < staging.pos) return;';
-export const fitsDelta = 'if (delta.from > staging.pos || delta.to <= staging.pos) return;';
+export const pageCheck = 'if (!equalBytes(page.cursor, staging.cursor) || page.view < staging.pos) return;';
+export const deltaCheck = 'if (delta.from > staging.pos || delta.to <= staging.pos) return;';
 export const isReady = 'if (!isComplete || pos !== revision) return';

@@ -1,7 +1,7 @@
 import { patch, type Variant } from './variant.ts';
 
-const election = 'election.ts';
-const log = 'log.ts';
+const election = 'election/election.ts';
+const log = 'log/log.ts';
 const dispatch = 'dispatch.ts';
 const isLower = '} else if (term < core.term && term !== 0) {';
 
@@ -19,7 +19,7 @@ export const elections: readonly Variant[] = [
     rule: 'more than half of the voters decide',
     harm: 'two leaders',
     bounds: 'elections',
-    patches: [patch('quorum.ts', 'return (count >> 1) + 1;', 'return Math.max(1, count >> 1);')],
+    patches: [patch('tracker/quorum.ts', 'return (count >> 1) + 1;', 'return Math.max(1, count >> 1);')],
   },
   {
     name: 'votes-of-an-older-term',
@@ -94,7 +94,7 @@ export const elections: readonly Variant[] = [
     bounds: 'elections',
     patches: [
       patch(
-        'ready.ts',
+        'ready/ready.ts',
         'return core.term !== this.#term || core.vote !== this.#vote ||',
         'return core.term !== this.#term ||',
       ),

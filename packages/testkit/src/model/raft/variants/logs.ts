@@ -1,8 +1,8 @@
 import { patch, type Variant } from './variant.ts';
 
-const log = 'log.ts';
-const follower = 'follower.ts';
-const replication = 'replication.ts';
+const log = 'log/log.ts';
+const follower = 'replication/follower.ts';
+const replication = 'replication/replication.ts';
 const dispatch = 'dispatch.ts';
 const isLower = '} else if (term < core.term && term !== 0) {';
 
@@ -58,7 +58,7 @@ export const logs: readonly Variant[] = [
     bounds: 'proposal',
     patches: [
       patch(
-        'leader.ts',
+        'replication/leader.ts',
         'if (message.reject) handleRejection(core, progress, message);',
         'if (message.reject) handleAck(core, progress, message.index);',
       ),

@@ -1,6 +1,6 @@
 import { patch, type Variant } from './variant.ts';
 
-const tracker = 'tracker.ts';
+const tracker = 'tracker/tracker.ts';
 const vote = 'return jointVote(this.#conf.voters, this.#conf.votersOutgoing, this.#voteOf);';
 const match = 'return jointIndex(this.#conf.voters, this.#conf.votersOutgoing, this.#matchOf);';
 
@@ -60,11 +60,15 @@ export const membership: readonly Variant[] = [
     bounds: 'shrink',
     patches: [
       patch(
-        'conf-change.ts',
+        'confchange/conf-change.ts',
         "return change.transition !== 'auto' || change.changes.length > 1;",
         'return false;',
       ),
-      patch('membership.ts', 'if (differenceSize(new Set(conf.voters), draft.voters) > 1) {', 'if (false) {'),
+      patch(
+        'confchange/membership.ts',
+        'if (differenceSize(new Set(conf.voters), draft.voters) > 1) {',
+        'if (false) {',
+      ),
     ],
   },
   {
@@ -81,7 +85,7 @@ export const membership: readonly Variant[] = [
     harm: 'quorums apart',
     bounds: 'unapplied-change',
     isDeep: true,
-    patches: [patch('proposals.ts', 'if (core.pendingConfIndex > applied) {', 'if (false) {')],
+    patches: [patch('replication/proposals.ts', 'if (core.pendingConfIndex > applied) {', 'if (false) {')],
   },
   {
     name: 'campaign-over-an-unapplied-change',
@@ -89,6 +93,6 @@ export const membership: readonly Variant[] = [
     harm: 'quorums apart',
     bounds: 'unapplied-change',
     isDeep: true,
-    patches: [patch('election.ts', 'if (hasUnappliedConfChange(core)) {', 'if (false) {')],
+    patches: [patch('election/election.ts', 'if (hasUnappliedConfChange(core)) {', 'if (false) {')],
   },
 ];

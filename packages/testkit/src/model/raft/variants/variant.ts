@@ -1,5 +1,5 @@
 import type { Patch } from '../../patches.ts';
-import type { Harm } from '../harm.ts';
+import type { ViolationKind } from '../violations.ts';
 
 /** The production core with one rule removed and assertions disabled. */
 export interface Variant {
@@ -7,7 +7,7 @@ export interface Variant {
   /** The rule that is left out. */
   readonly rule: string;
   /** The expected violation. */
-  readonly harm: Harm;
+  readonly harm: ViolationKind;
   /** The search that finds it. */
   readonly bounds: string;
   /** Too deep for breadth-first search, so the counterexample may not be the shortest. */

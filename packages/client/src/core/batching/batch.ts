@@ -1,0 +1,160 @@
+import { DecodeError, Writer } from '@flotilla/base';
+import {
+  type BatchReply,
+  BatchStatus,
+  beginEntry,
+  beginFrame,
+  EntryBody,
+  type Result,
+  readResult,
+  writeBatchHead,
+  writeCommand,
+  writeRead,
+  writeReadHead,
+  writeWriteHead,
+} from '@flotilla/wire';
+import type { Link, Pending } from '../connection/link.ts';
+import { type Operation, Phase, type ReadOperation, type WriteOperation } from '../operations/operation.ts';
+import { tuning } from '../options.ts';
+import type { Session } from '../retry/session.ts';
+import type { Lane } from '../routing/group.ts';
+import type { Routes } from '../routing/routes.ts';
+
+/** Receives the outcome of a batch, the operations sent in one frame. */
+
+export interface BatchOwner {
+  /** Called for each result, even if its operation has already settled. */
+  onResult(batch: Batch, operation: Operation, result: Result): void;
+  /** All results were handled. */
+  onResults(batch: Batch): void;
+  /** The whole batch was rejected. Nothing was proposed, unless the status is `unknown`. */
+  onRefusal(batch: Batch, reply: Exclude<BatchReply, { status: typeof BatchStatus.results }>): void;
+  /** No reply will arrive for these operations. */
+  onLost(batch: Batch, operations: readonly Operation[]): void;
+}
+
+export class Batch implements Pending {
+  readonly lane: Lane;
+  readonly link: Link;
+  readonly operations: number;
+  /** Large enough to justify its own frame and system call. */
+  readonly isLargeRead: boolean;
+  /** Cleared once every operation has its result. */
+  list: readonly Operation[];
+  /** The responding replica has not applied a move yet. */
+  isBehind = false;
+  readonly #owner: BatchOwner;
+  #handled = 0;
+
+  constructor(owner: BatchOwner, lane: Lane, link: Link, list: readonly Operation[]) {
+    this.#owner = owner;
+    this.lane = lane;
+    this.link = link;
+    this.list = list;
+    this.operations = list.length;
+    this.isLargeRead = !lane.isWrite && list.length >= tuning.earlyReads;
+    this.#count(1);
+  }
+
+  #count(step: 1 | -1): void {
+    this.lane.batchesInFlight += step;
+    if (this.isLargeRead) this.lane.largeReadsInFlight += step;
+  }
+
+  onReply(reply: BatchReply): void {
+    this.#count(-1);
+    if (reply.status !== BatchStatus.results) {
+      this.#owner.onRefusal(this, reply);
+      return;
+    }
+    try {
+      const from = reply.results;
+      while (this.#handled < this.list.length && from.remaining > 0) {
+        const result = readResult(from);
+        const operation = this.list[this.#handled++] as Operation;
+        this.#owner.onResult(this, operation, result);
+      }
+      from.expectEnd();
+      if (this.#handled < this.list.length) {
+        throw new DecodeError(`${this.#handled} results for a batch of ${this.list.length}`);
+      }
+    } catch (error) {
+      // The error closes the connection; the operations without a result must still be retried.
+      this.#owner.onLost(this, this.list.slice(this.#handled));
+      throw error;
+    }
+    // V8 links each outgrown hash table of a map to its successor. Once one is in old space, the in-flight
+    // maps retain every later batch until a full GC. Dropping the operations avoids scavenges of 20 to 50 ms.
+    this.list = [];
+    this.#owner.onResults(this);
+  }
+
+  onAdminReply(): void {
+    this.#count(-1);
+    this.#owner.onLost(this, this.list);
+    throw new DecodeError('unexpected admin reply to a batch');
+  }
+
+  onLost(): void {
+    this.#count(-1);
+    this.#owner.onLost(this, this.list);
+  }
+}
+
+function timeLeftMs(list: readonly Operation[], nowMs: number): number {
+  // Use the latest deadline: an operation with an earlier one expires locally and must not fail the others.
+  let deadlineMs = 0;
+  for (const operation of list) if (operation.deadlineMs > deadlineMs) deadlineMs = operation.deadlineMs;
+  return Math.min(0xffff_ffff, Math.max(1, Math.floor(deadlineMs - nowMs)));
+}
+
+/** Encodes the commands in final log entry format, reserving space for the leader's header. */
+export function encodeWrites(
+  list: readonly WriteOperation[],
+  session: Session,
+  gid: number,
+  request: number,
+  routes: Routes,
+  bytes: number,
+  nowMs: number,
+): Writer {
+  const out = new Writer(bytes);
+  beginFrame(out);
+  writeWriteHead(out, { request, gid, timeLeftMs: timeLeftMs(list, nowMs) });
+  beginEntry(out, EntryBody.clientBatch, list.length);
+  const floor = session.floor;
+  writeBatchHead(out, { session: session.id, floor });
+  for (const operation of list) {
+    operation.epoch = routes.epochFor(operation);
+    operation.seqOffset = operation.seq - floor;
+    operation.phase = Phase.sent;
+    writeCommand(out, operation);
+  }
+  return out;
+}
+
+export function encodeReads(
+  list: readonly ReadOperation[],
+  lane: Lane,
+  request: number,
+  routes: Routes,
+  bytes: number,
+  nowMs: number,
+): Writer {
+  const out = new Writer(bytes);
+  beginFrame(out);
+  writeReadHead(out, {
+    request,
+    gid: lane.group.gid,
+    level: lane.level,
+    maxAgeMs: lane.maxAgeMs,
+    timeLeftMs: timeLeftMs(list, nowMs),
+    count: list.length,
+  });
+  for (const operation of list) {
+    operation.epoch = routes.epochFor(operation);
+    operation.phase = Phase.sent;
+    writeRead(out, operation);
+  }
+  return out;
+}

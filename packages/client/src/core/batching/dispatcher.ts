@@ -1,0 +1,537 @@
+import type { Outcome } from '@flotilla/base';
+import { type Failpoints, noFailpoints, type TimerId } from '@flotilla/ports';
+import { FrameKind, shardOf } from '@flotilla/wire';
+import type { Link } from '../connection/link.ts';
+import type { Links } from '../connection/links.ts';
+import { type ClientFailure, type FailureCode, failure, type RetryReason, retryReasons } from '../failure.ts';
+import {
+  BY_KEY,
+  type Operation,
+  Phase,
+  type ReadOperation,
+  WriteOperation,
+} from '../operations/operation.ts';
+import { type ClientPorts, type Settings, tuning } from '../options.ts';
+import { RetryBudget } from '../retry/backoff.ts';
+import type { Session } from '../retry/session.ts';
+import { Group, type Lane } from '../routing/group.ts';
+import { chooseFallbacks } from '../routing/move-fallback.ts';
+import type { Routes } from '../routing/routes.ts';
+import { chooseTarget } from '../routing/targets.ts';
+import { Batch, encodeReads, encodeWrites } from './batch.ts';
+import { collectReads, collectWrites } from './collect.ts';
+import type { DispatchContext } from './dispatch-context.ts';
+import { OperationQueue } from './operation-queue.ts';
+import { ReplyHandler } from './reply-handler.ts';
+
+export function outcomeOf(operation: Operation): Outcome {
+  const isDoubtful =
+    operation instanceof WriteOperation && (operation.doubtful || operation.phase === Phase.sent);
+  return isDoubtful ? 'unknown' : 'not-applied';
+}
+
+function endFallback(operation: Operation): void {
+  operation.detour = undefined;
+}
+
+export interface DispatcherOptions {
+  readonly ports: ClientPorts;
+  readonly settings: Settings;
+  readonly links: Links;
+  readonly routes: Routes;
+  /** Requests a config refresh. */
+  readonly needConfig: () => void;
+}
+
+/**
+ * Queues operations and decides when to send them. At the end of each turn it sends one write batch and one
+ * read batch per group. The more small batches are in flight, the larger the next must be, so batches grow
+ * with load. Only large read batches are sent sooner, by `sendEarly`.
+ *
+ * An operation is always in exactly one place: a lane, an in-flight batch, the backoff queue, or parked until
+ * a config locates its shard. It leaves exactly once, through `settle`.
+ */
+export class Dispatcher implements DispatchContext {
+  readonly ports: ClientPorts;
+  readonly links: Links;
+  readonly routes: Routes;
+  readonly settings: Settings;
+  readonly needConfig: () => void;
+  readonly budget: RetryBudget = new RetryBudget();
+  /** Total number of operation retries. */
+  retries = 0;
+  readonly #groups = new Map<number, Group>();
+  readonly #replyHandler: ReplyHandler;
+  readonly #failpoints: Failpoints;
+  /** Lanes with queued operations. */
+  readonly #backlog = new Set<Lane>();
+  /** A lane that has just accumulated enough reads for an early batch. */
+  #earlyLane: Lane | undefined;
+  readonly #batches = new Set<Batch>();
+  readonly #waiting = new OperationQueue();
+  #waitTimer: TimerId | undefined;
+  #waitAtMs = Number.POSITIVE_INFINITY;
+  readonly #parked = new OperationQueue();
+  #count = 0;
+  #bytes = 0;
+  #isFlushDue = false;
+  #sweepTimer: TimerId | undefined;
+  #sweepAtMs = Number.POSITIVE_INFINITY;
+  #windowBlocks = false;
+  #closed: ClientFailure | undefined;
+  readonly #flush = (): void => this.#flushNow();
+
+  constructor(options: DispatcherOptions) {
+    this.ports = options.ports;
+    this.#failpoints = options.ports.rare ?? noFailpoints;
+    this.settings = options.settings;
+    this.links = options.links;
+    this.routes = options.routes;
+    this.needConfig = options.needConfig;
+    this.#replyHandler = new ReplyHandler(this);
+  }
+
+  /** Operations that are not settled yet. */
+  get openOperations(): number {
+    return this.#count;
+  }
+
+  get parkedOperations(): number {
+    return this.#parked.length;
+  }
+
+  /** Accepts an operation whose deadline is set. It may settle before this returns. */
+  submit(operation: WriteOperation | ReadOperation): void {
+    operation.measure();
+    this.#count++;
+    this.#bytes += operation.bytes;
+    if (this.#closed !== undefined) {
+      this.fail(operation, this.#closed.code, this.#closed.message);
+      return;
+    }
+    if (this.#count > this.settings.operationsMax || this.#bytes > this.settings.operationBytesMax) {
+      const held = `${this.#count} operations with ${this.#bytes} bytes`;
+      const advice = 'wait for some of them before you start more';
+      this.fail(operation, 'overloaded', `this client already holds ${held}: ${advice}`);
+      return;
+    }
+    if (operation.deadlineMs < this.#sweepAtMs) this.#armSweep(operation.deadlineMs);
+    this.route(operation);
+  }
+
+  /**
+   * Sends a read batch before the turn ends. Otherwise closed-loop callers run in lockstep, with the store
+   * and the client idle in turn. Writes do not benefit, because each extra batch costs a replication round.
+   */
+  sendEarly(): void {
+    const lane = this.#earlyLane;
+    this.#earlyLane = undefined;
+    if (lane === undefined || (lane.needsLeader && !lane.group.confirmed)) return;
+    // Reserve half of the window, so that the rest of the turn need not wait for a reply.
+    if (this.#hasCapacity(lane, 2 * lane.batchesInFlight + 1)) this.#pump(lane, this.ports.clock.monoMs());
+  }
+
+  /** Cancels an operation. A command that was already sent may still execute. */
+  giveUp(operation: Operation, code: FailureCode, message: string, cause?: unknown): void {
+    if (operation.phase === Phase.done || operation.phase === Phase.idle) return;
+    this.fail(operation, code, message, cause);
+  }
+
+  fail(operation: Operation, code: FailureCode, message: string, cause?: unknown): void {
+    operation.failure = failure(code, message, outcomeOf(operation), { shard: operation.shard }, cause);
+    this.settle(operation);
+  }
+
+  settle(operation: Operation): void {
+    operation.queue?.remove(operation);
+    operation.phase = Phase.done;
+    this.#count--;
+    this.#bytes -= operation.bytes;
+    if (operation instanceof WriteOperation && operation.session !== undefined) this.#release(operation);
+    operation.settled();
+  }
+
+  /** Clears the write's session and sequence number. Safe only if it definitely never executed. */
+  forgetSession(operation: WriteOperation): void {
+    this.#release(operation);
+    operation.session = undefined;
+    operation.seq = 0;
+    operation.sessionPauses = 0;
+  }
+
+  /** Queues the operation for its group, or parks it if the group is unknown. */
+  route(operation: Operation): void {
+    const { routes } = this;
+    if (routes.shardCount === 0) {
+      this.#park(operation, retryReasons.noConfig);
+      return;
+    }
+    if (operation.shard === BY_KEY) {
+      operation.shard = shardOf(operation.key, routes.shardCount, this.ports.hasher);
+    }
+    const gid = routes.gidFor(operation);
+    const group = gid === 0 ? undefined : this.#group(gid);
+    if (group === undefined) {
+      this.#park(operation, gid === 0 ? retryReasons.noOwner : retryReasons.noGroup);
+      return;
+    }
+    const isWrite = operation instanceof WriteOperation;
+    const lane = isWrite ? group.writeLane() : this.#readLane(group, operation as ReadOperation);
+    const isRetry = operation.phase !== Phase.idle;
+    operation.phase = Phase.queued;
+    if (operation.detour !== undefined) lane.hasFallbacks = true;
+    if (isRetry) {
+      this.retries++;
+      const reason = operation.trouble?.kind ?? 'route';
+      this.ports.observe?.({ event: 'retry', shard: operation.shard, gid, reason });
+    }
+    (isRetry ? lane.retries : lane.fresh).push(operation);
+    if (!isWrite && lane.length % tuning.earlyReads === 0) this.#earlyLane = lane;
+    this.#backlog.add(lane);
+    this.wake();
+  }
+
+  /** Retries the operation after `delayMs`, without blocking its lane. */
+  pause(operation: Operation, delayMs: number, retryReason: RetryReason): void {
+    operation.trouble = retryReason;
+    operation.phase = Phase.waiting;
+    operation.redirects = 0;
+    operation.retryAtMs = this.ports.clock.monoMs() + Math.max(1, delayMs);
+    this.#waiting.push(operation);
+    this.#armWait(operation.retryAtMs);
+  }
+
+  /** Suspends sending on the lane for `delayMs`. */
+  pauseLane(lane: Lane, delayMs: number, retryReason: RetryReason): void {
+    const now = this.ports.clock.monoMs();
+    lane.retryReason = retryReason;
+    lane.pausedUntilMs = Math.max(lane.pausedUntilMs, now + delayMs);
+    if (lane.timer !== undefined) this.ports.timers.clear(lane.timer);
+    lane.timer = undefined;
+    this.scheduleLane(lane, lane.pausedUntilMs - now);
+  }
+
+  /** Schedules a flush at the end of this turn. */
+  wake(): void {
+    if (this.#isFlushDue || this.#backlog.size === 0) return;
+    this.#isFlushDue = true;
+    this.ports.timers.soon(this.#flush);
+  }
+
+  /** Called after a newer config or a redirect changed the routes. */
+  onRoutes(): void {
+    const config = this.routes.config;
+    if (config === undefined) return;
+    const records = new Map(config.groups.map((record) => [record.gid, record]));
+    const unrouted: Operation[] = [];
+    for (const [gid, group] of this.#groups) {
+      const record = records.get(gid);
+      if (record !== undefined) {
+        group.update(record);
+        continue;
+      }
+      this.#groups.delete(gid);
+      for (const lane of group.lanes.values()) {
+        unrouted.push(...lane.retries.takeAll(), ...lane.fresh.takeAll());
+        this.#backlog.delete(lane);
+      }
+    }
+    unrouted.push(...this.#parked.takeAll());
+    for (const operation of unrouted) this.route(operation);
+    // End the backoff of operations whose shard now has a new route.
+    this.#waiting.each((operation) => {
+      const isFound = this.routes.epochFor(operation) !== operation.epoch;
+      if (operation.trouble === retryReasons.moved && isFound) operation.retryAtMs = 0;
+    });
+    this.#endWaits();
+    this.wake();
+  }
+
+  /** Fails all pending operations. */
+  close(message: string): void {
+    if (this.#closed !== undefined) return;
+    this.#closed = failure('closed', message);
+    this.#endEach(
+      () => true,
+      (operation) => this.fail(operation, 'closed', message),
+    );
+    for (const timer of [this.#sweepTimer, this.#waitTimer]) {
+      if (timer !== undefined) this.ports.timers.clear(timer);
+    }
+    for (const group of this.#groups.values()) {
+      for (const lane of group.lanes.values())
+        if (lane.timer !== undefined) this.ports.timers.clear(lane.timer);
+    }
+    this.#backlog.clear();
+  }
+
+  /** Returns a session for new writes, preferring that of the target store. */
+  sessionFor(link: Link, nowMs: number): Session | undefined {
+    const own = link.freshSession(nowMs);
+    if (own !== undefined) return own;
+    const others = this.links.all().filter((other) => other !== link);
+    for (const other of others) {
+      const borrowed = other.isOpen ? other.freshSession(nowMs) : other.session;
+      if (borrowed?.isFresh(nowMs) === true) return borrowed;
+    }
+    // A store with a skewed clock issues no sessions, so dial another.
+    others.find((other) => !other.isOpen && other.readiness(nowMs) === 'soon');
+    return undefined;
+  }
+
+  /** The session accepts no more writes until its floor advances. */
+  onWindowFull(link: Link, nowMs: number): void {
+    this.#windowBlocks = true;
+    link.onWindowFull(nowMs);
+  }
+
+  batchEnded(batch: Batch): void {
+    this.#batches.delete(batch);
+  }
+
+  #release(operation: WriteOperation): void {
+    const floorAdvanced = (operation.session as Session).release(operation.seq);
+    if (!floorAdvanced || !this.#windowBlocks) return;
+    this.#windowBlocks = false;
+    this.wake();
+  }
+
+  #group(gid: number): Group | undefined {
+    let group = this.#groups.get(gid);
+    if (group !== undefined) return group;
+    const record = this.routes.config?.groups.find((candidate) => candidate.gid === gid);
+    if (record === undefined) return undefined;
+    group = new Group(record, this.ports.random.below(Math.max(1, record.replicas.length)));
+    this.#groups.set(gid, group);
+    return group;
+  }
+
+  #readLane(group: Group, operation: ReadOperation): Lane {
+    return group.readLane(operation.level, operation.maxAgeMs);
+  }
+
+  #park(operation: Operation, retryReason: RetryReason): void {
+    operation.trouble = retryReason;
+    operation.phase = Phase.waiting;
+    this.#parked.push(operation);
+    this.needConfig();
+  }
+
+  #flushNow(): void {
+    this.#isFlushDue = false;
+    const now = this.ports.clock.monoMs();
+    for (const lane of [...this.#backlog]) {
+      let hasSent = false;
+      while (this.#pump(lane, now)) hasSent = true;
+      if (lane.length > 0 && lane.routesVersion !== this.routes.version) this.#reroute(lane);
+      // Move a lane that has sent to the back, so that a busy lane cannot starve others on its connection.
+      if (hasSent || lane.length === 0) this.#backlog.delete(lane);
+      if (lane.length > 0) this.#backlog.add(lane);
+    }
+  }
+
+  /** Whether the lane may send another batch with `batches` in flight. */
+  #hasCapacity(lane: Lane, batches: number): boolean {
+    return batches < this.settings.batchesInFlightMax && lane.congestion.hasCapacity(batches);
+  }
+
+  /** Sends the next batch of the lane; false if nothing more can be sent now. */
+  #pump(lane: Lane, now: number): boolean {
+    const { group } = lane;
+    if (lane.length === 0) return false;
+    if (now < lane.pausedUntilMs) {
+      if (lane.retryReason === retryReasons.leaderless) this.#fallBack(lane, now);
+      return false;
+    }
+    const inFlight = lane.batchesInFlight;
+    if (!this.#hasCapacity(lane, inFlight)) return false;
+    if (inFlight > 0) {
+      // Wait until the first reply confirms the leader.
+      if (lane.needsLeader && !group.confirmed) return false;
+      const small = inFlight - lane.largeReadsInFlight;
+      if (lane.length < 2 ** (small - 1) || this.#failpoints.take('window-of-one')) return false;
+    }
+    if (lane.needsLeader && this.#failpoints.take('leader-forgotten')) group.forgetLeader();
+    if (!lane.needsLeader && this.#failpoints.take('other-replica')) lane.replicaCursor++;
+    const choice = chooseTarget(lane, this.links, now);
+    if ('link' in choice) {
+      const capacity = choice.link.isCrowded ? 0 : this.settings.inFlightMax - choice.link.inFlight;
+      return capacity > 0 && this.#send(lane, choice.link, capacity, now);
+    }
+    group.search.miss(now);
+    let { waitMs } = choice;
+    if (choice.allDead) {
+      lane.retryReason = retryReasons.unreachable;
+      // The group's replicas or their addresses may have changed.
+      this.needConfig();
+      waitMs = Math.min(waitMs, this.#fallBack(lane, now));
+    }
+    if (lane.length > 0) this.scheduleLane(lane, waitMs);
+    return false;
+  }
+
+  /**
+   * Handles a leaderless group: returns fallback operations to their source, and sends some of the group's
+   * own operations to their move targets. Returns the delay until the next fallback, in ms.
+   */
+  #fallBack(lane: Lane, now: number): number {
+    if (lane.hasFallbacks) {
+      lane.hasFallbacks = false;
+      for (const queue of [lane.retries, lane.fresh]) queue.each(endFallback);
+      this.#reroute(lane);
+    }
+    const { marked, retryAfterMs: againMs } = chooseFallbacks(
+      lane.group,
+      this.routes,
+      this.ports.random,
+      now,
+    );
+    if (marked > 0) for (const other of lane.group.lanes.values()) this.#reroute(other);
+    return againMs;
+  }
+
+  /** Reroutes the operations that no longer belong to the lane. */
+  #reroute(lane: Lane): void {
+    lane.routesVersion = this.routes.version;
+    for (const queue of [lane.retries, lane.fresh]) {
+      for (const operation of queue.takeAll()) {
+        if (this.routes.gidFor(operation) === lane.group.gid) queue.push(operation);
+        else this.route(operation);
+      }
+    }
+  }
+
+  /** Sends one batch; false if none could be made now. */
+  #send(lane: Lane, link: Link, capacity: number, now: number): boolean {
+    const { settings } = this;
+    const isProbe = lane.needsLeader && !lane.group.confirmed;
+    const isOne = this.#failpoints.take('batch-of-one');
+    const maxOperations = Math.min(
+      isOne ? 1 : capacity,
+      settings.batchCommandsMax,
+      isProbe ? tuning.probeCommands : Number.MAX_SAFE_INTEGER,
+    );
+    const request = link.nextRequest();
+    if (lane.isWrite) {
+      const writes = collectWrites(this, lane, link, maxOperations, now);
+      if (writes === undefined) return false;
+      const { list, session, bytes } = writes;
+      const out = encodeWrites(list, session, lane.group.gid, request, this.routes, bytes, now);
+      const batch = new Batch(this.#replyHandler, lane, link, list);
+      this.#batches.add(batch);
+      link.request(out, FrameKind.write, request, batch);
+      return true;
+    }
+    const reads = collectReads(this, lane, maxOperations);
+    if (reads === undefined) return false;
+    const out = encodeReads(reads.list, lane, request, this.routes, reads.bytes, now);
+    const batch = new Batch(this.#replyHandler, lane, link, reads.list);
+    this.#batches.add(batch);
+    link.request(out, FrameKind.read, request, batch);
+    if (batch.isLargeRead) link.flush();
+    return true;
+  }
+
+  /** Schedules a flush after `delayMs`, unless the lane already has a timer. */
+  scheduleLane(lane: Lane, delayMs: number): void {
+    if (lane.timer !== undefined) return;
+    lane.timer = this.ports.timers.set(delayMs, () => {
+      lane.timer = undefined;
+      // A pause always replaces the timer, so it ends now regardless of rounding.
+      lane.pausedUntilMs = 0;
+      this.wake();
+    });
+  }
+
+  #armWait(atMs: number): void {
+    if (atMs >= this.#waitAtMs) return;
+    if (this.#waitTimer !== undefined) this.ports.timers.clear(this.#waitTimer);
+    this.#waitAtMs = atMs;
+    this.#waitTimer = this.ports.timers.set(atMs - this.ports.clock.monoMs(), () => this.#endWaits());
+  }
+
+  #endWaits(): void {
+    if (this.#waitTimer !== undefined) this.ports.timers.clear(this.#waitTimer);
+    this.#waitTimer = undefined;
+    this.#waitAtMs = Number.POSITIVE_INFINITY;
+    const now = this.ports.clock.monoMs();
+    let earliestMs = Number.POSITIVE_INFINITY;
+    for (const operation of this.#waiting.takeAll()) {
+      if (operation.retryAtMs <= now) {
+        this.route(operation);
+        continue;
+      }
+      this.#waiting.push(operation);
+      if (operation.retryAtMs < earliestMs) earliestMs = operation.retryAtMs;
+    }
+    if (earliestMs !== Number.POSITIVE_INFINITY) this.#armWait(earliestMs);
+  }
+
+  #armSweep(atMs: number): void {
+    if (this.#sweepTimer !== undefined) this.ports.timers.clear(this.#sweepTimer);
+    const now = this.ports.clock.monoMs();
+    this.#sweepAtMs = Math.max(atMs, now);
+    this.#sweepTimer = this.ports.timers.set(this.#sweepAtMs - now, () => this.#sweep());
+  }
+
+  /** One timer, set to the earliest deadline, serves all operations; most settle long before it fires. */
+  #sweep(): void {
+    this.#sweepTimer = undefined;
+    this.#sweepAtMs = Number.POSITIVE_INFINITY;
+    const now = this.ports.clock.monoMs();
+    let nextMs = Number.POSITIVE_INFINITY;
+    const isDue = ({ deadlineMs }: Operation): boolean => {
+      if (deadlineMs > now && deadlineMs < nextMs) nextMs = deadlineMs;
+      return deadlineMs <= now;
+    };
+    this.#endEach(isDue, (operation, lane) => this.#expire(operation, lane));
+    // An operation submitted from one of those callbacks may already have armed the timer.
+    if (nextMs < this.#sweepAtMs) this.#armSweep(Math.max(nextMs, now + tuning.sweepMin));
+  }
+
+  #expire(operation: Operation, lane: Lane | undefined): void {
+    const retryReason = lane?.retryReason ?? operation.trouble;
+    const where =
+      lane === undefined ? `shard ${operation.shard}` : `shard ${operation.shard}, group ${lane.group.gid}`;
+    const outcome = outcomeOf(operation);
+    const isUnavailable =
+      retryReason?.kind === 'unreachable' ||
+      retryReason?.kind === 'leaderless' ||
+      retryReason?.kind === 'route';
+    if (isUnavailable && outcome === 'not-applied') {
+      const advice = 'see `flotilla status`, or increase the timeout';
+      const stores = retryReason.kind === 'unreachable' ? ` (${this.links.describe()})` : '';
+      this.fail(
+        operation,
+        'unavailable',
+        `timed out waiting for ${where}: ${retryReason.text}${stores}; ${advice}`,
+      );
+      return;
+    }
+    const why = retryReason?.text ?? 'the store did not respond in time';
+    const outcomeText =
+      outcome === 'unknown'
+        ? 'it may or may not have been applied: read before you retry'
+        : 'nothing was applied';
+    this.fail(operation, 'deadline', `the deadline passed for ${where}: ${why}; ${outcomeText}`);
+  }
+
+  /** Ends the selected operations. Selects them all first, because a callback may end other operations. */
+  #endEach(
+    isChosen: (operation: Operation) => boolean,
+    end: (operation: Operation, lane: Lane | undefined) => void,
+  ): void {
+    const chosen: { readonly operation: Operation; readonly lane: Lane | undefined }[] = [];
+    const visit = (operation: Operation, lane: Lane | undefined): void => {
+      if (operation.phase !== Phase.done && isChosen(operation)) chosen.push({ operation, lane });
+    };
+    for (const { list, lane } of this.#batches) for (const operation of list) visit(operation, lane);
+    for (const group of this.#groups.values()) {
+      for (const lane of group.lanes.values()) {
+        for (const queue of [lane.retries, lane.fresh]) queue.each((operation) => visit(operation, lane));
+      }
+    }
+    for (const queue of [this.#waiting, this.#parked]) queue.each((operation) => visit(operation, undefined));
+    for (const { operation, lane } of chosen) if (operation.phase !== Phase.done) end(operation, lane);
+  }
+}

@@ -1,0 +1,340 @@
+import { type BatchReply, BatchStatus, type Result, Status } from '@flotilla/wire';
+import { type RetryReason, retryReasons } from '../failure.ts';
+import { type Operation, Phase, WriteOperation } from '../operations/operation.ts';
+import { tuning } from '../options.ts';
+import { fullJitterMs, seekDelayMs, throttleDelayMs } from '../retry/backoff.ts';
+import { isReachable } from '../routing/targets.ts';
+import type { Batch, BatchOwner } from './batch.ts';
+import { failExpired } from './collect.ts';
+import type { DispatchContext } from './dispatch-context.ts';
+
+/** Retries of a write whose session is ahead of log time before later writes switch sessions. */
+const SESSION_PAUSES_MAX = 3;
+
+/**
+ * Handles the reply to a batch: settles, reroutes or delays each operation.
+ *
+ * A rejection applies to one attempt only. After a lost attempt, the outcome of a write remains unknown until
+ * the shard responds from its session row, even if later attempts are rejected.
+ */
+export class ReplyHandler implements BatchOwner {
+  readonly #dispatcher: DispatchContext;
+
+  constructor(dispatcher: DispatchContext) {
+    this.#dispatcher = dispatcher;
+  }
+
+  onResult(batch: Batch, operation: Operation, result: Result): void {
+    if (operation.phase === Phase.done) return;
+    const dispatcher = this.#dispatcher;
+    this.#endFallback(operation, result);
+    switch (result.status) {
+      case Status.wrongGroup:
+      case Status.moved:
+        // This attempt was definitely rejected, so it must no longer count as in flight.
+        operation.phase = Phase.waiting;
+        this.#redirect(batch, operation, result.gid, result.epoch);
+        return;
+      case Status.notReady:
+        this.#notReady(batch, operation, result.retryAfterMs);
+        return;
+      case Status.throttled:
+        dispatcher.pause(
+          operation,
+          throttleDelayMs(dispatcher.ports.random, result.retryAfterMs, operation.pauses++),
+          retryReasons.throttled,
+        );
+        return;
+      case Status.tooManySessions:
+        dispatcher.pause(
+          operation,
+          Math.max(result.retryAfterMs, this.#jitter(operation)),
+          retryReasons.sessions,
+        );
+        return;
+      case Status.sessionExpired:
+        this.#sessionExpired(operation as WriteOperation);
+        return;
+      case Status.badSession:
+        this.#sessionAheadOfLogTime(operation as WriteOperation);
+        dispatcher.pause(operation, tuning.staleRoute + this.#jitter(operation), retryReasons.badSession);
+        return;
+      case Status.belowFloor:
+        (operation as WriteOperation).doubtful = true;
+        dispatcher.fail(
+          operation,
+          'protocol',
+          `shard ${operation.shard} discarded the result of a pending write: this is a bug, please report it`,
+        );
+        return;
+      case Status.refused:
+        operation.phase = Phase.waiting;
+        dispatcher.fail(operation, 'refused', `shard ${operation.shard} refused the command: ${result.why}`);
+        return;
+      default:
+        operation.result = result;
+        dispatcher.settle(operation);
+    }
+  }
+
+  onResults(batch: Batch): void {
+    const { lane, link } = batch;
+    this.#dispatcher.batchEnded(batch);
+    this.#dispatcher.budget.succeed();
+    lane.congestion.onSuccess();
+    lane.overloads = 0;
+    lane.misses = 0;
+    lane.search.end();
+    lane.retryReason = undefined;
+    if (lane.needsLeader) lane.group.confirmLeader(link.storeId);
+    else if (batch.isBehind) lane.replicaCursor++;
+  }
+
+  onRefusal(batch: Batch, reply: Exclude<BatchReply, { status: typeof BatchStatus.results }>): void {
+    const dispatcher = this.#dispatcher;
+    dispatcher.batchEnded(batch);
+    switch (reply.status) {
+      case BatchStatus.notLeader:
+        batch.lane.congestion.reset();
+        this.#notServing(batch, reply.leader, reply.address);
+        this.#retry(batch.list, retryReasons.leaderless, true);
+        return;
+      case BatchStatus.noGroup:
+        dispatcher.needConfig();
+        this.#notServing(batch, '', '');
+        this.#retry(batch.list, retryReasons.leaderless);
+        return;
+      case BatchStatus.unknown:
+        this.#markInDoubt(batch.list);
+        this.#notServing(batch, '', '');
+        this.#retry(batch.list, retryReasons.unknown);
+        return;
+      case BatchStatus.overloaded:
+        batch.lane.congestion.onCongestion(batch.lane.batchesInFlight);
+        this.#overloaded(batch, reply.retryAfterMs, reply.why);
+        return;
+      case BatchStatus.expired:
+        batch.lane.congestion.onCongestion(batch.lane.batchesInFlight);
+        dispatcher.pauseLane(batch.lane, this.#jitterOf(0), overload('requests expire in its queue'));
+        this.#retry(batch.list, overload('requests expire in its queue'));
+        return;
+      case BatchStatus.notNow:
+        this.#notNow(batch, reply.retryAfterMs, reply.why);
+        return;
+      case BatchStatus.malformed:
+        for (const operation of batch.list) {
+          if (operation.phase === Phase.done) continue;
+          operation.phase = Phase.waiting;
+          const advice = 'client and store may be of different versions';
+          dispatcher.fail(
+            operation,
+            'protocol',
+            `a store could not decode the request: ${reply.why}; ${advice}`,
+          );
+        }
+    }
+  }
+
+  onLost(batch: Batch, operations: readonly Operation[]): void {
+    const { lane, link } = batch;
+    this.#dispatcher.batchEnded(batch);
+    if (lane.needsLeader && (lane.group.leader === link.storeId || lane.group.leader === undefined)) {
+      lane.group.forgetLeader();
+      lane.group.replicaCursor++;
+      lane.group.search.miss(this.#now());
+    } else {
+      lane.replicaCursor++;
+    }
+    this.#markInDoubt(operations);
+    this.#retry(operations, retryReasons.lost);
+  }
+
+  #now(): number {
+    return this.#dispatcher.ports.clock.monoMs();
+  }
+
+  #jitterOf(failures: number): number {
+    return fullJitterMs(this.#dispatcher.ports.random, failures);
+  }
+
+  #jitter(operation: Operation): number {
+    return this.#jitterOf(operation.pauses++);
+  }
+
+  #retry(operations: readonly Operation[], retryReason: RetryReason, keepFallback = false): void {
+    for (const operation of operations) {
+      if (operation.phase === Phase.done) continue;
+      operation.trouble = retryReason;
+      if (!keepFallback) operation.detour = undefined;
+      this.#dispatcher.route(operation);
+    }
+  }
+
+  #markInDoubt(operations: readonly Operation[]): void {
+    for (const operation of operations) if (operation instanceof WriteOperation) operation.doubtful = true;
+  }
+
+  /** Any result ends the fallback. If the target served the shard, the route is updated to it. */
+  #endFallback(operation: Operation, result: Result): void {
+    const { detour, shard } = operation;
+    if (detour === undefined) return;
+    operation.detour = undefined;
+    if (isServed(result)) this.#dispatcher.routes.patch(shard, detour.gid, detour.epoch);
+  }
+
+  /**
+   * The shard is moving to this group, so the operation retries here (a fallback operation returns to the
+   * source). Writes to the shard are blocked meanwhile, so the first delays are short.
+   */
+  #notReady(batch: Batch, operation: Operation, retryAfterMs: number): void {
+    const dispatcher = this.#dispatcher;
+    if (retryAfterMs === 0) {
+      // The read did not fit in the reply, or the write exceeded the entry's work limit. The operations ahead
+      // of it have finished, so it retries immediately and keeps its position.
+      operation.trouble = retryReasons.crowded;
+      dispatcher.route(operation);
+      return;
+    }
+    let delayMs = retryAfterMs;
+    const now = this.#now();
+    batch.isBehind = true;
+    if (operation.arrivingSinceMs < 0) operation.arrivingSinceMs = now;
+    const elapsedMs = now - operation.arrivingSinceMs;
+    if (elapsedMs >= tuning.arrival)
+      delayMs = Math.max(delayMs, seekDelayMs(dispatcher.ports.random, elapsedMs));
+    dispatcher.pause(operation, delayMs, retryReasons.notReady);
+  }
+
+  #redirect(batch: Batch, operation: Operation, gid: number, epoch: number): void {
+    const dispatcher = this.#dispatcher;
+    const { routes } = dispatcher;
+    operation.arrivingSinceMs = -1;
+    routes.patch(operation.shard, gid, epoch);
+    const owner = routes.owner[operation.shard] as number;
+    const learned = owner !== batch.lane.group.gid || routes.epoch[operation.shard] !== operation.epoch;
+    operation.trouble = retryReasons.moved;
+    if (learned && operation.redirects < tuning.redirectsMax) {
+      operation.redirects++;
+      dispatcher.route(operation);
+      return;
+    }
+    batch.isBehind = true;
+    dispatcher.needConfig();
+    dispatcher.pause(operation, tuning.staleRoute + this.#jitter(operation), retryReasons.moved);
+  }
+
+  /**
+   * The session was issued by a clock ahead of the shard's log time, possibly by hours, so after a few
+   * attempts later writes switch sessions. This write must keep its sequence number, because the rejection is
+   * temporary. Otherwise:
+   *
+   * 1. Sequence number 7 is rejected, resent as number 1 of a new session, and executed.
+   * 2. Log time reaches the old session, and a delayed copy of number 7 executes as well.
+   */
+  #sessionAheadOfLogTime(operation: WriteOperation): void {
+    // Any write may abandon the session, after which no later write raises the floor above this one.
+    operation.doubtful = true;
+    if (operation.session !== undefined && operation.sessionPauses++ >= SESSION_PAUSES_MAX)
+      operation.session.isRefused = true;
+  }
+
+  #sessionExpired(operation: WriteOperation): void {
+    const session = operation.session;
+    if (session !== undefined) session.expired = true;
+    if (operation.doubtful) {
+      failExpired(this.#dispatcher, operation);
+      return;
+    }
+    this.#dispatcher.forgetSession(operation);
+    operation.trouble = retryReasons.noSession;
+    this.#dispatcher.route(operation);
+  }
+
+  /**
+   * The store does not lead the group. Follows a leader hint immediately, or tries the next replica. After a
+   * full round of misses the lane backs off to allow for an election. Hints count as misses, so two stores
+   * that point to each other cannot cause a busy loop.
+   */
+  #notServing(batch: Batch, leader: string, address: string): void {
+    const { lane, link } = batch;
+    const { links, ports } = this.#dispatcher;
+    const now = this.#now();
+    if (!lane.needsLeader) {
+      lane.replicaCursor++;
+      lane.misses++;
+      const searchMs = lane.search.miss(now);
+      if (lane.misses < lane.group.replicas.length) return;
+      lane.misses = 0;
+      this.#dispatcher.pauseLane(lane, seekDelayMs(ports.random, searchMs), retryReasons.leaderless);
+      return;
+    }
+    const group = lane.group;
+    lane.retryReason = retryReasons.leaderless;
+    // Stale reply: another reply has already named a different leader.
+    if (group.leader !== undefined && group.leader !== link.storeId) return;
+    group.forgetLeader();
+    const searchMs = group.search.miss(now);
+    group.misses++;
+    if (leader !== '' && leader !== link.storeId) {
+      links.learn(leader, address);
+      if (isReachable(links, leader, now)) group.leader = leader;
+    }
+    if (group.leader === undefined) group.replicaCursor++;
+    if (group.misses < Math.max(2, group.replicas.length)) return;
+    group.misses = 0;
+    const delay = seekDelayMs(ports.random, searchMs);
+    for (const other of group.lanes.values()) {
+      if (other.needsLeader) this.#dispatcher.pauseLane(other, delay, retryReasons.leaderless);
+    }
+  }
+
+  #overloaded(batch: Batch, retryAfterMs: number, why: string): void {
+    const dispatcher = this.#dispatcher;
+    const retryReason = overload(why);
+    if (!dispatcher.budget.take(this.#now())) {
+      for (const operation of batch.list) {
+        if (operation.phase === Phase.done) continue;
+        operation.phase = Phase.waiting;
+        const where = `group ${batch.lane.group.gid} on store ${batch.link.storeId}`;
+        const advice = 'reduce the load or retry later';
+        dispatcher.fail(
+          operation,
+          'overloaded',
+          `${where} is overloaded: ${why}; the retry budget is exhausted: ${advice}`,
+        );
+      }
+      return;
+    }
+    batch.lane.overloads++;
+    const delay = Math.max(retryAfterMs, this.#jitterOf(batch.lane.overloads - 1));
+    dispatcher.pauseLane(batch.lane, delay, retryReason);
+    this.#retry(batch.list, retryReason);
+  }
+
+  #notNow(batch: Batch, retryAfterMs: number, why: string): void {
+    const { lane } = batch;
+    const retryReason = overload(why);
+    lane.misses++;
+    lane.replicaCursor++;
+    if (lane.needsLeader || lane.misses >= lane.group.replicas.length) {
+      const delay = Math.max(retryAfterMs, this.#jitterOf(Math.min(6, lane.misses)));
+      this.#dispatcher.pauseLane(lane, delay, retryReason);
+      if (!lane.needsLeader) lane.misses = 0;
+    }
+    this.#retry(batch.list, retryReason);
+  }
+}
+
+/** Whether the status proves that the group serves the shard. */
+function isServed({ status }: Result): boolean {
+  return (
+    status !== Status.wrongGroup &&
+    status !== Status.moved &&
+    status !== Status.notReady &&
+    status !== Status.refused
+  );
+}
+
+function overload(text: string): RetryReason {
+  return { kind: 'overload', text };
+}

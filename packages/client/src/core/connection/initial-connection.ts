@@ -1,0 +1,126 @@
+import type { TimerId } from '@flotilla/ports';
+import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
+import { type ClientPorts, tuning } from '../options.ts';
+import type { Link } from './link.ts';
+import type { Links } from './links.ts';
+
+const ADVICE = 'check that the cluster is running and that the endpoints are correct';
+const CREDENTIALS_ADVICE = 'give this client a token or a certificate that the cluster accepts';
+
+/** Refusals that a retry cannot fix. */
+const permanentRefusals: Readonly<Record<string, { readonly code: FailureCode; readonly advice: string }>> = {
+  'wrong-cluster': { code: 'cluster-mismatch', advice: ADVICE },
+  'wrong-protocol': { code: 'protocol', advice: ADVICE },
+  unauthenticated: { code: 'refused', advice: CREDENTIALS_ADVICE },
+  forbidden: { code: 'refused', advice: CREDENTIALS_ADVICE },
+};
+
+/**
+ * Establishes the first connection. Dials the endpoints in random order, moving on as soon as one fails or is
+ * slow. Succeeds on the first welcome. Fails, with each endpoint's reason, when all have failed or on
+ * timeout.
+ *
+ * A single endpoint may be a load balancer that can pick a dead store, so it is dialled several times. There
+ * is no backoff: it would not improve the odds, and would delay the error when the cluster is down.
+ */
+export class InitialConnection {
+  readonly #ports: ClientPorts;
+  readonly #links: Links;
+  readonly #untried: Link[];
+  #repeatsLeft: number;
+  readonly #tried: { readonly link: Link; readonly address: string }[] = [];
+  readonly #done: (failure: ClientFailure | undefined) => void;
+  readonly #timeoutMs: number;
+  #isDone = false;
+  #next: TimerId | undefined;
+  readonly #timeout: TimerId;
+
+  constructor(
+    ports: ClientPorts,
+    links: Links,
+    timeoutMs: number,
+    done: (failure: ClientFailure | undefined) => void,
+  ) {
+    this.#ports = ports;
+    this.#done = done;
+    this.#timeoutMs = timeoutMs;
+    this.#links = links;
+    this.#untried = links.all();
+    this.#repeatsLeft = this.#untried.length === 1 ? tuning.singleEndpointDials - 1 : 0;
+    for (let at = this.#untried.length - 1; at > 0; at--) {
+      const other = ports.random.below(at + 1);
+      const link = this.#untried[at] as Link;
+      this.#untried[at] = this.#untried[other] as Link;
+      this.#untried[other] = link;
+    }
+    this.#timeout = ports.timers.set(timeoutMs, () => this.#finish(this.#failure()));
+  }
+
+  begin(): void {
+    this.#dialNext();
+  }
+
+  onUp(): void {
+    this.#finish(undefined);
+  }
+
+  onDown(): void {
+    if (this.#isDone) return;
+    const isWaiting = this.#tried.some(({ link }) => link.isDialling);
+    if (this.#permanentRefusal() !== undefined) this.#repeatsLeft = 0;
+    if (this.#untried.length > 0 || this.#repeatsLeft > 0) this.#dialNext();
+    else if (!isWaiting) this.#finish(this.#failure());
+  }
+
+  stop(): void {
+    this.#isDone = true;
+    this.#ports.timers.clear(this.#timeout);
+    if (this.#next !== undefined) this.#ports.timers.clear(this.#next);
+  }
+
+  #dialNext(): void {
+    if (this.#next !== undefined) this.#ports.timers.clear(this.#next);
+    this.#next = undefined;
+    const link = this.#untried.shift() ?? this.#repeat();
+    if (link === undefined || this.#isDone) return;
+    this.#tried.push({ link, address: link.addresses[0] as string });
+    link.readiness(this.#ports.clock.monoMs());
+    if (this.#untried.length > 0)
+      this.#next = this.#ports.timers.set(tuning.slowDial, () => this.#dialNext());
+    else if (this.#repeatsLeft > 0)
+      this.#next = this.#ports.timers.set(tuning.singleEndpointRedial, () => this.#dialNext());
+  }
+
+  /** Uses a separate link, so that a slow attempt continues in parallel. */
+  #repeat(): Link | undefined {
+    const [first] = this.#tried;
+    if (first === undefined || this.#repeatsLeft === 0) return undefined;
+    this.#repeatsLeft--;
+    return this.#links.double(first.address);
+  }
+
+  #permanentRefusal(): string | undefined {
+    const refusals = this.#tried.map(({ link }) => link.lastEnd?.refusal ?? '');
+    return refusals.find((refusal) => Object.hasOwn(permanentRefusals, refusal));
+  }
+
+  #failure(): ClientFailure {
+    const all = this.#tried.map(({ link, address }) => {
+      return `${address}: ${link.lastEnd?.reason ?? `no response within ${this.#timeoutMs} ms`}`;
+    });
+    const reasons = [...new Set(all)];
+    const decisive = this.#permanentRefusal() ?? '';
+    const { code, advice } = permanentRefusals[decisive] ?? { code: 'unavailable', advice: ADVICE };
+    return failure(code, `no store could be used (${reasons.join('; ')}): ${advice}`, 'not-applied', {
+      reasons,
+      ...(decisive === '' ? {} : { reason: decisive }),
+    });
+  }
+
+  #finish(result: ClientFailure | undefined): void {
+    if (this.#isDone) return;
+    this.stop();
+    this.#links.dropDoubles();
+    this.#done(result);
+  }
+}

@@ -1,0 +1,283 @@
+import { DecodeError, must, Reader, type StoreId, type Writer } from '@flotilla/base';
+import type { Failpoint } from '@flotilla/ports';
+import {
+  type BatchReply,
+  type ClientWelcome,
+  FrameKind,
+  readAdmin,
+  readBatchReply,
+  SESSION_BYTES,
+  sealFrame,
+  sessionLimits,
+} from '@flotilla/wire';
+import { type ClientPorts, tuning } from '../options.ts';
+import { fullJitterMs } from '../retry/backoff.ts';
+import { Session } from '../retry/session.ts';
+import { Channel, type ChannelEnd, type ChannelEvents } from './channel.ts';
+
+/**
+ * A link is the client's state for one store: at most one connection (opened on demand, reopened with
+ * jittered backoff), its in-flight requests, and the session that the store issued.
+ */
+
+/** An in-flight request. */
+export interface Pending {
+  readonly operations: number;
+  onReply(reply: BatchReply): void;
+  onAdminReply(payload: Uint8Array): void;
+  /** The connection ended before the reply arrived. */
+  onLost(reason: string): void;
+}
+
+export interface LinkOwner {
+  readonly ports: ClientPorts;
+  /** Empty until learned from a store. */
+  readonly clusterId: string;
+  /** Returns a reason to reject the store, or undefined to accept it. */
+  onWelcome(link: Link, welcome: ClientWelcome): { refusal: string; reason: string } | undefined;
+  onUp(link: Link): void;
+  onDown(link: Link): void;
+  onConfig(bytes: Uint8Array): void;
+  onConfigDelta(bytes: Uint8Array): void;
+  /** Replies were handled, which may have freed capacity. */
+  onReplies(): void;
+}
+
+const makeReader = (bytes: Uint8Array): Reader => new Reader(bytes);
+
+export class Link implements ChannelEvents {
+  storeId: StoreId | undefined;
+  /** Addresses to try, in turn. */
+  addresses: string[];
+  session: Session | undefined;
+  /** Commands and reads in flight. */
+  inFlight = 0;
+  /** Why the last attempt or connection ended. */
+  lastEnd: ChannelEnd | undefined;
+  lastAddress = '';
+  readonly pending: Map<number, Pending> = new Map();
+  readonly #owner: LinkOwner;
+  #channel: Channel | undefined;
+  #addressCursor = 0;
+  #request = 0;
+  #failures = 0;
+  #retryAtMs = 0;
+  #dialledMs = 0;
+  #lastPingMs = 0;
+  #renewal: Channel | undefined;
+  #renewAtMs = 0;
+  #closed = false;
+
+  constructor(owner: LinkOwner, address: string, storeId?: StoreId) {
+    this.#owner = owner;
+    this.addresses = [address];
+    this.storeId = storeId;
+  }
+
+  get isOpen(): boolean {
+    return this.#channel?.isOpen === true;
+  }
+
+  /** When a new attempt is allowed. */
+  get retryAtMs(): number {
+    return this.#retryAtMs;
+  }
+
+  get isDialling(): boolean {
+    return this.#channel !== undefined && !this.isOpen;
+  }
+
+  /** The socket's send buffer is full. The dispatcher checks again after each reply. */
+  get isCrowded(): boolean {
+    return this.#channel !== undefined && this.#channel.bufferedBytes >= tuning.bufferedBytesMax;
+  }
+
+  /** Starts dialling if backoff allows. `soon`: worth waiting for; `dead`: try another store. */
+  readiness(nowMs: number): 'open' | 'soon' | 'dead' {
+    if (this.isOpen) return 'open';
+    if (this.#channel !== undefined) return nowMs - this.#dialledMs < tuning.slowDial ? 'soon' : 'dead';
+    if (this.#closed || nowMs < this.#retryAtMs) return 'dead';
+    this.#dial(nowMs);
+    return this.isDialling ? 'soon' : 'dead';
+  }
+
+  /** The address to try first from now on, for example after the config changed. */
+  prefer(address: string): void {
+    if (this.addresses[0] === address) return;
+    this.addresses = [address, ...this.addresses.filter((other) => other !== address)].slice(0, 4);
+    this.#addressCursor = 0;
+    this.#retryAtMs = 0;
+  }
+
+  nextRequest(): number {
+    this.#request = (this.#request + 1) >>> 0;
+    return this.#request;
+  }
+
+  /** Seals and sends the frame; the reply goes to `pending`. */
+  request(out: Writer, kind: number, number: number, pending: Pending): void {
+    const channel = must(this.#channel, 'a request needs an open connection');
+    if (this.pending.size === 0) channel.heardMs = this.#owner.ports.clock.monoMs();
+    this.pending.set(number, pending);
+    this.inFlight += pending.operations;
+    channel.send(sealFrame(out, kind, this.#owner.ports.hasher, true));
+  }
+
+  /** Sends buffered requests without waiting for the end of the turn. */
+  flush(): void {
+    this.#channel?.flush();
+  }
+
+  /** Pings a silent connection, and closes it after the keepalive timeout. */
+  pulse(nowMs: number): void {
+    const channel = this.#channel;
+    if (channel === undefined || !channel.isOpen) return;
+    const silent = nowMs - channel.heardMs;
+    const isBusy = this.pending.size > 0;
+    const isDead = silent >= (isBusy ? tuning.deadBusy : tuning.deadIdle);
+    if (isDead || this.#failpoint('link-given-up')) {
+      channel.fail('lost', `the store was silent for ${Math.round(silent)} ms`);
+      return;
+    }
+    const pingAfterMs = isBusy ? tuning.pingBusy : tuning.pingIdle;
+    if (silent < pingAfterMs || nowMs - this.#lastPingMs < pingAfterMs) return;
+    this.#lastPingMs = nowMs;
+    channel.sendBare(FrameKind.ping);
+  }
+
+  /** Returns this store's session if it accepts new writes. Renews an ageing session in the background. */
+  freshSession(nowMs: number): Session | undefined {
+    const session = this.session;
+    const isFresh = session?.isFresh(nowMs) === true;
+    const isOld = !isFresh || nowMs - (session as Session).bornMs >= tuning.renewAt * sessionLimits.use;
+    if (isOld || this.#failpoint('session-renewed-early')) this.renew(nowMs);
+    return isFresh ? session : undefined;
+  }
+
+  /** If a stuck write pins the floor, fetches a new session so that later writes can proceed. */
+  onWindowFull(nowMs: number): void {
+    const session = this.session;
+    if (session?.isFull !== true) return;
+    session.fullSinceMs ??= nowMs;
+    if (nowMs - session.fullSinceMs >= tuning.stuckWindow) this.renew(nowMs);
+  }
+
+  /** Fetches a new session over a short-lived connection, because only handshakes issue sessions. */
+  renew(nowMs: number): void {
+    if (this.#closed || this.#renewal !== undefined || !this.isOpen || nowMs < this.#renewAtMs) return;
+    this.#renewAtMs = nowMs + 1_000;
+    const { ports, clusterId } = this.#owner;
+    const address = (this.#channel as Channel).address;
+    this.#renewal = new Channel(ports, address, clusterId, {
+      onWelcome: (welcome, channel) => {
+        this.#renewal = undefined;
+        channel.close('only a session was needed');
+        if (welcome.storeId !== this.storeId) return;
+        this.#takeSession(welcome, channel.helloMs);
+        this.#owner.onReplies();
+      },
+      onFrame: () => {},
+      onEnd: () => {
+        this.#renewal = undefined;
+      },
+    });
+  }
+
+  close(reason: string): void {
+    this.#closed = true;
+    this.#renewal?.close(reason);
+    this.#renewal = undefined;
+    this.#channel?.close(reason);
+    this.#channel = undefined;
+    this.#failPending(reason);
+  }
+
+  onWelcome(welcome: ClientWelcome, channel: Channel): void {
+    if (this.storeId !== undefined && this.storeId !== welcome.storeId) {
+      const reason = `the address belongs to store ${welcome.storeId}, not ${this.storeId}`;
+      channel.fail('refused', reason, 'wrong-store');
+      return;
+    }
+    const rejection = this.#owner.onWelcome(this, welcome);
+    if (rejection !== undefined) {
+      channel.fail('refused', rejection.reason, rejection.refusal);
+      return;
+    }
+    this.storeId = welcome.storeId;
+    this.#failures = 0;
+    this.lastEnd = undefined;
+    // Keep a recent session across reconnects: each session costs a row in every shard that it writes to.
+    const age = this.session === undefined ? Number.POSITIVE_INFINITY : channel.helloMs - this.session.bornMs;
+    if (age > sessionLimits.use / 2 || this.session?.expired === true || this.session?.isRefused === true)
+      this.#takeSession(welcome, channel.helloMs);
+    this.#owner.ports.observe?.({ event: 'connected', address: channel.address, storeId: welcome.storeId });
+    this.#owner.onUp(this);
+  }
+
+  onFrame(kind: number, body: Uint8Array): void {
+    if (kind === FrameKind.reply) {
+      const from = new Reader(body);
+      while (from.remaining > 0) {
+        const reply = readBatchReply(from, makeReader);
+        const pending = this.#takePending(reply.request);
+        if (this.#failpoint('reply-lost')) pending?.onLost('the reply was lost');
+        else pending?.onReply(reply);
+      }
+      this.#owner.onReplies();
+    } else if (kind === FrameKind.adminReply) {
+      const { request, cold: payload } = readAdmin(body);
+      this.#takePending(request)?.onAdminReply(payload);
+      this.#owner.onReplies();
+    } else if (kind === FrameKind.config) {
+      this.#owner.onConfig(body);
+    } else if (kind === FrameKind.configDelta) {
+      this.#owner.onConfigDelta(body);
+    } else if (kind !== FrameKind.pong) {
+      throw new DecodeError(`frame kind ${kind} is not valid for clients`, { kind });
+    }
+  }
+
+  onEnd(end: ChannelEnd, channel: Channel): void {
+    if (channel !== this.#channel) return;
+    const now = this.#owner.ports.clock.monoMs();
+    this.#channel = undefined;
+    this.lastEnd = end;
+    this.lastAddress = channel.address;
+    this.#addressCursor++;
+    const pauseMs = fullJitterMs(this.#owner.ports.random, this.#failures++);
+    this.#retryAtMs = this.#failpoint('dial-without-pause') ? now : now + pauseMs;
+    this.#owner.ports.observe?.({ event: 'disconnected', address: channel.address, reason: end.reason });
+    this.#failPending(end.reason);
+    this.#owner.onDown(this);
+  }
+
+  #failpoint(point: Failpoint): boolean {
+    return this.#owner.ports.rare?.take(point) === true;
+  }
+
+  #dial(nowMs: number): void {
+    const address = this.addresses[this.#addressCursor % this.addresses.length] as string;
+    this.#dialledMs = nowMs;
+    this.#channel = new Channel(this.#owner.ports, address, this.#owner.clusterId, this);
+  }
+
+  #takeSession(welcome: ClientWelcome, helloMs: number): void {
+    // A store with a skewed clock issues no session.
+    if (welcome.session.length === SESSION_BYTES) this.session = new Session(welcome.session, helloMs);
+  }
+
+  #takePending(request: number): Pending | undefined {
+    const pending = this.pending.get(request);
+    if (pending === undefined) return undefined;
+    this.pending.delete(request);
+    this.inFlight -= pending.operations;
+    return pending;
+  }
+
+  #failPending(reason: string): void {
+    const lost = [...this.pending.values()];
+    this.pending.clear();
+    this.inFlight = 0;
+    for (const pending of lost) pending.onLost(reason);
+  }
+}

@@ -1,0 +1,129 @@
+import { EMPTY_BYTES } from '@flotilla/base';
+import { Flag, limits, Op, Status } from '@flotilla/wire';
+import type { ClientCore } from '../client-core.ts';
+import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
+import { unexpectedStatus } from './get-many.ts';
+import { WriteOperation } from './operation.ts';
+import { isEmptyRange, type KeyRange, shardsOfRange } from './range.ts';
+
+/** Shards processed concurrently: the most that one store admits. */
+const SHARD_CONCURRENCY = Math.floor(limits.rangeDeleteKeysInFlight / (limits.rangeDeleteKeys + 1));
+
+class Step extends WriteOperation {
+  readonly #owner: DeleteRange;
+  constructor(owner: DeleteRange) {
+    super();
+    this.#owner = owner;
+  }
+  settled(): void {
+    this.#owner.stepSettled(this);
+  }
+}
+
+/**
+ * Deletes a range in every shard. Each command deletes a bounded number of keys, resumes where the previous
+ * one stopped and is applied once. The operation is not atomic: a failure does not undo earlier deletions.
+ */
+export class DeleteRange {
+  /** Records confirmed deleted so far. */
+  deleted = 0;
+  failure: ClientFailure | undefined;
+  readonly #core: ClientCore;
+  readonly #range: KeyRange;
+  readonly #timeoutMs: number | undefined;
+  readonly #done: (all: DeleteRange) => void;
+  #shards: number[] = [];
+  #next = 0;
+  readonly #open = new Set<Step>();
+  #isDone = false;
+  /** An abandoned command may still execute. */
+  #hasUnknownOutcome = false;
+
+  constructor(
+    core: ClientCore,
+    range: KeyRange,
+    timeoutMs: number | undefined,
+    done: (all: DeleteRange) => void,
+  ) {
+    this.#core = core;
+    this.#range = range;
+    this.#timeoutMs = timeoutMs;
+    this.#done = done;
+  }
+
+  start(): void {
+    if (isEmptyRange(this.#range)) {
+      this.#finish();
+      return;
+    }
+    this.#core.whenRouted(this.#core.deadlineMs(this.#timeoutMs), (reason) => {
+      if (this.#isDone) return;
+      if (reason !== undefined) {
+        this.#fail(reason);
+        return;
+      }
+      this.#shards = shardsOfRange(this.#range, this.#core.routes.shardCount, this.#core.ports.hasher);
+      while (this.#next < Math.min(SHARD_CONCURRENCY, this.#shards.length) && !this.#isDone)
+        this.#nextShard();
+    });
+  }
+
+  giveUp(code: FailureCode, message: string, cause?: unknown): void {
+    if (!this.#isDone) this.#fail(failure(code, message, 'not-applied', {}, cause));
+  }
+
+  stepSettled(step: Step): void {
+    this.#open.delete(step);
+    if (this.#isDone) {
+      if (step.failure?.outcome === 'unknown') this.#hasUnknownOutcome = true;
+      return;
+    }
+    const result = step.result;
+    if (step.failure !== undefined) {
+      this.#fail(step.failure);
+    } else if (result?.status !== Status.rangeDeleted) {
+      this.#fail(unexpectedStatus('range delete', result?.status));
+    } else {
+      this.deleted += result.count;
+      if (result.next.length > 0) this.#send(step.shard, result.next.slice());
+      else if (this.#next < this.#shards.length) this.#nextShard();
+      else if (this.#open.size === 0) this.#finish();
+    }
+  }
+
+  #nextShard(): void {
+    this.#send(this.#shards[this.#next++] as number, this.#range.from);
+  }
+
+  #send(shard: number, from: Uint8Array): void {
+    const step = new Step(this);
+    step.op = Op.deleteRange;
+    step.shard = shard;
+    step.key = from;
+    step.value = this.#range.to ?? EMPTY_BYTES;
+    step.flags = Flag.ttl;
+    step.ttl = limits.rangeDeleteKeys;
+    step.deadlineMs = this.#core.deadlineMs(this.#timeoutMs);
+    this.#open.add(step);
+    this.#core.submit(step);
+  }
+
+  #fail(reason: ClientFailure): void {
+    this.#isDone = true;
+    for (const step of [...this.#open]) this.#core.giveUp(step, 'aborted', 'another shard failed');
+    const isPartial = this.deleted > 0 || this.#hasUnknownOutcome || reason.outcome === 'unknown';
+    const message = `${reason.message} (at least ${this.deleted} records were deleted; retry to delete the rest)`;
+    this.failure = {
+      ...reason,
+      message,
+      outcome: isPartial ? 'unknown' : 'not-applied',
+      details: { ...reason.details, deleted: this.deleted },
+    };
+    this.#done(this);
+  }
+
+  #finish(): void {
+    this.#isDone = true;
+    this.#done(this);
+  }
+}

@@ -1,0 +1,89 @@
+import { EMPTY_BYTES } from '@flotilla/base';
+import { type Command, commandBytes, Op, type Read, ReadKind, ReadLevel, type Result } from '@flotilla/wire';
+import type { OperationQueue } from '../batching/operation-queue.ts';
+import type { ClientFailure, RetryReason } from '../failure.ts';
+import type { Session } from '../retry/session.ts';
+
+/**
+ * An operation is one command or read. It is both the codec input and the completion callback, so it needs no
+ * other allocation. Subclasses implement {@link settled}, which is called exactly once, with either `result`
+ * or `failure` set.
+ */
+
+export const Phase = { idle: 0, queued: 1, sent: 2, waiting: 3, done: 4 } as const;
+export type Phase = (typeof Phase)[keyof typeof Phase];
+
+/** Shard number meaning that the shard is derived from the key. */
+export const BY_KEY = -1;
+
+/** An attempt at the target of a move whose source is unreachable; see `chooseDetours`. */
+export interface MoveFallback {
+  readonly gid: number;
+  readonly epoch: number;
+}
+
+export abstract class Operation {
+  phase: Phase = Phase.idle;
+  shard: number = BY_KEY;
+  epoch = 0;
+  key: Uint8Array = EMPTY_BYTES;
+  /** Monotonic time; covers all attempts. */
+  deadlineMs = 0;
+  /** Consecutive redirects followed without backoff. */
+  redirects = 0;
+  /** Backoffs so far; the exponent of the next one. */
+  pauses = 0;
+  /** When the current group first reported the shard as not ready, or -1. */
+  arrivingSinceMs = -1;
+  detour: MoveFallback | undefined;
+  /** When the current backoff ends. */
+  retryAtMs = 0;
+  /** Size charged against the client's memory limit. */
+  bytes = 0;
+  trouble: RetryReason | undefined;
+  /** Byte fields are views of the reply frame: copy them to retain them. */
+  result: Result | undefined;
+  failure: ClientFailure | undefined;
+  /** The containing queue and list links, maintained by the queue. */
+  queue: OperationQueue | undefined;
+  ahead: Operation | undefined;
+  behind: Operation | undefined;
+
+  abstract settled(): void;
+}
+
+export abstract class WriteOperation extends Operation implements Command {
+  op: Op = Op.put;
+  flags = 0;
+  seqOffset = 0;
+  version = 0;
+  expected: Uint8Array = EMPTY_BYTES;
+  ttl = 0;
+  value: Uint8Array = EMPTY_BYTES;
+  /** Assigned at the first attempt. A sequence number permanently identifies one command in one shard. */
+  session: Session | undefined;
+  seq = 0;
+  /** How often a shard rejected the session as ahead of its log time. */
+  sessionPauses = 0;
+  /** An earlier attempt may have executed. */
+  doubtful = false;
+
+  measure(): void {
+    this.bytes = commandBytes(this);
+  }
+}
+
+export abstract class ReadOperation extends Operation implements Read {
+  kind: ReadKind = ReadKind.get;
+  hasEnd = false;
+  to: Uint8Array = EMPTY_BYTES;
+  reverse = false;
+  limit = 0;
+  bytesMax = 0;
+  level: ReadLevel = ReadLevel.linearizable;
+  maxAgeMs = 0;
+
+  measure(): void {
+    this.bytes = 64 + this.key.length + this.to.length;
+  }
+}

@@ -1,0 +1,160 @@
+import type { StoreId } from '@flotilla/base';
+import type { TimerId } from '@flotilla/ports';
+import { type GroupRecord, ReadLevel } from '@flotilla/wire';
+import { CongestionWindow } from '../batching/congestion-window.ts';
+import { OperationQueue } from '../batching/operation-queue.ts';
+import type { RetryReason } from '../failure.ts';
+import type { Operation } from '../operations/operation.ts';
+
+/**
+ * A lane queues operations for one group. Writes and each kind of read have separate lanes, because a frame
+ * holds one kind and goes to one store.
+ */
+
+export const WRITE_LANE = 0;
+
+const FORGET_SEARCH_MS = 3_000;
+
+/** Measures how long the search for a serving replica has lasted. Restarts after a long gap. */
+export class Search {
+  #sinceMs: number | undefined;
+  #missedMs = 0;
+
+  /** Records a failed attempt and returns the duration of the search so far. */
+  miss(nowMs: number): number {
+    if (this.#sinceMs === undefined || nowMs - this.#missedMs > FORGET_SEARCH_MS) this.#sinceMs = nowMs;
+    this.#missedMs = nowMs;
+    return nowMs - this.#sinceMs;
+  }
+
+  elapsedMs(nowMs: number): number {
+    return nowMs - (this.#sinceMs ?? nowMs);
+  }
+
+  end(): void {
+    this.#sinceMs = undefined;
+  }
+}
+
+export class Lane {
+  readonly group: Group;
+  readonly level: ReadLevel;
+  readonly maxAgeMs: number;
+  readonly isWrite: boolean;
+  /** Only the leader can serve it. */
+  readonly needsLeader: boolean;
+  /** Retries. They are sent first, because they keep their session's floor from advancing. */
+  readonly retries: OperationQueue = new OperationQueue();
+  readonly fresh: OperationQueue = new OperationQueue();
+  batchesInFlight = 0;
+  /** The number of large read batches among `batchesInFlight`. */
+  largeReadsInFlight = 0;
+  readonly congestion: CongestionWindow = new CongestionWindow();
+  /** The lane sends nothing before this time. */
+  pausedUntilMs = 0;
+  timer: TimerId | undefined;
+  /** Consecutive overload rejections. */
+  overloads = 0;
+  /** Round-robin replica position of a lane that needs no leader. `misses` counts consecutive failures. */
+  replicaCursor: number;
+  misses = 0;
+  readonly search: Search = new Search();
+  /** Why the lane is blocked; used in timeout errors. */
+  retryReason: RetryReason | undefined;
+  /** Some queued operations are fallbacks from another group. */
+  hasFallbacks = false;
+  /** The routes version against which the queued operations were last checked. */
+  routesVersion = 0;
+
+  constructor(group: Group, isWrite: boolean, level: ReadLevel, maxAgeMs: number) {
+    this.group = group;
+    this.isWrite = isWrite;
+    this.level = level;
+    this.maxAgeMs = maxAgeMs;
+    this.replicaCursor = group.replicaCursor;
+    this.needsLeader = isWrite || level === ReadLevel.linearizable;
+  }
+
+  get length(): number {
+    return this.retries.length + this.fresh.length;
+  }
+
+  peek(): Operation | undefined {
+    return this.retries.length > 0 ? this.retries.peek() : this.fresh.peek();
+  }
+
+  shift(): Operation | undefined {
+    return this.retries.length > 0 ? this.retries.shift() : this.fresh.shift();
+  }
+}
+
+export class Group {
+  readonly gid: number;
+  incarnation: number;
+  replicas: readonly StoreId[];
+  /** The last known leader. */
+  leader: StoreId | undefined;
+  /** The leader has served a batch. Until then, the client sends one small batch at a time. */
+  confirmed = false;
+  /** The replica to try next when there is no leader hint. */
+  replicaCursor: number;
+  /** Consecutive attempts that found no leader. */
+  misses = 0;
+  /** The search for the leader. */
+  readonly search: Search = new Search();
+  /** Earliest time of the next fallback to move targets. */
+  fallbackAtMs = 0;
+  readonly lanes: Map<number, Lane> = new Map();
+
+  constructor(record: GroupRecord, replicaCursor: number) {
+    this.gid = record.gid;
+    this.incarnation = record.incarnation;
+    this.replicas = record.replicas.map((replica) => replica.storeId);
+    this.replicaCursor = replicaCursor;
+  }
+
+  update(record: GroupRecord): void {
+    this.replicas = record.replicas.map((replica) => replica.storeId);
+    const isSame = record.incarnation === this.incarnation;
+    this.incarnation = record.incarnation;
+    if (!isSame || (this.leader !== undefined && !this.replicas.includes(this.leader))) this.forgetLeader();
+  }
+
+  forgetLeader(): void {
+    this.leader = undefined;
+    this.confirmed = false;
+  }
+
+  confirmLeader(storeId: StoreId | undefined): void {
+    this.leader = storeId;
+    this.confirmed = true;
+    this.misses = 0;
+    this.search.end();
+  }
+
+  writeLane(): Lane {
+    return this.#lane(WRITE_LANE, true, ReadLevel.linearizable, 0);
+  }
+
+  readLane(level: ReadLevel, maxAgeMs: number): Lane {
+    return this.#lane(1 + level + 4 * maxAgeMs, false, level, maxAgeMs);
+  }
+
+  #lane(number: number, isWrite: boolean, level: ReadLevel, maxAgeMs: number): Lane {
+    let lane = this.lanes.get(number);
+    if (lane === undefined) {
+      // Callers choose `maxAgeMs`, so the number of lanes is unbounded unless idle ones are dropped.
+      if (this.lanes.size > 16) this.#dropIdleLanes();
+      lane = new Lane(this, isWrite, level, maxAgeMs);
+      this.lanes.set(number, lane);
+    }
+    return lane;
+  }
+
+  #dropIdleLanes(): void {
+    for (const [number, lane] of this.lanes) {
+      const isIdle = lane.length === 0 && lane.batchesInFlight === 0 && lane.timer === undefined;
+      if (isIdle && !lane.needsLeader) this.lanes.delete(number);
+    }
+  }
+}

@@ -1,0 +1,73 @@
+import type { Link } from '../connection/link.ts';
+import type { Links } from '../connection/links.ts';
+import { tuning } from '../options.ts';
+import type { Group, Lane } from './group.ts';
+
+/**
+ * The store for a lane's next batch: the known leader, or else the replicas in round-robin order. Stores that
+ * are down or slow to connect are skipped.
+ */
+
+export type Choice =
+  | { readonly link: Link }
+  /** No store is available. Retry after `waitMs`, or when a link changes. */
+  | { readonly waitMs: number; readonly allDead: boolean };
+
+export function chooseTarget(lane: Lane, links: Links, nowMs: number): Choice {
+  const group = lane.group;
+  if (!lane.needsLeader) {
+    return roundRobin(group, links, nowMs, lane.replicaCursor, lane.misses === 0, (cursor) => {
+      lane.replicaCursor = cursor;
+    });
+  }
+  if (group.leader !== undefined) {
+    const link = links.of(group.leader);
+    const readiness = link === undefined ? 'dead' : link.readiness(nowMs);
+    if (readiness === 'open') return { link: link as Link };
+    if (readiness === 'soon') return { waitMs: tuning.slowDial, allDead: false };
+    group.forgetLeader();
+  }
+  return roundRobin(group, links, nowMs, group.replicaCursor, group.misses === 0, (cursor) => {
+    group.replicaCursor = cursor;
+  });
+}
+
+function roundRobin(
+  group: Group,
+  links: Links,
+  nowMs: number,
+  from: number,
+  preferOpen: boolean,
+  setCursor: (cursor: number) => void,
+): Choice {
+  const replicas = group.replicas;
+  if (preferOpen) {
+    // Any replica can name the leader, so start with one that is already connected.
+    for (let step = 0; step < replicas.length; step++) {
+      const link = links.of(replicas[(from + step) % replicas.length] as string);
+      if (link?.isOpen !== true) continue;
+      setCursor(from + step);
+      return { link };
+    }
+  }
+  let earliestMs = nowMs + tuning.backoffMax;
+  for (let step = 0; step < replicas.length; step++) {
+    const link = links.of(replicas[(from + step) % replicas.length] as string);
+    if (link === undefined) continue;
+    const readiness = link.readiness(nowMs);
+    if (readiness === 'dead') {
+      const retryAtMs = link.isDialling ? nowMs + tuning.slowDial : link.retryAtMs;
+      if (retryAtMs < earliestMs) earliestMs = retryAtMs;
+      continue;
+    }
+    setCursor(from + step);
+    return readiness === 'open' ? { link } : { waitMs: tuning.slowDial, allDead: false };
+  }
+  return { waitMs: Math.max(1, earliestMs - nowMs), allDead: true };
+}
+
+/** A leader hint is worth following only to a store that can be reached. */
+export function isReachable(links: Links, storeId: string, nowMs: number): boolean {
+  const link = links.of(storeId);
+  return link !== undefined && link.readiness(nowMs) !== 'dead';
+}

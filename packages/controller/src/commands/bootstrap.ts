@@ -1,0 +1,63 @@
+import { CONTROLLER_GID } from '@flotilla/base';
+import { newGroupRecord, type ShardRecord } from '@flotilla/wire';
+import { formatList } from '../text.ts';
+import type { BootstrapCommand } from './command.ts';
+import { type ControllerView, type Decision, refused, unchanged } from './decision.ts';
+
+/**
+ * The first entry of group 0 permanently sets the cluster ID and shard count. Successive leaders may each
+ * propose it, so repeating the same bootstrap succeeds.
+ */
+export function bootstrap(view: ControllerView, command: BootstrapCommand): Decision {
+  if (view.config.number > 0) {
+    if (isSameCluster(view, command)) return unchanged(`cluster ${view.clusterId} is founded`);
+    return refused(
+      'other-cluster',
+      `this controller group belongs to cluster ${view.clusterId} with ${view.config.shards.length} shards, ` +
+        `so it cannot found cluster ${command.clusterId} with ${command.shardCount}`,
+    );
+  }
+  const bad = validate(command);
+  if (bad !== undefined) return refused('bad-replicas', bad);
+  const stores = command.stores
+    .map((store) => ({ ...store, draining: false }))
+    .sort((left, right) => (left.storeId < right.storeId ? -1 : 1));
+  const unassigned: ShardRecord = { owner: 0, epoch: 0, intent: undefined, pinned: false };
+  return {
+    kind: 'changed',
+    cause: `found cluster ${command.clusterId}`,
+    message: `cluster ${command.clusterId} founded with ${command.shardCount} shards`,
+    clusterId: command.clusterId,
+    shards: new Array<ShardRecord>(command.shardCount).fill(unassigned),
+    controller: newGroupRecord(CONTROLLER_GID, 0, command.replicas),
+    stores,
+    format: command.format ?? 1,
+  };
+}
+
+/** Compares only the immutable fields: members and stores may have changed since bootstrap. */
+function isSameCluster(view: ControllerView, command: BootstrapCommand): boolean {
+  if (command.clusterId !== view.clusterId) return false;
+  return command.shardCount === view.config.shards.length;
+}
+
+/** Returns why the members and stores are inconsistent, or undefined if they are valid. */
+function validate(command: BootstrapCommand): string | undefined {
+  if (command.replicas.length === 0) return 'a controller group needs at least one replica';
+  const stores = new Map(command.stores.map((store) => [store.storeId, store]));
+  if (stores.size !== command.stores.length) return 'a founding names each store once';
+  const placed = new Set<string>();
+  let raftId = 0;
+  for (const replica of command.replicas) {
+    if (replica.raftId <= raftId) return 'the raft ids of the controller group must ascend';
+    raftId = replica.raftId;
+    if (placed.has(replica.storeId))
+      return `store ${replica.storeId} has two replicas of the controller group`;
+    placed.add(replica.storeId);
+    if (stores.get(replica.storeId)?.incarnation !== replica.storeIncarnation) {
+      const known = formatList(command.stores.map((store) => `${store.storeId} (${store.incarnation})`));
+      return `store ${replica.storeId} (${replica.storeIncarnation}) is not among the stores of the founding: ${known}`;
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,60 @@
+import { drain, undrain } from '../membership/drain.ts';
+import { forget } from '../membership/forget.ts';
+import { cancelReplace, endChange, replace } from '../membership/members.ts';
+import { registerStore } from '../membership/stores.ts';
+import { bootstrap } from './bootstrap.ts';
+import type { ControllerCommand } from './command.ts';
+import { type ControllerView, type Decision, refused } from './decision.ts';
+import { join } from './join.ts';
+import { leave } from './leave.ts';
+import { move } from './move.ts';
+import { controlMove } from './move-control.ts';
+import { setPolicy } from './policy.ts';
+import { rebalance } from './rebalance.ts';
+import { setFormat } from './set-format.ts';
+import { settle } from './settle.ts';
+
+export function decide(view: ControllerView, command: ControllerCommand): Decision {
+  if (command.kind === 'found') return bootstrap(view, command);
+  if (view.config.number === 0) {
+    return refused('not-founded', 'the cluster is not bootstrapped yet: try again in a moment', 'backoff');
+  }
+  switch (command.kind) {
+    case 'registerStore':
+      return registerStore(view, command);
+    case 'setFormat':
+      return setFormat(view.config, command);
+    case 'join':
+      return join(view.config, command.groups);
+    case 'leave':
+      return leave(view.config, command.gids);
+    case 'move':
+      return move(view.config, command.shard, command.gid);
+    case 'rebalance':
+      return rebalance(view.config, command.loads);
+    case 'cancel':
+    case 'pause':
+    case 'resume':
+      return controlMove(view.config, command);
+    case 'policy':
+      return setPolicy(view.config, command);
+    case 'done':
+    case 'cancelled':
+    case 'tooLate':
+      return settle(view.config, command.kind, command.moves);
+    case 'replace':
+      return replace(view.config, command);
+    case 'cancelReplace':
+      return cancelReplace(view.config, command.gid);
+    case 'drain':
+      return drain(view.config, command.store);
+    case 'undrain':
+      return undrain(view.config, command.store);
+    case 'forget':
+      return forget(view.config, command.store);
+    case 'membersChanged':
+    case 'membersUnchanged':
+    case 'membersFailed':
+      return endChange(view.config, command);
+  }
+}

@@ -1,0 +1,48 @@
+import { must } from '@flotilla/base';
+import type { ClusterConfig } from '@flotilla/wire';
+import { homeOf, sendAll } from '../planner/intents.ts';
+import { balanceLoads } from '../planner/load-planner.ts';
+import { decodeLoads, loadOf } from '../planner/loads.ts';
+import { type PlannedMove, plan, planInput } from '../planner/planner.ts';
+import { describeShardChanges } from '../planner/replan.ts';
+import { plural } from '../text.ts';
+import { type Decision, refused, unchanged } from './decision.ts';
+
+/**
+ * Balances shard counts and then, if it is uneven enough, load. Pinned shards do not move. Without loads,
+ * only the counts are balanced.
+ */
+export function rebalance(config: ClusterConfig, column: Uint8Array): Decision {
+  const loads = decodeLoads(column).map(loadOf);
+  if (loads.length > 0 && loads.length !== config.shards.length) {
+    return refused(
+      'bad-request',
+      `loads of ${loads.length} shards do not fit a cluster of ${config.shards.length}: ask again`,
+    );
+  }
+  const input = planInput(config);
+  if (input.groups.length === 0) return unchanged('there is no group that could hold shards');
+  const moves = new Map(plan(input).map((move) => [move.shard, move]));
+  if (loads.length > 0) {
+    const homes = input.shards.map((shard, number) => moves.get(number)?.to ?? shard.home);
+    const mayMove = input.shards.map((shard) => !shard.isPinned && !shard.isMoving);
+    for (const [shard, to] of balanceLoads({ homes, loads, mayMove, groups: input.groups })) {
+      moves.set(shard, { shard, from: must(input.shards[shard], 'a rebalanced shard exists').owner, to });
+    }
+  }
+  const changes: PlannedMove[] = [...moves.values()].filter(
+    ({ shard, to }) => homeOf(must(config.shards[shard], 'a planned shard exists')) !== to,
+  );
+  if (changes.length === 0) return unchanged(balancedText(config, loads.length > 0));
+  const shards = sendAll(config.shards, changes, config.number + 1);
+  const lines = describeShardChanges(config, { ...config, shards });
+  return { kind: 'changed', cause: 'rebalance', message: lines.join('\n'), shards };
+}
+
+/** Builds the message for a rebalance without moves, noting pinned shards and missing loads. */
+function balancedText(config: ClusterConfig, hasLoads: boolean): string {
+  const pinned = config.shards.filter((shard) => shard.pinned).length;
+  const but = pinned === 0 ? '' : `, but for ${plural(pinned, 'shard')} placed by hand`;
+  if (hasLoads) return `the groups are balanced${but}: nothing moves`;
+  return `the numbers of shards are balanced${but}: nothing moves. Not all loads are measured now: ask again in ten seconds`;
+}

@@ -1,0 +1,105 @@
+import { must } from '@flotilla/base';
+import { type ClusterConfig, type MoveIntent, MovePhase, type ShardRecord } from '@flotilla/wire';
+import { homeOf, sendTo } from '../planner/intents.ts';
+import { liveGroups, planInput, planUnassigned } from '../planner/planner.ts';
+import { formatMove, plural } from '../text.ts';
+import type { MoveEnd, ReportedMove } from './command.ts';
+import { type Decision, refused, unchanged } from './decision.ts';
+import { removeDepartedGroups } from './remove-group.ts';
+
+/**
+ * Records move outcomes, as decided in the log of the source or target. Only reports for the open move count:
+ * a delayed report of an earlier move would assign the shard to a group that no longer serves it.
+ */
+
+export function settle(config: ClusterConfig, end: MoveEnd, reports: readonly ReportedMove[]): Decision {
+  const beyond = reports.find((report) => report.shard >= config.shards.length);
+  if (beyond !== undefined) {
+    return refused(
+      'bad-request',
+      `shard ${beyond.shard} does not exist: the cluster has shards 0 to ${config.shards.length - 1}`,
+    );
+  }
+  const ended = new Map<number, ShardRecord>();
+  const byMove = new Map<number, number[]>();
+  for (const { shard, moveId } of reports) {
+    const record = must(config.shards[shard], 'the shard was found above');
+    if (record.intent?.moveId !== moveId || ended.has(shard)) continue;
+    if (end === 'tooLate' && !isPausedOrCancelling(record.intent)) continue;
+    ended.set(shard, applyOutcome(record, end));
+    const shards = byMove.get(moveId) ?? [];
+    shards.push(shard);
+    byMove.set(moveId, shards);
+  }
+  if (ended.size === 0) return unchanged('none of these moves is open');
+  const shards = followUp(config, ended);
+  const { groups, note } = removeDepartedGroups(config.groups, shards);
+  const continuing = [...ended.keys()].filter((shard) => shards[shard]?.intent !== undefined).length;
+  const onward = continuing === 0 || end === 'tooLate' ? '' : `; ${plural(continuing, 'shard')} to go on`;
+  const rest = `${onward}${note}`;
+  return {
+    kind: 'changed',
+    cause: `${causeOf(end, byMove)}${rest}`,
+    message: `${plural(ended.size, 'move')} ${outcomeText[end]}${rest}`,
+    shards,
+    groups,
+  };
+}
+
+function isPausedOrCancelling({ phase, paused }: MoveIntent): boolean {
+  return phase === MovePhase.cancelling || paused;
+}
+
+const outcomeText: Readonly<Record<MoveEnd, string>> = {
+  done: 'done',
+  cancelled: 'cancelled',
+  tooLate: 'too late to stop',
+};
+
+function applyOutcome(record: ShardRecord, end: MoveEnd): ShardRecord {
+  const intent = must(record.intent, 'only an open move ends');
+  switch (end) {
+    case 'done':
+      return { ...record, owner: intent.target, epoch: record.epoch + 1, intent: undefined };
+    case 'cancelled':
+      return { ...record, intent: undefined };
+    case 'tooLate':
+      // The source is frozen, so the shard is unavailable until the move finishes.
+      return { ...record, intent: { ...intent, phase: MovePhase.moving, paused: false } };
+  }
+}
+
+/**
+ * Starts the next move of each shard that has one. A shard left without a live home is assigned to the
+ * smallest group now, because nothing else would replan it. This happens after a cancelled first assignment,
+ * or when a manual move into a group that is now leaving is cancelled too late.
+ */
+function followUp(config: ClusterConfig, ended: ReadonlyMap<number, ShardRecord>): readonly ShardRecord[] {
+  const number = config.number + 1;
+  const live = new Set(liveGroups(config));
+  const shards = [...config.shards];
+  const unassigned: number[] = [];
+  for (const [shard, record] of ended) {
+    const next = config.shards[shard]?.intent?.next ?? 0;
+    const home = next === 0 ? homeOf(record) : next;
+    if (!live.has(home)) unassigned.push(shard);
+    shards[shard] = record.intent === undefined && live.has(home) ? sendTo(record, home, number) : record;
+  }
+  for (const { shard, to } of planUnassigned(planInput({ ...config, shards }), unassigned)) {
+    const record = must(shards[shard], 'an unassigned shard exists');
+    const { intent } = record;
+    // An intent that is still open is past its commit point, so do not cancel it again.
+    shards[shard] =
+      intent === undefined ? sendTo(record, to, number) : { ...record, intent: { ...intent, next: to } };
+  }
+  return shards;
+}
+
+function causeOf(end: MoveEnd, byMove: ReadonlyMap<number, readonly number[]>): string {
+  const ids = [...byMove.keys()].sort((left, right) => left - right);
+  const parts = ids.slice(0, 3).map((moveId) => {
+    const shards = [...(byMove.get(moveId) ?? [])].sort((left, right) => left - right);
+    return `${end === 'tooLate' ? 'too late to stop' : end} ${formatMove(moveId, shards)}`;
+  });
+  return ids.length <= 3 ? parts.join('; ') : `${parts.join('; ')}; and more`;
+}

@@ -1,0 +1,127 @@
+import type { StoreId } from '@flotilla/base';
+import type { ClusterConfig, GroupRecord, StoreRecord } from '@flotilla/wire';
+import { type Decision, refused, unchanged } from '../commands/decision.ts';
+import { formatList, plural } from '../text.ts';
+import { nameOf } from './members.ts';
+import { hasQuorum, isLost, type Replacement, replacementsAhead, storesOf } from './replacements.ts';
+
+/**
+ * Marks a store as draining. It keeps serving its replicas until they are replaced, which `replacements.ts`
+ * schedules a few at a time.
+ */
+export function drain(config: ClusterConfig, storeId: StoreId): Decision {
+  const store = config.stores.find((each) => each.storeId === storeId);
+  if (store === undefined) return unknownStore(config, storeId);
+  if (store.draining) {
+    const left = leavingText(config, storeId, [], 'it holds nothing any more');
+    return unchanged(`store ${storeId} is draining already${left}`);
+  }
+  const stores = withDraining(config, store, true);
+  const stay = stores.filter((each) => !each.draining);
+  // Include groups on other draining stores, which may have needed this store as their target.
+  const leaving = stores.filter((each) => each.draining).map((each) => each.storeId);
+  const stuck = groupsOn(config, leaving).filter((group) => group.replicas.length > stay.length);
+  if (stuck.length > 0) return tooFewStores(config, storeId, stuck, stay);
+  const after = { ...config, number: config.number + 1, stores };
+  return {
+    kind: 'changed',
+    cause: `drain store ${storeId}`,
+    message: `store ${storeId} drains${leavingText(after, storeId, replacementsAhead(after), 'it holds no replica')}`,
+    stores,
+  };
+}
+
+/** Stops a drain and cancels its open replacements, unless they are past their commit point. */
+export function undrain(config: ClusterConfig, storeId: StoreId): Decision {
+  const store = config.stores.find((each) => each.storeId === storeId);
+  if (store === undefined) return unknownStore(config, storeId);
+  if (!store.draining) return unchanged(`store ${storeId} is not draining`);
+  const stay = (group: GroupRecord): GroupRecord => {
+    const { change } = group;
+    const outgoing = group.replicas.find((place) => place.raftId === change?.remove);
+    const isDrained = outgoing?.storeId === storeId && outgoing.storeIncarnation === store.incarnation;
+    return change === undefined || !isDrained ? group : { ...group, change: { ...change, cancelling: true } };
+  };
+  return {
+    kind: 'changed',
+    cause: `store ${storeId} stays`,
+    message: `store ${storeId} stays, and keeps the replicas that it still has`,
+    stores: withDraining(config, store, false),
+    groups: config.groups.map(stay),
+    controller: stay(config.controller),
+  };
+}
+
+function unknownStore({ stores }: ClusterConfig, storeId: StoreId): Decision {
+  const known = formatList(stores.map((store) => store.storeId));
+  return refused('unknown-store', `store ${storeId} is not known. Known stores: ${known}`);
+}
+
+function withDraining(config: ClusterConfig, store: StoreRecord, draining: boolean): readonly StoreRecord[] {
+  return config.stores.map((each) => (each === store ? { ...each, draining } : each));
+}
+
+function groupsOn(config: ClusterConfig, stores: readonly StoreId[]): readonly GroupRecord[] {
+  return [config.controller, ...config.groups].filter((group) =>
+    group.replicas.some((place) => stores.includes(place.storeId)),
+  );
+}
+
+function tooFewStores(
+  config: ClusterConfig,
+  storeId: StoreId,
+  stuck: readonly GroupRecord[],
+  stay: readonly StoreRecord[],
+): Decision {
+  const most = Math.max(...stuck.map((group) => group.replicas.length));
+  const rest = formatList(stay.map((store) => store.storeId));
+  const seed = stay[0] ?? config.stores[0];
+  return refused(
+    'too-few-stores',
+    `store ${storeId} cannot drain: ${formatList(stuck.map(nameOf))} ${stuck.length === 1 ? 'needs' : 'need'} ` +
+      `${plural(most, 'store')}, and only ${stay.length} would be left (${rest}). Start another one first: flotilla store ` +
+      `--id NAME --listen HOST:PORT --data DIR --join ${seed?.address}`,
+  );
+}
+
+/** Maximum replacements listed in a response. */
+const NAMED_MAX = 16;
+
+/** `: group 1 goes to s4, group 2 goes to s5`; `none` if the store holds nothing. */
+function leavingText(
+  config: ClusterConfig,
+  storeId: StoreId,
+  ahead: readonly Replacement[],
+  none: string,
+): string {
+  const held = groupsOn(config, [storeId]);
+  if (held.length === 0) return `: ${none}`;
+  const stores = storesOf(config);
+  const going = held.filter((group) => hasQuorum(stores, group));
+  const lost = lostText(
+    stores,
+    storeId,
+    held.filter((group) => !hasQuorum(stores, group)),
+  );
+  if (going.length === 0) return lost;
+  const own = ahead.filter(({ from }) => from === storeId).slice(0, NAMED_MAX);
+  if (own.length === 0) return `: ${formatList(going.map(nameOf))} still to go${lost}`;
+  const parts = own.map(({ gid, to }) => `${nameOf({ gid })} goes to ${to}`);
+  const more = going.length > own.length ? ` and ${going.length - own.length} more` : '';
+  return `: ${parts.join(', ')}${more}${lost}`;
+}
+
+/** Warns, on a separate line, about groups that lost their quorum: this store may hold their last copy. */
+function lostText(
+  stores: ReadonlyMap<StoreId, StoreRecord>,
+  storeId: StoreId,
+  groups: readonly GroupRecord[],
+): string {
+  if (groups.length === 0) return '';
+  const hasData = groups.some(({ replicas }) =>
+    replicas.some((place) => place.storeId === storeId && !isLost(stores, place)),
+  );
+  const have = groups.length === 1 ? 'has lost its' : 'have lost their';
+  const keep = hasData ? `: keep the data directory of ${storeId}` : '';
+  return `\n${formatList(groups.map(nameOf))} ${have} majority and cannot move${keep}`;
+}

@@ -1,0 +1,148 @@
+import type { StoreId } from '@flotilla/base';
+import type { ClusterConfig, GroupRecord, ReplicaPlace } from '@flotilla/wire';
+import type { MembersCommand, ReplaceCommand } from '../commands/command.ts';
+import { type Changed, type Decision, refused, unchanged } from '../commands/decision.ts';
+import { unknownStores } from '../commands/join.ts';
+import { unknownGroups } from '../commands/leave.ts';
+import { formatList } from '../text.ts';
+import { beginReplacement, completeReplacement } from './replacements.ts';
+
+/** Replica replacement: manual requests, cancellation and completion. */
+
+/** ID 0 returns the controller group. */
+function groupOf(config: ClusterConfig, gid: number): GroupRecord | undefined {
+  return gid === 0 ? config.controller : config.groups.find((group) => group.gid === gid);
+}
+
+export function nameOf({ gid }: Pick<GroupRecord, 'gid'>): string {
+  return gid === 0 ? 'the controller group' : `group ${gid}`;
+}
+
+export function replace(config: ClusterConfig, { gid, from, to, damaged }: ReplaceCommand): Decision {
+  const group = groupOf(config, gid);
+  if (group === undefined) return unknownGroups(config, [gid]);
+  const name = nameOf(group);
+  if (group.change !== undefined) {
+    const open = changeText(group);
+    const isSame = open === `${from} by ${to}` && !group.change.cancelling;
+    if (isSame) return unchanged(`${name} replaces ${open} already`);
+    return refused(
+      'change-open',
+      `${name} replaces ${open}, and one replica at a time: wait for that, or end it with flotilla replace ${gid} --cancel`,
+    );
+  }
+  const outgoing = replicaOn(group, from);
+  if (outgoing === undefined) {
+    if (replicaOn(group, to) !== undefined)
+      return unchanged(`${name} runs on ${to} and not on ${from} already`);
+    return refused('bad-replicas', `${name} has no replica on ${from}: it runs on ${storesOf(group)}`);
+  }
+  const target = config.stores.find((store) => store.storeId === to);
+  if (target === undefined) return unknownStores(config, [to], name);
+  if (target.draining) {
+    return refused(
+      'store-draining',
+      `store ${to} is draining, so ${name} cannot go there: choose another store, or let it stay: flotilla drain ${to} --undo`,
+    );
+  }
+  // The store would not delete a healthy replica, so the change would never finish.
+  if (from === to && outgoing.raftId !== damaged) {
+    return refused(
+      'bad-replicas',
+      `the replica of ${name} on ${from} is not known to be damaged, and only such a one is replaced on its own store: ` +
+        'ask again, or name another store',
+    );
+  }
+  if (from !== to && replicaOn(group, to) !== undefined) {
+    return refused(
+      'bad-replicas',
+      `${name} has a replica on ${to} already: a store holds one replica of a group`,
+    );
+  }
+  const message = `${name} replaces ${from} by ${to}; it serves all the time`;
+  return changedGroup(
+    config,
+    beginReplacement(group, outgoing, target, config.number + 1),
+    `replace ${from} by ${to} in ${name}`,
+    message,
+  );
+}
+
+/** Cancels a manual replacement. One caused by a drain or a lost disk would only be scheduled again. */
+export function cancelReplace(config: ClusterConfig, gid: number): Decision {
+  const group = groupOf(config, gid);
+  if (group === undefined) return unknownGroups(config, [gid]);
+  const name = nameOf(group);
+  const { change } = group;
+  if (change === undefined) return unchanged(`${name} replaces nothing`);
+  if (change.cancelling) return unchanged(`${name} goes back to ${storesOf(group)} already`);
+  const outgoing = group.replicas.find((place) => place.raftId === change.remove);
+  const store = config.stores.find((each) => each.storeId === outgoing?.storeId);
+  if (store?.draining === true) {
+    return refused(
+      'store-draining',
+      `${name} leaves ${store.storeId} because that store is draining: let the store stay: flotilla drain ${store.storeId} --undo`,
+    );
+  }
+  if (store?.incarnation !== outgoing?.storeIncarnation) {
+    return refused(
+      'bad-replicas',
+      `the replica of ${name} on ${outgoing?.storeId} is lost with its disk: it cannot stay`,
+    );
+  }
+  return changedGroup(
+    config,
+    { ...group, change: { ...change, cancelling: true } },
+    `keep ${name} on ${storesOf(group)}`,
+    `${name} stays on ${storesOf(group)}, unless the change is past its point of no return`,
+  );
+}
+
+/** Handles a report for the open membership change. Reports for earlier changes are ignored. */
+export function endChange(config: ClusterConfig, { kind, gid, incarnation, id }: MembersCommand): Decision {
+  const group = groupOf(config, gid);
+  const change = group?.change;
+  if (group?.incarnation !== incarnation || change?.id !== id) {
+    return unchanged('this change of members is not open');
+  }
+  const name = nameOf(group);
+  const text = changeText(group);
+  if (kind === 'membersFailed') {
+    if (change.cancelling) return unchanged(`${name} goes back to ${storesOf(group)} already`);
+    const message = `the new replica of ${name} on ${change.add.storeId} stopped: it is taken back`;
+    return changedGroup(config, { ...group, change: { ...change, cancelling: true } }, message, message);
+  }
+  if (kind === 'membersChanged') {
+    const message = `${name} replaced ${text}`;
+    return changedGroup(config, completeReplacement(group), message, message);
+  }
+  const message = `${name} stays on ${storesOf(group)}`;
+  const outgoing = group.replicas.find((place) => place.raftId === change.remove);
+  // A corrupt replica is deleted before its replacement is created on the same store, so mark it as lost to
+  // schedule another. A replica of a former incarnation is not marked, because its disk may return.
+  const replicas =
+    outgoing?.storeId === change.add.storeId && outgoing.storeIncarnation === change.add.storeIncarnation
+      ? group.replicas.map((place) => (place === outgoing ? { ...place, storeIncarnation: '' } : place))
+      : group.replicas;
+  return changedGroup(config, { ...group, replicas, change: undefined }, message, message);
+}
+
+function replicaOn({ replicas }: GroupRecord, storeId: StoreId): ReplicaPlace | undefined {
+  return replicas.find((place) => place.storeId === storeId);
+}
+
+function storesOf({ replicas }: GroupRecord): string {
+  return formatList(replicas.map((place) => place.storeId));
+}
+
+/** `s1 by s4`. */
+function changeText({ replicas, change }: GroupRecord): string {
+  const outgoing = replicas.find((place) => place.raftId === change?.remove);
+  return `${outgoing?.storeId} by ${change?.add.storeId}`;
+}
+
+function changedGroup(config: ClusterConfig, group: GroupRecord, cause: string, message: string): Changed {
+  const change = { kind: 'changed' as const, cause, message };
+  if (group.gid === 0) return { ...change, controller: group };
+  return { ...change, groups: config.groups.map((each) => (each.gid === group.gid ? group : each)) };
+}

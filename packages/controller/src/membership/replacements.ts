@@ -1,0 +1,205 @@
+import type { StoreId } from '@flotilla/base';
+import type { ClusterConfig, GroupRecord, ReplicaPlace, StoreRecord } from '@flotilla/wire';
+
+/**
+ * Decides which replicas must be replaced, and on which stores. The decision depends only on the config and
+ * runs for every new one, which covers drains, stores that return with an empty disk, and the end of a
+ * previous change.
+ */
+
+/** Maximum new replicas per store at a time, to limit disk and network load. */
+const INCOMING_PER_STORE_MAX = 2;
+
+/**
+ * Maximum replacement rounds to predict. Each costs a pass over all groups, and a drain can take hundreds.
+ */
+const ROUNDS_AHEAD_MAX = 16;
+
+/** The source and target stores of a replica replacement. */
+export interface Replacement {
+  readonly gid: number;
+  readonly from: StoreId;
+  readonly to: StoreId;
+}
+
+type Groups = Pick<ClusterConfig, 'groups' | 'controller'>;
+
+/**
+ * Starts the required membership changes for which there is capacity, and cancels those whose target is lost
+ * or draining.
+ */
+export function scheduleReplacements(config: ClusterConfig): Groups {
+  const stores = storesOf(config);
+  const isDue = (group: GroupRecord): boolean =>
+    group.change === undefined
+      ? group.replicas.some((place) => needsReplacement(stores, place)) && hasQuorum(stores, group)
+      : !group.change.cancelling && needsReplacement(stores, group.change.add);
+  // The common case: most configs only record the progress of moves.
+  if (!isDue(config.controller) && !config.groups.some(isDue)) return config;
+  const replicaCounts = new ReplicaCounts(config, stores);
+  const order = (group: GroupRecord): GroupRecord => {
+    if (!isDue(group)) return group;
+    if (group.change !== undefined) return { ...group, change: { ...group.change, cancelling: true } };
+    const outgoing = nextToReplace(stores, group);
+    const target = outgoing === undefined ? undefined : chooseTarget(config, group, outgoing, replicaCounts);
+    if (outgoing === undefined || target === undefined) return group;
+    replicaCounts.addIncoming(target.storeId);
+    return beginReplacement(group, outgoing, target, config.number);
+  };
+  const controller = order(config.controller);
+  return { controller, groups: config.groups.map(order) };
+}
+
+/** Returns the group with an open replacement. `id` is the number of the config that starts it. */
+export function beginReplacement(
+  group: GroupRecord,
+  outgoing: ReplicaPlace,
+  target: StoreRecord,
+  id: number,
+): GroupRecord {
+  const { nextRaftId } = group;
+  const add = { raftId: nextRaftId, storeId: target.storeId, storeIncarnation: target.incarnation };
+  return {
+    ...group,
+    nextRaftId: nextRaftId + 1,
+    change: { id, add, remove: outgoing.raftId, cancelling: false },
+  };
+}
+
+/** The group after its change took effect. */
+export function completeReplacement(group: GroupRecord): GroupRecord {
+  const { change } = group;
+  if (change === undefined) return group;
+  const stay = group.replicas.filter((place) => place.raftId !== change.remove);
+  return { ...group, replicas: [...stay, change.add], change: undefined };
+}
+
+/** Predicts the next replacements from the current config, in execution order. */
+export function replacementsAhead(config: ClusterConfig): readonly Replacement[] {
+  const ahead: Replacement[] = [];
+  const stores = storesOf(config);
+  const canProgress = (group: GroupRecord): boolean => group.change !== undefined && hasQuorum(stores, group);
+  let now = config;
+  for (let round = 0; round < ROUNDS_AHEAD_MAX; round++) {
+    const ordered = scheduleReplacements(now);
+    const open = [ordered.controller, ...ordered.groups].filter(canProgress);
+    if (open.length === 0) break;
+    for (const { gid, replicas, change } of open) {
+      const outgoing = replicas.find((place) => place.raftId === change?.remove);
+      if (outgoing === undefined || change === undefined || change.cancelling) continue;
+      ahead.push({ gid, from: outgoing.storeId, to: change.add.storeId });
+    }
+    const end = (group: GroupRecord): GroupRecord => {
+      if (!canProgress(group)) return group;
+      return group.change?.cancelling === true ? { ...group, change: undefined } : completeReplacement(group);
+    };
+    now = { ...now, controller: end(ordered.controller), groups: ordered.groups.map(end) };
+  }
+  return ahead;
+}
+
+export function storesOf(config: ClusterConfig): ReadonlyMap<StoreId, StoreRecord> {
+  return new Map(config.stores.map((store) => [store.storeId, store]));
+}
+
+/** A replica must be replaced if its store is draining or has lost its disk. */
+function needsReplacement(stores: ReadonlyMap<StoreId, StoreRecord>, place: ReplicaPlace): boolean {
+  return isLost(stores, place) || stores.get(place.storeId)?.draining === true;
+}
+
+export function isLost(stores: ReadonlyMap<StoreId, StoreRecord>, place: ReplicaPlace): boolean {
+  return stores.get(place.storeId)?.incarnation !== place.storeIncarnation;
+}
+
+/**
+ * Returns false if lost disks have left the group without a quorum. Its membership change would never finish,
+ * and would block other groups from using the target store.
+ */
+export function hasQuorum(stores: ReadonlyMap<StoreId, StoreRecord>, { replicas }: GroupRecord): boolean {
+  return replicas.filter((place) => !isLost(stores, place)).length * 2 > replicas.length;
+}
+
+/** Lost replicas come first, because they reduce fault tolerance. */
+function nextToReplace(
+  stores: ReadonlyMap<StoreId, StoreRecord>,
+  { replicas }: GroupRecord,
+): ReplicaPlace | undefined {
+  return (
+    replicas.find((place) => isLost(stores, place)) ??
+    replicas.find((place) => needsReplacement(stores, place))
+  );
+}
+
+/**
+ * Chooses the store for the new replica: the same store if only its disk was lost, otherwise the store with
+ * the fewest replicas that has none of this group, preferring a zone that the group does not use. Returns
+ * undefined if there is no candidate or the group must wait for capacity.
+ *
+ * If the best store is at its concurrency limit, the next one is used, unless it already has its share.
+ * Without the fallback, a down store with the fewest replicas would block all groups. Without the share
+ * check, a new store would stay nearly empty.
+ */
+function chooseTarget(
+  config: ClusterConfig,
+  group: GroupRecord,
+  outgoing: ReplicaPlace,
+  replicaCounts: ReplicaCounts,
+): StoreRecord | undefined {
+  const others = group.replicas.filter((place) => place !== outgoing).map((place) => place.storeId);
+  const free = config.stores.filter((store) => !store.draining && !others.includes(store.storeId));
+  const same = free.find((store) => store.storeId === outgoing.storeId);
+  if (same !== undefined) return replicaCounts.hasCapacity(same.storeId) ? same : undefined;
+  const zones = new Set(
+    config.stores.filter((store) => others.includes(store.storeId)).map((store) => store.zone),
+  );
+  const rank = (store: StoreRecord): number => (zones.has(store.zone) ? 1 : 0);
+  const order = (left: StoreRecord, right: StoreRecord): number =>
+    rank(left) - rank(right) || replicaCounts.on(left.storeId) - replicaCounts.on(right.storeId);
+  const [least, ...next] = free.sort(order);
+  if (least === undefined || replicaCounts.hasCapacity(least.storeId)) return least;
+  return next.find(
+    (store) =>
+      rank(store) === rank(least) &&
+      replicaCounts.hasCapacity(store.storeId) &&
+      replicaCounts.on(store.storeId) < replicaCounts.share,
+  );
+}
+
+/** Replica counts per store, including replicas being added. */
+class ReplicaCounts {
+  readonly #replicas = new Map<StoreId, number>();
+  readonly #incoming = new Map<StoreId, number>();
+  /** Mean number of replicas per non-draining store. */
+  readonly share: number;
+
+  constructor({ groups, controller }: Groups, stores: ReadonlyMap<StoreId, StoreRecord>) {
+    const all = [controller, ...groups];
+    const staying = [...stores.values()].filter((store) => !store.draining).length;
+    this.share = all.reduce((sum, group) => sum + group.replicas.length, 0) / staying;
+    for (const group of all) {
+      for (const { storeId } of group.replicas) add(this.#replicas, storeId);
+      if (group.change === undefined) continue;
+      const { storeId } = group.change.add;
+      add(this.#replicas, storeId);
+      if (hasQuorum(stores, group)) add(this.#incoming, storeId);
+    }
+  }
+
+  on(storeId: StoreId): number {
+    return this.#replicas.get(storeId) ?? 0;
+  }
+
+  /** Returns whether the store is below its limit of concurrent new replicas. */
+  hasCapacity(storeId: StoreId): boolean {
+    return (this.#incoming.get(storeId) ?? 0) < INCOMING_PER_STORE_MAX;
+  }
+
+  addIncoming(storeId: StoreId): void {
+    add(this.#replicas, storeId);
+    add(this.#incoming, storeId);
+  }
+}
+
+function add(counts: Map<StoreId, number>, storeId: StoreId): void {
+  counts.set(storeId, (counts.get(storeId) ?? 0) + 1);
+}

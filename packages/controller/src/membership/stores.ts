@@ -1,0 +1,93 @@
+import { clusterFormat, limits, type StoreInfo, type StoreRecord } from '@flotilla/wire';
+import type { RegisterStoreCommand } from '../commands/command.ts';
+import { type ControllerView, type Decision, refused, unchanged } from '../commands/decision.ts';
+
+/**
+ * A store registers each time it starts. The higher address version wins, so a delayed or duplicate
+ * registration from an earlier run has no effect.
+ *
+ * An empty data directory is a new incarnation with its own version counter, and replaces the old incarnation
+ * at any version. It inherits no replicas, because group records name the incarnation. They are replaced
+ * under new Raft IDs (`replacements.ts`).
+ *
+ * A former incarnation may return only with a higher version than it ever had. Otherwise:
+ * 1. s1 registers as A at version 5, and a duplicate of the message is delayed.
+ * 2. s1 loses its disk and registers as B.
+ * 3. The duplicate arrives, and the config names A, which no longer exists.
+ *
+ * Rejecting A permanently would also be wrong: its disk may only have been detached, with its data intact.
+ */
+export function registerStore(view: ControllerView, command: RegisterStoreCommand): Decision {
+  const { config } = view;
+  const { kind: _, format = 1, ...store } = command;
+  if (format < clusterFormat(config)) {
+    return refused(
+      'format-not-raised',
+      `the cluster uses format ${clusterFormat(config)} and store ${store.storeId} format ${format}: upgrade its binary`,
+      'backoff',
+    );
+  }
+  const known = config.stores.find((each) => each.storeId === store.storeId);
+  if (known === undefined) {
+    if (config.stores.length >= limits.storesMax) {
+      return refused(
+        'limit-reached',
+        `a cluster has at most ${limits.storesMax} stores; ${store.storeId} is one more`,
+      );
+    }
+    const message = `store ${store.storeId} registered at ${store.address}`;
+    return changed(`register store ${store.storeId}`, message, [
+      ...config.stores,
+      { ...store, draining: false },
+    ]);
+  }
+  return known.incarnation === store.incarnation
+    ? updateAddress(config.stores, known, store)
+    : newIncarnation(view, known, store);
+}
+
+function updateAddress(stores: readonly StoreRecord[], known: StoreRecord, store: StoreInfo): Decision {
+  if (store.addressVersion < known.addressVersion) {
+    return unchanged(`store ${store.storeId} is known by newer facts, version ${known.addressVersion}`);
+  }
+  if (store.addressVersion === known.addressVersion) {
+    if (store.address === known.address && store.zone === known.zone) {
+      return unchanged(`store ${store.storeId} is registered at ${store.address}`);
+    }
+    return refused(
+      'stale-store',
+      `store ${store.storeId} is registered at ${known.address} (zone "${known.zone}") under version ` +
+        `${known.addressVersion}: to register at ${store.address} (zone "${store.zone}") raise the version. ` +
+        'If the store did not move, two processes may be using one store id',
+    );
+  }
+  const message = `store ${store.storeId} registered at ${store.address}`;
+  return changed(`store ${store.storeId} at ${store.address}`, message, replaced(stores, store));
+}
+
+function newIncarnation(view: ControllerView, known: StoreRecord, store: StoreInfo): Decision {
+  const former = view.formerVersion(store.storeId, store.incarnation);
+  if (former !== undefined && store.addressVersion <= former) {
+    return refused(
+      'stale-store',
+      `incarnation ${store.incarnation} of store ${store.storeId} was replaced by ${known.incarnation}: ` +
+        'a process that still runs on the former data directory must be stopped, or restarted if it shall take over',
+    );
+  }
+  const message =
+    `store ${store.storeId} registered at ${store.address} with a new data directory (incarnation ` +
+    `${store.incarnation}): new replicas take the place of those of incarnation ${known.incarnation}`;
+  return {
+    ...changed(`new incarnation of store ${store.storeId}`, message, replaced(view.config.stores, store)),
+    former: known,
+  };
+}
+
+function replaced(stores: readonly StoreRecord[], store: StoreInfo): readonly StoreRecord[] {
+  return stores.map((each) => (each.storeId === store.storeId ? { ...each, ...store } : each));
+}
+
+function changed(cause: string, message: string, stores: readonly StoreRecord[]) {
+  const sorted = [...stores].sort((left, right) => (left.storeId < right.storeId ? -1 : 1));
+  return { kind: 'changed' as const, cause, message, stores: sorted };
+}

@@ -1,0 +1,108 @@
+import {
+  CorruptionError,
+  type GroupName,
+  groupNameText,
+  must,
+  prefixEnd,
+  type RaftId,
+  sameGroup,
+} from '@flotilla/base';
+import type { ReplicaRecord } from '@flotilla/ports';
+import type { HostPorts } from '../host-ports.ts';
+import { generationPrefix, groupPrefix } from './layout.ts';
+
+interface PendingRemoval {
+  readonly group: GroupName;
+  readonly generation: number;
+  readonly waiting: (() => void)[];
+}
+
+/**
+ * Removes replicas from storage: first it writes the tombstone, then it releases the state. After a crash in
+ * between, the next start releases the state. The reverse order would leave a log without a state, which
+ * looks like corruption.
+ */
+export class ReplicaRemoval {
+  readonly #ports: HostPorts;
+  readonly #failed: (what: string, cause: Error) => void;
+  /** Removals whose tombstone is not yet durable, by gid. */
+  readonly #pending = new Map<number, PendingRemoval>();
+  #stopped = false;
+
+  constructor(ports: HostPorts, failed: (what: string, cause: Error) => void) {
+    this.#ports = ports;
+    this.#failed = failed;
+  }
+
+  stop(): void {
+    this.#stopped = true;
+  }
+
+  has(gid: number): boolean {
+    return this.#pending.has(gid);
+  }
+
+  /**
+   * The replica must have stopped writing. `raftId` is the highest ID that must not be reused, and
+   * `generation` is the last one that may hold its data.
+   */
+  begin(group: GroupName, raftId: RaftId, generation: number): void {
+    this.#pending.set(group.gid, { group, generation, waiting: [] });
+    const confState = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+    const tombstone: ReplicaRecord = {
+      group,
+      // If the record is unreadable and the group is gone, any ID works, because the group is never created
+      // again.
+      raftId: Math.max(raftId, 1),
+      generation,
+      start: { index: 0, term: 0, confState },
+      removed: true,
+    };
+    this.#ports.logStore.commit([{ group, replica: tombstone }], (failure) => {
+      if (this.#stopped) return;
+      if (failure === undefined) this.#end(group);
+      else this.#failed(`the tombstone of group ${groupNameText(group)} could not be written`, failure);
+    });
+  }
+
+  /** Calls `done` when the removal is durable, or immediately if none is in progress. */
+  whenDone(group: GroupName, done: () => void): void {
+    const open = this.#pending.get(group.gid);
+    if (open !== undefined && sameGroup(open.group, group)) open.waiting.push(done);
+    else done();
+  }
+
+  #end(group: GroupName): void {
+    const { generation, waiting } = must(this.#pending.get(group.gid), 'a removal completes only once');
+    this.#pending.delete(group.gid);
+    this.releaseState(group, generation);
+    // A range is released only after the open transaction commits, and no other commit may be coming.
+    this.#ports.stateStore.commit((failure) => {
+      if (failure !== undefined && !this.#stopped) this.#failed('a commit of the state failed', failure);
+    });
+    this.#ports.log.log('info', 'replica-removed', { group: groupNameText(group) });
+    for (const done of waiting) done();
+  }
+
+  /**
+   * Releases any remaining state of a removed replica, but only up to its last generation: deletion is
+   * asynchronous, and a new replica may be using the next generation by then.
+   */
+  releaseState(group: GroupName, generation: number): void {
+    const { stateStore } = this.#ports;
+    const begin = groupPrefix(group);
+    const end = must(prefixEnd(generationPrefix(group, generation)), 'no group has the highest id');
+    let isEmpty = true;
+    try {
+      stateStore.scan(begin, end, () => {
+        isEmpty = false;
+        return false;
+      });
+    } catch (cause) {
+      // Unreadable data counts as present.
+      if (!(cause instanceof CorruptionError)) throw cause;
+      isEmpty = false;
+    }
+    if (!isEmpty) stateStore.release(begin, end);
+  }
+}

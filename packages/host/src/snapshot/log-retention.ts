@@ -1,0 +1,53 @@
+import type { RaftId } from '@flotilla/base';
+import type { ProgressView } from '@flotilla/raft';
+import type { Replica } from '../replica/replica.ts';
+
+/**
+ * Retains a leader's log for followers that were sent a snapshot. The entries after the snapshot must still
+ * exist when it is installed. Otherwise a follower of a large, busy group would need one snapshot after
+ * another.
+ */
+export class LogRetention {
+  /** The snapshot bytes sent to each follower that has not caught up yet. */
+  readonly followers: Map<RaftId, number> = new Map();
+
+  retain(follower: RaftId, snapshotBytes: number): void {
+    this.followers.set(follower, snapshotBytes);
+  }
+
+  release(follower: RaftId): void {
+    this.followers.delete(follower);
+  }
+
+  clear(): void {
+    this.followers.clear();
+  }
+
+  get largestSnapshotBytes(): number {
+    return Math.max(0, ...this.followers.values());
+  }
+
+  /** Returns the index up to which the log may be compacted. `usualTo` is that index without retention. */
+  droppableTo(replica: Replica, usualTo: number): number {
+    if (this.followers.size === 0) return usualTo;
+    const { progress, firstIndex } = replica.raft.status();
+    let to = usualTo;
+    for (const id of this.followers.keys()) {
+      const member = progress.get(id);
+      const reached = member === undefined ? 0 : reachedBy(member);
+      // At a high write rate, even a short lag may exceed what the log normally keeps.
+      const isCaughtUp =
+        member?.state === 'replicate' && replica.trail.keepsUp(reached) && reached >= usualTo;
+      // A follower whose next entry is already compacted needs another snapshot anyway.
+      if (isCaughtUp || reached + 1 < firstIndex) this.followers.delete(id);
+      else to = Math.min(to, reached);
+    }
+    return to;
+  }
+}
+
+/** The index after which this follower needs the log. */
+function reachedBy({ state, match, next, pendingSnapshot }: ProgressView): number {
+  if (state === 'snapshot') return pendingSnapshot;
+  return state === 'probe' ? next - 1 : match;
+}

@@ -1,0 +1,312 @@
+import {
+  CorruptionError,
+  DecodeError,
+  type Message,
+  MessageKind,
+  prefixEnd,
+  Reader,
+  type SnapshotMeta,
+  type StoreId,
+  Writer,
+} from '@flotilla/base';
+import {
+  type DiskSpace,
+  type Failpoints,
+  type Hasher,
+  Lane,
+  type LogSink,
+  noFailpoints,
+  type PeerLinks,
+  type StateStore,
+} from '@flotilla/ports';
+import {
+  FrameKind,
+  readSnapshotChunk,
+  readSnapshotMeta,
+  readSnapshotOffer,
+  type SnapshotChunk,
+  type SnapshotOffer,
+  SnapshotVerdict,
+  writeSnapshotAck,
+} from '@flotilla/wire';
+import { decodeMeta, generationPrefix, metaKey, PREFIX_BYTES, SUFFIX_BYTES_MAX } from '../replica/layout.ts';
+import type { Replica } from '../replica/replica.ts';
+import { plainMessage } from '../replication/heartbeats.ts';
+import type { HostTuning } from '../tuning.ts';
+import { itemDigest, readItems } from './sender.ts';
+
+interface Stream {
+  readonly offer: SnapshotOffer;
+  readonly meta: SnapshotMeta;
+  readonly replica: Replica;
+  readonly storeId: StoreId;
+  readonly generation: number;
+  nextChunk: number;
+  /** Bytes staged but not yet durable. */
+  pendingBytes: number;
+  /**
+   * The chunk to acknowledge next, cumulatively. Never the last chunk, which gets the final verdict instead.
+   */
+  unacknowledged: number | undefined;
+  digest: number;
+  /** When the last chunk arrived. A sender may abort without notice. */
+  receivedAt: number;
+}
+
+/**
+ * Receives a snapshot and stages it under an unreferenced generation. Once all of it is durable,
+ * `SnapshotInstaller` takes over. The old state remains in use until installation, so a broken stream does no
+ * harm.
+ */
+export class SnapshotReceiver {
+  readonly #links: PeerLinks;
+  readonly #stateStore: StateStore;
+  readonly #hasher: Hasher;
+  readonly #tuning: HostTuning;
+  readonly #log: LogSink;
+  readonly #find: (offer: SnapshotOffer, storeId: StoreId) => Replica | undefined;
+  readonly #disk: DiskSpace;
+  readonly #complete: (replica: Replica, message: Message) => void;
+  readonly #guard: (replica: Replica, work: () => void) => void;
+  readonly #failed: (cause: Error) => void;
+  readonly #now: () => number;
+  readonly #rare: Failpoints;
+  /** One stream per sender and stream id. */
+  readonly #streams = new Map<string, Stream>();
+  #stopped = false;
+
+  constructor(options: {
+    readonly links: PeerLinks;
+    readonly stateStore: StateStore;
+    readonly hasher: Hasher;
+    readonly tuning: HostTuning;
+    readonly log: LogSink;
+    readonly find: (offer: SnapshotOffer, storeId: StoreId) => Replica | undefined;
+    readonly disk: DiskSpace;
+    /**
+     * Offers the snapshot to the Raft core. It is either durably staged or already covered by the applied
+     * state.
+     */
+    readonly complete: (replica: Replica, message: Message) => void;
+    /** See `ReplicaRunner.guard`. */
+    readonly guard: (replica: Replica, work: () => void) => void;
+    readonly failed: (cause: Error) => void;
+    readonly now: () => number;
+    readonly rare?: Failpoints | undefined;
+  }) {
+    this.#links = options.links;
+    this.#stateStore = options.stateStore;
+    this.#hasher = options.hasher;
+    this.#tuning = options.tuning;
+    this.#log = options.log;
+    this.#find = options.find;
+    this.#disk = options.disk;
+    this.#complete = options.complete;
+    this.#guard = options.guard;
+    this.#failed = options.failed;
+    this.#now = options.now;
+    this.#rare = options.rare ?? noFailpoints;
+  }
+
+  get active(): number {
+    return this.#streams.size;
+  }
+
+  /** Ignores commits that complete from now on. */
+  stop(): void {
+    this.#stopped = true;
+  }
+
+  /** Aborts the streams that timed out, to free their slots. */
+  tick(): void {
+    const before = this.#now() - this.#tuning.snapshotSilenceMs;
+    for (const [key, stream] of this.#streams) {
+      if (stream.receivedAt < before) this.#refuse(key, stream, stream.nextChunk, 'the sender timed out');
+    }
+  }
+
+  onOffer(storeId: StoreId, body: Uint8Array): void {
+    const offer = readSnapshotOffer(body);
+    const meta = readSnapshotMeta(new Reader(offer.meta));
+    const replica = this.#find(offer, storeId);
+    const refused =
+      replica === undefined ||
+      replica.staging.staged !== undefined ||
+      offer.term < replica.raft.term ||
+      meta.index <= replica.applied.index ||
+      this.#disk.freeBytes() <= this.#tuning.diskLowBytes ||
+      this.#rare.take('snapshot-offer-refused');
+    if (refused) {
+      // The replica is already up to date, but its last response may have been lost. The core reports its
+      // index, so that the leader stops offering the same snapshot.
+      if (
+        replica !== undefined &&
+        replica.staging.staged === undefined &&
+        meta.index <= replica.applied.index
+      )
+        this.#complete(replica, snapshotMessage(offer, meta));
+      this.#ack(storeId, offer.stream, 0, SnapshotVerdict.refused);
+      return;
+    }
+    for (const [key, stream] of this.#streams) if (stream.replica === replica) this.#drop(key, stream);
+    if (this.#streams.size >= this.#tuning.snapshotsInMax) {
+      this.#ack(storeId, offer.stream, 0, SnapshotVerdict.refused);
+      return;
+    }
+    this.#log.log('info', 'snapshot-receive', { group: replica.name, from: storeId, index: meta.index });
+    this.#streams.set(`${storeId} ${offer.stream}`, {
+      offer: { ...offer, meta: offer.meta.slice() },
+      meta: { ...meta, data: meta.data.slice() },
+      replica,
+      storeId,
+      generation: replica.staging.allocateGeneration(),
+      nextChunk: 0,
+      pendingBytes: 0,
+      unacknowledged: undefined,
+      digest: 0,
+      receivedAt: this.#now(),
+    });
+  }
+
+  onChunk(storeId: StoreId, body: Uint8Array): void {
+    const chunk = readSnapshotChunk(body);
+    const key = `${storeId} ${chunk.stream}`;
+    const stream = this.#streams.get(key);
+    if (stream === undefined) {
+      // The offer was lost or the stream was aborted. Without a response the sender would keep waiting.
+      this.#ack(storeId, chunk.stream, chunk.number, SnapshotVerdict.refused);
+      return;
+    }
+    stream.receivedAt = this.#now();
+    if (chunk.number !== stream.nextChunk) {
+      this.#refuse(key, stream, chunk.number, 'a chunk is missing');
+      return;
+    }
+    // Other writers may have filled the disk since the offer.
+    const hasSpace = this.#disk.freeBytes() >= this.#tuning.diskFullBytes;
+    const problem = hasSpace ? this.#stage(stream, chunk) : 'the disk is full';
+    if (problem !== undefined) {
+      this.#refuse(key, stream, chunk.number, problem);
+      return;
+    }
+    const { number, last } = chunk;
+    const bytes = chunk.items.length;
+    stream.nextChunk++;
+    stream.pendingBytes += bytes;
+    if (!last) stream.unacknowledged = number;
+    this.#stateStore.commit((failure) => {
+      if (this.#stopped) return;
+      if (failure !== undefined) {
+        this.#failed(failure);
+        return;
+      }
+      if (this.#streams.get(key) !== stream) return;
+      stream.pendingBytes -= bytes;
+      if (last) this.#guard(stream.replica, () => this.#finish(key, stream, number));
+      else this.#acknowledgeChunks(stream);
+    }, 'soon');
+    this.#acknowledgeChunks(stream);
+  }
+
+  dropped(storeId: StoreId): void {
+    for (const [key, stream] of this.#streams) if (stream.storeId === storeId) this.#drop(key, stream);
+  }
+
+  forget(replica: Replica): void {
+    for (const [key, stream] of this.#streams) if (stream.replica === replica) this.#drop(key, stream);
+  }
+
+  /**
+   * This acknowledgement is only flow control, so it does not wait for the disk. A checkpoint includes the
+   * writes of all groups, and one window per checkpoint would limit a busy store to a few MB/s.
+   */
+  #acknowledgeChunks(stream: Stream): void {
+    if (stream.unacknowledged === undefined || stream.pendingBytes > this.#tuning.snapshotAheadBytesMax)
+      return;
+    this.#ack(stream.storeId, stream.offer.stream, stream.unacknowledged, SnapshotVerdict.next);
+    stream.unacknowledged = undefined;
+  }
+
+  /** Writes the chunk's items under the new generation. Returns the problem if they are invalid. */
+  #stage(stream: Stream, chunk: SnapshotChunk): string | undefined {
+    const prefix = generationPrefix(stream.replica.group, stream.generation);
+    let { digest } = stream;
+    try {
+      readItems(chunk.items, (suffix, value) => {
+        if (suffix.length === 0 || suffix.length > SUFFIX_BYTES_MAX) {
+          throw new DecodeError(`a key of ${suffix.length} bytes (limit ${SUFFIX_BYTES_MAX})`);
+        }
+        digest = (digest + itemDigest(this.#hasher, suffix, value)) >>> 0;
+      });
+    } catch (cause) {
+      if (!(cause instanceof DecodeError)) throw cause;
+      return cause.message;
+    }
+    const isRefused = this.#rare.take('snapshot-chunk-refused');
+    if (digest !== chunk.digest || isRefused) return 'the digest does not match';
+    stream.digest = digest;
+    readItems(chunk.items, (suffix, value) => {
+      const stored = new Uint8Array(PREFIX_BYTES + suffix.length);
+      stored.set(prefix);
+      stored.set(suffix, PREFIX_BYTES);
+      this.#stateStore.put(stored, value);
+    });
+    return undefined;
+  }
+
+  #finish(key: string, stream: Stream, number: number): void {
+    const { replica, meta, offer } = stream;
+    let stored: Uint8Array | undefined;
+    try {
+      stored = this.#stateStore.get(metaKey(replica.group, stream.generation));
+    } catch (cause) {
+      if (!(cause instanceof CorruptionError)) throw cause;
+      // Only the staged copy is affected, and the sender starts over.
+      this.#refuse(key, stream, number, cause.message);
+      return;
+    }
+    // The log will start at the offered index, so the state must be at exactly that entry.
+    const stagedMeta = stored === undefined ? undefined : decodeMeta(stored);
+    if (stagedMeta?.appliedIndex !== meta.index || stagedMeta.appliedTerm !== meta.term) {
+      this.#refuse(
+        key,
+        stream,
+        number,
+        `the state is at index ${stagedMeta?.appliedIndex}, but the offer is at ${meta.index}`,
+      );
+      return;
+    }
+    this.#streams.delete(key);
+    replica.staging.stage({ meta, generation: stream.generation });
+    this.#complete(replica, snapshotMessage(offer, meta));
+    this.#ack(stream.storeId, offer.stream, number, SnapshotVerdict.done);
+  }
+
+  #refuse(key: string, stream: Stream, number: number, why: string): void {
+    this.#log.log('warn', 'snapshot-refused', { group: stream.replica.name, from: stream.storeId, why });
+    this.#drop(key, stream);
+    this.#ack(stream.storeId, stream.offer.stream, number, SnapshotVerdict.refused);
+  }
+
+  #drop(key: string, stream: Stream): void {
+    this.#streams.delete(key);
+    releaseGeneration(this.#stateStore, stream.replica, stream.generation);
+  }
+
+  #ack(storeId: StoreId, stream: number, number: number, verdict: SnapshotVerdict): void {
+    const out = new Writer(16);
+    writeSnapshotAck(out, { stream, number, verdict });
+    this.#links.send(storeId, Lane.bulk, FrameKind.snapshotAck, out.take(), 'normal');
+  }
+}
+
+function snapshotMessage({ from, to, term }: SnapshotOffer, snapshot: SnapshotMeta): Message {
+  return { ...plainMessage(MessageKind.snap, from, to, term), snapshot };
+}
+
+/** Schedules the deletion of a generation that is no longer read. */
+export function releaseGeneration(stateStore: StateStore, replica: Replica, generation: number): void {
+  const prefix = generationPrefix(replica.group, generation);
+  const end = prefixEnd(prefix);
+  if (end !== undefined) stateStore.release(prefix, end);
+}

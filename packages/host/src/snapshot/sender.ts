@@ -1,0 +1,382 @@
+import {
+  assert,
+  backoffMs,
+  type Message,
+  prefixEnd,
+  type RaftId,
+  Reader,
+  type SnapshotMeta,
+  type StoreId,
+  TokenBucket,
+  Writer,
+} from '@flotilla/base';
+import {
+  type Failpoints,
+  type Hasher,
+  Lane,
+  type LogSink,
+  noFailpoints,
+  type PeerLinks,
+  type StateSnapshot,
+  type StateStore,
+} from '@flotilla/ports';
+import {
+  FrameKind,
+  limits,
+  readSnapshotAck,
+  SnapshotVerdict,
+  writeSnapshotChunk,
+  writeSnapshotMeta,
+  writeSnapshotOffer,
+} from '@flotilla/wire';
+import { decodeMeta, generationPrefix, metaKey, PREFIX_BYTES, type ReplicaMeta } from '../replica/layout.ts';
+import type { Replica } from '../replica/replica.ts';
+import type { HostTuning } from '../tuning.ts';
+
+/** Backoff after a rejected or abandoned snapshot. It doubles with each failure. */
+const BACKOFF_MS_MIN = 50;
+const BACKOFF_MS_MAX = 10_000;
+
+/** The cost of small records depends on their count. This many take a few milliseconds at each end. */
+const CHUNK_ITEMS_MAX = 1_024;
+
+/** By follower, the backoff after a rejected or abandoned snapshot. */
+export type SnapshotBackoffs = Map<RaftId, { readonly restMs: number; readonly until: number }>;
+
+interface Chunk {
+  readonly items: Uint8Array;
+  /** The first key of the next chunk. */
+  readonly next: Uint8Array | undefined;
+  readonly digest: number;
+}
+
+interface Stream {
+  readonly id: number;
+  readonly replica: Replica;
+  readonly message: Message;
+  readonly storeId: StoreId;
+  readonly view: StateSnapshot;
+  /** The applied index of the view. */
+  readonly index: number;
+  readonly end: Uint8Array | undefined;
+  /** The first key of the next chunk, with prefix; undefined after the last chunk. */
+  cursor: Uint8Array | undefined;
+  nextChunk: number;
+  acknowledged: number;
+  sentBytes: number;
+  /** The lane was full, so no further chunk is read until the next tick. */
+  isBlocked: boolean;
+  digest: number;
+  /** When the last acknowledgement arrived, for the timeout. */
+  acknowledgedAt: number;
+}
+
+/** The checksum of one item, used by both ends. */
+export function itemDigest(hasher: Hasher, key: Uint8Array, value: Uint8Array): number {
+  const keyHash = hasher.hash(key);
+  return (keyHash ^ Math.imul(hasher.hash(value), 0x9e3779b1)) >>> 0;
+}
+
+/**
+ * Streams a replica's durable state to a follower that needs compacted entries. It reads a consistent view
+ * that contains its own applied index, so the replica is never blocked. A broken stream is not resumed: the
+ * Raft core is notified and requests a new one.
+ */
+export class SnapshotSender {
+  /** Snapshots that the receiver staged durably, whether or not it installed them. */
+  sent = 0;
+  /** Snapshots that were aborted or rejected. */
+  failed = 0;
+  readonly #links: PeerLinks;
+  readonly #stateStore: StateStore;
+  readonly #hasher: Hasher;
+  readonly #tuning: HostTuning;
+  readonly #log: LogSink;
+  readonly #reported: (replica: Replica) => void;
+  readonly #guard: (replica: Replica, work: () => void) => void;
+  readonly #now: () => number;
+  readonly #rare: Failpoints;
+  readonly #streams = new Map<number, Stream>();
+  readonly #pace: TokenBucket;
+  #lastId = 0;
+
+  constructor(options: {
+    readonly links: PeerLinks;
+    readonly stateStore: StateStore;
+    readonly hasher: Hasher;
+    readonly tuning: HostTuning;
+    readonly log: LogSink;
+    /** Called after the result of a snapshot was reported to the Raft core. */
+    readonly reported: (replica: Replica) => void;
+    /** See `ReplicaRunner.guard`. */
+    readonly guard: (replica: Replica, work: () => void) => void;
+    readonly now: () => number;
+    readonly rare?: Failpoints | undefined;
+  }) {
+    this.#links = options.links;
+    this.#stateStore = options.stateStore;
+    this.#hasher = options.hasher;
+    this.#tuning = options.tuning;
+    this.#log = options.log;
+    this.#reported = options.reported;
+    this.#guard = options.guard;
+    this.#now = options.now;
+    this.#rare = options.rare ?? noFailpoints;
+    this.#pace = new TokenBucket(options.tuning.snapshotBytesPerSecond, options.now());
+  }
+
+  get active(): number {
+    return this.#streams.size;
+  }
+
+  start(replica: Replica, message: Message, storeId: StoreId): void {
+    for (const stream of this.#streams.values()) {
+      if (stream.replica === replica && stream.storeId === storeId) this.#end(stream);
+    }
+    const isFull = this.#streams.size >= this.#tuning.snapshotsOutMax || this.#rare.take('snapshot-no-view');
+    const isBackingOff = this.#now() < (replica.snapshotBackoffs.get(message.to)?.until ?? 0);
+    const mayBegin = !isFull && !isBackingOff && this.#links.isUp(storeId);
+    const view = mayBegin ? this.#stateStore.snapshot() : undefined;
+    const meta = view === undefined ? undefined : metaIn(view, replica);
+    if (view === undefined || meta === undefined) {
+      view?.close();
+      this.#report(replica, message.to, false);
+      return;
+    }
+    const prefix = generationPrefix(replica.group, replica.generation);
+    const stream: Stream = {
+      id: ++this.#lastId,
+      replica,
+      message,
+      storeId,
+      view,
+      index: meta.appliedIndex,
+      end: prefixEnd(prefix),
+      cursor: prefix,
+      nextChunk: 0,
+      acknowledged: 0,
+      sentBytes: 0,
+      isBlocked: false,
+      digest: 0,
+      acknowledgedAt: this.#now(),
+    };
+    this.#streams.set(stream.id, stream);
+    this.#log.log('info', 'snapshot-send', {
+      group: replica.name,
+      to: storeId,
+      index: meta.appliedIndex,
+      stream: stream.id,
+    });
+    const offered = this.#offer(stream, {
+      index: meta.appliedIndex,
+      term: meta.appliedTerm,
+      confState: meta.confState,
+      data: new Uint8Array(0),
+    });
+    if (!offered) {
+      // The bulk lane may stay down while the consensus lane works.
+      this.#backOff(replica, message.to);
+      this.#fail(stream);
+      return;
+    }
+    replica.retention.retain(message.to, 0);
+  }
+
+  /** Sends at most one chunk per turn, to limit client latency. Returns whether it sent one. */
+  turn(): boolean {
+    if (this.#streams.size === 0 || !this.#pace.allows(this.#now())) return false;
+    for (const stream of this.#streams.values()) {
+      if (stream.isBlocked || !this.#sendChunk(stream)) continue;
+      // Round robin among the streams.
+      this.#streams.delete(stream.id);
+      this.#streams.set(stream.id, stream);
+      return true;
+    }
+    return false;
+  }
+
+  onAck(storeId: StoreId, body: Uint8Array): void {
+    const ack = readSnapshotAck(body);
+    const stream = this.#streams.get(ack.stream);
+    if (stream === undefined || stream.storeId !== storeId) return;
+    stream.acknowledgedAt = this.#now();
+    if (ack.verdict === SnapshotVerdict.next) {
+      if (ack.number + 1 > stream.acknowledged)
+        stream.acknowledged = Math.min(ack.number + 1, stream.nextChunk);
+      return;
+    }
+    const isComplete = ack.verdict === SnapshotVerdict.done;
+    const { replica, message } = stream;
+    if (isComplete) {
+      this.sent++;
+      replica.snapshotBackoffs.delete(message.to);
+    } else {
+      this.failed++;
+      this.#backOff(replica, message.to);
+    }
+    this.#end(stream);
+    this.#report(replica, message.to, isComplete);
+  }
+
+  dropped(storeId: StoreId): void {
+    for (const stream of [...this.#streams.values()]) {
+      if (stream.storeId === storeId) this.#fail(stream);
+    }
+  }
+
+  /** Ends the streams of a replica that lost leadership or switched to another generation. */
+  forget(replica: Replica): void {
+    replica.retention.clear();
+    replica.snapshotBackoffs.clear();
+    for (const stream of [...this.#streams.values()]) if (stream.replica === replica) this.#end(stream);
+  }
+
+  /** Retries blocked streams, and ends those that timed out or that the log can no longer follow. */
+  tick(): void {
+    const before = this.#now() - this.#tuning.snapshotSilenceMs;
+    for (const stream of [...this.#streams.values()]) {
+      if (stream.acknowledgedAt < before || this.#rare.take('snapshot-given-up')) this.#fail(stream);
+      else if (stream.index + 1 < stream.replica.raft.firstIndex)
+        this.#abandon(stream, 'the group wrote more during the transfer than its log can hold');
+      else stream.isBlocked = false;
+    }
+  }
+
+  #fail(stream: Stream): void {
+    this.failed++;
+    this.#end(stream);
+    this.#report(stream.replica, stream.message.to, false);
+  }
+
+  /**
+   * Fails the stream with a backoff: the write load may persist, and the receiver must delete what it has
+   * staged.
+   */
+  #abandon(stream: Stream, why: string): void {
+    const { replica, message, storeId } = stream;
+    this.#log.log('warn', 'snapshot-abandoned', { group: replica.name, to: storeId, why });
+    this.#backOff(replica, message.to);
+    this.#fail(stream);
+  }
+
+  /**
+   * Without a backoff the core would retry at each heartbeat, sending a whole window before a full receiver
+   * can reject it.
+   */
+  #backOff({ snapshotBackoffs }: Replica, to: RaftId): void {
+    const last = snapshotBackoffs.get(to);
+    const restMs = last === undefined ? BACKOFF_MS_MIN : backoffMs(1, last.restMs, BACKOFF_MS_MAX);
+    snapshotBackoffs.set(to, { restMs, until: this.#now() + restMs });
+  }
+
+  #report(replica: Replica, to: number, ok: boolean): void {
+    if (!replica.isLeader) return;
+    replica.raft.reportSnapshot(to, ok);
+    this.#reported(replica);
+  }
+
+  #end(stream: Stream): void {
+    stream.view.close();
+    this.#streams.delete(stream.id);
+  }
+
+  #offer(stream: Stream, meta: SnapshotMeta): boolean {
+    const metaOut = new Writer(256);
+    writeSnapshotMeta(metaOut, meta);
+    const out = new Writer(512);
+    writeSnapshotOffer(out, {
+      group: stream.replica.group,
+      from: stream.message.from,
+      to: stream.message.to,
+      stream: stream.id,
+      term: stream.message.term,
+      meta: metaOut.take(),
+    });
+    return this.#links.send(stream.storeId, Lane.bulk, FrameKind.snapshotOffer, out.take(), 'normal');
+  }
+
+  /** False if the stream has to wait for its receiver or its lane. */
+  #sendChunk(stream: Stream): boolean {
+    const window = this.#rare.take('snapshot-window-of-one') ? 1 : this.#tuning.snapshotWindow;
+    if (stream.cursor === undefined || stream.nextChunk - stream.acknowledged >= window) return false;
+    const chunk = this.#readChunk(stream, stream.cursor);
+    if (chunk === undefined) return false;
+    const { items, next, digest } = chunk;
+    const out = new Writer(items.length + 32);
+    writeSnapshotChunk(out, {
+      stream: stream.id,
+      number: stream.nextChunk,
+      last: next === undefined,
+      digest,
+      items,
+    });
+    if (!this.#links.send(stream.storeId, Lane.bulk, FrameKind.snapshotChunk, out.take(), 'normal')) {
+      stream.isBlocked = true;
+      return false;
+    }
+    stream.digest = digest;
+    stream.cursor = next;
+    stream.nextChunk++;
+    stream.sentBytes += items.length;
+    this.#pace.take(items.length);
+    stream.replica.retention.retain(stream.message.to, stream.sentBytes);
+    return true;
+  }
+
+  /** Returns undefined if the read failed, which ends the stream. */
+  #readChunk(stream: Stream, from: Uint8Array): Chunk | undefined {
+    let chunk: Chunk | undefined;
+    this.#guard(stream.replica, () => {
+      try {
+        chunk = this.#nextChunk(stream, from);
+      } catch (cause) {
+        // An expired view throws a plain Error. Corruption and invariant violations have their own classes.
+        if (!(cause instanceof Error) || Object.getPrototypeOf(cause) !== Error.prototype) throw cause;
+        // The view was idle too long or made the file grow too much. The next stream starts from a newer
+        // state.
+        this.#abandon(stream, cause.message);
+      }
+    });
+    return chunk;
+  }
+
+  #nextChunk(stream: Stream, from: Uint8Array): Chunk {
+    const out = new Writer(limits.snapshotChunkBytes);
+    let digest = stream.digest;
+    let next: Uint8Array | undefined;
+    const bytesMax = this.#rare.take('snapshot-chunk-of-one') ? 0 : limits.snapshotChunkBytes;
+    let count = 0;
+    stream.view.scan(from, stream.end, (key, value) => {
+      const isFull = count === CHUNK_ITEMS_MAX || out.length + key.length + value.length > bytesMax;
+      if (count++ > 0 && isFull) {
+        next = key.slice();
+        return false;
+      }
+      assert(key.length > PREFIX_BYTES, 'a key of a replica is longer than its prefix');
+      const suffix = key.subarray(PREFIX_BYTES);
+      out.bytes16(suffix);
+      out.bytes32(value);
+      digest = (digest + itemDigest(this.#hasher, suffix, value)) >>> 0;
+      return true;
+    });
+    return { items: out.take(), next, digest };
+  }
+}
+
+/** Reads the replica's metadata from the view; undefined if it is absent. */
+function metaIn(view: StateSnapshot, replica: Replica): ReplicaMeta | undefined {
+  try {
+    const stored = view.get(metaKey(replica.group, replica.generation));
+    return stored === undefined ? undefined : decodeMeta(stored);
+  } catch (cause) {
+    // Only a few views may be open at once, so none may leak.
+    view.close();
+    throw cause;
+  }
+}
+
+/** Walks the items of a chunk. */
+export function readItems(items: Uint8Array, visit: (suffix: Uint8Array, value: Uint8Array) => void): void {
+  const from = new Reader(items);
+  while (from.remaining > 0) visit(from.bytes16(0xffff), from.bytes32(limits.peerFrameBytes));
+}

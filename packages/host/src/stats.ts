@@ -1,0 +1,88 @@
+import type { Histogram } from '@flotilla/base';
+import type { DiskMonitor } from './disk/monitor.ts';
+import type { Applier } from './loop/applier.ts';
+import type { Committer } from './loop/committer.ts';
+import type { FrameDispatcher } from './messaging/frame-dispatcher.ts';
+import type { ReadScheduler } from './read/read-scheduler.ts';
+import type { ReplicaRegistry } from './replica/registry.ts';
+import type { StateObserver } from './replica/state-observer.ts';
+import type { SnapshotInstaller } from './snapshot/installer.ts';
+import type { SnapshotReceiver } from './snapshot/receiver.ts';
+import type { SnapshotSender } from './snapshot/sender.ts';
+
+/** Counters and histograms since the host was created, and current queue sizes. Times are in ms. */
+export interface HostStats {
+  /** Read batches served under a lease. */
+  readonly leaseReads: number;
+  /** Read batches that needed a read index from a quorum. */
+  readonly indexReads: number;
+  readonly electionsStarted: number;
+  readonly electionsWon: number;
+  readonly leaderChanges: number;
+  readonly electionMs: Histogram;
+  readonly commitMs: Histogram;
+  /** Time from submitting a log commit until it is durable. */
+  readonly logSyncMs: Histogram;
+  readonly stateSyncMs: Histogram;
+  /** Time to apply one slice of one group. */
+  readonly applyMs: Histogram;
+  /** How long the current commits have been pending. */
+  readonly logPendingMs: number;
+  readonly statePendingMs: number;
+  /** The state store lags the write rate, so this store leads only where no faster replica is available. */
+  readonly isStateSlow: boolean;
+  readonly inboxBytes: number;
+  /** Frames dropped because the inbox was full. */
+  readonly inboxDropped: number;
+  /** Bytes proposed but not yet applied, across all groups. */
+  readonly uncommittedBytes: number;
+  /** Bytes applied but not yet durable. */
+  readonly stateBytes: number;
+  readonly snapshotsSending: number;
+  readonly snapshotsReceiving: number;
+  readonly snapshotsSent: number;
+  readonly snapshotsInstalled: number;
+  /** Outgoing snapshots that were aborted or rejected. */
+  readonly snapshotsFailed: number;
+}
+
+interface StatsSources {
+  readonly observer: StateObserver;
+  readonly committer: Committer;
+  readonly applier: Applier;
+  readonly reads: ReadScheduler;
+  readonly dispatcher: FrameDispatcher;
+  readonly sender: SnapshotSender;
+  readonly receiver: SnapshotReceiver;
+  readonly installer: SnapshotInstaller;
+  readonly registry: ReplicaRegistry;
+  readonly disks: DiskMonitor;
+}
+
+export function collectStats(sources: StatsSources, now: number): HostStats {
+  const { observer, committer, applier, reads, dispatcher, sender, receiver, installer, registry } = sources;
+  return {
+    leaseReads: reads.reader.leaseReads,
+    indexReads: reads.reader.indexReads,
+    electionsStarted: observer.electionsStarted,
+    electionsWon: observer.electionsWon,
+    leaderChanges: observer.leaderChanges,
+    electionMs: observer.electionMs,
+    commitMs: observer.commitMs,
+    logSyncMs: committer.syncMs,
+    stateSyncMs: applier.syncMs,
+    applyMs: applier.applyMs,
+    logPendingMs: committer.pendingMs(now),
+    statePendingMs: applier.pendingMs(now),
+    isStateSlow: sources.disks.isStateSlow,
+    inboxBytes: dispatcher.inbox.bytes,
+    inboxDropped: dispatcher.inbox.dropped,
+    uncommittedBytes: registry.budget.bytes,
+    stateBytes: applier.bytesPending,
+    snapshotsSending: sender.active,
+    snapshotsReceiving: receiver.active,
+    snapshotsSent: sender.sent,
+    snapshotsInstalled: installer.installed,
+    snapshotsFailed: sender.failed,
+  };
+}

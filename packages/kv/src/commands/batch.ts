@@ -1,0 +1,185 @@
+import { Reader, unreachable, type Writer } from '@flotilla/base';
+import type { Hasher } from '@flotilla/ports';
+import {
+  type Command,
+  commandFault,
+  type EntryHead,
+  emptyCommand,
+  isRefused,
+  limits,
+  Op,
+  readBatchHead,
+  readCommand,
+  Status,
+  sessionLimits,
+  sessionOpenedAt,
+  shardOf,
+  writeRedirect,
+  writeRefused,
+  writeStatus,
+  writeWait,
+} from '@flotilla/wire';
+import type { SessionRow } from '../sessions/session-row.ts';
+import { mixSession, type SessionTable } from '../sessions/session-table.ts';
+import { type Shard, ShardState } from '../shards/shard.ts';
+import type { ShardTable } from '../shards/shard-table.ts';
+import type { Executor } from './executor.ts';
+import { writeOutcome } from './outcome.ts';
+
+const NOT_READY_RETRY_MS = 10;
+const THROTTLED_RETRY_MS = 100;
+const TOO_MANY_SESSIONS_RETRY_MS = 1000;
+
+/** Writes the result for a shard that this group does not serve at the client's epoch. */
+export function writeNotServing(out: Writer, gid: number, shard: Shard | undefined): void {
+  if (shard === undefined) {
+    writeRedirect(out, Status.wrongGroup, 0, 0);
+    return;
+  }
+  switch (shard.state) {
+    case ShardState.importing:
+      // Do not redirect to the source, which will reject the request or already has.
+      writeWait(out, Status.notReady, NOT_READY_RETRY_MS);
+      return;
+    case ShardState.frozen:
+      writeRedirect(out, Status.moved, shard.hintGid, shard.hintEpoch);
+      return;
+    case ShardState.serving:
+      writeRedirect(out, Status.wrongGroup, gid, shard.epoch);
+      return;
+    case ShardState.absent:
+      writeRedirect(out, Status.wrongGroup, shard.hintGid, shard.hintEpoch);
+      return;
+    default:
+      unreachable(shard.state);
+  }
+}
+
+export function noSuchShard(number: number, shardCount: number): string {
+  return `shard ${number} of a cluster that has ${shardCount}`;
+}
+
+/**
+ * Applies the commands of a client batch in order. Each command passes ownership, limit and session checks
+ * before it executes. A failed check changes no state, and its result applies only to this attempt.
+ */
+export class BatchApplier {
+  readonly #gid: number;
+  readonly #shards: ShardTable;
+  readonly #sessions: SessionTable;
+  readonly #executor: Executor;
+  readonly #hasher: Hasher;
+  readonly #command: Command = emptyCommand();
+  /** Session fields of the batch being applied. */
+  #session: Uint8Array = new Uint8Array(0);
+  #sessionMix = 0;
+  #openedAt = 0;
+  #floor = 0;
+
+  constructor(gid: number, shards: ShardTable, sessions: SessionTable, executor: Executor, hasher: Hasher) {
+    this.#hasher = hasher;
+    this.#gid = gid;
+    this.#shards = shards;
+    this.#sessions = sessions;
+    this.#executor = executor;
+  }
+
+  /** The entry must be well formed. `stamp` is the highest log time applied, including this entry's. */
+  apply(entry: Uint8Array, head: EntryHead, stamp: number, out: Writer | undefined): void {
+    const from = new Reader(entry, head.bodyAt);
+    const { session, floor } = readBatchHead(from);
+    this.#session = session;
+    this.#sessionMix = mixSession(session);
+    this.#openedAt = sessionOpenedAt(session);
+    this.#floor = floor;
+    this.#executor.work = 0;
+    for (let at = 0; at < head.count; at++) {
+      readCommand(from, this.#command);
+      this.#apply(head.format, stamp, isRefused(entry, head, at), out);
+    }
+  }
+
+  #apply(format: number, stamp: number, refused: boolean, out: Writer | undefined): void {
+    const command = this.#command;
+    const { shardCount } = this.#shards;
+    if (command.shard >= shardCount) {
+      if (out !== undefined) writeRefused(out, noSuchShard(command.shard, shardCount));
+      return;
+    }
+    const shard = this.#shards.get(command.shard);
+    if (shard?.state !== ShardState.serving || shard.epoch !== command.epoch) {
+      if (out !== undefined) writeNotServing(out, this.#gid, shard);
+      return;
+    }
+    const fault = commandFault(command, format);
+    if (fault !== undefined || refused) {
+      if (out !== undefined) this.#writeRefusal(fault, out);
+      return;
+    }
+    // Small commands can be expensive (appends to large values), and an entry blocks the event loop until it
+    // is applied.
+    if (this.#executor.work >= limits.entryWorkBytes) {
+      if (out !== undefined) writeWait(out, Status.notReady, 0);
+      return;
+    }
+    shard.operations++;
+    const now = Math.max(stamp, shard.timeFloor);
+    const { work } = this.#executor;
+    this.#applyInSession(shard, now, out);
+    // Count the work rather than the command size: even a short append rewrites the whole value.
+    shard.trafficBytes += command.key.length + this.#executor.work - work;
+  }
+
+  /**
+   * The leader rejects a command by setting one bit, so the reason is derived from the command. A valid
+   * command on the correct shard was rejected by write throttling or range delete throttling.
+   */
+  #writeRefusal(fault: string | undefined, out: Writer): void {
+    const { shard, op, key } = this.#command;
+    if (fault !== undefined) {
+      writeRefused(out, fault);
+    } else if (op === Op.deleteRange || shardOf(key, this.#shards.shardCount, this.#hasher) === shard) {
+      writeWait(out, Status.throttled, THROTTLED_RETRY_MS);
+    } else {
+      writeRefused(out, `its key does not belong to shard ${shard}`);
+    }
+  }
+
+  /** Runs the session checks, whose order is part of the protocol, and executes the command if they pass. */
+  #applyInSession(shard: Shard, now: number, out: Writer | undefined): void {
+    const command = this.#command;
+    const openedAt = this.#openedAt;
+    const seq = this.#floor + command.seqOffset;
+    const isInWindow = command.seqOffset < sessionLimits.window && seq <= Number.MAX_SAFE_INTEGER;
+    if (!isInWindow || openedAt > now + sessionLimits.skewMax) {
+      if (out !== undefined) writeStatus(out, Status.badSession);
+      return;
+    }
+    if (now >= openedAt + sessionLimits.life) {
+      if (out !== undefined) writeStatus(out, Status.sessionExpired);
+      return;
+    }
+    let row: SessionRow | undefined = this.#sessions.find(shard, this.#session, this.#sessionMix);
+    if (row !== undefined) {
+      const kept = row.find(seq);
+      if (kept !== undefined) {
+        if (out !== undefined) writeOutcome(out, kept);
+        return;
+      }
+      if (seq < row.floor) {
+        if (out !== undefined) writeStatus(out, Status.belowFloor);
+        return;
+      }
+    } else if (shard.rowCount >= sessionLimits.rowsPerShard) {
+      if (out !== undefined) writeWait(out, Status.tooManySessions, TOO_MANY_SESSIONS_RETRY_MS);
+      return;
+    } else {
+      row = this.#sessions.create(shard, this.#session, this.#sessionMix);
+    }
+    const executor = this.#executor;
+    executor.run(shard, command, now);
+    row.storeResult(seq, this.#floor, shard.revision, executor.outcome);
+    this.#sessions.touch(row);
+    if (out !== undefined) writeOutcome(out, executor.outcome);
+  }
+}

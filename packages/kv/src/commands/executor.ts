@@ -1,0 +1,171 @@
+import { compareBytes, EMPTY_BYTES, equalBytes, unreachable } from '@flotilla/base';
+import type { StateStore } from '@flotilla/ports';
+import { type Command, Flag, limits, Op, Status } from '@flotilla/wire';
+import { setU16, setU32 } from '../records/fields.ts';
+import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
+import { isExpired, type RecordTable, recordExpiresAt } from '../records/record-table.ts';
+import type { Shard } from '../shards/shard.ts';
+import { addDecimals } from './decimal.ts';
+import { emptyOutcome, type Outcome } from './outcome.ts';
+
+const CONDITIONS = Flag.ifAbsent | Flag.ifPresent | Flag.ifVersion | Flag.ifValue;
+const ZERO_TEXT = new Uint8Array([0x30]);
+
+/** Returns the maximum number of keys that a range delete removes. */
+export function rangeDeleteKeys({ flags, ttl }: Command): number {
+  return (flags & Flag.ttl) === 0 ? limits.rangeDeleteKeys : Math.min(ttl, limits.rangeDeleteKeys);
+}
+
+/**
+ * Executes a command that passed the ownership, limit and session checks. Every command increments the
+ * shard's revision, even if only the session row changes: a move must also copy the result of a failed
+ * condition, or the target would execute the retry.
+ */
+export class Executor {
+  /** Result of the last command. */
+  readonly outcome: Outcome = emptyOutcome();
+  /** Stored bytes read and written since the caller last reset it. Identical on all replicas. */
+  work = 0;
+  readonly #store: StateStore;
+  readonly #records: RecordTable;
+
+  constructor(store: StateStore, records: RecordTable) {
+    this.#store = store;
+    this.#records = records;
+  }
+
+  run(shard: Shard, command: Command, now: number): void {
+    shard.revision++;
+    shard.dirty = true;
+    if (command.op === Op.deleteRange) {
+      this.#deleteRange(shard, command, now);
+      return;
+    }
+    const records = this.#records;
+    records.find(shard, command.key, now);
+    this.work += records.storedBytes + command.value.length;
+    if ((command.flags & CONDITIONS) !== 0 && !this.#conditionsHold(command)) {
+      this.#setOutcome(Status.conflict, records.version);
+      return;
+    }
+    switch (command.op) {
+      case Op.put:
+        this.#write(shard, command, now, 0, EMPTY_BYTES, command.value);
+        return;
+      case Op.delete:
+        this.#delete(shard);
+        return;
+      case Op.append:
+        this.#append(shard, command, now);
+        return;
+      case Op.increment:
+        this.#increment(shard, command, now);
+        return;
+      default:
+        unreachable(command.op);
+    }
+  }
+
+  #setOutcome(status: Outcome['status'], version: number, extra: Uint8Array = EMPTY_BYTES): void {
+    this.outcome.status = status;
+    this.outcome.version = version;
+    this.outcome.extra = extra;
+  }
+
+  /** Evaluates all conditions against the current record. An expired record counts as absent. */
+  #conditionsHold(command: Command): boolean {
+    const { version } = this.#records;
+    const { flags } = command;
+    if ((flags & Flag.ifAbsent) !== 0 && version !== 0) return false;
+    if ((flags & Flag.ifPresent) !== 0 && version === 0) return false;
+    if ((flags & Flag.ifVersion) !== 0 && version !== command.version) return false;
+    if ((flags & Flag.ifValue) === 0) return true;
+    return version !== 0 && equalBytes(this.#records.value(), command.expected);
+  }
+
+  /** `kept` is the expiry time to use if the command has no TTL. */
+  #write(
+    shard: Shard,
+    command: Command,
+    now: number,
+    kept: number,
+    head: Uint8Array,
+    tail: Uint8Array,
+    extra: Uint8Array = EMPTY_BYTES,
+  ): void {
+    const records = this.#records;
+    const createVersion = records.version === 0 ? shard.revision : records.createVersion;
+    // Clamp an overflowing expiry time, because apply must not fail.
+    const expiresAt =
+      (command.flags & Flag.ttl) === 0 ? kept : Math.min(now + command.ttl, Number.MAX_SAFE_INTEGER);
+    records.write(shard.revision, createVersion, expiresAt, head, tail);
+    this.#setOutcome(Status.ok, shard.revision, extra);
+  }
+
+  /**
+   * The result has version 0 if the key did not exist. An expired record is removed but reported as absent.
+   */
+  #delete(shard: Shard): void {
+    const existed = this.#records.version !== 0;
+    this.#records.remove();
+    this.#setOutcome(Status.ok, existed ? shard.revision : 0);
+  }
+
+  #append(shard: Shard, command: Command, now: number): void {
+    const records = this.#records;
+    const old = records.value();
+    if (old.length + command.value.length > limits.valueBytes) {
+      this.#setOutcome(Status.tooLarge, 0);
+      return;
+    }
+    this.#write(shard, command, now, records.expiresAt, old, command.value);
+  }
+
+  #increment(shard: Shard, command: Command, now: number): void {
+    const records = this.#records;
+    const sum = addDecimals(records.version === 0 ? ZERO_TEXT : records.value(), command.value);
+    if (typeof sum === 'number') {
+      this.#setOutcome(sum, 0);
+      return;
+    }
+    this.#write(shard, command, now, records.expiresAt, EMPTY_BYTES, sum, sum);
+  }
+
+  /**
+   * Deletes keys in [key, value) up to the command's limit, or fewer if the records are large. Expired
+   * records count towards the limit, which bounds the scan, but not towards the reported count.
+   */
+  #deleteRange(shard: Shard, command: Command, now: number): void {
+    const countMax = rangeDeleteKeys(command);
+    const head = shard.recordHead;
+    const from = keyUnder(head, command.key);
+    const to = command.value.length === 0 ? kindPrefixEnd(head) : keyUnder(head, command.value);
+    const names: Uint8Array[] = [];
+    let live = 0;
+    let next = EMPTY_BYTES;
+    let bytes = 0;
+    if (compareBytes(from, to) < 0) {
+      this.#store.scan(from, to, (key, record) => {
+        const name = key.slice(head.length);
+        if (names.length === countMax || bytes >= limits.removedBytes) {
+          next = name;
+          return false;
+        }
+        bytes += record.length;
+        names.push(name);
+        if (!isExpired(recordExpiresAt(record), now)) live++;
+        return true;
+      });
+      for (const name of names) {
+        this.#records.find(shard, name, now);
+        this.#records.remove();
+      }
+    }
+    this.work += bytes;
+    const extra = new Uint8Array(6 + next.length);
+    setU32(extra, 0, live);
+    setU16(extra, 4, next.length);
+    extra.set(next, 6);
+    this.#setOutcome(Status.rangeDeleted, shard.revision, extra);
+  }
+}

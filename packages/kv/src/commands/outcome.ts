@@ -1,0 +1,63 @@
+import type { Writer } from '@flotilla/base';
+import { assert, EMPTY_BYTES, unreachable } from '@flotilla/base';
+import { Status, writeConflict, writeOk, writeStatus } from '@flotilla/wire';
+
+/**
+ * The results of executed commands, which session rows store. `extra` is the new value for an increment,
+ * count u32 · next bytes16 for a range delete, and otherwise empty.
+ */
+export type StoredStatus =
+  | typeof Status.ok
+  | typeof Status.conflict
+  | typeof Status.notANumber
+  | typeof Status.overflow
+  | typeof Status.tooLarge
+  | typeof Status.rangeDeleted;
+
+export interface Outcome {
+  status: StoredStatus;
+  /** ok, rangeDeleted: the new version. conflict: the actual one. Otherwise 0. */
+  version: number;
+  extra: Uint8Array;
+}
+
+export function emptyOutcome(): Outcome {
+  return { status: Status.ok, version: 0, extra: EMPTY_BYTES };
+}
+
+export function writeOutcome(out: Writer, outcome: Readonly<Outcome>): void {
+  switch (outcome.status) {
+    case Status.ok:
+      writeOk(out, outcome.version, outcome.extra);
+      return;
+    case Status.conflict:
+      writeConflict(out, outcome.version);
+      return;
+    case Status.rangeDeleted:
+      out.u8(Status.rangeDeleted);
+      out.u53(outcome.version);
+      out.raw(outcome.extra);
+      return;
+    case Status.notANumber:
+    case Status.overflow:
+    case Status.tooLarge:
+      writeStatus(out, outcome.status);
+      return;
+    default:
+      unreachable(outcome.status);
+  }
+}
+
+export function isStoredStatus(status: number): status is StoredStatus {
+  return (
+    status === Status.ok ||
+    status === Status.conflict ||
+    (status >= Status.notANumber && status <= Status.tooLarge) ||
+    status === Status.rangeDeleted
+  );
+}
+
+export function toStoredStatus(status: number): StoredStatus {
+  assert(isStoredStatus(status), () => `invalid result status ${status} in a session row`);
+  return status;
+}

@@ -1,0 +1,102 @@
+import { DecodeError, Reader } from '@flotilla/base';
+import type { Hasher } from '@flotilla/ports';
+import {
+  type Command,
+  checkCommandCount,
+  clearLeaderPart,
+  commandBytes,
+  commandFault,
+  ENTRY_BYTES_MAX,
+  ENTRY_FORMAT,
+  EntryBody,
+  type EntryHead,
+  emptyCommand,
+  Op,
+  readBatchHead,
+  readCommand,
+  readEntryHead,
+  refuseCommand,
+  sessionLimits,
+  shardOf,
+  stampEntry,
+} from '@flotilla/wire';
+import { rangeDeleteKeys } from './executor.ts';
+
+/** Lets the leader reject commands whose key does not hash to the shard that they name. */
+export interface Placement {
+  readonly shardCount: number;
+  readonly hasher: Hasher;
+}
+
+/** Admission control for valid commands. A command that is not admitted gets a `throttled` result. */
+export interface Gates {
+  /** Called for every command, with its size. */
+  readonly admits?: ((shard: number, bytes: number) => boolean) | undefined;
+  /** Also called for range deletes, with the maximum number of keys removed. */
+  readonly admitsRange?: (shard: number, keysMax: number) => boolean;
+}
+
+const scratch: Command = emptyCommand();
+
+/**
+ * Prepares a client batch for proposal, in place: clears the leader-only fields, marks the commands that must
+ * not execute and sets the timestamp. Returns undefined on success. Otherwise returns why the whole batch is
+ * rejected, and the entry must not be used.
+ *
+ * An invalid command is rejected individually. An undecodable batch is rejected as a whole, because its
+ * command boundaries are unknown.
+ */
+export function prepareBatch(
+  entry: Uint8Array,
+  stamp: number,
+  placement?: Placement,
+  gates: Gates = {},
+): string | undefined {
+  if (entry.length > ENTRY_BYTES_MAX) return `a batch of ${entry.length} bytes (limit ${ENTRY_BYTES_MAX})`;
+  try {
+    const head = readEntryHead(entry);
+    if (head.format !== ENTRY_FORMAT)
+      return `entry format ${head.format} (this group accepts ${ENTRY_FORMAT})`;
+    if (head.kind !== EntryBody.clientBatch) return `an entry of kind ${head.kind} from a client`;
+    clearLeaderPart(entry, head);
+    validateCommands(entry, head, placement, gates);
+  } catch (error) {
+    if (error instanceof DecodeError) return error.message;
+    throw error;
+  }
+  stampEntry(entry, stamp);
+  return undefined;
+}
+
+function validateCommands(
+  entry: Uint8Array,
+  head: EntryHead,
+  placement: Placement | undefined,
+  { admits, admitsRange }: Gates,
+): void {
+  const from = new Reader(entry, head.bodyAt);
+  const batch = readBatchHead(from);
+  if (batch.floor > Number.MAX_SAFE_INTEGER - sessionLimits.window) {
+    throw new DecodeError(`a session floor of ${batch.floor} is too large`, { floor: batch.floor });
+  }
+  checkCommandCount(head.count, from);
+  for (let at = 0; at < head.count; at++) {
+    readCommand(from, scratch);
+    const isAdmitted =
+      !isInvalid(scratch, placement) &&
+      (admits === undefined || admits(scratch.shard, commandBytes(scratch))) &&
+      (admitsRange === undefined ||
+        scratch.op !== Op.deleteRange ||
+        admitsRange(scratch.shard, rangeDeleteKeys(scratch)));
+    if (!isAdmitted) refuseCommand(entry, head, at);
+  }
+  from.expectEnd();
+}
+
+function isInvalid(command: Command, placement: Placement | undefined): boolean {
+  if (commandFault(command) !== undefined) return true;
+  if (placement === undefined) return false;
+  const { shardCount, hasher } = placement;
+  if (command.op === Op.deleteRange) return command.shard >= shardCount;
+  return shardOf(command.key, shardCount, hasher) !== command.shard;
+}

@@ -1,0 +1,133 @@
+import { assert, EMPTY_BYTES, hexEncode, Writer } from '@flotilla/base';
+import type { Hasher, StateStore } from '@flotilla/ports';
+import { ItemKind, limits, sealDelta, writeDeletedItem, writeItem, writePage } from '@flotilla/wire';
+import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
+import { recordVersion } from '../records/record-table.ts';
+import { storedRowRevision } from '../sessions/session-row.ts';
+import type { OpenExport, Shard } from '../shards/shard.ts';
+import type { ChangeIndex, ListLimit } from './change-index.ts';
+import { cursorAt } from './cursor.ts';
+
+/**
+ * Reads pages and deltas of an exported shard from the current state. No read view is held between pages, and
+ * no log is replayed. Session rows must be flushed first.
+ */
+
+const ITEM_HEAD_BYTES = 7;
+
+/** All changes pending at the freeze go into one delta, because writers are blocked until it is applied. */
+const FINAL_DELTA_LIMIT: ListLimit = { bytesMax: limits.freezeBytes, excludesLargest: true };
+
+export interface Changes {
+  readonly to: number;
+  /** Encoded with its checksum; empty if nothing changed. */
+  readonly delta: Uint8Array;
+}
+
+export class CopyReader {
+  readonly #store: StateStore;
+  readonly #hasher: Hasher;
+  readonly #index: ChangeIndex;
+  readonly #chunkBytes: number;
+
+  constructor(store: StateStore, hasher: Hasher, index: ChangeIndex, pieceBytes: number) {
+    this.#chunkBytes = pieceBytes;
+    this.#store = store;
+    this.#hasher = hasher;
+    this.#index = index;
+  }
+
+  /**
+   * Returns the checksummed page that starts at `cursor`. Any cursor is a valid position, even one never
+   * issued.
+   */
+  page(
+    shard: Shard,
+    moveId: number,
+    { cursor, bytesMax }: { readonly cursor: Uint8Array; readonly bytesMax: number },
+  ): Uint8Array {
+    const pageBytesMax = Math.min(bytesMax, this.#chunkBytes);
+    const head = { moveId, shard: shard.number, cursor, view: shard.revision };
+    const kind = cursor[0] ?? ItemKind.record;
+    const name = cursor.subarray(1);
+    const write = (items: Writer): { readonly next: Uint8Array; readonly isLast: boolean } => {
+      const bounds = { begin: items.length, end: items.length + pageBytesMax };
+      let next: Uint8Array | undefined;
+      if (kind <= ItemKind.record) {
+        const from = kind === ItemKind.record ? name : EMPTY_BYTES;
+        next = this.#fill(items, bounds, shard.recordHead, ItemKind.record, from);
+      }
+      if (next === undefined && kind <= ItemKind.row) {
+        const from = kind === ItemKind.row ? name : EMPTY_BYTES;
+        next = this.#fill(items, bounds, shard.rowHead, ItemKind.row, from);
+      }
+      return { next: next ?? EMPTY_BYTES, isLast: next === undefined };
+    };
+    return writePage(head, pageBytesMax, write, this.#hasher);
+  }
+
+  /** Appends items starting at `name`. Returns the cursor of the first item that does not fit, if any. */
+  #fill(
+    items: Writer,
+    bounds: { readonly begin: number; readonly end: number },
+    head: Uint8Array,
+    kind: typeof ItemKind.record | typeof ItemKind.row,
+    name: Uint8Array,
+  ): Uint8Array | undefined {
+    let next: Uint8Array | undefined;
+    this.#store.scan(keyUnder(head, name), kindPrefixEnd(head), (key, stored) => {
+      const itemBytes = ITEM_HEAD_BYTES + key.length - head.length + stored.length;
+      const name = key.subarray(head.length);
+      if (items.length > bounds.begin && items.length + itemBytes > bounds.end) {
+        next = cursorAt(kind, name);
+        return false;
+      }
+      writeItem(items, kind, name, stored);
+      return true;
+    });
+    return next;
+  }
+
+  /** Returns the next chunk of changes after revision `from`. */
+  changes(shard: Shard, open: OpenExport, from: number, bytesMax: number): Changes {
+    const limit = { bytesMax: Math.min(bytesMax, this.#chunkBytes), excludesLargest: false };
+    return this.#changes(shard, open, from, limit);
+  }
+
+  /** Like `changes`, but sized to hold everything that may be pending at a freeze. */
+  lastChanges(shard: Shard, open: OpenExport, from: number): Changes {
+    return this.#changes(shard, open, from, FINAL_DELTA_LIMIT);
+  }
+
+  /**
+   * Reads the current state of each changed item. Only the last index entry for a name counts, so entries are
+   * visited in reverse order. An item newer than its entry is skipped, because it has a later entry.
+   */
+  #changes(shard: Shard, open: OpenExport, from: number, limit: ListLimit): Changes {
+    if (from === shard.revision) return { to: from, delta: EMPTY_BYTES };
+    const { changes, to = shard.revision } = this.#index.list(open, from, limit);
+    const items = new Writer();
+    const deleted = new Set<string>();
+    for (let at = changes.length - 1; at >= 0; at--) {
+      const { revision, kind, name } = changes[at] as (typeof changes)[number];
+      const isRecord = kind === ItemKind.record;
+      const stored = this.#store.get(keyUnder(isRecord ? shard.recordHead : shard.rowHead, name));
+      if (stored === undefined) {
+        const known = `${kind} ${hexEncode(name)}`;
+        if (deleted.has(known)) continue;
+        deleted.add(known);
+        writeDeletedItem(items, isRecord ? ItemKind.recordGone : ItemKind.rowGone, name, revision);
+        continue;
+      }
+      const present = isRecord ? recordVersion(stored) : storedRowRevision(stored);
+      assert(
+        present >= revision,
+        () => `item revision ${present} is below its change index entry ${revision}`,
+      );
+      if (present !== revision) continue;
+      writeItem(items, isRecord ? ItemKind.record : ItemKind.row, name, stored);
+    }
+    const head = { moveId: open.moveId, shard: shard.number, from, to };
+    return { to, delta: sealDelta({ ...head, items: items.take() }, this.#hasher) };
+  }
+}

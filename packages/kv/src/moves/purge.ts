@@ -1,0 +1,74 @@
+import { assert } from '@flotilla/base';
+import type { StateStore } from '@flotilla/ports';
+import { getOrdered } from '../records/fields.ts';
+import { GROUP_SHARD, type KeySpace } from '../records/keys.ts';
+import type { ShardTable } from '../shards/shard-table.ts';
+
+/**
+ * Deletes the copies and change indexes that no shard record references. Each replica deletes whole
+ * generations independently, which is safe because a generation is never reused. Deletion waits until the
+ * entry that dropped the generation is durable; otherwise a crash could restore a shard record that
+ * references a partly deleted copy.
+ */
+export class Purge {
+  readonly #store: StateStore;
+  readonly #keys: KeySpace;
+  /** In ascending log index order. */
+  #dropped: { readonly shard: number; readonly generation: number; readonly index: number }[] = [];
+
+  constructor(store: StateStore, keys: KeySpace) {
+    this.#store = store;
+    this.#keys = keys;
+  }
+
+  /** Records that the entry at `index` dropped the generation. */
+  drop(shard: number, generation: number, index: number): void {
+    this.#dropped.push({ shard, generation, index });
+  }
+
+  get isWaiting(): boolean {
+    return this.#dropped.length > 0;
+  }
+
+  durable(index: number): void {
+    let count = 0;
+    for (const { shard, generation, index: droppedAt } of this.#dropped) {
+      if (droppedAt > index) break;
+      this.#release(shard, generation);
+      count++;
+    }
+    if (count > 0) this.#dropped.splice(0, count);
+  }
+
+  /**
+   * Deletes unreferenced generations after a load. They remain from before a restart or arrive in a snapshot.
+   * Costs one seek per generation.
+   */
+  sweep(shards: ShardTable): void {
+    this.#dropped = [];
+    const keys = this.#keys;
+    const end = keys.copyHead(GROUP_SHARD, 0);
+    const shardAt = keys.prefix.length;
+    let from = keys.copyHead(0, 0);
+    for (;;) {
+      let shard = GROUP_SHARD;
+      let generation = 0;
+      this.#store.scan(from, end, (key) => {
+        shard = (key[shardAt] as number) * 256 + (key[shardAt + 1] as number);
+        generation = getOrdered(key, shardAt + 2);
+        return false;
+      });
+      if (shard === GROUP_SHARD) return;
+      assert(
+        Number.isSafeInteger(generation + 1),
+        () => `shard ${shard} has keys of generation ${generation}`,
+      );
+      if (shards.get(shard)?.named.includes(generation) !== true) this.#release(shard, generation);
+      from = keys.copyHead(shard, generation + 1);
+    }
+  }
+
+  #release(shard: number, generation: number): void {
+    this.#store.release(this.#keys.copyHead(shard, generation), this.#keys.copyHead(shard, generation + 1));
+  }
+}

@@ -1,0 +1,231 @@
+import { compareBytes, DecodeError, equalBytes } from '@flotilla/base';
+import type { Hasher, StateStore } from '@flotilla/ports';
+import {
+  type Abort,
+  type Activate,
+  type ActivateEmpty,
+  type BeginImport,
+  type ImportChunk,
+  type ImportDelta,
+  ItemKind,
+  MoveAnswer,
+  type MoveOutcome,
+  openDelta,
+  openPage,
+  type Page,
+} from '@flotilla/wire';
+import { findNextDue } from '../records/expiry.ts';
+import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
+import type { RecordTable } from '../records/record-table.ts';
+import { storedRowRevision, subtractStoredRow } from '../sessions/session-row.ts';
+import { type Shard, ShardState, type Staging } from '../shards/shard.ts';
+import { compareToCursor, cursorEnd } from './cursor.ts';
+import { type PresentItem, readItems, type StagedItem } from './staged-items.ts';
+
+/**
+ * Move steps in the target group. The target stages the copy under a new generation, which clients cannot
+ * read until it is verified against the frozen source.
+ *
+ * Data may come from any source replica and be arbitrarily old. A page is accepted only if it starts at the
+ * cursor and is not older than `pos`; a delta only if it starts at or before `pos` and ends after it. This
+ * maintains the invariant that each staged item either equals the source's or has a source revision above
+ * `pos`.
+ */
+export class MoveTarget {
+  readonly #store: StateStore;
+  readonly #hasher: Hasher;
+  readonly #records: RecordTable;
+  readonly #format: () => number;
+
+  constructor(store: StateStore, hasher: Hasher, records: RecordTable, format: () => number) {
+    this.#store = store;
+    this.#hasher = hasher;
+    this.#records = records;
+    this.#format = format;
+  }
+
+  activateEmpty(shard: Shard, step: ActivateEmpty, index: number): MoveOutcome {
+    const { moveId } = step;
+    if (shard.state !== ShardState.absent || moveId <= shard.fence) return activeOrStale(shard, moveId);
+    shard.activateEmpty(moveId, step.epoch, index);
+    return { answer: MoveAnswer.active };
+  }
+
+  beginImport(shard: Shard, step: BeginImport, index: number): MoveOutcome {
+    const { moveId, sourceGid, sourceIncarnation, base } = step;
+    if (moveId > shard.fence && mayBegin(shard, step)) {
+      const isComplete = false;
+      const staging = { sourceGid, sourceIncarnation, cursor: new Uint8Array(0), isComplete, pos: base };
+      shard.beginImport(moveId, step.epoch, index, staging);
+    }
+    return importProgress(shard, moveId);
+  }
+
+  importChunk(shard: Shard, step: ImportChunk): MoveOutcome {
+    const staging = stagingOf(shard, step.moveId);
+    if (staging !== undefined && !staging.isComplete) this.#applyPage(shard, staging, step);
+    return importProgress(shard, step.moveId);
+  }
+
+  #applyPage(shard: Shard, staging: Staging, step: ImportChunk): void {
+    const page = tryDecode(() => openPage(step.page, this.#hasher));
+    if (page === undefined || page.moveId !== step.moveId || page.shard !== step.shard) return;
+    if (!equalBytes(page.cursor, staging.cursor) || page.view < staging.pos) return;
+    const items = readItems(page.items, this.#hasher);
+    if (items === undefined || !isOrderedRange(items, page)) return;
+    // Nothing is staged at or beyond the cursor, so no lookup is needed.
+    for (const item of items) {
+      if (item.kind === ItemKind.record) this.#records.add(shard, item);
+      else this.#addRow(shard, item);
+    }
+    const next = page.isLast ? cursorEnd(this.#format()) : page.next.slice();
+    shard.moveCursor(next, page.isLast);
+    if (items[0]?.kind !== ItemKind.record) return;
+    this.#store.filled?.(recordKeyAt(shard, page.cursor), recordKeyAt(shard, next), page.items.length);
+  }
+
+  importDelta(shard: Shard, step: ImportDelta): MoveOutcome {
+    const staging = stagingOf(shard, step.moveId);
+    if (staging !== undefined) this.#applyDelta(shard, staging, step);
+    return importProgress(shard, step.moveId);
+  }
+
+  #applyDelta(shard: Shard, staging: Staging, step: ImportDelta): void {
+    const delta = tryDecode(() => openDelta(step.delta, this.#hasher));
+    if (delta === undefined || delta.moveId !== step.moveId || delta.shard !== step.shard) return;
+    if (delta.from > staging.pos || delta.to <= staging.pos) return;
+    const items = readItems(delta.items, this.#hasher);
+    if (items === undefined) return;
+    for (const item of items) {
+      const isRecord = item.kind === ItemKind.record || item.kind === ItemKind.recordGone;
+      const kind = isRecord ? ItemKind.record : ItemKind.row;
+      // A later page covers this item and will be at least as recent as this delta.
+      if (compareToCursor(kind, item.name, staging.cursor) >= 0) continue;
+      if (isRecord) this.#applyRecord(shard, item);
+      else this.#applyRow(shard, item);
+    }
+    shard.movePos(delta.to);
+  }
+
+  /** The higher revision wins. */
+  #applyRecord(shard: Shard, item: StagedItem): void {
+    this.#records.find(shard, item.name, 0);
+    if (this.#records.storedRevision >= item.revision) return;
+    if (item.kind === ItemKind.record) this.#records.adopt(item);
+    else this.#records.remove();
+  }
+
+  #applyRow(shard: Shard, item: StagedItem): void {
+    const key = keyUnder(shard.rowHead, item.name);
+    const stored = this.#store.get(key);
+    if (stored !== undefined) {
+      if (storedRowRevision(stored) >= item.revision) return;
+      subtractStoredRow(shard, stored);
+    }
+    if (item.kind === ItemKind.row) this.#addRow(shard, item);
+    else if (stored !== undefined) this.#store.delete(key);
+  }
+
+  activate(shard: Shard, step: Activate): MoveOutcome {
+    const { moveId, revision, digests } = step;
+    const staging = stagingOf(shard, moveId);
+    if (staging === undefined) return activeOrStale(shard, moveId);
+    const { cursor, isComplete, pos } = staging;
+    if (!isComplete || pos !== revision) return { answer: MoveAnswer.gap, cursor, isComplete, pos };
+    if (!shard.records.equals(digests.records) || !shard.rows.equals(digests.rows)) {
+      // Do not raise the fence: the same move must be able to copy the shard again.
+      shard.becomeAbsent();
+      return { answer: MoveAnswer.digest };
+    }
+    shard.activate(revision, step.time);
+    findNextDue(this.#store, shard, 0);
+    return { answer: MoveAnswer.active };
+  }
+
+  abort(shard: Shard, step: Abort): MoveOutcome {
+    const { moveId } = step;
+    if (moveId < shard.fence) return { answer: MoveAnswer.stale };
+    if (isServingBy(shard, moveId)) return { answer: MoveAnswer.active };
+    if (moveId > 0) shard.raiseFence(moveId);
+    return { answer: MoveAnswer.aborted };
+  }
+
+  #addRow(shard: Shard, row: PresentItem): void {
+    shard.rowCount++;
+    shard.rows.add(row.hashHi, row.hashLo);
+    this.#store.put(keyUnder(shard.rowHead, row.name), row.stored);
+  }
+}
+
+/** Returns the lower bound of the record keys at or after the cursor. */
+function recordKeyAt({ recordHead }: Shard, cursor: Uint8Array): Uint8Array {
+  const isPastRecords = (cursor[0] ?? ItemKind.record) > ItemKind.record;
+  return isPastRecords ? kindPrefixEnd(recordHead) : keyUnder(recordHead, cursor.subarray(1));
+}
+
+function mayBegin(shard: Shard, step: BeginImport): boolean {
+  switch (shard.state) {
+    case ShardState.absent:
+      return true;
+    case ShardState.frozen:
+      // An older move froze the copy, since this move is above the fence.
+      return true;
+    case ShardState.serving:
+      return false;
+    case ShardState.importing:
+      // A delayed step of the same move must not discard the staged copy.
+      if (shard.moveId === step.moveId) return step.base > (shard.staging?.pos ?? 0);
+      return shard.moveId < step.moveId;
+  }
+}
+
+/**
+ * Returns whether the items are records and rows in ascending order between the page's cursor and the next.
+ */
+function isOrderedRange(items: readonly StagedItem[], page: Page): items is readonly PresentItem[] {
+  let last: StagedItem | undefined;
+  for (const item of items) {
+    if (item.kind !== ItemKind.record && item.kind !== ItemKind.row) return false;
+    const isNext =
+      last === undefined
+        ? compareToCursor(item.kind, item.name, page.cursor) >= 0
+        : item.kind > last.kind || (item.kind === last.kind && compareBytes(item.name, last.name) > 0);
+    if (!isNext) return false;
+    last = item;
+  }
+  if (page.isLast) return true;
+  // A copy whose cursor has an unknown kind could never complete.
+  if (page.next[0] !== ItemKind.record && page.next[0] !== ItemKind.row) return false;
+  return last === undefined
+    ? compareBytes(page.next, page.cursor) > 0
+    : compareToCursor(last.kind, last.name, page.next) < 0;
+}
+
+function stagingOf(shard: Shard, moveId: number): Staging | undefined {
+  return shard.moveId === moveId ? shard.staging : undefined;
+}
+
+function isServingBy(shard: Shard, moveId: number): boolean {
+  return shard.state === ShardState.serving && shard.moveId === moveId;
+}
+
+function activeOrStale(shard: Shard, moveId: number): MoveOutcome {
+  return { answer: isServingBy(shard, moveId) ? MoveAnswer.active : MoveAnswer.stale };
+}
+
+function importProgress(shard: Shard, moveId: number): MoveOutcome {
+  const staging = stagingOf(shard, moveId);
+  if (staging === undefined) return activeOrStale(shard, moveId);
+  const { cursor, isComplete, pos } = staging;
+  return { answer: MoveAnswer.staged, cursor, isComplete, pos };
+}
+
+/** Returns the result of `read`, or undefined on a decode error. */
+function tryDecode<T>(read: () => T | undefined): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof DecodeError) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,87 @@
+import type { Host } from '@flotilla/host';
+import type { Clock, DiskSpace } from '@flotilla/ports';
+import type { StoreNode } from '@flotilla/store';
+import type { PeerMesh } from '@flotilla/transport';
+import type { HttpHandlers, StaticPages } from './http.ts';
+import { CachedPage } from './metrics/cached-page.ts';
+import { expose } from './metrics/metric.ts';
+import { ProcessMetrics } from './metrics/process-metrics.ts';
+import { storeMetrics } from './metrics/store-metrics.ts';
+
+/** The components that the HTTP handlers read on demand. */
+
+export interface HttpHandlerOptions {
+  readonly storeId: string;
+  readonly incarnation: string;
+  readonly address: string;
+  readonly clock: Clock;
+  readonly disk: DiskSpace;
+  readonly fabric: PeerMesh;
+  readonly node: StoreNode;
+  readonly pages: StaticPages;
+  /** Wall-clock expiry time; undefined without TLS. */
+  readonly certificateEndsAtMs: () => number | undefined;
+}
+
+export function httpHandlers(options: HttpHandlerOptions): HttpHandlers {
+  const { node } = options;
+  const processMetrics = new ProcessMetrics();
+  const metrics = new CachedPage(
+    async () => metricsOf(options) + (await processMetrics.expose()),
+    options.clock,
+  );
+  return {
+    livenessFailures: () => node.fatigue(),
+    readiness: () => node.readiness(),
+    metrics: () => metrics.get(),
+    status: () => statusOf(options),
+    pages: options.pages,
+  };
+}
+
+function metricsOf({ node, disk, fabric, clock, certificateEndsAtMs }: HttpHandlerOptions): string {
+  const { ready } = node.readiness();
+  const figures = node.figures();
+  // Exclude stores that have not joined yet, whose absence must not raise alerts.
+  const peers = fabric.peers().filter(({ wanted }) => wanted);
+  const endsAtMs = certificateEndsAtMs();
+  const certificateLeftMs = endsAtMs === undefined ? undefined : endsAtMs - clock.wallMs();
+  return expose(storeMetrics, {
+    ready,
+    stats: figures,
+    disk,
+    peers,
+    traffic: fabric.traffic,
+    certificateLeftMs,
+  });
+}
+
+function groupsOf(host: Host): unknown[] {
+  return [...host.replicas()].map((replica) => ({
+    gid: replica.group.gid,
+    incarnation: replica.group.incarnation,
+    raftId: replica.raftId,
+    role: replica.raft.role,
+    term: replica.raft.term,
+    leader: replica.leaderStore() ?? '',
+    commitIndex: replica.raft.commitIndex,
+    appliedIndex: replica.applied.index,
+    quarantined: replica.broken ?? '',
+  }));
+}
+
+function statusOf(options: HttpHandlerOptions): unknown {
+  const { node, fabric, storeId, incarnation, address } = options;
+  const { ready, reasons } = node.readiness();
+  return {
+    storeId,
+    incarnation,
+    address,
+    clusterId: node.clusterId,
+    configNumber: node.config.number,
+    ready,
+    reasons,
+    groups: groupsOf(node.host),
+    peers: fabric.peers(),
+  };
+}

@@ -1,0 +1,128 @@
+import { randomBytes } from 'node:crypto';
+import { open, readFile, rename } from 'node:fs/promises';
+import { join } from 'node:path';
+import { isStoreId, type StoreId, Xxh64 } from '@flotilla/base';
+import { DataDirectoryError } from './errors.ts';
+import { syncDirectory } from './sync-directory.ts';
+
+/** The newest storage format that this version opens. */
+export const STORAGE_FORMAT_VERSION = 2;
+/** A new directory may join a cluster that can still be rolled back, so it starts with the oldest format. */
+export const INITIAL_STORAGE_FORMAT = 1;
+
+export interface StoreIdentity {
+  readonly clusterId: string;
+  readonly storeId: StoreId;
+  /** Generated for every new data directory. */
+  readonly incarnation: string;
+  readonly formatVersion: number;
+}
+
+/**
+ * The identity file passes through three states: `blank`, with an empty cluster ID, at the first open;
+ * `establishing` before the sentinels are written to the two LMDB environments; and `established` afterwards.
+ * Only the last requires the data to exist. The incarnation has no separate file, which could outlive the
+ * data and let an empty store return under an identity that has voted.
+ */
+export interface IdentityFile {
+  readonly identity: StoreIdentity;
+  readonly state: 'blank' | 'establishing' | 'established';
+}
+
+const FILE_NAME = 'identity.json';
+
+export function randomIncarnation(): string {
+  return randomBytes(10).toString('hex');
+}
+
+/** The identity as text with a checksum; also the value of the sentinels. */
+export function encodeIdentity(file: IdentityFile): string {
+  const { clusterId, storeId, incarnation, formatVersion } = file.identity;
+  const content = { clusterId, storeId, incarnation, formatVersion, state: file.state };
+  return `${JSON.stringify({ ...content, checksum: checksum(content) }, undefined, 2)}\n`;
+}
+
+/** Returns the identity, or a description of why the text is invalid. */
+export function decodeIdentity(text: string): IdentityFile | string {
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch {
+    return 'it is not JSON';
+  }
+  if (typeof value !== 'object' || value === null) return 'it is not a JSON object';
+  const { checksum: stored, ...content } = value as Record<string, unknown>;
+  if (stored !== checksum(content)) return 'its checksum does not match its content';
+  const { clusterId, storeId, incarnation, formatVersion, state } = content;
+  const isValid =
+    typeof clusterId === 'string' &&
+    typeof storeId === 'string' &&
+    isStoreId(storeId) &&
+    typeof incarnation === 'string' &&
+    typeof formatVersion === 'number' &&
+    (state === 'blank' || state === 'establishing' || state === 'established');
+  if (!isValid) return 'a field is missing or has the wrong type';
+  return { identity: { clusterId, storeId, incarnation, formatVersion }, state };
+}
+
+/** The file of an uninitialized directory does not bind it to a store or cluster, and implies no data. */
+export function ifInitialized(file: IdentityFile | undefined): IdentityFile | undefined {
+  return file?.state === 'blank' ? undefined : file;
+}
+
+/** The identity file of the directory; undefined if it has none. */
+export async function readIdentity(directory: string): Promise<IdentityFile | undefined> {
+  const path = join(directory, FILE_NAME);
+  let text: string;
+  try {
+    text = await readFile(path, 'utf8');
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw new DataDirectoryError(
+      'unreadable',
+      `${path} cannot be read: ${String(cause)}`,
+      { path },
+      { cause },
+    );
+  }
+  const file = decodeIdentity(text);
+  if (typeof file === 'string') {
+    throw new DataDirectoryError(
+      'identity-damaged',
+      `the identity file ${path} is invalid: ${file}. The rest of the directory cannot be trusted. Move ` +
+        'the directory away: the store then starts empty and its replicas are rebuilt from the other stores',
+      { path, why: file },
+    );
+  }
+  if (file.identity.formatVersion > STORAGE_FORMAT_VERSION) {
+    throw new DataDirectoryError(
+      'newer-format',
+      `${directory} was written in storage format ${file.identity.formatVersion}; this version of Flotilla ` +
+        `reads formats up to ${STORAGE_FORMAT_VERSION}. Start the newer version again`,
+      { path, formatVersion: file.identity.formatVersion },
+    );
+  }
+  return file;
+}
+
+/** Replaces the file atomically and durably. */
+export async function writeIdentity(directory: string, file: IdentityFile): Promise<void> {
+  const path = join(directory, FILE_NAME);
+  const temporary = `${path}.tmp`;
+  const handle = await open(temporary, 'w', 0o600);
+  try {
+    await handle.writeFile(encodeIdentity(file));
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
+  await rename(temporary, path);
+  await syncDirectory(directory);
+}
+
+function checksum(content: Readonly<Record<string, unknown>>): string {
+  const sorted = Object.entries(content).sort(([left], [right]) => (left < right ? -1 : 1));
+  const hasher = new Xxh64();
+  hasher.hash(new TextEncoder().encode(JSON.stringify(sorted)));
+  return hasher.high.toString(16).padStart(8, '0') + hasher.low.toString(16).padStart(8, '0');
+}

@@ -1,0 +1,227 @@
+import { existsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { CorruptionError, Xxh64 } from '@flotilla/base';
+import type { StateView } from '@flotilla/ports';
+import { COMMIT_KEY, noteOf } from '../lmdb/commit-record.ts';
+import type { LmdbTable } from '../lmdb/environment.ts';
+import { readShared, type Visit } from '../lmdb/range.ts';
+import { LmdbReader } from '../lmdb/reader.ts';
+import { type KeyRange, outside } from '../state/key-ranges.ts';
+import { decodeAhead, decodeState } from '../state/state-format.ts';
+import { TailJoiner } from '../state/value-tails.ts';
+import { type StoredLog, storedLogs } from '../stored-logs.ts';
+import { checkSentinel, noSentinel } from './data-directory.ts';
+import { DataLock } from './data-lock.ts';
+import { DataDirectoryError } from './errors.ts';
+import { type IdentityFile, ifInitialized, readIdentity, type StoreIdentity } from './identity.ts';
+
+/**
+ * Read-only access to the data directory of a stopped store. Unlike `openDataDirectory`, it accepts a corrupt
+ * directory, and refuses only one that is in use, has a newer format or holds no store. It opens a single
+ * environment, so corruption of the other does not matter.
+ *
+ * Some corrupt pages make LMDB crash the process. Callers should use a separate process and print results
+ * incrementally.
+ */
+export interface StoppedStore {
+  /** Undefined if the identity is missing or unreadable. */
+  readonly identity: StoreIdentity | undefined;
+  /** Problems with the directory or with the environment as a whole. */
+  readonly damage: readonly string[];
+  close(): Promise<void>;
+}
+
+export interface StoppedLogs extends StoppedStore {
+  /**
+   * Returns all logs, or those of every incarnation of `gid`. Throws `CorruptionError` if groups are
+   * unreachable.
+   */
+  logs(gid?: number): Iterable<StoredLog>;
+}
+
+export interface StoppedState extends StoppedStore {
+  /** Returns a view of the intact records, and reports corruption to the callback. */
+  view(damaged: (why: CorruptionError) => void): StateView;
+}
+
+export async function openStoppedLogs(path: string): Promise<StoppedLogs> {
+  return new Logs(await open(path, 'log'));
+}
+
+export async function openStoppedState(path: string): Promise<StoppedState> {
+  return new State(await open(path, 'state'));
+}
+
+interface Opened {
+  readonly lock: DataLock;
+  readonly identity: StoreIdentity | undefined;
+  readonly damage: readonly string[];
+  readonly reader: LmdbReader | undefined;
+}
+
+async function open(path: string, name: 'log' | 'state'): Promise<Opened> {
+  if (!statSync(path).isDirectory()) throw noStore(path);
+  const lock = await DataLock.takeReadOnly(path);
+  try {
+    const damage: string[] = [];
+    const file = await identityOf(path, damage);
+    const exists = (each: string): boolean => existsSync(join(path, each, 'data.mdb'));
+    if (file === undefined && damage.length === 0 && !exists('log') && !exists('state')) throw noStore(path);
+    const reader = exists(name) ? openReader(path, name, file, damage) : undefined;
+    if (!exists(name) && file?.state === 'established') {
+      damage.push(noSentinel(join(path, name), file.identity).message);
+    }
+    return { lock, identity: file?.identity, damage, reader };
+  } catch (error) {
+    await lock.release();
+    throw error;
+  }
+}
+
+async function identityOf(path: string, damage: string[]): Promise<IdentityFile | undefined> {
+  try {
+    return ifInitialized(await readIdentity(path));
+  } catch (error) {
+    if (!(error instanceof DataDirectoryError) || error.problem === 'newer-format') throw error;
+    damage.push(error.message);
+    return undefined;
+  }
+}
+
+function openReader(
+  path: string,
+  name: string,
+  file: IdentityFile | undefined,
+  damage: string[],
+): LmdbReader | undefined {
+  let reader: LmdbReader | undefined;
+  try {
+    const opened = new LmdbReader(join(path, name));
+    reader = opened;
+    const truncation = opened.shortage();
+    const meta = truncation === '' ? opened.table('meta') : undefined;
+    if (truncation !== '') damage.push(truncation);
+    else if (meta !== undefined) opened.guard(() => checkSentinel(path, name, file, meta));
+    else if (file?.state === 'established') throw noSentinel(join(path, name), file.identity);
+  } catch (error) {
+    if (error instanceof DataDirectoryError && error.problem === 'address-space') throw error;
+    if (!(error instanceof CorruptionError || error instanceof DataDirectoryError)) throw error;
+    damage.push(error.message);
+  }
+  return reader;
+}
+
+class Environment implements StoppedStore {
+  readonly identity: StoreIdentity | undefined;
+  readonly damage: readonly string[];
+  protected readonly reader: LmdbReader | undefined;
+  readonly #lock: DataLock;
+
+  constructor({ lock, identity, damage, reader }: Opened) {
+    this.identity = identity;
+    this.damage = damage;
+    this.reader = reader;
+    this.#lock = lock;
+  }
+
+  async close(): Promise<void> {
+    await this.reader?.close();
+    await this.#lock.release();
+  }
+}
+
+class Logs extends Environment implements StoppedLogs {
+  logs(gid?: number): Iterable<StoredLog> {
+    const { reader } = this;
+    const [replicas, hardStates, runs] = ['replicas', 'hard', 'runs'].map((name) => reader?.table(name));
+    if (reader === undefined || !replicas || !hardStates || !runs) return [];
+    return storedLogs(reader, { replicas, hardStates, runs }, new Xxh64(), gid);
+  }
+}
+
+class State extends Environment implements StoppedState {
+  view(damaged: (why: CorruptionError) => void): StateView {
+    const { reader } = this;
+    const records = reader?.table('records', true);
+    return reader === undefined || records === undefined
+      ? emptyView
+      : new IntactRecordsView(reader, records, damaged);
+  }
+}
+
+const emptyView: StateView = { get: () => undefined, scan: () => {} };
+
+/** Skips corrupt records. */
+class IntactRecordsView implements StateView {
+  readonly #reader: LmdbReader;
+  readonly #records: LmdbTable;
+  readonly #tails: TailJoiner | undefined;
+  readonly #hasher = new Xxh64();
+  readonly #onCorruption: (why: CorruptionError) => void;
+  /** Ranges written ahead of a checkpoint that did not complete. */
+  readonly #ahead: readonly KeyRange[];
+
+  constructor(reader: LmdbReader, records: LmdbTable, damaged: (why: CorruptionError) => void) {
+    this.#reader = reader;
+    this.#records = records;
+    this.#onCorruption = damaged;
+    const tails = this.#attempt(() => reader.table('tails', true));
+    this.#tails = tails && new TailJoiner(reader.pageBytes(), (key) => readShared(tails, key));
+    const meta = this.#attempt(() => reader.table('meta'));
+    const ahead =
+      meta &&
+      this.#attempt(() => reader.guard(() => decodeAhead(this.#hasher, noteOf(meta.get(COMMIT_KEY)))));
+    this.#ahead = ahead ?? [];
+  }
+
+  get(key: Uint8Array): Uint8Array | undefined {
+    let found: Uint8Array | undefined;
+    this.scan(key, Uint8Array.of(...key, 0), (_key, value) => {
+      found = value.slice();
+      return false;
+    });
+    return found;
+  }
+
+  scan(
+    from: Uint8Array,
+    to: Uint8Array | undefined,
+    visit: Visit,
+    options?: { readonly reverse?: boolean },
+  ): void {
+    const reverse = options?.reverse === true;
+    const pairs = outside(this.#ahead, from, to, reverse, (begin, end) =>
+      this.#reader.range(this.#records, begin, end, reverse),
+    );
+    for (;;) {
+      const next = this.#attempt(() => pairs.next());
+      if (next === undefined || next.done === true) return;
+      const { key, value } = next.value;
+      const verified = this.#attempt(() =>
+        this.#reader.guard(() => decodeState(this.#hasher, key, this.#tails?.join(key, value) ?? value)),
+      );
+      if (verified === undefined || visit(key, verified)) continue;
+      pairs.return(undefined);
+      return;
+    }
+  }
+
+  #attempt<T>(read: () => T): T | undefined {
+    try {
+      return read();
+    } catch (error) {
+      if (!(error instanceof CorruptionError)) throw error;
+      this.#onCorruption(error);
+      return undefined;
+    }
+  }
+}
+
+function noStore(path: string): DataDirectoryError {
+  return new DataDirectoryError(
+    'no-store',
+    `${path} is not a data directory: it has no identity.json, log or state. Specify the directory that the ` +
+      'store was started with (--data); flotilla dev keeps one for each store',
+    { directory: path },
+  );
+}

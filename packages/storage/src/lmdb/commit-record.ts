@@ -1,0 +1,28 @@
+import { EMPTY_BYTES } from '@flotilla/base';
+import type { LmdbTable } from './environment.ts';
+
+/**
+ * Key of the record that every transaction writes: in the main table for the log, in `meta` for the state.
+ * The value is the transaction number (big-endian float64) and a note that applies until the next
+ * transaction. Part of the disk format.
+ */
+export const COMMIT_KEY: Uint8Array = new TextEncoder().encode('commit');
+const COUNTER_BYTES = 8;
+
+export function putCommit(table: LmdbTable, counter: number, note: Uint8Array = EMPTY_BYTES): void {
+  const bytes = new Uint8Array(COUNTER_BYTES + note.length);
+  new DataView(bytes.buffer).setFloat64(0, counter);
+  bytes.set(note, COUNTER_BYTES);
+  table.put(COMMIT_KEY, bytes);
+}
+
+/** Undefined before the first transaction. */
+export function commitCounter(table: LmdbTable): number | undefined {
+  const bytes = table.get(COMMIT_KEY);
+  return bytes && new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getFloat64(0);
+}
+
+/** A copy of the note in a stored commit record; empty if there is none. */
+export function noteOf(stored: Uint8Array | undefined): Uint8Array {
+  return stored === undefined ? EMPTY_BYTES : new Uint8Array(stored.subarray(COUNTER_BYTES));
+}

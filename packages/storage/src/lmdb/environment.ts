@@ -1,0 +1,204 @@
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import { assert } from '@flotilla/base';
+import * as lmdb from 'lmdb';
+import { checkFileLength } from '../btree/check-file.ts';
+import { META_PAGES } from '../btree/page.ts';
+import { PageFile } from '../btree/page-file.ts';
+import { FileGuard } from './file-guard.ts';
+import { describeFlags } from './flags.ts';
+import { bytesAfterTransaction, initialMapBytes, mapFault } from './map-size.ts';
+
+/** Writes run inside `batch` or `transaction`, whose promise reports the outcome of all of them. */
+export interface LmdbTable extends Omit<lmdb.Database<Uint8Array, Uint8Array>, 'put' | 'remove'> {
+  put(key: Uint8Array, value: Uint8Array): void;
+  remove(key: Uint8Array): void;
+}
+
+export type LmdbTransaction = lmdb.Transaction;
+
+interface PageCounts {
+  readonly treeBranchPageCount: number;
+  readonly treeLeafPageCount: number;
+  readonly overflowPages: number;
+}
+
+/**
+ * One LMDB environment, opened under rule L1: a commit is visible only after it is durable, an unflushed meta
+ * page is never trusted, and values are stored without encoding, compression or caching.
+ */
+export class LmdbEnvironment {
+  readonly path: string;
+  readonly file: FileGuard;
+  readonly #root: lmdb.RootDatabase<Uint8Array, Uint8Array>;
+  readonly #tables: LmdbTable[] = [];
+  /** A lower bound: LMDB grows the map by itself. */
+  #mapBytes: number;
+  #pages: PageFile | undefined;
+
+  constructor(path: string) {
+    this.path = path;
+    const data = join(path, 'data.mdb');
+    const isNew = (statSync(data, { throwIfNoEntry: false })?.size ?? 0) === 0;
+    this.#mapBytes = initialMapBytes(path, isNew ? 0 : checkFileLength(data));
+    this.#root = lmdb.open<Uint8Array, Uint8Array>({
+      path,
+      ...fixedOptions,
+      mapSize: this.#mapBytes,
+      maxDbs: 8,
+      maxReaders: 32,
+    } as lmdb.RootDatabaseOptionsWithPath);
+    const { wrong } = this.flags();
+    assert(
+      wrong.length === 0,
+      () => `LMDB at ${path} runs with ${wrong.join(', ')}: commits could be lost (rule L1)`,
+    );
+    this.file = new FileGuard(data);
+  }
+
+  /** Set if the next transaction may exceed this fraction of the map, and a larger map would not fit the address space. */
+  growthFault(fraction = 1): Error | undefined {
+    const neededBytes = bytesAfterTransaction(this.file.usedBytes);
+    if (neededBytes <= fraction * this.#mapBytes) return undefined;
+    this.#mapBytes = (this.#root.getStats() as { readonly mapSize: number }).mapSize;
+    if (neededBytes <= fraction * this.#mapBytes) return undefined;
+    return mapFault(this.path, 2 * Math.max(neededBytes, this.#mapBytes));
+  }
+
+  /**
+   * The table that lists all others. Every transaction rewrites its single page, so a small record there is
+   * free.
+   */
+  get main(): LmdbTable {
+    return this.#root;
+  }
+
+  /** Opens a named table. The set of tables is fixed and independent of the groups. */
+  table(name: string): LmdbTable {
+    const table = this.#root.openDB<Uint8Array, Uint8Array>(name, {
+      ...tableOptions,
+    } as lmdb.DatabaseOptions);
+    this.#tables.push(table);
+    return table;
+  }
+
+  /** The flags that are in effect, as LMDB itself reports them. */
+  flags(): { readonly value: number; readonly wrong: readonly string[] } {
+    const inside = this.#root as unknown as { readonly env: { readonly address: number } };
+    const { nativeAddon } = lmdb as unknown as {
+      readonly nativeAddon: { getEnvFlags(address: number): number };
+    };
+    return describeFlags(nativeAddon.getEnvFlags(inside.env.address));
+  }
+
+  /** Runs the puts of `write` as one transaction. Resolves to true once it is durable. */
+  batch(write: () => void): Promise<boolean> {
+    return this.#root.batch(write);
+  }
+
+  /**
+   * Runs the puts of `write` as one transaction that stays open across turns of the event loop. The generator
+   * yields the length of each pause in ms, or 0 for one turn. LMDB reads during a pause see the puts so far.
+   * No other write may run concurrently.
+   */
+  async transaction(write: () => Generator<number>): Promise<boolean> {
+    const { env } = this.#root as unknown as { readonly env: { abortTxn(): void; resumeWriting(): void } };
+    // An exiting process waits for LMDB's writer thread, which waits for this transaction. Without the abort,
+    // a fatal error would leave the process hanging with its lock and connections.
+    const abort = (): void => {
+      env.abortTxn();
+      env.resumeWriting();
+    };
+    // Only a child transaction can be aborted. LMDB commits any other one even if its callback throws.
+    await this.#root.childTransaction(async () => {
+      process.once('exit', abort);
+      try {
+        const steps = write();
+        for (let step = steps.next(); step.done !== true; step = steps.next()) await pause(step.value);
+      } finally {
+        process.off('exit', abort);
+      }
+    });
+    return true;
+  }
+
+  /** Reads the data file without LMDB. Closed with the environment. */
+  pages(): PageFile {
+    this.#pages ??= new PageFile(join(this.path, 'data.mdb'), this.pageBytes(), 'r+');
+    return this.#pages;
+  }
+
+  pageBytes(): number {
+    return (this.#root.getStats() as { readonly pageSize: number }).pageSize;
+  }
+
+  /** Bytes up to the end of the last page that was ever used. */
+  usedBytes(): number {
+    const { lastPageNumber, pageSize } = this.#root.getStats() as {
+      readonly lastPageNumber: number;
+      readonly pageSize: number;
+    };
+    return (lastPageNumber + 1) * pageSize;
+  }
+
+  /** Returns the bytes in free pages, which LMDB mostly reuses before it grows the file. */
+  idleBytes(): number {
+    // Statistics are read through the map, which raises SIGBUS if the file was truncated.
+    if (this.file.check() !== undefined) return 0;
+    const { root, free, pageSize } = this.#root.getStats() as {
+      readonly root: PageCounts;
+      readonly free: PageCounts;
+      readonly pageSize: number;
+    };
+    const trees = [root, free, ...this.#tables.map((table) => table.getStats() as PageCounts)];
+    const pages = trees.reduce(
+      (sum, tree) => sum + tree.treeBranchPageCount + tree.treeLeafPageCount + tree.overflowPages,
+      META_PAGES,
+    );
+    return Math.max(0, this.usedBytes() - pages * pageSize);
+  }
+
+  /** Makes later reads see all durable commits. */
+  refresh(): void {
+    this.#root.resetReadTxn();
+  }
+
+  close(): Promise<void> {
+    this.#pages?.close();
+    this.file.close();
+    return this.#root.close();
+  }
+}
+
+function pause(ms: number): Promise<void> {
+  return new Promise((resolve) => void (ms === 0 ? setImmediate(resolve) : setTimeout(resolve, ms)));
+}
+
+export const tableOptions = {
+  encoding: 'binary',
+  keyEncoding: 'binary',
+  cache: false,
+  compression: false,
+} as const;
+
+/** Returns views of LMDB's shared read buffer. By default, a range copies each value. */
+export const zeroCopyEncoder = {
+  encode: (value: Uint8Array): Uint8Array => value,
+  decode: (shared: Uint8Array, bytes: number): Uint8Array =>
+    new Uint8Array(shared.buffer, shared.byteOffset, bytes),
+};
+
+const fixedOptions = {
+  ...tableOptions,
+  overlappingSync: false,
+  safeRestore: true,
+  noSync: false,
+  noMetaSync: false,
+  mapAsync: false,
+  useWritemap: false,
+  noMemInit: false,
+  noSubdir: false,
+  // `LmdbWriter` does the batching. With this option LMDB wraps each batch in its own and drops that promise,
+  // so a failed commit would be an unhandled rejection.
+  eventTurnBatching: false,
+} as const;

@@ -1,0 +1,169 @@
+import type { KeyRange } from '../state/key-ranges.ts';
+import { KeyIndex, NO_ITEM } from './key-index.ts';
+import { KeyOrder } from './key-order.ts';
+import { PackedKey } from './packed-key.ts';
+import { ValueCells } from './value-cells.ts';
+
+/** Fields of each key: the location and length of its value, and the transaction that wrote it. */
+const Field = { cell: 0, length: 1, transaction: 2 } as const;
+const FIELD_COUNT = 3;
+
+/** Special length: a tombstone. */
+const DELETED = -1;
+/** Special length: no entry, because the key's only write moved to the next memtable. */
+const UNWRITTEN = -2;
+
+/** Special transaction: the value was written to the file early. */
+const AHEAD = -1;
+
+const packed = new PackedKey();
+
+/**
+ * Holds the latest write of each key since the last checkpoint began, so overwrites cost no extra memory or
+ * disk writes. Replaced values are kept while their transaction is open, because a checkpoint can begin at
+ * any time and must contain only whole transactions.
+ */
+export class Memtable {
+  readonly #keys = new KeyIndex(FIELD_COUNT);
+  readonly #order = new KeyOrder(this.#keys);
+  readonly #values = new ValueCells();
+  #transaction = 0;
+  /** For each key of the open transaction: its item, and the cell and length that it had before. */
+  readonly #replaced: number[] = [];
+  #replacedEnd = 0;
+
+  get keyCount(): number {
+    return this.#keys.size;
+  }
+
+  /** Memory that keys and values take. */
+  get bytes(): number {
+    return this.#keys.bytes + this.#values.bytes;
+  }
+
+  /** The item of a key that was put or deleted here, else `NO_ITEM`. */
+  find(key: PackedKey): number {
+    const item = this.#keys.find(key);
+    return item !== NO_ITEM && this.#isWritten(item) ? item : NO_ITEM;
+  }
+
+  /** Valid until the next call. */
+  key(item: number): Uint8Array {
+    return this.#keys.key(item);
+  }
+
+  /** Undefined if the key is deleted. Valid until the table changes. */
+  value(item: number): Uint8Array | undefined {
+    const length = this.#keys.field(item, Field.length);
+    return length < 0 ? undefined : this.#values.view(this.#keys.field(item, Field.cell), length);
+  }
+
+  /** Copies the value into the open transaction; undefined deletes the key. */
+  write(key: PackedKey, value: Uint8Array | undefined): void {
+    const keys = this.#keys;
+    const cell = value === undefined ? 0 : this.#values.add(value);
+    let item = keys.find(key);
+    if (item === NO_ITEM) {
+      item = keys.add(key);
+      this.#order.add(item);
+      this.#keep(item, 0, UNWRITTEN);
+    } else if (keys.field(item, Field.transaction) === this.#transaction) {
+      this.#free(keys.field(item, Field.cell), keys.field(item, Field.length));
+    } else {
+      this.#keep(item, keys.field(item, Field.cell), keys.field(item, Field.length));
+    }
+    keys.setField(item, Field.cell, cell);
+    keys.setField(item, Field.length, value === undefined ? DELETED : value.length);
+    keys.setField(item, Field.transaction, this.#transaction);
+  }
+
+  /** Ends the open transaction. */
+  commit(): void {
+    const replaced = this.#replaced;
+    for (let at = 0; at < this.#replacedEnd; at += 3) {
+      this.#free(replaced[at + 1] as number, replaced[at + 2] as number);
+    }
+    this.#replacedEnd = 0;
+    this.#transaction++;
+  }
+
+  /** Moves the open transaction to `next`. The committed writes remain and are immutable from now on. */
+  seal(next: Memtable): void {
+    const replaced = this.#replaced;
+    for (let at = 0; at < this.#replacedEnd; at += 3) {
+      const item = replaced[at] as number;
+      next.write(packed.set(this.key(item)), this.value(item));
+      this.#free(this.#keys.field(item, Field.cell), this.#keys.field(item, Field.length));
+      this.#keys.setField(item, Field.cell, replaced[at + 1] as number);
+      this.#keys.setField(item, Field.length, replaced[at + 2] as number);
+    }
+    this.#replacedEnd = 0;
+  }
+
+  /**
+   * Returns a function that yields items in key order and then `NO_ITEM`: from `start`, or with `reverse`
+   * backwards from below it. Undefined means all items. The memtable must not change during the iteration.
+   */
+  walk(start: PackedKey | undefined, reverse: boolean): () => number {
+    const items = this.#order.walk(start, reverse);
+    return () => {
+      for (let step = items.next(); step.done !== true; step = items.next()) {
+        if (this.#isWritten(step.value[0])) return step.value[0];
+      }
+      return NO_ITEM;
+    };
+  }
+
+  /** Like `walk`, over the items that the checkpoint must write. */
+  remaining(): () => number {
+    const next = this.walk(undefined, false);
+    return () => {
+      let item = next();
+      while (item !== NO_ITEM && this.#keys.field(item, Field.transaction) === AHEAD) item = next();
+      return item;
+    };
+  }
+
+  /**
+   * Like `walk`, over the committed values of the range, but tolerates concurrent changes. The caller must
+   * write each item to the file immediately, because `remaining` omits it unless its key is written again.
+   */
+  ahead({ from, to }: KeyRange): () => number {
+    const end = this.walk(packed.set(to), false)();
+    const next = this.walk(packed.set(from), false);
+    const items: number[] = [];
+    for (let item = next(); item !== end; item = next()) items.push(item);
+    items.reverse();
+    return () => {
+      for (let item = items.pop(); item !== undefined; item = items.pop()) {
+        const isOpen = this.#keys.field(item, Field.transaction) === this.#transaction;
+        if (isOpen || this.#keys.field(item, Field.length) < 0) continue;
+        this.#keys.setField(item, Field.transaction, AHEAD);
+        return item;
+      }
+      return NO_ITEM;
+    };
+  }
+
+  /** Empties a sealed memtable and keeps its memory for reuse. */
+  clear(): void {
+    this.#keys.clear();
+    this.#order.clear();
+    this.#values.clear();
+    this.#transaction = 0;
+  }
+
+  #isWritten(item: number): boolean {
+    return this.#keys.field(item, Field.length) !== UNWRITTEN;
+  }
+
+  #keep(item: number, cell: number, length: number): void {
+    this.#replaced[this.#replacedEnd++] = item;
+    this.#replaced[this.#replacedEnd++] = cell;
+    this.#replaced[this.#replacedEnd++] = length;
+  }
+
+  #free(cell: number, length: number): void {
+    if (length >= 0) this.#values.free(cell, length);
+  }
+}

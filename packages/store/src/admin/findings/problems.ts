@@ -1,0 +1,39 @@
+import type { StoreId } from '@flotilla/base';
+import { type ClusterConfig, type GroupStatus, type StatusProblem, severities } from '@flotilla/wire';
+import type { StoreReport } from '../status/report.ts';
+import { findAdvice } from './advice.ts';
+import { findInGroups } from './groups.ts';
+import { findInLinks } from './links.ts';
+import { findInMoves } from './moves.ts';
+import { findInStores } from './stores.ts';
+
+const TEXT_MAX = 500;
+
+/** Returns the differences between reported and desired state, with remedies, most severe first. */
+export function findProblems(
+  config: ClusterConfig,
+  groups: readonly GroupStatus[],
+  reports: ReadonlyMap<StoreId, StoreReport>,
+): StatusProblem[] {
+  const problems: StatusProblem[] = [];
+  const context = {
+    config,
+    groups,
+    reports,
+    addProblem: (problem: StatusProblem) => void problems.push(clipped(problem)),
+  };
+  findInGroups(context);
+  findInStores(context);
+  findInLinks(context);
+  findInMoves(context);
+  findAdvice(context);
+  return problems.sort(
+    (left, right) => severities.indexOf(left.severity) - severities.indexOf(right.severity),
+  );
+}
+
+/** Evidence can contain error messages of any length. */
+function clipped(problem: StatusProblem): StatusProblem {
+  const { evidence } = problem;
+  return evidence.length <= TEXT_MAX ? problem : { ...problem, evidence: `${evidence.slice(0, TEXT_MAX)} …` };
+}

@@ -1,0 +1,61 @@
+import { formatList, plural } from '@flotilla/base';
+import type { ClusterConfig, ClusterHealth, GroupStatus, StatusProblem, StoreStatus } from '@flotilla/wire';
+import { formatGroups } from '../findings/context.ts';
+
+interface SummaryInputs {
+  readonly config: ClusterConfig;
+  readonly groups: readonly GroupStatus[];
+  readonly stores: readonly StoreStatus[];
+  readonly problems: readonly StatusProblem[];
+}
+
+export interface HealthSummary {
+  readonly health: ClusterHealth;
+  /** `Degraded: store s2 is down; all 64 shards are served.` */
+  readonly headline: string;
+}
+
+/** Summarizes the problems as a health state and a one-sentence headline. */
+export function summarizeHealth({ config, groups, stores, problems: found }: SummaryInputs): HealthSummary {
+  const problems = found.filter(({ severity }) => severity !== 'advice');
+  const served = describeServedShards(config, groups);
+  if (problems.length === 0) {
+    const up = plural(stores.filter((store) => store.up).length, 'store');
+    const data = plural(config.groups.length, 'data group');
+    return { health: 'healthy', headline: `Healthy: ${up} up, ${data} with a leader, ${served}.` };
+  }
+  const facts: string[] = [];
+  const leaderless = groups
+    .filter(({ gid, leader, shards }) => leader === '' && (gid === 0 || shards > 0))
+    .map(({ gid }) => gid);
+  if (leaderless.length > 0) {
+    facts.push(`${formatGroups(leaderless)} ${leaderless.length === 1 ? 'has' : 'have'} no leader`);
+  }
+  // A store without replicas does not affect health.
+  const down = stores.filter(({ up, replicas }) => !up && replicas > 0).map(({ storeId }) => storeId);
+  if (down.length > 0)
+    facts.push(`${down.length === 1 ? 'store' : 'stores'} ${formatList(down)} ${are(down.length)} down`);
+  const [only] = problems;
+  if (facts.length === 0)
+    facts.push(problems.length === 1 && only ? only.what : `${problems.length} problems`);
+  const isUnavailable = problems.some(({ severity }) => severity === 'critical');
+  return {
+    health: isUnavailable ? 'unavailable' : 'degraded',
+    headline: `${isUnavailable ? 'Unavailable' : 'Degraded'}: ${[...facts, served].join('; ')}.`,
+  };
+}
+
+function describeServedShards({ shards }: ClusterConfig, groups: readonly GroupStatus[]): string {
+  const unowned = shards.filter(({ owner }) => owner === 0).length;
+  const unserved = groups.reduce(
+    (sum, group) => sum + (group.leader === '' ? group.shards : group.shardsNotServing.length),
+    unowned,
+  );
+  // No thousands separator: scripts match the shard count in the headline.
+  const all = shards.length === 1 ? '1 shard' : `${shards.length} shards`;
+  return unserved === 0 ? `all ${all} are served` : `${unserved} of ${all} ${are(unserved)} not served`;
+}
+
+function are(count: number): string {
+  return count === 1 ? 'is' : 'are';
+}

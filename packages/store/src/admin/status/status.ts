@@ -1,0 +1,190 @@
+import type { StoreId } from '@flotilla/base';
+import {
+  type ClusterConfig,
+  type GroupRecord,
+  type GroupStatus,
+  HOT_SHARDS_MAX,
+  type HotShard,
+  MovePhase,
+  type MoveStatus,
+  type ReplicaPlace,
+  type ReplicaStatus,
+  type StatusPage,
+  type StoreRecord,
+  type StoreStatus,
+} from '@flotilla/wire';
+import { findProblems } from '../findings/problems.ts';
+import { summarizeHealth } from './health-summary.ts';
+import type { ReplicaReport, StoreReport } from './report.ts';
+
+/** Groups and stores per page. Keeps the worst-case page below the control codec's element limit. */
+const ITEMS_PER_PAGE = 25;
+/** Per group. */
+const SHARDS_SHOWN_MAX = 30;
+const MOVES_SHOWN_MAX = 100;
+const PROBLEMS_SHOWN_MAX = 50;
+
+interface Survey {
+  readonly clusterId: string;
+  readonly config: ClusterConfig;
+  readonly reports: ReadonlyMap<StoreId, StoreReport>;
+}
+
+/** Builds the cluster status by comparing the stores' reports with the config. */
+export function wholeStatus({ clusterId, config, reports }: Survey): Omit<StatusPage, 'next'> {
+  const records = config.number === 0 ? [] : [config.controller, ...config.groups];
+  const groups = records.map((record) => groupStatus(record, config, reports));
+  const stores = config.stores.map((store) => storeStatus(store, groups, reports.get(store.storeId)));
+  const problems = findProblems(config, groups, reports);
+  return {
+    ...summarizeHealth({ config, groups, stores, problems }),
+    clusterId,
+    configNumber: config.number,
+    shardCount: config.shards.length,
+    problems: problems.slice(0, PROBLEMS_SHOWN_MAX),
+    stores,
+    groups: groups.map(shown),
+    moves: moves(config).slice(0, MOVES_SHOWN_MAX),
+    hottest: hottest(groups, reports),
+  };
+}
+
+/** Returns one page of the status. Stores and groups are paginated; the other lists are on the first page. */
+export function makeStatus({ after, ...survey }: Survey & { readonly after: string }): StatusPage {
+  const whole = wholeStatus(survey);
+  const begin = after === '' ? 0 : Number(after);
+  const end = begin + ITEMS_PER_PAGE;
+  const rest = begin === 0 ? {} : { problems: [], moves: [], hottest: [] };
+  return {
+    ...whole,
+    ...rest,
+    stores: whole.stores.slice(begin, end),
+    groups: whole.groups.slice(begin, end),
+    next: end < Math.max(whole.groups.length, whole.stores.length) ? String(end) : '',
+  };
+}
+
+function shown(group: GroupStatus): GroupStatus {
+  const { shardsNotServing } = group;
+  return shardsNotServing.length <= SHARDS_SHOWN_MAX
+    ? group
+    : { ...group, shardsNotServing: shardsNotServing.slice(0, SHARDS_SHOWN_MAX) };
+}
+
+function reportOn(record: GroupRecord, raftId: number, reports: ReadonlyMap<StoreId, StoreReport>) {
+  const place = [...record.replicas, ...incoming(record)].find((replica) => replica.raftId === raftId);
+  const report = place === undefined ? undefined : reports.get(place.storeId);
+  const { gid, incarnation } = record;
+  return report?.replicas.find(
+    (each) => each.gid === gid && each.incarnation === incarnation && each.raftId === raftId,
+  );
+}
+
+function incoming({ change }: GroupRecord): readonly ReplicaPlace[] {
+  return change === undefined ? [] : [change.add];
+}
+
+function groupStatus(
+  record: GroupRecord,
+  config: ClusterConfig,
+  reports: ReadonlyMap<StoreId, StoreReport>,
+): GroupStatus {
+  let leader: ReplicaReport | undefined;
+  // The new replica may lead before the config names it among the members.
+  for (const { raftId } of [...record.replicas, ...incoming(record)]) {
+    const report = reportOn(record, raftId, reports);
+    if (report?.role === 'leader' && report.term > (leader?.term ?? -1)) leader = report;
+  }
+  const statusOf = ({ raftId, storeId }: ReplicaPlace): ReplicaStatus => {
+    const report = reportOn(record, raftId, reports);
+    // A replica that claims leadership in an older term has been deposed.
+    const role = report?.role === 'leader' && report !== leader ? 'follower' : (report?.role ?? 'unknown');
+    return { raftId, storeId, role, match: leader?.matches.get(raftId) ?? 0 };
+  };
+  const leaderId = leader?.raftId;
+  const replicas = record.replicas.map(statusOf);
+  const [added] = incoming(record).map(statusOf);
+  const serving = new Set((leader?.serving ?? []).map(({ shard }) => shard));
+  const notServing: number[] = [];
+  let owned = 0;
+  config.shards.forEach(({ owner, intent }, shard) => {
+    if (record.gid === 0 || owner !== record.gid) return;
+    owned++;
+    // A moving shard is briefly unserved during a normal cutover.
+    if (intent === undefined && !serving.has(shard)) notServing.push(shard);
+  });
+  return {
+    gid: record.gid,
+    incarnation: record.incarnation,
+    leader:
+      [...replicas, ...(added === undefined ? [] : [added])].find((each) => each.raftId === leaderId)
+        ?.storeId ?? '',
+    term: leader?.term ?? 0,
+    replicas,
+    incoming: added,
+    shards: owned,
+    operations: (leader?.serving ?? []).reduce((sum, { rate }) => sum + (rate?.operations ?? 0), 0),
+    commitIndex: leader?.commitIndex ?? 0,
+    appliedIndex: leader?.appliedIndex ?? 0,
+    shardsNotServing: notServing,
+  };
+}
+
+function storeStatus(
+  { storeId, incarnation, address, zone }: StoreRecord,
+  groups: readonly GroupStatus[],
+  report: StoreReport | undefined,
+): StoreStatus {
+  const vitals = report?.vitals;
+  return {
+    storeId,
+    incarnation,
+    address,
+    zone,
+    up: report !== undefined,
+    replicas: groups.filter((group) => group.replicas.some((replica) => replica.storeId === storeId)).length,
+    leaders: groups.filter((group) => group.leader === storeId).length,
+    version: vitals?.version ?? '',
+    clockAheadMs: vitals?.aheadMs ?? 0,
+    roundTripMs: Math.max(0, ...(vitals?.links ?? []).map(({ rttMs }) => rttMs)),
+    syncMs: vitals?.syncMs ?? 0,
+    writeMs: vitals?.writeMs ?? 0,
+    readMs: vitals?.readMs ?? 0,
+    diskFreeBytes: vitals?.diskFreeBytes ?? 0,
+    diskTotalBytes: vitals?.diskTotalBytes ?? 0,
+  };
+}
+
+/** Returns the busiest shards, excluding idle ones. */
+function hottest(groups: readonly GroupStatus[], reports: ReadonlyMap<StoreId, StoreReport>): HotShard[] {
+  const found: (HotShard & { readonly work: number })[] = [];
+  for (const { gid, leader } of groups) {
+    const replica = reports.get(leader)?.replicas.find((each) => each.gid === gid);
+    for (const { shard, bytes, rate } of replica?.serving ?? []) {
+      if (rate === undefined || rate.operations === 0) continue;
+      const { work, operations, cpuMs } = rate;
+      found.push({ shard, gid, work, operations, cpuMs, bytes });
+    }
+  }
+  return found
+    .sort((left, right) => right.work - left.work)
+    .slice(0, HOT_SHARDS_MAX)
+    .map(({ work: _, ...shard }) => shard);
+}
+
+function moves(config: ClusterConfig): MoveStatus[] {
+  return config.shards.flatMap(({ owner, intent }, shard) =>
+    intent === undefined
+      ? []
+      : [
+          {
+            moveId: intent.moveId,
+            shard,
+            source: owner,
+            target: intent.target,
+            phase: intent.phase === MovePhase.moving ? ('moving' as const) : ('cancelling' as const),
+            paused: intent.paused,
+          },
+        ],
+  );
+}

@@ -1,0 +1,170 @@
+import { DecodeError, hexEncode, Reader, type StoreId, utf8Decode, utf8Encode, Writer } from '@flotilla/base';
+import type { Host } from '@flotilla/host';
+import { Lane, type LogSink, type PeerLinks, type Random } from '@flotilla/ports';
+import { FrameKind, type ReplicaPlace, readReplicas, writeReplicas } from '@flotilla/wire';
+
+/** The controller's initial membership. It is announced until the first config supersedes it. */
+interface Announcement {
+  readonly clusterId: string;
+  readonly members: readonly ReplicaPlace[];
+}
+
+export interface BootstrapperOptions {
+  readonly storeId: StoreId;
+  readonly incarnation: string;
+  readonly bootstrap: readonly StoreId[] | undefined;
+  readonly host: Host;
+  readonly links: PeerLinks;
+  readonly random: Random;
+  readonly log: LogSink;
+  readonly clusterId: () => string;
+  /** 0 while no config is known. */
+  readonly configNumber: () => number;
+  /** Persists the cluster ID of an empty store, then calls back. */
+  readonly adopt: (clusterId: string, done: () => void) => void;
+}
+
+const CONTROLLER = { gid: 0, incarnation: 0 };
+/** Ticks without a config after which a bootstrap interrupted by a crash is resumed. */
+const RESUME_TICKS = 60;
+
+/**
+ * Bootstraps or joins a cluster. The first store in the sorted `--bootstrap` list starts the bootstrap once
+ * all listed stores are connected and empty. It announces the cluster ID and the members with their
+ * incarnations. A member creates its controller replica only if its incarnation matches, so a wiped store can
+ * never vote under its old Raft ID. Any other empty store joins the first cluster that it connects to.
+ *
+ * The cluster ID is persisted before anything else, so a store may crash between storing the ID and creating
+ * its replica, and the others may have joined by then. Two rules recover from that:
+ *
+ * 1. Every store with a controller replica repeats the announcement until it has a config, even to members
+ *    that have joined.
+ * 2. The first store restarts the bootstrap if it did not join, receives no config for a while, and sees no
+ *    cluster member outside the list. If the cluster does exist, its members ignore the new replica, because
+ *    the incarnation does not match.
+ */
+export class Bootstrapper {
+  readonly #options: BootstrapperOptions;
+  #adopting = false;
+  #creating = false;
+  /** The cluster ID was adopted during this process run. */
+  #joined = false;
+  #idleTicks = 0;
+
+  constructor(options: BootstrapperOptions) {
+    this.#options = options;
+  }
+
+  tick(): void {
+    const { host, clusterId, configNumber } = this.#options;
+    if (this.#adopting || this.#creating) return;
+    const replica = host.replica(0);
+    if (replica !== undefined) {
+      // Once a config exists, membership may change and empty stores join through the config.
+      if (configNumber() === 0) this.#announce({ clusterId: clusterId(), members: replica.members });
+      return;
+    }
+    if (clusterId() === '') {
+      this.#joinAny();
+    } else if (++this.#idleTicks < RESUME_TICKS || configNumber() > 0) {
+      return;
+    }
+    if (!this.#joined) this.#bootstrap();
+  }
+
+  onFrame(from: StoreId, body: Uint8Array): void {
+    const reader = new Reader(body);
+    const clusterId = utf8Decode(reader.bytes16(64));
+    const members = readReplicas(reader);
+    reader.expectEnd();
+    if (clusterId === '' || !members.some((member) => member.storeId === from)) {
+      throw new DecodeError('a bootstrap announcement does not name its sender');
+    }
+    this.#accept({ clusterId, members });
+  }
+
+  #joinAny(): void {
+    const { links, host, adopt, log } = this.#options;
+    for (const { storeId } of host.connectedPeers()) {
+      const clusterId = links.clusterOf(storeId);
+      if (clusterId === undefined || clusterId === '') continue;
+      this.#adopting = true;
+      this.#joined = true;
+      adopt(clusterId, () => {
+        this.#adopting = false;
+        log.log('info', 'cluster-joined', { clusterId, through: storeId });
+      });
+      return;
+    }
+  }
+
+  #bootstrap(): void {
+    const { bootstrap, storeId, incarnation, host, links, clusterId, random, log } = this.#options;
+    if (bootstrap === undefined || this.#adopting) return;
+    const stores = [...new Set(bootstrap)].sort();
+    if (stores[0] !== storeId) return;
+    const own = clusterId();
+    // This store may have bootstrapped a cluster earlier and then lost its disk.
+    if (own === '' && links.expectsCluster()) return;
+    for (const { storeId: id } of host.connectedPeers()) {
+      if (!stores.includes(id) && links.clusterOf(id) !== '') return;
+    }
+    const members: ReplicaPlace[] = [];
+    for (const [at, id] of stores.entries()) {
+      const peer = id === storeId ? { incarnation } : host.peer(id);
+      const cluster = id === storeId ? '' : links.clusterOf(id);
+      if (peer === undefined || cluster === undefined || (cluster !== '' && cluster !== own)) return;
+      members.push({ raftId: at + 1, storeId: id, storeIncarnation: peer.incarnation });
+    }
+    const announcement = { clusterId: own === '' ? newClusterId(random) : own, members };
+    log.log('info', 'cluster-founding', { clusterId: announcement.clusterId, stores });
+    this.#accept(announcement);
+  }
+
+  /** Creates the local replica if the announcement assigns one to this incarnation. */
+  #accept(announcement: Announcement): void {
+    const { storeId, incarnation, host, clusterId, adopt } = this.#options;
+    if (this.#adopting || this.#creating || host.replica(0) !== undefined) return;
+    const own = announcement.members.find((member) => member.storeId === storeId);
+    if (own?.storeIncarnation !== incarnation) return;
+    const create = (): void => {
+      this.#creating = true;
+      host.create(CONTROLLER, own.raftId, announcement.members, () => {
+        this.#creating = false;
+      });
+    };
+    if (clusterId() === announcement.clusterId) {
+      create();
+    } else if (clusterId() === '') {
+      this.#adopting = true;
+      this.#joined = true;
+      adopt(announcement.clusterId, () => {
+        this.#adopting = false;
+        create();
+      });
+    }
+  }
+
+  #announce(announcement: Announcement): void {
+    const { links, storeId } = this.#options;
+    const recipients = announcement.members.filter((each) => {
+      if (each.storeId === storeId) return false;
+      const cluster = links.clusterOf(each.storeId);
+      // A member that has adopted the cluster ID may still lack its replica.
+      return cluster === '' || cluster === announcement.clusterId;
+    });
+    if (recipients.length === 0) return;
+    const out = new Writer(256);
+    out.bytes16(utf8Encode(announcement.clusterId));
+    writeReplicas(out, announcement.members);
+    const body = out.take();
+    for (const { storeId: to } of recipients)
+      links.send(to, Lane.consensus, FrameKind.founding, body, 'normal');
+  }
+}
+
+function newClusterId(random: Random): string {
+  const bytes = new Uint8Array(16);
+  for (let at = 0; at < bytes.length; at++) bytes[at] = random.u32() & 0xff;
+  return hexEncode(bytes);
+}

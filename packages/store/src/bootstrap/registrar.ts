@@ -1,0 +1,54 @@
+import { type ClusterConfig, clusterFormat, type StoreInfo } from '@flotilla/wire';
+import type { InternalCommand } from '../admin/changes.ts';
+import type { StoreFormat } from '../upgrade/store-format.ts';
+
+const REPEAT_MS = 500;
+
+/** Registers this store's identity and address with the controller, retrying until the config has them. */
+export class Registrar {
+  readonly #self: StoreInfo;
+  readonly #config: () => ClusterConfig;
+  readonly #now: () => number;
+  readonly #format: Pick<StoreFormat, 'stored'>;
+  readonly #command: (command: InternalCommand, done: () => void) => void;
+  #isInFlight = false;
+  #sentAt: number = Number.NEGATIVE_INFINITY;
+
+  constructor(options: {
+    readonly self: StoreInfo;
+    readonly config: () => ClusterConfig;
+    readonly now: () => number;
+    readonly format: Pick<StoreFormat, 'stored'>;
+    readonly command: (command: InternalCommand, done: () => void) => void;
+  }) {
+    this.#self = options.self;
+    this.#config = options.config;
+    this.#now = options.now;
+    this.#format = options.format;
+    this.#command = options.command;
+  }
+
+  tick(): void {
+    const now = this.#now();
+    if (this.#isInFlight || now - this.#sentAt < REPEAT_MS || this.#isKnown()) return;
+    const format = clusterFormat(this.#config());
+    // The registration promises that no older binary can open this data directory.
+    if (this.#format.stored < format) return;
+    this.#isInFlight = true;
+    this.#sentAt = now;
+    this.#command({ kind: 'registerStore', ...this.#self, format }, () => {
+      this.#isInFlight = false;
+    });
+  }
+
+  /**
+   * A restart at the same address needs no registration, although it raises the address version. A config for
+   * every restart would only clutter the history.
+   */
+  #isKnown(): boolean {
+    const { storeId, incarnation, address, zone, addressVersion } = this.#self;
+    const known = this.#config().stores.find((store) => store.storeId === storeId);
+    if (known?.incarnation !== incarnation) return false;
+    return known.addressVersion >= addressVersion || (known.address === address && known.zone === zone);
+  }
+}

@@ -1,0 +1,108 @@
+import type { Host, Replica, ReplicaWatch } from '@flotilla/host';
+import { DataGroup } from '@flotilla/kv';
+import { type Failpoints, noFailpoints } from '@flotilla/ports';
+import { stampEntry } from '@flotilla/wire';
+import { BackgroundProposal } from '../config/controller-proposal.ts';
+
+const PERIOD_MS = 1_000;
+
+export interface ExpiryDriverOptions {
+  readonly host: Host;
+  readonly now: () => number;
+  /** The current log time, which is not behind that of any local group. */
+  readonly nowStamp: () => number;
+  readonly stampFor: (replica: Replica) => number;
+  readonly rare?: Failpoints | undefined;
+}
+
+/**
+ * Removes expired data through log entries, so that all replicas remove the same data. A leader proposes one
+ * such entry per group per second, and none while nothing is due. If one entry is not enough, the next
+ * follows immediately, so that expired data cannot accumulate.
+ */
+export class ExpiryDriver {
+  readonly #options: ExpiryDriverOptions;
+  readonly #watch: ReplicaWatch;
+  /** By gid, the log time of the next expiry in each led group. The group may quiesce until then. */
+  readonly #dueAt = new Map<number, number>();
+  readonly #inFlight = new Set<number>();
+  /** Groups in which something was still due after the last entry. */
+  #behind: number[] = [];
+  #lastAt = Number.NEGATIVE_INFINITY;
+
+  constructor(options: ExpiryDriverOptions) {
+    this.#options = options;
+    this.#watch = options.host.watch();
+  }
+
+  tick(): void {
+    const now = this.#options.now();
+    const { rare = noFailpoints } = this.#options;
+    const isRound = now - this.#lastAt >= PERIOD_MS || rare.take('upkeep-early');
+    if (isRound) this.#lastAt = now;
+    else if (this.#behind.length === 0) return;
+    const behind = this.#behind;
+    this.#behind = [];
+    for (const gid of isRound ? this.#dueGroups() : behind) this.#expire(gid);
+  }
+
+  #dueGroups(): readonly number[] {
+    for (const replica of this.#watch()) this.#updateDueTime(replica);
+    const stamp = this.#options.nowStamp();
+    const due: number[] = [];
+    for (const [gid, dueAt] of this.#dueAt) if (dueAt <= stamp) due.push(gid);
+    return due;
+  }
+
+  #updateDueTime(replica: Replica): void {
+    const dueAt = ledMachine(replica)?.dueAt();
+    if (dueAt === undefined) this.#dueAt.delete(replica.group.gid);
+    else this.#dueAt.set(replica.group.gid, dueAt);
+  }
+
+  #expire(gid: number): void {
+    const { host, stampFor } = this.#options;
+    const replica = host.replica(gid);
+    const machine = replica && ledMachine(replica);
+    if (replica === undefined || machine === undefined) {
+      this.#dueAt.delete(gid);
+      return;
+    }
+    if (this.#inFlight.has(gid)) return;
+    const entry = this.#entryOf(replica, machine);
+    // If the due item was deleted or renewed, the state machine has found the next expiry without waking the
+    // group.
+    this.#updateDueTime(replica);
+    if (entry === undefined) return;
+    this.#inFlight.add(gid);
+    const prepare = (data: Uint8Array): void => stampEntry(data, stampFor(replica));
+    const settled = (): void => {
+      this.#inFlight.delete(gid);
+      if (this.#isDue(machine)) this.#behind.push(gid);
+    };
+    host.propose(replica, new BackgroundProposal(entry, prepare, settled));
+  }
+
+  /** Reads stored state. If that is corrupt, only this replica stops. */
+  #entryOf(replica: Replica, machine: DataGroup): Uint8Array | undefined {
+    let entry: Uint8Array | undefined;
+    this.#options.host.attempt(replica, () => {
+      if (this.#isDue(machine)) entry = machine.timeEntry(this.#stampOf(machine));
+    });
+    return entry;
+  }
+
+  #isDue(machine: DataGroup): boolean {
+    const dueAt = machine.dueAt();
+    return dueAt !== undefined && dueAt <= this.#stampOf(machine);
+  }
+
+  #stampOf(machine: DataGroup): number {
+    return Math.max(this.#options.nowStamp(), machine.lastStamp);
+  }
+}
+
+/** Undefined unless the replica serves as the leader of a data group. */
+function ledMachine({ isServing, broken, machine }: Replica): DataGroup | undefined {
+  return isServing && broken === undefined && machine instanceof DataGroup ? machine : undefined;
+}

@@ -1,0 +1,119 @@
+import { type GroupName, groupNameText, type StoreId, sameGroup } from '@flotilla/base';
+import type { Host, Replica } from '@flotilla/host';
+import { DataGroup } from '@flotilla/kv';
+import { type Failpoints, Lane, type PeerLinks, type Timers } from '@flotilla/ports';
+import {
+  type CopyRequestBody,
+  CopyRequestKind,
+  decodeCopyRequest,
+  encodeMoveReply,
+  FrameKind,
+  type MoveReply,
+  MoveReplyStatus,
+} from '@flotilla/wire';
+import type { WriteThrottle } from '../throttle/write-throttle.ts';
+
+/** Maximum number of queued requests. Further callers retry or use another replica. */
+const WAITING_MAX = 16;
+const BUSY_RETRY_MS = 20;
+
+const NO_REPLICA: MoveReply = { verdict: MoveReplyStatus.noReplica };
+
+interface QueuedRequest {
+  readonly group: GroupName;
+  readonly request: CopyRequestBody;
+  readonly respond: (reply: MoveReply) => void;
+}
+
+export interface CopyHandlerOptions {
+  readonly host: Host;
+  readonly links: PeerLinks;
+  readonly timers: Timers;
+  readonly throttle: WriteThrottle;
+  readonly rare?: Failpoints | undefined;
+}
+
+/**
+ * Serves pages and changes of a moving shard from the local replica, leader or follower. Handles one request
+ * per turn of the event loop, so clients never wait for more than one page.
+ */
+export class CopyHandler {
+  readonly #options: CopyHandlerOptions;
+  /** FIFO queue with one request per copy; a newer request replaces the older one. */
+  readonly #waiting = new Map<string, QueuedRequest>();
+  #isScheduled = false;
+
+  constructor(options: CopyHandlerOptions) {
+    this.#options = options;
+  }
+
+  onFrame(from: StoreId, body: Uint8Array): void {
+    const ask = decodeCopyRequest(body);
+    this.handle(ask.group, ask.question, (reply) => {
+      const frame = encodeMoveReply(ask.id, reply);
+      this.#options.links.send(from, Lane.bulk, FrameKind.moveReply, frame, 'normal');
+    });
+  }
+
+  handle(group: GroupName, request: CopyRequestBody, respond: (reply: MoveReply) => void): void {
+    if (request.kind === CopyRequestKind.throttle) {
+      respond(this.#throttleWrites(group, request, request.bytesPerSecond));
+      return;
+    }
+    const name = `${groupNameText(group)} ${request.moveId} ${request.shard}`;
+    const former = this.#waiting.get(name);
+    const isFull = this.#waiting.size >= WAITING_MAX || this.#options.rare?.take('desk-busy') === true;
+    if (former === undefined && isFull) {
+      respond({ verdict: MoveReplyStatus.busy, retryAfterMs: BUSY_RETRY_MS });
+      return;
+    }
+    this.#waiting.set(name, { group, request, respond });
+    former?.respond({ verdict: MoveReplyStatus.busy, retryAfterMs: BUSY_RETRY_MS });
+    this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#waiting.size === 0) return;
+    this.#isScheduled = true;
+    this.#options.timers.soon(() => {
+      this.#isScheduled = false;
+      this.#readOne();
+      this.#schedule();
+    });
+  }
+
+  #readOne(): void {
+    for (const [name, { group, request, respond }] of this.#waiting) {
+      this.#waiting.delete(name);
+      respond(this.#read(group, request));
+      return;
+    }
+  }
+
+  #read(group: GroupName, request: CopyRequestBody): MoveReply {
+    const replica = this.#replica(group);
+    const machine = replica?.machine;
+    if (replica === undefined || !(machine instanceof DataGroup)) return NO_REPLICA;
+    let reply = NO_REPLICA;
+    this.#options.host.attempt(replica, () => {
+      reply = machine.answer(request);
+    });
+    return reply;
+  }
+
+  #throttleWrites(group: GroupName, request: CopyRequestBody, bytesPerSecond: number): MoveReply {
+    // Only the leader accepts writes.
+    if (this.#replica(group)?.isLeader === false) return { verdict: MoveReplyStatus.notSource };
+    // A late request for a move that has ended must not throttle writes.
+    const reply = this.#read(group, request);
+    if (reply.verdict !== MoveReplyStatus.noted) return reply;
+    const isNoted = this.#options.throttle.request(group.gid, request.shard, bytesPerSecond);
+    return isNoted ? reply : { verdict: MoveReplyStatus.busy, retryAfterMs: BUSY_RETRY_MS };
+  }
+
+  #replica(group: GroupName): Replica | undefined {
+    const replica = this.#options.host.replica(group.gid);
+    const isHealthy = replica?.broken === undefined && replica !== undefined;
+    return isHealthy && sameGroup(replica.group, group) ? replica : undefined;
+  }
+}

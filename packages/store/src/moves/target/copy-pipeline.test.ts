@@ -1,0 +1,170 @@
+import { EMPTY_BYTES, Xxh64 } from '@flotilla/base';
+import { MoveAnswer, type MoveStepReply, MoveStepStatus, sealDelta, sealPage } from '@flotilla/wire';
+import { describe, expect, test } from 'vitest';
+import { type Chunk, type CopyPosition, chunkOfDelta, chunkOfPage } from './chunks.ts';
+import { CopyPipeline } from './copy-pipeline.ts';
+
+const hasher = new Xxh64();
+const move = { moveId: 17, shard: 4 };
+const at = (name: number): Uint8Array => (name === 0 ? EMPTY_BYTES : Uint8Array.of(1, name));
+const position = (name: number, pos = 10, isComplete = false): CopyPosition => ({
+  cursor: at(name),
+  isComplete,
+  pos,
+});
+
+function page(from: number, next: number, fields: Partial<Parameters<typeof sealPage>[0]> = {}): Uint8Array {
+  const head = { ...move, cursor: at(from), view: 10, next: at(next), isLast: next === 0 };
+  return sealPage({ ...head, items: new Uint8Array(100), ...fields }, hasher);
+}
+
+function delta(from: number, to: number, fields: Partial<Parameters<typeof sealDelta>[0]> = {}): Uint8Array {
+  return sealDelta({ ...move, from, to, items: new Uint8Array(50), ...fields }, hasher);
+}
+
+function chunk(from: number, next: number, size = 0): Chunk {
+  const found = chunkOfPage(page(from, next), position(from), move, hasher);
+  if (typeof found === 'string') throw new Error(found);
+  return size === 0 ? found : { ...found, bytes: size };
+}
+
+function staged(after: CopyPosition): MoveStepReply {
+  return { fate: MoveStepStatus.answered, outcome: { answer: MoveAnswer.staged, ...after } };
+}
+
+describe('a response from the source', () => {
+  test('is accepted if it starts where the copy ends', () => {
+    expect(chunkOfPage(page(3, 5), position(3), move, hasher)).toMatchObject({ after: position(5) });
+    expect(chunkOfPage(page(3, 0), position(3), move, hasher)).toMatchObject({
+      after: { isComplete: true, pos: 10 },
+    });
+    expect(chunkOfDelta(delta(10, 14), position(3), move, hasher)).toMatchObject({ after: position(3, 14) });
+    expect(chunkOfDelta(delta(7, 14), position(3), move, hasher)).toMatchObject({ after: position(3, 14) });
+  });
+
+  test.each([
+    ['a page at another cursor', page(2, 5)],
+    ['a page that is too old', page(3, 5, { view: 9 })],
+    ['a page of another move', page(3, 5, { moveId: 18 })],
+    ['a page of another shard', page(3, 5, { shard: 5 })],
+  ])('is rejected if it is %s', (_what, bytes) => {
+    expect(chunkOfPage(bytes, position(3), move, hasher)).toBe('misfit');
+  });
+
+  test.each([
+    ['begin later', delta(11, 14)],
+    ['end where the copy is', delta(7, 10)],
+    ['belong to another move', delta(10, 14, { moveId: 18 })],
+    ['belong to another shard', delta(10, 14, { shard: 5 })],
+  ])('is rejected if its changes %s', (_what, bytes) => {
+    expect(chunkOfDelta(bytes, position(3), move, hasher)).toBe('misfit');
+  });
+
+  test('is corrupt if a bit is flipped or a byte is missing', () => {
+    const intact = page(3, 5);
+    for (let byte = 0; byte < intact.length; byte += 7) {
+      const bytes = intact.slice();
+      bytes[byte] = (bytes[byte] as number) ^ 0x10;
+      expect(chunkOfPage(bytes, position(3), move, hasher)).toBe('damaged');
+    }
+    expect(chunkOfPage(intact.subarray(0, intact.length - 1), position(3), move, hasher)).toBe('damaged');
+    expect(chunkOfPage(EMPTY_BYTES, position(3), move, hasher)).toBe('damaged');
+    expect(chunkOfDelta(EMPTY_BYTES, position(3), move, hasher)).toBe('damaged');
+  });
+});
+
+describe('the copy pipeline', () => {
+  test('continues from its last chunk, with four in flight and four read ahead', () => {
+    const pipeline = new CopyPipeline(() => 4);
+    for (let next = 1; next <= 4; next++) {
+      expect(pipeline.hasCapacity).toBe(true);
+      expect(pipeline.end(position(0))).toEqual(position(next - 1));
+      pipeline.enqueue(chunk(next - 1, next));
+      expect(pipeline.dequeue()).toBeDefined();
+    }
+    for (let next = 5; next <= 8; next++) {
+      expect(pipeline.hasCapacity).toBe(true);
+      pipeline.enqueue(chunk(next - 1, next));
+    }
+    expect(pipeline.end(position(0))).toEqual(position(8));
+    expect(pipeline.dequeue()).toBeUndefined();
+    expect(pipeline.hasCapacity).toBe(false);
+    expect(pipeline.isIdle).toBe(false);
+  });
+
+  test('follows the current chunk limit', () => {
+    let piecesMax = 8;
+    const pipeline = new CopyPipeline(() => piecesMax);
+    const chunks = Array.from({ length: 9 }, (_, from) => chunk(from, from + 1, 262_144));
+    const proposed = chunks.map((each) => {
+      pipeline.enqueue(each);
+      return pipeline.dequeue();
+    });
+    expect(proposed).toEqual([...chunks.slice(0, 8), undefined]);
+    piecesMax = 4;
+    for (const each of chunks.slice(0, 5)) {
+      expect(pipeline.dequeue()).toBeUndefined();
+      pipeline.settled(each, staged(each.after));
+    }
+    expect(pipeline.dequeue()).toBe(chunks[8]);
+  });
+
+  test('does not read ahead of a queued delta', () => {
+    const pipeline = new CopyPipeline(() => 4);
+    pipeline.enqueue(chunkOfDelta(delta(10, 14), position(3), move, hasher) as Chunk);
+    expect(pipeline.hasCapacity).toBe(false);
+  });
+
+  test('holds at most 1 MiB but always accepts one chunk of any size', () => {
+    const pipeline = new CopyPipeline(() => 4);
+    pipeline.enqueue(chunk(0, 1, 5_000_000));
+    const large = pipeline.dequeue() as Chunk;
+    expect(large).toBeDefined();
+    pipeline.enqueue(chunk(1, 2, 800_000));
+    expect(pipeline.dequeue()).toBeUndefined();
+    pipeline.settled(large, staged(position(1)));
+    const first = pipeline.dequeue() as Chunk;
+    expect(first).toBeDefined();
+    pipeline.settled(first, staged(position(2)));
+    pipeline.enqueue(chunk(2, 3, 200_000));
+    pipeline.dequeue();
+    pipeline.enqueue(chunk(3, 4, 900_000));
+    expect(pipeline.dequeue()).toBeUndefined();
+    pipeline.enqueue(chunk(4, 5, 200_000));
+    expect(pipeline.hasCapacity).toBe(false);
+  });
+
+  test.each<[string, MoveStepReply]>([
+    ['was not proposed', { fate: MoveStepStatus.overloaded, retryAfterMs: 50 }],
+    ['may be lost', { fate: MoveStepStatus.unknown }],
+    ['changed nothing', staged(position(0))],
+    ['finds the copy deleted', { fate: MoveStepStatus.answered, outcome: { answer: MoveAnswer.stale } }],
+  ])('drains and continues from the applied state when a chunk %s', (_what, reply) => {
+    const pipeline = new CopyPipeline(() => 4);
+    const chunks = [1, 2].map((next) => {
+      pipeline.enqueue(chunk(next - 1, next));
+      return pipeline.dequeue() as Chunk;
+    });
+    expect(pipeline.settled(chunks[0] as Chunk, reply)).toBe(false);
+    expect(pipeline.hasCapacity).toBe(false);
+    expect(pipeline.end(position(0))).toBeUndefined();
+    // The response to an earlier request arrives and no longer matches.
+    pipeline.enqueue(chunk(2, 3));
+    expect(pipeline.dequeue()).toBeUndefined();
+    pipeline.settled(chunks[1] as Chunk, staged(position(0)));
+    expect(pipeline.isIdle).toBe(true);
+    expect(pipeline.hasCapacity).toBe(true);
+    expect(pipeline.end(position(0))).toEqual(position(0));
+  });
+
+  test('discards pending chunks when the copy restarts', () => {
+    const pipeline = new CopyPipeline(() => 4);
+    pipeline.enqueue(chunk(0, 1));
+    const old = pipeline.dequeue() as Chunk;
+    pipeline.enqueue(chunk(1, 2));
+    pipeline.reset();
+    expect(pipeline.hasCapacity).toBe(false);
+    pipeline.settled(old, staged(position(0, 50)));
+    expect(pipeline.end(position(0, 50))).toEqual(position(0, 50));
+  });
+});

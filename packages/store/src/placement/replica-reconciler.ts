@@ -1,0 +1,148 @@
+import { assert, type GroupName, groupNameText, type RaftId, type StoreId } from '@flotilla/base';
+import type { Host } from '@flotilla/host';
+import type { LogSink } from '@flotilla/ports';
+import type { ClusterConfig, GroupRecord, ReplicaPlace } from '@flotilla/wire';
+
+export interface ReplicaReconcilerOptions {
+  readonly storeId: StoreId;
+  readonly incarnation: string;
+  readonly host: Host;
+  readonly log: LogSink;
+  readonly clusterId: () => string;
+  readonly config: () => ClusterConfig;
+}
+
+/** A replica on this store. */
+interface LocalReplica {
+  readonly group: GroupName;
+  /** 0 if its record is unreadable. */
+  readonly raftId: RaftId;
+  readonly isHealthy: boolean;
+}
+
+/**
+ * Creates the replicas that the latest config assigns to this store incarnation, and deletes those that were
+ * replaced or whose group was removed (decision 20). One operation runs per gid at a time; when it finishes,
+ * the latest config is reconciled again.
+ */
+export class ReplicaReconciler {
+  readonly #options: ReplicaReconcilerOptions;
+  /** Gids whose replica is being created or removed. */
+  readonly #busy = new Set<number>();
+
+  constructor(options: ReplicaReconcilerOptions) {
+    this.#options = options;
+  }
+
+  /** Called with each new config, and as the store starts. */
+  reconcile(): void {
+    const { config, clusterId, host } = this.#options;
+    const newest = config();
+    // There is no desired state until the store has a cluster ID and a config.
+    if (newest.number === 0 || clusterId() === '') return;
+    // Include the controller: a store may have joined before it received the bootstrap announcement.
+    const records = new Map([newest.controller, ...newest.groups].map((record) => [record.gid, record]));
+    const localReplicas = new Map<number, LocalReplica>();
+    for (const { group, raftId, broken } of host.replicas()) {
+      localReplicas.set(group.gid, { group, raftId, isHealthy: broken === undefined });
+    }
+    for (const { group, raftId } of host.unopened())
+      localReplicas.set(group.gid, { group, raftId, isHealthy: false });
+    for (const local of localReplicas.values()) {
+      const record = records.get(local.group.gid);
+      if (isGroupRemoved(local.group, record, newest.number))
+        this.#remove(local.group, 0, 'group-dismantled');
+      else if (record?.incarnation === local.group.incarnation) this.#reconcileReplica(local, record);
+    }
+    for (const record of records.values()) if (!localReplicas.has(record.gid)) this.#create(record);
+  }
+
+  /** Keeps or removes the replica of a group that still exists. */
+  #reconcileReplica(local: LocalReplica, record: GroupRecord): void {
+    const named = namedPlaces(record);
+    const next = this.#placeOf(named);
+    if (isReplicaRemoved(local, record, next)) {
+      // An unreadable Raft ID could be any of those allocated so far.
+      this.#remove(local.group, local.raftId || record.nextRaftId - 1, 'replica-replaced');
+    } else {
+      this.#options.host.learnMembers(local.group, named);
+    }
+  }
+
+  /** Returns the newest replica assigned to this store incarnation. */
+  #placeOf(named: readonly ReplicaPlace[]): ReplicaPlace | undefined {
+    const { storeId, incarnation } = this.#options;
+    return named.findLast((place) => place.storeId === storeId && place.storeIncarnation === incarnation);
+  }
+
+  #remove(group: GroupName, lastRaftId: RaftId, event: string): void {
+    const { gid } = group;
+    if (this.#busy.has(gid)) return;
+    const { host, log, config } = this.#options;
+    this.#busy.add(gid);
+    log.log('info', event, { group: groupNameText(group), config: config().number });
+    const ended = (refused: string | undefined): void => {
+      assert(refused === undefined, () => `removal of a local replica was refused: ${refused}`);
+      this.#settled(gid);
+    };
+    host.destroy(group, ended, lastRaftId);
+  }
+
+  #create(record: GroupRecord): void {
+    const { gid, incarnation, founders, change } = record;
+    const { host, log } = this.#options;
+    const own = this.#placeOf(namedPlaces(record));
+    if (own === undefined || this.#busy.has(gid)) return;
+    // Do not create the replica of a change that is being cancelled.
+    if (change?.cancelling === true && change.add.raftId === own.raftId) return;
+    this.#busy.add(gid);
+    host.create({ gid, incarnation }, own.raftId, founders, (refused) => {
+      if (refused === undefined) {
+        this.#settled(gid);
+        return;
+      }
+      this.#busy.delete(gid);
+      log.log('info', 'replica-not-created', { gid, refused });
+    });
+  }
+
+  /** Reconciles again, because a newer config may have arrived during the operation. */
+  #settled(gid: number): void {
+    this.#busy.delete(gid);
+    this.reconcile();
+  }
+}
+
+/** Returns the group's members and its incoming replica. */
+function namedPlaces({ replicas, change }: GroupRecord): readonly ReplicaPlace[] {
+  return change === undefined ? replicas : [...replicas, change.add];
+}
+
+/**
+ * A group appears in every config from its creation to its removal, and its incarnation is the number of the
+ * first. So a later config without this incarnation proves removal; an earlier config proves nothing.
+ */
+function isGroupRemoved(group: GroupName, record: GroupRecord | undefined, configNumber: number): boolean {
+  if (group.gid === 0 || configNumber <= group.incarnation) return false;
+  return record === undefined || record.incarnation !== group.incarnation;
+}
+
+/**
+ * A replica appears in every config from the allocation of its Raft ID to its removal. So a config that has
+ * allocated the ID but does not list it proves removal; an older config proves nothing.
+ *
+ * A corrupt replica is also removed when its replacement is on the same store: it no longer participates, and
+ * a store holds one replica per group. If its ID is unreadable it could be the replacement itself, so that
+ * change must be cancelled first. A later replacement then has a higher ID and no conflict.
+ */
+function isReplicaRemoved(
+  { raftId, isHealthy }: LocalReplica,
+  record: GroupRecord,
+  next: ReplicaPlace | undefined,
+): boolean {
+  const { change } = record;
+  if (raftId === 0) return next === undefined || (change?.cancelling === true && change.add === next);
+  if (raftId >= record.nextRaftId) return false;
+  const isCorrupt = !isHealthy && change?.remove === raftId && change.add.raftId === next?.raftId;
+  return (isCorrupt && !change.cancelling) || !namedPlaces(record).some((place) => place.raftId === raftId);
+}

@@ -1,0 +1,137 @@
+import { DecodeError, Reader, Writer } from '@flotilla/base';
+import type { ReadBatch, Refusal, Replica } from '@flotilla/host';
+import { DataGroup } from '@flotilla/kv';
+import {
+  BatchStatus,
+  beginResults,
+  emptyRead,
+  endResults,
+  type ReadHead,
+  ReadKind,
+  readRead,
+  Status,
+  writeBatchWait,
+  writeMalformed,
+  writeWait,
+} from '@flotilla/wire';
+import type { ClientConnection } from './client-connection.ts';
+import type { BatchOwner } from './write-batch.ts';
+
+/** Reads beyond this many result bytes are deferred to another batch, so that the reply fits in a frame. */
+export const RESULT_BYTES_SOFT = 2_097_152;
+/** Time limit for the scans of one batch. The remaining reads are deferred. */
+const SLICE_MS = 8;
+/**
+ * The time limit also applies to gets after this many bytes of expired records, which add no result bytes.
+ */
+const EXPIRED_BYTES_UNTIMED = 4_194_304;
+
+/**
+ * A client's batch of reads. It is decoded again at each evaluation, so a waiting batch costs only its
+ * encoded bytes.
+ */
+export class ClientReadBatch implements ReadBatch {
+  readonly #owner: BatchOwner;
+  readonly #replica: Replica;
+  readonly #connection: ClientConnection;
+  readonly #head: ReadHead;
+  readonly #body: Uint8Array;
+  readonly #bodyAt: number;
+  readonly #bytesMax: number;
+  readonly #arrivedAt: number;
+  readonly #deadline: number;
+  #out: Writer | undefined;
+
+  constructor(
+    owner: BatchOwner,
+    replica: Replica,
+    connection: ClientConnection,
+    request: {
+      readonly head: ReadHead;
+      readonly body: Uint8Array;
+      readonly at: number;
+      readonly bytesMax: number;
+    },
+    nowMs: number,
+  ) {
+    this.#owner = owner;
+    this.#replica = replica;
+    this.#connection = connection;
+    this.#head = request.head;
+    this.#body = request.body;
+    this.#bodyAt = request.at;
+    this.#bytesMax = request.bytesMax;
+    this.#arrivedAt = nowMs;
+    this.#deadline = nowMs + request.head.timeLeftMs;
+  }
+
+  evaluate(): void {
+    this.#evaluate(this.#connection.isCrowded() ? 0 : this.#bytesMax);
+  }
+
+  /** Reads that exceed `bytesMax` or the time limit get a retryable status. */
+  #evaluate(bytesMax: number): void {
+    const out = new Writer(256);
+    this.#out = out;
+    const { machine } = this.#replica;
+    try {
+      if (!(machine instanceof DataGroup))
+        throw new DecodeError('the controller group does not serve key reads');
+      const lengthAt = beginResults(out, this.#head.request);
+      const from = new Reader(this.#body, this.#bodyAt);
+      const read = emptyRead();
+      const stopAt = this.#owner.now() + SLICE_MS;
+      const timedFrom = machine.expiredBytesRead + EXPIRED_BYTES_UNTIMED;
+      let isLate = false;
+      for (let at = 0; at < this.#head.count; at++) {
+        readRead(from, read);
+        if (isLate || out.length > bytesMax) {
+          writeWait(out, Status.notReady, 0);
+          continue;
+        }
+        machine.read(read, out);
+        // A full batch of ordinary gets finishes within the limit, so they skip the clock read.
+        if (read.kind === ReadKind.scan || machine.expiredBytesRead >= timedFrom)
+          isLate = this.#owner.now() >= stopAt;
+      }
+      from.expectEnd();
+      if (this.#head.count > 0) this.#connection.vouch();
+      endResults(out, lengthAt);
+    } catch (cause) {
+      if (!(cause instanceof DecodeError)) throw cause;
+      out.reset();
+      writeMalformed(out, this.#head.request, cause.message);
+    }
+  }
+
+  deliver(): void {
+    // All batches of a turn are evaluated before any is delivered, so together they may exceed the limit.
+    if (this.#connection.isCrowded()) this.#evaluate(0);
+    const { replies } = this.#connection;
+    if (this.#out !== undefined) replies.raw(this.#out.bytes.subarray(0, this.#out.length));
+    this.#connection.replied();
+    this.#owner.readAnswered(this.#arrivedAt);
+  }
+
+  refused(refusal: Refusal): void {
+    const { replies } = this.#connection;
+    const { request } = this.#head;
+    if (refusal.kind === 'not-leader') this.#owner.writeNotLeader(replies, request, this.#replica);
+    else writeBatchWait(replies, request, BatchStatus.overloaded, refusal.retryAfterMs, refusal.what);
+    this.#connection.replied();
+  }
+
+  expired(nowMs: number): boolean {
+    if (nowMs < this.#deadline) return false;
+    // The client has timed out; the reply only keeps the in-flight count correct.
+    writeBatchWait(
+      this.#connection.replies,
+      this.#head.request,
+      BatchStatus.notNow,
+      0,
+      'its deadline expired',
+    );
+    this.#connection.replied();
+    return true;
+  }
+}

@@ -1,0 +1,109 @@
+import type { StoreId } from '@flotilla/base';
+import type { Host, HostStats } from '@flotilla/host';
+import { isWaitingForUpgrade } from '@flotilla/host';
+import type { MoveStallDetector } from './admin/moves/stall-detector.ts';
+import type { GroupRate, LoadMeter } from './admin/status/load-meter.ts';
+import type { Health } from './health.ts';
+import type { IntegrityStats } from './integrity/stats.ts';
+import type { Moves } from './moves/moves.ts';
+import type { MoveStats } from './moves/stats.ts';
+import type { RpcService } from './rpc/service.ts';
+import type { ServiceStats } from './rpc/service-stats.ts';
+
+/** Number of busiest groups that are reported individually. */
+const BUSIEST_MAX = 10;
+
+/**
+ * A store's counters and gauges, for metrics, status and the console. Group values are sums or maxima,
+ * because a store may host thousands of groups.
+ */
+export interface StoreStats {
+  readonly host: HostStats;
+  readonly service: ServiceStats;
+  readonly moves: MoveStats;
+  readonly integrity: Readonly<IntegrityStats>;
+  /** Unpaused moves that are making no progress. */
+  readonly stuckMoves: number;
+  readonly writesThrottled: number;
+  readonly configNumber: number;
+  /** How far the clock is ahead of the median of all stores, ms. */
+  readonly clockAheadMs: number;
+  readonly connections: number;
+  readonly inFlight: number;
+  readonly replicas: number;
+  readonly leaders: number;
+  readonly leaderless: number;
+  /** Replicas of idle groups that have stopped heartbeats. */
+  readonly quiesced: number;
+  readonly quarantined: number;
+  /** Groups that have pending work and are making no progress. */
+  readonly stuck: number;
+  /** The largest number of committed but unapplied entries in any group. */
+  readonly applyLag: number;
+  /** By follower store, the largest lag in entries among the groups that this store leads. */
+  readonly lagOf: ReadonlyMap<StoreId, number>;
+  /** Among the groups that this store leads. */
+  readonly busiest: readonly GroupRate[];
+}
+
+export interface StatsSources {
+  readonly host: Host;
+  readonly health: Health;
+  readonly loads: LoadMeter;
+  readonly watch: MoveStallDetector;
+  readonly moves: Moves;
+  readonly service: RpcService;
+  readonly integrity: IntegrityStats;
+  readonly configNumber: number;
+  readonly clockAheadMs: number;
+}
+
+/** Collects the stats in one pass over all replicas. */
+export function collectStats(sources: StatsSources): StoreStats {
+  const { host, health, loads, watch, moves, service, configNumber, clockAheadMs } = sources;
+  const lagOf = new Map<StoreId, number>();
+  let [leaders, leaderless, quiesced, stuck, applyLag] = [0, 0, 0, 0, 0];
+  const unopened = [...host.unopened()];
+  let quarantined = unopened.filter(({ why }) => !isWaitingForUpgrade(why)).length;
+  let replicas = unopened.length;
+  for (const replica of host.replicas()) {
+    replicas++;
+    if (replica.broken !== undefined) {
+      if (!isWaitingForUpgrade(replica.broken)) quarantined++;
+      continue;
+    }
+    const { raft, applied, isLeader } = replica;
+    if (raft.leaderId === 0) leaderless++;
+    if (replica.quiet.isQuiesced) quiesced++;
+    if (health.stuckMs(replica) > 0) stuck++;
+    applyLag = Math.max(applyLag, raft.commitIndex - applied.index);
+    if (!isLeader) continue;
+    leaders++;
+    for (const { raftId, storeId } of replica.members) {
+      if (raftId === replica.raftId) continue;
+      const lag = raft.lastIndex - raft.matchOf(raftId);
+      lagOf.set(storeId, Math.max(lag, lagOf.get(storeId) ?? 0));
+    }
+  }
+  return {
+    host: host.figures(),
+    service: service.stats,
+    moves: moves.stats,
+    stuckMoves: watch.stuck().length,
+    writesThrottled: moves.throttle.refused,
+    configNumber,
+    clockAheadMs,
+    connections: service.connections,
+    inFlight: service.inFlight,
+    replicas,
+    leaders,
+    leaderless,
+    quiesced,
+    quarantined,
+    stuck,
+    applyLag,
+    lagOf,
+    integrity: sources.integrity,
+    busiest: loads.busiest(BUSIEST_MAX),
+  };
+}

@@ -1,0 +1,355 @@
+import { assert, utf8Encode } from '@flotilla/base';
+import { prefixRange, ScanCursor } from '@flotilla/client/core';
+import type { Replica } from '@flotilla/host';
+import { DataGroup } from '@flotilla/kv';
+import { describeConfState } from '@flotilla/raft';
+import {
+  type AdminMethod,
+  type AdminParams,
+  type ClusterConfig,
+  clusterFormat,
+  entryFormats,
+  ReadLevel,
+  type ReplicaPlace,
+  shardOf,
+} from '@flotilla/wire';
+import { CheckFailure } from './checkers/failure.ts';
+import { findLeftovers } from './orphaned-state.ts';
+import type { SimCluster } from './sim-cluster.ts';
+import { openMoves } from './workload/admin-requests.ts';
+import { SimRead, SimWrite } from './workload/calls.ts';
+import { allKeys, type KeySpace, PASSING_PREFIX } from './workload/keys.ts';
+import type { Recorder } from './workload/recorder.ts';
+import type { SimClient } from './world/sim-client.ts';
+
+/** Calls and moves must have ended this long after the last fault, and so must each thing that is asked for then. */
+const LIVENESS_MS = 30_000;
+assert(LIVENESS_MS >= 10_000, 'elections need their time');
+/** Everything that is stored is looked through each time. */
+const LEFTOVERS_LOOK_MS = 500;
+/** An order to resume is repeated while it is refused: it must not take the time of all others. */
+const RESUME_MS = 2_000;
+/** A group that joins at the end, so that what was placed by hand is balanced, too. */
+const LAST_GID = 9_999;
+
+export interface FinaleParts {
+  readonly cluster: SimCluster;
+  readonly recorder: Recorder;
+  readonly keys: KeySpace;
+}
+
+/** After the last fault: in bounded time everything comes to rest, and nothing is left of what went on before. */
+export class Finale {
+  readonly #cluster: SimCluster;
+  readonly #recorder: Recorder;
+  readonly #keys: KeySpace;
+  readonly #client: SimClient;
+  #writes = 0;
+  #dueMs = 0;
+
+  constructor({ cluster, recorder, keys }: FinaleParts) {
+    this.#cluster = cluster;
+    this.#recorder = recorder;
+    this.#keys = keys;
+    this.#client = cluster.addClient('last', LIVENESS_MS);
+  }
+
+  /** Every call is answered, then every shard takes a write, and then every key can be read. */
+  answer(callers: readonly { readonly isBusy: boolean }[]): void {
+    this.#begin();
+    const busy = (): number => callers.filter((caller) => caller.isBusy).length;
+    this.#within(
+      () => busy() === 0,
+      () => `${busy()} calls had no answer`,
+    );
+    const unwritten = new Set(this.#config.shards.keys());
+    for (const shard of unwritten) this.#writeAtLast(shard, () => unwritten.delete(shard));
+    this.#within(
+      () => unwritten.size === 0,
+      () => `shards ${[...unwritten].join(', ')} took no write`,
+    );
+    const keys = allKeys(this.#keys);
+    let left = keys.length;
+    for (const key of keys) this.#readAtLast(key, () => left--);
+    this.#within(
+      () => left === 0,
+      () => `${left} of ${keys.length} keys could not be read`,
+    );
+  }
+
+  #writeAtLast(shard: number, done: () => void): void {
+    const { core } = this.#client;
+    const key = this.#keyIn(shard);
+    const call = { kind: 'put', value: `last:${++this.#writes};` } as const;
+    const open = this.#recorder.invoke('last', key, call);
+    core.submit(
+      new SimWrite(key, call, core.deadlineMs(this.#leftMs), (outcome) => {
+        this.#recorder.respond(open, outcome);
+        if (outcome.kind === 'ok') done();
+      }),
+    );
+  }
+
+  /** One that nobody else uses: whatever is written to it is fine. */
+  #keyIn(shard: number): string {
+    const { shards } = this.#config;
+    for (let at = 0; ; at++) {
+      const key = `last/${at}`;
+      if (shardOf(utf8Encode(key), shards.length, this.#cluster.world.hasher) === shard) return key;
+    }
+  }
+
+  #readAtLast(key: string, done: () => void): void {
+    const { core } = this.#client;
+    const open = this.#recorder.invoke('last', key, { kind: 'get' });
+    const deadlineMs = core.deadlineMs(this.#leftMs);
+    core.submit(
+      new SimRead(key, deadlineMs, (outcome) => {
+        this.#recorder.respond(open, outcome);
+        if (outcome.kind !== 'not-applied') done();
+      }),
+    );
+  }
+
+  /** All moves end, in the time that the calls had as well. */
+  endMoves(): void {
+    this.#letMovesRun();
+    this.#movesEnd();
+    this.#cluster.world.events.tell('all moves have ended');
+  }
+
+  #letMovesRun(): void {
+    this.#ask('policy', { auto: false, moveBytesPerSecond: 0, movesPerStore: 4 });
+    for (const { moveId, shard, paused } of openMoves(this.#config)) {
+      // Refused if it ends meanwhile: somebody may have cancelled it before. One that stays paused is asked for again.
+      if (paused)
+        this.#cluster.ask(this.#client, 'resume', { moveId, shard }, Math.min(RESUME_MS, this.#leftMs));
+    }
+  }
+
+  /** Finalization succeeds, and every store and replica reaches the newest format. */
+  endUpgrade(): void {
+    this.#begin();
+    if (clusterFormat(this.#config) < entryFormats.max) this.#ask('finalizeUpgrade', {});
+    const behind = (): string[] =>
+      this.#cluster.stores.flatMap(({ id, node, storageFormat }) => {
+        if (storageFormat < entryFormats.max) return [id];
+        return [...(node?.host.replicas() ?? [])]
+          .filter(
+            ({ machine, broken }) =>
+              broken === undefined && machine instanceof DataGroup && machine.format < entryFormats.max,
+          )
+          .map(({ name }) => `group ${name} on ${id}`);
+      });
+    this.#within(
+      () => behind().length === 0,
+      () => `${behind().join(', ')} did not switch to format ${entryFormats.max}`,
+    );
+  }
+
+  /** Every group is back at its number of replicas, on stores that stay, and none is on its way. */
+  endReplacements(): void {
+    this.#begin();
+    // Also those that are not marked, and again: a drain whose answer never came may be carried out just now.
+    do {
+      for (const { storeId } of this.#config.stores) this.#ask('undrain', { store: storeId });
+    } while (this.#config.stores.some(({ draining }) => draining));
+    const open = (): string[] =>
+      [this.#config.controller, ...this.#config.groups].flatMap(({ gid, replicas, founders, change }) => {
+        const isWhole = change === undefined && replicas.length === founders.length;
+        return isWhole && replicas.every((place) => this.#isHome(place)) ? [] : [`group ${gid}`];
+      });
+    this.#within(
+      () => open().length === 0,
+      () => `not all replicas are where they should be: ${open().join(', ')}`,
+    );
+    for (const { node } of this.#cluster.stores) {
+      for (const replica of node?.host.replicas() ?? []) this.#checkMembers(replica);
+    }
+    this.#cluster.world.events.tell('every group has its replicas');
+  }
+
+  /** What the config says of a group is what its log says. */
+  #checkMembers(replica: Replica): void {
+    const { controller, groups } = this.#config;
+    const record = [controller, ...groups].find(({ gid }) => gid === replica.group.gid);
+    if (!replica.isServing || record === undefined) return;
+    const named = record.replicas.map((place) => place.raftId).join();
+    const { voters, votersOutgoing, learners } = replica.confState;
+    if (voters.join() === named && votersOutgoing.length + learners.length === 0) return;
+    const words = describeConfState(replica.confState);
+    throw new CheckFailure('membership', `group ${replica.name} has ${words}, the config names ${named}`);
+  }
+
+  #isHome({ storeId, storeIncarnation }: ReplicaPlace): boolean {
+    return this.#cluster.store(storeId).incarnation === storeIncarnation;
+  }
+
+  /** A group joins, and then all groups are balanced. */
+  balance(): void {
+    this.#begin();
+    const stores = this.#cluster.stores.map((store) => store.id).slice(0, 3);
+    this.#ask('join', { plan: false, groups: [{ gid: LAST_GID, stores }] });
+    this.#movesEnd();
+    this.#begin();
+    this.#ask('rebalance', { plan: false });
+    this.#movesEnd();
+    this.#checkBalance();
+    this.#cluster.world.events.tell('all groups are balanced');
+  }
+
+  #movesEnd(): void {
+    const open = (): string[] =>
+      openMoves(this.#config).map(({ moveId, shard }) => `${moveId} of shard ${shard}`);
+    // An order of the operator whose answer never came may be carried out after ours. The time runs on meanwhile.
+    const isHeldBack = (): boolean =>
+      this.#config.policy.moveBytesPerSecond !== 0 || openMoves(this.#config).some(({ paused }) => paused);
+    while (open().length > 0) {
+      this.#within(
+        () => open().length === 0 || isHeldBack(),
+        () => `moves are still open: ${open().join(', ')}`,
+      );
+      if (open().length > 0 && isHeldBack()) this.#letMovesRun();
+    }
+  }
+
+  #checkBalance(): void {
+    const { groups, shards } = this.#config;
+    const counts = groups.map(({ gid }) => shards.filter((shard) => shard.owner === gid).length);
+    if (Math.max(...counts) - Math.min(...counts) <= 1) return;
+    const words = groups.map(({ gid }, at) => `group ${gid} has ${counts[at]}`).join(', ');
+    throw new CheckFailure('balance', `after a rebalance that is done ${words}`);
+  }
+
+  get #config(): ClusterConfig {
+    const config = this.#cluster.newestConfig();
+    assert(config !== undefined, 'the cluster was founded');
+    return config;
+  }
+
+  #ask<M extends AdminMethod>(method: M, params: Omit<AdminParams[M], 'requestId'>): void {
+    const trouble = this.#cluster.ask(this.#client, method, params, this.#leftMs);
+    if (trouble !== undefined) this.#fail(`${method} was not granted (${trouble})`);
+  }
+
+  /**
+   * All stores know the same config, have the replicas that it gives them and no others, and come to the same
+   * index in each group; on the way there the checker compares their states.
+   */
+  converge(): void {
+    this.#begin();
+    this.#within(
+      () => this.#isEqual(),
+      () => 'the stores do not come to one state',
+    );
+  }
+
+  #isEqual(): boolean {
+    const { stores } = this.#cluster;
+    const newest = Math.max(...stores.map((store) => store.node?.config.number ?? 0));
+    const applied = new Map<string, number>();
+    for (const { node, id, losses } of stores) {
+      if (node === undefined || node.config.number !== newest) return false;
+      const { groups, controller } = node.config;
+      const own = [controller, ...groups].filter((group) =>
+        group.replicas.some((place) => place.storeId === id && this.#cluster.isSound(place, group)),
+      );
+      const replicas = [...node.host.replicas()];
+      const sound = replicas.filter(({ group, raftId }) => !losses.hasLost(group, raftId));
+      if (sound.length !== own.length) return false;
+      for (const { gid } of own) if (node.host.replica(gid) === undefined) return false;
+      for (const { name, group, raftId, applied: at, raft, broken } of replicas) {
+        // Whoever lost something may stop, and as long as it has not it keeps up.
+        if (broken !== undefined && losses.hasLost(group, raftId)) continue;
+        if (raft.leaderId === 0 || (applied.get(name) ?? at.index) !== at.index) return false;
+        applied.set(name, at.index);
+      }
+    }
+    return true;
+  }
+
+  /** Whoever owns a shard serves it, nobody else knows more of it than its fence, and nothing else is stored. */
+  checkLeftovers(): void {
+    this.#begin();
+    let found = '';
+    this.#within(
+      () => {
+        found = this.#cluster.stores.map((store) => findLeftovers(store, this.#config)).join('');
+        return found === '';
+      },
+      () => found,
+      LEFTOVERS_LOOK_MS,
+    );
+  }
+
+  /** What was to expire has expired, though nobody writes any more: log time goes on. */
+  expire(): void {
+    this.#begin();
+    const { core, timers } = this.#client;
+    const range = prefixRange(utf8Encode(PASSING_PREFIX));
+    let isOver = false;
+    const look = (): void => {
+      const level = ReadLevel.linearizable;
+      const cursor = new ScanCursor(core, range, {
+        level,
+        maxAgeMs: 0,
+        reverse: false,
+        limit: 1,
+        timeoutMs: 5_000,
+      });
+      const step = (): void => {
+        const isEmpty = cursor.take() === undefined;
+        if (isEmpty && !cursor.isDone) cursor.fill(step);
+        else if (isEmpty && cursor.failure === undefined) isOver = true;
+        else timers.set(LEFTOVERS_LOOK_MS, look);
+      };
+      step();
+    };
+    look();
+    this.#within(
+      () => isOver,
+      () => 'records that were to expire are there',
+    );
+  }
+
+  /**
+   * What was taken of the budgets of a store has been given back. Stores have errands of their own, so all need not
+   * be 0 at one moment; one that leaked never is.
+   */
+  checkBudgets(): void {
+    const { stores, world } = this.#cluster;
+    const givenBack = new Set<string>();
+    let taken: string[] = [];
+    const look = (): boolean => {
+      taken = [];
+      for (const { id, node } of stores) {
+        for (const [name, amount] of Object.entries(node?.budgetsTaken() ?? {})) {
+          const budget = `${name} of ${id}`;
+          if (amount === 0) givenBack.add(budget);
+          if (!givenBack.has(budget)) taken.push(`${budget} is ${amount}`);
+        }
+      }
+      return taken.length === 0;
+    };
+    if (world.waitFor(look, LIVENESS_MS, 20)) return;
+    const words = `${taken.join(', ')} after ${LIVENESS_MS / 1000} s of quiet`;
+    throw new CheckFailure('budgets', words, this.#cluster.describe());
+  }
+
+  #begin(): void {
+    this.#dueMs = this.#cluster.world.time.monoMs() + LIVENESS_MS;
+  }
+
+  get #leftMs(): number {
+    return Math.max(0, this.#dueMs - this.#cluster.world.time.monoMs());
+  }
+
+  #within(isDone: () => boolean, what: () => string, everyMs = 20): void {
+    if (!this.#cluster.world.waitFor(isDone, this.#leftMs, everyMs)) this.#fail(what());
+  }
+
+  #fail(what: string): never {
+    const after = `${LIVENESS_MS / 1000} s after nothing was in the way any more`;
+    throw new CheckFailure('liveness', `${what} ${after}`, this.#cluster.describe());
+  }
+}

@@ -1,9 +1,0 @@
-/** The user-visible effects of a faulty move protocol. */
-export type Harm =
-  | 'two groups serve'
-  | 'wrong content'
-  | 'content lost'
-  | 'nobody serves'
-  | 'never cleaned up'
-  | 'executed twice'
-  | 'time goes back';

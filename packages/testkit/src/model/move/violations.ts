@@ -1,0 +1,9 @@
+/** The user-visible effects of a faulty move protocol. */
+export type ViolationKind =
+  | 'two groups serve'
+  | 'wrong content'
+  | 'content lost'
+  | 'nobody serves'
+  | 'never cleaned up'
+  | 'executed twice'
+  | 'time goes back';

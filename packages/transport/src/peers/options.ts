@@ -1,0 +1,49 @@
+import type { StoreId } from '@flotilla/base';
+import type {
+  Clock,
+  Compressor,
+  Failpoints,
+  Hasher,
+  LogSink,
+  Network,
+  Random,
+  Timers,
+} from '@flotilla/ports';
+import type { AddressEntry } from '@flotilla/wire';
+import type { LineageStorage } from '../lineage/ledger.ts';
+import type { PeerMeshTuning } from './tuning.ts';
+
+export interface PeerMeshOptions {
+  readonly identity: { readonly storeId: StoreId; readonly incarnation: string };
+  /** The advertised address. If it is empty, call `setAddress` before `start`. */
+  readonly address: string;
+  /** Empty for an uninitialized store. */
+  readonly clusterId: string;
+  /** This store's storage format and the newest format that it supports. The ranges of two peers must overlap. */
+  readonly formats: readonly [number, number];
+  /** Addresses of stores whose ids are unknown (`--join`). */
+  readonly seeds?: readonly string[];
+  /** The entries last passed to `onAddressBook`. */
+  readonly addressBook?: readonly AddressEntry[];
+  /** Called with all entries after a change, at most once per turn. The owner persists them. */
+  readonly onAddressBook?: (entries: readonly AddressEntry[]) => void;
+  /**
+   * Called when this process must stop because another runs as the same store. This one has a copy of the
+   * other's data, or is uninitialized.
+   */
+  readonly onTwin?: (reason: string) => void;
+  /** Without it, this store neither detects rolled-back and cloned peers nor is checked by them. */
+  readonly lineage?: LineageStorage | undefined;
+  readonly network: Network;
+  readonly timers: Timers;
+  readonly clock: Clock;
+  /** For jitter and the ID of this process run. */
+  readonly random: Random;
+  readonly hasher: Hasher;
+  readonly compressor: Compressor;
+  readonly log: LogSink;
+  readonly rare?: Failpoints | undefined;
+  readonly tuning?: Partial<PeerMeshTuning>;
+  /** Overrides the supported protocol range in tests. */
+  readonly protocol?: { readonly min: number; readonly max: number };
+}

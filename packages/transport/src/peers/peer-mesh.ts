@@ -1,0 +1,670 @@
+import { assert, type StoreId } from '@flotilla/base';
+import {
+  type Clock,
+  Lane,
+  noFailpoints,
+  type PeerHandler,
+  type PeerIdentity,
+  type PeerLinks,
+  type PeerStatus,
+  type Socket,
+  type SocketHandler,
+  type Timers,
+  type Urgency,
+} from '@flotilla/ports';
+import {
+  type AddressEntry,
+  FrameKind,
+  type Hello,
+  LINEAGE_CONFLICT,
+  protocol,
+  type Refusal,
+  readHello,
+  readRefusal,
+} from '@flotilla/wire';
+import { LineageGuard } from '../lineage/guard.ts';
+import { Backoff } from './backoff.ts';
+import { AddressBook } from './discovery/address-book.ts';
+import { ChangeNotifier } from './discovery/change-notifier.ts';
+import { Discovery, type SeedResponse } from './discovery/discovery.ts';
+import { DuplicateStoreDetector, duplicateStoreReason } from './handshake/duplicate-store.ts';
+import { Handshaker } from './handshake/handshaker.ts';
+import {
+  DISCOVERY,
+  type LocalIdentity,
+  laneName,
+  type Rejection,
+  validateCertificate,
+  validateHello,
+} from './handshake/hello.ts';
+import {
+  checkDuplicateDial,
+  checkProcessConflict,
+  isAccidentalContact,
+  type LinkConflict,
+  requestsLink,
+  validateDialledStore,
+} from './handshake/link-arbitration.ts';
+import { Keepalive } from './keepalive.ts';
+import { Link, type LinkOwner } from './link.ts';
+import type { PeerMeshOptions } from './options.ts';
+import { laneStatus, PeerMap, type Slot } from './peer.ts';
+import { ClockEstimate, readPing, readPong, writePong } from './ping.ts';
+import { RateLimitedLog } from './rate-limited-log.ts';
+import { Traffic } from './traffic.ts';
+import { type PeerMeshTuning, peerMeshTuning } from './tuning.ts';
+
+/** Marks a close reason that explains an outage better than the failed dials that follow it. */
+const FATAL_PREFIX = 'it stopped: ';
+
+/**
+ * The peer mesh: all connections from one store to other stores. It is synchronous and uses only ports, so
+ * the simulator runs the same code.
+ *
+ * There is one established link per peer and lane, and either side may dial. The dialler sends a hello; the
+ * acceptor responds with a welcome and considers the link up. Two rules keep both ends consistent:
+ *
+ * 1. If hellos cross, the store with the lower ID refuses the incoming one as a duplicate, and the store with
+ *    the higher ID drops its own dial and accepts. The dial of the lower ID always wins.
+ * 2. A store sends a hello only for a lane without a link. Except under rule 1, a hello for an established
+ *    lane therefore means that the old link is dead, and replaces it without waiting for the keepalive
+ *    timeout. A different process, of any incarnation, is admitted only after the old one fails to respond to
+ *    a ping.
+ */
+export class PeerMesh implements PeerLinks {
+  /** Totals since the start, for status pages and tests. */
+  readonly traffic: Traffic = new Traffic();
+  readonly #options: PeerMeshOptions;
+  readonly #tuning: PeerMeshTuning;
+  readonly #timers: Timers;
+  readonly #clock: Clock;
+  readonly #owner: LinkOwner;
+  readonly #storeId: StoreId;
+  readonly #run: number;
+  readonly #log: RateLimitedLog;
+  readonly #book: AddressBook;
+  readonly #notifier: ChangeNotifier;
+  readonly #discovery: Discovery;
+  readonly #handshaker: Handshaker;
+  readonly #keepalive: Keepalive;
+  readonly #peers: PeerMap;
+  readonly #duplicateDetector: DuplicateStoreDetector;
+  readonly #guard: LineageGuard | undefined;
+  /** Accepted connections that have not become peer links. */
+  readonly #unauthenticated = new Set<Link>();
+  readonly #slotOf = new Map<Link, Slot>();
+  #wanted: ReadonlySet<StoreId> = new Set();
+  /** Whether the wanted stores are the complete cluster membership. */
+  #wantsAll = false;
+  #clusterId: string;
+  #formats: readonly [number, number];
+  readonly #createdAtMs: number;
+  #handler: PeerHandler | undefined;
+  #state: 'new' | 'running' | 'stopped' = 'new';
+
+  constructor(options: PeerMeshOptions) {
+    this.#options = options;
+    this.#storeId = options.identity.storeId;
+    this.#run = options.random.fork('run').u32();
+    this.#clock = options.clock;
+    this.#createdAtMs = options.clock.monoMs();
+    this.#timers = options.timers;
+    this.#tuning = peerMeshTuning(options.tuning);
+    this.#owner = {
+      clock: options.clock,
+      timers: options.timers,
+      hasher: options.hasher,
+      compressor: options.compressor,
+      tuning: this.#tuning,
+      traffic: this.traffic,
+      rare: options.rare ?? noFailpoints,
+      opened: (link) => this.#opened(link),
+      received: (link, kind, body) => this.#received(link, kind, body),
+      closed: (link, reason) => this.#closed(link, reason),
+    };
+    this.#duplicateDetector = new DuplicateStoreDetector(options.clock, this.#tuning);
+    this.#log = new RateLimitedLog(options.log, options.clock);
+    this.#clusterId = options.clusterId;
+    this.#formats = options.formats;
+    this.#book = new AddressBook(options.identity, options.address, options.addressBook ?? [], options.clock);
+    this.#notifier = new ChangeNotifier(this.#book, options.timers, options.onAddressBook);
+    this.#handshaker = new Handshaker(
+      () => this.#self(),
+      () => this.#guard?.lineage,
+      this.#book,
+      this.#log,
+      this.traffic,
+    );
+    const { backoffMinMs, backoffMaxMs, seedsRestMinMs, seedsRestMaxMs } = this.#tuning;
+    const makeBackoff = (): Backoff => new Backoff(backoffMinMs, backoffMaxMs, options.random);
+    this.#peers = new PeerMap(makeBackoff, () => options.clock.monoMs());
+    this.#guard =
+      options.lineage &&
+      new LineageGuard({
+        self: options.identity,
+        storage: options.lineage,
+        peers: this.#peers,
+        clock: options.clock,
+        random: options.random.fork('lineage'),
+        log: this.#log,
+      });
+    this.#keepalive = new Keepalive({ ...this.#owner, book: this.#book, clusterId: () => this.#clusterId });
+    this.#discovery = new Discovery({
+      seeds: options.seeds ?? [],
+      timers: options.timers,
+      makeBackoff,
+      pollBackoff: new Backoff(seedsRestMinMs, seedsRestMaxMs, options.random),
+      isNeeded: () => this.#needsDiscovery(),
+      dial: (address) => this.#dialSeed(address),
+    });
+  }
+
+  // Lifecycle
+
+  bind(handler: PeerHandler): void {
+    assert(this.#handler === undefined, 'the peer mesh was bound twice');
+    this.#handler = handler;
+  }
+
+  /** Begins to dial and to accept. */
+  start(): void {
+    assert(this.#state === 'new', 'the peer mesh was started twice');
+    assert(this.#handler !== undefined, 'bind the peer mesh before it is started');
+    assert(this.#book.own.address !== '', 'the peer mesh needs an advertised address before it is started');
+    this.#state = 'running';
+    this.#notifier.changed();
+    this.#keepalive.start(
+      () => this.#peers.links(),
+      () => {
+        this.#guard?.tick();
+        if (this.#book.keep((storeId) => this.#isTracked(storeId))) this.#notifier.changed();
+        this.#discovery.advance();
+        const isAnyPeerDown = [...this.#wanted].some((storeId) => !this.isUp(storeId));
+        this.#discovery.poll(this.#clock.monoMs(), isAnyPeerDown);
+      },
+    );
+    this.#discovery.advance();
+    for (const storeId of this.#wanted) this.#advancePeer(storeId);
+  }
+
+  /**
+   * Closes every link; the handler receives no further events. `at-once` discards unsent frames, for a
+   * process that may exit before the next turn. Connected peers report `fatalError` as the reason for the
+   * outage.
+   */
+  stop(how: 'in-order' | 'at-once' = 'in-order', fatalError?: string): void {
+    if (how === 'in-order') this.#guard?.flush();
+    this.#state = 'stopped';
+    this.#keepalive.stop();
+    this.#notifier.stop();
+    this.#discovery.stop();
+    for (const link of [...this.#unauthenticated, ...this.#slotOf.keys()]) {
+      if (fatalError !== undefined && link.phase === 'up') link.abortWithNotice(FATAL_PREFIX + fatalError);
+      else if (how === 'at-once') link.abort('the store must stop');
+      else link.close('the store is stopping');
+    }
+    for (const slot of this.#peers.slots()) this.#clearTimer(slot);
+  }
+
+  /**
+   * Handles a socket accepted on `/peer`; returns undefined to refuse it. At the limit, the oldest
+   * unauthenticated connection is evicted, so that idle connections cannot lock out stores, which send their
+   * hello immediately.
+   */
+  acceptPeer(socket: Socket): SocketHandler | undefined {
+    if (this.#state !== 'running') return undefined;
+    const [oldest] = this.#unauthenticated;
+    if (this.#unauthenticated.size >= this.#tuning.strangersMax)
+      oldest?.abort('evicted by newer unauthenticated connections');
+    const link = new Link(this.#owner, DISCOVERY, false);
+    link.attach(socket);
+    link.startHandshake();
+    this.#unauthenticated.add(link);
+    return link;
+  }
+
+  // Cluster and addresses
+
+  get clusterId(): string {
+    return this.#clusterId;
+  }
+
+  /**
+   * Called once, when an uninitialized store bootstraps or joins a cluster. Closes links to other clusters.
+   * The remaining peers receive the ID before any later frame, because an uninitialized peer may have joined
+   * another cluster meanwhile.
+   */
+  setClusterId(clusterId: string): void {
+    assert(this.#clusterId === '' || this.#clusterId === clusterId, 'a store never changes its cluster');
+    this.#clusterId = clusterId;
+    for (const link of this.#peers.links()) this.#checkCluster(link, link.clusterId);
+    for (const link of this.#peers.links()) this.#keepalive.ping(link);
+  }
+
+  /** Closes the links to stores that do not support the format, and refuses such stores from now on. */
+  requireFormat(format: number): void {
+    this.#formats = [format, this.#formats[1]];
+    for (const link of this.#peers.links()) this.#checkCluster(link, link.clusterId);
+  }
+
+  /** Returns the cluster ID that a peer reported: empty if it has none, undefined if it is not connected. */
+  clusterOf(storeId: StoreId): string | undefined {
+    return this.#peers.get(storeId)?.slots[Lane.consensus].link?.clusterId;
+  }
+
+  expectsCluster(): boolean {
+    const answers = this.#seedResponses();
+    // At the first start of a cluster some seeds are not up yet, and some never will be.
+    const isEarly = this.#clock.monoMs() - this.#createdAtMs < this.#tuning.seedsWaitMs;
+    return answers.includes('taken') || (isEarly && answers.includes('none'));
+  }
+
+  /** Sets the advertised address, for example after `listen` has chosen a port. */
+  setAddress(address: string): void {
+    if (this.#book.setOwnAddress(address)) this.#notifier.changed();
+  }
+
+  addressBook(): readonly AddressEntry[] {
+    return this.#book.entries();
+  }
+
+  /** Every store in the address book but this one. */
+  knownStores(): readonly StoreId[] {
+    return this.#book.entries().flatMap(({ storeId }) => (storeId === this.#storeId ? [] : [storeId]));
+  }
+
+  learn(storeId: StoreId, address: string, version: number): void {
+    this.#mergeBook([{ storeId, incarnation: '', address, version }], storeId);
+  }
+
+  addressOf(storeId: StoreId): string | undefined {
+    return this.#book.get(storeId)?.address;
+  }
+
+  // Peers
+
+  want(storeIds: readonly StoreId[], all = false): void {
+    const before = this.#wanted;
+    this.#wanted = new Set(storeIds.filter((storeId) => storeId !== this.#storeId));
+    this.#wantsAll = all;
+    for (const storeId of before) if (!this.#wanted.has(storeId)) this.#releasePeer(storeId);
+    if (this.#state !== 'running') return;
+    for (const storeId of this.#wanted) this.#advancePeer(storeId);
+    this.#discovery.advance();
+  }
+
+  send(storeId: StoreId, lane: Lane, kind: number, body: Uint8Array, urgency: Urgency): boolean {
+    return this.#peers.get(storeId)?.slots[lane].link?.send(kind, body, urgency) ?? false;
+  }
+
+  isUp(storeId: StoreId): boolean {
+    return this.#peers.get(storeId)?.slots[Lane.consensus].link !== undefined;
+  }
+
+  queuedBytes(storeId: StoreId, lane: Lane): number {
+    return this.#peers.get(storeId)?.slots[lane].link?.queuedBytes ?? 0;
+  }
+
+  clockOffsetMs(storeId: StoreId): number | undefined {
+    return this.#peers.get(storeId)?.clock.offsetMs(this.#clock.monoMs(), this.#clock.wallMs());
+  }
+
+  peers(): readonly PeerStatus[] {
+    const ids = new Set([...this.knownStores(), ...this.#wanted]);
+    return [...ids].sort().map((storeId) => ({
+      storeId,
+      address: this.addressOf(storeId),
+      wanted: this.#wanted.has(storeId),
+      clockOffsetMs: this.clockOffsetMs(storeId),
+      ...laneStatus(this.#peers.get(storeId), this.#clock.monoMs()),
+    }));
+  }
+
+  // Dialling
+
+  #self(): LocalIdentity {
+    const { identity } = this.#options;
+    return {
+      ...identity,
+      formats: this.#formats,
+      run: this.#run,
+      clusterId: this.#clusterId,
+      protocol: this.#options.protocol ?? protocol,
+    };
+  }
+
+  #advancePeer(storeId: StoreId): void {
+    for (const slot of this.#peers.getOrCreate(storeId).slots) this.#advance(slot);
+  }
+
+  /** Schedules a dial if the lane needs one. */
+  #advance(slot: Slot): void {
+    const { storeId } = slot.peer;
+    if (this.#state !== 'running' || !this.#wanted.has(storeId)) return;
+    if (slot.link !== undefined || slot.dial !== undefined || slot.timer !== undefined) return;
+    if (this.addressOf(storeId) === undefined) return;
+    // An outdated store waits to be dialled. Otherwise a clone would keep calling the addresses of the originals, and
+    // capture the first of them that restarts with an empty directory and therefore without records.
+    const conflict = slot.peer.lineageConflict;
+    if (conflict?.outdated === 'self' && conflict.address === this.addressOf(storeId)) return;
+    const delayMs = this.#owner.rare.take('peer-dialled-at-once') ? 0 : slot.backoff.delayMs();
+    slot.timer = this.#timers.set(delayMs, () => {
+      slot.timer = undefined;
+      const address = this.addressOf(storeId);
+      if (slot.link !== undefined || slot.dial !== undefined || address === undefined) return;
+      slot.dial = this.#dial(address, slot.lane, slot);
+    });
+  }
+
+  #dial(address: string, lane: number, slot: Slot | undefined): Link {
+    const link = new Link(this.#owner, lane, true);
+    if (slot !== undefined) this.#slotOf.set(link, slot);
+    this.traffic.dials++;
+    link.attach(this.#options.network.dial(address, '/peer', link));
+    return link;
+  }
+
+  #dialSeed(address: string): Link {
+    return this.#dial(address, DISCOVERY, undefined);
+  }
+
+  /**
+   * Omits seeds at whose address an uninitialized peer is already linked, which saves waiting for another
+   * backoff.
+   */
+  #seedResponses(): readonly SeedResponse[] {
+    const blank = this.knownStores().filter((storeId) => this.clusterOf(storeId) === '');
+    return this.#discovery.responsesExcept(blank.map((storeId) => this.addressOf(storeId)));
+  }
+
+  /**
+   * Discovery is needed if this store knows no peer, lacks a peer's address, or reaches no peer. An
+   * uninitialized store also needs it while any seed may lead to a cluster.
+   */
+  #needsDiscovery(): boolean {
+    if (this.#state !== 'running') return false;
+    if (this.knownStores().length === 0 || this.#owner.rare.take('seeds-asked')) return true;
+    if (this.#clusterId === '' && this.#seedResponses().some((answer) => answer !== 'blank')) return true;
+    let reached = this.#wanted.size === 0;
+    for (const storeId of this.#wanted) {
+      if (this.addressOf(storeId) === undefined) return true;
+      reached ||= this.isUp(storeId);
+    }
+    return !reached;
+  }
+
+  #releasePeer(storeId: StoreId): void {
+    for (const slot of this.#peers.get(storeId)?.slots ?? []) {
+      this.#clearTimer(slot);
+      this.#dropDial(slot, 'no longer needed');
+      // An accepted link stays open, because the peer may still need it.
+      if (slot.link?.dialled) slot.link.close('no longer needed');
+    }
+  }
+
+  #dropDial(slot: Slot, reason: string): void {
+    const { dial } = slot;
+    slot.dial = undefined;
+    dial?.close(reason);
+  }
+
+  #clearTimer(slot: Slot): void {
+    if (slot.timer !== undefined) this.#timers.clear(slot.timer);
+    slot.timer = undefined;
+  }
+
+  // Incoming frames
+
+  #opened(link: Link): void {
+    link.startHandshake();
+    this.#handshaker.sendHello(link, this.#slotOf.get(link)?.peer.storeId ?? '');
+  }
+
+  #received(link: Link, kind: number, body: Uint8Array): void {
+    const peer = this.#slotOf.get(link)?.peer;
+    if (link.phase !== 'up' || peer === undefined) {
+      this.#onHandshakeFrame(link, kind, body);
+    } else if (kind === FrameKind.ping) {
+      const ping = readPing(body);
+      const { sentMonoMs } = ping;
+      link.sendNow(FrameKind.pong, (out) => writePong(out, { sentMonoMs, wallMs: this.#clock.wallMs() }));
+      this.#mergeBook(ping.addressBook, peer.storeId);
+      this.#checkCluster(link, ping.clusterId);
+    } else if (kind === FrameKind.pong) {
+      link.lastPongAtMs = this.#clock.monoMs();
+      // Bulk data can delay a pong, so only the consensus lane is used to estimate the clock offset.
+      if (link.lane === Lane.consensus) peer.clock.observe(readPong(body), link.lastPongAtMs);
+    } else if (kind === FrameKind.lineagePosition) {
+      this.#guard?.onAnnouncement(link, body);
+    } else {
+      this.#handler?.onFrame(peer.storeId, link.lane as Lane, kind, body);
+    }
+  }
+
+  #onHandshakeFrame(link: Link, kind: number, body: Uint8Array): void {
+    if (!link.dialled && kind === FrameKind.hello) this.#accept(link, readHello(body));
+    else if (link.dialled && kind === FrameKind.welcome) this.#onWelcome(link, readHello(body));
+    else if (link.dialled && kind === FrameKind.refusal) this.#refused(link, readRefusal(body));
+    else if (link.dialled && kind === FrameKind.lineageRefusal)
+      this.#refusedForLineage(link, readHello(body));
+    else link.abort(`frame kind ${kind} before the handshake`);
+  }
+
+  /** A refusal on a socket that we dialled. */
+  #refused(link: Link, refusal: Refusal): void {
+    const { code } = refusal;
+    this.#discovery.recordResponse(link, code === 'self-connection' ? 'blank' : 'taken');
+    this.#handshaker.refused(link, refusal, this.#slotOf.get(link)?.peer.storeId);
+    const reason = duplicateStoreReason(this.#self(), code);
+    if (reason !== undefined && this.#duplicateDetector.refused()) this.#options.onTwin?.(reason);
+  }
+
+  #refusedForLineage(link: Link, theirs: Hello): void {
+    this.#discovery.recordResponse(link, 'taken');
+    const rejection = this.#validate(link, theirs, undefined);
+    if (rejection === undefined) link.close(`refused: ${LINEAGE_CONFLICT}`);
+    else this.#handshaker.disconnect(link, theirs, rejection);
+  }
+
+  /** A hello on an accepted socket. */
+  #accept(link: Link, hello: Hello): void {
+    let rejection = this.#validate(link, hello, undefined) ?? this.#arbitrate(hello);
+    if (!isAccidentalContact(this.#self(), hello)) rejection ??= this.#learnAddresses(hello);
+    if (rejection !== undefined) {
+      this.#handshaker.refuse(link, hello, rejection);
+      return;
+    }
+    link.lane = hello.lane;
+    if (!requestsLink(this.#storeId, hello)) {
+      // The dialler closes the socket once it has the address book; otherwise the handshake timeout does.
+      this.#handshaker.sendWelcome(link);
+      return;
+    }
+    const peer = this.#peers.getOrCreate(hello.storeId);
+    const slot = peer.slots[hello.lane as Lane];
+    slot.link?.close('replaced by a newer connection');
+    this.#dropDial(slot, 'the other side dialled');
+    this.#handshaker.sendWelcome(link);
+    this.#establish(link, slot, hello);
+  }
+
+  #validate(link: Link, theirs: Hello, lane: number | undefined): Rejection | undefined {
+    const rejection =
+      validateHello(this.#self(), theirs, lane) ?? validateCertificate(theirs, link.provenStoreId);
+    if (this.#guard === undefined) return rejection;
+    return rejection === undefined
+      ? this.#guard.validate(theirs)
+      : this.#guard.reclassifyCopy(theirs, rejection);
+  }
+
+  /** Returns a rejection if existing links take precedence over the link that the hello requests. */
+  #arbitrate(hello: Hello): Rejection | undefined {
+    const peer = this.#peers.get(hello.storeId);
+    if (peer === undefined || !requestsLink(this.#storeId, hello)) return undefined;
+    const slot = peer.slots[hello.lane as Lane];
+    return this.#apply(checkProcessConflict(peer, hello) ?? checkDuplicateDial(this.#storeId, slot));
+  }
+
+  /** Merges the address book of a validated peer. Rejects the peer if its address is still unknown. */
+  #learnAddresses(theirs: Hello): Rejection | undefined {
+    this.#mergeBook(theirs.addressBook, theirs.storeId);
+    if (this.addressOf(theirs.storeId) !== undefined) return undefined;
+    const message = `${theirs.storeId} did not advertise an address, or the address book is full`;
+    return { code: 'bad-store-id', message };
+  }
+
+  /** A welcome on a socket that we dialled. */
+  #onWelcome(link: Link, welcome: Hello): void {
+    this.#discovery.recordResponse(link, welcome.clusterId === '' ? 'blank' : 'taken');
+    const slot = this.#slotOf.get(link);
+    let rejection = this.#validate(link, welcome, link.lane) ?? this.#learnAddresses(welcome);
+    if (slot !== undefined) {
+      rejection ??=
+        validateDialledStore(slot, link, welcome) ?? this.#apply(checkProcessConflict(slot.peer, welcome));
+    }
+    if (rejection !== undefined) this.#handshaker.disconnect(link, welcome, rejection);
+    else if (slot === undefined) link.close('discovered');
+    else this.#establish(link, slot, welcome);
+  }
+
+  /** Sends the probes that an arbitration result requires, and returns its rejection. */
+  #apply(conflict: LinkConflict | undefined): Rejection | undefined {
+    for (const link of conflict?.probe ?? []) this.#keepalive.probe(link);
+    return conflict?.rejection;
+  }
+
+  #establish(link: Link, slot: Slot, hello: Hello): void {
+    const { peer } = slot;
+    // The handler may have stopped the mesh when the replaced link went down.
+    if (this.#state !== 'running') {
+      link.close('the store is stopping');
+      return;
+    }
+    this.#unauthenticated.delete(link);
+    this.#clearTimer(slot);
+    slot.dial = undefined;
+    slot.link = link;
+    this.#slotOf.set(link, slot);
+    if (peer.incarnation !== hello.incarnation) {
+      peer.incarnation = hello.incarnation;
+      peer.clock = new ClockEstimate();
+    }
+    link.becomeUp(hello);
+    peer.lineageConflict = undefined;
+    this.#guard?.announce(link);
+    const { storeId, incarnation, address } = hello;
+    const lane = laneName(link.lane);
+    const direction = link.dialled ? 'dialled' : 'accepted';
+    this.#log.log('info', 'peer-up', { storeId, lane, direction, address, incarnation });
+    this.#keepalive.ping(link);
+    if (slot.lane === Lane.bulk) {
+      peer.bulkFailureLogged = false;
+      return;
+    }
+    peer.announced = true;
+    const identity: PeerIdentity = {
+      storeId,
+      incarnation,
+      address,
+      formats: [hello.formatMin, hello.formatMax],
+    };
+    this.#handler?.onUp(identity);
+  }
+
+  #closed(link: Link, reason: string): void {
+    this.#unauthenticated.delete(link);
+    if (this.#discovery.closed(link)) return;
+    const slot = this.#slotOf.get(link);
+    if (slot === undefined) return;
+    this.#slotOf.delete(link);
+    if (slot.dial === link) this.#dialFailed(slot, link, reason);
+    if (slot.link === link) this.#linkLost(slot, link, reason);
+    this.#advance(slot);
+    this.#discovery.advance();
+  }
+
+  #dialFailed(slot: Slot, link: Link, reason: string): void {
+    slot.dial = undefined;
+    if (slot.link !== undefined || this.#state === 'stopped') return;
+    slot.backoff.failed();
+    if (link.quiet) return;
+    const { peer } = slot;
+    const { storeId } = peer;
+    // Log at info level once per outage, and for the bulk lane only if the consensus lane is up.
+    const isFirstFailure =
+      slot.lane === Lane.bulk ? !peer.bulkFailureLogged && this.isUp(storeId) : slot.backoff.failures === 1;
+    if (slot.lane === Lane.bulk) peer.bulkFailureLogged ||= isFirstFailure;
+    else if (link.wasOpen || !peer.trouble.startsWith(FATAL_PREFIX)) peer.trouble = reason;
+    this.#log.log(isFirstFailure ? 'info' : 'debug', 'peer-unreachable', {
+      storeId,
+      lane: laneName(link.lane),
+      address: link.remoteAddress,
+      reason,
+    });
+  }
+
+  #linkLost(slot: Slot, link: Link, reason: string): void {
+    slot.link = undefined;
+    if (this.#state === 'stopped') return;
+    this.#guard?.flush();
+    const upMs = this.#clock.monoMs() - link.upAtMs;
+    // A stable link is redialled immediately. A link that drops soon after the handshake counts as a failure.
+    if (upMs >= this.#tuning.stableMs) slot.backoff.reset();
+    else slot.backoff.failed();
+    const { peer } = slot;
+    const fields = {
+      storeId: peer.storeId,
+      lane: laneName(link.lane),
+      address: link.remoteAddress,
+      reason,
+      upMs,
+    };
+    this.#log.log('info', 'peer-down', fields);
+    if (slot.lane === Lane.bulk) this.#handler?.onBulkDown(peer.storeId);
+    else Object.assign(peer, { trouble: reason, lastReceivedAtMs: link.lastReceivedAtMs });
+    if (!peer.announced || slot.lane !== Lane.consensus) return;
+    peer.announced = false;
+    this.#handler?.onDown(peer.storeId);
+  }
+
+  /**
+   * Records the cluster ID that the peer reported, and closes the link if the peer is no longer compatible.
+   */
+  #checkCluster(link: Link, clusterId: string): void {
+    link.clusterId = clusterId;
+    if (link.hello === undefined) return;
+    const theirs = { ...link.hello, clusterId };
+    const rejection = validateHello(this.#self(), theirs, link.lane);
+    if (rejection !== undefined) this.#handshaker.disconnect(link, theirs, rejection);
+  }
+
+  // Address book
+
+  /** Returns whether the address book should keep an entry for the store. */
+  #isTracked(storeId: StoreId): boolean {
+    if (!this.#wantsAll || this.#wanted.has(storeId) || storeId === this.#storeId) return true;
+    return (this.#peers.get(storeId)?.links.length ?? 0) > 0;
+  }
+
+  /**
+   * Always accepts the entry for the source store, which comes from that store or from a config. Ignores
+   * second-hand entries for untracked stores, because gossip would otherwise keep restoring removed stores.
+   */
+  #mergeBook(entries: readonly AddressEntry[], source: StoreId): void {
+    const relevant = entries.filter(({ storeId }) => storeId === source || this.#isTracked(storeId));
+    const changed = this.#book.merge(relevant);
+    if (changed.length === 0) return;
+    this.#notifier.changed();
+    for (const storeId of changed) {
+      if (!this.#wanted.has(storeId)) continue;
+      for (const slot of this.#peers.getOrCreate(storeId).slots) {
+        // Failures at the old address do not apply to the new one. A dial that has already connected
+        // continues, and its handshake verifies the store.
+        if (slot.dial?.phase === 'connecting') this.#dropDial(slot, 'the address changed');
+        slot.backoff.reset();
+        this.#clearTimer(slot);
+        this.#advance(slot);
+      }
+    }
+  }
+}

@@ -1,0 +1,158 @@
+import type { ClientRequest, IncomingMessage, ServerResponse } from 'node:http';
+import { connect, isIP, type Socket as NetSocket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
+import type { Listener, Network, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
+import { type ClientOptions, WebSocket } from 'ws';
+import { type HostPort, parseAddress } from '../address.ts';
+import { checkStoreIdentity } from '../tls/peer-verification.ts';
+import type { TlsIdentity } from '../tls/tls-identity.ts';
+import { DnsLookups } from './dns-lookups.ts';
+import { http } from './node-http.ts';
+import { type Refusal, readRefusal } from './refusal.ts';
+import { listenWs } from './server.ts';
+import { WsSocket } from './socket.ts';
+import { payloadBytesMax, SUBPROTOCOL, type WsTuning, wsTuning } from './tuning.ts';
+
+export interface WsNetworkOptions {
+  /** Handles plain HTTP requests on the same port. Without it they get 404. */
+  readonly onHttpRequest?: (request: IncomingMessage, response: ServerResponse) => void;
+  /**
+   * Enables TLS and restricts `/peer` to stores of this cluster. Called for every new connection, so a
+   * changed identity does not affect open ones.
+   */
+  readonly identity?: (() => TlsIdentity) | undefined;
+  /** Browser origins that may open `/client`, such as `https://shop.example`. All others are refused. */
+  readonly origins?: readonly string[] | undefined;
+  /**
+   * Returns a refusal for a `/client` upgrade, or undefined to allow it. `openClients` counts all non-peer
+   * sockets.
+   */
+  readonly refuseClient?:
+    | ((request: IncomingMessage, openClients: number) => Refusal | undefined)
+    | undefined;
+  /** Called with the reason when a connection is rejected before the handshake. */
+  readonly onTurnedAway?: ((remoteAddress: string, why: string) => void) | undefined;
+  /** Returns the bearer token that a client sends. Called for every dial. */
+  readonly token?: (() => string) | undefined;
+  readonly tuning?: Partial<WsTuning>;
+}
+
+/** An option that ws 8.23.0 supports but its type declarations omit. */
+interface MoreClientOptions extends ClientOptions {
+  readonly closeTimeout: number;
+}
+
+/**
+ * The network of real processes: binary WebSocket messages under one subprotocol, without compression, on
+ * ports that also serve HTTP.
+ */
+export class WsNetwork implements Network {
+  readonly #options: WsNetworkOptions;
+  readonly #tuning: WsTuning;
+  readonly #lookups = new DnsLookups();
+
+  constructor(options: WsNetworkOptions = {}) {
+    this.#options = options;
+    this.#tuning = wsTuning(options.tuning);
+  }
+
+  dial(address: string, path: SocketPath, handler: SocketHandler): Socket {
+    const tuning = this.#tuning;
+    let url: URL;
+    let stream: NetSocket;
+    let headers: Record<string, string>;
+    try {
+      const target = parseAddress(address);
+      url = new URL(`ws://${address}${path}`);
+      const token = this.#options.token?.();
+      headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
+      if (token !== undefined) http.validateHeaderValue('authorization', token);
+      stream = this.#connect(target, path);
+    } catch (error) {
+      return failLater(address, (error as Error).message, handler);
+    }
+    const isSecure = this.#options.identity !== undefined;
+    const options: MoreClientOptions = {
+      headers,
+      perMessageDeflate: false,
+      maxPayload: payloadBytesMax[path],
+      maxFragments: tuning.fragmentsMax,
+      maxBufferedChunks: tuning.bufferedChunksMax,
+      handshakeTimeout: tuning.handshakeTimeoutMs,
+      closeTimeout: tuning.closeTimeoutMs,
+      skipUTF8Validation: true,
+      // Masking keeps browser scripts from poisoning proxies, which does not apply here. A zero mask saves
+      // the sender a copy of every message and the receiver a pass over it.
+      generateMask: (mask) => mask.fill(0),
+      createConnection: (() => stream) as typeof connect,
+      // Send nothing, especially not the token, until the server's certificate is verified.
+      finishRequest: (request: ClientRequest) => {
+        if (isSecure) stream.once('secureConnect', () => request.end());
+        else request.end();
+      },
+    };
+    const ws = new WebSocket(url, SUBPROTOCOL, options);
+    const socket = new WsSocket(ws, address, tuning.bufferedBytesMax);
+    socket.attach(handler);
+    ws.once('unexpected-response', (_request, response) => {
+      readRefusal(response, (refusal, reason) => socket.refused(refusal, reason));
+    });
+    // The ws timeout restarts with every received byte; this one is absolute.
+    const timeout = setTimeout(() => socket.terminate(), tuning.handshakeTimeoutMs);
+    ws.once('close', () => clearTimeout(timeout));
+    ws.once('open', () => {
+      clearTimeout(timeout);
+      socket.opened(stream);
+      socket.notifyOpen();
+    });
+    return socket;
+  }
+
+  listen(
+    address: string,
+    accept: (socket: Socket, path: SocketPath) => SocketHandler | undefined,
+    done: (result: { readonly listener: Listener } | { readonly failure: Error }) => void,
+  ): void {
+    listenWs({ ...this.#options, address, accept, done, tuning: this.#tuning });
+  }
+
+  #connect({ host, port }: HostPort, path: SocketPath): NetSocket {
+    const identity = this.#options.identity?.();
+    const target = { host, port, lookup: this.#lookups.of(() => !stream.destroyed) };
+    const stream: NetSocket =
+      identity === undefined
+        ? connect(target)
+        : connectTls({
+            ...target,
+            secureContext: identity.context,
+            // The default honours NODE_TLS_REJECT_UNAUTHORIZED, which the application may have set for other
+            // connections.
+            rejectUnauthorized: true,
+            // SNI is for TLS passthrough proxies; the store ignores it.
+            ...(isIP(host) === 0 ? { servername: host } : {}),
+            checkServerIdentity: (_host, certificate) => checkStoreIdentity(certificate, identity.name, path),
+          });
+    return stream.setNoDelay(true);
+  }
+}
+
+/**
+ * Returns a socket that closes in the next turn, so that an invalid address fails like an unreachable one.
+ */
+function failLater(remoteAddress: string, reason: string, handler: SocketHandler): Socket {
+  let reported = false;
+  const reportClose = (text: string): void => {
+    if (reported) return;
+    reported = true;
+    setImmediate(() => handler.onClose(text));
+  };
+  reportClose(reason);
+  return {
+    remoteAddress,
+    bufferedBytes: 0,
+    send: () => {},
+    close: reportClose,
+    terminate: () => {},
+    vouch: () => {},
+  };
+}

@@ -1,0 +1,50 @@
+import { EventEmitter } from 'node:events';
+import type { Socket as NetSocket } from 'node:net';
+import { Writable } from 'node:stream';
+import { expect, test } from 'vitest';
+import type { WebSocket } from 'ws';
+import { WsSocket } from './socket.ts';
+
+/** `calls` holds the message sizes of each write to the stream. */
+function opened(): { readonly socket: WsSocket; readonly calls: number[][] } {
+  const calls: number[][] = [];
+  const stream = new Writable({
+    writev(chunks, done) {
+      calls.push(chunks.map(({ chunk }) => chunk.length));
+      done();
+    },
+  });
+  const ws = Object.defineProperties(new EventEmitter(), {
+    send: { value: (bytes: Uint8Array) => stream.write(bytes) },
+    bufferedAmount: { get: () => stream.writableLength },
+  });
+  const socket = new WsSocket(ws as WebSocket, 'peer', 1_000_000);
+  socket.opened(stream as NetSocket);
+  return { socket, calls };
+}
+
+function callbackEnded(): Promise<void> {
+  return new Promise((resolve) => process.nextTick(resolve));
+}
+
+test('writes the messages of one callback together when it ends', async () => {
+  const { socket, calls } = opened();
+  for (const bytes of [100, 923]) socket.send(new Uint8Array(bytes));
+  expect(calls).toEqual([]);
+  await callbackEnded();
+  expect(calls).toEqual([[100, 923]]);
+});
+
+test('flush writes immediately, and later messages are batched again', async () => {
+  const { socket, calls } = opened();
+  socket.flush();
+  for (const bytes of [100, 924]) socket.send(new Uint8Array(bytes));
+  socket.flush();
+  for (const bytes of [10, 20]) socket.send(new Uint8Array(bytes));
+  expect(calls).toEqual([[100, 924]]);
+  await callbackEnded();
+  expect(calls).toEqual([
+    [100, 924],
+    [10, 20],
+  ]);
+});

@@ -1,0 +1,33 @@
+import { chmodSync, mkdirSync, writeFileSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { temporaryDirectory } from './resources.ts';
+import { commandLine, Running, root } from './running.ts';
+
+/** Where a person sits who types commands: a directory, and a shell that knows `flotilla` and the cluster. */
+export interface Desk {
+  readonly cwd: string;
+  readonly env: Readonly<Record<string, string>>;
+}
+
+export function makeDesk(endpoints: readonly string[]): Desk {
+  const cwd = temporaryDirectory();
+  const bin = join(cwd, 'bin');
+  mkdirSync(bin);
+  writeFileSync(join(bin, 'flotilla'), `#!/bin/sh\nexec ${commandLine([])} "$@"\n`);
+  chmodSync(join(bin, 'flotilla'), 0o755);
+  const env = { PATH: `${bin}${delimiter}${process.env.PATH}`, FLOTILLA_ENDPOINTS: endpoints.join(',') };
+  return { cwd, env };
+}
+
+/** Runs a program of the documents, which imports the client by its name; the lines that it prints. */
+export async function runProgram({ cwd }: Desk, text: string): Promise<readonly string[]> {
+  const client = join(root, 'packages', 'client', 'src', 'index.ts');
+  writeFileSync(join(cwd, 'program.ts'), text.replaceAll("'@flotilla/client'", `'${client}'`));
+  const running = new Running(['--conditions=flotilla-source', 'program.ts'], {
+    file: process.execPath,
+    cwd,
+  });
+  const { code } = await running.exit;
+  if (code !== 0) throw new Error(`the program ended with ${code}: ${running.err.join('\n')}`);
+  return running.out;
+}
