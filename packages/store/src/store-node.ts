@@ -11,6 +11,7 @@ import {
   type MoveProgress,
 } from '@flotilla/wire';
 import { ConfigHolder } from './config/holder.ts';
+import { lineageReadiness } from './lineage/conflicts.ts';
 import { checkOptions } from './node/check-options.ts';
 import { StoreComponents } from './node/components.ts';
 import type { StoreContext } from './node/context.ts';
@@ -97,7 +98,9 @@ export class StoreNode {
 
   /** Returns the handler for a socket accepted on `/client`, or undefined to reject it. */
   acceptClient(socket: Socket): SocketHandler | undefined {
-    return this.#stopped ? undefined : this.#components.service.accept(socket);
+    // An outdated copy would serve old data and report its healthy peers as down.
+    if (this.#stopped || lineageReadiness(this.#ports.links.peers()).length > 0) return undefined;
+    return this.#components.service.accept(socket);
   }
 
   /**

@@ -106,7 +106,8 @@ test('a rolled-back store is refused, named once in status, and rejoins when wip
   await start('s3');
   await expectS3Refused();
   expect(await read()).toBe('new');
-  await using db = await connect(store('s1').address);
+  // The refused store must not be the one that answers.
+  await using db = await connect(`${store('s3').address},${store('s1').address}`);
   const problems = async (): Promise<unknown[]> =>
     (await db.admin.status()).problems.filter(({ what }) => what.startsWith('store s3'));
   expect(await problems()).toMatchObject([

@@ -50,7 +50,7 @@ export function findDivergence(
   recorder: DirectoryId,
   recorded: LineagePosition,
 ): string | undefined {
-  const seen = `${recorder.storeId} recorded start ${recorded.start} at log commit ${recorded.sequence}`;
+  const seen = `store ${recorder.storeId} recorded start ${recorded.start} at log commit ${recorded.sequence}`;
   const own = lineage.starts.find(({ start }) => start === recorded.start);
   if (own === undefined) {
     // The latest announced start is always retained, so only an earlier one can be missing legitimately.

@@ -24,7 +24,8 @@ export function findInStores(context: FindingContext): void {
 function conditions({ reports, addProblem: say }: FindingContext): void {
   const shown = new Set<string>();
   for (const { vitals } of reports.values()) {
-    for (const condition of vitals.conditions.filter(({ what }) => !shown.has(what))) {
+    for (const condition of vitals.conditions) {
+      if (shown.has(condition.what)) continue;
       shown.add(condition.what);
       say(condition);
     }
