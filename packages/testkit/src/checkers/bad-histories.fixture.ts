@@ -2,7 +2,7 @@ import { history, type WrittenHistory } from './written-history.fixture.ts';
 
 export const badHistories: readonly WrittenHistory[] = [
   history('an acknowledged write is lost', 'a> put k 1', 'a< ok @3', 'b> get k', 'b< absent'),
-  history('a value that nobody wrote', 'a> put k 1', 'a< ok @3', 'b> get k', 'b< = 7 @3'),
+  history('a read returns a value that was never written', 'a> put k 1', 'a< ok @3', 'b> get k', 'b< = 7 @3'),
   history('a stale read', 'a> put k 1', 'a< ok @1', 'a> put k 2', 'a< ok @2', 'b> get k', 'b< = 1 @1'),
   history(
     'a value is seen and then not seen any more',
@@ -39,7 +39,7 @@ export const badHistories: readonly WrittenHistory[] = [
     'c< = 1',
   ),
   history('a refused write happened', 'a> put k 1', 'a!', 'b> get k', 'b< = 1 @1'),
-  history('versions against the order of real time', 'a> put k 1', 'a< ok @8', 'b> put k 2', 'b< ok @7'),
+  history('versions contradict real-time order', 'a> put k 1', 'a< ok @8', 'b> put k 2', 'b< ok @7'),
   history('two writes with one version', 'a> put k 1', 'a< ok @8', 'b> put k 2', 'b< ok @8'),
   history(
     'the value of one write with the version of another',
@@ -81,7 +81,7 @@ export const badHistories: readonly WrittenHistory[] = [
   history('an increment counted twice', 'a> incr k 2', 'a< ok =2 @1', 'b> get k', 'b< = 4 @2'),
   history('two increments saw the same value', 'a> incr k 1', 'b> incr k 1', 'a< ok =1', 'b< ok =1'),
   history(
-    'more increments than anybody called',
+    'more increments are applied than were invoked',
     'a> incr k 1',
     'a?',
     'b> incr k 1',
@@ -191,21 +191,21 @@ export const badHistories: readonly WrittenHistory[] = [
     'b< ok @5',
   ),
   history(
-    'a deletion by value fails although the value stands there',
+    'a deletion by value fails although the value matches',
     'a> put k 1',
     'a< ok @3',
     'b> delete k =1',
     'b< conflict @3',
   ),
   history(
-    'a condition on version 0 wins where the key is',
+    'a condition on version 0 succeeds although the key exists',
     'a> put k 1',
     'a< ok @3',
     'b> cas k @0 2',
     'b< ok @4',
   ),
   history(
-    'a condition of presence fails where the key is',
+    'an if-present condition fails although the key exists',
     'a> put k 1',
     'a< ok @3',
     'b> cas k some 2',
@@ -264,7 +264,7 @@ export const badHistories: readonly WrittenHistory[] = [
   ),
   history('a refused increment counts', 'a> incr k 5', 'a!', 'b> incr k 1', 'b< ok =6 @1'),
   history(
-    'a read that was called just after an answer does not see it',
+    'a read invoked just after a write returns does not see it',
     'a> put k 1',
     'a< ok @1',
     'a> put k 2',
@@ -286,7 +286,7 @@ export const badHistories: readonly WrittenHistory[] = [
     'r< = 1 @1',
   ),
   history(
-    'an unknown write comes back over a moment at which nothing was open',
+    'an unknown write reappears after a quiescent point',
     'u> put k 9',
     'u?',
     'a> put k 1',
@@ -301,7 +301,7 @@ export const badHistories: readonly WrittenHistory[] = [
     'c< = 9 @5',
   ),
   history(
-    'a value from before a moment at which nothing was open comes back',
+    'a value overwritten before a quiescent point reappears',
     'a> put k 1',
     'b> put k 2',
     'a< ok @1',

@@ -5,9 +5,9 @@ import { checkKey } from './linearizability.ts';
 import { checkScans } from './scans.ts';
 
 /**
- * Everything that can be said of a history alone. Keys begin absent. A key on which nothing but appends (or
- * nothing but increments) was tried, and that was read when all of them had ended, is counted, too: those
- * failures say more than that no order was found, and need no search. Throws a `CheckFailure`.
+ * Runs every check that needs only the history, and throws a `CheckFailure` on a violation. Keys are
+ * initially absent. A key that received only appends (or only increments) and was read after they all
+ * completed also gets the exactly-once check, which needs no search and reports more specific failures.
  */
 export function checkHistory({ operations, scans }: RecordedHistory): void {
   checkScans(operations, scans);
@@ -23,10 +23,10 @@ export function checkHistory({ operations, scans }: RecordedHistory): void {
   }
 }
 
-/** Looking for each value in all of them costs their product; beyond this the search does without. */
+/** Cost limit of the quadratic uniqueness test. Above it, values are treated as not unique. */
 const UNIQUE_LOOK_MAX = 1e9;
 
-/** The one kind of all writes, if no condition can have kept one from happening. */
+/** Returns the kind of the writes if they are all of one kind and unconditional. */
 function onlyKind(list: readonly Operation[]): Operation['call']['kind'] | undefined {
   const kinds = new Set<Operation['call']['kind']>();
   for (const { call } of list) {
@@ -38,7 +38,7 @@ function onlyKind(list: readonly Operation[]): Operation['call']['kind'] | undef
   return other === undefined ? kind : undefined;
 }
 
-/** A read that was called after everything else had been answered, if there is one. */
+/** Returns a read that was invoked after every write with a known outcome had completed, if any. */
 function finalRead(list: readonly Operation[]): Operation | undefined {
   const last = list.findLast(({ call, outcome }) => call.kind === 'get' && hasSeen(outcome.kind));
   if (last === undefined) return undefined;
@@ -63,9 +63,9 @@ function endsInSemicolon({ call }: Operation): boolean {
 }
 
 /**
- * Nothing that was written on this key is, or is a part of, something else that was, nor of several appends one after
- * the other: `bc` stands in `ab` and `cd`. That is so if each ends in the same character, which nothing has elsewhere.
- * Sums say nothing about who wrote them, so increments may be the only writes.
+ * Whether no written value is a substring of another value or of consecutive appends (`bc` occurs in `ab` +
+ * `cd`). With appends, all values must end in the same character, which occurs nowhere else. A sum does not
+ * identify its writer, so increments must not be mixed with puts or appends.
  */
 function hasUniqueValues(list: readonly Operation[]): boolean {
   const values = list.flatMap(({ call }) =>

@@ -1,19 +1,19 @@
 import type { ConfState } from '@flotilla/base';
 
 interface Held {
-  /** Index of the entry that made it; it counts for what follows. */
+  /** Index of the entry that created the configuration. It applies to later entries. */
   readonly from: number;
   readonly conf: ConfState;
   readonly by: string;
 }
 
 /**
- * The configurations of one group in the order of its log, as any replica tells them: equal indexes have equal ones.
+ * The configurations of one group in log order. All replicas must report the same configuration at an index.
  */
 export class ConfLine {
   readonly #line: Held[] = [];
 
-  /** Undefined if it fits what others told; else who told another one. */
+  /** Records a configuration. Returns the replica that reported a conflicting one, if any. */
   learn(from: number, conf: ConfState, by: string): string | undefined {
     const at = this.#line.findLastIndex((held) => held.from <= from);
     const known = this.#line[at];
@@ -24,8 +24,8 @@ export class ConfLine {
   }
 
   /**
-   * Those whose majority may have committed the entry at `index`. Its leader need not have applied the last change before
-   * it, but the one before that: else it had not proposed the last one.
+   * Returns the configurations whose quorum may have committed the entry at `index`. The leader need not have
+   * applied the latest preceding change, but it must have applied the one before in order to propose it.
    */
   before(index: number): readonly ConfState[] {
     const end = this.#line.findLastIndex((held) => held.from < index) + 1;

@@ -4,8 +4,8 @@ import { GroupWatch } from './group-watch.ts';
 import { ReplicaWatch } from './replica-watch.ts';
 
 /**
- * All groups and replicas under watch. Whoever observes a store tells it here what the store writes, makes
- * durable, sends and applies; the first event that no correct Raft can produce throws a `CheckFailure`.
+ * Checks Raft safety across all groups and replicas. Store observers report what each store writes, syncs,
+ * sends and applies. The first event that a correct Raft cannot produce throws a `CheckFailure`.
  */
 export class ConsensusChecker {
   readonly #hasher: Hasher;
@@ -25,7 +25,7 @@ export class ConsensusChecker {
     return group;
   }
 
-  /** The replica of that raft id, which lives on one store for ever. */
+  /** Returns the replica with this Raft ID. An ID is permanently bound to one store. */
   replica(store: string, name: GroupName, raftId: number): ReplicaWatch {
     const group = this.group(name);
     let replica = group.replicas.get(raftId);

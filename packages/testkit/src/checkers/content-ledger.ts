@@ -7,13 +7,14 @@ interface Content {
 }
 
 /**
- * What a shard holds is a function of its history, and its revision goes on from group to group. So two copies
- * at one revision hold the same records and session rows, byte for byte, on whatever replica of whatever group.
+ * Checks that two copies of a shard at the same revision hold identical records and session rows, on any
+ * replica of any group. A shard's content is a function of its history, and its revision continues across
+ * moves.
  */
 export class ContentLedger {
   readonly #shards = new Map<number, Map<number, Content>>();
 
-  /** A copy that is served, or frozen, as a sum over its stored items. */
+  /** Records the digest of a serving or frozen copy. */
   isAt(replica: string, shard: number, revision: number, high: number, low: number): void {
     let revisions = this.#shards.get(shard);
     if (revisions === undefined) {

@@ -2,12 +2,12 @@ import { CheckFailure } from './failure.ts';
 import { isUnknown, type Operation, operationWords } from './history.ts';
 
 /**
- * Appends with unique ids show what became of each single write. An acknowledged one is there exactly once;
- * one of unknown outcome at most once; one that surely did not happen, and one that nobody sent, not at all.
- * And an append that was answered before another began stands before it, whoever sent them.
+ * Appends with unique IDs reveal the effect of each write. An acknowledged append must appear exactly once,
+ * one with an unknown outcome at most once, and one that was rejected or never sent not at all. An append
+ * that completed before another was invoked must precede it, even across clients.
  */
 
-/** Splits the final value of a key into the ids that were appended; undefined where it is torn. */
+/** Splits the final value of a key into the appended IDs. Returns undefined if the value is torn. */
 export type SplitIds = (value: string) => readonly string[] | undefined;
 
 /** Ids that end in `;`, which no id contains. */
@@ -20,7 +20,7 @@ export const splitAtSemicolons: SplitIds = (value) => {
     .map((id) => `${id};`);
 };
 
-/** All operations on a key that is only appended to, and what it holds at the end (undefined: absent). */
+/** Checks the operations on an append-only key against its final value (undefined if absent). */
 export function checkAppends(
   key: string,
   operations: readonly Operation[],
@@ -86,7 +86,7 @@ function placesOf(
   return places;
 }
 
-/** Walking from the left, an append answered before one to its left began stands too late. */
+/** Fails if an append completed before the invocation of one that precedes it in the value. */
 function checkOrder(key: string, ids: readonly string[], sent: ReadonlyMap<string, Operation>): void {
   let youngest: Operation | undefined;
   ids.forEach((id, at) => {
@@ -113,8 +113,8 @@ function around(ids: readonly string[], at: number): string {
 }
 
 /**
- * Each acknowledged increment counts once, each of unknown outcome at most once. Final value of a key that is
- * only incremented (undefined: absent).
+ * Checks the final value (undefined if absent) of an increment-only key. Each acknowledged increment counts
+ * once, and each with an unknown outcome at most once.
  */
 export function checkCounter(key: string, operations: readonly Operation[], final: string | undefined): void {
   let low = 0;

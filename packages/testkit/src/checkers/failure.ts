@@ -1,13 +1,13 @@
 import { InvariantError } from '@flotilla/base';
 
 /**
- * A promise of the system was broken. The first sentence says which and where, the story tells what led to
- * it, oldest first, in words that need no debugger.
+ * A violated guarantee. The message says which and where; `story` lists the events that led to it, oldest
+ * first.
  */
 export class CheckFailure extends Error {
   readonly checker: string;
   readonly story: readonly string[];
-  /** When it went wrong, if that was found only later. */
+  /** Time of the violation, if it was detected later. */
   readonly atMs: number | undefined;
 
   constructor(checker: string, message: string, story: readonly string[] = [], atMs?: number) {
@@ -24,7 +24,7 @@ export class CheckFailure extends Error {
   }
 }
 
-/** Whatever was thrown, as a promise that was broken. */
+/** Converts any thrown value to a `CheckFailure`. */
 export function asFailure(error: unknown): CheckFailure {
   if (error instanceof CheckFailure) return error;
   if (!(error instanceof Error)) return new CheckFailure('no error', `something threw ${String(error)}`);

@@ -326,9 +326,9 @@ export const goodHistories: readonly WrittenHistory[] = [
     'c> get k',
     'c< = 2 @2',
   ),
-  history('a number that was put is counted on', 'a> put k 40', 'a< ok @1', 'b> incr k 2', 'b< ok =42 @2'),
+  history('an increment adds to a number written by put', 'a> put k 40', 'a< ok @1', 'b> incr k 2', 'b< ok =42 @2'),
   history(
-    'a read that was called just before an answer need not see it',
+    'a read invoked just before a write returns need not see it',
     'a> put k 1',
     'a< ok @1',
     'a> put k 2',
@@ -350,7 +350,7 @@ export const goodHistories: readonly WrittenHistory[] = [
     'r< = 2 @2',
   ),
   history(
-    'an unknown write stays open over moments at which nothing else is',
+    'an unknown write stays pending across quiescent points',
     'a> put k 1',
     'a< ok @1',
     'u> put k 9',

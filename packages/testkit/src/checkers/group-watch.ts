@@ -4,7 +4,7 @@ import { ConfLine } from './conf-history.ts';
 import { CheckFailure } from './failure.ts';
 import type { ReplicaWatch } from './replica-watch.ts';
 
-/** One entry as it was ever seen in this group: its hash includes everything before it. */
+/** An entry observed in this group. Its hash covers all preceding entries. */
 interface Seen {
   readonly term: number;
   readonly high: number;
@@ -24,15 +24,14 @@ interface Digest {
 }
 
 /**
- * What is true of a Raft group as a whole, whoever tells it:
+ * Checks the invariants of a Raft group:
  *
- * - election safety: one leader per term;
- * - log matching: an index and a term name one entry and, with it, everything before it (a chain of hashes);
- * - state-machine safety: one entry per applied index, and one state after it, over all replicas and restarts;
- * - leader completeness: a leader of a later term has every entry that was applied;
- * - durability: an entry that somebody applies, or that its leader calls committed, is durable on a majority of
- *   the voters, of both configurations while there are two;
- * - one configuration after each entry, over all replicas.
+ * - election safety: at most one leader per term;
+ * - log matching: an index and a term identify an entry and all preceding entries (a hash chain);
+ * - state-machine safety: one entry and one state per applied index, across replicas and restarts;
+ * - leader completeness: a leader of a later term has every applied entry;
+ * - durability: an entry that is applied or announced as committed is durable on a (joint) quorum;
+ * - membership: all replicas have the same configuration after each entry.
  */
 export class GroupWatch {
   readonly group: GroupName;
@@ -47,7 +46,7 @@ export class GroupWatch {
   /** Highest index applied anywhere, and the highest term in which that was known. */
   committed = 0;
   #committedTerm = 0;
-  /** Highest index that a leader called committed. */
+  /** Highest commit index announced by a leader. */
   #announced = 0;
   elections = 0;
 
@@ -63,7 +62,7 @@ export class GroupWatch {
     ]);
   }
 
-  /** This replica acts as leader of that term. */
+  /** Records that the replica acts as leader of `term`. */
   leads(replica: ReplicaWatch, term: number): void {
     const known = this.#leaders.get(term);
     if (known === replica.name) return;
@@ -71,7 +70,7 @@ export class GroupWatch {
       this.fail('election safety', `${known} and ${replica.name} both lead term ${term}`);
     this.#leaders.set(term, replica.name);
     this.elections++;
-    // A leader that won an older term, and notices late, need not know what later ones committed.
+    // A candidate that learns late that it won an older term need not have entries committed in later terms.
     if (this.committed === 0 || this.#committedTerm >= term) return;
     const applied = this.#applied[this.committed] as Applied;
     const log = replica.written;
@@ -83,7 +82,7 @@ export class GroupWatch {
     this.fail('leader completeness', `${story} ${replica.name}, which leads term ${term}: it ${has}`);
   }
 
-  /** A replica holds these entries now, in a log in which `previousTerm` stands right before them. */
+  /** Records entries written by a replica. `previousTerm` is the term of the preceding entry. */
   holds(replica: ReplicaWatch, entries: readonly Entry[], previousTerm: number): void {
     const first = entries[0] as Entry;
     let before = this.#find(first.index - 1, previousTerm);
@@ -131,14 +130,14 @@ export class GroupWatch {
     this.#mustBeDurable(replica, index, term, 'was applied');
   }
 
-  /** Its leader tells others that this entry is committed. */
+  /** Records that the leader announces `index` as committed. */
   announces(replica: ReplicaWatch, index: number): void {
     if (index <= this.#announced) return;
     const { written } = replica;
-    // Others may be faster than its own disk. Which entry it speaks of is seen when it has handed that out.
+    // Followers may be ahead of the leader's disk. The entry's term is known only once the leader writes it.
     if (index > written.last) return;
     const term = written.termAt(index);
-    // What it knows by a snapshot was applied by somebody.
+    // Entries covered by a snapshot have already been applied by some replica.
     if (term !== undefined && index > written.startIndex && !this.isApplied(index, term)) {
       this.#mustBeDurable(replica, index, term, 'was called committed');
     }
@@ -159,14 +158,14 @@ export class GroupWatch {
     );
   }
 
-  /** This replica has this configuration after the entry at `index`. */
+  /** Records the replica's configuration after the entry at `index`. */
   isConfigured(replica: ReplicaWatch, index: number, conf: ConfState): void {
     const other = this.#confs.learn(index, conf, replica.name);
     if (other === undefined) return;
     this.fail('membership', `after entry ${index} ${other} and ${replica.name} have other members`);
   }
 
-  /** Whoever was seen to lead that term. */
+  /** Returns the observed leader of `term`. */
   leaderOf(term: number): string | undefined {
     return this.#leaders.get(term);
   }

@@ -2,18 +2,18 @@ import { fieldsOf, flagOf, InputError, listOf, numberOf, oneOf, textOf, wholeOf 
 import type { Call, Condition, Operation, Outcome, ScanObservation } from './history.ts';
 
 /**
- * Histories as JSON, one operation a line, as a program records them that calls a cluster:
+ * The JSON Lines history format, with one operation per line, as recorded by a client program:
  *
  *   {"client":"a","call":"put","key":"k","value":"1","invoked":10,"responded":12.5,"outcome":"ok","version":3}
  *   {"client":"b","call":"get","key":"k","invoked":11,"responded":13,"outcome":"ok","result":"1","version":3}
  *   {"client":"b","call":"increment","key":"n","delta":2,"invoked":14,"outcome":"unknown"}
  *   {"client":"c","call":"scan","prefix":"k","invoked":15,"responded":16,"outcome":"ok","records":[…]}
  *
- * Times are milliseconds of one clock. Where a call and an answer have the same time, the call counts as the
- * earlier one: then they overlap, and nothing is demanded of their order.
+ * Times are milliseconds on a single clock. An invocation sorts before a response with the same time, so the
+ * two operations count as concurrent.
  */
 
-/** Read so far: its positions are known only when all times are. */
+/** A parsed operation. Positions are assigned once all timestamps have been read. */
 type Draft<T> = { -readonly [Field in keyof T]: T[Field] };
 
 export interface RecordedHistory {
@@ -34,10 +34,10 @@ const arguments_: Readonly<Record<(typeof calls)[number], readonly string[]>> = 
   scan: ['prefix', 'records', 'limited'],
 };
 
-/** More than that no check can hold at once. */
+/** Bounds the memory that a check needs. */
 const LINES_MAX = 5_000_000;
 
-/** Takes the lines of a history one by one. Throws {@link InputError}, without the number of the line. */
+/** Parses a history line by line. Throws {@link InputError}, without the line number. */
 export class HistoryReader {
   readonly #operations: Draft<Operation>[] = [];
   readonly #scans: Draft<ScanObservation>[] = [];
@@ -59,7 +59,7 @@ export class HistoryReader {
     const fields = fieldsOf(value, '', [...common, ...arguments_[verb]]);
     const invokedMs = numberOf(fields.invoked, 'invoked');
     const kind = oneOf(fields.outcome, 'outcome', outcomes);
-    // The caller may know the moment at which it gave up; what is unknown may happen later all the same.
+    // An operation with an unknown outcome may take effect after the caller gave up, so ignore that time.
     const respondedMs = kind === 'unknown' ? undefined : numberOf(fields.responded, 'responded', invokedMs);
     const client = textOf(fields.client, 'client');
     const times = { invokedAt: 0, invokedMs, ...(respondedMs === undefined ? {} : { respondedMs }) };
@@ -74,7 +74,7 @@ export class HistoryReader {
     this.#operations.push({ client, key, call, outcome, ...times, respondedAt: undefined });
   }
 
-  /** Everything that was read, in one order of all calls and answers. */
+  /** Returns the history, with all invocations and responses in a total order. */
   end(): RecordedHistory {
     const drafts: Draft<Operation | ScanObservation>[] = [...this.#operations, ...this.#scans];
     const moments = drafts.flatMap((draft) => {
@@ -174,7 +174,7 @@ function scanOf(
   };
 }
 
-/** An operation as a line that {@link HistoryReader} takes; times as it has them, else its positions. */
+/** Formats an operation for {@link HistoryReader}. Uses positions if it has no timestamps. */
 export function operationLine(operation: Operation): string {
   const { client, key, call, outcome, invokedAt, respondedAt } = operation;
   const { invokedMs = invokedAt, respondedMs = respondedAt } = operation;

@@ -1,6 +1,6 @@
 /**
- * What clients did and saw. Positions order the events of one history: of two events the one that happened
- * first has the lower position. Times are for people only.
+ * Client operations and their results. Positions order the events of a history: an earlier event has a lower
+ * position. Timestamps are used only in reports.
  */
 
 export type Condition =
@@ -17,16 +17,16 @@ export type Call =
   | { readonly kind: 'delete'; readonly condition?: Condition };
 
 export type Outcome =
-  /** A write that happened. Without a version: the answer carried none. An increment also says its result. */
+  /** A successful write. `version` is set if the response had one; `value` is the result of an increment. */
   | { readonly kind: 'ok'; readonly version?: number; readonly value?: string }
-  /** A read that found this. */
+  /** A read that found a value. */
   | { readonly kind: 'found'; readonly value: string; readonly version?: number }
   | { readonly kind: 'absent' }
   /** A condition did not hold. The actual version, 0 for an absent key. */
   | { readonly kind: 'conflict'; readonly version?: number }
-  /** It may have happened, may still happen later, or never. */
+  /** The operation may have taken effect, may do so later, or may never. */
   | { readonly kind: 'unknown' }
-  /** Surely never happened, and never will. */
+  /** The operation has not taken effect and never will. */
   | { readonly kind: 'not-applied' };
 
 export interface Operation {
@@ -34,7 +34,7 @@ export interface Operation {
   readonly key: string;
   readonly call: Call;
   readonly invokedAt: number;
-  /** Undefined while it was never answered, which counts as `unknown`. */
+  /** Undefined if there was no response, which counts as `unknown`. */
   readonly respondedAt: number | undefined;
   readonly outcome: Outcome;
   readonly invokedMs?: number;
@@ -55,8 +55,9 @@ export interface ScanObservation {
 }
 
 /**
- * Whether a store lists `key` after `other`: by their bytes in UTF-8, which is by code points. `>` goes by UTF-16,
- * where a character beyond U+FFFF comes before U+E000. Nothing is encoded, since the simulator asks this often.
+ * Whether `key` sorts after `other` in UTF-8 byte order, which equals code point order. `>` compares UTF-16
+ * code units, which puts characters above U+FFFF before U+E000. Avoids encoding because this is a hot path in
+ * the simulator.
  */
 export function isAfter(key: string, other: string): boolean {
   const shorter = Math.min(key.length, other.length);

@@ -1,16 +1,19 @@
 import { type Call, isUnknown, mayChange, type Operation, type Outcome } from './history.ts';
 
-/** An operation as the search for an order sees it. */
+/** An operation prepared for the linearizability search. */
 export interface Item {
   readonly operation: Operation;
-  /** Position of its answer; infinite for one that need not have happened. */
+  /** Position of the response; infinite if the operation need not have taken effect. */
   until: number;
-  /** As answered, or as somebody else's answer shows. */
+  /** The reported outcome, or one inferred from another operation's response. */
   outcome: Outcome;
   slot: number;
 }
 
-/** Leaves out what surely never happened or need not have, and finds how long each operation may take. */
+/**
+ * Drops operations that did not or need not take effect, and finds the latest linearization point of the
+ * rest.
+ */
 export function prepare(operations: readonly Operation[], uniqueValues: boolean): Item[] {
   const relevant = operations.filter(
     (operation) =>
@@ -27,7 +30,7 @@ export function prepare(operations: readonly Operation[], uniqueValues: boolean)
   const open = items.filter(unseen);
   if (open.length === 0) return items;
   const happened = items.filter((item) => !unseen(item));
-  // Grows while it is walked: an unknown write that was seen may itself show that another one happened.
+  // The list grows during iteration: an observed unknown write may prove that another one took effect.
   for (const witness of happened) {
     for (const item of open) {
       if (witness.until < item.operation.invokedAt || !unseen(item)) continue;
@@ -51,7 +54,7 @@ export function prepare(operations: readonly Operation[], uniqueValues: boolean)
   );
 }
 
-/** Does this operation, which took place, show that the written value was there before? */
+/** Whether this operation, which took effect, observed the value of `write`. */
 function sees({ call, outcome }: Operation, write: Call): boolean {
   if (write.kind !== 'put' && write.kind !== 'append') return false;
   if (call.kind === 'get') return outcome.kind === 'found' && outcome.value.includes(write.value);
@@ -59,7 +62,7 @@ function sees({ call, outcome }: Operation, write: Call): boolean {
   return call.condition.value.includes(write.value);
 }
 
-/** A value that ends with a write is the one that this write made, and its version is the write's. */
+/** Infers the version of a write from a read whose value ends with the written value. */
 function versionSeen(write: Call, happened: readonly Item[]): number | undefined {
   if (write.kind !== 'put' && write.kind !== 'append') return undefined;
   for (const { operation } of happened) {
@@ -71,7 +74,10 @@ function versionSeen(write: Call, happened: readonly Item[]): number | undefined
   return undefined;
 }
 
-/** Do some answers depend on a write without showing its value: through presence, or a version of unknown origin? */
+/**
+ * Whether a response depends on a write without revealing its value: through presence, or a version of
+ * unknown origin.
+ */
 function dependsOnUnseen(happened: readonly Item[]): boolean {
   const versions = new Set<number>([0]);
   for (const { outcome } of happened.map((item) => item.operation)) {
@@ -89,8 +95,8 @@ function dependsOnUnseen(happened: readonly Item[]): boolean {
 }
 
 /**
- * On a key that is only appended to, every value that it ever has is a beginning of the longest one that was
- * seen, or goes on from it. Undefined where that cannot be said.
+ * Returns the longest value read from an append-only key, or undefined for other keys. Every value of the key
+ * is a prefix or an extension of it.
  */
 export function longestSeen(items: readonly Item[]): string | undefined {
   let longest: string | undefined;

@@ -11,25 +11,24 @@ import { type Item, longestSeen, prepare } from './items.ts';
 import { BLANK, type RegisterState, stateKey, stateWords, step } from './register-model.ts';
 
 /**
- * Is there an order of the operations, one moment for each between its call and its answer, in which a
- * single register would have given these answers? (Herlihy and Wing.) The search of Wing and Gong is made
- * lazily, as Lowe proposed: walking along the history, an operation is put in place only when some answer
- * must be explained, and equal situations are searched once. A situation is a state of the register and the
- * set of operations already in place. Keys are independent, so each is searched alone.
+ * Checks linearizability (Herlihy and Wing): whether each operation can take effect between its invocation
+ * and its response so that a single register produces the recorded results. Uses the Wing and Gong search
+ * with Lowe's just-in-time linearization: an operation is linearized only when a response requires it, and
+ * equal search nodes are visited once. A node is a register state and the set of linearized operations. Each
+ * key is checked separately.
  *
- * Writes of unknown outcome stay open for ever and need not be used. Two rules keep them from multiplying:
- * of two situations with the same state, the one that used fewer of them can do all that the other can; and
- * where written values are unique, a write is either seen by somebody, and then has a latest moment, or not
- * seen, and then may be left out.
+ * Writes with an unknown outcome stay pending and are optional. Two rules limit their cost. Of two nodes with
+ * the same state, the one that used a subset of these writes dominates the other. If values are unique, a
+ * write is either observed, which bounds its linearization point, or unobserved and can be dropped.
  *
- * At a moment when no answer is outstanding, a history falls apart into a past, which is only a set of
- * possible states, and a future: that is where reports begin.
+ * At a quiescent point, where no response is outstanding, the preceding history reduces to a set of possible
+ * states. Failure reports start there.
  */
 
 export interface LinearizabilityOptions {
-  /** No written or appended value is, or is a part of, another one on the same key. */
+  /** No written or appended value is a substring of another on the same key. */
   readonly uniqueValues: boolean;
-  /** Situations alive at one moment; more is a failure ("too large"), never a pass. */
+  /** Maximum number of live search nodes. Exceeding it fails the check as "too large". */
   readonly situationsMax?: number;
 }
 
@@ -38,7 +37,7 @@ const SLOTS_MAX = 31;
 
 interface Situation {
   readonly state: RegisterState;
-  /** One bit per open operation: already in place. */
+  /** One bit per pending operation, set once it is linearized. */
   readonly placed: number;
 }
 
@@ -47,9 +46,9 @@ type Situations = Map<string, Situation>;
 interface Trouble {
   readonly kind: 'contradiction' | 'too large';
   readonly item: Item;
-  /** Possible states just before the answer that cannot be explained. */
+  /** Possible states just before the response that cannot be linearized. */
   readonly states: readonly RegisterState[];
-  /** Position of the last moment at which no answer was outstanding. */
+  /** Position of the last quiescent point. */
   readonly windowFrom: number;
   readonly windowStates: readonly RegisterState[];
 }
@@ -148,7 +147,7 @@ function bit(slot: number): number {
   return 1 << slot;
 }
 
-/** An operation that changes nothing in this very state: putting it in place at once loses no possibility. */
+/** Whether the operation is valid and read-only in this state, so that it can be linearized immediately. */
 function isReadHere(state: RegisterState, item: Item): boolean {
   const { outcome } = item;
   const { call } = item.operation;
@@ -166,8 +165,8 @@ function settle(situation: Situation, open: readonly Item[]): Situation {
 }
 
 /**
- * Versions only rise. Where one that is still to be explained has been passed already, nothing can come of it:
- * without this, twenty appends that end together would be tried in every order.
+ * Versions only increase, so a state is a dead end once it has passed the version of an operation that must
+ * still be linearized. Without this test, concurrent appends would be tried in every order.
  */
 function isDoomed(state: RegisterState, placed: number, open: readonly Item[]): boolean {
   for (const item of open) {
@@ -200,7 +199,7 @@ function enter(situations: Situations, open: readonly Item[], item: Item): Situa
   return next;
 }
 
-/** All situations in which the answer is explained; undefined when there are too many to try. */
+/** Returns all nodes in which the response is linearized, or undefined if there are too many. */
 function explain(
   situations: Situations,
   open: readonly Item[],
@@ -235,7 +234,7 @@ function explain(
   return after;
 }
 
-/** Of equal writes of unknown outcome the lowest slot goes first: which of them it was makes no difference. */
+/** Identical writes with unknown outcomes are interchangeable, so the lowest slot is tried first. */
 function isTwinAhead(item: Item, open: readonly Item[], placed: number): boolean {
   if (item.until !== Number.POSITIVE_INFINITY) return false;
   for (const other of open) {
@@ -259,7 +258,7 @@ function goesTogether(value: string, longest: string): boolean {
   return value.length <= longest.length ? longest.startsWith(value) : value.startsWith(longest);
 }
 
-/** Drops situations that spent more open writes than another one with the same state, and can do no more. */
+/** Drops nodes dominated by another node with the same state that used fewer optional writes. */
 function prune(situations: Situations, open: readonly Item[]): Situations {
   let optional = 0;
   for (const item of open) {
@@ -280,7 +279,7 @@ function prune(situations: Situations, open: readonly Item[]): Situations {
       const used = situation.placed & optional;
       const beaten = same.some((other) => {
         const theirs = other.placed & optional;
-        // A lower bound of the version leaves more open than a higher one.
+        // A smaller lower bound on the version allows more continuations.
         if ((theirs & used) !== theirs || other.state.version > situation.state.version) return false;
         return theirs !== used || other.state.version < situation.state.version;
       });
@@ -297,8 +296,8 @@ function statesOf(situations: Situations): readonly RegisterState[] {
 }
 
 /**
- * What only looked can be left out without making a good history bad. So every observation whose absence
- * keeps the history bad is noise, and goes; with it go windows before the contradiction.
+ * Minimizes a failing history. Removing a read-only operation cannot invalidate a valid history, so each one
+ * that the violation does not depend on is dropped.
  */
 function shrink(
   operations: readonly Operation[],

@@ -1,6 +1,6 @@
 import { assert } from '@flotilla/base';
 
-/** Terms of one replica's log, as a checker remembers them: what was written, or what is durable. */
+/** The checker's copy of the terms in one replica's log, either as written or as durable. */
 export class LogMirror {
   startIndex = 0;
   startTerm = 0;
@@ -25,14 +25,14 @@ export class LogMirror {
     this.#terms = [];
   }
 
-  /** With a tombstone goes everything else that was known. */
+  /** Clears the hard state, as a tombstone does. */
   forgetVote(): void {
     this.term = 0;
     this.vote = 0;
     this.commit = 0;
   }
 
-  /** Keeps what is before `index` and puts these terms there. */
+  /** Replaces the log from `index` onward with these terms. */
   write(index: number, terms: readonly number[]): void {
     assert(
       index > this.startIndex && index <= this.last + 1,

@@ -6,13 +6,13 @@ import type { MoveChecker } from './move-checker.ts';
 import { factsWords, type ShardFacts } from './shard-facts.ts';
 
 /**
- * The history of configs: one per number, the same for everybody who has it, and each in step with the logs of
- * the groups. The config follows what the groups decided, never the other way round:
+ * Checks that each config number identifies one config, and that configs follow the decisions in the groups'
+ * logs:
  *
- * - an owner changes only to the target of the open intent, which serves at the next epoch by then;
- * - an intent goes away only when its source has closed it;
- * - with no intent open the owner serves at the epoch of the config;
- * - a group goes only when it holds no content and nothing names it.
+ * - ownership passes only to the target of the open intent, which already serves at the next epoch;
+ * - an intent is removed only after its source has closed the move;
+ * - with no open intent, the owner serves at the config's epoch;
+ * - a group is removed only when it holds no data and no shard refers to it.
  */
 export class ConfigChecker {
   readonly #moves: MoveChecker;
@@ -20,7 +20,7 @@ export class ConfigChecker {
   /** Digest of each config by number. */
   readonly #known = new Map<number, string>();
   #newest: ClusterConfig | undefined;
-  /** Hears of every config once, with the one before. */
+  /** Called once for each config, with its predecessor. */
   onConfig: (config: ClusterConfig, before: ClusterConfig | undefined) => void = () => {};
 
   constructor(moves: MoveChecker, hasher: Hasher) {
@@ -32,7 +32,7 @@ export class ConfigChecker {
     return this.#newest;
   }
 
-  /** The controller group, furthest replica, has this config now. */
+  /** Records the config of the most advanced controller replica. */
   decided(config: ClusterConfig): void {
     const before = this.#newest;
     if (config.number === (before?.number ?? 0)) return;
@@ -48,7 +48,7 @@ export class ConfigChecker {
     this.onConfig(config, before);
   }
 
-  /** Somebody holds this config, and held that one before it. */
+  /** Records that `by` replaced the config `before` with `config`. */
   held(by: string, config: ClusterConfig, before?: ClusterConfig): void {
     if (before !== undefined && config.number < before.number) {
       this.#fail(config, `${by} goes back to it from config ${before.number}`);
@@ -79,7 +79,7 @@ export class ConfigChecker {
     if (before?.intent !== undefined && before.intent.moveId !== intent?.moveId && !flips) {
       this.#withdrawn(config, shard, before, before.intent.moveId);
     }
-    // Nobody may be on the way, so it is all as the config says.
+    // After an ownership change or the end of an intent, the owner must be serving.
     const mustServe = owner !== 0 && (flips || (intent === undefined && before?.intent !== undefined));
     if (!mustServe) return;
     const holder = this.#moves.holder(shard);
@@ -95,7 +95,7 @@ export class ConfigChecker {
     }
   }
 
-  /** A move ended without a new owner: whoever decides has closed it for good. */
+  /** Checks that the deciding group has fenced a move that ended without an ownership change. */
   #withdrawn(config: ClusterConfig, shard: number, before: ShardRecord, moveId: number): void {
     const decides = before.owner === 0 ? before.intent?.target : before.owner;
     const facts = this.#factsIn(config, decides ?? 0, shard);

@@ -16,7 +16,7 @@ import {
 import { MoveChecker } from './move-checker.ts';
 import { NOTHING_KNOWN, type ShardFacts } from './shard-facts.ts';
 
-/** Groups that exist on paper: a test says what each entry leaves, right or wrong, and the checker judges it. */
+/** Fake groups: a test supplies the state after each entry, valid or not, and the checker verifies it. */
 
 export const SHARD = 3;
 export const A = { gid: 1, incarnation: 5 };
@@ -69,7 +69,7 @@ export class PaperGroups {
     this.entry(group, moveEntry(step, 2_000), leaves, mark);
   }
 
-  /** A serves the shard at epoch 1, and B has all of it at revision 0 for move 20. */
+  /** A serves the shard at epoch 1, and B has a complete copy at revision 0 for move 20. */
   copied(): this {
     const of = { shard: SHARD, moveId: 20 };
     const generation = this.next(A);
@@ -90,7 +90,7 @@ export class PaperGroups {
     return this;
   }
 
-  /** The same, and A is frozen for it. */
+  /** Like `copied`, with A frozen for the move. */
   frozen(): this {
     this.copied();
     const leaves = { state: 'frozen', fence: 20, moveId: 20, timeFloor: 2_000 } as const;
@@ -98,7 +98,7 @@ export class PaperGroups {
     return this;
   }
 
-  /** What B is told to activate; `leaves` may say something else than it should. */
+  /** Activates the shard on B. `leaves` overrides the correct resulting state. */
   activate(leaves: Partial<ShardFacts> = {}, mark = 1): void {
     const { revision } = this.factsOf(A);
     const step = { step: MoveStep.activate, shard: SHARD, moveId: 20, revision, time: 2_000 } as const;
@@ -106,7 +106,7 @@ export class PaperGroups {
     this.step(B, { ...step, digests: digestsOf(1) }, { ...right, ...leaves }, mark);
   }
 
-  /** And B serves it at epoch 2. */
+  /** Completes the move: B serves the shard at epoch 2. */
   moved(): this {
     this.frozen();
     this.activate();
