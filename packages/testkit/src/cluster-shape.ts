@@ -4,27 +4,27 @@ import { limits } from '@flotilla/wire';
 import type { SimulationOptions } from './simulation.ts';
 import { type KeySpace, keySpace } from './workload/keys.ts';
 
-/** What kind of cluster a seed makes, and how it is used, as far as nobody asks for something else. */
+/** Cluster topology and workload parameters, derived from the seed unless options override them. */
 export interface Shape {
   readonly stores: number;
   readonly groups: number;
-  /** Voters of the controller and of each first group, if not {@link REPLICAS}. */
+  /** Voters in the controller and in each initial group. Defaults to {@link REPLICAS}. */
   readonly replicas?: number | undefined;
   readonly shards: number;
   readonly logKeepBytes: number;
   readonly pieceBytes: number;
   readonly moveTuning: Partial<MoveTuning>;
-  /** Between two checkpoints of the memory tables; without it each state commit goes to the disk. */
+  /** Memtable checkpoint interval. If unset, every state commit goes to disk. */
   readonly checkpointMs?: number | undefined;
   /** If set, the cluster starts at format 1, and an operator tries to finalize from this time under load on. */
   readonly finalizeAtMs?: number | undefined;
-  /** Mean pause of a caller between an answer and the next call. */
+  /** Mean time that a caller waits between a response and its next call. */
   readonly thinkMs: number;
-  /** Calls that each caller begins in one turn, client by client, and again from the first. */
+  /** Calls that each caller starts per turn. The values are assigned to clients round-robin. */
   readonly bursts: readonly number[];
-  /** Mean pause of the operator who moves leaders about. */
+  /** Mean interval between the operator's leadership transfers. */
   readonly operatorPauseMs: number;
-  /** What the moves into one store may copy per second; 0 is no limit. */
+  /** Copy rate limit for the moves into one store; 0 means unlimited. */
   readonly moveBytesPerSecond: number;
   /** How many keys of each kind callers share. */
   readonly registers: number;
@@ -32,39 +32,39 @@ export interface Shape {
   readonly counters: number;
 }
 
-/** Voters of a group unless asked for otherwise, and the fewest with which it outlives the loss of a disk. */
+/** Default voters per group, and the minimum that survives the loss of a disk. */
 export const REPLICAS = 3;
 
-/** How many clients there are unless asked for otherwise, and callers in each. */
+/** Default number of clients, and of callers per client. */
 export const CLIENTS = 5;
 export const CALLERS = 3;
 
 export const STORES_MAX = 9;
 
-/** The slowest pace that a store may have. */
+/** The longest checkpoint interval that a store allows. */
 export const CHECKPOINT_MS_MAX = 5_000;
 
-/** Where shards move, replicas do as well, and need stores to go to. */
+/** Runs that move shards also move replicas, which need spare stores. */
 const SPARE_STORES = 3;
 /** Small logs, so that stores that were down need snapshots. */
 const LOGS_BYTES = [1_024, 4_096, 32_768, 16_777_216] as const;
 const SHARD_COUNTS = [16, 24, 32] as const;
-/** From one item or little more to the most that there is. */
+/** Chunk sizes, from about one item up to the limit. */
 const PIECES_BYTES = [64, 512, 4_096, 32_768, limits.importPieceBytes] as const;
-/** In some clusters little is much: sources forget what targets have not taken, and copies begin anew. */
+/** Low thresholds make sources discard changes that targets have not fetched, so copies restart. */
 const MOVE_TUNINGS: readonly Partial<MoveTuning>[] = [
   {},
   { trimBytes: 300, catchUpBytes: 500, caughtUpBytes: 100, closeBytes: 100 },
   { trimBytes: 2_000, catchUpBytes: 2_000, caughtUpBytes: 500, indexBytesMax: 3_000 },
   { indexBytesMax: 600 },
 ];
-/** Some clusters are busy, most have time; a busy one costs as much as five others. */
+/** Most clusters are lightly loaded, because a busy one costs five times as much to simulate. */
 const LOADS_THINK_MS = [25, 60, 150, 150, 300, 300] as const;
-/** Half of all clients call one thing after the other; others are servers that do much in one turn. */
+/** Half of the clients call sequentially; the others model servers that start many calls per turn. */
 const BURSTS = [1, 1, 4, 16] as const;
-/** Some operators move leaders about all the time. */
+/** Some operators transfer leadership very frequently. */
 const OPERATOR_PAUSES_MS = [400, 2_000, 6_000] as const;
-/** Half of all clusters copy so slowly that much happens meanwhile. */
+/** Half of the clusters copy slowly, so that many events occur during a move. */
 const COPIES_BYTES = [0, 20_000, 4_000, 1_000] as const;
 /**
  * Most clusters use memtables, at the production checkpoint interval or at shorter ones that expose more checkpoints
@@ -72,7 +72,7 @@ const COPIES_BYTES = [0, 20_000, 4_000, 1_000] as const;
  */
 const CHECKPOINTS_MS = [4_000, 4_000, 700, 50, 'off', 'off'] as const;
 
-/** By default a store for each voter, or, where shards move, three more and pages of all sizes. */
+/** Defaults to one store per voter, plus three spare stores if shards move. */
 export function shapeOf(options: SimulationOptions): Shape {
   const { seed, seconds, movesMs, stores, groups, replicas, thinkMs, burst } = options;
   const { clients = CLIENTS, workersPerClient = CALLERS } = options;
@@ -80,7 +80,7 @@ export function shapeOf(options: SimulationOptions): Shape {
   const random = new Prng(seed).fork('shape');
   const pick = <T>(values: readonly T[]): T => values[random.below(values.length)] as T;
   const isMoving = movesMs !== undefined;
-  // Few operations per key, and few callers who meet on it, keep the search for an order short.
+  // Few operations and few concurrent callers per key keep the linearizability search short.
   const bursts = burst === undefined ? drawBursts(new Prng(seed).fork('bursts'), clients) : [burst];
   const calls = workersPerClient * clients * meanOf(bursts);
   const crowd = Math.max(1, calls / (CLIENTS * CALLERS));
@@ -105,7 +105,7 @@ export function shapeOf(options: SimulationOptions): Shape {
   };
 }
 
-/** Keys of callers that do one thing after the other: few, since races need callers who meet. */
+/** Returns the keys for sequential callers. The set is small because races need contention. */
 export function keysOfSingles({ registers, lists, counters, bursts }: Shape): KeySpace {
   const few = (count: number): number => Math.ceil(count / meanOf(bursts));
   return keySpace(few(registers), few(lists), few(counters));

@@ -11,17 +11,17 @@ import type { SimWorld } from './world/sim-world.ts';
 const NOTHING = new Uint8Array(0);
 
 /**
- * Every entry that any replica applies passes by here: the first replica of its group to come that far shows what
- * the log says, and whoever else believes to lead that group may not stand on a lease and know less.
+ * Observes every applied entry. The first replica to apply an index defines the log content there, and no
+ * other replica may then hold a valid lease with a lower commit index.
  */
 export class EntryWatch {
   readonly #world: SimWorld;
   readonly #stores: () => readonly SimStore[];
-  /** By group, how far its furthest replica is. */
+  /** The highest applied index of each group. */
   readonly #furthest = new Map<string, number>();
-  /** Hears of each step of a move or of a change of members, wherever it is applied. */
+  /** Called for each move step or membership change, on every replica that applies it. */
   onStep: (store: SimStore, step: MoveStep | 'members', asLeader: boolean) => void = () => {};
-  /** Hears of each entry with a step of a move once. */
+  /** Called once for each entry that contains a move step. */
   onFirst: (group: GroupName, entry: Uint8Array) => void = () => {};
 
   constructor(world: SimWorld, stores: () => readonly SimStore[]) {
@@ -60,7 +60,7 @@ export class EntryWatch {
     );
   }
 
-  /** A lease lets its holder answer reads without asking anybody: it must know all that anybody has applied. */
+  /** A lease holder serves reads locally, so its commit index must cover every entry applied anywhere. */
   #checkLeases(store: SimStore, replica: Replica, index: number): void {
     for (const other of this.#stores()) {
       const rival = other === store ? undefined : other.node?.host.replica(replica.group.gid);
@@ -68,7 +68,8 @@ export class EntryWatch {
       const now = other.clock.monoMs();
       const stamp = rival.lease.quorumStamp(rival.raftId, now, rival.voterSets());
       if (now - stamp >= hostTuning.leaseMs || rival.raft.commitIndex >= index) continue;
-      // Its clock shows too little, which its host has to notice by itself: the reads it answers will tell.
+      // A suspended clock under-reports elapsed time. The host must detect that; otherwise the history shows
+      // stale reads.
       if (other.clock.standsStill || stamp <= other.clock.wokeMs) continue;
       throw new CheckFailure(
         'leases',

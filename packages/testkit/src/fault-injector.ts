@@ -8,25 +8,25 @@ import type { SimStore } from './world/sim-store.ts';
 type Armed = Extract<FaultAction, { kind: 'move-step' }>;
 type LeaderHarm = Harm | 'drop' | 'suspend';
 
-/** The network of a machine that stood still takes so much longer to come back. */
+/** Delay between a suspended machine resuming and its network recovering. */
 const NETWORK_LATER_MS = 40;
 
-/** These wait for their moment, and count only when it comes. */
+/** These faults wait for a trigger and are counted only when it fires. */
 const delayedKinds: readonly string[] = ['move-step', 'old-disk', 'cloned-disks'];
 
-/** Does to a cluster what a schedule says. */
+/** Applies scheduled faults to a cluster. */
 export class FaultHand {
   readonly #cluster: SimCluster;
   readonly #copies: CopyFaults;
-  /** How to undo what was done to stores chosen at the time, by name. */
+  /** Undo functions, by fault name, for faults whose target was chosen at injection time. */
   readonly #undo = new Map<string, () => void>();
-  /** What waits for a step of a move. */
+  /** Faults that are waiting for a move step. */
   #armed: Armed[] = [];
-  /** How often a fault struck that waited for a step. */
+  /** Number of step-triggered faults that fired. */
   strikes = 0;
-  /** How often each kind of fault really struck. */
+  /** Number of faults that took effect, by kind. */
   readonly struck: Map<string, number> = new Map();
-  /** Strikes of which the first action is over. */
+  /** Faults whose first action has been applied. */
   readonly #begun = new Set<string>();
   #isResting = false;
 
@@ -35,7 +35,7 @@ export class FaultHand {
     this.#copies = new CopyFaults(cluster.world, cluster.stores);
   }
 
-  /** Nothing strikes any more that still waits for its moment, and nothing ends by itself: whoever calls this heals. */
+  /** Cancels pending faults and pending recoveries. The caller must heal the cluster. */
   rest(): void {
     this.#isResting = true;
     this.#armed = [];
@@ -44,8 +44,8 @@ export class FaultHand {
   }
 
   /**
-   * A store applied this step of a move, or of a change of members, right now and in the middle of its turn. The latter are
-   * few: whatever waits for a step strikes there, too.
+   * Called in the middle of a store's turn when it applies a move step or a membership change. Membership
+   * changes are rare, so they trigger a fault armed for any step.
    */
   stepApplied(store: SimStore, step: MoveStep | 'members', asLeader: boolean): void {
     const action = this.#armed.find(
@@ -63,7 +63,7 @@ export class FaultHand {
     });
   }
 
-  /** True if it changed anything. */
+  /** Returns true if the action had an effect. */
   apply(action: ScheduledFault): boolean {
     const didHit = this.#apply(action);
     const isFirst = !this.#begun.has(action.strike);
@@ -184,7 +184,7 @@ export class FaultHand {
       case 'fail-read':
         return this.#cluster.store(action.store).failNextRead();
       case 'blank-disk':
-        // A blank store has no records, so it could not tell a copy from its original.
+        // An empty store has no records, so it cannot distinguish a copy from its original.
         this.#copies.end();
         return this.#cluster.store(action.store).replaceDisk();
       case 'old-disk':
@@ -203,7 +203,7 @@ export class FaultHand {
     }
   }
 
-  /** The group at that end of one of the open moves; undefined while there is none. */
+  /** Returns the group with the given role in an open move, or undefined if no move is open. */
   #gidOf(end: MoveEnd, choice: number): number | undefined {
     const moving = (this.#cluster.newestConfig()?.shards ?? []).filter(
       (shard) => shard.intent !== undefined && shard.owner !== 0,
@@ -258,7 +258,7 @@ export class FaultHand {
     this.#cluster.storesHit([store.id]);
   }
 
-  /** Returns what undoes it. */
+  /** Injects the fault and returns its undo function. */
   #do(store: SimStore, name: string, harm: LeaderHarm): () => void {
     const { world, stores } = this.#cluster;
     switch (harm) {
@@ -301,7 +301,10 @@ export class FaultHand {
     return undo !== undefined;
   }
 
-  /** For the account of moves during which something went wrong. What is chosen at the time tells by itself. */
+  /**
+   * Records the affected stores for the move stats. Faults that choose a target at injection time record it
+   * themselves.
+   */
   #tellWhomItHits(action: FaultAction): void {
     const { stores } = this.#cluster;
     switch (action.kind) {

@@ -22,14 +22,14 @@ import { allKeys, type KeySpace, PASSING_PREFIX } from './workload/keys.ts';
 import type { Recorder } from './workload/recorder.ts';
 import type { SimClient } from './world/sim-client.ts';
 
-/** Calls and moves must have ended this long after the last fault, and so must each thing that is asked for then. */
+/** Time limit for calls and moves to finish after the last fault, and for each later phase. */
 const LIVENESS_MS = 30_000;
 assert(LIVENESS_MS >= 10_000, 'elections need their time');
-/** Everything that is stored is looked through each time. */
+/** Polling interval. It is long because each poll scans all stored state. */
 const LEFTOVERS_LOOK_MS = 500;
-/** An order to resume is repeated while it is refused: it must not take the time of all others. */
+/** A rejected resume request is retried, so this limit keeps it from using up the whole phase. */
 const RESUME_MS = 2_000;
-/** A group that joins at the end, so that what was placed by hand is balanced, too. */
+/** A group that joins at the end, so that manually placed shards are rebalanced too. */
 const LAST_GID = 9_999;
 
 export interface FinaleParts {
@@ -38,7 +38,7 @@ export interface FinaleParts {
   readonly keys: KeySpace;
 }
 
-/** After the last fault: in bounded time everything comes to rest, and nothing is left of what went on before. */
+/** Checks that after the last fault the cluster converges in bounded time and leaves no orphaned state. */
 export class Finale {
   readonly #cluster: SimCluster;
   readonly #recorder: Recorder;
@@ -54,7 +54,7 @@ export class Finale {
     this.#client = cluster.addClient('last', LIVENESS_MS);
   }
 
-  /** Every call is answered, then every shard takes a write, and then every key can be read. */
+  /** Checks that every call completes, every shard accepts a write, and every key is readable. */
   answer(callers: readonly { readonly isBusy: boolean }[]): void {
     this.#begin();
     const busy = (): number => callers.filter((caller) => caller.isBusy).length;
@@ -90,7 +90,7 @@ export class Finale {
     );
   }
 
-  /** One that nobody else uses: whatever is written to it is fine. */
+  /** Returns a key in the shard that the workload does not use. */
   #keyIn(shard: number): string {
     const { shards } = this.#config;
     for (let at = 0; ; at++) {
@@ -111,7 +111,7 @@ export class Finale {
     );
   }
 
-  /** All moves end, in the time that the calls had as well. */
+  /** Checks that all moves finish within the same deadline as the calls. */
   endMoves(): void {
     this.#letMovesRun();
     this.#movesEnd();
@@ -121,7 +121,7 @@ export class Finale {
   #letMovesRun(): void {
     this.#ask('policy', { auto: false, moveBytesPerSecond: 0, movesPerStore: 4 });
     for (const { moveId, shard, paused } of openMoves(this.#config)) {
-      // Refused if it ends meanwhile: somebody may have cancelled it before. One that stays paused is asked for again.
+      // Rejected if an earlier cancellation ends the move first. A move that stays paused is resumed again.
       if (paused)
         this.#cluster.ask(this.#client, 'resume', { moveId, shard }, Math.min(RESUME_MS, this.#leftMs));
     }
@@ -147,10 +147,10 @@ export class Finale {
     );
   }
 
-  /** Every group is back at its number of replicas, on stores that stay, and none is on its way. */
+  /** Checks that every group is fully replicated on live stores, with no replacement in progress. */
   endReplacements(): void {
     this.#begin();
-    // Also those that are not marked, and again: a drain whose answer never came may be carried out just now.
+    // Undrain all stores, repeatedly: a drain request with an unknown outcome may still be applied.
     do {
       for (const { storeId } of this.#config.stores) this.#ask('undrain', { store: storeId });
     } while (this.#config.stores.some(({ draining }) => draining));
@@ -169,7 +169,7 @@ export class Finale {
     this.#cluster.world.events.tell('every group has its replicas');
   }
 
-  /** What the config says of a group is what its log says. */
+  /** Checks that the config and the group's Raft membership agree. */
   #checkMembers(replica: Replica): void {
     const { controller, groups } = this.#config;
     const record = [controller, ...groups].find(({ gid }) => gid === replica.group.gid);
@@ -201,7 +201,7 @@ export class Finale {
   #movesEnd(): void {
     const open = (): string[] =>
       openMoves(this.#config).map(({ moveId, shard }) => `${moveId} of shard ${shard}`);
-    // An order of the operator whose answer never came may be carried out after ours. The time runs on meanwhile.
+    // An operator request with an unknown outcome may be applied after ours. The deadline is not extended.
     const isHeldBack = (): boolean =>
       this.#config.policy.moveBytesPerSecond !== 0 || openMoves(this.#config).some(({ paused }) => paused);
     while (open().length > 0) {
@@ -233,8 +233,8 @@ export class Finale {
   }
 
   /**
-   * All stores know the same config, have the replicas that it gives them and no others, and come to the same
-   * index in each group; on the way there the checker compares their states.
+   * Waits until all stores have the same config, host exactly their assigned replicas, and reach the same
+   * index in each group. The checker compares their states along the way.
    */
   converge(): void {
     this.#begin();
@@ -259,7 +259,7 @@ export class Finale {
       if (sound.length !== own.length) return false;
       for (const { gid } of own) if (node.host.replica(gid) === undefined) return false;
       for (const { name, group, raftId, applied: at, raft, broken } of replicas) {
-        // Whoever lost something may stop, and as long as it has not it keeps up.
+        // A replica that lost data may stop. Until it does, it must keep up.
         if (broken !== undefined && losses.hasLost(group, raftId)) continue;
         if (raft.leaderId === 0 || (applied.get(name) ?? at.index) !== at.index) return false;
         applied.set(name, at.index);
@@ -268,7 +268,7 @@ export class Finale {
     return true;
   }
 
-  /** Whoever owns a shard serves it, nobody else knows more of it than its fence, and nothing else is stored. */
+  /** Checks that each owner serves its shards, other groups keep only a fence, and nothing else is stored. */
   checkLeftovers(): void {
     this.#begin();
     let found = '';
@@ -282,7 +282,7 @@ export class Finale {
     );
   }
 
-  /** What was to expire has expired, though nobody writes any more: log time goes on. */
+  /** Checks that records expire without further writes, which requires log time to advance. */
   expire(): void {
     this.#begin();
     const { core, timers } = this.#client;
@@ -313,8 +313,8 @@ export class Finale {
   }
 
   /**
-   * What was taken of the budgets of a store has been given back. Stores have errands of their own, so all need not
-   * be 0 at one moment; one that leaked never is.
+   * Checks that every store budget is released. Background work also uses budgets, so they need not all be 0
+   * at once; a leaked budget never reaches 0.
    */
   checkBudgets(): void {
     const { stores, world } = this.#cluster;

@@ -1,6 +1,6 @@
 /**
- * What stands in a file that a person may have written: read by hand, so that each mistake is told with its
- * place, like `faults[3].store: there is no store "s9"`.
+ * A validation error in a user-written file. The message includes the path of the invalid value, such as
+ * `faults[3].store`.
  */
 
 export class InputError extends Error {
@@ -17,7 +17,7 @@ export function show(value: unknown): string {
 
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** An object, with no other fields than these if they are named. */
+/** Validates an object. If `known` is given, other fields are rejected. */
 export function fieldsOf(value: unknown, place: string, known?: readonly string[]): Fields {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
     throw new InputError(place, `an object is wanted, ${show(value)} stands there`);
@@ -56,7 +56,6 @@ export function wholeOf(
   throw new InputError(place, `a whole number ${range} is wanted, ${show(value)} stands there`);
 }
 
-/** A probability. */
 export function partOf(value: unknown, place: string): number {
   if (typeof value === 'number' && value >= 0 && value <= 1) return value;
   throw new InputError(place, `a probability from 0 to 1 is wanted, ${show(value)} stands there`);

@@ -1,4 +1,4 @@
-// For the tests of this repository only: what they arrange single situations with. It changes without notice.
+// Building blocks for this repository's scenario tests. They may change without notice.
 export { checkAppends } from './checkers/exactly-once.ts';
 export { checkScans } from './checkers/scans.ts';
 export { Finale } from './final-checks.ts';

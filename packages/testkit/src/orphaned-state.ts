@@ -5,8 +5,8 @@ import type { SimStore } from './world/sim-store.ts';
 import { copyOf, isHostRecord, recordedShardOf, replicaOf, shardOf } from './world/state-keys.ts';
 
 /**
- * What a store has of groups and shards that it should not have when all moves have ended: in words, one
- * sentence each; empty when there is nothing.
+ * Describes the group and shard state that a store should no longer have once all moves have finished, one
+ * sentence per finding. Returns an empty string if there is none.
  */
 export function findLeftovers(store: SimStore, config: ClusterConfig): string {
   return [...shardLeftovers(store, config), ...storedLeftovers(store, config)]
@@ -14,7 +14,7 @@ export function findLeftovers(store: SimStore, config: ClusterConfig): string {
     .join('');
 }
 
-/** Whoever owns a shard serves it at its epoch, and of all other shards a group has a fence at most. */
+/** A group must serve its own shards at their current epoch and keep at most a fence for the others. */
 function* shardLeftovers({ node, losses }: SimStore, config: ClusterConfig): Generator<string> {
   for (const { machine, group, raftId } of node?.host.replicas() ?? []) {
     if (!(machine instanceof DataGroup) || losses.hasLost(group, raftId)) continue;
@@ -32,7 +32,7 @@ function* shardLeftovers({ node, losses }: SimStore, config: ClusterConfig): Gen
   }
 }
 
-/** Keys of replicas that are gone, and of copies that no shard record names. */
+/** Finds keys of removed replicas, and of shard copies that no shard record references. */
 function* storedLeftovers({ state, log, node, losses }: SimStore, config: ClusterConfig): Generator<string> {
   const stored = new Map<string, number>();
   const named = new Set<string>();

@@ -1,26 +1,28 @@
 import type { ClusterConfig } from '@flotilla/wire';
 import type { SimCluster } from './sim-cluster.ts';
 
-/** What a store is like that nobody mends. */
+/** Failure modes of a store that is left unhealed. */
 export const frozenHarms = ['crash', 'pause', 'cut', 'slow', 'as-it-is'] as const;
 export type FrozenHarm = (typeof frozenHarms)[number];
 
-/** A store that stays broken while the others must do all work, if no group needs it. */
+/** A store that stays faulty unless a group needs it for a quorum. */
 export interface FrozenStore {
   readonly store: string;
   readonly harm: FrozenHarm;
 }
 
-/** There and back within a lease: over slower links no leader is ever sure to lead, and moves wait for that. */
+/** A round trip must fit within a lease. Otherwise no leader ever holds one, and moves stall. */
 const SLOW_MS = 40;
-/** A move gets one piece for each round trip. With the tiny pieces of some runs a slower link could not carry all shards in time. */
+/**
+ * A move copies one chunk per round trip. With tiny chunks, a slower link could not copy all shards in time.
+ */
 const SLOW_BYTES_PER_MS = 32;
 const WATCH_MS = 10;
 
 /**
- * After the last fault a majority of everything is whole again, and the rest stays broken for good: whatever is
- * promised of a minority that fails must hold now. A config may give a group to stores that are broken; then as
- * many of them are mended as the group needs.
+ * Heals a quorum of every group after the last fault and leaves the other stores faulty, to check that the
+ * cluster tolerates a failed minority. If a later config places a group on faulty stores, enough of them are
+ * healed to give it a quorum.
  */
 export class HealedCore {
   readonly #cluster: SimCluster;
@@ -32,12 +34,12 @@ export class HealedCore {
     this.#cluster = cluster;
   }
 
-  /** Stores that stay broken. */
+  /** Stores that stay faulty. */
   get frozen(): ReadonlySet<string> {
     return this.#frozen;
   }
 
-  /** Mends everything but the first of these stores that all groups can do without. */
+  /** Heals everything except those of the given stores, taken in order, that no group needs for a quorum. */
   begin(wishes: readonly FrozenStore[]): void {
     const chosen: FrozenStore[] = [];
     for (const wish of wishes) {
@@ -60,13 +62,13 @@ export class HealedCore {
     this.#cluster.heal();
   }
 
-  /** The first stores without which some group has no majority. */
+  /** Returns the faulty stores that must be healed for every group to have a quorum. */
   #lacking(): string[] {
     const config = this.#cluster.newestConfig();
     if (config === undefined) return [];
     return [config.controller, ...config.groups].flatMap((group) => {
       const { replicas, change } = group;
-      // While one replaces another, the majority of both configurations may be asked.
+      // A replacement may need a quorum in both configurations.
       const next = replicas.filter((place) => place.raftId !== change?.remove);
       const configurations = change === undefined ? [replicas] : [replicas, [...next, change.add]];
       return configurations.flatMap((places) => {

@@ -1,10 +1,10 @@
 import type { SimulationOptions, SimulationResult } from './simulation.ts';
 import { timeWords } from './world/event-log.ts';
 
-/** How the simulator is called: from a checkout of the sources, or installed. */
+/** The simulator command, which differs between a source checkout and an installation. */
 export const simCommand: string = import.meta.url.endsWith('.ts') ? 'npm run sim --' : 'flotilla sim';
 
-/** What a person needs who meets a failed run: what broke, what happened before, and how to see it again. */
+/** Formats a failed run: the violation, the preceding events, and the replay command. */
 export function report(
   options: SimulationOptions,
   result: SimulationResult,
@@ -29,7 +29,7 @@ export function report(
   ].join('\n');
 }
 
-/** The one command that runs the same events again. */
+/** Returns the command that reproduces the run. */
 export function replayCommand(options: SimulationOptions): string {
   const {
     seed,

@@ -13,23 +13,23 @@ import {
 import { lossKinds } from './world/machine-faults.ts';
 
 /**
- * Everything of a run that is decided before it begins, as data: what was drawn can be printed, written to a
- * file, cut down and run again, whatever later versions would draw from that seed. From the seed itself come
- * only the small things: delays, clocks, what each caller does next.
+ * All decisions made before a run starts, as plain data. A schedule can be saved, shrunk and replayed even if
+ * a later version generates a different one from the same seed. The seed then determines only details such as
+ * delays, clocks and each caller's next operation.
  */
 export interface Schedule {
   readonly shape: Shape;
-  /** The storm around the founding; times count from the start of the stores. Empty in most clusters. */
+  /** Faults during bootstrap, timed from the start of the stores. Empty in most runs. */
   readonly founding: readonly ScheduledFault[];
-  /** Times count from half a second after the cluster was ready. */
+  /** Times are relative to half a second after the cluster becomes ready. */
   readonly faults: readonly ScheduledFault[];
-  /** Points of the sources at which the rare branch may be taken, each with its chance. */
+  /** Enabled failpoints and their probabilities. */
   readonly rare: OpenPoints;
-  /** Stores that may stay broken when the faults end, in the order in which they are chosen. Empty in half of all runs. */
+  /** Stores that may stay faulty after the fault phase, in order of preference. Empty in half of all runs. */
   readonly frozen: readonly FrozenStore[];
 }
 
-/** What may happen to stores that are just about to meet, and for how long. */
+/** The kinds and duration of faults during bootstrap. */
 const FOUNDING_FAULTS: readonly FaultKind[] = [
   'crash',
   'power-cut',
@@ -43,7 +43,7 @@ export const FOUNDING_STORM_MS = 3_000;
 const FOUNDING_STORM_CHANCE = 0.2;
 const FROZEN_CHANCE = 0.5;
 
-/** What the seed makes of these options. */
+/** Generates the schedule for the given seed and options. */
 export function drawSchedule(options: SimulationOptions): Schedule {
   const { seed, seconds, movesMs, clients = CLIENTS } = options;
   const shape = shapeOf(options);

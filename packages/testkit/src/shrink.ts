@@ -4,35 +4,34 @@ import type { SimulationOptions, SimulationResult } from './simulation.ts';
 import { kindOf, type ScheduledFault } from './world/faults.ts';
 
 /**
- * Makes a run that fails as small as it gets. Each smaller one is run, and kept if the same checker fails
- * again: what makes all later runs cheap goes first, callers and seconds of load; then whole kinds of faults,
- * then single faults (halves first, then quarters, and so on; a start goes with its end), then the storm of the
- * founding, rare points, stores that stay broken, moves, clients and callers; and all of it again as long as
- * that helps and there is time. Nothing says that the
- * smallest run has been found, only that none of the single steps makes this one smaller.
+ * Shrinking minimizes a failing run. It keeps a smaller candidate if the same checker fails. Callers and
+ * duration are reduced first, which makes later runs cheap. Then come whole fault kinds, individual faults
+ * (by bisection, each together with its recovery), bootstrap faults, failpoints, unhealed stores, moves,
+ * clients and callers. The passes repeat until none makes progress or time runs out. The result is a local
+ * minimum.
  */
 
 export interface ShrinkOptions {
-  /** Real time that may pass before no other run is begun. */
+  /** Wall-clock time after which no further run starts. */
   readonly budgetMs: number;
   readonly nowMs: () => number;
   readonly run: (options: SimulationOptions) => SimulationResult;
-  /** Hears a line whenever the run has become smaller. */
+  /** Receives a progress line whenever the run shrinks. */
   readonly tell?: (line: string) => void;
 }
 
 export interface Shrunk {
   readonly options: SimulationOptions & { readonly schedule: Schedule };
-  /** Of the smallest run, which failed by the checker that the first one failed by. */
+  /** The result of the smallest run, which fails the same checker as the original. */
   readonly result: SimulationResult;
   readonly runs: number;
-  /** False: time was up, and it may get smaller. */
+  /** False if time ran out, so the run may shrink further. */
   readonly isDone: boolean;
 }
 
 type Case = Shrunk['options'];
 
-/** Undefined if the run does not fail. */
+/** Returns undefined if the run does not fail. */
 export function shrink(options: SimulationOptions, shrinkOptions: ShrinkOptions): Shrunk | undefined {
   const result = shrinkOptions.run(options);
   if (result.failure === undefined) return undefined;
@@ -41,7 +40,7 @@ export function shrink(options: SimulationOptions, shrinkOptions: ShrinkOptions)
   return { options: shrinker.options, result: shrinker.result, runs: shrinker.runs, isDone };
 }
 
-/** Less of moves, least first. */
+/** Multipliers for the move interval, largest first. */
 const RARER_MOVES = [8, 4, 2];
 
 class Shrinker {
@@ -49,11 +48,11 @@ class Shrinker {
   result: SimulationResult;
   runs = 1;
   readonly #checker: string;
-  /** What did not fail, so that nothing is tried twice. */
+  /** Candidates that did not reproduce the failure, so that none is run twice. */
   readonly #sound = new Set<string>();
   readonly #how: ShrinkOptions;
   readonly #untilMs: number;
-  /** Nothing smaller is looked for as soon as this is true. */
+  /** True once the time budget is spent. */
   #isLate = false;
 
   constructor(options: SimulationOptions, result: SimulationResult, how: ShrinkOptions) {
@@ -64,7 +63,7 @@ class Shrinker {
     this.#untilMs = how.nowMs() + how.budgetMs;
   }
 
-  /** True when nothing more can be left out. */
+  /** Returns true if nothing more can be removed. */
   run(): boolean {
     this.#tell();
     for (let before = Number.POSITIVE_INFINITY; this.#size() < before && !this.#isLate; ) {
@@ -111,7 +110,7 @@ class Shrinker {
     return this.#fails({ ...this.options, schedule: { ...this.options.schedule, ...drawn } });
   }
 
-  /** What goes wrong for good needs nobody who calls, and a run without callers takes a fraction of the time. */
+  /** Tries minimal load first: permanent failures rarely need load, and such runs are much faster. */
   #calm(): void {
     const { clients = CLIENTS, workersPerClient = CALLERS, schedule } = this.options;
     if (clients * workersPerClient > 1) this.#fails({ ...this.options, clients: 1, workersPerClient: 1 });
@@ -120,7 +119,7 @@ class Shrinker {
     }
   }
 
-  /** One second, two, four, eight …, and then what lies in between. */
+  /** Finds the shortest failing duration by doubling, then bisecting. */
   #shorten(): void {
     const cutTo = (seconds: number): boolean => {
       const { schedule } = this.options;
@@ -139,7 +138,7 @@ class Shrinker {
     }
   }
 
-  /** What comes after the failure has no part in it. */
+  /** Finds the shortest failing prefix of the faults, since faults after the failure are irrelevant. */
   #prefix(): void {
     const all = this.options.schedule.faults;
     const names = [...Map.groupBy(all, strikeOf).keys()];
@@ -153,7 +152,10 @@ class Shrinker {
     }
   }
 
-  /** Delta debugging over units that each go as a whole; says whether it fails without those it is given. */
+  /**
+   * Delta debugging over indivisible units. `failsWithout` reports whether the run fails without the given
+   * units.
+   */
   #leaveOut<T>(units: readonly T[], failsWithout: (gone: readonly T[]) => boolean): void {
     let left = units;
     for (let parts = 1; left.length > 0; ) {
@@ -205,7 +207,7 @@ class Shrinker {
   #moves(): void {
     const { movesMs, ...others } = this.options;
     if (movesMs === undefined || this.#fails(others)) return;
-    // Rarer than once in the run is no simpler, and would go on without end.
+    // An interval longer than the run simplifies nothing and would grow forever.
     if (movesMs > 1_000 * others.seconds) return;
     RARER_MOVES.find((times) => this.#fails({ ...others, movesMs: movesMs * times }));
   }
@@ -239,7 +241,7 @@ function strikeOf(action: ScheduledFault): string {
   return action.strike;
 }
 
-/** Of a strike at several stores, what each of them suffers. */
+/** Splits a multi-store fault into one unit per store. */
 function pairOf(action: ScheduledFault): string {
   return `${action.strike} ${'store' in action ? action.store : ''}`;
 }

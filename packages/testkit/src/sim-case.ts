@@ -9,7 +9,7 @@ import type { SimulationOptions } from './simulation.ts';
 import type { OpenPoints } from './world/failpoints.ts';
 import { readFaults } from './world/fault-fields.ts';
 
-/** A run kept in a file: everything that it depends on, and what it once found. */
+/** A saved run: all of its inputs, and the failure that it originally found. */
 export interface SimCase {
   readonly found: Found;
   readonly options: Pick<SimulationOptions, 'seed' | 'seconds' | 'movesMs' | 'clients' | 'workersPerClient'>;
@@ -17,11 +17,11 @@ export interface SimCase {
 }
 
 export interface Found {
-  /** Why the file is kept, for people. */
+  /** Human-readable reason for keeping the case. */
   readonly story: string;
   readonly checker: string;
   readonly message: string;
-  /** The sources that failed. */
+  /** The commit at which the run failed. */
   readonly commit: string;
 }
 
@@ -58,7 +58,7 @@ const shapeRow: ShapeRow = {
     if (bursts.length === 0) throw new InputError(place, 'a list of at least one number is wanted');
     return bursts.map((each, at) => wholeOf(each, `${place}[${at}]`, 1, 1_000));
   },
-  // Who has nothing to do looks again at once, for ever.
+  // With no pause, an idle operator would loop forever.
   operatorPauseMs: (value, place) => numberOf(value, place, 1),
   moveBytesPerSecond: whole(0),
   registers: whole(1),
@@ -66,7 +66,7 @@ const shapeRow: ShapeRow = {
   counters: whole(1),
 };
 
-/** Throws {@link InputError} that names the place of what is wrong. */
+/** Throws an {@link InputError} with the path of the invalid value. */
 export function readCase(text: string): SimCase {
   let value: unknown;
   try {
@@ -138,13 +138,13 @@ function readPoints(value: unknown, place: string): OpenPoints {
   return Object.fromEntries(fields.map(([name, each]) => [name, chanceOf(each, `${place}.${name}`)]));
 }
 
-/** What is put off each time that it is looked at never comes. */
+/** The probability is capped because work that a failpoint always defers would never run. */
 function chanceOf(value: unknown, place: string): number {
   if (partOf(value, place) <= CHANCE_MAX) return value as number;
   throw new InputError(place, `a rare branch has a chance of ${CHANCE_MAX} at most, not ${value}`);
 }
 
-/** As people like to read it: one action a line. */
+/** Serializes a case with one action per line, for readability. */
 export function caseText({ found, options, schedule }: SimCase): string {
   const lines = (actions: readonly unknown[]): string => {
     return actions.length === 0

@@ -8,9 +8,9 @@ import { caseText, readCase, type SimCase } from './sim-case.ts';
 import { REGRESSIONS, type SimOptions } from './sim-options.ts';
 import { runOnce, type SimulationOptions, simulate } from './simulation.ts';
 
-/** Cases in files: read for a replay, and written after a run was shrunk. */
+/** Reads case files for replay and writes them after shrinking. */
 
-/** The file itself, or those of a folder by name. */
+/** Returns the file itself, or the JSON files of a directory sorted by name. */
 export function caseFiles(path: string): string[] {
   if (!statSync(path).isDirectory()) return [path];
   const names = readdirSync(path).filter((name) => name.endsWith('.json'));
@@ -26,7 +26,7 @@ export function loadCase(file: string): SimCase {
   }
 }
 
-/** Cuts a run that failed down, tells how it goes, keeps the smallest one as a file and tells its story. */
+/** Shrinks a failed run with progress output, saves the smallest case, and prints its report. */
 export function shrinkAndKeep(run: SimulationOptions, { budgetMs, out }: SimOptions): void {
   console.log(`shrinking seed ${run.seed}, for ${Math.ceil(budgetMs / 1_000)} s at most`);
   const shrunk = shrink(run, {
@@ -65,7 +65,7 @@ export function shrinkAndKeep(run: SimulationOptions, { budgetMs, out }: SimOpti
   console.log(`kept in ${file}\n\n${report(options, whole, `${simCommand} --replay ${file}`)}\n`);
 }
 
-/** A case that is kept already stays as it is. */
+/** Returns an unused file name, so that no existing case is overwritten. */
 function freeName(stem: string): string {
   for (let number = 1; ; number++) {
     const file = `${stem}${number === 1 ? '' : `-${number}`}.json`;

@@ -12,7 +12,7 @@ import { SimWorld } from './world/sim-world.ts';
 export interface ClusterOptions {
   readonly stores: number;
   readonly groups: number;
-  /** Voters of the controller and of each first group, as long as there are so many stores. Default: 3. */
+  /** Voters in the controller and in each initial group, capped at the number of stores. Default: 3. */
   readonly replicas?: number | undefined;
   readonly shards: number;
   readonly tuning: Partial<HostTuning>;
@@ -22,13 +22,13 @@ export interface ClusterOptions {
   readonly sabotage?: DiskSabotage | undefined;
 }
 
-/** At most so far are the wall clocks of two machines apart at first, ms, and so much may their rates differ. */
+/** Maximum initial wall clock skew between two machines, and maximum difference in clock rate. */
 export const WALL_SPREAD_MS = 500;
 export const CLOCK_RATE_SPREAD = 0.01;
 
 const CONFIG_WATCH_MS = 25;
 const ANSWER_MS = 5_000;
-/** For each step of a founding. A client's question that gets lost costs five seconds, and several may. */
+/** Timeout for each bootstrap step. A lost request costs five seconds, and several may be lost. */
 export const FOUNDING_MS = 30_000;
 const ASK_AGAIN_MS = 200;
 
@@ -39,7 +39,7 @@ export class SimCluster {
   readonly clients: SimClient[] = [];
   readonly options: ClusterOptions;
   readonly entries: EntryWatch;
-  /** The config that each life of a store was seen with last. */
+  /** The last config observed in each process run of a store. */
   readonly #configs = new WeakMap<StoreNode, ClusterConfig>();
 
   constructor(seed: number, options: ClusterOptions) {
@@ -76,7 +76,7 @@ export class SimCluster {
     });
   }
 
-  /** Of the controller and of each first group. */
+  /** Voters in the controller and in each initial group. */
   get replicas(): number {
     return Math.min(this.options.replicas ?? REPLICAS, this.options.stores);
   }
@@ -96,7 +96,7 @@ export class SimCluster {
     return client;
   }
 
-  /** Starts all stores, founds the cluster and joins the groups; ends when all shards are served. */
+  /** Starts all stores, bootstraps the cluster and joins the groups. Returns when all shards are served. */
   found(): void {
     for (const store of this.stores) store.start();
     const admin = this.addClient('admin');
@@ -116,7 +116,10 @@ export class SimCluster {
     this.#watchConfigs();
   }
 
-  /** Lets time pass while this is asked for again and again, until it is granted; else why it was not. */
+  /**
+   * Advances time and retries the admin request until it succeeds. On timeout, returns the last error
+   * message.
+   */
   ask<M extends AdminMethod>(
     { core, timers }: SimClient,
     method: M,
@@ -137,25 +140,25 @@ export class SimCluster {
     return this.world.waitFor(() => isGranted, atMostMs) ? undefined : trouble;
   }
 
-  /** The newest config that the controller group decided on. */
+  /** The newest config committed by the controller. */
   newestConfig(): ClusterConfig | undefined {
     return this.world.configs.newest;
   }
 
-  /** This replica of the group lives, or will when its store does: no disk has cost it. */
+  /** Returns true if no disk fault has destroyed the replica, even if its store is currently down. */
   isSound({ storeId, storeIncarnation, raftId }: ReplicaPlace, group: GroupName): boolean {
     const store = this.store(storeId);
     return store.incarnation === storeIncarnation && !store.losses.hasLost(group, raftId);
   }
 
-  /** Something bad happens to these stores: for the account of what moves lived through. */
+  /** Records that a fault affected these stores, for the move stats. */
   storesHit(ids: readonly string[]): void {
     this.world.tally.storesHit(ids);
   }
 
   /**
-   * From now on, and never in the way of anything: every config that a store believes in is a decided one, and none is
-   * older than the one before.
+   * Periodically checks, without affecting the run, that each store's config is committed and never
+   * regresses.
    */
   #watchConfigs(): void {
     for (const { id, node } of this.stores) {
@@ -168,7 +171,7 @@ export class SimCluster {
     this.world.time.set(CONFIG_WATCH_MS, () => this.#watchConfigs());
   }
 
-  /** Every store up but these, nothing slow, nothing cut. */
+  /** Clears all network faults and heals every store except the given ones. */
   heal(except: ReadonlySet<string> = new Set()): void {
     const { world } = this;
     world.links.healAll();
@@ -180,9 +183,9 @@ export class SimCluster {
     world.hub.release();
   }
 
-  /** This store is up, and its machine as it should be. */
+  /** Clears the machine's faults and starts the store. */
   mend(store: SimStore): void {
-    // A commit that was told to fail may do so only now.
+    // An injected commit failure may still be pending.
     store.isSupervised = true;
     store.diskDelayMs = 0;
     store.hasRoom();
@@ -196,7 +199,7 @@ export class SimCluster {
     return this.world.checker.groups().reduce((sum, group) => sum + group.elections, 0);
   }
 
-  /** One line per store and replica, for stories of failures. */
+  /** Returns one line per store and replica, for failure reports. */
   describe(): string[] {
     return this.stores.flatMap((store) => {
       const { node } = store;
@@ -215,7 +218,7 @@ export class SimCluster {
     });
   }
 
-  /** Groups go round over the stores, so that each store leads and follows some. */
+  /** Places groups round-robin, so that each store hosts both leaders and followers. */
   #placesOf(at: number): string[] {
     return Array.from({ length: this.replicas }, (_, replica) => {
       return (this.stores[(at + replica) % this.stores.length] as SimStore).id;

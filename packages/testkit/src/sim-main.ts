@@ -8,15 +8,18 @@ import { type SimOptions, simOptions } from './sim-options.ts';
 import { runAndTell, runSeed, type SeedRun, seedOptions } from './sim-seeds.ts';
 import { Totals } from './totals.ts';
 
-/** `npm run sim`: many seeds, one line each; a failure tells its story and the one command that replays it. */
+/**
+ * Entry point of `npm run sim`. Prints one line per seed, and a report with a replay command for each
+ * failure.
+ */
 
-/** Beside this one, as a source or compiled. */
+/** The worker has the same extension as this module, whether source or compiled. */
 const workerFile = new URL(`./sim-worker${extname(import.meta.url)}`, import.meta.url);
 
-/** What shells expect of a command that Ctrl-C ended. */
+/** The conventional exit code after SIGINT. */
 const INTERRUPTED = 130;
 
-/** Words for people, or one value for programs. */
+/** Prints a run as text or JSON. */
 function print({ text, result, ...rest }: SeedRun, { json }: SimOptions, file?: string): void {
   if (json) {
     console.log(JSON.stringify({ file, ...result, ...rest, report: rest.passed ? undefined : text }));
@@ -53,7 +56,7 @@ function runSeeds(options: SimOptions): void {
     for (let at = 0; at < options.seeds; at++) tell(at, runSeed(at, options));
     finish();
   }
-  // Whoever ends a long run early still hears what it came to.
+  // Print the totals even if the run is interrupted.
   process.once('SIGINT', () => {
     tellTotals();
     process.exit(INTERRUPTED);

@@ -6,7 +6,7 @@ import { simCommand } from './report.ts';
 import type { SimulationOptions } from './simulation.ts';
 import { type FaultKind, faultKinds } from './world/faults.ts';
 
-/** Cases that every run of the tests replays. */
+/** Cases that the test suite replays. */
 export const REGRESSIONS = 'test/sim/regressions';
 
 const usage = `usage: ${simCommand} [options]
@@ -38,7 +38,7 @@ const BUDGET_S = 300;
 
 const DEFAULT_MOVES_MS = 2_000;
 
-/** What the command line asks for. Plain data, so that threads can be told. */
+/** Parsed command-line options. Plain data, so that they can be passed to worker threads. */
 export interface SimOptions {
   readonly first: number;
   readonly seeds: number;
@@ -46,9 +46,9 @@ export interface SimOptions {
   readonly goOn: boolean;
   readonly twice: boolean;
   readonly trace: boolean;
-  /** Each run is one line of JSON; what it came to together is for people, on standard error. */
+  /** Print one JSON line per run, and the totals as text on standard error. */
   readonly json: boolean;
-  /** A file or folder with cases; undefined: seeds are run. */
+  /** A case file or directory. If undefined, runs are generated from seeds. */
   readonly replay: string | undefined;
   readonly shrink: boolean;
   readonly budgetMs: number;
@@ -105,7 +105,7 @@ function faultsOf(text: string): readonly FaultKind[] {
   return unknown === undefined ? (kinds as FaultKind[]) : complain(`--faults: there is no fault ${unknown}`);
 }
 
-/** Undefined when only help was wanted, which was printed. */
+/** Returns undefined after printing help. */
 export function simOptions(args: readonly string[]): SimOptions | undefined {
   const values = parse(args);
   if (values.help === true) {
@@ -161,7 +161,9 @@ export function simOptions(args: readonly string[]): SimOptions | undefined {
   };
 }
 
-/** Each thread compiles everything for itself, which pays off over so many seeds, and takes up to a gigabyte. */
+/**
+ * Each thread compiles the code separately and uses up to a gigabyte, so it needs this many seeds to pay off.
+ */
 const SEEDS_PER_WORKER = 50;
 const USUAL_WORKERS_MAX = 8;
 
