@@ -7,10 +7,10 @@ import { endAll, isAlive, Running } from './harness/running.ts';
 
 // FLOTILLA_ATTACK_MEGABYTES: `npm run test:long` sends a gigabyte.
 const megabytes = Number(process.env.FLOTILLA_ATTACK_MEGABYTES ?? 50);
-/** As fast as it can, unless the line of the attacker shall be narrower. */
+/** The attacker's rate limit. Unlimited by default. */
 const perSecond = Number(process.env.FLOTILLA_ATTACK_MEGABYTES_PER_SECOND ?? Number.POSITIVE_INFINITY);
 const seed = Number(process.env.FLOTILLA_SEED ?? 1);
-/** What a store may hold more after an attack than before: buffers of all that was under way, and a lazy collector. */
+/** Allowed memory growth per store. Covers in-flight buffers and delayed garbage collection. */
 const GROWTH_MIB_MAX = 200;
 const CALLERS = 8;
 
@@ -25,7 +25,7 @@ afterAll(async () => {
 
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Reads what it wrote, all the time; any error ends it. */
+/** Clients that continuously write and read back. Each stops at its first error. */
 class Customers {
   readonly failures: string[] = [];
   readonly #db: Db;
@@ -42,7 +42,7 @@ class Customers {
     );
   }
 
-  /** How long calls took since the last time that somebody asked. */
+  /** Returns latency stats since the previous call. */
   latencies(): {
     readonly calls: number;
     readonly p50Ms: number;
@@ -56,7 +56,7 @@ class Customers {
     return { calls: sorted.length, p50Ms: at(0.5), p99Ms: at(0.99), maxMs: at(1) };
   }
 
-  /** Until so many more calls were answered, or one has failed. */
+  /** Waits until `calls` more calls complete or one fails. */
   async more(calls: number): Promise<void> {
     const end = this.#latencies.length + calls;
     while (this.#latencies.length < end && this.failures.length === 0) await pause(20);
@@ -79,15 +79,15 @@ class Customers {
   }
 }
 
-/** From the port that is attacked: it answers those who ask properly. */
+/** Reads the metric from the attacked port, which must still serve valid requests. */
 async function residentMiB(address: string): Promise<number> {
   const text = await (await fetch(`http://${address}/metrics`)).text();
   return Number(/^process_resident_memory_bytes (\S+)$/m.exec(text)?.[1]) / 2 ** 20;
 }
 
 /**
- * A real attacker has a machine of its own, so this one only gets the time that nobody else wants. The lowest priority
- * is not enough for that: a store that wakes up would wait until the attacker has used its slice.
+ * A real attacker has its own machine, so this one gets only idle CPU time. The lowest nice level is not
+ * enough: a store that wakes up would wait for the attacker's time slice to end.
  */
 const idly: readonly string[] = process.platform === 'linux' ? ['chrt', '--idle', '0'] : ['nice', '-n', '19'];
 
@@ -107,20 +107,20 @@ function attack(amount: number, clusterId: string): Promise<Readonly<Record<stri
   return new Running(args, { file: file as string }).event('attacked');
 }
 
-test('noise, oversized frames, half-open and slow connections at all ports disturb nobody', {
+test('garbage, oversized frames, and half-open and slow connections do not disrupt clients', {
   timeout: 120_000 + megabytes * 2_000,
 }, async () => {
-  // Generous, because a busy disk of the machine that runs the tests is nobody's attack.
+  // The timeout is long so that a busy disk on the test machine does not fail the test.
   await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
   const customers = new Customers(db);
-  // Once before it counts, so that what the first of each kind costs for good is there.
+  // Warm up, so that the baseline includes one-time allocations.
   const { clusterId } = await db.admin.status();
   await attack(megabytes / 10, clusterId);
   const before = await Promise.all(cluster.endpoints.map(residentMiB));
-  // The first `fetch` holds up this process, and the calls under way with it: they must not count as calm ones.
+  // The first `fetch` blocks this process and delays in-flight calls. Exclude them from the baseline.
   await customers.more(10 * CALLERS);
   customers.latencies();
-  // A hundredth of them is what is compared: as many as come during a short attack.
+  // Take about as many samples as during a short attack, so that the p99 values are comparable.
   await customers.more(megabytes > 100 ? 4_000 : 1_000);
   const calm = customers.latencies();
   const report = await attack(megabytes, clusterId);
@@ -133,7 +133,7 @@ test('noise, oversized frames, half-open and slow connections at all ports distu
   for (const { pid } of cluster.stores) expect(isAlive(pid)).toBe(true);
   const grown = after.map((mib, at) => mib - (before[at] as number));
   expect(Math.max(...grown)).toBeLessThan(GROWTH_MIB_MAX);
-  // Those that come now are let in as before.
+  // New clients can still connect.
   await using late = await connect({ endpoints: cluster.endpoints });
   await late.put('late', 'welcome');
 });

@@ -20,7 +20,8 @@ import { Cluster } from './harness/cluster.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, flotilla, isAlive, Running } from './harness/running.ts';
 
-// What strangers, broken disks and mistaken people bring. One clear message each, and the cluster stays up.
+// Invalid network input, corrupt files and operator mistakes each produce one clear error. The cluster stays
+// up.
 
 let cluster: Cluster;
 
@@ -36,7 +37,7 @@ afterAll(async () => {
   removeDirectories();
 });
 
-/** A data directory that belonged to a store of a cluster, now stopped. */
+/** Returns the data directory of a store that was bootstrapped and then stopped. */
 async function usedDirectory(): Promise<string> {
   const data = join(temporaryDirectory(), 's1');
   const listen = `127.0.0.1:${await freePorts(1)}`;
@@ -62,7 +63,7 @@ describe('a data directory', () => {
     expect(await refusalOf(['--id', 's2', '--data', data])).toMatch(/belongs to store "s1", not to "s2"/);
   });
 
-  test('with a half-written identity is refused, and says what to do', async () => {
+  test('with a truncated identity file is refused with recovery instructions', async () => {
     const data = await usedDirectory();
     const file = join(data, 'identity.json');
     writeFileSync(file, readFileSync(file).subarray(0, 40));
@@ -81,7 +82,7 @@ describe('a data directory', () => {
     expect(await refusalOf(['--id', 's1', '--data', data])).toMatch(/in use/);
   });
 
-  test('of another cluster gets no connection, and the log says why', async () => {
+  test('of another cluster cannot connect, and the log gives the reason', async () => {
     const data = join(temporaryDirectory(), 's9');
     const listen = `127.0.0.1:${await freePorts(1)}`;
     const base = ['store', '--id', 's9', '--data', data, '--listen', listen];
@@ -98,7 +99,10 @@ describe('a data directory', () => {
   });
 });
 
-/** Talks to a store below the client: says each message after an answer, and returns what comes until the close. */
+/**
+ * Sends raw messages to a store, each after the previous response. Returns all responses when the socket
+ * closes.
+ */
 function converse(messages: readonly Uint8Array[]): Promise<{ answers: Uint8Array[]; reason: string }> {
   const answers: Uint8Array[] = [];
   const left = [...messages];
@@ -146,8 +150,8 @@ function hello(change: Partial<Hello> = {}): Uint8Array {
   return frame(FrameKind.hello, out.finish());
 }
 
-describe('a stranger on the socket', () => {
-  test('of another protocol version is told what to do', async () => {
+describe('a raw connection', () => {
+  test('with an unsupported protocol version is refused with both versions', async () => {
     const { answers } = await converse([hello({ protocolMin: 98, protocolMax: 99 })]);
     expect(answers).toHaveLength(1);
     const answer = openFrame(answers[0] as Uint8Array, new Xxh64(), 1_000_000);
@@ -164,7 +168,7 @@ describe('a stranger on the socket', () => {
     expect(readRefusal(answer.body).code).toBe('wrong-cluster');
   });
 
-  test('that sends a frame with a bad checksum loses its own connection', async () => {
+  test('that sends a frame with a bad checksum is closed', async () => {
     const broken = hello();
     broken[20] = (broken[20] as number) ^ 1;
     const { answers, reason } = await converse([broken]);
@@ -172,20 +176,20 @@ describe('a stranger on the socket', () => {
     expect(reason).not.toBe('');
   });
 
-  test('that goes on with garbage after its hello loses its own connection', async () => {
+  test('that sends garbage after its hello is closed', async () => {
     const garbage = Uint8Array.from({ length: 500 }, (_, at) => (at * 37) & 0xff);
     const { answers } = await converse([hello(), garbage]);
     expect(openFrame(answers[0] as Uint8Array, new Xxh64(), 1_000_000).kind).toBe(FrameKind.welcome);
   });
 
-  test('that sends broken bodies in well-made frames loses its own connection', async () => {
+  test('that sends a malformed body in a valid frame is closed', async () => {
     for (const kind of [FrameKind.write, FrameKind.read, FrameKind.admin]) {
       const { answers } = await converse([hello(), frame(kind, Uint8Array.of(1, 2, 3))]);
       expect(answers).toHaveLength(1);
     }
   });
 
-  test('that says what this version does not know is borne with, since it may be newer', async () => {
+  test('that sends unknown frame kinds stays open, for forward compatibility', async () => {
     const unknown = [0, 99, FrameKind.raft].map((kind) => frame(kind, Uint8Array.of(1, 2, 3)));
     const kinds = await new Promise<number[]>((resolve) => {
       const seen: number[] = [];
@@ -218,8 +222,8 @@ describe('a stranger on the socket', () => {
   });
 });
 
-describe('a bad command among good ones', () => {
-  test('fails alone: the others of the same turn are stored', async () => {
+describe('an invalid command among valid ones', () => {
+  test('fails without affecting the other commands of the same turn', async () => {
     await using db = await connect({ endpoints: [...cluster.endpoints] });
     const results = await Promise.allSettled([
       db.put('good/1', 'x'),

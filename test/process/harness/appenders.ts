@@ -4,14 +4,14 @@ import { flotilla } from './running.ts';
 import { pause } from './waits.ts';
 
 /**
- * Writers that append unique ids to shared keys and record each call with its times and its answer. Each waits
- * for an answer before it appends again. `flotilla check` judges the history.
+ * Closed-loop writers that append unique ids to shared keys and record the times and outcome of each call.
+ * `flotilla check` verifies the history.
  */
 
 export interface AppendersOptions {
   readonly writers: number;
   readonly keys: readonly string[];
-  /** Rest of each writer between an answer and its next append; none by default. */
+  /** Delay between a response and the writer's next append. Defaults to 0. */
   readonly restMs?: number;
 }
 
@@ -21,9 +21,9 @@ export class Appenders {
   /** The history so far, one operation a line. */
   readonly #lines: string[] = [];
   readonly #loops: Promise<void>[];
-  /** Errors that left no doubt, by code; for the story when something is wrong. */
+  /** Error counts by code and outcome, for failure reports. */
   readonly refusals = new Map<string, number>();
-  /** The longest time that an answer took, ms. */
+  /** The highest latency of an acknowledged append. */
   slowestMs = 0;
   #acknowledged = 0;
   #doubtful = 0;
@@ -44,7 +44,7 @@ export class Appenders {
     return this.#doubtful;
   }
 
-  /** Resolves once so many more appends were acknowledged. */
+  /** Resolves after `count` more appends are acknowledged. */
   more(count: number): Promise<void> {
     return new Promise((resolve) => {
       this.#watchers.push({ atLeast: this.#acknowledged + count, resolve });
@@ -56,7 +56,7 @@ export class Appenders {
     await Promise.all(this.#loops);
   }
 
-  /** Reads every key; what is wrong with all that was seen, in words, or empty if every promise was kept. */
+  /** Reads every key and checks the history. Returns the violations, if any. */
   async check(): Promise<string[]> {
     for (const key of this.#options.keys) {
       const invokedMs = performance.now();
@@ -95,7 +95,7 @@ export class Appenders {
         if (outcome === 'unknown') this.#doubtful += 1;
         this.#record(`w${writer}`, key, call, invokedMs, { kind: outcome });
         this.refusals.set(`${code} ${outcome}`, (this.refusals.get(`${code} ${outcome}`) ?? 0) + 1);
-        // A test that fails closes its client, which then refuses at once: no timer would ever run again.
+        // A failing test closes its client. Calls then fail immediately, so looping would starve all timers.
         if (code === 'FLOTILLA_CLOSED') return;
       }
     }

@@ -3,8 +3,10 @@ import { Prng, Writer, Xxh64 } from '@flotilla/base';
 import { beginFrame, FrameKind, limits, Role, sealFrame, writeHello } from '@flotilla/wire';
 
 /**
- * A program of its own that does everything to the ports of a cluster that a stranger can: `attacker.ts MEGABYTES
- * MEGABYTES_PER_SECOND SEED CLUSTER ADDRESS…`. It ends when it has sent so much, with one line that says by what means.
+ * Sends malformed and abusive traffic to a test cluster, then prints the connection count per traffic
+ * pattern.
+ *
+ * Usage: `attacker.ts MEGABYTES MEGABYTES_PER_SECOND SEED CLUSTER ADDRESS…`
  */
 
 const [megabytes, perSecond, seed, cluster, ...addresses] = process.argv.slice(2) as [
@@ -17,7 +19,7 @@ const [megabytes, perSecond, seed, cluster, ...addresses] = process.argv.slice(2
 const bytesWanted = Number(megabytes) * 1024 * 1024;
 const random = new Prng(Number(seed));
 const MIB = 1024 * 1024;
-/** Connections at a time that send, and those that are only held open. */
+/** Numbers of concurrent sending and idle connections. */
 const BUSY = 24;
 const IDLE = 600;
 const VARIANTS = 8;
@@ -38,7 +40,7 @@ function upgrade(path: string): string {
   );
 }
 
-/** The head of a WebSocket message that a client sends, masked with zeros. */
+/** Builds the header of a client WebSocket frame with an all-zero mask. */
 function messageHead(bytes: number, opcode = 2, isLast = true): Buffer {
   const head = Buffer.alloc(14);
   head[0] = (isLast ? 0x80 : 0) | opcode;
@@ -58,7 +60,7 @@ function frame(kind: number, write: (out: Writer) => void): Uint8Array {
   return sealFrame(out, kind, new Xxh64());
 }
 
-/** It has read the welcome of another connection, and is no stranger any more. */
+/** A valid hello. Any client can learn the cluster id from the welcome on another connection. */
 const hello = frame(FrameKind.hello, (out) =>
   writeHello(out, {
     role: Role.client,
@@ -77,7 +79,9 @@ const hello = frame(FrameKind.hello, (out) =>
   }),
 );
 
-/** Checksums are made beforehand, of a few variants: this program shares its cores with those that it measures. */
+/**
+ * Precomputes a few checksummed messages, because this program shares CPU cores with the stores under test.
+ */
 function soundMessages(kind: number, bytes: number): () => Buffer {
   const made = Array.from({ length: VARIANTS }, () => message(frame(kind, (out) => out.raw(noiseOf(bytes)))));
   return () => made[random.below(VARIANTS)] as Buffer;
@@ -86,7 +90,7 @@ function soundMessages(kind: number, bytes: number): () => Buffer {
 const senseless = [FrameKind.write, FrameKind.read, FrameKind.admin].map((kind) => soundMessages(kind, MIB));
 const ping = soundMessages(FrameKind.ping, limits.pingBytes);
 
-/** What one connection sends; then it waits to be closed. */
+/** Traffic patterns: what one connection sends before it waits to be closed. */
 const means: Readonly<Record<string, () => readonly (Uint8Array | string)[]>> = {
   'noise instead of HTTP': () => [noiseOf(MIB)],
   'an endless header': () => ['GET / HTTP/1.1\r\nX: ', Buffer.alloc(MIB, 'y')],
@@ -133,7 +137,7 @@ function dial(): Socket {
   return socket;
 }
 
-/** Opened and never used, or one byte a second: each is cut off, and another one takes its place. */
+/** Opens a connection that sends one byte per second, and replaces it when the store closes it. */
 function holdIdle(): void {
   const socket = dial();
   idle.add(socket);
@@ -147,14 +151,16 @@ function holdIdle(): void {
   });
 }
 
-/** A line of this width lets so much through, and no more. */
+/** Waits until the rate limit allows sending `bytes`. */
 async function lineIsFree(bytes: number): Promise<void> {
   const atMs = begunAt + (begunBytes / MIB / Number(perSecond)) * 1000;
   begunBytes += bytes;
   await new Promise((resolve) => setTimeout(resolve, Math.max(0, atMs - performance.now())));
 }
 
-/** Counts only what the kernel has taken: what Node still holds when a connection ends has attacked nobody. */
+/**
+ * Counts only bytes that the kernel accepted. Bytes still buffered in Node at close never reach the store.
+ */
 async function send(socket: Socket, parts: readonly (Uint8Array | string)[]): Promise<void> {
   for (const part of parts) {
     const bytes = typeof part === 'string' ? Buffer.from(part) : part;
@@ -179,7 +185,7 @@ async function attack(): Promise<void> {
     else socket.resume();
     void send(socket, parts);
     await new Promise<void>((resolve) => {
-      // Some are never closed by a store that is content to wait; half a second is long enough for the others.
+      // The store leaves some of these connections open. It closes the others within 500 ms.
       const patience = setTimeout(() => socket.destroy(), 500);
       socket.on('close', () => {
         clearTimeout(patience);

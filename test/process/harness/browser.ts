@@ -3,7 +3,7 @@ import { delimiter, join } from 'node:path';
 
 const names = ['chromium', 'chromium-browser', 'google-chrome'];
 
-/** Where Chromium is: `FLOTILLA_CHROMIUM`, or the first on PATH. Undefined if there is none. */
+/** Returns the path of Chromium from `FLOTILLA_CHROMIUM` or PATH, or undefined if it is not found. */
 export function findChromium(): string | undefined {
   const { FLOTILLA_CHROMIUM, PATH = '' } = process.env;
   if (FLOTILLA_CHROMIUM !== undefined) return FLOTILLA_CHROMIUM;

@@ -5,27 +5,27 @@ import { tagOf } from './shards.ts';
 import { pause, until } from './waits.ts';
 
 /**
- * Clients that make all kinds of calls on three keys of each shard, and record them. They differ in habits, because a
- * stale read is only seen if one client stays with a deposed leader while another one has found its successor.
+ * Clients that run and record a mixed workload on three keys per shard. Their profiles differ because a stale
+ * read is observable only if one client stays with a deposed leader while another has found the new leader.
  */
 
 interface Habit {
   readonly name: string;
   readonly callers: number;
-  /** Which part of the calls are writes. */
+  /** Fraction of calls that are writes. */
   readonly writes: number;
   readonly read: ReadName;
   readonly timeoutMs: number;
-  /** Connects anew after so many calls, and so forgets who leads. */
+  /** Reconnects after this many calls, which discards the cached leaders. */
   readonly visitCalls?: number;
 }
 
 const habits: readonly Habit[] = [
-  // Its writes are repeated through the faults.
+  // Retries its writes until the fault is over.
   { name: 'patient', callers: 4, writes: 0.7, read: 'linearizable', timeoutMs: 30_000 },
-  // Gives up on writes that may still happen.
+  // Times out on writes that may still be applied.
   { name: 'hasty', callers: 2, writes: 0.5, read: 'follower', timeoutMs: 700 },
-  // No write of its own ever tells it that a leader is gone.
+  // Never writes, so it cannot learn of a leader change from a failed write.
   { name: 'reader', callers: 2, writes: 0, read: 'linearizable', timeoutMs: 100 },
   { name: 'follower', callers: 2, writes: 0, read: 'follower', timeoutMs: 100 },
   { name: 'visitor', callers: 3, writes: 0.7, read: 'linearizable', timeoutMs: 250, visitCalls: 4 },
@@ -33,7 +33,7 @@ const habits: readonly Habit[] = [
 
 const kinds = ['put', 'append', 'increment'] as const;
 const REST_MS_MAX = 20;
-/** What a sick cluster may answer. Any other error fails the test. */
+/** Error codes expected during faults. Any other error fails the test. */
 const excuses: readonly string[] = ['FLOTILLA_DEADLINE', 'FLOTILLA_UNAVAILABLE'];
 
 export class Callers {
@@ -43,9 +43,9 @@ export class Callers {
   readonly surprises: string[] = [];
   readonly #endpoints: readonly string[];
   readonly #tags: readonly string[];
-  /** Every key that was used, with the version that was last heard of. */
+  /** The last observed version of every key used. */
   readonly #versions = new Map<string, number>();
-  /** By client and shard: when the last call that got its answer began, ms. */
+  /** Start time of the most recently answered call, by client and shard. */
   readonly #servedAtMs = new Map<string, number>();
   readonly #clients: Promise<void>[];
   #generation = 0;
@@ -58,12 +58,15 @@ export class Callers {
     this.#clients = habits.map((habit) => this.#client(habit, random.fork(habit.name)));
   }
 
-  /** Goes on to fresh keys: values stay short, and writes of unknown outcome few enough for the search. */
+  /**
+   * Switches to new keys. This keeps values short and limits the unknown outcomes that the checker must
+   * search.
+   */
   nextKeys(): void {
     this.#generation++;
   }
 
-  /** Resolves once every client got an answer from every shard, to a call that began after this one. */
+  /** Resolves once every shard has answered a call that each client started after this point. */
   async served(): Promise<void> {
     const sinceMs = performance.now();
     for (const pair of habits.flatMap(({ name }) => this.#tags.map((tag) => `${name} at ${tag}`))) {
@@ -71,13 +74,13 @@ export class Callers {
     }
   }
 
-  /** Waits for the calls that are on their way. */
+  /** Stops the clients and waits for in-flight calls. */
   async stop(): Promise<void> {
     this.#isStopping = true;
     await Promise.all(this.#clients);
   }
 
-  /** The last reads, by which appends and increments are counted. */
+  /** Records a final read of every key, against which appends and increments are checked. */
   async readAll(db: Db): Promise<void> {
     for (const key of [...this.#versions.keys()]) {
       await this.#record('last', key, { kind: 'get' }, () =>

@@ -3,7 +3,7 @@ import { type CallOptions, call } from './in-process.ts';
 import { freePorts, temporaryDirectory } from './resources.ts';
 import { flotilla, type Result, Running, type StartOptions } from './running.ts';
 
-/** A local cluster of real processes, as a person starts it. */
+/** A local cluster of real processes, started with `flotilla dev`. */
 
 export interface DevStore {
   readonly id: string;
@@ -55,17 +55,17 @@ export class Cluster {
     return found;
   }
 
-  /** Runs a command against this cluster, in a process of its own. */
+  /** Runs a command against this cluster in a child process. */
   spawn(args: readonly string[], options: StartOptions = {}): Promise<Result> {
     return flotilla([...args, '--endpoints', this.endpoints.join(',')], options);
   }
 
-  /** Runs a command against this cluster, in the process of the test. */
+  /** Runs a command against this cluster in the test process. */
   run(args: readonly string[], options: CallOptions = {}): Promise<Result> {
     return call([...args, '--endpoints', this.endpoints.join(',')], options);
   }
 
-  /** The same, with --json; one value for each line. */
+  /** Like `run` with --json. Returns one value per output line. */
   async json(args: readonly string[]): Promise<Record<string, unknown>[]> {
     const { code, out, err } = await this.run([...args, '--json']);
     if (code !== 0) throw new Error(`flotilla ${args.join(' ')} ended with ${code}: ${err}`);

@@ -7,29 +7,29 @@ import { freePorts, temporaryDirectory } from './resources.ts';
 import { commandLine, type Result, type Running, runShell } from './running.ts';
 
 /**
- * The stores of one cluster, each a process that can be killed and started again: those of a `flotilla dev`, and
- * those that a person starts one by one.
+ * Kills and restarts the store processes of one cluster. A store is either managed by `flotilla dev` or
+ * standalone (started with `flotilla store`).
  */
 
 export interface FoundOptions {
-  /** The first three found the cluster; the others join. */
+  /** The first three stores bootstrap the cluster; the others join. */
   readonly stores: number;
   readonly shards: number;
-  /** Stores reach each other through these. */
+  /** Proxies for traffic between stores. */
   readonly doors?: Doors;
 }
 
 interface Seat {
   readonly address: string;
   readonly data: string;
-  /** Undefined while `dev` runs it. */
+  /** Undefined while `dev` manages the process. */
   running: Running | undefined;
-  /** Starts it again, as a person would; undefined until `dev` has told it. */
+  /** Shell command that restarts the store. Undefined until `dev` has printed it. */
   command: string | undefined;
   isDown: boolean;
 }
 
-/** One process of a store that was started one by one. */
+/** One process run of a standalone store. */
 export interface Life {
   readonly id: string;
   readonly running: Running;
@@ -39,7 +39,7 @@ const HOST = '127.0.0.1';
 const FOUNDERS = 3;
 
 export class Fleet {
-  /** The cluster that it was built around, if there is one. */
+  /** The underlying `dev` cluster, if any. */
   readonly #cluster: Cluster | undefined;
   readonly #seats = new Map<string, Seat>();
   readonly #lives: Life[] = [];
@@ -48,7 +48,7 @@ export class Fleet {
     this.#cluster = cluster;
   }
 
-  /** Stores s1, s2, … without any data group, started one by one. */
+  /** Bootstraps a cluster of standalone stores s1, s2, … with no data groups. */
   static async found({ stores, shards, doors }: FoundOptions): Promise<Fleet> {
     const fleet = new Fleet(undefined);
     const ids = idsFrom(1, stores);
@@ -68,7 +68,7 @@ export class Fleet {
     return fleet;
   }
 
-  /** A `flotilla dev` and `more` stores beside it, which go on counting its ids. */
+  /** Starts `flotilla dev` and `more` standalone stores, with consecutive ids. */
   static async around(options: ClusterOptions & { readonly more: number }): Promise<Fleet> {
     const count = options.stores ?? 3;
     const port = await freePorts(count + options.more);
@@ -91,7 +91,7 @@ export class Fleet {
     return [...this.#seats.keys()];
   }
 
-  /** Of the stores that are up. */
+  /** Addresses of the running stores. */
   get endpoints(): string[] {
     return [...this.#seats.values()].filter(({ isDown }) => !isDown).map(({ address }) => address);
   }
@@ -100,7 +100,7 @@ export class Fleet {
     return [...this.#seats].flatMap(([id, { isDown }]) => (isDown ? [id] : []));
   }
 
-  /** All processes so far that were started one by one, oldest first. */
+  /** All process runs of standalone stores, oldest first. */
   get lives(): readonly Life[] {
     return this.#lives;
   }
@@ -114,22 +114,22 @@ export class Fleet {
     return this.#of(id).data;
   }
 
-  /** A line that a store, started one by one, writes or has written since its last start. */
+  /** Waits for a matching line in the output of a standalone store's current process. */
   line(id: string, pattern: RegExp): Promise<string> {
     return this.#running(id).line(pattern);
   }
 
-  /** Freezes a store that was started one by one, or lets it go on. */
+  /** Suspends or resumes a standalone store. */
   signal(id: string, signal: 'SIGSTOP' | 'SIGCONT'): void {
     this.#running(id).signal(signal);
   }
 
-  /** Ends stores without warning; resolves when they are gone. */
+  /** Sends SIGKILL to the stores and waits for them to exit. */
   async kill(...ids: readonly string[]): Promise<void> {
     await Promise.all(ids.map((id) => this.#end(id, 'SIGKILL')));
   }
 
-  /** Asks stores to end and waits for it. */
+  /** Sends SIGTERM to the stores and waits for them to exit. */
   async stop(...ids: readonly string[]): Promise<void> {
     await Promise.all(ids.map((id) => this.#end(id, 'SIGTERM')));
   }
@@ -139,12 +139,12 @@ export class Fleet {
     await Promise.all(ids.map((id) => this.#start(id)));
   }
 
-  /** Runs a command against the stores that are up, in the process of the test. */
+  /** Runs a command against the running stores in the test process. */
   run(args: readonly string[]): Promise<Result> {
     return call([...args, '--endpoints', this.endpoints.join(',')]);
   }
 
-  /** Ends all that still run; the data stays. */
+  /** Stops all running stores and keeps their data. */
   async end(): Promise<void> {
     await this.stop(...this.ids.filter((id) => this.#of(id).running !== undefined && !this.#of(id).isDown));
     await this.#cluster?.stop();

@@ -1,7 +1,7 @@
 import type { Db } from '@flotilla/client';
 import { tagOf } from './shards.ts';
 
-/** Keys in every shard, what was put there, and whether it still stands so. */
+/** Writes keys in every shard and verifies them against their expected values. */
 
 export class Ledger {
   readonly #db: Db;
@@ -17,12 +17,12 @@ export class Ledger {
     });
   }
 
-  /** Keys of some shards; of all if none is named. */
+  /** Returns the keys of the given shards (default: all). */
   keys(shards: readonly number[] = this.#keys.map((_, shard) => shard)): string[] {
     return shards.flatMap((shard) => this.#keys[shard] ?? []);
   }
 
-  /** Appends to every key of some shards, or of all, and waits for all answers. */
+  /** Appends to every key of the given shards (default: all) and waits for the responses. */
   async append(text: string, shards?: readonly number[]): Promise<void> {
     await Promise.all(
       this.keys(shards).map(async (key) => {
@@ -32,7 +32,7 @@ export class Ledger {
     );
   }
 
-  /** What is wrong with the values, in words; empty if all stand as they were written. */
+  /** Returns one message per key whose value differs from the expected value. */
   async check(shards?: readonly number[]): Promise<string[]> {
     const found = await Promise.all(
       this.keys(shards).map(async (key) => {
@@ -44,7 +44,7 @@ export class Ledger {
     return found.flat();
   }
 
-  /** The keys of these shards that are read within so many ms. */
+  /** Returns the keys of these shards that can be read within `timeout` ms. */
   async answering(timeout: number, shards: readonly number[]): Promise<string[]> {
     const found = await Promise.all(
       this.keys(shards).map((key) =>

@@ -2,9 +2,8 @@ import { join } from 'node:path';
 import { LmdbReader } from '@flotilla/storage';
 
 /**
- * What lies in the files of a store, read past all its code, whether it runs or not. A running one must not notice, so
- * LMDB gets no part in its lock file: with one opened as the store's own, some commits were not there when the store
- * looked for them, and it ended.
+ * Reads the files of a running or stopped store directly. The reader must not use LMDB's lock file: sharing
+ * it can hide commits from a running store, which then exits.
  */
 
 const pageBytes = 4096;
@@ -13,13 +12,13 @@ const INDEX_AT = 16;
 export type EnvironmentName = 'log' | 'state';
 
 export interface Pages {
-  /** Pages that hold something now. */
+  /** Pages currently in use. */
   readonly live: number;
-  /** All pages that were ever used: the rest are free, and taken first. */
+  /** Pages ever allocated. Those that are not live are free and are reused first. */
   readonly used: number;
 }
 
-/** Runs a look at one environment of a data directory. */
+/** Opens one LMDB environment of a data directory for the duration of a callback. */
 async function look<T>(data: string, name: EnvironmentName, see: (environment: LmdbReader) => T): Promise<T> {
   const environment = new LmdbReader(join(data, name));
   try {
@@ -35,7 +34,7 @@ function tableOf(environment: LmdbReader, name: string): NonNullable<ReturnType<
   return table;
 }
 
-/** Both kinds of keys begin so: gid, then what follows. */
+/** Both log keys and state keys are prefixed with the gid. */
 function gidRange(gid: number): { readonly start: Uint8Array; readonly end: Uint8Array } {
   const bytesOf = (value: number): Uint8Array => {
     const bytes = new Uint8Array(4);
@@ -46,11 +45,11 @@ function gidRange(gid: number): { readonly start: Uint8Array; readonly end: Uint
 }
 
 export interface GroupOnDisk {
-  /** Keys of state, of whatever replica of the group. */
+  /** Number of state keys across all replicas of the group. */
   readonly state: number;
   readonly logRuns: number;
   readonly hardStates: number;
-  /** Records that name a replica; the one of a removed replica stays for ever. */
+  /** Number of replica records. The record of a removed replica is never deleted. */
   readonly replicas: number;
 }
 
@@ -66,20 +65,20 @@ export async function groupOnDisk(data: string, gid: number): Promise<GroupOnDis
   }));
 }
 
-/** The first index that the newest log of a group begins with on the disk; 0 without a log. */
+/** Returns the first index of the group's newest log on disk, or 0 if there is no log. */
 export function firstLogIndex(data: string, gid: number): Promise<number> {
   return look(data, 'log', (environment) => {
     const keys = [...tableOf(environment, 'runs').getKeys(gidRange(gid))].map((key) =>
       Buffer.from(key as unknown as Uint8Array),
     );
-    // Keys are group, epoch of the log and index, in order.
+    // Keys sort by group, log epoch and index.
     const log = keys.at(-1)?.subarray(0, INDEX_AT);
     const first = keys.find((key) => log !== undefined && key.subarray(0, INDEX_AT).equals(log));
     return first === undefined ? 0 : Number(first.readBigUInt64BE(INDEX_AT));
   });
 }
 
-/** How many keys of a group's state contain a text, for each of the texts. */
+/** Counts, for each substring, the group's state keys that contain it. */
 export function keysWith(data: string, gid: number, texts: readonly string[]): Promise<number[]> {
   return look(data, 'state', (environment) => {
     const counts = texts.map(() => 0);

@@ -1,9 +1,9 @@
 import { isAlive } from './running.ts';
 import { until } from './waits.ts';
 
-/** Processes that are not our children. */
+/** Utilities for processes that are not children of the test process. */
 
-/** Resolves when the process is gone. */
+/** Resolves when the process has exited. */
 export async function ends(pid: number): Promise<void> {
   await until(`the end of process ${pid}`, () => (isAlive(pid) ? undefined : true), 20_000);
 }

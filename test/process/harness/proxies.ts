@@ -3,8 +3,8 @@ import { Xxh64 } from '@flotilla/base';
 import { FrameKind, limits, openFrame, readHello } from '@flotilla/wire';
 
 /**
- * TCP proxies in front of stores, which can hold back what one store sends to another while the other direction goes
- * on. Connections stay open, as when a packet filter drops what it does not like.
+ * TCP proxies that can block traffic between two stores in one direction. Connections stay open, as they do
+ * when a firewall drops packets.
  */
 
 const HOST = '127.0.0.1';
@@ -15,7 +15,7 @@ export class Doors {
   readonly #ways = new Set<Way>();
   readonly #servers: Server[] = [];
 
-  /** Opens a door to the store that listens on `port` of this machine; others dial its address. */
+  /** Starts a proxy for the store on local `port`. Returns the address for its peers to dial. */
   async open(store: string, port: number): Promise<string> {
     const server = createServer({ noDelay: true }, (outside) => this.#join(outside, store, port));
     this.#servers.push(server);
@@ -24,17 +24,17 @@ export class Doors {
     return `${HOST}:${own}`;
   }
 
-  /** Nothing that `from` sends reaches `to`, whoever of them dialled. */
+  /** Blocks traffic from `from` to `to`, regardless of which store opened the connection. */
   hold(from: string, to: string): void {
     this.#held.add(`${from}>${to}`);
   }
 
-  /** The connections between the two end for `to`. `from` does not learn of it before the release. */
+  /** Closes the connections between the stores on the `to` side. `from` notices only after `release`. */
   reset(from: string, to: string): void {
     for (const way of this.#ways) if (way.name() === `${from}>${to}`) way.reset();
   }
 
-  /** Everything goes on, and what was held back arrives. */
+  /** Unblocks all traffic and delivers the buffered data. */
   release(): void {
     this.#held.clear();
     for (const way of this.#ways) {
@@ -82,7 +82,7 @@ export class Doors {
 class Way {
   readonly from: Socket;
   readonly to: Socket;
-  /** Like `s1>s2`, once the dialler has said who it is. */
+  /** For example `s1>s2`, once the dialler has identified itself. */
   readonly name: () => string;
   isReset = false;
   readonly #held: ReadonlySet<string>;
@@ -110,7 +110,9 @@ class Way {
   }
 }
 
-/** Who says hello in the first WebSocket message behind the upgrade; undefined while that has not come whole. */
+/**
+ * Returns the sender of the hello that follows the WebSocket upgrade, or undefined while it is incomplete.
+ */
 function diallerOf(bytes: Buffer): string | undefined {
   if (bytes.includes('GET /client')) return 'a client';
   const head = bytes.indexOf('\r\n\r\n');

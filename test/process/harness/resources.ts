@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-/** Ports and directories of tests. */
+/** Allocates ports and temporary directories for tests. */
 
 function listen(port: number): Promise<Server | undefined> {
   return new Promise((resolve) => {
@@ -13,14 +13,14 @@ function listen(port: number): Promise<Server | undefined> {
   });
 }
 
-/** Below the range from which the system takes ports of outgoing connections. */
+/** Below the ephemeral port range. */
 const PORTS = { first: 12_000, count: 6_000 };
-/** As many as test files run at a time. */
+/** One range per concurrently running test file. */
 const RANGES = 3;
 
 /**
- * The first of `count` ports in a row that nobody uses. Test files that run side by side have ranges of their own: the
- * port of a store that one of them has killed, and will start again, looks free to the other.
+ * Returns the first of `count` consecutive free ports. Concurrent test files use separate ranges, because the
+ * port of a killed store appears free until the store restarts.
  */
 export async function freePorts(count: number): Promise<number> {
   for (;;) {
@@ -38,7 +38,7 @@ export async function freePorts(count: number): Promise<number> {
   }
 }
 
-/** Takes a port until it is closed. */
+/** Occupies a port until the returned server is closed. */
 export async function occupy(port: number): Promise<Server> {
   const server = await listen(port);
   if (server === undefined) throw new Error(`port ${port} is in use`);

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
-/** Child processes of tests: their lines, their end, and that none outlives the test. */
+/** Spawns child processes, captures their output and exit status, and cleans them up. */
 
 export const root: string = join(import.meta.dirname, '..', '..', '..');
 const pinned = join(root, 'node_modules', 'node', 'bin', 'node');
@@ -19,11 +19,11 @@ export interface StartOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly cwd?: string;
   readonly input?: string | Uint8Array;
-  /** Another user than that of the tests, who may change it only where they run as root. */
+  /** User to run the process as. Requires the tests to run as root. */
   readonly uid?: number;
 }
 
-/** Variables of the machine must not decide what a test sees. */
+/** Drops inherited `FLOTILLA_*` variables so that they cannot affect a test. */
 function environment(extra: Readonly<Record<string, string>> = {}): Record<string, string> {
   const kept = Object.entries(process.env).filter(([name]) => !name.startsWith('FLOTILLA_'));
   return { ...(Object.fromEntries(kept) as Record<string, string>), NO_COLOR: '1', ...extra };
@@ -77,7 +77,7 @@ export class Running {
     return !this.#closed;
   }
 
-  /** Standard output as it came, for values that are no text. */
+  /** Raw standard output, for binary values. */
   get outBytes(): Uint8Array {
     return new Uint8Array(Buffer.concat(this.#outBytes));
   }
@@ -86,14 +86,14 @@ export class Running {
     this.#child.kill(signal);
   }
 
-  /** The first line of either stream that fits, also one that has already come. */
+  /** Waits for the first matching line on either stream, including lines already received. */
   line(pattern: RegExp): Promise<string> {
     return this.#until(`a line like ${pattern}`, () =>
       [...this.out, ...this.err].find((line) => pattern.test(line)),
     );
   }
 
-  /** The first event of that name on standard output that has these fields. */
+  /** Waits for the first event on standard output with this name and these fields. */
   event(
     name: string,
     fields: Readonly<Record<string, unknown>> = {},
@@ -144,12 +144,12 @@ export class Running {
   }
 }
 
-/** The command with its arguments as a line for a shell; they must need no quotes. */
+/** Builds a shell command line. The arguments must not need quoting. */
 export function commandLine(args: readonly string[]): string {
   return [node, '--conditions=flotilla-source', main, ...args].join(' ');
 }
 
-/** A command line as a person pastes it. It becomes that very process, so that signals reach it. */
+/** Runs a shell command line with `exec`, so that signals reach the command itself. */
 export function runShell(command: string): Running {
   return new Running(['-c', `exec ${command}`], { file: 'sh' });
 }
@@ -169,14 +169,14 @@ export interface Result {
   readonly bytes: Uint8Array;
 }
 
-/** Runs one command to its end. */
+/** Runs one command to completion. */
 export async function flotilla(args: readonly string[], options: StartOptions = {}): Promise<Result> {
   const running = new Running(args, options);
   const { code } = await running.exit;
   return { code, out: running.out.join('\n'), err: running.err.join('\n'), bytes: running.outBytes };
 }
 
-/** For the end of each test file: whatever still runs is ended, by its own id. */
+/** Stops all remaining child processes. Call it at the end of each test file. */
 export async function endAll(): Promise<void> {
   const left = [...alive];
   for (const running of left) running.signal('SIGTERM');

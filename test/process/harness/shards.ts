@@ -3,7 +3,7 @@ import type { Db } from '@flotilla/client';
 import { type ClusterConfig, shardOf } from '@flotilla/wire';
 import { until } from './waits.ts';
 
-/** Who has which shards, where keys lie, and when all moves are over. */
+/** Utilities for shard ownership, key placement and waiting for moves. */
 
 const hasher = new Xxh64();
 
@@ -11,7 +11,7 @@ export function shardOfKey(key: string, shardCount: number): number {
   return shardOf(new TextEncoder().encode(key), shardCount, hasher);
 }
 
-/** A hash tag whose keys all lie in that shard. */
+/** Returns a hash tag that maps to the shard. */
 export function tagOf(shard: number, shardCount: number): string {
   for (let at = 0; ; at++) {
     const tag = `{t${at}}`;
@@ -33,7 +33,7 @@ export function openMoves(config: ClusterConfig): number {
   return config.shards.filter(({ intent }) => intent !== undefined).length;
 }
 
-/** The config in which no move is open any more, no shard is without owner and no group is leaving. */
+/** Waits for a config with no open moves, unowned shards or leaving groups. */
 export function settled(db: Db, patienceMs = 30_000): Promise<ClusterConfig> {
   return until(
     'the end of all moves',
@@ -46,7 +46,7 @@ export function settled(db: Db, patienceMs = 30_000): Promise<ClusterConfig> {
   );
 }
 
-/** The store that leads a group; 0 is the controller's. */
+/** Waits for a group to have a leader and returns its store id. Group 0 is the controller. */
 export function leaderOf(db: Db, gid: number): Promise<string> {
   return until(`a leader of group ${gid}`, async () => {
     const { groups } = await db.admin.status();
@@ -55,12 +55,12 @@ export function leaderOf(db: Db, gid: number): Promise<string> {
   });
 }
 
-/** All configs from one number to another, both included. */
+/** Returns the configs numbered `from` to `to`, inclusive. */
 export function history(db: Db, from: number, to: number): Promise<ClusterConfig[]> {
   return Promise.all(Array.from({ length: to - from + 1 }, (_, at) => db.admin.config(from + at)));
 }
 
-/** How often a shard changed its owner over these configs. */
+/** Counts the shard ownership changes across these configs. */
 export function movesIn(configs: readonly ClusterConfig[]): number {
   let moves = 0;
   configs.forEach((config, at) => {

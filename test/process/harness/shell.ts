@@ -3,7 +3,7 @@ import { delimiter, join } from 'node:path';
 import { temporaryDirectory } from './resources.ts';
 import { commandLine, Running, root } from './running.ts';
 
-/** Where a person sits who types commands: a directory, and a shell that knows `flotilla` and the cluster. */
+/** A working directory and an environment with `flotilla` on PATH and the cluster's endpoints set. */
 export interface Desk {
   readonly cwd: string;
   readonly env: Readonly<Record<string, string>>;
@@ -19,7 +19,7 @@ export function makeDesk(endpoints: readonly string[]): Desk {
   return { cwd, env };
 }
 
-/** Runs a program of the documents, which imports the client by its name; the lines that it prints. */
+/** Runs a documentation example that imports `@flotilla/client`. Returns its output lines. */
 export async function runProgram({ cwd }: Desk, text: string): Promise<readonly string[]> {
   const client = join(root, 'packages', 'client', 'src', 'index.ts');
   writeFileSync(join(cwd, 'program.ts'), text.replaceAll("'@flotilla/client'", `'${client}'`));

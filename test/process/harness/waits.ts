@@ -1,6 +1,6 @@
 import type { Result } from './running.ts';
 
-/** Waiting for what nobody tells a test by itself: it looks, at short distances and not for ever. */
+/** Polling with a timeout, for conditions that raise no event. */
 
 export const lookMs = 20;
 
@@ -8,7 +8,7 @@ export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** Resolves with the first answer that is not undefined. */
+/** Polls until the callback returns a value other than undefined. */
 export async function until<T>(
   what: string,
   look: () => T | undefined | Promise<T | undefined>,
@@ -27,7 +27,7 @@ export interface Commands {
   run(args: readonly string[]): Promise<Result>;
 }
 
-/** The first line of status once it begins so: what stores know of each other follows events by a moment. */
+/** Waits for the first line of `status` to start with `word`. Reported health lags slightly behind events. */
 export function health(cluster: Commands, word: 'Healthy' | 'Degraded' | 'Unavailable'): Promise<string> {
   return until(`a status that begins with ${word}`, async () => {
     const { out } = await cluster.run(['status']);

@@ -3,8 +3,8 @@ import { freePorts, removeDirectories, temporaryDirectory } from './resources.ts
 import { Running } from './running.ts';
 
 /**
- * Before all tests of processes, one store fills Node's cache of compiled modules. On a fresh clone the eighteen that start
- * first, all at once, would each do that for itself.
+ * Starts one store before the process tests to fill Node's compile cache. Otherwise, on a fresh clone, the
+ * many processes that start concurrently would each compile every module.
  */
 export async function setup(): Promise<void> {
   const data = join(temporaryDirectory(), 's1');

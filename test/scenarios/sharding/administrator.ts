@@ -10,7 +10,7 @@ export type Wish = {
   };
 }['join' | 'leave'];
 
-/** Asks for the next thing as soon as the last one was answered, whatever the answer was. */
+/** Sends admin requests in a closed loop, regardless of their outcomes. */
 export class Administrator {
   granted = 0;
   isBusy = false;

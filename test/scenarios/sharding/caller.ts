@@ -1,6 +1,6 @@
 import { type Recorder, type SimClient, SimRead, SimWrite } from '@flotilla/testkit/internal';
 
-/** So long that it outlives everything that is done to the cluster: whoever calls waits for the answer. */
+/** Longer than any injected fault, so that every call gets a response. */
 const DEADLINE_MS = 60_000;
 
 export interface CallerParts {
@@ -11,7 +11,7 @@ export interface CallerParts {
   readonly thinkMs: number;
 }
 
-/** Somebody in a closed loop, who appends ids of its own to one key, or reads it. */
+/** A closed-loop client that either appends unique ids to one key or reads it. */
 export class Caller {
   readonly key: string;
   isBusy = false;

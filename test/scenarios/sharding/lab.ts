@@ -23,9 +23,9 @@ import { fewest } from './minimum-moves.ts';
 import { clear, type NetworkKind, spoil } from './network-faults.ts';
 
 export interface LabOptions {
-  /** Where each group runs when it is there. Group 1 shares its stores with the controller. */
+  /** The stores of each group. Group 1 shares its stores with the controller. */
   readonly places?: Readonly<Record<number, readonly string[]>>;
-  /** The groups that are there at first. */
+  /** The initial groups. */
   readonly groups?: readonly number[];
   readonly stores?: number;
   readonly shards?: number;
@@ -38,10 +38,12 @@ const PLACES: LabOptions['places'] = { 1: ['s1', 's2', 's3'], 2: ['s4', 's5', 's
 
 export const SHARDS = 16;
 const PIECE_BYTES = 4_096;
-/** Whatever is asked for has its answer by then, and all moves that nothing holds up their end. */
+/** Time limit for any request, and for moves that are not blocked. */
 const PATIENCE_MS = 60_000;
 
-/** A cluster for one situation: who is there, who is down, who calls; and at the end every check that there is. */
+/**
+ * A simulated cluster for one scenario. Controls groups, faults and clients, and runs all checks at the end.
+ */
 export class Lab {
   readonly cluster: SimCluster;
   readonly recorder: Recorder;
@@ -92,7 +94,7 @@ export class Lab {
     this.cluster.world.time.advance(ms);
   }
 
-  /** How long it took, ms. */
+  /** Runs until the condition holds. Returns the elapsed time in ms. */
   until(what: string, condition: () => boolean, atMostMs: number = PATIENCE_MS): number {
     const { world } = this.cluster;
     const begin = world.time.monoMs();
@@ -102,7 +104,7 @@ export class Lab {
     return world.time.monoMs() - begin;
   }
 
-  /** Holds all the time, and not only at its end. */
+  /** Runs for `ms` and asserts that the condition holds the entire time. */
   throughout(ms: number, what: string, condition: () => boolean): void {
     const { world } = this.cluster;
     if (!condition()) throw new Error(`not so from the start: ${what}`);
@@ -129,7 +131,9 @@ export class Lab {
     if (trouble !== undefined) throw new Error(`${method} was not granted: ${trouble}`);
   }
 
-  /** What a join or leave sets going is exactly what has to move, whatever was open before. */
+  /**
+   * Runs a join or leave and asserts that it moves the minimum number of shards, even with moves in progress.
+   */
   #change<M extends 'join' | 'leave'>(method: M, params: Omit<AdminParams[M], 'requestId'>): void {
     const before = this.config.shards.map(homeOf);
     this.ask(method, params);
@@ -140,7 +144,10 @@ export class Lab {
     expect(moved, `shards that the ${method} moves`).toBe(fewest(before, live));
   }
 
-  /** Without a move, balanced, and exactly these groups if any are named. Returns how long it took, ms. */
+  /**
+   * Waits for all moves, then asserts that shards are balanced and, if `gids` are given, that exactly those
+   * groups exist. Returns the elapsed time in ms.
+   */
   settled(...gids: readonly number[]): number {
     const tookMs = this.until('all moves have ended', () => this.openMoves === 0);
     const { shards, groups } = this.config;
@@ -178,7 +185,7 @@ export class Lab {
     return this.replicasOf(gid).find(({ replica }) => replica.isLeader)?.store;
   }
 
-  /** Of that group, on that store. */
+  /** Returns the shards that the group's replica on this store serves. */
   servedShards(store: SimStore, gid: number): readonly number[] {
     const machine = store.node?.host.replica(gid)?.machine;
     if (!(machine instanceof DataGroup)) return [];
@@ -195,7 +202,7 @@ export class Lab {
     for (const id of gids.flatMap((gid) => this.storesOf(gid))) this.cluster.store(id).start();
   }
 
-  /** All machines at once, with whatever of their disks was not durable. */
+  /** Cuts power to all stores for `ms`. Writes that were not durable may be lost. */
   blackOut(ms: number): void {
     for (const store of this.cluster.stores) store.powerCut();
     this.run(ms);
@@ -208,7 +215,7 @@ export class Lab {
     return shardOf(utf8Encode(key), this.shards, this.cluster.world.hasher);
   }
 
-  /** So many keys in each of these shards, which only {@link append} writes. */
+  /** Returns `perShard` keys in each of these shards, to be written only by appends. */
   keys(perShard: number, shards: readonly number[] = [...this.config.shards.keys()]): string[] {
     const missing = new Map(shards.map((shard) => [shard, perShard]));
     const keys: string[] = [];
@@ -222,7 +229,7 @@ export class Lab {
     return keys;
   }
 
-  /** Appends this to each of the keys, until every one has it. */
+  /** Appends `id` to each key and waits for all acknowledgements. */
   append(keys: readonly string[], id: string, atMostMs: number = PATIENCE_MS): void {
     let done = 0;
     for (const key of keys) {
@@ -240,7 +247,7 @@ export class Lab {
     this.until(`${id} is appended to all keys`, () => done === keys.length, atMostMs);
   }
 
-  /** Which of these keys are read within a time. */
+  /** Returns the keys that can be read within `ms`. */
   answering(keys: readonly string[], ms: number): string[] {
     const { core } = this.#caller;
     const found: string[] = [];
@@ -259,7 +266,7 @@ export class Lab {
     return keys.filter((key) => found.includes(key));
   }
 
-  /** What this key holds, for those who must know it before the last check. */
+  /** Reads a key without recording the read in the history. */
   read(key: string): string | undefined {
     const { core } = this.#caller;
     let value: string | undefined;
@@ -276,14 +283,14 @@ export class Lab {
 
   // ---------- callers ----------
 
-  /** So many who append without end, each from a client of its own, two by two on one key. */
+  /** Starts `count` closed-loop appenders, two per key, each with its own client. */
   appenders(count: number, thinkMs: number, keys: readonly string[] = this.keys(1)): readonly Caller[] {
     const chosen = Array.from({ length: count }, (_, at) => keys[Math.floor(at / 2) % keys.length] as string);
     for (const key of chosen) this.#lists.add(key);
     return this.#start(chosen, 'append', thinkMs);
   }
 
-  /** One who reads without end, for each of these keys. */
+  /** Starts one closed-loop reader per key. */
   readers(keys: readonly string[], thinkMs: number): readonly Caller[] {
     return this.#start(keys, 'get', thinkMs);
   }
@@ -298,7 +305,7 @@ export class Lab {
     return made;
   }
 
-  /** So many who append, put, get, delete and scan, with and without conditions, on so many keys. */
+  /** Starts `count` workers that append, put, get, delete and scan, with and without conditions. */
   workers(count: number, thinkMs: number, registers: number): void {
     const { world } = this.cluster;
     const keys = keySpace(registers, 2, 1);
@@ -323,9 +330,12 @@ export class Lab {
     }
   }
 
-  // ---------- the end ----------
+  // ---------- final checks ----------
 
-  /** Everything is well again, everybody is answered, nothing is left over, and the history is in order. */
+  /**
+   * Heals the cluster, waits for pending calls and moves, then checks for leftover data and verifies the
+   * history.
+   */
   finish(): void {
     clear(this.cluster);
     this.cluster.heal();
@@ -337,7 +347,7 @@ export class Lab {
     this.until('all moves have ended', () => this.openMoves === 0);
     finale.converge();
     finale.checkLeftovers();
-    // Until the state of the last entries is committed, and thereby compared.
+    // Replica states are compared on commit, so wait for the state of the last entries to be committed.
     this.run(200);
     this.#check();
   }
@@ -350,7 +360,7 @@ export class Lab {
       checkAppends(key, operations, lastSeen(operations));
     }
     checkScans(history, this.recorder.scans);
-    // Throws, too, for a history of which it cannot tell.
+    // Also throws if the check is inconclusive.
     checkLinearizability(history, this.recorder.scans, { uniqueValues: true });
   }
 }

@@ -1,6 +1,7 @@
 /**
- * How many shards have to move at least so that the living groups hold all of them, level within one. Computed
- * without the planner: most is kept when the larger shares go to those that hold most.
+ * Returns the minimum number of moves that balances all shards over the live groups to within one. It is
+ * independent of the planner: the most shards stay in place when the larger shares go to the groups that
+ * already own the most.
  */
 export function fewest(homes: readonly number[], live: readonly number[]): number {
   if (live.length === 0) return 0;

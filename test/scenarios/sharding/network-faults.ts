@@ -1,25 +1,25 @@
 import type { SimCluster } from '@flotilla/testkit/internal';
 
 /**
- * A bad network for the whole cluster. What a course of datagrams loses, a stream cannot: towards clients a
- * request or reply that is lost is a connection that breaks, with all that was on its way. Between stores
- * connections hold, and what no stream rests on (consensus, moves) is lost one by one.
+ * Cluster-wide network faults. A stream cannot lose a single message, so a lost client request or reply
+ * breaks the connection and drops everything in flight. Connections between stores stay open, and messages
+ * that tolerate loss (Raft, moves) are dropped individually.
  */
 
-/** Every message takes from nothing to so long. */
+/** Each message is delayed by between 0 and this many ms. */
 export const DELAY_MS_MAX = 26;
-/** One request in ten never arrives, and one reply in ten. */
+/** Probability that a request or reply is lost. */
 export const LOSS = 0.1;
-/** Two replies in three are held … */
+/** Probability that a reply gets a long delay on the reordering network. */
 export const HELD = 2 / 3;
-/** … for 200 ms to 2.2 s. */
+/** Range of the long delay. */
 const HELD_MS_MIN = 200;
 const HELD_MS_MAX = 2_200;
 
 export const networks = ['reliable', 'unreliable', 'reordering'] as const;
 export type NetworkKind = (typeof networks)[number];
 
-/** Until the cluster is healed. */
+/** Injects network faults until the cluster is healed. */
 export function spoil({ world, clients }: SimCluster, kind: NetworkKind): void {
   if (kind === 'reliable') return;
   const { links, frames, moveFrames } = world;
@@ -30,7 +30,7 @@ export function spoil({ world, clients }: SimCluster, kind: NetworkKind): void {
   Object.assign(moveFrames, { loss: LOSS, late: isReordering ? HELD : 0 });
   const isCaller = (node: string): boolean => clients.some((client) => client.id === node);
   links.weather = (from, to, bytes) => {
-    // Nothing is on its way while a connection opens or closes.
+    // Opening or closing a connection carries no bytes and is not affected.
     const isReply = isCaller(to);
     if (bytes === 0 || !(isReply || isCaller(from))) return 0;
     if (random.chance(LOSS)) return undefined;

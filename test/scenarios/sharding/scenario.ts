@@ -4,16 +4,16 @@ import { test } from 'vitest';
 import { Lab, type LabOptions } from './lab.ts';
 import type { NetworkKind } from './network-faults.ts';
 
-/** Shifts all seeds, so that a nightly run need not repeat what every run has seen. */
+/** Offset added to all seeds, so that nightly runs can cover new schedules. */
 const SHIFT = Number(process.env.FLOTILLA_SEED ?? 0);
 const STORY_EVENTS = 30;
 
 export interface ScenarioOptions extends LabOptions {
-  /** One test on each; by default on a reliable one alone. */
+  /** Defines one test per network. Defaults to the reliable network only. */
   readonly networks?: readonly NetworkKind[];
 }
 
-/** One situation, checked to the end. Its seed comes from its title, so that no test depends on another one. */
+/** Defines a scenario test. The seed is derived from the title, so tests are independent of each other. */
 export function scenario(
   title: string,
   options: ScenarioOptions,
@@ -27,7 +27,7 @@ export function scenario(
   }
 }
 
-/** Returns the hash of all events: the same for the same title. */
+/** Runs a scenario and returns the hash of its events, which is deterministic for a given title. */
 export function play(
   title: string,
   options: LabOptions,

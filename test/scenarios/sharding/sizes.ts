@@ -1,7 +1,7 @@
 import type { GroupName } from '@flotilla/base';
 import { replicaOf, type SimStore } from '@flotilla/testkit/internal';
 
-/** Bytes of keys and values that a store holds as state of data groups, those that are gone included. */
+/** Returns the key and value bytes of data group state on a store, including that of removed groups. */
 export function stateBytes({ state }: SimStore): number {
   let bytes = 0;
   state.scan(new Uint8Array(0), undefined, (key, value) => {
