@@ -8,7 +8,7 @@ import { Journal, Line, Look, sparesRoom } from './journal.ts';
 
 const GIB = 1024 ** 3;
 
-/** Timers of one life of a process: a dead one hears nothing, a paused one hears everything later. */
+/** Timers of one process run. Callbacks are dropped after a crash and deferred during a pause. */
 class LifeTimers implements Timers {
   isAlive = true;
   #waiting: (() => void)[] | undefined;
@@ -47,7 +47,7 @@ class LifeTimers implements Timers {
   }
 }
 
-/** Notices every flipped bit and is many times faster than the real one in plain JavaScript. */
+/** Detects any single bit flip and is much faster than the real hash in plain JavaScript. */
 class QuickHash implements Hasher {
   high = 0;
   low = 0;
@@ -66,7 +66,7 @@ export interface StoreHooks {
   readonly stateStore?: (store: StateStore) => StateStore;
 }
 
-/** One machine with its disk, and the host that runs on it from time to time. */
+/** One machine with its disk and a host that can be crashed and restarted. */
 export class BenchStore {
   readonly id: string;
   log: MemoryLogStore;
@@ -75,7 +75,7 @@ export class BenchStore {
   wallOffsetMs = 0;
   monoOffsetMs = 0;
   freeBytes = 100 * GIB;
-  /** Room inside the file of the states, beside that. */
+  /** Reusable space inside the state file, in addition to `freeBytes`. */
   idleBytes = 0;
   turns = 0;
   readonly fatal: string[] = [];
@@ -145,7 +145,7 @@ export class BenchStore {
     host.start();
   }
 
-  /** kill -9: what was written is safe, the connections drop. */
+  /** Simulates kill -9: written data survives and connections close. */
   crash(): void {
     this.#die();
     this.log = this.log.crash();
@@ -201,7 +201,7 @@ export class BenchStore {
   }
 }
 
-/** A few stores with groups of journals, on virtual time. */
+/** A cluster on virtual time whose groups use {@link Journal} as their state machine. */
 export class Bench {
   readonly time = new VirtualTime();
   readonly wires: Wires = new Wires(this.time);
@@ -245,7 +245,7 @@ export class Bench {
     }
   }
 
-  /** A bench whose group 1 has a leader that serves. */
+  /** Starts the stores, creates group 1 and waits for a serving leader. */
   withLeader(): this {
     this.start().found();
     this.until(() => this.leaderOf() !== undefined);
@@ -256,7 +256,7 @@ export class Bench {
     this.time.advance(ms);
   }
 
-  /** Lets time pass until it holds; returns how long that took. */
+  /** Advances time until the condition holds. Returns the elapsed milliseconds. */
   until(condition: () => boolean, ms = 10_000): number {
     const begin = this.time.monoMs();
     while (!condition()) {
@@ -267,7 +267,7 @@ export class Bench {
     return this.time.monoMs() - begin;
   }
 
-  /** The store that leads and serves, by the highest term. */
+  /** Returns the store of the serving leader with the highest term. */
   leaderOf(gid = 1): BenchStore | undefined {
     let best: BenchStore | undefined;
     let term = -1;
@@ -299,7 +299,7 @@ export class Bench {
     return line;
   }
 
-  /** Waits until all running stores have applied the same. */
+  /** Waits until all healthy running replicas reach the leader's applied index. */
   settle(gid = 1, ms = 10_000): readonly string[] {
     this.until(() => {
       const leader = this.leaderOf(gid);

@@ -5,12 +5,15 @@ import { SampledDiskSpace } from '@flotilla/storage';
 import { expect, test, vi } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
 
-// What the storage counts as free, against the numbers at which a host gives up.
+// Checks the free space that storage reports against the host's disk thresholds.
 
 const MIB = 1024 * 1024;
 const GROUP = { gid: 1, incarnation: 1 };
 
-/** Of a store whose file system has so much left, with so much idle in the file of its states. */
+/**
+ * Returns the reported free space, given the space available in the file system and reusable in the state
+ * file.
+ */
 function freeBytes(availableMiB: number, idleMiB: number): number {
   const sample = { bavail: availableMiB, blocks: 10_000, bsize: MIB };
   const statfs = vi.spyOn(fs, 'statfsSync').mockReturnValue(sample as fs.StatsFs);
@@ -22,17 +25,17 @@ function freeBytes(availableMiB: number, idleMiB: number): number {
   return disk.freeBytes();
 }
 
-/** What the file system has left when the store first counts less than `bytes` as free. */
+/** Returns the file system's available space at which the reported free space first falls below `bytes`. */
 function availableMiBBelow(bytes: number, idleMiB: number): number {
   let availableMiB = 1_024;
   while (freeBytes(availableMiB, idleMiB) >= bytes) availableMiB--;
   return availableMiB;
 }
 
-test('a follower that filled its disk until it was deaf takes entries and snapshots again once its state is emptied', () => {
+test('a follower with a full disk accepts entries and snapshots again once its state is emptied', () => {
   const bench = new Bench(3).withLeader();
   const [follower] = bench.followers() as [BenchStore];
-  // What it had applied by then is still written.
+  // Entries that are already applied still get written.
   const leftMiB = availableMiBBelow(hostTuning.diskReserveBytes, 0) - 64;
   follower.freeBytes = freeBytes(leftMiB, 0);
   bench.write('large');
@@ -45,7 +48,7 @@ test('a follower that filled its disk until it was deaf takes entries and snapsh
   expect(follower.freeBytes).toBeGreaterThan(hostTuning.diskLowBytes);
 });
 
-test('however much is idle in its state, a store is short before it is deaf, and deaf while its log has room', () => {
+test('despite reusable state space, a store rejects writes first, then appends, before its disk fills', () => {
   const deafMiB = availableMiBBelow(hostTuning.diskReserveBytes, 5_000);
   expect(deafMiB).toBe(hostTuning.diskReserveBytes / MIB - 1);
   expect(availableMiBBelow(hostTuning.diskFullBytes, 5_000)).toBe(deafMiB + 32);

@@ -3,7 +3,7 @@ import { FrameKind, readRaftMessage } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
 
-/** Three stores and so many groups, all of them led by s1. */
+/** Creates three stores, with every group led by s1. */
 function ledByOne(groups: number): { readonly bench: Bench; readonly leader: BenchStore } {
   const bench = new Bench().start();
   for (let gid = 1; gid <= groups; gid++) bench.found(gid);
@@ -22,7 +22,9 @@ function leads(store: BenchStore): number {
   return [...store.host.replicas()].filter((replica) => replica.isLeader).length;
 }
 
-/** Drains these stores together, until each has nothing left that another could take. Returns ms. */
+/**
+ * Drains the stores concurrently until none has a transferable leadership. Returns the elapsed milliseconds.
+ */
 function drain(bench: Bench, stores: readonly BenchStore[]): number {
   const isDone = new Map(stores.map((store) => [store, false]));
   const begin = bench.time.monoMs();
@@ -34,8 +36,8 @@ function drain(bench: Bench, stores: readonly BenchStore[]): number {
   return bench.time.monoMs() - begin;
 }
 
-describe('stores that drain', () => {
-  test('hand nothing to each other: what they led ends at the one that stays, once for each group', () => {
+describe('draining stores', () => {
+  test('transfer each leadership once, to the remaining store and not to each other', () => {
     const { bench, leader } = ledByOne(8);
     const stays = bench.store('s3');
     let transfers = 0;
@@ -46,7 +48,7 @@ describe('stores that drain', () => {
       }
       return true;
     };
-    // They hear of each other before anybody is chosen.
+    // The leader learns that s2 is draining before it chooses a target.
     bench.store('s2').host.drain();
     bench.run(5);
     const took = drain(bench, [leader, bench.store('s2')]);
@@ -56,13 +58,13 @@ describe('stores that drain', () => {
     expect(leads(stays)).toBe(8);
   });
 
-  test('that hear of each other too late do so all the same, with a step in between', () => {
+  test('that learn of each other late still leave every leadership on the remaining store', () => {
     const { bench, leader } = ledByOne(8);
     expect(drain(bench, [leader, bench.store('s2')])).toBeLessThan(1_000);
     expect(bench.stores.map(leads)).toEqual([0, 0, 8]);
   });
 
-  test('are done when all others drain as well or are away: nobody could take what is left', () => {
+  test('finish when all other stores are draining or down', () => {
     const { bench } = ledByOne(3);
     for (const store of bench.stores) store.host.drain();
     bench.run(5);
@@ -72,7 +74,7 @@ describe('stores that drain', () => {
     expect(bench.store('s1').host.drain()).toBe(true);
   });
 
-  test('repeat what got lost on the way', () => {
+  test('resend lost drain notifications', () => {
     const { bench, leader } = ledByOne(2);
     const refused = bench.wires.refuse((frame) => frame.kind === FrameKind.draining, 3);
     drain(bench, [bench.store('s2')]);
@@ -81,7 +83,7 @@ describe('stores that drain', () => {
     expect(bench.stores.map(leads)).toEqual([0, 0, 2]);
   });
 
-  test('hand nothing to a replica that is damaged, though its store is well', () => {
+  test('do not transfer to a corrupt replica on a healthy store', () => {
     const { bench, leader } = ledByOne(1);
     const sick = bench.store('s2');
     sick.host.attempt(sick.replica(1), () => {
@@ -92,7 +94,7 @@ describe('stores that drain', () => {
     expect(leads(bench.store('s3'))).toBe(1);
   });
 
-  test('may be handed leaderships again once they are back', () => {
+  test('can receive leadership again after a restart', () => {
     const { bench, leader } = ledByOne(2);
     for (const id of ['s2', 's3']) {
       const store = bench.store(id);

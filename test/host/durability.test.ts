@@ -8,11 +8,11 @@ import type { Sent } from './fake-links.ts';
 
 const GROUP = { gid: 1, incarnation: 1 };
 
-/** What of group 1 was written on one store. */
+/** The hard state and log of group 1 on one store. */
 class LogView {
   term = 0;
   vote = 0;
-  /** Of the entries, by index. */
+  /** Entry terms by index. */
   terms: number[] = [];
 
   constructor(store: LogStore) {
@@ -34,14 +34,14 @@ class LogView {
   }
 }
 
-/** What of group 1 is durable on one store, as the log store said by calling back. */
+/** Tracks which writes of group 1 the log store has reported as durable. */
 class DurableView {
   #written: LogView | undefined;
   #durable: LogView | undefined;
 
-  /** The log store as the host gets it. */
+  /** Wraps the log store that is passed to the host. */
   watch(inner: LogStore): LogStore {
-    // A process that was killed may have written more than it was told.
+    // A killed process may have completed writes whose callbacks never ran.
     const [written, durable] = [new LogView(inner), new LogView(inner)];
     this.#written = written;
     this.#durable = durable;
@@ -61,7 +61,7 @@ class DurableView {
     });
   }
 
-  /** What is wrong with sending this now; undefined if nothing is. */
+  /** Returns the violation that sending this frame now would cause, if any. */
   problemOf(frame: Sent): string | undefined {
     const [written, durable] = [this.#written, this.#durable];
     if (frame.kind !== FrameKind.raft || written === undefined || durable === undefined) return undefined;
@@ -77,7 +77,7 @@ class DurableView {
       const last = durable.terms.length - 1;
       if (last < index || durable.term < term)
         return `an acknowledgement of ${index} while ${last} is durable`;
-      // In a later term something else may have been written there since.
+      // A later term may have overwritten that index.
       if (written.term === term && written.terms[index] !== durable.terms[index]) {
         return `an acknowledgement of ${index} while an entry of term ${durable.terms[index]} is durable there`;
       }
@@ -104,7 +104,7 @@ function watched(bench: Bench): { problems: string[]; answers: () => number } {
 
 describe('persist before send', () => {
   test.each([1, 2, 3, 4])(
-    'no vote and no acknowledgement leaves before its commit is durable (seed %i)',
+    'no vote or acknowledgement is sent before it is durable (seed %i)',
     (seed) => {
       const bench = new Bench(3, {}, seed);
       const { problems, answers } = watched(bench);
@@ -128,7 +128,7 @@ describe('persist before send', () => {
     },
   );
 
-  test('a vote survives a power cut that comes right after it was sent (R9)', () => {
+  test('a vote survives a power loss immediately after it is sent', () => {
     const bench = new Bench();
     const { problems } = watched(bench);
     bench.withLeader();
@@ -164,9 +164,9 @@ describe('persist before send', () => {
   });
 });
 
-describe('what was acknowledged', () => {
+describe('acknowledged writes', () => {
   test.each([11, 12, 13, 14, 15, 16])(
-    'is there after power cuts at random moments, each once (seed %i)',
+    'are present exactly once after random power losses (seed %i)',
     (seed) => {
       const bench = new Bench(3, { logKeepBytes: 400 }, seed).withLeader();
       const random = new Prng(seed);
@@ -194,7 +194,7 @@ describe('what was acknowledged', () => {
     },
   );
 
-  test('a leader commits with two followers while its own disk is slow, and applies what is durable only (R11)', () => {
+  test('a leader with a slow disk commits through two followers but applies only durable entries', () => {
     const bench = new Bench().withLeader();
     const leader = bench.leader();
     leader.diskMs = 200;
@@ -205,7 +205,7 @@ describe('what was acknowledged', () => {
     bench.until(() => line.fate === 'applied');
   });
 
-  test('proposals of a leader that is cut off are lost, never applied wrongly (R19)', () => {
+  test('proposals of a partitioned leader are reported as lost and never applied', () => {
     const bench = new Bench().withLeader();
     const old = bench.leader();
     bench.wires.isolate(old.id);
@@ -224,8 +224,8 @@ describe('what was acknowledged', () => {
   });
 });
 
-describe('a log that fails', () => {
-  test('ends the process with code 70, and nothing leaves it afterwards (S1, L5)', () => {
+describe('storage failures', () => {
+  test('a failed log commit exits with code 70, and no frame is sent afterwards', () => {
     for (const who of ['leader', 'follower']) {
       const bench = new Bench().withLeader();
       const sick = who === 'leader' ? bench.leader() : (bench.followers()[0] as BenchStore);
@@ -247,7 +247,7 @@ describe('a log that fails', () => {
     }
   });
 
-  test('a chunk that becomes durable after the log failed is not acknowledged any more', () => {
+  test('a chunk that becomes durable after a log failure is not acknowledged', () => {
     const bench = new Bench(3, { logKeepBytes: 2_000 }).withLeader();
     bench.settle();
     const away = bench.followers()[0] as BenchStore;
@@ -275,7 +275,7 @@ describe('a log that fails', () => {
     expect(after).toBe(0);
   });
 
-  test('of the state that holds entries up for a second has further writes refused, until they are applied', () => {
+  test('when a state commit blocks entries for a second, writes are rejected until they are applied', () => {
     const bench = new Bench(3, { replayBytesMax: 10 }).withLeader();
     const leader = bench.leader();
     bench.found(2, bench.places([leader.id]));
@@ -293,7 +293,7 @@ describe('a log that fails', () => {
     bench.write('d');
   });
 
-  test('of the state that never ends costs the leadership after 20 s, again and again, and the process after 3 minutes', () => {
+  test('a hung state commit transfers leadership after 20 s, repeatedly, and exits after 3 minutes', () => {
     const bench = new Bench().withLeader();
     const sick = bench.leader();
     sick.state.stall();
@@ -312,7 +312,7 @@ describe('a log that fails', () => {
     expect(sick.fatal[0]).toMatch(/^70 a commit of the state has been pending for \d+ ms$/);
   });
 
-  test('that hangs for 3 s costs the leadership, and 20 s the process (S13)', () => {
+  test('a hung log commit transfers leadership after 3 s and exits after 20 s', () => {
     const bench = new Bench().withLeader();
     const sick = bench.leader();
     sick.log.stall();
@@ -332,14 +332,14 @@ describe('a log that fails', () => {
   });
 });
 
-test('a process that was stopped for long goes on, though its commits were not answered meanwhile', () => {
+test('a process survives a long suspension with commits pending', () => {
   const bench = new Bench(3).withLeader();
   const leader = bench.leader();
   bench.write('before');
   leader.state.stall();
   leader.propose('meanwhile');
   bench.run(100);
-  // Its clock goes on while nothing of it runs.
+  // The clock advances while the process is suspended.
   leader.monoOffsetMs += 60_000;
   bench.run(1_000);
   leader.state.resume();
@@ -348,7 +348,7 @@ test('a process that was stopped for long goes on, though its commits were not a
   expect(bench.settle()).toContain('meanwhile');
 });
 
-test('a follower whose disk is nearly full takes only what spares room, and the rest once there is some', () => {
+test('a follower with a nearly full disk accepts only space-freeing entries until space is available', () => {
   const bench = new Bench(3).withLeader();
   const [follower] = bench.followers() as [BenchStore];
   bench.write('before');
@@ -363,7 +363,7 @@ test('a follower whose disk is nearly full takes only what spares room, and the 
   expect(follower.log.span(GROUP).last).toBe(bench.leader().log.span(GROUP).last - 2);
   expect(follower.replica().raft.leaderId).toBe(bench.leader().replica().raftId);
 
-  // Nor is it sent the same again and again: a core would do so at each heartbeat.
+  // The leader also limits retransmissions; the Raft core alone would resend at every heartbeat.
   let appends = 0;
   bench.wires.tap = ({ to, kind }) => {
     if (to === follower.id && kind === FrameKind.raft) appends++;
@@ -372,7 +372,7 @@ test('a follower whose disk is nearly full takes only what spares room, and the 
   const reads = vi.spyOn(bench.leader().log, 'entries');
   bench.run(10_000);
   expect(appends).toBeLessThanOrEqual(20);
-  // And what is not sent is not read.
+  // The leader does not read entries that it does not send.
   expect(reads.mock.calls.length).toBeLessThanOrEqual(appends);
 
   follower.freeBytes = hostTuning.diskReserveBytes;
@@ -380,18 +380,18 @@ test('a follower whose disk is nearly full takes only what spares room, and the 
   expect(follower.lines()).toEqual(['before', '-before', 'large', '-large']);
 });
 
-test('while most disks are full the leader takes only what spares room, and that is committed', () => {
+test('while a majority of disks is full, the leader accepts and commits only space-freeing entries', () => {
   const bench = new Bench(3).withLeader();
   bench.write('before');
   bench.settle();
   for (const follower of bench.followers()) follower.freeBytes = hostTuning.diskFullBytes - 1;
-  // They say so at their next tick.
+  // The followers report it at their next tick.
   bench.run(200);
   expect(bench.leader().propose('large').fate).toBe('overloaded');
   bench.write('-before');
   expect(bench.settle()).toEqual(['before', '-before']);
 
-  // A leader that is new to this knows it before it leads.
+  // A new leader also knows which disks are full.
   const old = bench.leader();
   old.crash();
   for (const store of bench.stores) store.freeBytes = 2 * hostTuning.diskFullBytes;
@@ -401,7 +401,7 @@ test('while most disks are full the leader takes only what spares room, and that
   bench.until(() => bench.leaderOf() !== undefined);
   const next = bench.leader();
   for (const store of bench.stores) store.freeBytes = store === next ? 1e12 : hostTuning.diskFullBytes - 1;
-  // Also after a long time in which nothing happened in the group.
+  // This still holds after the group has been idle for a long time.
   bench.run(10_000);
   expect(bench.leader().propose('large').fate).toBe('overloaded');
   for (const follower of bench.followers()) follower.freeBytes = 2 * hostTuning.diskFullBytes;

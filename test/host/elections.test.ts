@@ -36,7 +36,7 @@ describe('elections', () => {
     },
   );
 
-  test.each([8, 12, 30, 80])('a disk of %i ms delays the next leader by its own time only', (diskMs) => {
+  test.each([8, 12, 30, 80])('disk latency of %i ms adds only the write time to failover', (diskMs) => {
     for (const seed of THREE_SEEDS) {
       const bench = new Bench(3, {}, seed).withLeader();
       for (const store of bench.stores) store.diskMs = diskMs;
@@ -47,7 +47,7 @@ describe('elections', () => {
     }
   });
 
-  test.each([9, 12, 25, 60])('frames of %i ms delay the next leader by five of them', (wireMs) => {
+  test.each([9, 12, 25, 60])('network latency of %i ms adds only the message delays to failover', (wireMs) => {
     for (const seed of THREE_SEEDS) {
       for (const count of [3, 5]) {
         const bench = new Bench(count, {}, seed).withLeader();
@@ -55,13 +55,13 @@ describe('elections', () => {
         bench.wires.delayMs = wireMs;
         bench.run(777 + seed);
         bench.leader().crash();
-        // The drop, pre-votes and votes there and back, and the first append there and back.
+        // After the disconnect: one round trip each for pre-vote, vote and the first append.
         expect(bench.until(() => bench.leaderOf() !== undefined)).toBeLessThan(200 + 6 * wireMs);
       }
     }
   });
 
-  test('a follower that alone loses the connection to the leader disturbs nobody', () => {
+  test('a single follower that is disconnected from the leader does not disrupt the group', () => {
     const bench = new Bench().withLeader();
     const leader = bench.leader();
     const { term } = leader.replica().raft;
@@ -75,7 +75,7 @@ describe('elections', () => {
     expect(leader.replica().raft.term).toBe(term);
   });
 
-  test('a leader whose frames get lost in silence is replaced after the election timeout (N1)', () => {
+  test('a leader whose frames are silently dropped is replaced after the election timeout', () => {
     const bench = new Bench().withLeader();
     const leader = bench.leader();
     for (const follower of bench.followers()) bench.wires.silence(leader.id, follower.id);
@@ -84,14 +84,14 @@ describe('elections', () => {
     bench.write('a');
   });
 
-  test('a leader that hears nobody steps down within two election timeouts (N2)', () => {
+  test('a leader that receives no responses steps down within two election timeouts', () => {
     const bench = new Bench().withLeader();
     const leader = bench.leader();
     for (const follower of bench.followers()) bench.wires.silence(follower.id, leader.id);
     expect(bench.until(() => !leader.replica().isLeader)).toBeLessThan(2_100);
   });
 
-  test.each(THREE_SEEDS)('the only replica that reaches a majority comes to lead (N3, seed %i)', (seed) => {
+  test.each(THREE_SEEDS)('the only replica that can reach a quorum becomes leader (seed %i)', (seed) => {
     const bench = new Bench(5, {}, seed).withLeader();
     const [hub] = bench.followers();
     const others = bench.stores.filter((store) => store !== hub);
@@ -101,7 +101,7 @@ describe('elections', () => {
     expect(bench.settle()).toEqual(['a']);
   });
 
-  test('an isolated replica comes back in the term that it left (R23)', () => {
+  test('an isolated replica rejoins without increasing its term', () => {
     const bench = new Bench().withLeader();
     const leader = bench.leader();
     const away = bench.followers()[0];
@@ -114,7 +114,7 @@ describe('elections', () => {
     expect(bench.leader()).toBe(leader);
   });
 
-  test('while the leader lives a restarted replica gets no vote from anybody and gives none', () => {
+  test('a restarted follower does not disrupt a live leader', () => {
     const bench = new Bench().withLeader();
     const leader = bench.leader();
     const { term } = leader.replica().raft;
@@ -127,7 +127,7 @@ describe('elections', () => {
     expect(leader.replica().raft.term).toBe(term);
   });
 
-  test('200 groups on three stores all elect, and send few frames a tick', () => {
+  test('200 groups on three stores all elect a leader and send few frames per tick', () => {
     const bench = new Bench().start();
     for (let gid = 1; gid <= 200; gid++) bench.found(gid);
     const gids = Array.from({ length: 200 }, (_, at) => at + 1);
@@ -135,7 +135,8 @@ describe('elections', () => {
     bench.run(500);
     const before = bench.wires.frames;
     bench.run(1_000);
-    // Per pair and tick one frame of beats and one of answers in each direction, whatever the number of groups.
+    // One heartbeat frame and one response frame per store pair, direction and tick, for any number of
+    // groups.
     expect(bench.wires.frames - before).toBeLessThanOrEqual(21 * 12);
   });
 });

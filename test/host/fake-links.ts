@@ -22,8 +22,8 @@ export interface Sent {
 const RECONNECT_MS = 20;
 
 /**
- * Links between hosts under test, without the fabric: whole frames, in order, after a fixed delay. A link can
- * be broken (both ends hear of it) or silenced in one direction (nobody does).
+ * Replaces the peer mesh: delivers whole frames in order after a fixed delay. A link can be cut (both ends
+ * are notified) or silenced in one direction (neither is).
  */
 export class Wires {
   readonly #time: VirtualTime;
@@ -32,12 +32,12 @@ export class Wires {
   readonly #silent = new Set<string>();
   readonly #held = new Map<string, Sent[]>();
   readonly #narrows = new Map<string, Narrows>();
-  /** Sees every frame as it leaves; false loses it. */
+  /** Called for every outgoing frame. Returning false drops the frame. */
   tap: (frame: Sent) => boolean = () => true;
   frames = 0;
-  /** Stores that have not answered the pings of the others for so long, ms. */
+  /** Time for which each store has not responded to pings, in ms. */
   readonly unanswered: Map<StoreId, number> = new Map();
-  /** How long a frame takes. */
+  /** One-way latency. */
   delayMs = 0.5;
   #refuse: { readonly which: (frame: Sent) => boolean; left: number; count: number } | undefined;
 
@@ -45,7 +45,7 @@ export class Wires {
     this.#time = time;
   }
 
-  /** The links of one life of a store's process. */
+  /** Returns the links for one process run of a store. */
   attach(storeId: StoreId, incarnation: string, timers: Timers): PeerLinks {
     const end = new WireEnd(this, { storeId, incarnation, address: `${storeId}:1`, formats: [1, 1] }, timers);
     this.#ends.set(storeId, end);
@@ -57,20 +57,20 @@ export class Wires {
     for (const other of this.#ends.values()) other.lose(storeId);
   }
 
-  /** Both ends lose the connection now, and stay apart until {@link heal}. */
+  /** Disconnects both ends until {@link heal}. */
   cut(left: StoreId, right: StoreId): void {
     this.#cut.add(pair(left, right));
     this.#ends.get(left)?.lose(right);
     this.#ends.get(right)?.lose(left);
   }
 
-  /** Both ends lose the bulk lane between them, and have a new one at once. */
+  /** Closes the bulk lane at both ends and reconnects it immediately. */
   breakBulk(left: StoreId, right: StoreId): void {
     this.#ends.get(left)?.loseBulk(right);
     this.#ends.get(right)?.loseBulk(left);
   }
 
-  /** Frames in this direction are lost without a word. */
+  /** Silently drops frames in this direction. */
   silence(from: StoreId, to: StoreId): void {
     this.#silent.add(`${from}>${to}`);
   }
@@ -80,7 +80,7 @@ export class Wires {
     this.#held.set(`${from}>${to}`, []);
   }
 
-  /** This direction carries only so much from now on, and so much may wait for it. */
+  /** Limits the bandwidth and queue size of this direction. */
   narrow(from: StoreId, to: StoreId, bytesPerSecond: number, queueBytesMax: number): Narrows {
     const narrows = new Narrows(this.#time, bytesPerSecond, queueBytesMax);
     this.#narrows.set(`${from}>${to}`, narrows);
@@ -91,7 +91,7 @@ export class Wires {
     return this.#narrows.get(`${from}>${to}`)?.queuedBytes ?? 0;
   }
 
-  /** The frame comes again, over the connection of now. */
+  /** Delivers the frame again over the current connection. */
   replay(frame: Sent): void {
     this.#deliver(frame);
   }
@@ -120,7 +120,7 @@ export class Wires {
     this.#connectLater(end);
   }
 
-  /** The next so many of these frames find the queue of their lane full. */
+  /** Rejects the next `left` matching frames as if their lane's queue were full. */
   refuse(which: (frame: Sent) => boolean, left: number): { readonly count: number } {
     this.#refuse = { which, left, count: 0 };
     return this.#refuse;
@@ -153,7 +153,7 @@ export class Wires {
     const target = this.#ends.get(frame.to);
     const epoch = target?.epochOf(frame.from);
     this.#time.set(this.delayMs, () => {
-      // What was on a connection that broke meanwhile is gone with it.
+      // Frames in flight are lost when their connection closes.
       if (
         target !== undefined &&
         this.#ends.get(frame.to) === target &&
@@ -200,7 +200,7 @@ class WireEnd implements PeerLinks {
   meet(peer: PeerIdentity): void {
     if (this.#up.has(peer.storeId)) return;
     this.#up.set(peer.storeId, ++this.#epoch);
-    // Not before both ends are up: the first frame would not find the other one.
+    // Deferred until both ends are up, so that the first frame is not dropped.
     this.#timers.set(0, () => {
       if (this.#up.has(peer.storeId)) this.#handler?.onUp(peer);
     });

@@ -6,12 +6,12 @@ import type { StateStore } from '@flotilla/ports';
 export const POISON = 'poison';
 const decoder = new TextDecoder();
 
-/** The simplest machine that shows order, loss and repetition: it keeps every entry that it was given. */
+/** A state machine that stores every entry, which exposes reordering, loss and duplication. */
 export class Journal implements GroupMachine {
   readonly #store: StateStore;
   readonly #prefix: Uint8Array;
   lines: string[] = [];
-  /** What the host said to be durable, in this order. */
+  /** The durable indexes that the host reported, in order. */
   readonly durableTo: number[] = [];
 
   constructor(store: StateStore, prefix: Uint8Array) {
@@ -46,7 +46,7 @@ export class Journal implements GroupMachine {
     this.durableTo.push(index);
   }
 
-  /** Key of the entry at an index, for tests that damage it. */
+  /** Returns the key of the entry at an index, for tests that corrupt it. */
   keyOf(index: number): Uint8Array {
     const key = new Uint8Array(this.#prefix.length + 4);
     key.set(this.#prefix);
@@ -54,7 +54,7 @@ export class Journal implements GroupMachine {
     return key;
   }
 
-  /** Reads through the store, so that damage shows. */
+  /** Reads from the state store, so that corruption is detected. */
   get last(): string {
     let last = '';
     const end = this.#prefix.slice();
@@ -72,7 +72,7 @@ export class Journal implements GroupMachine {
   }
 }
 
-/** Lines that begin with a minus go on while a disk is nearly full. */
+/** Empty entries and lines that start with a minus are accepted on a nearly full disk. */
 export function sparesRoom(data: Uint8Array): boolean {
   return data.length === 0 || data[0] === '-'.charCodeAt(0);
 }

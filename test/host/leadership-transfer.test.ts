@@ -6,7 +6,7 @@ import { Bench, type BenchStore } from './bench.ts';
 interface Three {
   readonly bench: Bench;
   readonly leader: BenchStore;
-  /** Of two followers that are equal, this one is chosen. */
+  /** The follower that wins a tie as the transfer target. */
   readonly first: BenchStore;
   readonly second: BenchStore;
 }
@@ -16,7 +16,7 @@ function three(bench: Bench): Three {
   return { bench, leader: bench.leader(), first, second };
 }
 
-/** The first follower takes entries into its log, and applies none until its state disk goes on. */
+/** The first follower appends entries but cannot apply them until its state store resumes. */
 function withLaggard(): Three {
   const group = three(
     new Bench(3, { replayBytesMax: 10_000, stateSlowMs: 3_600_000, stateStuckMs: 7_200_000 }),
@@ -27,7 +27,7 @@ function withLaggard(): Three {
   return group;
 }
 
-/** For so long, one write each 50 ms, and as often the wish to hand over. Returns for how many ms writes failed. */
+/** Requests a transfer and writes once every 50 ms. Returns how long writes failed, in ms. */
 function writeAndWish({ bench, leader }: Three, ms: number, wish: () => void): number {
   let failedMs = 0;
   for (let at = 0; at < ms; at += 50) {
@@ -40,11 +40,11 @@ function writeAndWish({ bench, leader }: Three, ms: number, wish: () => void): n
   return failedMs;
 }
 
-describe('a follower that has the log and is far behind in applying it', () => {
+describe('a follower with a complete log and a large apply backlog', () => {
   test.each<[string, (leader: BenchStore) => void]>([
     ['is unfit to lead', (leader) => leader.host.placement.transferToBest(leader.replica(), 'none')],
     ['is about to stop', (leader) => leader.host.drain()],
-  ])('is tried once by a store that %s, and then the other one', (_, wish) => {
+  ])('is tried once by a store that %s, before the other follower', (_, wish) => {
     const group = withLaggard();
     const { bench, leader, second } = group;
     const failedMs = writeAndWish(group, 10_000, () => {
@@ -54,7 +54,7 @@ describe('a follower that has the log and is far behind in applying it', () => {
     expect(bench.leader().id).toBe(second.id);
   });
 
-  test('is tried less and less often if no other will do, and leads once it has caught up', () => {
+  test('is retried with exponential backoff, and becomes leader once it has caught up', () => {
     const group = withLaggard();
     const { bench, leader, first } = group;
     const triedAt: number[] = [];
@@ -77,7 +77,7 @@ describe('a follower that has the log and is far behind in applying it', () => {
     expect(bench.leader().id).toBe(first.id);
   });
 
-  test('does not keep a store that stops from asking the other one again, whose order got lost', () => {
+  test('does not prevent a draining store from retrying the other follower after a lost TimeoutNow', () => {
     const group = withLaggard();
     const { bench, leader, second } = group;
     let isLost = false;
@@ -90,13 +90,14 @@ describe('a follower that has the log and is far behind in applying it', () => {
     expect([isLost, bench.leader().id]).toEqual([true, second.id]);
   });
 
-  test('does not follow the order any more when its leader has gone on', () => {
+  test('ignores TimeoutNow once the leader has abandoned the transfer', () => {
     const group = withLaggard();
     const { bench, leader, first } = group;
     const { term } = leader.replica().raft;
     expect(leader.host.placement.transferTo(leader.replica(), first.id)).toBe(true);
     writeAndWish(group, 2_000, () => {});
-    // It catches up while an entry is on its way: it would depose the leader, and get no vote.
+    // The follower catches up while an entry is in flight. A campaign would depose the leader and win no
+    // votes.
     bench.wires.hold(leader.id, first.id);
     bench.write('b');
     first.state.resume();
@@ -107,8 +108,8 @@ describe('a follower that has the log and is far behind in applying it', () => {
   });
 });
 
-describe('a follower keeps up by time, not by entries', () => {
-  test('40 ms away it takes a leadership over, though it always lacks hundreds of them', () => {
+describe('follower lag is measured in time, not entries', () => {
+  test('a follower with a 40 ms round trip receives leadership while hundreds of entries behind', () => {
     const { bench, leader, first } = three(new Bench());
     bench.wires.tap = ({ from, to }) => {
       bench.wires.delayMs = from === first.id || to === first.id ? 20 : 0.5;
@@ -124,7 +125,7 @@ describe('a follower keeps up by time, not by entries', () => {
     expect(bench.until(() => bench.leaderOf() === first)).toBeLessThan(200);
   });
 
-  test('with a log that stands still it takes none, though it lacks a single one', () => {
+  test('a follower with a stalled log does not receive leadership while one entry behind', () => {
     const { bench, leader, first } = three(new Bench());
     first.log.stall();
     bench.write('a');

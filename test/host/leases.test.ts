@@ -18,7 +18,7 @@ function answered(bench: Bench, look: Look): Look {
   return look;
 }
 
-/** Reads at the leader, and says how the read was confirmed. */
+/** Reads at the leader and returns how the read was confirmed. */
 function readHow(bench: Bench, store: BenchStore): 'lease' | 'round' {
   const before = store.host.figures().leaseReads;
   answered(bench, store.look());
@@ -34,7 +34,7 @@ function cut(bench: Bench, stores: readonly BenchStore[], others: readonly Bench
   }
 }
 
-/** For half a second that store, which lacks what was written at that time, never claims to be younger. */
+/** Asserts for 500 ms that a store that lacks the write at `writtenAt` never understates its staleness. */
 function expectOlderThan(bench: Bench, store: BenchStore, writtenAt: number): void {
   for (let ms = 0; ms < 500; ms++) {
     bench.run(1);
@@ -44,7 +44,7 @@ function expectOlderThan(bench: Bench, store: BenchStore, writtenAt: number): vo
 }
 
 describe('the lease', () => {
-  test('serves reads without a frame; a follower asks the leader, and sees the same', () => {
+  test('serves reads without network traffic; a follower reads the same value through the leader', () => {
     const bench = new Bench().withLeader();
     bench.write('a');
     bench.run(100);
@@ -57,7 +57,7 @@ describe('the lease', () => {
     for (const follower of bench.followers()) expect(answered(bench, follower.look()).value).toBe('a');
   });
 
-  test('or not: sure to lead is whom a quorum has just heard, no follower, and nobody after a stall', () => {
+  test('is not needed to confirm leadership, which takes a recent quorum response and no stall', () => {
     for (const leaseEnabled of [true, false]) {
       const bench = new Bench(3, { leaseEnabled }).withLeader();
       bench.run(200);
@@ -72,7 +72,7 @@ describe('the lease', () => {
     }
   });
 
-  test('rests on both majorities while two configurations are in force (thesis 4.3)', () => {
+  test('requires both majorities in a joint configuration (thesis 4.3)', () => {
     const bench = new Bench().withLeader();
     bench.run(200);
     const { host } = bench.leader();
@@ -89,7 +89,7 @@ describe('the lease', () => {
     expect(host.isSureToLead(replica)).toBe(false);
   });
 
-  test('is out of reach over a slow link, and reads take a round that is longer than the pause between two questions', () => {
+  test('is unavailable on a slow link, where reads finish although a round exceeds the retry interval', () => {
     const bench = new Bench().withLeader();
     bench.write('a');
     bench.run(100);
@@ -102,21 +102,21 @@ describe('the lease', () => {
     }
   });
 
-  test('is off: every read at a leader of several voters takes a round', () => {
+  test('can be disabled, so that every read in a multi-voter group uses ReadIndex', () => {
     const bench = new Bench(3, { leaseEnabled: false }).withLeader();
     bench.run(200);
     expect(readHow(bench, bench.leader())).toBe('round');
   });
 
   test.each([true, false])(
-    'is not needed by a voter alone, which answers at once (lease: %s)',
+    'is not needed by a single voter, which responds immediately (lease: %s)',
     (leaseEnabled) => {
       const bench = new Bench(1, { leaseEnabled }).withLeader();
       bench.write('a');
       const look = bench.leader().look();
       bench.run(0);
       expect(look.value).toBe('a');
-      // After a step of its clock it asks itself, and gets the answer in the same moment.
+      // After a clock step the voter uses ReadIndex, which completes immediately.
       bench.leader().wallOffsetMs += 1_000;
       const next = bench.leader().look();
       bench.run(0);
@@ -128,7 +128,7 @@ describe('the lease', () => {
     const bench = new Bench().withLeader();
     bench.write('a');
     const old = bench.leader();
-    // The next leader wins its election, but hears no acknowledgement of its first entry.
+    // The next leader wins the election but receives no acknowledgement of its first entry.
     bench.wires.tap = (frame) => !kindsIn(frame).includes(MessageKind.appResp);
     old.crash();
     bench.until(() => bench.stores.some((store) => store.isRunning && store.replica().isLeader));
@@ -141,7 +141,7 @@ describe('the lease', () => {
     expect(answered(bench, look).value).toBe('a');
   });
 
-  test('ends 135 ms after the last answered round was sent, and not before', () => {
+  test('expires 135 ms after the last acknowledged round was sent, and not before', () => {
     const bench = new Bench().withLeader();
     const leader = bench.leader();
     bench.write('a');
@@ -165,13 +165,13 @@ describe('the lease', () => {
     expect(outside.isDone).toBe(false);
   });
 
-  test('counts from before the round was sent, not from when its answer came', () => {
+  test('starts when the round is sent, not when the response arrives', () => {
     const bench = new Bench().withLeader();
     const leader = bench.leader();
     bench.run(200);
     for (const follower of bench.followers()) bench.wires.hold(follower.id, leader.id);
     bench.run(200);
-    // All answers come at once. The newest is of a round not long ago, the promise for it runs since then.
+    // All responses arrive together. The lease runs from the send time of the latest acknowledged round.
     const sent: number[] = [];
     bench.wires.tap = (frame) => {
       if (frame.kind === FrameKind.beat && frame.from === leader.id) sent.push(bench.time.monoMs());
@@ -191,7 +191,7 @@ describe('the lease', () => {
     expect(look.isDone).toBe(false);
   });
 
-  test('is gone after a stall of the loop, until a round sent later is answered (R14, O10)', () => {
+  test('is invalid after an event loop stall until a later round is acknowledged', () => {
     const bench = new Bench().withLeader();
     bench.write('a');
     bench.run(200);
@@ -207,7 +207,7 @@ describe('the lease', () => {
     expect(readHow(bench, bench.leader())).toBe('lease');
   });
 
-  test('is gone after a stall that is just long enough, wherever it begins between two ticks', () => {
+  test('is invalid after a stall just over the limit, at any offset between two ticks', () => {
     for (let at = 0; at < 50; at += 5) {
       const bench = new Bench().withLeader();
       bench.write('a');
@@ -223,7 +223,7 @@ describe('the lease', () => {
     }
   });
 
-  test('is gone after a step of the wall clock, forward or back, until a later round is answered (R15)', () => {
+  test('is invalid after a wall clock step in either direction until a later round is acknowledged', () => {
     for (const step of [60, -60, 10_000]) {
       const bench = new Bench().withLeader();
       bench.run(200);
@@ -237,13 +237,13 @@ describe('the lease', () => {
     }
   });
 
-  test('a machine that stood still between evaluation and answer tells nothing', () => {
+  test('is not used if the machine is suspended between evaluation and response', () => {
     const bench = new Bench().withLeader();
     bench.write('a');
     bench.run(200);
     const leader = bench.leader();
     const before = leader.host.figures().leaseReads;
-    // The monotonic clock stood still with the machine; only the wall clock shows it.
+    // The monotonic clock stops during a suspension; only the wall clock reveals it.
     let steps = 1;
     const look = leader.look(1, () => {
       if (steps-- > 0) leader.wallOffsetMs += 30_000;
@@ -253,7 +253,7 @@ describe('the lease', () => {
     expect(leader.host.figures().leaseReads).toBe(before);
   });
 
-  test('ends as TimeoutNow leaves, and does not come back in that term when the transfer fails', () => {
+  test('ends when TimeoutNow is sent and is not renewed in that term if the transfer fails', () => {
     const bench = new Bench().withLeader();
     bench.run(200);
     const leader = bench.leader();
@@ -267,11 +267,11 @@ describe('the lease', () => {
     expect(leader.replica().raft.term).toBe(term);
     expect(leader.replica().isServing).toBe(true);
     expect(readHow(bench, leader)).toBe('round');
-    // It leads all the same, for as long as nobody else wants to: what waits for a sure leader must not wait for ever.
+    // The replica is still leader, so work that needs confirmed leadership must not block forever.
     expect(leader.host.isSureToLead(leader.replica())).toBe(true);
   });
 
-  test('a transfer takes over at once, while promises hold, and reads see what was written before', () => {
+  test('does not delay a leadership transfer, and reads see earlier writes', () => {
     const bench = new Bench().withLeader();
     bench.write('a');
     bench.run(200);
@@ -282,7 +282,7 @@ describe('the lease', () => {
     expect(answered(bench, target.look()).value).toBe('a');
   });
 
-  test('TimeoutNow of an older term starts nothing', () => {
+  test('TimeoutNow from an older term is ignored', () => {
     const bench = new Bench().withLeader();
     const old = bench.leader();
     const target = bench.followers()[0] as BenchStore;
@@ -311,7 +311,7 @@ describe('the lease', () => {
 });
 
 describe('no stale read', () => {
-  test('by a leader that was cut off while the others wrote', () => {
+  test('by a leader that was partitioned while the others wrote', () => {
     for (const silent of [true, false]) {
       const bench = new Bench().withLeader();
       bench.write('old');
@@ -338,8 +338,9 @@ describe('no stale read', () => {
     }
   });
 
-  test('by a leader whose follower forgot its promise in a restart (hold-back)', () => {
-    // Leader L and follower F hold the lease; C is cut off from L. F restarts and forgets. C asks F at once.
+  test('by a leader whose follower lost its lease promise in a restart', () => {
+    // Follower F supports the lease of leader L; C is partitioned from L. F restarts and loses its promise,
+    // and C immediately requests its vote.
     const bench = new Bench().withLeader();
     bench.write('old');
     bench.run(200);
@@ -347,7 +348,7 @@ describe('no stale read', () => {
     const [follower, candidate] = bench.followers() as [BenchStore, BenchStore];
     bench.wires.cut(leader.id, candidate.id);
     bench.run(155);
-    // C has forgotten L and asks; the next thing that F hears after its restart is C, not L.
+    // C is campaigning, so the first message that F receives after its restart is from C.
     bench.wires.cut(leader.id, follower.id);
     const promisedAt = bench.time.monoMs();
     follower.crash();
@@ -369,7 +370,7 @@ describe('no stale read', () => {
     expect(look.value).toBeUndefined();
   });
 
-  test('by a leader that hands over while it evaluates: it answers before TimeoutNow leaves, or asks the others', () => {
+  test('by a leader that transfers during a read: it responds before TimeoutNow or confirms again', () => {
     const bench = new Bench().withLeader();
     bench.write('a');
     bench.run(200);
@@ -385,7 +386,7 @@ describe('no stale read', () => {
     expect(isInTime || look.evaluations > 1 || look.refusal !== undefined).toBe(true);
   });
 
-  test('a stale read says how old it may be, and a follower of a leader that nobody answers says: very', () => {
+  test('reported staleness grows on a leader without a quorum and on its follower', () => {
     const bench = new Bench(5).withLeader();
     bench.run(500);
     const leader = bench.leader();
@@ -400,11 +401,11 @@ describe('no stale read', () => {
     expect(age(leader)).toBeGreaterThan(500);
   });
 
-  test('after its machine stood still a replica knows no age of its state, until it hears of the others again', () => {
+  test('staleness is unbounded after a suspension until the replica contacts its peers again', () => {
     const bench = new Bench().withLeader();
     bench.run(500);
     for (const store of [bench.leader(), bench.followers()[0] as BenchStore]) {
-      // The monotonic clock stood still with the machine; only the wall clock shows it.
+      // The monotonic clock stops during a suspension; only the wall clock reveals it.
       store.wallOffsetMs += 3_000;
       expect(store.host.stalenessMs(store.replica())).toBe(Number.POSITIVE_INFINITY);
       bench.run(300);
@@ -412,7 +413,7 @@ describe('no stale read', () => {
     }
   });
 
-  test('a leader whose machine stood still while it was replaced makes no follower young', () => {
+  test('a leader that was replaced while suspended does not reduce follower staleness', () => {
     const bench = new Bench(5).withLeader();
     bench.run(500);
     const leader = bench.leader();
@@ -430,7 +431,7 @@ describe('no stale read', () => {
   });
 
   test.each([0, 13, 26, 39])(
-    'nor does one that handed over %i ms into a heartbeat and heard no more',
+    'a leader partitioned after a transfer %i ms into a heartbeat does not reduce follower staleness',
     (ms) => {
       const bench = new Bench(5).withLeader();
       bench.run(500 + ms);
@@ -446,7 +447,7 @@ describe('no stale read', () => {
     },
   );
 
-  test('without a lease a follower knows its age to within five heartbeats', () => {
+  test('without a lease, follower staleness stays within five heartbeats', () => {
     const bench = new Bench(3, { leaseEnabled: false }).withLeader();
     bench.run(500);
     const [follower] = bench.followers() as [BenchStore];
@@ -456,7 +457,7 @@ describe('no stale read', () => {
     }
   });
 
-  test('the state of a leader is as old as the first committed entry that it has not applied', () => {
+  test('leader staleness is the age of its first committed but unapplied entry', () => {
     const bench = new Bench().withLeader();
     const leader = bench.leader();
     const age = (): number => leader.replica().stalenessMs(bench.time.monoMs());
@@ -473,9 +474,9 @@ describe('no stale read', () => {
   });
 
   test.each([
-    ['on its way', (bench: Bench, to: BenchStore) => bench.wires.hold(bench.leader().id, to.id)],
+    ['in transit', (bench: Bench, to: BenchStore) => bench.wires.hold(bench.leader().id, to.id)],
     ['while its receiver was paused', (_bench: Bench, to: BenchStore) => to.pause()],
-  ])('a heartbeat that waited %s makes no state young', (_where, stop) => {
+  ])('a heartbeat delayed %s does not reduce staleness', (_where, stop) => {
     const bench = new Bench().withLeader();
     bench.run(500);
     const leader = bench.leader();

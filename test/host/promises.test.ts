@@ -28,7 +28,7 @@ function frame(bench: Bench, from: BenchStore, to: BenchStore, change: Partial<M
   bench.run(1);
 }
 
-/** Lets the others elect a leader and write; whenever that is done, the old leader must not tell the old value. */
+/** Asserts that the old leader does not return the old value once a new leader has applied a write. */
 function expectNoStaleRead(bench: Bench, old: BenchStore): void {
   for (let at = 0; at < 150; at++) {
     bench.run(1);
@@ -43,8 +43,8 @@ function expectNoStaleRead(bench: Bench, old: BenchStore): void {
   }
 }
 
-describe('no moment of a cut lets the old leader tell what a new one has changed', () => {
-  test('when its followers lose it one after the other: promises hold', () => {
+describe('the old leader serves no stale read for any partition timing', () => {
+  test('when its followers disconnect one after the other', () => {
     for (let delay = 0; delay < 400; delay += 4) {
       const bench = new Bench(3, {}, delay).withLeader();
       bench.write('old');
@@ -58,7 +58,7 @@ describe('no moment of a cut lets the old leader tell what a new one has changed
     }
   });
 
-  test('when the other follower restarts, and has forgotten what it promised: the hold-back holds', () => {
+  test('when the remaining follower restarts and loses its lease promise', () => {
     for (let delay = 0; delay < 400; delay += 4) {
       const bench = new Bench(3, {}, delay).withLeader();
       bench.write('old');
@@ -75,8 +75,8 @@ describe('no moment of a cut lets the old leader tell what a new one has changed
   });
 });
 
-describe('a request for a vote', () => {
-  test('is refused while the promise holds, with the time that is left, and leaves the term as it is', () => {
+describe('a vote request', () => {
+  test('is refused with the remaining time during a lease promise, and does not change the term', () => {
     const bench = new Bench().withLeader();
     const leader = bench.leader();
     const [asked, candidate] = bench.followers() as [BenchStore, BenchStore];
@@ -101,7 +101,7 @@ describe('a request for a vote', () => {
     expect(bench.leader()).toBe(leader);
   });
 
-  test('a refusal that says nonsense sets no timer', () => {
+  test('sets no timer when refused with an invalid remaining time', () => {
     const bench = new Bench().withLeader();
     bench.leader().crash();
     const [one, two] = bench.stores.filter((store) => store.isRunning) as [BenchStore, BenchStore];
@@ -124,7 +124,7 @@ describe('a request for a vote', () => {
   });
 });
 
-describe('messages that this host never takes from others', () => {
+describe('messages that the host drops', () => {
   test('TimeoutNow of a later term starts no campaign', () => {
     const bench = new Bench().withLeader();
     bench.run(100);
@@ -137,7 +137,7 @@ describe('messages that this host never takes from others', () => {
     expect(to.replica().raft.term).toBe(term);
   });
 
-  test('a forwarded proposal does not get into the log, for nobody has stamped or admitted it', () => {
+  test('a forwarded proposal is not appended, because it bypassed timestamping and admission', () => {
     const bench = new Bench().withLeader();
     const leader = bench.leader();
     const from = bench.followers()[0] as BenchStore;
@@ -149,7 +149,7 @@ describe('messages that this host never takes from others', () => {
   });
 });
 
-test('a promise binds its giver: until it ends, its own election timer stands still', () => {
+test('the election timer of a follower does not advance until its lease promise expires', () => {
   const bench = new Bench().withLeader();
   bench.run(200);
   const follower = bench.followers()[0] as BenchStore;

@@ -25,7 +25,7 @@ function twoGroups(): Bench {
   return bench;
 }
 
-/** The replica is silent, everything else goes on, and so it stays over a restart. */
+/** Asserts that the replica stays quarantined across a restart while both groups keep serving. */
 function staysQuarantined(bench: Bench, sick: BenchStore): void {
   bench.until(() => bench.leaderOf(1) !== undefined && bench.leaderOf(1) !== sick);
   bench.write('after', 1);
@@ -52,8 +52,8 @@ function staysQuarantined(bench: Bench, sick: BenchStore): void {
   expect(refused).toMatch(/never used again/);
 }
 
-describe('corruption ends one replica and nothing else', () => {
-  test('when a message contradicts what its log has durable: a leader whose acknowledged entries are gone', () => {
+describe('corruption quarantines only the affected replica', () => {
+  test('when a message shows that the leader has lost acknowledged entries', () => {
     const bench = twoGroups();
     const sick = bench.leader(1);
     const witness = bench.followers(1)[0] as BenchStore;
@@ -70,7 +70,7 @@ describe('corruption ends one replica and nothing else', () => {
     staysQuarantined(bench, sick);
   });
 
-  test('when a read of the state meets it on the leader', () => {
+  test('when a read detects it on the leader', () => {
     const bench = twoGroups();
     const sick = bench.leader(1);
     const { index } = sick.replica(1).applied;
@@ -86,7 +86,7 @@ describe('corruption ends one replica and nothing else', () => {
     staysQuarantined(bench, sick);
   });
 
-  test('when a proposal meets it, in the entries that a follower lacks: the proposal is answered and counts no more', () => {
+  test('when a proposal detects it in entries that a follower lacks; the proposal fails and is released', () => {
     const bench = twoGroups();
     const sick = bench.leader(1);
     const behind = bench.followers(1)[0] as BenchStore;
@@ -102,7 +102,7 @@ describe('corruption ends one replica and nothing else', () => {
     expect([open.fate, sick.host.figures().uncommittedBytes]).toEqual(['lost', 0]);
   });
 
-  test('when a confirmed read of the state meets it on a follower: every read gets its answer', () => {
+  test('when a confirmed read detects it on a follower; every read gets a response', () => {
     const bench = twoGroups();
     const sick = bench.followers(1)[0] as BenchStore;
     sick.state.corrupt(sick.journal(1).keyOf(sick.replica(1).applied.index));
@@ -110,12 +110,12 @@ describe('corruption ends one replica and nothing else', () => {
     bench.run(50);
     for (const look of looks) expect(look.refusal).toEqual({ kind: 'not-leader' });
     expect(sick.replica(1).broken).toMatch(/checksum/);
-    // Of the next election it will not hear: what it knew last would mislead whoever asks.
+    // The replica will miss the next election, so its last known leader would be a misleading hint.
     expect(sick.replica(1).leaderStore()).toBeUndefined();
     staysQuarantined(bench, sick);
   });
 
-  test('when a stale read, outside of any turn, meets it', () => {
+  test('when a stale read detects it outside a turn', () => {
     const bench = twoGroups();
     const sick = bench.followers(1)[0] as BenchStore;
     sick.state.corrupt(sick.journal(1).keyOf(sick.replica(1).applied.index));
@@ -124,7 +124,7 @@ describe('corruption ends one replica and nothing else', () => {
     staysQuarantined(bench, sick);
   });
 
-  test('when an entry of the log is damaged: the replica neither votes nor leads (S4, S5)', () => {
+  test('when a log entry is corrupt; the replica neither votes nor leads', () => {
     const bench = twoGroups();
     const sick = bench.followers(1)[0] as BenchStore;
     const { last } = sick.log.span(GROUP);
@@ -135,11 +135,11 @@ describe('corruption ends one replica and nothing else', () => {
     expect(sick.host.replica(1)).toBeUndefined();
     bench.leader(1).crash();
     bench.run(5_000);
-    // Two of three are gone: nobody may win with the vote of a damaged log.
+    // Two of three replicas are unavailable. No candidate may win with the corrupt replica's vote.
     expect(bench.leaderOf(1)).toBeUndefined();
   });
 
-  test('when the whole log of a running replica becomes unreadable (S6)', () => {
+  test('when the whole log of a running replica becomes unreadable', () => {
     for (const who of ['leader', 'follower']) {
       const bench = twoGroups();
       const sick = who === 'leader' ? bench.leader(1) : (bench.followers(1)[0] as BenchStore);
@@ -148,7 +148,7 @@ describe('corruption ends one replica and nothing else', () => {
       bench.run(4_000);
       if (sick.fatal.length === 0) expect(sick.host.replica(1)?.broken).toMatch(/checksum/);
       else {
-        // The write itself was refused: the process ends, and its next life knows.
+        // The log write failed, so the process exits and detects the corruption on restart.
         sick.crash();
         sick.start();
       }
@@ -159,7 +159,7 @@ describe('corruption ends one replica and nothing else', () => {
     }
   });
 
-  test('when a campaign, or a transfer, looks into a damaged log', () => {
+  test('when a campaign or transfer reads a corrupt log', () => {
     const bench = twoGroups();
     const sick = bench.leader(1);
     const target = bench.followers(1)[0] as BenchStore;
@@ -170,7 +170,7 @@ describe('corruption ends one replica and nothing else', () => {
     expect(bench.leaderOf(2)).toBeDefined();
   });
 
-  test('when it was applied just as there was no room left: others get that room', () => {
+  test('when apply detects it with the replay budget exhausted; other groups get the budget', () => {
     const bench = new Bench(3, { replayBytesMax: 100 }).start();
     bench.found(1);
     bench.found(2);
@@ -182,7 +182,7 @@ describe('corruption ends one replica and nothing else', () => {
     bench.write('after', 2);
   });
 
-  test('a snapshot that meets it while it is sent ends the sending replica, and the follower gets another', () => {
+  test('when a snapshot sender detects it; the follower gets a snapshot from another replica', () => {
     const bench = new Bench(3, { logKeepBytes: 2_000, snapshotSilenceMs: 2_000 }).withLeader();
     bench.settle();
     const away = bench.followers()[0] as BenchStore;
@@ -201,7 +201,7 @@ describe('corruption ends one replica and nothing else', () => {
 });
 
 describe('a replica', () => {
-  test('is made once: neither a tombstone nor another incarnation of the gid takes its place (R7)', () => {
+  test('cannot be created twice or overwritten by another incarnation of its group', () => {
     const bench = new Bench().withLeader();
     const store = bench.store('s1');
     const create = (incarnation: number): string | undefined => {
@@ -217,7 +217,7 @@ describe('a replica', () => {
     expect(store.replica().group.incarnation).toBe(1);
   });
 
-  test('whose first state proves damaged as it is made is quarantined, and its store goes on', () => {
+  test('whose initial state is corrupt is quarantined, and its store keeps running', () => {
     const bench = new Bench().start();
     const store = bench.store('s1');
     store.diskMs = 10;
@@ -225,7 +225,7 @@ describe('a replica', () => {
     store.host.create(GROUP, 1, bench.places(), (why) => {
       refused = why;
     });
-    // The state is on the disk, and the log that points at it is not.
+    // The state is durable, but the log record that refers to it is not.
     bench.run(15);
     const keys: Uint8Array[] = [];
     store.state.scan(groupPrefix(GROUP), undefined, (key) => {
@@ -240,7 +240,7 @@ describe('a replica', () => {
     expect(store.fatal).toEqual([]);
   });
 
-  test('of a store that came back with another incarnation is heard by nobody (R7, X12)', () => {
+  test('is ignored after its store restarts with another incarnation', () => {
     const bench = new Bench().withLeader();
     const leader = bench.leader();
     const impostor = bench.followers()[0] as BenchStore;
@@ -259,7 +259,7 @@ describe('a replica', () => {
     expect(line.fate).not.toBe('applied');
   });
 
-  test('garbage from another store is refused with a line in the log, whatever kind it claims', () => {
+  test('survives malformed peer frames of every kind', () => {
     const bench = new Bench().withLeader();
     const [from, to] = [bench.stores[0] as BenchStore, bench.stores[1] as BenchStore];
     for (let kind = 0; kind < 256; kind++) {

@@ -10,7 +10,7 @@ function quiesced(bench: Bench): readonly boolean[] {
   return bench.stores.filter((store) => store.isRunning).map((store) => store.replica().quiet.isQuiesced);
 }
 
-/** A group of three whose last entry is applied everywhere, and which has had nothing to do since. */
+/** Returns a quiesced group of three whose last entry is applied everywhere. */
 function idle(): Bench {
   const bench = new Bench().withLeader();
   bench.write('a');
@@ -20,8 +20,8 @@ function idle(): Bench {
   return bench;
 }
 
-describe('a group with nothing to do', () => {
-  test('sends nothing, stays with its leader for hours, and serves the next write at once', () => {
+describe('an idle group', () => {
+  test('sends nothing, keeps its leader for hours, and serves the next write immediately', () => {
     const bench = idle();
     const { frames } = bench.wires;
     const leader = bench.leader();
@@ -35,7 +35,7 @@ describe('a group with nothing to do', () => {
     expect(quiesced(bench)).toEqual([false, false, false]);
   });
 
-  test('is shown by a watch once, and then only while it is awake', () => {
+  test('is returned by a watch once, and then only while it is awake', () => {
     const bench = idle();
     const watches = bench.stores.map(({ host }) => host.watch());
     const shown = (): number[] => watches.map((watch) => watch().length);
@@ -47,7 +47,7 @@ describe('a group with nothing to do', () => {
     expect(shown()).toEqual([1, 1, 1]);
   });
 
-  test('is shown by each watch if it woke and quiesced again between two looks', () => {
+  test('is returned by each watch if it woke and quiesced again between two polls', () => {
     const bench = idle();
     const { host } = bench.leader();
     const watches = [host.watch(), host.watch()];
@@ -61,7 +61,7 @@ describe('a group with nothing to do', () => {
     expect(shown()).toEqual([0, 0]);
   });
 
-  test('is shown once only if it quiesced and woke again', () => {
+  test('is returned only once if it quiesced and woke again', () => {
     const bench = idle();
     const watch = bench.leader().host.watch();
     bench.write('b');
@@ -69,7 +69,7 @@ describe('a group with nothing to do', () => {
     expect(watch()).toHaveLength(1);
   });
 
-  test('is not shown after its end', () => {
+  test('is not returned after its removal', () => {
     const leader = idle().leader();
     const watch = leader.host.watch();
     leader.host.destroy(leader.replica().group, () => {});
@@ -92,7 +92,7 @@ describe('a group with nothing to do', () => {
     expect(leader.host.figures().leaseReads).toBe(before.leaseReads + 1);
   });
 
-  test('keeps its heartbeats while a member is away or lacks something', () => {
+  test('keeps sending heartbeats while a member is down or behind', () => {
     const bench = new Bench().withLeader();
     bench.write('a');
     bench.settle();
@@ -105,7 +105,7 @@ describe('a group with nothing to do', () => {
     expect(quiesced(bench)).toEqual([true, true, true]);
   });
 
-  test('quiesces too after one of its members came back by a snapshot', () => {
+  test('quiesces after a member catches up from a snapshot', () => {
     const bench = new Bench(3, { logKeepBytes: 2_000 }).withLeader();
     const away = bench.followers()[0] as BenchStore;
     away.crash();
@@ -118,7 +118,7 @@ describe('a group with nothing to do', () => {
     expect(quiesced(bench)).toEqual([true, true, true]);
   });
 
-  test('elects another leader as fast as any when the store of its leader dies', () => {
+  test('fails over as fast as an active group when its leader crashes', () => {
     const bench = idle();
     const leader = bench.leader();
     leader.crash();
@@ -129,7 +129,7 @@ describe('a group with nothing to do', () => {
     expect(bench.settle()).toEqual(['a', 'b']);
   });
 
-  test('wakes when a link breaks, and goes on under the same leader', () => {
+  test('wakes when a link breaks, and keeps its leader', () => {
     const bench = idle();
     const leader = bench.leader();
     const { term } = leader.replica().raft;
@@ -143,7 +143,7 @@ describe('a group with nothing to do', () => {
     expect(quiesced(bench)).toEqual([true, true, true]);
   });
 
-  test('replaces a leader whose data proves damaged, though nobody asks and every connection stays', () => {
+  test('replaces a corrupt leader without a client request or a disconnect', () => {
     const bench = idle();
     const sick = bench.leader();
     sick.state.corrupt(sick.journal().keyOf(sick.replica().applied.index));
@@ -153,12 +153,12 @@ describe('a group with nothing to do', () => {
     bench.write('b');
   });
 
-  test('replaces a leader that hangs as soon as somebody asks the others', () => {
+  test('replaces a hung leader once the followers receive a request', () => {
     const bench = idle();
     const hung = bench.leader();
     const others = bench.followers();
     hung.pause();
-    // Nobody can notice it, and nobody needs to.
+    // The hang goes undetected, which is harmless while there are no requests.
     bench.run(60_000);
     expect(others.map((store) => store.replica().quiet.isQuiesced)).toEqual([true, true]);
     for (const store of others) expect(store.propose('b').fate).toBe('not-leader');
@@ -169,17 +169,17 @@ describe('a group with nothing to do', () => {
     expect(bench.settle()).toEqual(['a', 'c']);
   });
 
-  test('replaces a leader whose machine lost its power, without a client that asks', () => {
+  test('replaces a leader that lost power, without a client request', () => {
     const bench = idle();
     const gone = bench.leader();
     const others = bench.followers();
     gone.pause();
-    // Its connections stay, but it answers no pings.
+    // The connections stay open, but pings get no response.
     bench.wires.unanswered.set(gone.id, 2_600);
     expect(bench.until(() => others.some((store) => store.replica().isServing))).toBeLessThan(5_000);
   });
 
-  test('is woken by a follower that somebody wants to read at', () => {
+  test('is woken by a follower read', () => {
     const bench = idle();
     const [follower] = bench.followers();
     const look = follower?.look();
@@ -193,7 +193,7 @@ describe('a group with nothing to do', () => {
     expect(stale()).toBeLessThan(100);
   });
 
-  test('stays awake until that one knows its age, which takes longer without a lease', () => {
+  test('stays awake until the follower can bound its staleness, which takes longer without a lease', () => {
     const bench = new Bench(3, { leaseEnabled: false }).withLeader();
     bench.run(20_000);
     const follower = must(bench.followers()[0], 'a follower');
@@ -204,7 +204,7 @@ describe('a group with nothing to do', () => {
   });
 });
 
-test('an answer from before the last entry does not count for the offer behind it', () => {
+test('an acknowledgement from before the last entry does not count for a later quiesce offer', () => {
   const bench = new Bench().withLeader();
   bench.write('a');
   bench.settle();
@@ -219,7 +219,7 @@ test('an answer from before the last entry does not count for the offer behind i
   bench.write('b');
   bench.settle();
   bench.run(QUIESCE_MS - 100);
-  // One follower is not heard from now on, but for what it said at the entry before.
+  // From now on, the leader receives only this follower's response for the previous entry.
   const [silent] = bench.followers();
   bench.wires.silence(silent?.id ?? '', leader.id);
   bench.run(200);

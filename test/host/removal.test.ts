@@ -13,7 +13,7 @@ import type { Journal } from './journal.ts';
 
 const DEAD = { gid: 1, incarnation: 1 };
 
-/** Groups 1 and 2 on all stores, with something in both. */
+/** Creates groups 1 and 2 on all stores and writes to both. */
 function twoGroups(bench = new Bench()): Bench {
   bench.start();
   bench.found(1);
@@ -35,7 +35,7 @@ function destroy(store: BenchStore): { refused: string | undefined; isDone: bool
   return end;
 }
 
-/** Groups that a frame speaks of. */
+/** Returns the groups that a frame refers to. */
 function groupsIn({ kind, body }: Sent): number[] {
   if (kind === FrameKind.beat) return readHeartbeats(body).beats.map(({ group }) => group.gid);
   if (kind === FrameKind.beatAck) return readHeartbeatAcks(body).map(({ group }) => group.gid);
@@ -47,7 +47,7 @@ function groupsIn({ kind, body }: Sent): number[] {
   return gids;
 }
 
-/** Keys that the store still holds of a group, as reads see them. */
+/** Counts the group's keys that are visible to reads. */
 function keysOf(store: BenchStore, gid: number, incarnation = 1): number {
   const [from, to] = [incarnation, incarnation + 1].map((last) => {
     const prefix = new Uint8Array(12);
@@ -62,13 +62,13 @@ function keysOf(store: BenchStore, gid: number, incarnation = 1): number {
       return true;
     });
   } catch {
-    // A key that cannot be read is there, too.
+    // An unreadable key counts too.
     count++;
   }
   return count;
 }
 
-/** Nothing of group 1 is left or comes back, and group 2 goes on. */
+/** Asserts that group 1 is permanently removed and group 2 still serves. */
 function isGone(bench: Bench, store: BenchStore): void {
   bench.until(() => keysOf(store, 1) === 0);
   expect(store.host.replica(1)).toBeUndefined();
@@ -87,8 +87,8 @@ function isGone(bench: Bench, store: BenchStore): void {
   expect(keysOf(store, 2)).toBeGreaterThan(0);
 }
 
-describe('a replica that is removed', () => {
-  test('takes part in nothing from that moment on, and whoever waits for it is told', () => {
+describe('a removed replica', () => {
+  test('stops participating immediately and fails its pending requests', () => {
     const bench = twoGroups();
     const leader = bench.leader(1);
     const replica = leader.replica(1);
@@ -130,7 +130,7 @@ describe('a replica that is removed', () => {
     isGone(bench, leader);
   });
 
-  test('is forgotten by all stores of the group, and the group comes back as another incarnation', () => {
+  test('is deleted on all stores, and the group can be created with a new incarnation', () => {
     const bench = twoGroups();
     const ends = bench.stores.map(destroy);
     bench.until(() => ends.every((end) => end.isDone));
@@ -150,7 +150,7 @@ describe('a replica that is removed', () => {
     expect(bench.settle(1)).toEqual(['new']);
   });
 
-  test('makes room for the next incarnation only once it is gone for good', () => {
+  test('blocks the next incarnation until the removal is durable', () => {
     const bench = twoGroups();
     const store = bench.leader(1);
     const next = { gid: 1, incarnation: 7 };
@@ -168,12 +168,12 @@ describe('a replica that is removed', () => {
     expect(refusals[1]).toMatch(/is being removed/);
     expect(refusals[2]).toBeUndefined();
     expect(store.host.replica(1)?.group).toEqual(next);
-    // The end of the former one is no news any more, and touches nothing of this one.
+    // Removing the old incarnation again is a no-op.
     expect(destroy(store).isDone).toBe(true);
     expect(store.host.replica(1)?.group).toEqual(next);
   });
 
-  test('hears nothing that still travels to it', () => {
+  test('ignores frames that are still in flight', () => {
     const bench = twoGroups();
     const follower = bench.followers(1)[0] as BenchStore;
     const frames: Sent[] = [];
@@ -190,14 +190,14 @@ describe('a replica that is removed', () => {
   });
 
   test.each(['crash', 'power cut', 'power cut that keeps a part'])(
-    'is there whole or gone for good, wherever a %s comes (crash points of a removal)',
+    'is either intact or permanently gone after a %s at any point of the removal',
     (how) => {
       let kept = 0;
       let gone = 0;
       for (let at = 0; at < 60; at += at < 0.5 ? 0.1 : 6) {
         const bench = twoGroups();
         const store = bench.leader(1);
-        // So much that its removal takes several slices.
+        // Enough data that the removal takes several batches.
         for (let line = 0; line < 3; line++) bench.write('x'.repeat(100), 1);
         for (let key = 0; key < 2_000; key++) {
           const bytes = new Uint8Array(24);
@@ -231,7 +231,7 @@ describe('a replica that is removed', () => {
     },
   );
 
-  test('ends a snapshot on its way to it or from it, and what was staged goes too', () => {
+  test('aborts incoming and outgoing snapshots and deletes staged data', () => {
     for (const end of ['receiver', 'sender']) {
       let caught = 0;
       for (let at = 0; at < 2; at += 0.2) {
@@ -257,7 +257,7 @@ describe('a replica that is removed', () => {
     }
   });
 
-  test('may be one that broke, or one that could not be opened', () => {
+  test('can be one that is quarantined or could not be opened', () => {
     for (const isOpened of [true, false]) {
       const bench = twoGroups();
       const sick = bench.followers(1)[0] as BenchStore;
@@ -285,7 +285,7 @@ describe('a replica that is removed', () => {
     }
   });
 
-  test('may be one of which not even the record can be read', () => {
+  test('can be one whose replica record is unreadable', () => {
     const bench = twoGroups();
     const sick = bench.followers(1)[0] as BenchStore;
     let isUnreadable = true;
@@ -311,7 +311,7 @@ describe('a replica that is removed', () => {
     isGone(bench, sick);
   });
 
-  test('is refused while it is being made, and no news where it never was', () => {
+  test('removal is refused during creation and is a no-op for an unknown replica', () => {
     const bench = new Bench().start();
     const store = bench.store('s1');
     expect(destroy(store)).toEqual({ refused: undefined, isDone: true });
@@ -334,8 +334,8 @@ describe('a replica that is removed', () => {
   });
 });
 
-describe('a machine is told what is durable', () => {
-  test('as the state becomes so, never before, and never back', () => {
+describe('the state machine is notified of the durable index', () => {
+  test('monotonically, and only once the state is durable', () => {
     const bench = twoGroups();
     const store = bench.followers(1)[0] as BenchStore;
     store.state.stall();
@@ -354,7 +354,7 @@ describe('a machine is told what is durable', () => {
     expect(store.lines(1)).toContain('d');
   });
 
-  test('after a snapshot came in', () => {
+  test('after a snapshot is installed', () => {
     const bench = new Bench(3, { logKeepBytes: 2_000 }).withLeader();
     bench.settle();
     const away = bench.followers()[0] as BenchStore;
@@ -367,7 +367,7 @@ describe('a machine is told what is durable', () => {
   });
 });
 
-test('time spent on applying is counted for each replica by itself', () => {
+test('apply time is measured per replica', () => {
   const bench = new Bench();
   const slow = bench.store('s1');
   slow.hooks = {
@@ -376,7 +376,7 @@ test('time spent on applying is counted for each replica by itself', () => {
       get: (key) => store.get(key),
       scan: (from, to, visit, options) => store.scan(from, to, visit, options),
       put: (key, value) => {
-        // A machine's key of group 1.
+        // A state machine key of group 1.
         if (key[3] === 1 && key[16] === 1) slow.monoOffsetMs += 2;
         store.put(key, value);
       },
@@ -393,7 +393,7 @@ test('time spent on applying is counted for each replica by itself', () => {
   expect(slow.replica(2).applyMs).toBe(0);
 });
 
-test('a replica whose creation ended with its process leaves nothing behind, also if nobody makes it again', () => {
+test('replica creation that is interrupted by a crash leaves no orphaned state', () => {
   const bench = twoGroups();
   const [sick] = bench.stores as [BenchStore];
   const unborn = { gid: 9, incarnation: 1 };
@@ -406,7 +406,7 @@ test('a replica whose creation ended with its process leaves nothing behind, als
   sick.start();
   expect(keysOf(sick, 9)).toBe(0);
   expect(keysOf(sick, 1)).toBeGreaterThan(0);
-  // Made again at once, it keeps what it is given.
+  // Cleanup must not delete the state of a replica that is created again immediately.
   sick.host.create(unborn, 1, [{ raftId: 1, storeId: sick.id, storeIncarnation: 'x' }], () => {});
   bench.run(2_000);
   expect(keysOf(sick, 9)).toBeGreaterThan(0);

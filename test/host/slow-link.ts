@@ -1,11 +1,14 @@
 import { Fifo, type VirtualTime } from '@flotilla/base';
 import type { Urgency } from '@flotilla/ports';
 
-/** One direction of a link that carries only so much: frames pass one by one, urgent ones first, as in the fabric. */
+/**
+ * One direction of a bandwidth-limited link. Sends one frame at a time, urgent frames first, like the peer
+ * mesh.
+ */
 export class Narrows {
   queuedBytes = 0;
   queuedBytesMost = 0;
-  /** All that was handed over, and the part of it for which there was no room. */
+  /** Total bytes offered, including those dropped because the queue was full. */
   offeredBytes = 0;
   droppedBytes = 0;
   readonly #time: VirtualTime;

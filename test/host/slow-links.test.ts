@@ -5,7 +5,7 @@ import { FrameKind } from '@flotilla/wire';
 import { expect, test, vi } from 'vitest';
 import { Bench } from './bench.ts';
 
-/** All sizes and rates are this part of the real ones, so all times are the real ones. */
+/** Sizes and rates are both divided by this factor, so durations match production. */
 const SCALE = 16;
 const MIB = 1_048_576 / SCALE;
 const LINK_BYTES_PER_SECOND = 10_000_000 / SCALE;
@@ -15,7 +15,7 @@ function range(count: number, first = 1): number[] {
   return Array.from({ length: count }, (_, at) => first + at);
 }
 
-/** s1 leads so many groups on all three stores, and one more that needs s3 for each commit. */
+/** s1 leads `count` groups on all three stores, and one more that needs s3 for each commit. */
 function fleet(count: number) {
   const bench = new Bench(3, {
     messageBytesMax: hostTuning.messageBytesMax / SCALE,
@@ -40,7 +40,7 @@ function fleet(count: number) {
   return { bench, s1, gids, pair, narrow, lacks };
 }
 
-/** s3 has just come back, and lacks 10 MiB of each group. */
+/** s3 has just restarted and is 10 MiB behind in each group. */
 function behind(count: number, bytesPerSecond = LINK_BYTES_PER_SECOND) {
   const made = fleet(count);
   const { bench, s1, gids, narrow } = made;
@@ -63,14 +63,14 @@ test('groups that catch up over a slow link send everything once, and keep the l
   expect(ms).toBeLessThan(1.1 * idealMs);
 });
 
-test('they take turns: when the first has all, none lacks more than two appends', () => {
+test('groups share the link fairly: when the first catches up, none lacks more than two appends', () => {
   const { bench, gids, lacks } = behind(8);
   bench.until(() => gids.some((gid) => lacks(gid) === 0), 300_000);
-  // Not one: who waits for the answer to its first probe does not stand in line, and may miss a round.
+  // Two, because a group that awaits its first probe response is not queued and may miss a round.
   expect(Math.max(...gids.map(lacks)) * LINE.length).toBeLessThanOrEqual(2 * MIB);
 });
 
-test('a group that is not behind does not wait for the turns of those that are', () => {
+test('an up-to-date group does not queue behind lagging groups', () => {
   const { bench, pair, gids, lacks } = behind(8);
   const waits: number[] = [];
   bench.run(100);
@@ -81,13 +81,13 @@ test('a group that is not behind does not wait for the turns of those that are',
   expect(Math.max(...waits)).toBeLessThan(600);
 });
 
-test('a fast link is kept busy as well, though nothing says when it has drained', () => {
+test('a fast link is kept busy although it has no drain notification', () => {
   const { bench, gids, lacks, idealMs } = behind(8, 50 * LINK_BYTES_PER_SECOND);
   const ms = bench.until(() => gids.every((gid) => lacks(gid) === 0), 300_000);
   expect(ms).toBeLessThan(idealMs + 150);
 });
 
-test('groups that catch up get their turns although others write more than the link carries', () => {
+test('lagging groups catch up while other groups saturate the link', () => {
   const { bench, s1, pair, gids, lacks } = behind(2);
   for (let ms = 0; ms < 6_000; ms += 5) {
     s1.propose(LINE, pair);
@@ -97,7 +97,7 @@ test('groups that catch up get their turns although others write more than the l
   expect(gids.map(lacks)).toEqual([0, 0]);
 });
 
-test('who waited for a link that broke goes on when there is a new one', () => {
+test('groups that were waiting for a broken link resume after it reconnects', () => {
   const { bench, gids, lacks } = behind(4);
   bench.run(1_000);
   bench.wires.cut('s1', 's3');
@@ -107,11 +107,11 @@ test('who waited for a link that broke goes on when there is a new one', () => {
   bench.until(() => gids.every((gid) => lacks(gid) === 0), 5_000);
 });
 
-/** The same behind a fast link, but the log of s3 takes only 100 MB/s. */
+/** Like {@link behind}, with a fast link and the log of s3 limited to 100 MB/s. */
 function behindSlowLog(count: number) {
   const made = behind(count, 100 * LINK_BYTES_PER_SECOND);
   const { bench, s1, pair, neededBytes } = made;
-  // A busy leader has turns all the time, and fills the link in each.
+  // A busy leader runs turns continuously and fills the link in each.
   bench.found(pair + 1, bench.places(['s1']));
   const work = (): void => {
     s1.propose('other', pair + 1);
@@ -128,7 +128,7 @@ function behindSlowLog(count: number) {
   return { ...made, idealMs: neededBytes / bytesPerMs };
 }
 
-test('a slow log is kept busy and sent everything once, and a small write waits for one window of the store', () => {
+test('a slow log is kept busy without retransmission, and a small write waits for one store window', () => {
   const { bench, s1, pair, gids, link, neededBytes, idealMs } = behindSlowLog(16);
   const hasAll = (gid: number) => s1.replica(gid).raft.matchOf(3) === s1.replica(gid).raft.lastIndex;
   const begin = bench.time.monoMs();
@@ -143,7 +143,7 @@ test('a slow log is kept busy and sent everything once, and a small write waits 
   expect(link.offeredBytes).toBeLessThan(1.2 * neededBytes);
 });
 
-test('a group that fills its own window leaves room for the others', () => {
+test('a group that fills its own window leaves capacity for the others', () => {
   const { bench, s1, pair } = fleet(1);
   bench.store('s3').log.stall();
   for (const _ of range(20 * 16)) s1.propose(LINE, 1);
@@ -155,7 +155,7 @@ test('a group that fills its own window leaves room for the others', () => {
   expect(lastAt('s3', pair)).toBe(lastAt('s1', pair));
 });
 
-test('a window of the store that was lost whole holds the others up for an election timeout', () => {
+test('losing a whole store window blocks other groups for at most an election timeout', () => {
   const { bench, s1, gids, pair } = fleet(3);
   bench.wires.tap = ({ to, kind }) => to !== 's3' || kind !== FrameKind.raft;
   for (const gid of gids) for (const _ of range(12 * 16)) s1.propose(LINE, gid);
@@ -165,7 +165,7 @@ test('a window of the store that was lost whole holds the others up for an elect
   expect(bench.until(() => line.fate === 'applied')).toBeLessThan(hostTuning.electionMs + 100);
 });
 
-test('what was made for a store while it was away takes no room in its window', () => {
+test('appends generated while a store is down do not count against its window', () => {
   const { bench, s1, gids, pair } = fleet(36);
   bench.store('s3').crash();
   bench.run(1);
@@ -176,7 +176,7 @@ test('what was made for a store while it was away takes no room in its window', 
   expect(bench.until(() => line.fate === 'applied')).toBeLessThan(200);
 });
 
-test('the first appends for a store that comes back count for its window, too', () => {
+test('the first appends to a restarted store count against its window', () => {
   const { bench, link } = behindSlowLog(48);
   bench.store('s3').log.stall();
   bench.run(500);

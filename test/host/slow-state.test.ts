@@ -10,7 +10,10 @@ function withLittleRoom(): Bench {
   return new Bench(3, { replayBytesMax: ROOM_BYTES }).withLeader();
 }
 
-/** From now on its state takes, by default, a sixth of what {@link load} writes. Returns what makes it quick again. */
+/**
+ * Limits state throughput, by default to a sixth of what {@link load} writes. Returns a function that removes
+ * the limit.
+ */
 function slowDown({ time }: Bench, { state }: BenchStore, syncMs = SYNC_MS): () => void {
   let isSlow = true;
   const sync = (): void => {
@@ -25,7 +28,7 @@ function slowDown({ time }: Bench, { state }: BenchStore, syncMs = SYNC_MS): () 
   };
 }
 
-/** Writes at a steady rate, whatever becomes of it. Returns the share that was applied at once. */
+/** Writes at a fixed rate regardless of the outcome. Returns the fraction that was applied promptly. */
 function load(bench: Bench, ms: number): number {
   let applied = 0;
   for (let at = 0; at < ms; at += WRITE_MS) {
@@ -37,7 +40,7 @@ function load(bench: Bench, ms: number): number {
 }
 
 describe('a store whose state is slower than its writers', () => {
-  test('hands its leadership to one that is quick, which serves them all', () => {
+  test('transfers leadership to a fast store, which serves all writes', () => {
     const bench = withLittleRoom();
     const slow = bench.leader();
     slowDown(bench, slow);
@@ -49,7 +52,7 @@ describe('a store whose state is slower than its writers', () => {
     expect(slow.events.filter((event) => event.startsWith('slow-state'))).toHaveLength(1);
   });
 
-  test('keeps it while the others are as slow', () => {
+  test('keeps leadership while the other stores are equally slow', () => {
     const bench = withLittleRoom();
     const leader = bench.leader();
     const { term } = leader.replica().raft;
@@ -61,7 +64,7 @@ describe('a store whose state is slower than its writers', () => {
     expect(leader.replica().transfer.backoffs.size).toBe(0);
   });
 
-  test('does not hand back to a replica that is about to leave', () => {
+  test('does not transfer to a replica that is about to be removed', () => {
     const bench = withLittleRoom();
     const slow = bench.leader();
     const [leaving, away] = bench.followers() as [BenchStore, BenchStore];
@@ -72,7 +75,7 @@ describe('a store whose state is slower than its writers', () => {
     expect([slow.host.figures().isStateSlow, leaving.leaderships]).toEqual([true, []]);
   });
 
-  test('hands over even to a store that shall lead nothing when it hangs', () => {
+  test('transfers even to an avoided store when its state hangs', () => {
     const bench = new Bench().withLeader();
     const sick = bench.leader();
     sick.host.placement.avoid(new Set(bench.followers().map(({ id }) => id)), new Map());
@@ -81,7 +84,7 @@ describe('a store whose state is slower than its writers', () => {
     expect(bench.leader()).not.toBe(sick);
   });
 
-  test('is handed none until it has had room for as long', () => {
+  test('receives no leadership until it has kept up for the same period', () => {
     const bench = withLittleRoom();
     const [leader, slow] = [bench.leader(), bench.followers()[0] as BenchStore];
     const speedUp = slowDown(bench, slow);
@@ -99,25 +102,25 @@ describe('a store whose state is slower than its writers', () => {
     const bench = withLittleRoom();
     const [slow, quick] = bench.followers() as [BenchStore, BenchStore];
     slowDown(bench, slow);
-    // Too short for the store to count as slow; it needs 25 s for what is left.
+    // Too short for the store to count as slow, but the backlog takes 25 s to apply.
     load(bench, 5_000);
     bench.leader().crash();
     expect(bench.until(() => bench.leaderOf() !== undefined, 60_000)).toBeLessThan(500);
     expect([slow.leaderships, bench.leader().id]).toEqual([['1.1 true', '1.1 false'], quick.id]);
   });
 
-  test('goes on refusing writes while a backlog of large entries stands', () => {
+  test('keeps rejecting writes while it has a backlog of large entries', () => {
     const bench = withLittleRoom();
     const leader = bench.leader();
     slowDown(bench, leader);
-    // Each is more than a core hands out at a time.
+    // Each entry exceeds the Raft core's apply batch size.
     for (let at = 0; at < 4; at++) leader.propose('x'.repeat(300_000));
     bench.run(SYNC_MS + 200);
     expect(leader.propose('a')).toMatchObject({ fate: 'overloaded' });
   });
 });
 
-test('a state that has no room now and then costs no leadership', () => {
+test('intermittent state backpressure does not transfer leadership', () => {
   const bench = withLittleRoom();
   const leader = bench.leader();
   for (let round = 0; round < 12; round++) {
@@ -129,7 +132,7 @@ test('a state that has no room now and then costs no leadership', () => {
   expect(leader.leaderships).toHaveLength(1);
 });
 
-test('a backlog that never ends, but in which nothing waits for a second, has no write refused', () => {
+test('a permanent backlog rejects no writes if no entry waits for a second', () => {
   const bench = withLittleRoom();
   const leader = bench.leader();
   slowDown(bench, leader, 200);

@@ -57,7 +57,7 @@ export interface BenchOptions {
   readonly integrityTuning?: Partial<IntegrityTuning>;
 }
 
-/** A store with its disk. Its small files are written through at once, unless a test holds them back. */
+/** A store with its disk. Metadata files are written immediately unless a test delays them. */
 export class BenchStore {
   readonly id: string;
   readonly events: string[] = [];
@@ -217,7 +217,7 @@ export class BenchStore {
     this.state = this.state.crash();
   }
 
-  /** The disk is replaced by an empty one. */
+  /** Replaces the disk with an empty one. */
   wipe(): void {
     this.crash();
     const disk = { timers: this.#bench.time, delayMs: () => this.diskMs };
@@ -232,7 +232,7 @@ export class BenchStore {
 
 export class Bench {
   readonly time = new VirtualTime();
-  /** How long a message takes. */
+  /** One-way latency. */
   delayMs: (from: string, to: string) => number = () => 0.3;
   readonly hub: MemoryNetworkHub = new MemoryNetworkHub({
     timers: this.time,
@@ -243,7 +243,7 @@ export class Bench {
   readonly pieceBytes: number | undefined;
   readonly logKeepBytes: number | undefined;
   readonly integrityTuning: Partial<IntegrityTuning>;
-  /** Hears of every entry that a store applies. */
+  /** Called for every entry that a store applies. */
   onApplied: ((store: BenchStore, replica: Replica, entry: Entry) => void) | undefined;
 
   constructor({
@@ -264,7 +264,7 @@ export class Bench {
     return this.stores.find((store) => store.id === id) as BenchStore;
   }
 
-  /** The first three found a cluster. */
+  /** Starts all stores and bootstraps a cluster on the first three. */
   bootstrap(): this {
     const ids = this.stores.slice(0, 3).map((store) => store.id);
     for (const store of this.stores) {
@@ -275,7 +275,7 @@ export class Bench {
     return this;
   }
 
-  /** A cluster with group 1 over all stores, which serves every shard. */
+  /** Bootstraps a cluster in which group 1, on the first three stores, serves every shard. */
   serving(): this {
     this.bootstrap();
     const ids = this.stores.slice(0, 3).map((store) => store.id);
@@ -314,12 +314,12 @@ export class Bench {
     return found as BenchStore;
   }
 
-  /** What that store sends through; a test may come in between. */
+  /** Returns the store's peer links, so that a test can intercept frames. */
   linksOf(store: BenchStore): PeerLinks {
     return store.links;
   }
 
-  /** A question of one store to another, with whatever content. */
+  /** Sends a forwarded admin request with an arbitrary payload. */
   ask(from: BenchStore, to: BenchStore, value: ControlValue): void {
     const out = new Writer(64);
     out.u53(1_000_000);
@@ -328,7 +328,7 @@ export class Bench {
     from.links.send(to.id, Lane.consensus, FrameKind.adminForward, out.take(), 'normal');
   }
 
-  /** A client that is connected and greeted. */
+  /** Returns a client that has completed the handshake. */
   client(store: BenchStore = this.stores[0] as BenchStore): RawClient {
     const client = new RawClient(this, store.id);
     client.hello();
@@ -337,7 +337,7 @@ export class Bench {
   }
 }
 
-/** A client that says exactly what a test wants. */
+/** A client that sends exactly the frames that a test specifies. */
 export class RawClient implements SocketHandler {
   readonly frames: { kind: number; body: Uint8Array }[] = [];
   readonly batches = new Map<number, BatchReply>();
@@ -433,7 +433,7 @@ export class RawClient implements SocketHandler {
     return slot;
   }
 
-  /** Puts of these keys, in one batch. Returns the request's number. */
+  /** Puts the keys in one batch. Returns the request number. */
   put(
     keys: readonly string[],
     shardCount: number,

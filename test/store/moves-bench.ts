@@ -45,7 +45,7 @@ class Get extends ReadOperation {
   }
 }
 
-/** A caller that appends one word after the other to its own key, and never gives up. */
+/** A writer that appends numbered words to its own key until it is stopped. */
 export class Appender {
   readonly key: string;
   written = 0;
@@ -90,7 +90,7 @@ export function stepOf(entry: Uint8Array): MoveStep | undefined {
   return kind === EntryBody.move ? readMoveEntry(new Reader(entry, bodyAt)).step : undefined;
 }
 
-/** Stores with groups between which shards move, and a client that follows them. */
+/** A cluster for shard move tests, with a client that follows the moves. */
 export class MoveBench extends Bench {
   #core: ClientCore | undefined;
 
@@ -119,7 +119,7 @@ export class MoveBench extends Bench {
     return this.#core;
   }
 
-  /** The next caller is a new one, with sessions of its own. */
+  /** Closes the client, so that the next operation uses a new client with new sessions. */
   dismissClient(): void {
     this.#core?.close();
     this.#core = undefined;
@@ -154,7 +154,7 @@ export class MoveBench extends Bench {
     });
   }
 
-  /** Orders a move; returns its id. */
+  /** Requests a move and returns its ID. */
   move(shard: number, gid: number): number {
     const { configNumber } = this.admin('move', {
       requestId: this.core.requestId(),
@@ -177,7 +177,7 @@ export class MoveBench extends Bench {
     });
   }
 
-  /** Until no config knows of an open move, and each shard has an owner. */
+  /** Waits until all running stores have the latest config, with no open move and an owner for each shard. */
   settled(ms = 30_000): number {
     return this.until(
       () =>
@@ -217,7 +217,7 @@ export class MoveBench extends Bench {
     return found as Result;
   }
 
-  /** Many puts at once. */
+  /** Puts all records concurrently. */
   fill(records: Iterable<readonly [string, string]>): void {
     let open = 0;
     for (const [key, value] of records) {
@@ -254,13 +254,13 @@ export class MoveBench extends Bench {
     return keys;
   }
 
-  /** The shard as the replica of the group on that store has it. */
+  /** Returns the shard's status on the group's replica on that store. */
   shard(store: BenchStore, gid: number, shard: number): ShardStatus | undefined {
     const machine = store.isRunning ? store.node.host.replica(gid)?.machine : undefined;
     return machine instanceof DataGroup ? machine.shard(shard) : undefined;
   }
 
-  /** The shard as its group's leader has it. */
+  /** Returns the shard's status on the group's leader. */
   shardOf(gid: number, shard: number): ShardStatus | undefined {
     return this.shard(this.leader(gid), gid, shard);
   }
@@ -269,7 +269,7 @@ export class MoveBench extends Bench {
     return this.leader(gid).node.moves();
   }
 
-  /** Lines of the log of all stores, for one event. */
+  /** Returns the logged fields of every occurrence of an event, across all stores. */
   lines(event: string): readonly Record<string, unknown>[] {
     return this.stores.flatMap((store) =>
       store.events
@@ -278,7 +278,7 @@ export class MoveBench extends Bench {
     );
   }
 
-  /** Calls back, once, after a step of that kind was applied on some store that leads its group. */
+  /** Calls back once, after a leader applies a step of this kind. */
   after(step: MoveStep, then: (store: BenchStore, gid: number) => void): void {
     this.onApplied = (store, replica, entry) => {
       if (replica.group.gid === 0 || !replica.isLeader || stepOf(entry.data) !== step) return;
@@ -288,7 +288,7 @@ export class MoveBench extends Bench {
     };
   }
 
-  /** Puts a step into the log of a group, as anybody might have sent it. */
+  /** Proposes an arbitrary move step directly to a group. */
   propose(gid: number, step: MoveEntry): void {
     const store = this.leader(gid);
     const replica = store.node.host.replica(gid);
@@ -310,7 +310,7 @@ export class MoveBench extends Bench {
     this.until(() => isOver);
   }
 
-  /** Hands a group to the store that is to lead it. */
+  /** Transfers the group's leadership to the store. */
   lead(gid: number, storeId: string): void {
     this.admin('transferLeader', { requestId: this.core.requestId(), gid, store: storeId });
     this.until(() => this.leader(gid).id === storeId);
@@ -320,7 +320,7 @@ export class MoveBench extends Bench {
     return new Appender(this, key, wordBytes, pauseMs);
   }
 
-  /** Each caller ends its last append, and then its key holds every word once, in order. */
+  /** Stops the appenders and verifies that each key holds every word exactly once, in order. */
   check(appenders: readonly Appender[]): void {
     for (const each of appenders) each.isStopped = true;
     this.until(() => appenders.every((each) => !each.isBusy), 130_000);
