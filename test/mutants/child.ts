@@ -5,12 +5,12 @@ import { root } from './suites.ts';
 import type { Task, Verdict } from './verdict.ts';
 
 /**
- * Runs suites against changed sources, one task after the other, until the parent goes. The suites run in a thread of
- * this process: one that never ends goes with the process, which the parent kills.
+ * Runs test suites against mutated sources, one task at a time, until the parent disconnects. The suites run
+ * in a worker thread, so the parent can stop a hung suite by killing this process.
  */
 
 const conditions = ['flotilla-source'];
-/** A mutant that needs more than this has lost its way. */
+/** A test that takes longer than this is considered hung. */
 const TEST_MS_MAX = 60_000;
 
 async function run({ texts, files }: Task): Promise<Verdict> {
@@ -64,7 +64,7 @@ async function run({ texts, files }: Task): Promise<Verdict> {
         {
           name: 'mutant',
           enforce: 'pre',
-          // Transformed modules are kept on disk by the text of their file; these are no such modules.
+          // The transform cache is keyed by file content on disk, so mutated modules must bypass it.
           configureVitest: ({ defineCacheKeyGenerator }) =>
             defineCacheKeyGenerator(({ id }) => (texts[id] === undefined ? undefined : false)),
           load(id) {

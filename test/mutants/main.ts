@@ -1,6 +1,6 @@
 import process from 'node:process';
 
-/** `npm run mutants`: what is wrong on purpose has to be noticed, by the tests or by the simulator. */
+/** `npm run mutants`: injects bugs that the tests or the simulator must detect. */
 
 const usage = `usage: npm run mutants -- check | raft | system [options]
   check   lists the patches of mutants, sabotages and model variants that no longer apply

@@ -1,6 +1,6 @@
-/** Small changes of a program that know nothing of its meaning, found on its syntax tree. */
+/** Mutation operators: small, purely syntactic changes to a program. */
 
-/** What the parser gives, as far as it is looked at here. Fields below the line are those of some types only. */
+/** The subset of an AST node used here. Fields below the separator exist only on some node types. */
 export interface SyntaxNode {
   readonly type: string;
   readonly start: number;
@@ -27,7 +27,7 @@ export interface Change {
   readonly start: number;
   readonly end: number;
   readonly replacement: string;
-  /** What happened to the text there. */
+  /** Description of the change. */
   readonly words: string;
 }
 
@@ -40,10 +40,10 @@ const TURNED: Readonly<Record<string, readonly string[]>> = {
   '!==': ['==='],
 };
 
-/** Variables and functions whose value goes into log lines and texts only. */
+/** Variables and functions used only for logging and descriptions. */
 const SPOKEN: readonly string[] = ['verb', 'name', 'text', 'describe', 'countVotes', 'messageKindName'];
 
-/** True for what is no behaviour: types, log lines, texts, assertions. */
+/** Returns true for code that is not mutated: types, logging, messages and assertions. */
 export function skipped(node: SyntaxNode, text: string): boolean {
   const { type } = node;
   if (type.startsWith('TS')) {
@@ -58,7 +58,9 @@ export function skipped(node: SyntaxNode, text: string): boolean {
   return callee === 'assert' || callee === 'must' || /logger\??\.log$/.test(callee);
 }
 
-/** All changes of this node itself; `around` are the nodes that it is in. Only what functions do is changed. */
+/**
+ * Returns the mutations of this node; `around` lists its ancestors. Only code inside functions is mutated.
+ */
 export function changesOf(node: SyntaxNode, around: readonly SyntaxNode[], text: string): readonly Change[] {
   const inner = around.findLast(({ type }) => type.includes('Function'));
   if (inner === undefined) return [];
@@ -105,7 +107,9 @@ export function changesOf(node: SyntaxNode, around: readonly SyntaxNode[], text:
   }
 }
 
-/** Calls and assignments; those of constructors do not count, because nothing works without them. */
+/**
+ * Calls and assignments can be dropped, except assignments in constructors, whose removal fails trivially.
+ */
 function isDroppable({ expression }: SyntaxNode, around: readonly SyntaxNode[], text: string): boolean {
   const inner = expression.type === 'ChainExpression' ? expression.expression : expression;
   if (inner.type === 'CallExpression') return !skipped(inner, text);
@@ -113,7 +117,7 @@ function isDroppable({ expression }: SyntaxNode, around: readonly SyntaxNode[], 
   return !around.some(({ type, kind }) => type === 'MethodDefinition' && kind === 'constructor');
 }
 
-/** Another value that a function may return, by its declared type. */
+/** Returns a different value of the function's declared return type. */
 function otherValue(value: string, from: SyntaxNode): string | undefined {
   const type = from.returnType?.typeAnnotation;
   if (type?.type === 'TSBooleanKeyword') return `!(${value})`;

@@ -5,20 +5,20 @@ import { parseSync } from 'oxc-parser';
 import { changesOf, type SyntaxNode, skipped } from './operators.ts';
 import { root } from './suites.ts';
 
-/** A place of the core where one thing can be changed without looking at what it means. */
+/** A syntactic mutation at one location in the Raft core. */
 export interface Place {
-  /** From the root. */
+  /** Relative to the repository root. */
   readonly file: string;
   readonly start: number;
   readonly end: number;
   readonly replacement: string;
-  /** Says where and what, in words that outlive changes elsewhere in the file. Unique. */
+  /** Unique description of the location and the change, stable under edits elsewhere in the file. */
   readonly name: string;
 }
 
 const FOLDER = 'packages/raft/src';
 
-/** What is only said, or is part of the tests. */
+/** Diagnostics, exports and test support. */
 const NOT_THE_CORE: readonly string[] = [
   'describe.ts',
   'index.ts',
@@ -57,7 +57,7 @@ export function placesOf(file: string, text: string): readonly Place[] {
   return found;
 }
 
-/** Depends on each place alone: a change of the source elsewhere leaves the choice as it is, or nearly so. */
+/** Samples by the hash of each name, so unrelated source changes barely affect the selection. */
 export function choose(places: readonly Place[], seed: number, count: number): readonly Place[] {
   const drawn = places.map((place) => ({
     place,

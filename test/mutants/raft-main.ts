@@ -11,9 +11,9 @@ import { filesOf, root, type Suite } from './suites.ts';
 import { survivors } from './survivors.ts';
 import type { Verdict } from './verdict.ts';
 
-/** `npm run mutants`: wrong cores and hosts, each of which some test has to notice. */
+/** `npm run mutants -- raft`: mutants of the Raft core and the host, each of which must fail a test. */
 
-/** Mechanical ones, unless told otherwise. */
+/** Default number of mechanical mutants. */
 const COUNT = 100;
 
 const usage = `usage: npm run mutants -- raft [options]
@@ -25,7 +25,7 @@ breaks the consensus core, and what guards leases in the host, one rule at a tim
   --list         name mutants, rules and places, and run nothing`;
 
 const JOBS_MAX = 2;
-/** At least so long a suite may take, ms, and so many times as long as it took with the core as it is. */
+/** The suite timeout is the larger of this (ms) and `SLOWDOWN_MAX` times the unmutated duration. */
 const SUITE_MS_MIN = 120_000;
 const SLOWDOWN_MAX = 5;
 
@@ -34,7 +34,7 @@ interface Job {
   readonly about: string;
   readonly suite: Suite;
   readonly texts: Readonly<Record<string, string>>;
-  /** Why it survives, if it may. */
+  /** For an equivalent mutant, the reason why it may survive. */
   readonly excuse: string | undefined;
 }
 
@@ -100,7 +100,7 @@ if (values.list) {
 const seconds = (milliseconds: number): string => `${(milliseconds / 1000).toFixed(1)} s`;
 const totals = { killed: 0, survived: 0, excused: 0, stale: 0, broken: 0 };
 
-/** The suites must have nothing to say against the sources as they are. Returns the time that one may take. */
+/** Verifies that the suites pass on unmodified sources. Returns the suite timeout in ms. */
 async function baseline(suites: ReadonlySet<Suite>): Promise<number> {
   let longest = 0;
   const runner = new Runner(10 * SUITE_MS_MIN, 'inherit');

@@ -4,18 +4,18 @@ import process from 'node:process';
 import { root } from './suites.ts';
 import type { Task, Verdict } from './verdict.ts';
 
-/** The tests of one process may lose themselves in memory, too. */
+/** A mutant may allocate without bound. */
 const HEAP_MIB_MAX = 512;
-/** Etcd's data files lie beside some checkouts only. What survives must not depend on that: nobody is asked them. */
+/** Only some checkouts have etcd's test data. It is disabled so that results do not depend on it. */
 const NO_DATA_FILES = join(root, 'node_modules', '.no-data-files');
 
-/** Runs tasks in a process of its own, one after the other. A task that takes too long ends with its process. */
+/** Runs tasks sequentially in a child process, which is killed when a task times out. */
 export class Runner {
   readonly #millisecondsMax: number;
   readonly #errors: 'inherit' | 'ignore';
   #child: ChildProcess | undefined;
 
-  /** `errors`: where the process writes them. What lost mutants have to say helps nobody. */
+  /** `errors` selects the child's standard error. Output from crashing mutants is only noise. */
   constructor(millisecondsMax: number, errors: 'inherit' | 'ignore') {
     this.#millisecondsMax = millisecondsMax;
     this.#errors = errors;
@@ -60,7 +60,7 @@ export class Runner {
   }
 }
 
-/** Works through the jobs with so many runners; jobs begin in order. */
+/** Distributes the jobs over the runners, starting them in order. */
 export async function runAll<Job>(
   jobs: readonly Job[],
   runners: readonly Runner[],

@@ -2,11 +2,11 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** The suites that have to notice, in the order in which they are asked. */
+/** The test suites that must kill the mutants, and their run order. */
 
 export const root: string = fileURLToPath(new URL('../..', import.meta.url));
 
-/** `host`: what guards leases there. */
+/** `host` covers lease safety. */
 export type Suite = 'raft' | 'host';
 
 const FOLDERS: Readonly<Record<Suite, readonly string[]>> = {
@@ -14,7 +14,7 @@ const FOLDERS: Readonly<Record<Suite, readonly string[]>> = {
   host: ['packages/host/src', 'test/host'],
 };
 
-/** They look at anything instead of one rule, or take the longest: their turn comes when nothing else noticed. */
+/** Broad or slow test files, which run only if no other file has killed the mutant. */
 const LAST: readonly string[] = [
   'clusters',
   'log-lines',

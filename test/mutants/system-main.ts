@@ -6,7 +6,7 @@ import { type Sabotage, sabotages } from './system/index.ts';
 import { recordSeeds, searchOrder, seedRange } from './system/seeds.ts';
 import type { Verdict } from './system/verdict.ts';
 
-/** `npm run mutants -- system`: wrong systems, each of which the simulator has to notice. */
+/** `npm run mutants -- system`: system-level bugs, each of which the simulator must detect. */
 
 const usage = `usage: npm run mutants -- system [options]
 breaks one rule of the system at a time, and runs clusters in the simulator until a check notices
@@ -19,7 +19,7 @@ breaks one rule of the system at a time, and runs clusters in the simulator unti
 
 const JOBS_MAX = 2;
 const SEEDS = 200;
-/** So long one cluster may take on a busy machine, ms. */
+/** Time allowed per seed on a busy machine, in ms. */
 const SEED_MS_MAX = 60_000;
 const START_MS_MAX = 60_000;
 

@@ -1,12 +1,12 @@
-/** What a process of the suites is asked to run. */
+/** A request to the child process. */
 export interface Task {
-  /** Absolute path and the text that takes the place of the file's own. */
+  /** Replacement source text by absolute path. */
   readonly texts: Readonly<Record<string, string>>;
-  /** Test files from the root, in this order. */
+  /** Test files relative to the repository root, in run order. */
   readonly files: readonly string[];
 }
 
-/** `broken`: the suites could not even run, which is a fault of the mutant and nobody's merit. */
+/** `broken` means that the suites could not run: the mutant is invalid and does not count as killed. */
 export type Verdict =
   | { readonly kind: 'killed'; readonly by: string }
   | { readonly kind: 'survived'; readonly tests: number }

@@ -1,4 +1,4 @@
-// How long a store that was away needs to come back by a snapshot while clients write, and what that costs them.
+// Measures how long a restarted store takes to catch up by snapshot, and the effect on write latency.
 //
 //   node tools/bootstrap.mjs tools/bench/catch-up.ts [--bytes 200MB] [--values 128] [--rate 5000]
 import { randomInt } from 'node:crypto';
@@ -15,10 +15,10 @@ import { bytesOf, readOptions, say } from './program.ts';
 const QUIET_MS = 20_000;
 const NAME = 'catch-up';
 
-const options = readOptions('Brings a store back by a snapshot while clients write all over the data.', {
-  bytes: { fallback: '200MB', help: 'keys and values of the group together' },
+const options = readOptions('Measures snapshot catch-up of a store while clients write to random keys.', {
+  bytes: { fallback: '200MB', help: 'total size of keys and values in the group' },
   values: { fallback: '128', help: 'size of a value' },
-  rate: { fallback: '5000', help: 'writes a second meanwhile, to keys at random' },
+  rate: { fallback: '5000', help: 'writes per second during the catch-up' },
 });
 
 function latencyText({ latenciesMs, errors, skipped }: Observed): string {
@@ -46,7 +46,7 @@ try {
   const writers = new OpenLoop(Number(options.rate), (at) =>
     db.put(keyOf(NAME, randomInt(records)), value(at)),
   );
-  // Until the stores have written what filled them.
+  // Wait for the stores to flush the preloaded data.
   await pause(QUIET_MS / 2);
   writers.take();
   await pause(QUIET_MS);

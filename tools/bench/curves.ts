@@ -1,10 +1,10 @@
-// How cost grows: with callers, with the size of values, with groups on the same stores, with data, and what latency
-// does as the offered load rises.
+// Measures throughput by concurrency, value size, group count and data size, and latency by offered load.
 //
-//   node tools/bootstrap.mjs tools/bench/curves.ts [--only callers,values,groups,data,load] [--seconds 4] [--data-max 1GB]
+//   node tools/bootstrap.mjs tools/bench/curves.ts [--only callers,values,groups,data,load] [--seconds 4]
+//   [--data-max 1GB]
 //
-// Each curve gets a fresh cluster as `flotilla dev` starts it, three stores and the callers on one machine, and ends as a
-// data file and a plot in docs/reference/performance.
+// Each curve uses a fresh three-store `flotilla dev` cluster on the same machine as the callers, and is
+// written to docs/reference/performance as a data file and a plot.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { type LoadPlan, type LoadResult, runLoad } from '../../packages/cli/src/bench/load.ts';
@@ -24,15 +24,15 @@ const KEYS = 100_000;
 const VALUE_BYTES = 128;
 const CALLERS = 128;
 const WARMUP_SECONDS = 1;
-/** A new store spends a third of its time on compiling itself, which would bend the first points of each curve. */
+/** Warm-up time. JIT compilation in a new store would otherwise distort the first points of each curve. */
 const COMPILING_SECONDS = { put: 20, get: 3 } as const;
 
 const options = readOptions(
   'Measures how cost grows, and writes data files and plots to docs/reference/performance.',
   {
     only: { fallback: 'callers,values,groups,data,load', help: 'the curves to measure' },
-    seconds: { fallback: '4', help: 'for each point' },
-    'data-max': { fallback: '1GB', help: 'the largest size of the curve over data' },
+    seconds: { fallback: '4', help: 'duration of each point' },
+    'data-max': { fallback: '1GB', help: 'maximum data size for the data curve' },
   },
 );
 
@@ -73,7 +73,10 @@ async function measure(db: Db, shape: Shape, operations = operationsOf(shape)): 
 
 const perSecond = ({ operations, seconds }: LoadResult): number => Math.round(operations / seconds);
 
-/** Puts and gets over the same keys. `prepare` writes all of them, so that each get finds a value of the size that is meant. */
+/**
+ * Measures puts and gets on the same keys. `prepare` preloads them, so each get returns a value of the
+ * intended size.
+ */
 async function putsAndGets(
   xs: readonly number[],
   prepare: (x: number, run: (db: Db, shape: Shape) => Promise<void>) => Promise<void>,
@@ -152,7 +155,7 @@ const curves: Record<string, () => Promise<Plot>> = {
     await withDb(2, async (db) => {
       await filled(db, {});
       for (const rate of [500, 1_000, 2_000, 4_000, 8_000, 16_000, 24_000, 32_000, 48_000, 64_000, 96_000]) {
-        // So many may wait that a queue shows as latency, not as a lower rate.
+        // Use enough callers that queueing appears as latency, not as a lower rate.
         const result = await measure(db, { rate, callers: 20_000 });
         for (const [name, part] of Object.entries(percentiles))
           points[name as keyof typeof percentiles].push([rate, result.latencies.percentileMs(part)]);

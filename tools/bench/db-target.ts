@@ -1,7 +1,7 @@
 import type { BenchTarget } from '../../packages/cli/src/bench/operations.ts';
 import type { Db } from '../../packages/client/src/index.ts';
 
-/** A client as the load generator of `flotilla bench` calls it. */
+/** Adapts a client to the load generator of `flotilla bench`. */
 export function targetOf(db: Db): BenchTarget {
   return {
     put: (key, value) => db.put(key, value),

@@ -1,10 +1,9 @@
-// How long writes stand still when a store dies: kills -9 a store that leads groups, under load, and prints the
-// longest gap between two acknowledged writes of each group. The store is started again before the next run.
+// Measures write unavailability during failover. Sends SIGKILL to a store that leads groups, under load, and
+// prints each group's longest gap between acknowledged writes. The store restarts before the next run.
 //
 //   node tools/bootstrap.mjs tools/bench/failover.ts [--runs 10] [--callers 16] [--json]
 //
-// The numbers include everything that a client waits for: that it notices the lost connection, that a new leader is
-// elected, and that the client finds it.
+// The gap includes failure detection, the election, and the client's discovery of the new leader.
 import { Xxh64 } from '../../packages/base/src/index.ts';
 import { connect, type Db } from '../../packages/client/src/index.ts';
 import { shardOf } from '../../packages/wire/src/index.ts';
@@ -14,17 +13,17 @@ import { endAll } from '../../test/process/harness/running.ts';
 import { pause } from '../../test/process/harness/waits.ts';
 import { readOptions } from './program.ts';
 
-/** Load before the kill, so that connections, caches and compiled code are as they are in daily life. */
+/** Load before the kill, to warm up connections, caches and the JIT compiler. */
 const WARM_MS = 1_000;
-/** How long every group must have answered again before a run counts as over. */
+/** Minimum duration of a run after the kill. */
 const SETTLED_MS = 1_500;
 
 const options = readOptions(
-  'Kills a store that leads groups, under load, and prints how long their writes stand still.',
+  'Kills a store that leads groups, under load, and prints how long their writes stall.',
   {
     runs: { fallback: '10', help: 'kills' },
     callers: { fallback: '16', help: 'writers of each group' },
-    json: { fallback: false, help: 'one value for each run, and one for all' },
+    json: { fallback: false, help: 'print JSON for each run and for the summary' },
   },
 );
 
@@ -71,7 +70,7 @@ class GroupLoad {
   }
 }
 
-/** Keys of each group by trying: the client routes them the same way. */
+/** Generates keys and partitions them by owning group, using the client's routing. */
 async function keysOf(db: Db): Promise<Map<number, string[]>> {
   const { shards } = await db.admin.config();
   const hasher = new Xxh64();
@@ -116,7 +115,7 @@ class Failover {
     return { store, led, gapMs, errors };
   }
 
-  /** The store that leads most data groups: its death is felt most. */
+  /** Returns the store that leads the most data groups, which is the worst case. */
   async #victim(): Promise<{ store: string; led: number[] }> {
     const { groups } = await this.#db.admin.status();
     const led = new Map<string, number[]>();
@@ -128,7 +127,7 @@ class Failover {
     return { store: most[0], led: most[1] };
   }
 
-  /** Every group has answered for a while after its last long gap. */
+  /** Waits until `SETTLED_MS` has passed and every group acknowledges writes again. */
   async #settled(killedMs: number): Promise<void> {
     for (;;) {
       await pause(50);

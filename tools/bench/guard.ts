@@ -1,13 +1,14 @@
-// What one operation costs, in things that do not depend on how fast the machine is or what else it does.
+// Measures the cost of an operation in units that are independent of machine speed and load.
 //
 //   npm run bench:guard [-- --update]
 //
-// A cluster of three stores in one process on virtual time answers a fixed series of calls: the same code as in
-// production behind its ports, the same course of events each time. Counted per call are frames and bytes between all
-// processes, commits of the logs, and bytes of heap that were allocated, by stores, client and simulation together. The
-// engine runs on one thread and in a fixed order, and collects nothing meanwhile, so that allocations are counted and
-// repeatable, too. The baseline is tools/bench/guard.json; whatever grew by more than 3 % ends this with 1.
-// `--update` writes what is measured now: with the commit that explains it.
+// A simulated three-store cluster runs the production code deterministically on a fixed series of calls. The
+// program counts frames, wire bytes, log commits and allocated heap bytes per call, for stores, client and
+// simulator combined. V8 runs in predictable mode and does not collect garbage during a measurement, so
+// allocations are repeatable too.
+//
+// Exits with 1 if a count exceeds the baseline in tools/bench/guard.json by more than 3 %. `--update`
+// rewrites the baseline; explain the change in the commit.
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -24,7 +25,7 @@ const SEED = 1;
 const KEYS = 10_000;
 const VALUE = new Uint8Array(128).fill(7);
 const TIMEOUT_MS = 60_000;
-/** The first calls compile the code and fill the caches; then as many are counted. */
+/** Each workload runs twice: first as a warm-up, then measured. */
 const WORKLOADS = {
   'put, 1 caller': { kind: 'put', callers: 1, calls: 1_000 },
   'put, 128 callers': { kind: 'put', callers: 128, calls: 12_800 },
@@ -76,7 +77,7 @@ class Guarded {
     this.#client = this.#cluster.addClient('c1');
   }
 
-  /** Callers in closed loops, until so many calls are answered. */
+  /** Runs closed-loop callers until `calls` calls have completed. */
   run({ kind, callers, calls }: Workload): void {
     const { core } = this.#client;
     let left: number = calls;
@@ -127,7 +128,7 @@ function measure(): Costs {
   return costs;
 }
 
-/** In a process whose engine neither collects nor compiles beside the program. */
+/** Measures in a child process without background compilation or garbage collection. */
 function measureAlone(): Costs {
   const flags = ['--predictable', '--min-semi-space-size=1024', '--max-semi-space-size=1024', '--expose-gc'];
   const args = [...process.execArgv, ...flags, fileURLToPath(import.meta.url), '--measure'];
@@ -157,7 +158,7 @@ function compare(now: Costs, baseline: Costs): boolean {
 const options = readOptions(
   'Counts what a call costs on virtual time, and fails if that has grown beyond the baseline.',
   {
-    update: { fallback: false, help: 'make what is counted now the baseline' },
+    update: { fallback: false, help: 'save the current counts as the baseline' },
     measure: { fallback: false, help: 'only count, in this process, and print JSON' },
   },
 );

@@ -1,4 +1,4 @@
-// What groups cost that have nothing to do: processor time, memory and traffic of each of three stores.
+// Measures the CPU time, memory and traffic of idle groups on each of three stores.
 //
 //   node tools/bootstrap.mjs tools/bench/idle.ts [--groups 2,1000] [--seconds 30]
 import { connect, type Db } from '../../packages/client/src/index.ts';
@@ -12,10 +12,10 @@ import { readOptions, say } from './program.ts';
 import { memoryMiB, metricsOf } from './vitals.ts';
 
 const options = readOptions(
-  'Lets groups join three stores, and prints what each store costs while nobody calls.',
+  'Adds groups to three stores and prints the resource usage of each idle store.',
   {
-    groups: { fallback: '2,1000', help: 'rising numbers of data groups' },
-    seconds: { fallback: '30', help: 'of rest after the joins, and then of the measurement' },
+    groups: { fallback: '2,1000', help: 'data group counts, ascending' },
+    seconds: { fallback: '30', help: 'settling time after the joins, and measurement duration' },
   },
 );
 const periodMs = 1_000 * Number(options.seconds);

@@ -10,7 +10,7 @@ const replication = changeOf('raft/replication/replication.ts');
 const roles = changeOf('raft/election/roles.ts');
 const tracker = changeOf('raft/tracker/tracker.ts');
 
-/** What is appended, what counts for a commit, and who hears of it. */
+/** Log appends, the commit rule, and propagation of the commit index. */
 export const commits: readonly Mutant[] = mutantsOf('raft', [
   [
     'commit-old-terms-by-counting',
@@ -29,13 +29,13 @@ export const commits: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'outgoing-majority-ignored-in-commits',
-    'while joint, what is committed is on the outgoing majority, too',
+    'in a joint configuration, a commit requires the outgoing quorum',
     'thesis 4.3',
     tracker('this.#conf.votersOutgoing, this.#matchOf)', '[], this.#matchOf)'),
   ],
   [
     'incoming-majority-ignored-in-commits',
-    'while joint, what is committed is on the incoming majority, too',
+    'in a joint configuration, a commit requires the incoming quorum',
     'thesis 4.3',
     tracker(
       'jointIndex(this.#conf.voters, this.#conf.votersOutgoing, this.#matchOf)',
@@ -44,7 +44,7 @@ export const commits: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'learners-commit',
-    'learners commit nothing',
+    'learners do not count toward a commit',
     'thesis 4.2.1',
     tracker(
       'jointIndex(this.#conf.voters, this.#conf.votersOutgoing, this.#matchOf)',
@@ -62,7 +62,7 @@ export const commits: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'acknowledgement-before-it-is-durable',
-    'an acknowledgement leaves when what it speaks of is durable',
+    'an acknowledgement is sent only after the entries are durable',
     'paper figure 2',
     core(
       'if (waitsForDurability(kind)) {',
@@ -98,25 +98,25 @@ export const commits: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'acknowledgement-beyond-the-log',
-    'nobody has more of a leader than its log',
+    'a match index never exceeds the last index of the leader',
     'paper figure 3',
     leader('if (!message.reject && message.index > core.log.lastIndex) {', 'if (false) {'),
   ],
   [
     'append-anywhere',
-    'a follower takes entries only where the entry before them is the same',
+    'a follower accepts entries only if the preceding entry matches',
     'paper 5.3',
     follower('if (log.matches(previous, logTerm)) {', 'if (previous <= log.lastIndex) {'),
   ],
   [
     'append-below-the-commit',
-    'what is committed is not looked at again',
+    'committed entries are not checked for conflicts',
     'paper 5.3',
     follower('if (previous < log.committed) {', 'if (false) {'),
   ],
   [
     'truncate-what-is-contained',
-    'an append that is contained already cuts nothing off',
+    'a duplicate append does not truncate the log',
     'paper 5.3',
     follower(
       'if (conflict !== 0) log.append(entries.slice(conflict - previous - 1));',
@@ -125,55 +125,55 @@ export const commits: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'conflict-not-replaced',
-    'an entry of another term is replaced, and all behind it',
+    'a conflicting entry and all later entries are replaced',
     'paper 5.3',
     log('if (own === entry.term) continue;', 'if (own !== undefined) continue;'),
   ],
   [
     'commit-beyond-what-was-verified',
-    'a follower commits no further than the message went',
+    'a follower commits at most up to the last index of the message',
     'paper figure 2',
     follower('Math.min(message.commit, last)', 'Math.min(message.commit, log.lastIndex)'),
   ],
   [
     'acknowledge-the-own-end',
-    'a follower acknowledges no further than the message went',
+    'a follower acknowledges at most the last index of the message',
     'paper 5.3',
     follower('    answer.index = last;', '    answer.index = log.lastIndex;'),
   ],
   [
     'commit-goes-back',
-    'a commit index never goes back',
+    'the commit index never decreases',
     'paper figure 2',
     log('    if (index <= this.#committed) return; // Never goes back.\n', ''),
   ],
   [
     'heartbeat-tells-the-whole-commit',
-    'a heartbeat tells a commit index only as far as the member is known to match',
+    'the commit index in a heartbeat is capped at the match index',
     "etcd's raft",
     replication('Math.min(progress.match, core.log.committed)', 'core.log.committed'),
   ],
   [
     'heartbeat-beyond-the-log',
-    'a commit index beyond the own log shows that acknowledged entries were lost',
+    'a commit index beyond the local log reveals the loss of acknowledged entries',
     'this project',
     follower('if (message.commit > core.log.lastIndex) {', 'if (false) {'),
   ],
   [
     'commit-not-told',
-    'followers hear of a commit at once',
+    'a new commit index is broadcast immediately',
     "etcd's raft",
     leader('    broadcastAppend(core);\n  } else if', '  } else if'),
   ],
   [
     'commit-told-late',
-    'a follower that has entries of whose commit nobody told it is told with the next answer',
+    'a follower with an outdated commit index is updated after its next response',
     "etcd's raft",
     leader('} else if (!isSelf && progress.wantsCommit(core.log.committed)) {', '} else if (false) {'),
   ],
   [
     'smaller-quorum-not-counted',
-    'a smaller quorum commits at once what it has',
+    'the commit index is recomputed when the quorum shrinks',
     "etcd's raft",
     reconfigure('if (maybeCommit(core)) {', 'if (false) {'),
   ],
@@ -185,7 +185,7 @@ export const commits: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'gap-in-the-entries',
-    'entries without gaps, of terms that never fall and never pass the term of the message',
+    'entries are contiguous, and their terms never decrease or exceed the message term',
     'paper figure 3',
     dispatch(
       'if (entry.index !== index || entry.term < logTerm || entry.term > term) return false;',
@@ -194,13 +194,13 @@ export const commits: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'numbers-that-are-no-counts',
-    'terms and indexes of others are safe integers',
+    'received terms and indexes are safe integers',
     'this project',
     dispatch('  if (!hasSafeNumbers(message)) return false;\n', ''),
   ],
   [
     'local-message-from-outside',
-    'nobody else orders a node to campaign, or tells it what is durable',
+    'local message types are rejected when they come from a peer',
     "etcd's raft",
     dispatch("if (isLocalKind(kind) && !fromThread) return 'local-message';", ''),
   ],

@@ -12,11 +12,11 @@ const tracker = changeOf('raft/tracker/tracker.ts');
 
 const ANSWER_OF_REQUEST = 'const granted = mayVote && core.log.isUpToDate(index, logTerm);';
 
-/** Who votes for whom, who campaigns, and what ends a term. */
+/** Voting, campaigning and term changes. */
 export const elections: readonly Mutant[] = mutantsOf('raft', [
   [
     'vote-twice',
-    'a node gives one vote in a term',
+    'a node votes at most once per term',
     'paper 5.2',
     election('(core.vote === 0 && core.leaderId === 0)', 'core.leaderId === 0'),
   ],
@@ -28,19 +28,19 @@ export const elections: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'vote-freed-within-the-term',
-    'falling back within a term frees no vote',
+    'stepping down within a term does not reset the vote',
     'paper figure 2',
     roles('  if (core.term !== term) {', '  {'),
   ],
   [
     'vote-of-an-earlier-term-binds',
-    'a new term frees the vote',
+    'a new term resets the vote',
     'paper figure 2',
     roles('    core.vote = 0;\n', ''),
   ],
   [
     'vote-against-a-known-leader',
-    'nobody votes in a term whose leader it knows',
+    'a node does not vote in a term whose leader it knows',
     "etcd's raft",
     election('(core.vote === 0 && core.leaderId === 0)', 'core.vote === 0'),
   ],
@@ -58,13 +58,13 @@ export const elections: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'vote-refused-to-an-equal-log',
-    'a candidate with the same log may have the vote',
+    'a candidate with an equal log is eligible for the vote',
     'paper 5.4.1',
     log('term === lastTerm && index >= this.lastIndex', 'term === lastTerm && index > this.lastIndex'),
   ],
   [
     'vote-before-it-is-durable',
-    'a vote leaves when it is durable',
+    'a vote is sent only after it is durable',
     'paper figure 2',
     core(
       'if (waitsForDurability(kind)) {',
@@ -73,25 +73,25 @@ export const elections: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'lead-a-term-that-is-not-durable',
-    'nobody leads a term that its own disk does not know',
+    'a candidate becomes leader only after its term is durable',
     'decision 18',
     election('} else if (core.tracker.hasAnswered(core.id)) {', '} else {'),
   ],
   [
     'half-of-the-votes-suffice',
-    'a leader has the votes of a majority',
+    'a leader needs votes from a quorum',
     'paper 5.2',
     quorum('(count >> 1) + 1', '(count + 1) >> 1'),
   ],
   [
     'outgoing-majority-ignored-in-votes',
-    'while joint, the outgoing majority votes, too',
+    'in a joint configuration, an election requires the outgoing quorum',
     'thesis 4.3',
     tracker('this.#conf.votersOutgoing, this.#voteOf)', '[], this.#voteOf)'),
   ],
   [
     'incoming-majority-ignored-in-votes',
-    'while joint, the incoming majority votes, too',
+    'in a joint configuration, an election requires the incoming quorum',
     'thesis 4.3',
     tracker(
       'jointVote(this.#conf.voters, this.#conf.votersOutgoing, this.#voteOf)',
@@ -100,7 +100,7 @@ export const elections: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'votes-of-learners-count',
-    'learners elect nobody',
+    'votes from learners do not count',
     'thesis 4.2.1',
     tracker(
       'jointVote(this.#conf.voters, this.#conf.votersOutgoing, this.#voteOf)',
@@ -109,19 +109,19 @@ export const elections: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'second-answer-counts',
-    'the first answer of a voter counts',
+    'only the first response from a voter counts',
     "etcd's raft",
     tracker('if (!this.#votes.has(id)) this.#votes.set', 'this.#votes.set'),
   ],
   [
     'pre-votes-count-as-votes',
-    'a late answer of the pre-election elects nobody',
+    'a late pre-vote response does not count as a vote',
     'thesis 9.6',
     election("  if (kind !== expected) return 'ok';\n", ''),
   ],
   [
     'vote-of-an-older-term-counts',
-    'a vote of an older term elects nobody',
+    'a vote from an older term does not count',
     'paper 5.1',
     dispatch(
       '} else if (term < core.term && term !== 0) {',
@@ -136,13 +136,13 @@ export const elections: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'lost-election-goes-on',
-    'a candidate that a majority refused gives up',
+    'a candidate rejected by a quorum becomes a follower',
     "etcd's raft",
     election("} else if (result === 'lost') {", '} else if (false) {'),
   ],
   [
     'campaign-over-an-unapplied-change',
-    'nobody campaigns over a committed change of membership that it has not applied',
+    'a node does not campaign while a committed membership change is unapplied',
     "etcd's raft",
     election(
       'if (entry.kind !== EntryKind.normal) return true;',
@@ -157,13 +157,13 @@ export const elections: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'stranger-campaigns',
-    'a node that is no member does not campaign',
+    'a non-member does not campaign',
     'thesis 4.2.2',
     core('self !== undefined && !self.isLearner', 'self?.isLearner !== true'),
   ],
   [
     'campaign-with-a-pending-snapshot',
-    'nobody campaigns before its snapshot is installed',
+    'a node does not campaign while a snapshot is pending',
     "etcd's raft",
     core(' && this.log.unstable.snapshot === undefined;', ';'),
   ],
@@ -175,19 +175,19 @@ export const elections: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'learner-refuses-to-vote',
-    'a node votes whatever its own configuration says of itself',
+    'a node votes even if it is not a voter in its own configuration',
     'thesis 4.1',
     election(ANSWER_OF_REQUEST, `${ANSWER_OF_REQUEST.slice(0, -1)} && core.tracker.isVoter(core.id);`),
   ],
   [
     'unknown-candidate-is-refused',
-    'a node votes whatever its own configuration says of the candidate',
+    'a node votes even if the candidate is not a voter in its configuration',
     'thesis 4.1',
     election(ANSWER_OF_REQUEST, `${ANSWER_OF_REQUEST.slice(0, -1)} && core.tracker.isVoter(from);`),
   ],
   [
     'refusal-names-no-commit',
-    'a refusal tells how far the log is committed',
+    'a vote rejection carries the commit index',
     'decision 8',
     election('  if (reject) learnCommit(core, message.context);\n', ''),
   ],
@@ -208,7 +208,7 @@ export const elections: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'timeout-drawn-once',
-    'each election draws its timeout anew',
+    'the timeout is randomized again for each election',
     'paper 5.2',
     roles(
       '  core.randomizeElectionTicks();',
@@ -217,25 +217,25 @@ export const elections: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'vote-restarts-no-timer',
-    'who gives its vote waits an election timeout before it campaigns',
+    'granting a vote resets the election timer',
     'paper figure 2',
     election('      core.electionElapsed = 0;\n', ''),
   ],
   [
     'leader-restarts-no-timer',
-    'who hears the leader waits an election timeout before it campaigns',
+    'a message from the leader resets the election timer',
     'paper figure 2',
     follower('  core.electionElapsed = 0;\n', ''),
   ],
   [
     'candidate-holds-out',
-    'a candidate that hears the leader of its term follows it',
+    'a candidate becomes a follower on a message from the leader of its term',
     'paper 5.2',
     follower("  if (core.role !== 'follower') becomeFollower(core, message.term, message.from);\n", ''),
   ],
   [
     'leader-of-an-older-term-stays',
-    'whoever hears of a later term follows it',
+    'a node that sees a higher term becomes a follower',
     'paper 5.1',
     dispatch(
       '  becomeFollower(core, message.term, isLeader ? from : 0);',
@@ -244,7 +244,7 @@ export const elections: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'leader-of-an-older-term-is-never-told',
-    'a leader of an older term hears of the later one, so that whoever is there is not stuck',
+    'a stale leader is sent the higher term, so that a node in that term can rejoin',
     "etcd's raft",
     dispatch('    core.send(draft(MessageKind.appResp, from));\n', ''),
   ],
@@ -256,19 +256,19 @@ export const elections: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'leader-without-a-majority-stays',
-    'a leader that no majority answers for an election timeout steps down',
+    'a leader steps down after an election timeout without an active quorum',
     'thesis 6.2',
     leader('if (!core.tracker.quorumActive()) {', 'if (false) {'),
   ],
   [
     'activity-never-forgotten',
-    'each election timeout a majority has to be heard anew',
+    'a quorum must be active in every election timeout',
     'thesis 6.2',
     leader('if (progress.id !== core.id) progress.recentActive = false;', ''),
   ],
   [
     'learners-keep-a-leader',
-    'learners are no part of the majority that a leader has to hear',
+    'learners do not count toward the quorum check',
     'thesis 4.2.1',
     tracker(
       'jointVote(this.#conf.voters, this.#conf.votersOutgoing, this.#activeOf)',
@@ -277,13 +277,13 @@ export const elections: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'outgoing-majority-ignored-in-the-check',
-    'while joint, a leader has to hear both majorities',
+    'in a joint configuration, both quorums must be active',
     'thesis 4.3',
     tracker('this.#conf.votersOutgoing, this.#activeOf)', '[], this.#activeOf)'),
   ],
 ]);
 
-/** Pre-votes and the time during which a leader is protected (thesis 4.2.3, 9.6). */
+/** Pre-vote and protection against disruptive servers (thesis 4.2.3, 9.6). */
 export const preVotes: readonly Mutant[] = mutantsOf('raft', [
   [
     'pre-vote-request-raises-the-term',
@@ -314,7 +314,7 @@ export const preVotes: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'pre-vote-binds',
-    'a pre-vote is no vote',
+    'a pre-vote is not recorded as a vote',
     'thesis 9.6',
     election('if (kind === MessageKind.vote) {', '{'),
   ],
@@ -335,13 +335,13 @@ export const preVotes: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'pre-vote-skipped',
-    'who campaigns asks around before it raises its term',
+    'a node runs a pre-vote before it increments its term',
     'thesis 9.6',
     dispatch("core.config.preVote ? 'pre-election' : 'election'", "'election'"),
   ],
   [
     'pre-candidate-remembers-its-leader',
-    'a pre-candidate protects no leader any more',
+    'a pre-candidate forgets its leader',
     'thesis 9.6',
     roles("  core.role = 'pre-candidate';\n  core.leaderId = 0;", "  core.role = 'pre-candidate';"),
   ],
@@ -353,7 +353,7 @@ export const preVotes: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'vote-inside-the-lease',
-    'who has heard a leader within the election timeout ignores requests for votes',
+    'a node ignores vote requests for an election timeout after contact with a leader',
     'thesis 4.2.3',
     dispatch('return core.config.checkQuorum && core.leaderId', 'return false && core.leaderId'),
   ],
@@ -368,13 +368,13 @@ export const preVotes: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'lease-without-a-leader',
-    'who knows no leader protects none',
+    'a node without a known leader does not ignore vote requests',
     'thesis 4.2.3',
     dispatch('core.leaderId !== 0 && core.electionElapsed', 'core.electionElapsed'),
   ],
   [
     'lease-stops-a-transfer',
-    'the election that a leader asked for passes the protection of that leader',
+    'a leadership transfer bypasses the leader lease',
     'thesis 4.2.3',
     dispatch(
       'if (isVoteRequest && !isTransferCampaign(message) && inLease(core)) {',
@@ -383,13 +383,13 @@ export const preVotes: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'leader-forgotten-under-its-lease',
-    'where reads rest on a lease, a leader is not forgotten',
+    'a follower does not forget its leader when reads are lease-based',
     "etcd's raft",
     follower("if (core.config.readOnly === 'lease-based') {", 'if (false) {'),
   ],
   [
     'forgotten-leader-is-known-still',
-    'who forgets its leader may vote for another in its term',
+    'a node that forgets its leader may vote for another node in the same term',
     "etcd's raft",
     follower('    core.leaderId = 0;\n', ''),
   ],

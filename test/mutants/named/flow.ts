@@ -9,23 +9,23 @@ const proposals = changeOf('raft/replication/proposals.ts');
 const replication = changeOf('raft/replication/replication.ts');
 const storage = changeOf('raft/log/storage.ts');
 
-/** How a leader sends: probing, windows, limits, what a follower has been told. */
+/** Replication flow control: probing, in-flight windows, size limits and the sent commit index. */
 export const flow: readonly Mutant[] = mutantsOf('raft', [
   [
     'late-rejection-while-replicating',
-    'a rejection of what is known to match is late, and ignored',
+    'a rejection at or below the match index is ignored as stale',
     "etcd's raft",
     progress('      if (rejected <= this.match) return false;\n', ''),
   ],
   [
     'late-rejection-while-probing',
-    'a rejection of another probe than the last is late, and ignored',
+    'a rejection of an earlier probe is ignored as stale',
     "etcd's raft",
     progress('    if (this.next - 1 !== rejected) return false;\n', ''),
   ],
   [
     'probe-below-the-match',
-    'no rejection moves the next index to or below what is known to match',
+    'a rejection never lowers the next index to the match index or below',
     'paper 5.3',
     progress(
       'Math.max(Math.min(rejected, hint + 1), this.match + 1)',
@@ -55,13 +55,13 @@ export const flow: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'unreachable-keeps-replicating',
-    'what could not be delivered is probed for',
+    'an unreachable follower returns to the probe state',
     "etcd's raft",
     leader("  if (progress.state === 'replicate') progress.becomeProbe();\n", ''),
   ],
   [
     'probing-never-ends',
-    'a follower that answered a probe is sent entries ahead',
+    'a successful probe moves the follower to the replicate state',
     "etcd's raft",
     replication(
       "  if (progress.state === 'probe') {\n    progress.becomeReplicate();",
@@ -88,7 +88,7 @@ export const flow: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'full-window-takes-entries',
-    'no entries go while the window is full',
+    'no entries are sent while the window is full',
     'thesis 10.2.2',
     replication("if (progress.state !== 'replicate' || !progress.inflights.full) {", '{'),
   ],
@@ -112,55 +112,55 @@ export const flow: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'large-entry-never-goes',
-    'one entry goes, however large it is',
+    'at least one entry is sent, regardless of its size',
     "etcd's raft",
     storage('if (bytes > bytesMax && at > begin)', 'if (bytes > bytesMax)'),
   ],
   [
     'heartbeat-answer-resumes-nothing',
-    'an answer to a heartbeat lets one more message go to a member that is paused',
+    'a heartbeat response allows one more message to a paused follower',
     "etcd's raft",
     leader('  progress.flowPaused = false;\n', ''),
   ],
   [
     'heartbeat-answer-sends-nothing',
-    'an answer to a heartbeat brings what is missing there',
+    'a heartbeat response from a lagging follower triggers an append',
     'paper 5.3',
     leader("progress.match < core.log.lastIndex || progress.state === 'probe'", 'false'),
   ],
   [
     'one-message-per-answer',
-    'an answer that makes room releases as many messages as fit',
+    'a response that frees window capacity releases as many messages as fit',
     "etcd's raft",
     replication('while (sendAppend(core, progress, false)) {', 'if (sendAppend(core, progress, false)) {'),
   ],
   [
     'commit-told-again-and-again',
-    'a commit index is told again only to a member that was told less',
+    'a commit index is sent only if it exceeds the last one sent',
     "etcd's raft",
     progress('commit > this.sentCommit && ', ''),
   ],
   [
     'commit-told-in-vain',
-    'a commit index is told only to a member that was sent entries beyond what it was told',
+    'a commit index is sent only if the follower was sent entries beyond the previous one',
     "etcd's raft",
     progress(' && this.sentCommit < this.next - 1', ''),
   ],
   [
     'lost-commit-taken-for-told',
-    'what was lost with the messages behind it was not told',
+    'the sent commit index is lowered when messages are lost',
     "etcd's raft",
     progress('    if (this.sentCommit > this.next - 1) this.sentCommit = this.next - 1;\n', ''),
   ],
   [
     'heartbeat-commit-not-noted',
-    'what a heartbeat told is what the member was told',
+    'a heartbeat updates the sent commit index',
     "etcd's raft",
     replication('    progress.sentCommit = message.commit;\n', ''),
   ],
   [
     'uncommitted-without-a-limit',
-    'a leader takes payload up to a limit of what is not applied',
+    'a leader limits the total size of unapplied proposals',
     "etcd's raft",
     replication('if (held > 0 && bytes > 0 &&', 'if (false && bytes > 0 &&'),
   ],
@@ -172,19 +172,19 @@ export const flow: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'empty-proposal-over-the-limit',
-    'empty entries pass every limit',
+    'empty entries are exempt from the limit',
     "etcd's raft",
     replication('if (held > 0 && bytes > 0 &&', 'if (held > 0 &&'),
   ],
   [
     'quota-never-returned',
-    'what is applied makes room for proposals',
+    'applying entries releases proposal quota',
     "etcd's raft",
     replication('core.uncommittedBytes - bytes', 'core.uncommittedBytes'),
   ],
   [
     'quota-returned-for-what-took-none',
-    'entries of earlier terms took no room, and give none back',
+    'entries from earlier terms release no proposal quota',
     'this project',
     replication(
       'if (index >= core.termFirstIndex) bytes += data.length;',
@@ -193,19 +193,19 @@ export const flow: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'pages-without-a-pause',
-    'what is handed out for application is limited by bytes',
+    'the total size of entries being applied is limited',
     "etcd's raft",
     log('if (this.#applyingPaused || this', 'if (this'),
   ],
   [
     'cut-page-does-not-pause',
-    'after a page that was cut the next one waits for its acknowledgement',
+    'after a truncated batch, apply pauses until the batch is acknowledged',
     "etcd's raft",
     log(' || index < this.appliableIndex(allowUnstable)', ''),
   ],
   [
     'forwarded-though-switched-off',
-    'where forwarding is switched off a follower refuses proposals',
+    'a follower rejects proposals when forwarding is disabled',
     "etcd's raft",
     proposals('if (!core.config.disableProposalForwarding) return', 'if (core.leaderId !== 0) return'),
   ],

@@ -14,7 +14,10 @@ const stallGuard = changeOf('host/loop/stall-guard.ts');
 const LEASE = 'thesis 6.4.1';
 const OWN = 'decision 15';
 
-/** What guards leases in the host: promises, rounds, clocks (docs/internals/invariants.md, I21 and I22). */
+/**
+ * Lease safety in the host: promises, heartbeat rounds and clocks (docs/internals/invariants.md, I21 and
+ * I22).
+ */
 export const leases: readonly Mutant[] = mutantsOf('host', [
   [
     'lease-counted-from-receipt',
@@ -27,7 +30,7 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
   ],
   [
     'vote-inside-the-promise',
-    'who promised a leader gives no vote to anybody else',
+    'a follower grants no vote to another node during its promise',
     'thesis 4.2.3',
     arrivals(
       'case MessageKind.vote:\n        if (this.#isPromised(replica, message, storeId)) return;\n',
@@ -36,7 +39,7 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
   ],
   [
     'pre-vote-inside-the-promise',
-    'who promised a leader gives no pre-vote to anybody else',
+    'a follower grants no pre-vote to another node during its promise',
     'thesis 4.2.3',
     arrivals(
       'case MessageKind.preVote: {\n        if (this.#isPromised(replica, message, storeId)) return;\n',
@@ -45,25 +48,25 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
   ],
   [
     'campaign-inside-the-promise',
-    'who promised a leader does not campaign by its election timeout',
+    'an election timeout starts no campaign during a promise',
     LEASE,
     ticker('replica.isLeader || replica.isAlone || !replica.promise.holds(now)', 'true'),
   ],
   [
     'planned-campaign-inside-the-promise',
-    'who promised a leader does not campaign because a connection dropped',
+    'a dropped connection starts no campaign during a promise',
     LEASE,
     failover('replica.isAlone ? from : Math.max(from, replica.promise.until)', 'from'),
   ],
   [
     'leader-forgotten-inside-the-promise',
-    'who promised a leader does not forget it',
+    'a follower does not forget its leader during its promise',
     LEASE,
     failover('Math.max(now, replica.promise.until)', 'now'),
   ],
   [
     'promise-never-given',
-    'who accepts a message of its leader promises',
+    'a follower renews its promise when it accepts a message from its leader',
     LEASE,
     arrivals('    replica.promise.give(message.from, this.#clock.monoMs() + this.#tuning.promiseMs);\n', ''),
   ],
@@ -75,19 +78,19 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
   ],
   [
     'promised-leader-is-refused',
-    'the leader that was promised may have the vote',
+    'a follower may vote for the leader that holds its promise',
     LEASE,
     lease('candidate === this.#to ? this.#holdBackUntil : this.until', 'this.until'),
   ],
   [
     'promise-forgotten-by-a-restart',
-    'a store that starts keeps back for as long as a promise lasts',
+    'a starting store withholds votes for the duration of a promise',
     LEASE,
     lifecycle('now() + this.#holdBackMs();', 'now();'),
   ],
   [
     'hold-back-lets-the-leader-pass',
-    'after a restart nobody gets a vote, whoever leads now',
+    'after a restart, votes are withheld from the current leader too',
     LEASE,
     lease(
       'candidate === this.#to ? this.#holdBackUntil :',
@@ -96,13 +99,13 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
   ],
   [
     'lease-after-timeout-now',
-    'a leader that told another to campaign has no lease for the rest of its term',
+    'a leader that sent TimeoutNow has no lease for the rest of its term',
     LEASE,
     departures('        replica.lease.forfeit();\n', ''),
   ],
   [
     'lease-back-after-a-failed-transfer',
-    'a lease that was given up does not come back within the term',
+    'a forfeited lease is not restored within the term',
     LEASE,
     lease(
       'return this.#forfeited ? Number.NEGATIVE_INFINITY :',
@@ -117,13 +120,13 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
   ],
   [
     'promise-stops-a-transfer',
-    'the campaign that a leader asked for passes the promises to it',
+    'a leadership transfer bypasses promises to the old leader',
     'thesis 4.2.3',
     arrivals('    if (equalBytes(message.context, CAMPAIGN_TRANSFER)) return false;\n', ''),
   ],
   [
     'answer-of-an-older-term-extends-a-lease',
-    'a lease rests on answers of its own term',
+    'only responses from the current term extend a lease',
     LEASE,
     lease('    if (term !== this.#term) return;\n', ''),
     beats(' && ack.term === replica.raft.term) {', ') {'),
@@ -136,13 +139,13 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
   ],
   [
     'half-of-the-answers-suffice',
-    'a lease rests on a majority',
+    'a lease requires a quorum',
     LEASE,
     lease('stamps[stamps.length >> 1]', 'stamps[(stamps.length - 1) >> 1]'),
   ],
   [
     'lease-of-the-incoming-majority',
-    'while joint, a lease rests on both majorities',
+    'in a joint configuration, a lease requires both quorums',
     'thesis 4.3',
     replica(
       'return [this.confState.voters, this.confState.votersOutgoing];',
@@ -151,13 +154,13 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
   ],
   [
     'late-answer-shortens-a-lease',
-    'the newest round that a member answered counts',
+    'the latest round acknowledged by a member counts',
     LEASE,
     lease('if (stamp > (this.#acknowledged.get(from) ?? Number.NEGATIVE_INFINITY)) this', 'this'),
   ],
   [
     'echo-without-a-promise',
-    'an answer names a round only if the replica took the promise',
+    'a response echoes a round only if the replica made the promise',
     LEASE,
     beats('      if (!replica.isFromLeader(message)) continue;\n', ''),
   ],
@@ -169,25 +172,25 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
   ],
   [
     'round-long-gone',
-    'a round whose stamp was overwritten proves nothing',
+    'a round whose timestamp was overwritten does not extend the lease',
     LEASE,
     lease(' || round <= this.#last - ROUNDS_KEPT) return', ') return'),
   ],
   [
     'lease-as-long-as-the-promise',
-    'a lease is shorter than the promises that it rests on',
+    'a lease is shorter than the promises it depends on',
     LEASE,
     reader('now - stamp < this.#tuning.leaseMs;', 'now - stamp <= this.#tuning.promiseMs;'),
   ],
   [
     'lease-not-looked-at-again',
-    'after the last value of a turn the lease is looked at again',
+    'the lease is checked again after the last read of a turn',
     LEASE,
     reader(' && this.#holds(replica, now, barrier)) {', ') {'),
   ],
   [
     'term-not-looked-at-again',
-    'after the last value of a turn it is the same leadership still',
+    'leadership and term are checked again after the last read of a turn',
     LEASE,
     reader('replica.isServing && replica.raft.term === term && this', 'this'),
   ],
@@ -202,31 +205,31 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
   ],
   [
     'lease-over-a-stall',
-    'no lease rests on a round from before the loop or a clock misbehaved',
+    'a stall or clock step invalidates all earlier rounds',
     LEASE,
     reader('stamp > barrier && ', ''),
   ],
   [
     'stall-not-noticed',
-    'a loop that stood still is noticed',
+    'an event loop stall is detected',
     LEASE,
     stallGuard('if (stalled || stepped) this', 'if (stepped) this'),
   ],
   [
     'clock-step-not-noticed',
-    'a step of one clock against the other is noticed',
+    'a step of one clock relative to the other is detected',
     LEASE,
     stallGuard('if (stalled || stepped) this', 'if (stalled) this'),
   ],
   [
     'lease-read-of-the-applied',
-    'a read by lease sees what was committed as it came',
+    'a lease read sees everything committed before it arrived',
     OWN,
     reader('reads.holdFresh(replica.raft.commitIndex)', 'reads.holdFresh(replica.applied.index)'),
   ],
   [
     'other-incarnation-is-heard',
-    'a store that lost its data speaks for no replica that it had',
+    'a store that lost its data cannot act as its former replicas',
     'this project',
     arrivals(' && place.storeIncarnation === this.#incarnationOf(storeId);', ';'),
   ],

@@ -10,7 +10,7 @@ const timers = changeOf('raft/election/timers.ts');
 const tracker = changeOf('raft/tracker/tracker.ts');
 const election = changeOf('raft/election/election.ts');
 
-/** Changes of membership (thesis chapter 4). */
+/** Membership changes (thesis chapter 4). */
 export const membership: readonly Mutant[] = mutantsOf('raft', [
   [
     'two-pending-changes',
@@ -20,13 +20,13 @@ export const membership: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'accepted-change-not-pending',
-    'a change is pending from its proposal on',
+    'a change is pending as soon as it is proposed',
     'thesis 4.1',
     proposals('  core.pendingConfIndex = core.log.lastIndex;\n', ''),
   ],
   [
     'new-leader-forgets-pending-changes',
-    'a new leader takes no change before it has applied the log that it found',
+    'a new leader accepts no change until it has applied its existing log',
     'thesis 4.1',
     roles('  core.pendingConfIndex = core.log.lastIndex;\n', ''),
   ],
@@ -77,43 +77,43 @@ export const membership: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'demoted-voter-leaves-at-once',
-    'a voter that becomes a learner stays in the outgoing half until that is left',
+    'a demoted voter stays in the outgoing configuration until the joint state ends',
     'thesis 4.3',
     membershipRules('if (this.outgoing.has(id)) this.#learnersNext.add(id);\n    else this', 'this'),
   ],
   [
     'auto-leave-too-early',
-    'a joint configuration is left when all that is pending is applied, and once',
+    'auto-leave is proposed once, after all pending changes are applied',
     "etcd's raft",
     reconfigure('  if (core.log.applied < core.pendingConfIndex) return;\n', ''),
   ],
   [
     'auto-leave-never',
-    'a joint configuration that leaves by itself is left as its change is applied',
+    'auto-leave is proposed when the joint change is applied',
     "etcd's raft",
     reconfigure('bytes);\n  leaveJointIfDue(core);\n', 'bytes);\n'),
   ],
   [
     'auto-leave-lost-by-a-transfer',
-    'a joint configuration is left when a transfer stood against it and has ended',
+    'auto-leave is retried after a leadership transfer times out',
     'this project',
     timers('      leaveJointIfDue(core);\n', ''),
   ],
   [
     'auto-leave-lost-by-a-transfer-called-off',
-    'a joint configuration is left when a transfer stood against it and was called off',
+    'auto-leave is retried after a leadership transfer is cancelled',
     'this project',
     leader('    leaveJointIfDue(core);\n', ''),
   ],
   [
     'explicit-joint-leaves-by-itself',
-    'a joint configuration that is to be left explicitly waits for that',
+    'an explicit joint configuration is not left automatically',
     "etcd's raft",
     membershipRules("change.transition !== 'joint-explicit'", 'true'),
   ],
   [
     'removed-leader-goes-on',
-    'a removed leader that stays commits and probes nothing as it switches',
+    'a removed leader neither commits nor probes when it switches configuration',
     'thesis 4.2.2',
     reconfigure(
       'becomeFollower(core, core.term, 0);\n    return conf;',
@@ -122,7 +122,7 @@ export const membership: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'removed-leader-stays',
-    'where it is asked for, a removed leader steps down',
+    'a removed leader steps down if stepDownOnRemoval is set',
     'thesis 4.2.2',
     reconfigure('if (core.config.stepDownOnRemoval) becomeFollower', 'if (false) becomeFollower'),
   ],
@@ -146,35 +146,35 @@ export const membership: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'old-progress-of-a-new-member',
-    'of a member that comes in anew nothing is known',
+    'a re-added member starts with fresh progress',
     "etcd's raft",
     tracker('fresh.includes(id) ? undefined : this.get(id)', 'this.get(id)'),
   ],
   [
     'votes-asked-of-one-half',
-    'a candidate asks the voters of both halves',
+    'a candidate requests votes from incoming and outgoing voters',
     'thesis 4.3',
     election('for (const id of core.tracker.voters) {', 'for (const id of core.tracker.conf.voters) {'),
   ],
 ]);
 
-/** Handing leadership over (thesis 3.10). */
+/** Leadership transfer (thesis 3.10). */
 export const transfers: readonly Mutant[] = mutantsOf('raft', [
   [
     'proposals-during-a-transfer',
-    'a leader takes no proposals while it hands over',
+    'a leader rejects proposals during a transfer',
     'thesis 3.10',
     proposals('  if (core.transferee !== 0) {', '  if (false) {'),
   ],
   [
     'transfer-to-who-lags',
-    'the target is caught up before it is told to campaign',
+    'TimeoutNow is not sent to a lagging target',
     'thesis 3.10',
     leader('  if (progress.match === core.log.lastIndex) {', '  if (true) {'),
   ],
   [
     'caught-up-target-not-told',
-    'a target that has caught up is told to campaign',
+    'TimeoutNow is sent when the target has caught up',
     'thesis 3.10',
     leader('progress.id === core.transferee && progress.match', 'progress.id === 0 && progress.match'),
   ],
@@ -192,19 +192,19 @@ export const transfers: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'transfer-to-a-learner',
-    'a learner is no target',
+    'a learner cannot be a transfer target',
     "etcd's raft",
     leader('  if (progress.isLearner) {', '  if (false) {'),
   ],
   [
     'transfer-to-itself',
-    'a leader is no target of its own',
+    'a leader does not transfer to itself',
     "etcd's raft",
     leader('  if (target === core.id) {', '  if (false) {'),
   ],
   [
     'same-transfer-again',
-    'a transfer that is asked for again goes on, and gets no new time',
+    'a repeated transfer request does not reset the timeout',
     "etcd's raft",
     leader('    if (previous === target) {', '    if (false) {'),
   ],
@@ -234,7 +234,7 @@ export const transfers: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'target-does-not-say-so',
-    'the requests of a transfer say that the leader asked for them',
+    'vote requests caused by a transfer carry the transfer context',
     'thesis 4.2.3',
     election("campaign === 'transfer' ? CAMPAIGN_TRANSFER : EMPTY_BYTES", 'EMPTY_BYTES'),
   ],

@@ -1,12 +1,12 @@
 import type { Patch } from '@flotilla/testkit/internal';
 import type { Suite } from '../suites.ts';
 
-/** A wrong core, or a wrong host, that breaks one rule. */
+/** A change to the Raft core or the host that violates one rule. */
 export interface Mutant {
   readonly name: string;
-  /** The rule as it should be. */
+  /** The correct behaviour. */
   readonly rule: string;
-  /** Where it comes from: paper, thesis, etcd's raft, or a decision of this project. */
+  /** Origin of the rule: the Raft paper, the thesis, etcd's raft, or this project. */
   readonly source: string;
   readonly suite: Suite;
   readonly patches: readonly Patch[];
@@ -14,14 +14,14 @@ export interface Mutant {
 
 export type Change = (find: string, replace: string) => Patch;
 
-/** A change of one place in a file of a package. */
+/** Returns a patch factory for a file given as `PACKAGE/PATH`, with PATH relative to `src`. */
 export function changeOf(path: string): Change {
   const at = path.indexOf('/');
   const file = `packages/${path.slice(0, at)}/src/${path.slice(at + 1)}`;
   return (find, replace) => ({ file, find, replace });
 }
 
-/** Mutants of the core, as rows: name, rule, source, changes. */
+/** A mutant in compact form. */
 export type Row = readonly [name: string, rule: string, source: string, ...patches: readonly Patch[]];
 
 export function mutantsOf(suite: Suite, rows: readonly Row[]): readonly Mutant[] {

@@ -34,7 +34,7 @@ export const reads: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'old-heartbeat-confirms-a-new-read',
-    'an answer to a heartbeat confirms only reads that came before the heartbeat',
+    'a heartbeat response confirms only reads that arrived before the heartbeat',
     'thesis 6.4',
     queue(
       'if (round > (this.#acknowledged.get(id) ?? 0)) this.#acknowledged.set(id, round);',
@@ -43,7 +43,7 @@ export const reads: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'round-that-was-never-asked',
-    'nobody confirms a round that was never asked',
+    'an acknowledgement of a round that was never sent is ignored',
     'this project',
     queue(
       '    if (round > this.#round) return; // Not ours: nobody can answer a round that was never asked.\n',
@@ -52,13 +52,13 @@ export const reads: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'read-at-what-is-applied',
-    'a read sees what was committed as it came',
+    'a read sees everything committed before it arrived',
     'thesis 6.4',
     reading('core.reads.add(core.log.committed, from', 'core.reads.add(core.log.applied, from'),
   ],
   [
     'reads-confirmed-by-one-majority',
-    'while joint, both majorities confirm a read',
+    'in a joint configuration, a read requires both quorums',
     'thesis 4.3',
     tracker(
       'jointIndex(this.#conf.voters, this.#conf.votersOutgoing, numberOf)',
@@ -76,7 +76,7 @@ export const reads: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'answers-of-an-earlier-leadership',
-    'answers to the rounds of an earlier leadership confirm nothing',
+    'acknowledgements from an earlier term confirm no read',
     'thesis 6.4',
     queue('    this.#acknowledged.clear();\n', ''),
   ],
@@ -94,47 +94,47 @@ export const reads: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'reads-wait-for-a-quorum-that-is-gone',
-    'a smaller quorum confirms at once what it has answered',
+    'pending reads are re-evaluated when the quorum shrinks',
     'this project',
     reconfigure('  releaseConfirmedReads(core);\n', ''),
   ],
   [
     'lease-without-the-check-of-the-quorum',
-    'reads by lease need a leader that checks its quorum',
+    'lease-based reads require checkQuorum',
     'thesis 6.4.1',
     config("config.readOnly === 'lease-based' && !config.checkQuorum", 'false'),
   ],
 ]);
 
-/** Reads that trust ticks instead of rounds (thesis 6.4.1). Stores use them in no group; their leases are the host's. */
+/** Tick-based lease reads (thesis 6.4.1). Stores do not use them: the host implements its own leases. */
 export const tickLeases: readonly Mutant[] = mutantsOf('raft', [
   [
     'tick-lease-of-an-unanswered-round',
-    'a lease is counted from a round that a majority has answered',
+    'a lease starts at a round that a quorum has acknowledged',
     'thesis 6.4.1',
     tickLease('this.#sent.findLast((each) => each.round <= round)?.tick', 'this.#sent.at(-1)?.tick'),
   ],
   [
     'tick-lease-without-end',
-    'a lease ends before the promises that it rests on',
+    'a lease expires before the promises it depends on',
     'thesis 6.4.1',
     tickLease(' && this.#now - tick < electionTicks - 1;', ';'),
   ],
   [
     'tick-lease-as-long-as-the-promise',
-    'a lease is a tick shorter than the promises that it rests on',
+    'a lease is one tick shorter than the promises it depends on',
     'thesis 6.4.1',
     tickLease('this.#now - tick < electionTicks - 1;', 'this.#now - tick < electionTicks;'),
   ],
   [
     'tick-lease-after-timeout-now',
-    'a leader that told another to campaign has no lease for the rest of its term',
+    'a leader that sent TimeoutNow has no lease for the rest of its term',
     'thesis 6.4.1',
     core('    if (kind === MessageKind.timeoutNow) this.reads.lease.giveUp();\n', ''),
   ],
   [
     'tick-promise-forgotten-by-a-restart',
-    'who restarts gives no vote for an election timeout',
+    'a restarted node grants no vote for an election timeout',
     'thesis 6.4.1',
     core(
       "      if (config.readOnly === 'lease-based') this.reads.lease.promise(config.electionTicks);\n",
@@ -143,7 +143,7 @@ export const tickLeases: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'tick-promise-never-given',
-    'who hears its leader gives nobody else a vote for an election timeout, whatever its role becomes',
+    'after leader contact, a node in any role votes for no other node for an election timeout',
     'thesis 6.4.1',
     follower(
       "  if (core.config.readOnly === 'lease-based') core.reads.lease.promise(core.config.electionTicks);\n",
@@ -152,7 +152,7 @@ export const tickLeases: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'vote-inside-the-tick-promise',
-    'a promise outlives that the leader is known',
+    'a promise still holds after the leader is forgotten',
     'thesis 6.4.1',
     dispatch('  if (core.reads.lease.promisedTicks > 0) return true;\n', ''),
   ],

@@ -7,11 +7,11 @@ const progress = changeOf('raft/tracker/progress.ts');
 const reconfigure = changeOf('raft/confchange/reconfigure.ts');
 const replication = changeOf('raft/replication/replication.ts');
 
-/** Snapshots: when one is sent, what is sent meanwhile, what a follower makes of it. */
+/** Sending and restoring snapshots, and replication while one is in flight. */
 export const snapshots: readonly Mutant[] = mutantsOf('raft', [
   [
     'snapshot-to-the-silent',
-    'a member that does not answer gets no snapshot',
+    'an inactive member is not sent a snapshot',
     "etcd's raft",
     replication('if (!progress.recentActive) {', 'if (false) {'),
   ],
@@ -23,19 +23,19 @@ export const snapshots: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'entries-beside-a-snapshot',
-    'while a snapshot is under way nothing else is sent',
+    'replication pauses while a snapshot is in flight',
     "etcd's raft",
     progress("this.state === 'snapshot' || this.flowPaused", 'this.flowPaused'),
   ],
   [
     'failed-snapshot-taken-for-sent',
-    'after a failed snapshot a member is probed from what it is known to have',
+    'after a failed snapshot, probing resumes from the match index',
     "etcd's raft",
     leader('  if (message.reject) progress.pendingSnapshot = 0;\n', ''),
   ],
   [
     'sent-snapshot-is-forgotten',
-    'after a snapshot a member is probed from behind it',
+    'after a successful snapshot, probing resumes from the snapshot index',
     "etcd's raft",
     progress(
       "this.state === 'snapshot' ? Math.max(this.match, this.pendingSnapshot) : this.match",
@@ -50,19 +50,19 @@ export const snapshots: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'waits-for-that-snapshot',
-    'a member that reaches the log by another way than its snapshot is sent entries',
+    'replication resumes if a member catches up without the pending snapshot',
     "etcd's raft",
     replication('progress.match + 1 >= core.log.firstIndex', 'progress.match >= progress.pendingSnapshot'),
   ],
   [
     'snapshot-of-the-past',
-    'a snapshot of what is committed already is ignored',
+    'a snapshot at or below the commit index is ignored',
     'paper figure 13',
     follower('snapshot === undefined || snapshot.index <= log.committed', 'snapshot === undefined'),
   ],
   [
     'snapshot-drops-a-log-that-matches',
-    'a snapshot of an entry that the log has keeps the entries behind it',
+    'a snapshot that matches a log entry preserves the later entries',
     'paper figure 13',
     follower('if (log.matches(index, term)) {', 'if (false) {'),
   ],
@@ -74,13 +74,13 @@ export const snapshots: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'snapshot-without-its-configuration',
-    'a snapshot brings the configuration of its index',
+    'restoring a snapshot restores its configuration',
     'paper figure 13',
     follower('  switchToSnapshot(core, confState);\n', ''),
   ],
   [
     'ignored-snapshot-acknowledges-the-end',
-    'a snapshot that is ignored acknowledges what is committed, and no more',
+    'the response to an ignored snapshot acknowledges only the commit index',
     "etcd's raft",
     follower('restored ? core.log.lastIndex : core.log.committed', 'core.log.lastIndex'),
   ],
@@ -92,7 +92,7 @@ export const snapshots: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'overtaken-change-comes-back',
-    'a change that a snapshot overtook goes to the configuration from before it',
+    'a change superseded by a snapshot applies to the configuration before the snapshot',
     'this project',
     reconfigure('  core.confBeforeSnapshot ??= core.tracker.conf;\n', ''),
   ],

@@ -9,7 +9,7 @@ const unstable = changeOf('raft/log/unstable.ts');
 
 const START = 'at start 0 ≤ first-1 ≤ applied ≤ last and commit ≤ last, or the replica takes no part';
 
-/** What storage has, is told to write, and says that it has written */
+/** Storage: initial state, write requests and write acknowledgements. */
 export const writes: readonly Mutant[] = mutantsOf('raft', [
   [
     'apply-before-it-is-durable',
@@ -43,7 +43,7 @@ export const writes: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'replaced-entries-are-not-written',
-    'entries that replace others under way are written, too',
+    'entries that replace in-progress entries are also written',
     "etcd's raft",
     unstable('    this.#offsetInProgress = Math.min(this.#offsetInProgress, from);\n', ''),
   ],
@@ -55,7 +55,7 @@ export const writes: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'refused-notice-is-never-made-up-for',
-    'what a refused notice left unstable becomes stable with a later write',
+    'entries left unstable by an ignored acknowledgement become stable with a later write',
     "etcd's raft",
     ready(
       'if (core.log.unstable.count > 0 || snapshot !== undefined) held.push',
@@ -64,7 +64,7 @@ export const writes: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'notice-of-no-term',
-    'what is durable is told for the term in which it was written',
+    'a write acknowledgement carries the term of the write',
     "etcd's raft",
     ready('    notice.term = core.term;\n', ''),
   ],
@@ -91,7 +91,7 @@ export const writes: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'own-messages-before-the-write',
-    'in synchronous mode own votes and acknowledgements count with advance',
+    'in synchronous mode, self-addressed votes and acknowledgements count only on advance',
     "etcd's raft",
     ready(
       'if (message.to === core.id) this.#onAdvance.push(message);',
@@ -106,25 +106,25 @@ export const writes: readonly Mutant[] = mutantsOf('raft', [
   ],
   [
     'notice-of-another-snapshot',
-    'the notice of an older snapshot does not count for a newer one',
+    'the acknowledgement of an older snapshot does not count for a newer one',
     "etcd's raft",
     unstable('if (this.#snapshot?.index !== index) return;', ''),
   ],
   [
     'late-notice-of-application-goes-back',
-    'what is applied never goes back',
+    'the applied index never decreases',
     'paper figure 2',
     reconfigure('Math.max(index, core.log.applied)', 'index'),
   ],
   [
     'vote-forgotten-by-a-restart',
-    'term and vote are those of storage after a restart',
+    'a restart restores term and vote from storage',
     'paper figure 2',
     core('      this.vote = hardState.vote;\n', ''),
   ],
   [
     'start-below-what-is-applied',
-    'what is applied is committed, whatever the hard state says',
+    'the initial commit index is at least the applied index',
     'this project',
     core('Math.max(hardState?.commit ?? 0, applied)', '(hardState?.commit ?? 0)'),
   ],

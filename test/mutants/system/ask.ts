@@ -6,7 +6,10 @@ import type { Task, Verdict } from './verdict.ts';
 const HEAP_MIB_MAX = 1_024;
 const ERROR_LENGTH_MAX = 2_000;
 
-/** Runs a sabotage in a process of its own. One that never ends, or ends without a word, is broken. */
+/**
+ * Runs a sabotage in a child process. The verdict is `broken` if the child times out or exits without a
+ * result.
+ */
 export function ask(task: Task, millisecondsMax: number): Promise<Verdict> {
   const child = fork(join(import.meta.dirname, 'child.ts'), {
     cwd: root,

@@ -8,19 +8,22 @@ const service = changeOf('store/rpc/service.ts');
 const rows: readonly Row[] = [
   [
     'lost-proposals-keep-their-bytes',
-    'proposals that end with a leadership count as uncommitted no more',
+    'proposals dropped on loss of leadership release their byte budget',
     ['budgets'],
     { ...still, faults: ['leader-cut'] },
     proposals('      this.#deps.budget.bytes -= pending.proposal.data.length;\n', ''),
   ],
   [
     'range-deletes-keep-their-keys',
-    'a batch that ends gives back the keys that its range deletes were taken for',
+    'a completed batch releases the key budget of its range deletes',
     ['budgets'],
     still,
     service('    this.#rangeDeletes.keys -= keys;\n', ''),
   ],
 ];
 
-/** What all groups of a store share: a leak harms nobody until, much later, everything is refused. */
+/**
+ * Budgets shared by all groups of a store. A leak has no symptom until, much later, all requests are
+ * rejected.
+ */
 export const budgets = sabotagesOf(rows);

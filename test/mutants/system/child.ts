@@ -3,7 +3,7 @@ import { loadWith } from '../../../packages/testkit/src/model/patches.ts';
 import { sabotages } from './index.ts';
 import type { Task, Verdict } from './verdict.ts';
 
-/** One process for one sabotage: its patches hold for every module that is loaded from here on. */
+/** Each sabotage needs its own process, because its patches apply to all modules loaded afterwards. */
 
 const LINE_LENGTH_MAX = 400;
 

@@ -53,21 +53,21 @@ const rows: readonly Row[] = [
   ],
   [
     'dismantled-while-named',
-    'a leaving group ends only when it owns nothing and no intent names it',
+    'a leaving group is removed only when it owns no shard and no intent references it',
     ['configs'],
     movingLong,
     dismantle('    referenced.add(intent.target);\n', ''),
   ],
   [
     'config-left-out',
-    'a change of the config is taken only by who has the config before it',
+    'a config delta applies only to the config it is based on',
     ['configs', 'liveness'],
     moving,
     delta('  if (delta.from !== config.number) return undefined;\n', ''),
   ],
   [
     'older-config-taken',
-    'a store takes no config that is older than its own',
+    'a store ignores a config older than its own',
     ['configs', 'liveness', 'no error', 'replica identity'],
     moving,
     holder(
@@ -77,14 +77,14 @@ const rows: readonly Row[] = [
   ],
   [
     'incarnation-used-twice',
-    'a group that is founded anew is another incarnation',
+    'a recreated group has a new incarnation',
     ['liveness', 'configs', 'replica identity'],
     movingLong,
     join('newGroupRecord(group.gid, number,', 'newGroupRecord(group.gid, group.gid,'),
   ],
   [
     'raft-id-used-twice',
-    'a replica that was removed is never made again',
+    'a removed replica is never recreated',
     ['replica identity'],
     moving,
     keeper(
@@ -106,5 +106,5 @@ const rows: readonly Row[] = [
   ],
 ];
 
-/** The map, and what stores make of it. */
+/** The cluster config and how stores apply it. */
 export const configs = sabotagesOf(rows);

@@ -18,7 +18,7 @@ const checkpoints = { ...still, checkpointMs: 300, faults: ['crash', 'power-cut'
 const rows: readonly Row[] = [
   [
     'log-commit-not-awaited',
-    'what a log commit releases waits until it is durable',
+    'actions that depend on a log commit wait until it is durable',
     ['durable before sent', 'durability'],
     still,
     committer(
@@ -32,7 +32,7 @@ const rows: readonly Row[] = [
   ],
   [
     'answers-before-the-commit',
-    'votes and acknowledgements leave when what they rest on is durable',
+    'votes and acknowledgements are sent only after their state is durable',
     ['durable before sent'],
     still,
     ready(
@@ -73,7 +73,7 @@ const rows: readonly Row[] = [
   ],
   [
     'log-dropped-beyond-the-durable-state',
-    'a log is kept up to what the state has durable',
+    'the log is not compacted beyond the durable applied index',
     ['durability'],
     still,
     applier(
@@ -83,7 +83,7 @@ const rows: readonly Row[] = [
   ],
   [
     'state-called-durable-as-its-commit-begins',
-    'a commit of the state counts when it has ended',
+    'a state commit is durable only after it completes',
     ['durability'],
     { ...still, faults: ['disk', 'stall', 'crash', 'power-cut'] },
     applier(
@@ -118,7 +118,7 @@ const rows: readonly Row[] = [
   ],
   [
     'snapshot-installed-before-its-log-commit',
-    'the pointer to a snapshot moves with the log commit, and the old state goes behind that',
+    'the log commit switches to a snapshot, and the old state is deleted only afterwards',
     ['durability', 'no error', 'state-machine safety'],
     { ...still, seconds: 12, faults: ['disk', 'stall', 'crash', 'power-cut', 'pause'] },
     ready(
@@ -146,7 +146,7 @@ const rows: readonly Row[] = [
   ],
   [
     'written-ahead-for-good',
-    'a record that changes after it went ahead of its checkpoint goes with that as well',
+    'a record modified after an early write is written again with its checkpoint',
     ['durability', 'state-machine safety', 'shard content'],
     { ...checkpoints, movesMs: 400, groups: 3 },
     table(
@@ -160,7 +160,7 @@ const rows: readonly Row[] = [
   ],
   [
     'state-given-up-before-the-tombstone',
-    'the state of a removed replica goes when its tombstone is durable',
+    'the state of a removed replica is deleted only after its tombstone is durable',
     ['no error', 'durability'],
     { seconds: 12, movesMs: 400, groups: 3, faults: ['crash', 'power-cut', 'disk', 'stall'] },
     burials(
@@ -172,5 +172,5 @@ const rows: readonly Row[] = [
   ],
 ];
 
-/** What is durable, and when. */
+/** Durability and write ordering. */
 export const durability = sabotagesOf(rows);

@@ -14,7 +14,7 @@ const lifecycle = changeOf('host/replica/lifecycle.ts');
 const rows: readonly Row[] = [
   [
     'lease-longer-than-its-promises',
-    'a lease ends before the promises that it rests on',
+    'a lease expires before the promises it depends on',
     ['leases'],
     still,
     tuning('  leaseMs: 135,', '  leaseMs: 2_000,'),
@@ -22,7 +22,7 @@ const rows: readonly Row[] = [
   ],
   [
     'lease-without-end',
-    'reads rest on a lease only as long as it lasts',
+    'an expired lease serves no reads',
     ['linearizability', 'scans'],
     { ...still, thinkMs: 20, faults: ['leader-drop'] },
     reads('return stamp > barrier && now - stamp < this.#tuning.leaseMs;', 'return stamp > barrier;'),
@@ -36,14 +36,14 @@ const rows: readonly Row[] = [
   ],
   [
     'lease-kept-over-a-pause',
-    'no lease outlives a pause of its holder, also if the clock stood still with it',
+    'a pause invalidates the lease, even if the clock was paused too',
     ['linearizability', 'scans'],
     { ...still, thinkMs: 20, faults: ['leader-suspend'] },
     stalls('    if (stalled || stepped) this.barrier = now;\n', ''),
   ],
   [
     'promise-forgotten-at-a-restart',
-    'a store that starts supports nobody as long as a promise from before may hold',
+    'a starting store withholds votes while an earlier promise may still hold',
     ['leases'],
     { ...still, faults: ['voter-restart'] },
     lifecycle("return tuning.promiseMs * (rare.take('hold-back-longer') ? 2 : 1);", 'return 0;'),
@@ -64,33 +64,33 @@ const rows: readonly Row[] = [
   ],
   [
     'read-at-whatever-is-applied',
-    'a read at a follower waits until what was committed before is applied there',
+    'a follower read waits until its read index is applied',
     ['linearizability', 'scans'],
     still,
     queue('    round.index = index;', '    round.index = 0;'),
   ],
   [
     'stale-read-of-any-age',
-    'a replica that may be older than a stale read allows does not answer it',
+    'a replica serves a stale read only within the requested maximum age',
     ['stale reads'],
     still,
     service('if (staleness <= maxAgeMs) {', 'if (true) {'),
   ],
   [
     'leader-as-fresh-as-its-quorum',
-    'a leader is as stale as what it has not applied',
+    'the staleness of a leader accounts for unapplied entries',
     ['stale reads'],
     { ...still, thinkMs: 20, faults: ['disk', 'stall'] },
     staleness('this.noteLeaderCommit(replica.raft.commitIndex, ', 'this.noteLeaderCommit(0, '),
   ],
   [
     'age-kept-over-a-suspension',
-    'a clock that may have stood still tells no age of a state',
+    'staleness is unknown after the clock may have been suspended',
     ['stale reads'],
     { ...still, thinkMs: 20, faults: ['leader-suspend'] },
     stalls('    if (stepped) this.steppedAt = now;\n', ''),
   ],
 ];
 
-/** Reads, and what lets a leader answer them alone. */
+/** Reads and leader leases. */
 export const leases = sabotagesOf(rows);

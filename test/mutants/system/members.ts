@@ -10,7 +10,7 @@ const step = changeOf('store/placement/member-step.ts');
 const rows: readonly Row[] = [
   [
     'raft-id-given-twice',
-    'every new replica of a group has a raft id that none had before',
+    'a group never reuses a Raft ID',
     ['replica identity', 'membership', 'no error', 'liveness'],
     moving,
     replacements('    nextRaftId: nextRaftId + 1,', '    nextRaftId: Math.max(4, nextRaftId),'),
@@ -27,7 +27,7 @@ const rows: readonly Row[] = [
   ],
   [
     'taken-back-too-late',
-    'a replacement that is past its point of no return ends as one',
+    'a replacement cannot be cancelled once the new replica is a voter',
     ['membership', 'liveness', 'durability', 'no error'],
     moving,
     step(
@@ -37,7 +37,7 @@ const rows: readonly Row[] = [
   ],
   [
     'newcomer-removed',
-    'a replica that is to become a member is kept, though it is none yet',
+    'a joining replica is kept although it is not yet a member',
     ['liveness'],
     moving,
     keeper(
@@ -54,12 +54,12 @@ const rows: readonly Row[] = [
   ],
   [
     'members-without-places',
-    'where a new member runs is part of the replicated state',
+    'the location of a new member is part of the replicated state',
     ['no error', 'liveness'],
     moving,
     line('[...this.#state.members, ...places].map', '[...this.#state.members].map'),
   ],
 ];
 
-/** Who belongs to a group, and when. */
+/** Group membership. */
 export const members: readonly Sabotage[] = sabotagesOf(rows);

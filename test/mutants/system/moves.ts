@@ -66,14 +66,14 @@ const rows: readonly Row[] = [
   ],
   [
     'rows-left-behind',
-    'session rows travel with the records',
+    'session rows are copied with the records',
     ['digest'],
     moving,
     copyReader(pageOfRows, 'if (false) {'),
   ],
   [
     'rows-left-behind-and-nothing-compared',
-    'session rows travel with the records, and a copy is compared with its source',
+    'session rows are copied with the records, and the copy is verified against its source',
     ['shard content'],
     moving,
     copyReader(pageOfRows, 'if (false) {'),
@@ -91,14 +91,14 @@ const rows: readonly Row[] = [
   ],
   [
     'rows-not-among-the-changes',
-    'changes bring session rows, too',
+    'incremental changes include session rows',
     ['digest'],
     moving,
     sessions('    if (shard.openExport !== undefined) {', '    if (false) {'),
   ],
   [
     'changes-without-removals',
-    'what was removed is named among the changes',
+    'incremental changes include deletions',
     ['digest'],
     moving,
     copyReader(
@@ -108,7 +108,7 @@ const rows: readonly Row[] = [
   ],
   [
     'round-of-changes-lost',
-    'all changes that a target takes are in its copy',
+    'a target applies all changes that it accepts',
     ['digest'],
     moving,
     target(
@@ -118,7 +118,7 @@ const rows: readonly Row[] = [
   ],
   [
     'round-of-changes-lost-and-nothing-compared',
-    'all changes that a target takes are in its copy, and that is compared with its source',
+    'a target applies all changes that it accepts, and the copy is verified against its source',
     ['shard content'],
     moving,
     target(
@@ -129,7 +129,7 @@ const rows: readonly Row[] = [
   ],
   [
     'old-item-in-place-of-a-new-one',
-    'of two states of an item the one of the higher revision stays',
+    'the item with the higher revision wins',
     ['digest'],
     movingLong,
     target(
@@ -149,7 +149,7 @@ const rows: readonly Row[] = [
   ],
   [
     'keys-under-one-generation',
-    'the keys of each copy lie under a generation of their own',
+    'each copy stores its keys under its own generation',
     ['digest', 'shard content', 'state-machine safety', 'no error'],
     movingLong,
     shard(
@@ -159,7 +159,7 @@ const rows: readonly Row[] = [
   ],
   [
     'cancel-that-closes-nothing',
-    'a cancel closes the move in its source: a freeze that comes late finds nothing',
+    'a cancel fences the move at its source, so a late freeze has no effect',
     ['move steps'],
     movingLong,
     source('if (moveId > shard.fence) shard.raiseFence(moveId);', ''),
@@ -201,7 +201,7 @@ const rows: readonly Row[] = [
   ],
   [
     'fence-that-does-not-outlive-the-copy',
-    'the fence of a shard outlives everything else of it',
+    'the fence of a shard persists after its copy is deleted',
     ['move steps', 'one owner'],
     movingLong,
     shard(
@@ -211,7 +211,7 @@ const rows: readonly Row[] = [
   ],
   [
     'time-stays-behind',
-    'the time of a shard travels with it',
+    'the time floor of a shard moves with it',
     ['move steps', 'shard content'],
     moving,
     shard(
@@ -235,7 +235,7 @@ const rows: readonly Row[] = [
   ],
   [
     'staging-given-up-at-once',
-    'a target gives its copy up only when the move has ended in the source',
+    'a target discards its copy only after the move has ended at the source',
     ['liveness'],
     { ...moving, seconds: 2 },
     duties(
@@ -245,5 +245,5 @@ const rows: readonly Row[] = [
   ],
 ];
 
-/** Moves of shards: their steps, and who drives them. */
+/** Shard moves: the replicated steps and their drivers. */
 export const moves = sabotagesOf(rows);

@@ -1,21 +1,21 @@
 import type { SimulationOptions } from '@flotilla/testkit';
 import type { Patch } from '@flotilla/testkit/internal';
 
-/** A wrong system that breaks one rule. */
+/** A change to the system that violates one rule. */
 export interface Sabotage {
   readonly name: string;
-  /** The rule as it should be. */
+  /** The correct behaviour. */
   readonly rule: string;
-  /** The checks of the simulator of which any may notice it. */
+  /** The simulator checks that may detect it; any one suffices. */
   readonly checkers: readonly string[];
-  /** The clusters in which it is looked for: such as any seed may make, but with more of what it takes. */
+  /** Simulation options that any seed could produce, chosen to make the bug likely to appear. */
   readonly world: World;
   readonly patches: readonly Patch[];
 }
 
 export type World = Omit<SimulationOptions, 'seed' | 'trace'>;
 
-/** Sabotages as rows: name, rule, checks, world, changes. */
+/** A sabotage in compact form. */
 export type Row = readonly [
   name: string,
   rule: string,

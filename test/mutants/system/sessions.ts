@@ -22,14 +22,14 @@ const rows: readonly Row[] = [
   ],
   [
     'repeats-are-executed',
-    'a repeat gets the first answer and is not executed',
+    'a duplicate request returns the original result and is not executed',
     ['exactly once', 'linearizability', 'no error'],
     still,
     batch('      if (kept !== undefined) {', '      if (kept === undefined && row.floor < 0) {'),
   ],
   [
     'failed-condition-not-remembered',
-    'a failed condition is remembered like everything that was executed',
+    'the result of a failed condition is stored like any other result',
     ['exactly once'],
     moving,
     batch(
@@ -42,14 +42,14 @@ const rows: readonly Row[] = [
   ],
   [
     'session-row-removed-early',
-    'a session row stays until nobody can use the session any more',
+    'a session row is kept until the session has expired',
     ['exactly once'],
     moving,
     row('return sessionOpenedAt(session) + sessionLimits.life;', 'return sessionOpenedAt(session) + 1_000;'),
   ],
   [
     'refused-command-is-executed',
-    'what the leader marked as refused is executed by no replica',
+    'no replica executes a command that the leader marked as refused',
     ['exactly once'],
     outrun,
     batch('    if (fault !== undefined || refused) {', '    if (fault !== undefined) {'),
@@ -63,7 +63,7 @@ const rows: readonly Row[] = [
   ],
   [
     'time-of-the-local-clock',
-    'time is what the entries say, on every replica',
+    'every replica takes the time from the log entries',
     ['state-machine safety', 'shard content'],
     still,
     dataGroup(
@@ -85,7 +85,7 @@ const rows: readonly Row[] = [
   ],
   [
     'lost-proposal-called-refused',
-    'the fate of a proposal whose leader is gone is unknown',
+    'the outcome of a proposal is unknown after loss of leadership',
     ['linearizability', 'exactly once'],
     still,
     writeBatch(
@@ -95,7 +95,7 @@ const rows: readonly Row[] = [
   ],
   [
     'retry-in-a-new-session',
-    'a write of unknown fate is repeated under its own number only',
+    'a write with an unknown outcome is retried with the same session and sequence number',
     ['linearizability', 'exactly once'],
     still,
     clientAnswers(
@@ -105,7 +105,7 @@ const rows: readonly Row[] = [
   ],
   [
     'doubt-forgotten',
-    'a write that was lost once stays in doubt until its session row answers',
+    'the outcome of a lost write remains unknown until its session row resolves it',
     ['linearizability', 'exactly once', 'scans'],
     still,
     clientAnswers(
@@ -115,7 +115,7 @@ const rows: readonly Row[] = [
   ],
   [
     'replies-in-another-order',
-    'the results of a batch stand in the order of its commands',
+    'batch results are in command order',
     ['linearizability', 'exactly once', 'client'],
     still,
     clientBatch(
@@ -125,7 +125,7 @@ const rows: readonly Row[] = [
   ],
   [
     'records-that-never-expire',
-    'a record ends when its time is over',
+    'a record expires after its TTL',
     ['liveness'],
     still,
     executor(
@@ -135,14 +135,14 @@ const rows: readonly Row[] = [
   ],
   [
     'records-that-expire-too-soon',
-    'a record lives for as long as its writer said',
+    'a record does not expire before its TTL',
     ['expiry'],
     { ...still, faults: [] },
     executor('Math.min(now + command.ttl,', 'Math.min(now + (command.ttl >> 2),'),
   ],
   [
     'range-that-stays',
-    'what a range delete has counted is gone',
+    'a range delete removes every key that it counts',
     ['linearizability', 'scans'],
     still,
     executor(
@@ -156,12 +156,12 @@ const rows: readonly Row[] = [
   ],
   [
     'writes-in-the-first-term-only',
-    'whoever leads a group takes writes, in every term',
+    'the leader accepts writes in every term',
     ['liveness'],
     still,
     service('    if (!replica.isLeader) {', '    if (!replica.isLeader || replica.raft.term > 1) {'),
   ],
 ];
 
-/** Sessions, retries and time: each write once, and the right answer to whoever asked. */
+/** Sessions, retries and time: each write executes once, and each caller receives its own result. */
 export const sessions = sabotagesOf(rows);

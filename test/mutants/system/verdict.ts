@@ -1,16 +1,16 @@
-/** What a process is asked to run: a sabotage, and the seeds in which it is looked for. */
+/** A request to the child process: the sabotage and the seeds to try. */
 export interface Task {
   readonly name: string;
   readonly seeds: readonly number[];
 }
 
-/** A check that failed in the world of a seed. */
+/** A listed check failed for one of the seeds. */
 export interface Caught {
   readonly kind: 'caught';
   readonly seed: number;
   readonly tried: number;
   readonly checker: string;
-  /** What the check said. */
+  /** The failure message. */
   readonly says: string;
 }
 
@@ -21,7 +21,7 @@ export interface Survived {
   readonly unexpected: string | undefined;
 }
 
-/** The sources could not even be loaded: that is nobody's merit. */
+/** The patched sources could not be run. This does not count as caught. */
 export interface Broken {
   readonly kind: 'broken';
   readonly why: string;

@@ -1,10 +1,10 @@
-// Flotilla beside other systems on this machine: the same keys, values and callers, one system after the other.
+// Compares Flotilla with other systems on this machine, one at a time, using the same workload.
 //
 //   npm run bench:compare -- [--callers 1,16,128,512,2048] [--seconds 5] [--rounds 3] [--only flotilla,etcd]
 //                            [--warmup 15]
 //
-// Servers and callers share the machine, as they do for every system here. Rounds are interleaved, because machines
-// are not equally fast from minute to minute; the table shows medians over the rounds.
+// Servers and callers share the machine. Rounds are interleaved because machine speed varies over time. The
+// table shows medians over the rounds.
 import { formatCount } from '../../../packages/base/src/index.ts';
 import { runLoad } from '../../../packages/cli/src/bench/load.ts';
 import { type BenchTarget, Operations } from '../../../packages/cli/src/bench/operations.ts';
@@ -20,11 +20,11 @@ import { peers } from './peers.ts';
 const options = readOptions(
   'Runs the same puts and gets against Flotilla and the other systems that are installed, and prints a table.',
   {
-    callers: { fallback: '1,16,128,512,2048', help: 'one measurement for each number' },
-    seconds: { fallback: '5', help: 'of each measurement' },
+    callers: { fallback: '1,16,128,512,2048', help: 'comma-separated concurrency levels' },
+    seconds: { fallback: '5', help: 'duration of each measurement' },
     warmup: { fallback: '15', help: 'seconds of puts after a system has started' },
-    rounds: { fallback: '3', help: 'over all systems' },
-    only: { fallback: peers.map(({ name }) => name).join(','), help: 'the systems' },
+    rounds: { fallback: '3', help: 'runs of each system' },
+    only: { fallback: peers.map(({ name }) => name).join(','), help: 'systems to measure' },
   },
 );
 const callersList = options.callers.split(',').map(Number);
@@ -33,7 +33,7 @@ const rounds = Number(options.rounds);
 const KEYS = 100_000;
 const VALUE_BYTES = 128;
 const WARMUP_SECONDS = 1;
-/** Before all else: so few callers make many small commits, as the code that runs once for each needs to be compiled. */
+/** Few callers produce many small commits, so the warm-up also gets the per-commit code JIT-compiled. */
 const WARMUP_CALLERS = 16;
 const MIXED_CALLERS = 512;
 
@@ -58,7 +58,7 @@ interface Measured {
   readonly opsPerSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
-  /** Processor time of servers and callers together, for one operation. */
+  /** Combined CPU time of servers and callers per operation. */
   readonly processorUs: number;
   readonly errors: number;
 }

@@ -2,40 +2,40 @@ import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import type { Running } from '../../../test/process/harness/running.ts';
 
-/** A system that can be measured beside Flotilla, if it is installed. */
+/** A system to compare with Flotilla, if it is installed. */
 export interface Peer {
   readonly name: string;
-  /** Program that has to be on PATH; undefined for ourselves. */
+  /** Executable required on PATH; undefined for systems in this repository. */
   readonly program: string | undefined;
-  /** How it runs here, and through which client. */
+  /** Describes the setup and the client library. */
   readonly how: string;
-  /** What it does not promise in this run; empty if nothing is missing beside Flotilla. */
+  /** Guarantees of Flotilla that this setup lacks; empty if none. */
   readonly lacks: string;
   start(): Promise<RunningPeer>;
 }
 
 export interface RunningPeer {
-  /** Servers, for their processor time. */
+  /** Server process IDs, for measuring CPU time. */
   readonly pids: readonly number[];
   put(key: Uint8Array, value: Uint8Array): Promise<unknown>;
   get(key: Uint8Array): Promise<unknown>;
-  /** What else is to be said of this round, at its end. */
+  /** Returns a note to print at the end of the round. */
   remark?(): Promise<string>;
   stop(): Promise<void>;
 }
 
 export function isInstalled(program: string): boolean {
-  // Servers often lie where only administrators look.
+  // Servers are often installed in sbin, which may not be on PATH.
   const places = [...(process.env.PATH ?? '').split(delimiter), '/usr/sbin', '/sbin'];
   return places.some((place) => existsSync(join(place, program)));
 }
 
 const TICKS_PER_SECOND = 100;
 
-/** Processor time that a process has used so far, with all its threads; ms. */
+/** Returns the CPU time used by all threads of a process, in ms. */
 export function processorMs(pid: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-  // The name may hold blanks and brackets; what follows the last bracket is numbers.
+  // The process name may contain spaces and parentheses, so parse from the last parenthesis.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return ((Number(fields[11]) + Number(fields[12])) * 1000) / TICKS_PER_SECOND;
 }
@@ -47,7 +47,7 @@ export async function stopAll(servers: readonly Running[]): Promise<void> {
 const TRIES = 200;
 const TRY_MS = 50;
 
-/** Systems that found themselves refuse at first; the last refusal is told if they never stop. */
+/** Retries while a cluster bootstraps. Throws the last error when the attempts are exhausted. */
 export async function untilItWorks(attempt: () => Promise<unknown>): Promise<void> {
   for (let left = TRIES; ; left--) {
     try {

@@ -1,14 +1,17 @@
-// One of three processes of the bare write path, a yardstick for what a machine can do and nothing else: the leader is
-// fixed, and there are no sessions, shards, checksums or recovery.
+// One of three processes of a minimal replicated write path, used only as a performance baseline. The leader
+// is fixed, and there are no sessions, shards, checksums or recovery.
 //
-//   node.ts DIRECTORY PORT [PORT OF A FOLLOWER …]
+//   node.ts DIRECTORY PORT [FOLLOWER_PORT …]
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { open } from 'lmdb';
 import { pack, unpack } from 'msgpackr';
 import { WebSocket, WebSocketServer } from 'ws';
 
-/** A put, or without a value a get. A message is a list of one kind, and is answered with a list of as many results. */
+/**
+ * A put, or a get if there is no value. A request lists calls of one kind; the response has one result per
+ * call.
+ */
 export type Call = readonly [key: string, value?: Uint8Array];
 
 const CHECKPOINT_MS = 6_000;

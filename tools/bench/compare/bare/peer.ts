@@ -42,7 +42,7 @@ export const bare: Peer = {
     const port = await freePorts(3);
     const followers = await Promise.all([startNode(port + 1), startNode(port + 2)]);
     const nodes = [await startNode(port, port + 1, port + 2), ...followers];
-    // One for each kind: answers are told apart by their order, and gets overtake puts.
+    // One connection per kind, because responses are matched by order and gets overtake puts.
     const puts = new WebSocket(`ws://127.0.0.1:${port}`);
     const gets = new WebSocket(`ws://127.0.0.1:${port}`);
     await Promise.all([once(puts, 'open'), once(gets, 'open')]);
