@@ -12,9 +12,9 @@ import { endAll, flotilla } from './harness/running.ts';
 import { leaderOf, settled } from './harness/shards.ts';
 import { health, pause, until } from './harness/waits.ts';
 
-// What the simulator shows, on real processes, sockets and clocks: stores that lead are frozen, cut off and killed while
-// clients call and shards move, and one order of all calls explains every answer. The seed draws the faults; what they
-// meet depends on time, so a failure keeps its history and the logs.
+// Checks linearizability on real processes, sockets and clocks. Leaders are suspended, partitioned and killed
+// while clients run and shards move. The seed selects the faults but not their timing, so a failed run saves
+// its history and logs.
 
 const SHARDS = 4;
 const SHORT_ROUNDS = 5;
@@ -28,7 +28,7 @@ afterAll(async () => {
   removeDirectories();
 });
 
-/** What can befall a store. Clients reach it through every cut. */
+/** Faults that target one store. Partitions never affect client connections. */
 const faults = {
   freeze: (fleet, id) => fleet.signal(id, 'SIGSTOP'),
   kill: (fleet, id) => fleet.kill(id),
@@ -36,7 +36,8 @@ const faults = {
   deafen: (_, id, others) => hold(others, [id]),
   isolate: (_, id, others) => cut(id, others),
   'cut one link of': (_, id, others) => cut(id, others.slice(0, 1)),
-  // The others see their connections end and elect at once, while this one believes for a second that it leads.
+  // The peers see their connections close and start an election immediately, while this store still considers
+  // itself the leader for a second.
   abandon: (_, id, others) => {
     cut(id, others);
     for (const other of others) doors.reset(id, other);
@@ -53,13 +54,16 @@ function cut(id: string, others: readonly string[]): void {
   hold(others, [id]);
 }
 
-/** From and to, ms. A lease lasts 135 ms, an election begins after 1 to 2 s, and a peer is dead after 15 s of silence. */
+/**
+ * Fault duration ranges in ms. A lease lasts 135 ms, an election starts after 1 to 2 s, and a peer is
+ * considered dead after 15 s of silence.
+ */
 const spans = { blink: [100, 900], election: [2_000, 3_000], death: [15_500, 18_000] } as const;
 
 interface Round {
   readonly strikes: readonly Fault[];
   readonly span: keyof typeof spans;
-  /** The first strike hits the leader of the controller, and not that of some shard. */
+  /** The first fault targets the controller leader instead of a data group leader. */
   readonly atController?: boolean;
 }
 
@@ -67,7 +71,7 @@ function pick<T>(random: Prng, list: readonly T[]): T {
   return list[random.below(list.length)] as T;
 }
 
-/** The first rounds are the same in kind for every seed, so that a short run meets each family of faults. */
+/** The first rounds are similar for every seed, so that a short run covers each fault category. */
 function plan(random: Prng): Round[] {
   const any = (): Fault => pick(random, Object.keys(faults) as Fault[]);
   const first: Round[] = [
@@ -85,7 +89,7 @@ function plan(random: Prng): Round[] {
   return Array.from({ length: rounds }, (_, round) => first[round] ?? later(round));
 }
 
-/** The first strike hits the leader of a group, a second one any other store. Returns when all is mended. */
+/** Injects the first fault into a group leader and the second into another store, then heals all faults. */
 async function play(
   { strikes, span, atController }: Round,
   fleet: Fleet,
@@ -116,7 +120,7 @@ async function play(
   await fleet.revive(...fleet.down);
 }
 
-/** Sends one shard after the other to the group that does not have it, through all faults. */
+/** Continuously moves random shards between the two groups, one at a time. */
 function keepMoving(db: Db, random: Prng): { moves: number; isStopping: boolean; ended: Promise<void> } {
   const loop = async (): Promise<void> => {
     for (let config = await settled(db); !mover.isStopping; mover.moves++) {
@@ -142,7 +146,7 @@ function keep(story: readonly string[], history: readonly string[], fleet: Fleet
   );
 }
 
-test(`calls are linearizable while shards move and stores are frozen, cut off and killed (${rounds} rounds, seed ${seed})`, {
+test(`calls are linearizable during moves, pauses, partitions and crashes (${rounds} rounds, seed ${seed})`, {
   timeout: 120_000 + rounds * 60_000,
 }, async () => {
   const random = new Prng(seed);
@@ -166,7 +170,7 @@ test(`calls are linearizable while shards move and stores are frozen, cut off an
       callers.nextKeys();
     }
   };
-  // Whichever ends first ends the other, and is waited for: no store may be started or frozen after the test.
+  // When either loop ends, stop and await the other, so that no store is started or suspended after the test.
   const both = [nemesis(), mover.ended].map((each) => each.finally(() => (mover.isStopping = true)));
   await Promise.allSettled(both);
   await callers.stop();
@@ -180,7 +184,7 @@ test(`calls are linearizable while shards move and stores are frozen, cut off an
   const logged = fleet.lives.flatMap(({ running }) => running.err);
   expect(logged.filter((line) => !/^{"level":"(info|warn)"/.test(line))).toEqual([]);
   await fleet.end();
-  // Each process ended as it was told to.
+  // No process exited unexpectedly.
   const exits = await Promise.all(fleet.lives.map(({ running }) => running.exit));
   const kills = schedule.flatMap(({ strikes }) => strikes).filter((fault) => fault === 'kill').length;
   expect(exits.map(({ code, signal }) => String(signal ?? code)).sort()).toEqual([

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { call } from './harness/in-process.ts';
 import { flotilla, type Result, root } from './harness/running.ts';
 
-// `flotilla check`: what it says of histories, and its exit codes.
+// Output and exit codes of `flotilla check`.
 
 const write = {
   client: 'a',
@@ -23,13 +23,13 @@ function check(lines: readonly unknown[], ...more: readonly string[]): Promise<R
   return call(['check', '-', ...more], { input });
 }
 
-test('a history that some order explains ends with 0', async () => {
+test('a linearizable history exits 0', async () => {
   const good = [write, { ...read, result: '1', version: 3 }];
   expect(await check(good)).toMatchObject({ code: 0, out: '2 operations: linearizable', err: '' });
   expect(JSON.parse((await check(good, '--json')).out)).toEqual({ operations: 2, ok: true });
 });
 
-test('a history that none explains ends with 1, and with the part of it that is wrong', async () => {
+test('a non-linearizable history exits 1 and prints the offending operations', async () => {
   const other = { ...write, client: 'x', key: 'other' };
   const bad = [other, write, { ...read, result: null }];
   const { code, out, err } = await check(bad);
@@ -48,7 +48,7 @@ test('a history that none explains ends with 1, and with the part of it that is 
   expect(JSON.parse(json.out)).toMatchObject({ operations: 3, ok: false, checker: 'linearizability' });
 });
 
-test('what is no history ends with 1 too, without a verdict, and with the number of the line', async () => {
+test('malformed input exits 1 with the line number and no verdict', async () => {
   const { code, out, err } = await check([write, '', { ...read, result: 7 }]);
   expect({ code, out }).toEqual({ code: 1, out: '' });
   expect(err).toBe('error: standard input, line 3: result: a text is wanted, 7 stands there');
@@ -57,7 +57,7 @@ test('what is no history ends with 1 too, without a verdict, and with the number
   expect(missing).toMatchObject({ code: 1, out: '', err: why });
 });
 
-test('the lines of the documentation are a history', async () => {
+test('the example history in the documentation is valid', async () => {
   const text = readFileSync(join(root, 'docs', 'guide', 'histories.md'), 'utf8');
   const lines = /```json\n(.+?)\n```/s.exec(text)?.[1]?.split('\n') ?? [];
   expect(await check(lines)).toMatchObject({ code: 0, out: '6 operations: linearizable', err: '' });

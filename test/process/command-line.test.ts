@@ -5,7 +5,7 @@ import { call } from './harness/in-process.ts';
 import { freePorts, occupy, removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, flotilla, root } from './harness/running.ts';
 
-// The command without a cluster behind it: help, mistakes, exit codes.
+// CLI behaviour that needs no cluster: help, usage errors and exit codes.
 
 afterAll(async () => {
   await endAll();
@@ -52,18 +52,18 @@ describe('help', () => {
   });
 });
 
-test('the version is that of the package', async () => {
+test('--version prints the package version', async () => {
   const { version } = JSON.parse(readFileSync(join(root, 'packages', 'cli', 'package.json'), 'utf8'));
   expect(await flotilla(['--version'])).toMatchObject({ code: 0, out: version, err: '' });
 });
 
-test('no command at all is answered with the help, exit code 1', async () => {
+test('running without a command prints the help and exits 1', async () => {
   const { code, out, err } = await flotilla([]);
   expect([code, out]).toEqual([1, '']);
   expect(err).toMatch(/^Usage: flotilla/);
 });
 
-describe('a mistake', () => {
+describe('a usage error', () => {
   test.each([
     [['sttaus'], /unknown command 'sttaus' \(Did you mean status\?\)/],
     [['get', 'a', '--jsno'], /unknown option '--jsno' \(Did you mean --json\?\)/],
@@ -93,7 +93,7 @@ describe('a mistake', () => {
     [['dev', '--stores', '0'], /--stores: "0" is not a whole number from 1 to 32/],
     [['dev', '--groups', '3', '--shards', '2'], /--groups 3 is more than --shards 2/],
     [['dev', '--port', '65535'], /--port 65535 is too high for 3 stores/],
-  ] as const)('in flotilla %j is told in one clear line, exit code 1', async (args, message) => {
+  ] as const)('in flotilla %j is reported in one line with exit code 1', async (args, message) => {
     const { code, out, err } = await call(args);
     expect(err).toMatch(message);
     expect(err).toMatch(/^error: /);
@@ -115,15 +115,15 @@ describe('a mistake', () => {
     });
   });
 
-  test('in the environment is told by the name of the variable', async () => {
+  test('in the environment is reported with the variable name', async () => {
     const { code, err } = await flotilla(['status'], { env: { FLOTILLA_ENDPOINTS: 'host:port' } });
     expect(code).toBe(1);
     expect(err).toMatch(/^error: FLOTILLA_ENDPOINTS: "host:port" is not an address/);
   });
 });
 
-describe('settings of a store', () => {
-  test('are refused all at once, each with its place', async () => {
+describe('store settings', () => {
+  test('that are invalid are reported with their file and line', async () => {
     const file = join(temporaryDirectory(), 'store.yaml');
     writeFileSync(file, 'data: /nowhere\n\nlisten: here:there\nzoen: a\n');
     const { code, err } = await flotilla(['store', '--config', file, '--id', 's1']);
@@ -131,12 +131,12 @@ describe('settings of a store', () => {
     expect(err).toContain(`${file}:4: zoen: no such setting; did you mean zone?`);
   });
 
-  test('come from no file if its variable is empty', async () => {
+  test('are not read from a file if FLOTILLA_CONFIG is empty', async () => {
     const { err } = await flotilla(['store', '--listen', 'here:there'], { env: { FLOTILLA_CONFIG: '' } });
     expect(err).toMatch(/--listen: "here:there"/);
   });
 
-  test('that open a port to everybody need a word that this is meant', async () => {
+  test('that expose a port to other machines require an explicit opt-in', async () => {
     const { code, err } = await flotilla(['store', '--id', 's1', '--data', 'x', '--listen', '0.0.0.0:7401']);
     expect(code).toBe(1);
     expect(err).toMatch(/--listen: 0\.0\.0\.0:7401 can be reached from other machines/);
@@ -144,8 +144,8 @@ describe('settings of a store', () => {
   });
 });
 
-describe('a port that is taken', () => {
-  test('keeps a store from starting with one clear line and exit code 1', async () => {
+describe('a port that is in use', () => {
+  test('makes a store exit 1 with a one-line error', async () => {
     const port = await freePorts(1);
     const server = await occupy(port);
     const data = join(temporaryDirectory(), 's1');
@@ -159,7 +159,7 @@ describe('a port that is taken', () => {
     ]);
   });
 
-  test('keeps dev from starting anything', async () => {
+  test('prevents dev from starting any store', async () => {
     const port = await freePorts(3);
     const server = await occupy(port + 1);
     const directory = join(temporaryDirectory(), 'dev');

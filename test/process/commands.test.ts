@@ -7,7 +7,7 @@ import { freePorts, removeDirectories, temporaryDirectory } from './harness/reso
 import { commandLine, endAll, flotilla, Running, runShell } from './harness/running.ts';
 import { until } from './harness/waits.ts';
 
-// Every command against one cluster: what it prints, and what it exits with.
+// Output and exit codes of the commands, against one shared cluster.
 
 let cluster: Cluster;
 
@@ -23,7 +23,7 @@ afterAll(async () => {
 const errorOf = (err: string) => JSON.parse(err.split('\n').at(-1) as string).error;
 
 describe('single keys', () => {
-  test('put and get give back the value, with a newline for people', async () => {
+  test('get prints the stored value followed by a newline', async () => {
     expect(await cluster.run(['put', 'a', 'hello'])).toMatchObject({ code: 0, out: 'ok, version 1' });
     const { code, bytes } = await cluster.spawn(['get', 'a']);
     expect([code, Buffer.from(bytes).toString()]).toEqual([0, 'hello\n']);
@@ -37,7 +37,7 @@ describe('single keys', () => {
     expect(await cluster.run(['get', 'absent', '--json'])).toMatchObject({ code: 1, out: 'null', err: '' });
   });
 
-  test('every read level finds what was written', async () => {
+  test('every read level returns the written value', async () => {
     await cluster.run(['put', 'levels', 'x']);
     for (const level of ['linearizable', 'follower', 'stale', 'stale=10s']) {
       const { code, out } = await cluster.spawn(['get', 'levels', '--read', level]);
@@ -45,7 +45,7 @@ describe('single keys', () => {
     }
   });
 
-  test('append, incr and del change what is there', async () => {
+  test('append, incr and del modify the stored value', async () => {
     await cluster.run(['append', 'log', 'one']);
     await cluster.run(['append', 'log', ',two']);
     expect((await cluster.run(['get', 'log'])).out).toBe('one,two');
@@ -60,7 +60,7 @@ describe('single keys', () => {
     expect((await cluster.run(['del', 'log'])).code).toBe(0);
   });
 
-  test('incr refuses what is no number, and a sum that does not fit', async () => {
+  test('incr rejects a non-numeric value and an overflow', async () => {
     await cluster.run(['put', 'word', 'abc']);
     const word = await cluster.run(['incr', 'word']);
     expect(word.code).toBe(1);
@@ -97,7 +97,7 @@ describe('single keys', () => {
     expect(await cluster.json(['scan', '00ff', '--hex'])).toEqual([record]);
   });
 
-  test('a value may come from a file or from standard input, byte by byte', async () => {
+  test('a value from a file or standard input is stored byte for byte', async () => {
     const value = randomBytes(1_048_576);
     const file = join(temporaryDirectory(), 'value');
     writeFileSync(file, value);
@@ -109,7 +109,7 @@ describe('single keys', () => {
     expect(record?.value).toBe('from input\n');
   });
 
-  test('limits hold at the limit and one byte beyond it', async () => {
+  test('size limits accept the maximum and reject one byte more', async () => {
     const key = 'k'.repeat(1024);
     expect((await cluster.run(['put', key, 'v'])).code).toBe(0);
     expect((await cluster.run(['get', key])).out).toBe('v');
@@ -128,7 +128,7 @@ describe('single keys', () => {
     expect((await cluster.json(['get', 'grown']))[0]?.value).toHaveLength(1_048_576);
   });
 
-  test('--ttl takes the key away in time', async () => {
+  test('--ttl expires the key', async () => {
     await cluster.run(['put', 'brief', 'x', '--ttl', '300ms']);
     const code = await until(
       'the end of the key',
@@ -143,7 +143,7 @@ describe('single keys', () => {
 });
 
 describe('many keys', () => {
-  test('scan goes over all shards in key order, forwards and backwards, and honours its limit', async () => {
+  test('scan covers all shards in key order, in both directions, and honours --limit', async () => {
     const keys = Array.from({ length: 300 }, (_, at) => `scan/${String(at).padStart(3, '0')}`);
     const lines = keys.map((key) => JSON.stringify({ key, value: key })).join('\n');
     expect((await cluster.run(['load', '-'], { input: lines })).code).toBe(0);
@@ -155,21 +155,21 @@ describe('many keys', () => {
     expect((await cluster.run(['scan', 'nothing/'])).code).toBe(0);
   });
 
-  test('a reader that goes away ends a scan quietly', async () => {
+  test('scan exits quietly when its output pipe closes', async () => {
     const scan = commandLine(['scan', '""', '--endpoints', cluster.endpoints.join(',')]);
     const head = runShell(`sh -c '(${scan}; echo code $? >&2) | head -n 1'`);
     expect((await head.exit).code).toBe(0);
     expect([head.out.length, head.err]).toEqual([1, ['code 0']]);
   });
 
-  test('a result that does not fit the disk is an error', async () => {
+  test('writing output to a full disk is an error', async () => {
     const scan = commandLine(['scan', '""', '--endpoints', cluster.endpoints.join(',')]);
     const full = runShell(`sh -c '${scan} > /dev/full'`);
     expect((await full.exit).code).toBe(1);
     expect(full.err.join()).toMatch(/^error: the output is incomplete: the disk is full \(ENOSPC\)/);
   });
 
-  test('dump writes what load reads, whatever the bytes', async () => {
+  test('dump and load round-trip arbitrary bytes', async () => {
     await cluster.run(['put', Buffer.from('dump/\xff', 'latin1').toString('hex'), '00ff', '--hex']);
     await cluster.run(['put', 'dump/text', 'two\nlines "quoted"']);
     const dumped = await cluster.run(['dump', 'dump/']);
@@ -182,7 +182,7 @@ describe('many keys', () => {
     expect((await cluster.run(['dump', 'dump/'])).out).toBe(dumped.out);
   });
 
-  test('load names the line of each mistake, and stops there unless told to go on', async () => {
+  test('load reports invalid lines by number and stops unless --continue-on-error is set', async () => {
     const file = join(temporaryDirectory(), 'records.jsonl');
     const lines = [
       '{"key":"load/1","value":{"a":[1, 2]}}',
@@ -205,7 +205,7 @@ describe('many keys', () => {
 });
 
 describe('the cluster', () => {
-  test('config tells each version with its cause, and where names the place of a key', async () => {
+  test('config lists each version with its cause, and where locates a key', async () => {
     const [newest] = await cluster.json(['config']);
     const all = await cluster.json(['config', '--all']);
     expect(all.map(({ number }) => number)).toEqual(all.map((_, at) => at + 1));
@@ -226,13 +226,13 @@ describe('the cluster', () => {
     expect(text.out).toMatch(
       /^package\/bash -> shard \d+, group [12], epoch 1, leader s[123], replicas s1 127/,
     );
-    // Keys with one hash tag share their shard.
+    // Keys with the same hash tag map to the same shard.
     const [left] = await cluster.json(['where', 'user:{42}:name']);
     const [right] = await cluster.json(['where', 'order:{42}']);
     expect(left?.shard).toBe(right?.shard);
   });
 
-  test('transfer-leader hands a group to the store that was named', async () => {
+  test('transfer-leader transfers leadership to the named store', async () => {
     for (const gid of [1, 0]) {
       for (const store of ['s1', 's2']) {
         expect(await cluster.run(['transfer-leader', String(gid), store])).toMatchObject({
@@ -246,7 +246,7 @@ describe('the cluster', () => {
     expect(unknown.err).toMatch(/^error: .*s9/);
   });
 
-  test('join is refused for unknown stores and for other stores, and is a success when repeated', async () => {
+  test('join is idempotent and rejects unknown or different stores', async () => {
     const unknown = await cluster.run(['join', '3', '--stores', 's1,s2,s9']);
     expect(unknown.code).toBe(1);
     expect(unknown.err).toMatch(/^error: .*s9/);
@@ -259,7 +259,7 @@ describe('the cluster', () => {
     expect(other.err).toMatch(/error: .*1/);
   });
 
-  test('a fourth store joins at run time and holds a group that says what it waits for', async () => {
+  test('a fourth store joins a running cluster and hosts a new group', async () => {
     const port = await freePorts(1);
     const address = `127.0.0.1:${port}`;
     const data = join(temporaryDirectory(), 's4');
@@ -277,7 +277,7 @@ describe('the cluster', () => {
     await store.stop();
   });
 
-  test('bench prints its result as one line that programs read', async () => {
+  test('bench prints its result as one JSON line', async () => {
     for (const workload of ['put', 'get', 'mix']) {
       const words = ['--workload', workload, '--duration', '500ms', '--callers', '8', '--keys', '100'];
       const result = (await cluster.json(['bench', ...words])).at(-1) as Record<string, unknown>;
@@ -290,7 +290,7 @@ describe('the cluster', () => {
     }
   });
 
-  test('probes and metrics answer on the same port', async () => {
+  test('probes and metrics are served on the client port', async () => {
     const base = `http://${cluster.endpoints[0]}`;
     expect(await (await fetch(`${base}/livez`)).text()).toBe('ok\n');
     expect((await fetch(`${base}/readyz?verbose`)).status).toBe(200);
@@ -306,18 +306,18 @@ describe('the cluster', () => {
 });
 
 describe('endpoints', () => {
-  test('that nobody answers are told with their addresses, exit code 3', async () => {
+  test('that are unreachable are reported by address with exit code 3', async () => {
     const port = await freePorts(1);
     const begin = performance.now();
     const { code, err } = await flotilla(['get', 'a', '--timeout', '2m', '--endpoints', `127.0.0.1:${port}`]);
-    // At once, and not at the deadline.
+    // The command fails without waiting for the deadline.
     expect(performance.now() - begin).toBeLessThan(60_000);
     expect(code).toBe(3);
     expect(err).toMatch(new RegExp(`^error: .*127\\.0\\.0\\.1:${port}`));
     expect(err).not.toMatch(/^ +at /m);
   });
 
-  test('may be dead but for one', async () => {
+  test('work if at least one is reachable', async () => {
     const dead = await freePorts(1);
     const endpoints = `flotilla://127.0.0.1:${dead},${cluster.endpoints[1]}`;
     expect(await flotilla(['get', 'race', '--endpoints', endpoints])).toMatchObject({ code: 0, out: 'new' });
@@ -326,7 +326,7 @@ describe('endpoints', () => {
   });
 });
 
-describe('without a majority', () => {
+describe('without a quorum', () => {
   const paused = () => cluster.stores.slice(1).map(({ pid }) => pid);
   beforeAll(() => {
     for (const pid of paused()) process.kill(pid, 'SIGSTOP');
@@ -335,7 +335,7 @@ describe('without a majority', () => {
     for (const pid of paused()) process.kill(pid, 'SIGCONT');
   });
 
-  test('load ends as its writes do, and blames no line', async () => {
+  test('load fails with the write error instead of an input error', async () => {
     const input = '{"key":"held/1","value":1}';
     const { code, err } = await cluster.spawn(['load', '-', '--timeout', '1s', '--json'], { input });
     expect(code).toBe(3);

@@ -7,8 +7,8 @@ import { Cluster } from './harness/cluster.ts';
 import { removeDirectories } from './harness/resources.ts';
 import { endAll } from './harness/running.ts';
 
-// The console in a real browser, in front of a real cluster: sound, while shards move, and without one of its stores.
-// With FLOTILLA_PICTURES=DIRECTORY it leaves pictures of all three, for people to judge what no test can.
+// Tests the console in a real browser against a real cluster: healthy, during moves, and with a store down.
+// Set FLOTILLA_PICTURES=DIRECTORY to save screenshots of all three states for visual review.
 
 const executablePath = findChromium();
 if (executablePath === undefined) {
@@ -33,7 +33,7 @@ describe.skipIf(executablePath === undefined)('the console', () => {
   beforeAll(async () => {
     cluster = await Cluster.start();
     const args = [...LOOPBACK_ONLY];
-    // As root, Chromium has no sandbox to put itself in.
+    // Chromium's sandbox does not work as root.
     if (process.getuid?.() === 0) args.push('--no-sandbox');
     browser = await chromium.launch({ executablePath: executablePath as string, args });
     page = await browser.newPage({ viewport: { width: 1_280, height: 900 } });
@@ -59,7 +59,7 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     }
   }
 
-  test('says in a sentence that all is well, and shows each shard', async () => {
+  test('summarizes a healthy cluster and shows each shard', async () => {
     await page.locator('#state[data-health="healthy"]').waitFor();
     expect(await page.locator('#headline').textContent()).toMatch(/^Healthy: 3 stores up/);
     expect(await page.locator('.shard[data-owner="1"]').count()).toBe(32);
@@ -79,7 +79,7 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     await page.keyboard.press('?');
     await page.locator('#keys[open]').waitFor();
     await page.keyboard.press('Escape');
-    // The table is made anew whenever its numbers change; who is in it must not be thrown out.
+    // The table is rebuilt whenever its data changes, and must preserve keyboard focus.
     const group = page.locator('#fleet button', { hasText: '1' }).first();
     await group.focus();
     await page.keyboard.press('Enter');
@@ -87,12 +87,12 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     expect(await page.locator('#fleet button:focus').count()).toBe(1);
   });
 
-  test('shows shards on their way, and where they arrived', async () => {
+  test('shows moving shards and their new owners', async () => {
     const lines = Array.from({ length: 3_000 }, (_, at) =>
       JSON.stringify({ key: `k${at}`, value: 'x'.repeat(1_000) }),
     );
     expect((await cluster.run(['load', '-'], { input: lines.join('\n') })).code).toBe(0);
-    // Slow enough to be seen.
+    // Throttle the moves so that the test can observe them.
     expect((await cluster.run(['policy', '--move-rate', '50KB'])).code).toBe(0);
     expect((await cluster.run(['join', '3', '--stores', 's1,s2,s3'])).code).toBe(0);
     await page.locator('.shard[data-moving="yes"]').first().waitFor();
@@ -103,7 +103,7 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     await page.locator('#events li', { hasText: 'moved from group' }).first().waitFor();
   });
 
-  test('names a store that is lost, with the line that brings it back', async () => {
+  test('shows a store that is down and the command to restart it', async () => {
     process.kill(cluster.store('s3').pid, 'SIGKILL');
     await page.locator('#state[data-health="degraded"]').waitFor();
     const problem = page.locator('.problem', { hasText: 'Store s3' });
@@ -111,7 +111,7 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     await picture('lost');
   });
 
-  test('had nothing to complain about all the time', () => {
+  test('logs no browser messages or page errors', () => {
     expect(complaints).toEqual([]);
   });
 });

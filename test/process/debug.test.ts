@@ -28,11 +28,11 @@ function read(file: string): { readonly text: string; readonly bundle: Bundle } 
   return { text, bundle: JSON.parse(text) };
 }
 
-test('a debug bundle holds what a maintainer asks for, no data, and names the stores that are down', async () => {
+test('a debug bundle contains diagnostics but no user data, and lists stores that are down', async () => {
   const cluster = await Cluster.start();
   expect((await cluster.run(['put', 'secret-key', 'secret-value'])).code).toBe(0);
   const whole = join(temporaryDirectory(), 'whole.json.gz');
-  // A store that stands still for a second beside other tests is missing, and rightly so.
+  // Retry, because a store that stalls under load from other tests is correctly reported as missing.
   const told = await until('a bundle of a healthy cluster', async () => {
     rmSync(whole, { force: true });
     const result = await cluster.run(['debug', 'bundle', '--out', whole]);
@@ -51,7 +51,7 @@ test('a debug bundle holds what a maintainer asks for, no data, and names the st
     moves: expect.any(Array),
     config: { number: expect.any(Number), groups: [{ gid: 1 }, { gid: 2 }] },
   });
-  // Advice is about the machine too: beside other tests its disk may well be slow.
+  // Ignore advice, which may report a disk that is slow because of other tests.
   expect(bundle.status.problems.filter(({ severity }) => severity !== 'advice')).toEqual([]);
   expect(bundle.configs.length).toBeGreaterThan(2);
   for (const id of ['s1', 's2', 's3']) {

@@ -7,14 +7,14 @@ import { freePorts, removeDirectories, temporaryDirectory } from './harness/reso
 import { endAll, flotilla, Running, runShell } from './harness/running.ts';
 import { health } from './harness/waits.ts';
 
-// `flotilla dev` as a person uses it: real processes, Ctrl-C, kill -9, and the data of yesterday.
+// `flotilla dev` end to end: startup, Ctrl-C, kill -9 and restarts with existing data.
 
 afterEach(endAll);
 afterAll(removeDirectories);
 
 describe('flotilla dev', () => {
   test.each(['SIGINT', 'SIGTERM'] as const)(
-    'stops all of it at %s, and starting again continues',
+    'stops all stores on %s and keeps its data across a restart',
     async (signal) => {
       const first = await Cluster.start();
       expect((await first.run(['put', 'kept', 'over the stop'])).code).toBe(0);
@@ -29,7 +29,7 @@ describe('flotilla dev', () => {
     },
   );
 
-  test('finds its data again at other ports', async () => {
+  test('restarts with its data on different ports', async () => {
     const first = await Cluster.start();
     expect((await first.run(['put', 'moved', 'away'])).code).toBe(0);
     await first.stop();
@@ -65,7 +65,7 @@ describe('flotilla dev', () => {
     await cluster.stop();
   });
 
-  test('stays when all stores are down, until it is told to end', async () => {
+  test('keeps running when all stores are down', async () => {
     const cluster = await Cluster.start();
     for (const { pid } of cluster.stores) process.kill(pid, 'SIGKILL');
     const ended = await Promise.all(cluster.stores.map(({ id }) => cluster.dev.event('store-ended', { id })));
@@ -76,7 +76,7 @@ describe('flotilla dev', () => {
     await cluster.stop();
   });
 
-  test('starts a killed store again with --restart', async () => {
+  test('restarts a killed store with --restart', async () => {
     const cluster = await Cluster.start({ args: ['--restart'] });
     process.kill(cluster.store('s3').pid, 'SIGKILL');
     expect(await cluster.dev.event('store-ended')).toMatchObject({ id: 's3', restart: true });
@@ -86,13 +86,13 @@ describe('flotilla dev', () => {
     await ends(started.pid as number);
   });
 
-  test('takes its stores along when it is killed itself', async () => {
+  test('leaves no store running when it is killed', async () => {
     const cluster = await Cluster.start();
     await cluster.dev.stop('SIGKILL');
     for (const { pid } of cluster.stores) await ends(pid);
   });
 
-  test('says it is the same port when it is started twice', async () => {
+  test('reports a port conflict when started twice', async () => {
     const cluster = await Cluster.start({ stores: 1 });
     const { directory, port } = cluster;
     const { code, err } = await flotilla(devArgs(directory, port, 1));
@@ -136,22 +136,22 @@ describe('flotilla dev', () => {
     await cluster.stop();
   });
 
-  test('takes a signal that comes twice, as under npm start, for one, and kills no store', async () => {
+  test('shuts down gracefully on a duplicate signal, as sent under npm start', async () => {
     const { dev, directory } = await Cluster.start({ stores: 1, args: ['--groups', '0'] });
-    // Two of one kind may arrive as one.
+    // Use different signals, because identical ones may be coalesced.
     dev.signal('SIGINT');
     expect(await dev.stop('SIGTERM')).toEqual({ code: 0, signal: undefined });
     expect(readFileSync(join(directory, 'logs', 's1.log'), 'utf8')).toContain('"store-stopped"');
   });
 
-  test('gives its stores no addresses that the environment has for another cluster', async () => {
+  test('does not pass addresses from the environment to its stores', async () => {
     const env = { FLOTILLA_ADVERTISE: '127.0.0.1:1', FLOTILLA_JOIN: 'no:address' };
     const cluster = await Cluster.start({ stores: 1, args: ['--groups', '0'], env });
     expect(await cluster.json(['config'])).toMatchObject([{ stores: [{ address: cluster.endpoints[0] }] }]);
     await cluster.stop();
   });
 
-  test('is ready without groups if none is wanted', async () => {
+  test('becomes ready with --groups 0', async () => {
     const cluster = await Cluster.start({ stores: 1, args: ['--groups', '0'] });
     expect(await cluster.json(['config'])).toMatchObject([{ groups: [] }]);
     expect((await cluster.run(['join', '1', '--stores', 's1'])).code).toBe(0);
@@ -159,7 +159,7 @@ describe('flotilla dev', () => {
     await cluster.stop();
   });
 
-  test('says of data that it continues with what is so, and which flags come too late', async () => {
+  test('reports that it reuses existing data and warns about ignored flags', async () => {
     const first = await Cluster.start({ stores: 1 });
     await first.stop();
     const { directory } = first;
@@ -173,7 +173,7 @@ describe('flotilla dev', () => {
     await second.stop();
   });
 
-  test('is stopped in the middle of its start without leaving a process', async () => {
+  test('exits cleanly when stopped during startup', async () => {
     const directory = join(temporaryDirectory(), 'dev');
     const dev = new Running(devArgs(directory, await freePorts(3), 3));
     await dev.line(/new cluster of/);

@@ -5,8 +5,7 @@ import { freePorts, removeDirectories, temporaryDirectory } from './harness/reso
 import { commandLine, endAll, flotilla, Running } from './harness/running.ts';
 import { until } from './harness/waits.ts';
 
-// A disk that takes no more. The shell limits the size of files for one store; beyond it every write fails, as on a
-// full disk.
+// Simulates a full disk with a file size limit (`ulimit -f`) on one store.
 
 afterAll(async () => {
   await endAll();
@@ -16,20 +15,20 @@ afterAll(async () => {
 const BLOCKS = 8_000;
 const AT_ONCE = 50;
 
-/** Writes until a write fails, and says which were acknowledged. */
+/** Writes until a write fails. Returns the acknowledged keys. */
 async function writeOn(db: Db): Promise<string[]> {
   const acknowledged: string[] = [];
   for (let round = 0, failed = false; !failed; round++) {
     const keys = Array.from({ length: AT_ONCE }, (_, at) => `told/${round}/${at}`);
     const puts = keys.map((key) => db.put(key, 'x'.repeat(500)).then(() => acknowledged.push(key)));
     failed = (await Promise.allSettled(puts)).some(({ status }) => status === 'rejected');
-    // Else these writes alone may fill the disk while the process of the load is still starting.
+    // Otherwise these writes could fill the disk before the `load` process has started.
     if (round === 0) await until('the load, or the end of the store', () => db.get('disk/0').catch(String));
   }
   return acknowledged;
 }
 
-test('a disk that takes no more ends the store with exit code 70, and what it acknowledged is there', async () => {
+test('a full disk stops the store with exit code 70 and loses no acknowledged write', async () => {
   const data = join(temporaryDirectory(), 's1');
   const address = `127.0.0.1:${await freePorts(1)}`;
   const args = [
@@ -64,7 +63,7 @@ test('a disk that takes no more ends the store with exit code 70, and what it ac
   const { stored, complete } = JSON.parse(out);
   expect(complete).toBe(false);
   expect(stored).toBeGreaterThan(0);
-  // One outage, not one line for each write that was on its way.
+  // The outage is reported once, not once per in-flight write.
   expect(err.split('\n').length).toBeLessThan(6);
 
   const acknowledged = await writes;
@@ -73,7 +72,7 @@ test('a disk that takes no more ends the store with exit code 70, and what it ac
 
   const again = new Running(args);
   await again.line(/^store s1 is ready/);
-  // By key: records that nobody was told of, and that survived, must not make up for others.
+  // Compare keys, not counts: unacknowledged writes that survived must not mask lost ones.
   const scan = await flotilla(['scan', 'told/', '--keys', ...endpoint]);
   const found = new Set(scan.out.split('\n'));
   expect(acknowledged.filter((key) => !found.has(key))).toEqual([]);

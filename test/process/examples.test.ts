@@ -7,7 +7,7 @@ import { removeDirectories } from './harness/resources.ts';
 import { endAll, Running, root } from './harness/running.ts';
 import { makeDesk, runProgram } from './harness/shell.ts';
 
-// People paste the examples of --help first, so each of them is run as it stands there.
+// Runs the examples from --help verbatim.
 
 let cluster: Cluster;
 
@@ -20,7 +20,7 @@ afterAll(async () => {
   removeDirectories();
 });
 
-/** Those that answer; `dev` and `store` run until they are stopped, and `bench` and `sim` take their time. */
+/** Excludes `dev` and `store`, which run until stopped, and `bench` and `sim`, which are slow. */
 const commands = [
   ...['put', 'get', 'append', 'incr', 'cas', 'scan', 'load', 'dump', 'del'],
   ...['join', 'move', 'moves', 'pause', 'resume', 'cancel', 'rebalance', 'policy', 'leave'],
@@ -33,13 +33,13 @@ async function examplesOf(command: string): Promise<string[]> {
   return lines.slice(lines.indexOf('Examples:') + 1, -2).map((line) => line.trim());
 }
 
-/** What the README tells people to type first, with a shorter load. */
+/** Returns the README's example commands, with a shorter benchmark duration. */
 function linesOfReadme(): string[] {
   const lines = readFileSync(join(root, 'README.md'), 'utf8').matchAll(/^npm run (flotilla) -- ([^#\n]+)/gm);
   return [...lines].map(([, name, words = '']) => `${name} ${words.trim().replace('10s', '1s')}`);
 }
 
-test('every example of help, and of the README, is a command that this version understands', async () => {
+test('every example in the help and the README is a valid command', async () => {
   const { cwd, env } = makeDesk(cluster.endpoints);
   writeFileSync(join(cwd, 'entry.txt'), 'entry\n');
   writeFileSync(join(cwd, 'records.jsonl'), '{"key":"user:1","value":{"name":"a"}}\n');
@@ -52,7 +52,7 @@ test('every example of help, and of the README, is a command that this version u
     const running = new Running(['-c', example], { file: 'sh', cwd, env, input });
     const { code } = await running.exit;
     const said = running.err.join('\n');
-    // A lost race, an unknown store or a move that cannot be yet is an answer; a mistake in the line is not.
+    // A conflict, an unknown store or a rejected move is acceptable. A usage error is not.
     expect([example, said]).not.toEqual([example, expect.stringMatching(/See flotilla|usage|defect/)]);
     expect([example, [0, 1].includes(code ?? -1)]).toEqual([example, true]);
   }
@@ -60,7 +60,7 @@ test('every example of help, and of the README, is a command that this version u
   expect(out.split('\n')).toEqual(['user:1', 'user:2']);
 });
 
-test('the program that the README begins with runs, and says what it says there', async () => {
+test('the first program in the README prints the documented output', async () => {
   const [, program = ''] =
     /^```ts\n([\s\S]*?)^```$/m.exec(readFileSync(join(root, 'README.md'), 'utf8')) ?? [];
   const endpoints = cluster.endpoints.map((endpoint) => `'${endpoint}'`).join(', ');

@@ -7,7 +7,7 @@ import { endAll, Running, root } from './harness/running.ts';
 import { type Desk, makeDesk } from './harness/shell.ts';
 import { until } from './harness/waits.ts';
 
-// People follow the guides word by word, so every command in them is run here, in order, and prints what stands there.
+// Runs every command in the guides in order and compares its output with the documented output.
 
 afterAll(async () => {
   await endAll();
@@ -16,7 +16,7 @@ afterAll(async () => {
 
 interface Step {
   readonly command: string;
-  /** Lines that it prints; `…` stands for anything, alone for any number of lines. */
+  /** Expected output lines. `…` matches any text or, on a line by itself, any number of lines. */
   readonly expected: readonly string[];
 }
 
@@ -57,14 +57,14 @@ async function follow({ command, expected }: Step, { cwd, env }: Desk): Promise<
   }
 }
 
-test('the commands of the guides do what the guides say', async () => {
+test('the commands in the guides behave as documented', async () => {
   const port = await freePorts(4);
   const cluster = await Cluster.start({ port, stores: 3 });
   const desk = makeDesk(cluster.endpoints);
   const ownPorts = (text: string): string =>
     text.replace(/\b740([1-9])\b/g, (_, digit) => `${port + Number(digit) - 1}`);
   for (const step of stepsOf('guide/getting-started.md')) await follow(step, desk);
-  // The second guide goes on with a cluster of two groups.
+  // The second guide assumes a cluster with two groups.
   await follow({ command: 'flotilla leave 3', expected: ['…'] }, desk);
   const isLeft = (lines: readonly string[]): boolean => !lines.some((line) => /^ +3 /.test(line));
   await until(

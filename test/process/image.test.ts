@@ -6,10 +6,11 @@ import { buildImage } from '../../tools/image.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, Running } from './harness/running.ts';
 
-// What `deploy/Dockerfile` copies into the image, put together by the same command, and run without any engine.
+// Builds the image contents with the same command as `deploy/Dockerfile` and runs them without a container
+// engine.
 
 const MB = 1_000_000;
-/** gcr.io/distroless/cc-debian13, generously: the part that cannot be measured here. */
+/** Upper estimate for the base image, gcr.io/distroless/cc-debian13, which this test cannot measure. */
 const BASE_BYTES = 30 * MB;
 
 const directory = temporaryDirectory();
@@ -27,28 +28,28 @@ function bytesIn(path: string): number {
   return readdirSync(path).reduce((sum, name) => sum + bytesIn(join(path, name)), 0);
 }
 
-test('the image has less than 250 MB, and nothing that only its making needs', () => {
+test('the image is smaller than 250 MB and contains no build tools', () => {
   expect(bytesIn(image) + BASE_BYTES).toBeLessThan(250 * MB);
   const packages = readdirSync(join(image, 'app', 'node_modules', '.pnpm')).map((name) => name.split('@')[0]);
   expect(packages).toContain('lmdb');
   for (const tool of ['node', 'typescript', 'vitest']) expect(packages).not.toContain(tool);
 });
 
-test('the command of the image leads to files that are in it', () => {
+test('the flotilla launcher refers to files that exist in the image', () => {
   const paths =
     readFileSync(join(image, 'usr', 'local', 'bin', 'flotilla'), 'utf8').match(/\/[\w./]+/g) ?? [];
   expect(paths).toEqual(['/usr/local/bin/node', '/app/dist/main.js']);
   for (const path of paths) expect(existsSync(join(image, path))).toBe(true);
 });
 
-test('a store runs from the image as a user who owns nothing in it, passes its health check and ends well', async () => {
+test('a store runs from the image as an unprivileged user, passes its health check and exits 0', async () => {
   const uid = process.getuid?.() === 0 ? { uid: 65532 } : {};
   const data = join(directory, 'data');
   mkdirSync(data);
   chmodSync(directory, 0o755);
   if (uid.uid !== undefined) chownSync(data, uid.uid, uid.uid);
   const address = `127.0.0.1:${await freePorts(1)}`;
-  /** The paths of the image as they are here, and another port than the usual one. */
+  /** Maps image paths to the local directory and replaces the default port. */
   const here = (words: readonly string[]): readonly string[] =>
     words.map((word) => word.replace(/^(?=\/)/, image).replace('127.0.0.1:7401', address));
   const start = (command: readonly string[], args: readonly string[]): Running => {
@@ -61,7 +62,7 @@ test('a store runs from the image as a user who owns nothing in it, passes its h
   const store = start(entrypoint, ['store', ...settings]);
   await store.line(/^store s1 is ready/);
   expect(await health()).toMatchObject({ code: 0 });
-  // Its files are no code, so the compiler does not bring them along.
+  // The console's static assets are not compiler output and must be copied separately.
   expect((await fetch(`http://${address}/console`)).status).toBe(200);
   expect(await store.stop()).toEqual({ code: 0, signal: undefined });
 });

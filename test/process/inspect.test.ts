@@ -6,10 +6,10 @@ import { Cluster } from './harness/cluster.ts';
 import { removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, flotilla } from './harness/running.ts';
 
-// A look into the directory of a store that real clients wrote to, after its end, whole and damaged.
+// `flotilla inspect` on the data directory of a stopped store, both intact and corrupt.
 
 const KEY = 'secret-key';
-/** In the middle of a group, and no part of another key. */
+/** A key in the middle of a group that is not a substring of another key. */
 const LOST = `${KEY}/271`;
 let stopped: string;
 
@@ -52,17 +52,17 @@ async function inspect(
 }
 
 const PAGE_BYTES = 4096;
-/** Where a page says what it is. Branches repeat some of the keys of the leaves that they lead to. */
+/** Offset of the page type. Branch pages repeat some keys of their leaf pages. */
 const KIND_AT = 18;
 const Page = { branch: 1, leaf: 2 } as const;
 
-/** A copy of the directory in which the pages of the state that are of this kind and hold the text are overwritten. */
+/** Copies the directory and overwrites the state pages of this kind that contain the text. */
 function damagedCopy(kind: number, text: string, filler: number): string {
   const copy = join(temporaryDirectory(), 's1');
   cpSync(stopped, copy, { recursive: true });
   const path = join(copy, 'state', 'data.mdb');
   const bytes = readFileSync(path);
-  // From the third page on: the first two are about the file.
+  // Skip the two LMDB meta pages.
   for (let at = 2 * PAGE_BYTES; at < bytes.length; at += PAGE_BYTES) {
     const page = bytes.subarray(at, at + PAGE_BYTES);
     if (page.readUInt16LE(KIND_AT) === kind && page.includes(text)) page.fill(filler);
@@ -71,7 +71,7 @@ function damagedCopy(kind: number, text: string, filler: number): string {
   return copy;
 }
 
-test('the log of a stopped store tells terms, commands and entries, and nothing of the data', async () => {
+test('inspect log shows terms, commands and entries but no user data', async () => {
   const before = everything(stopped);
   const { code, values } = await inspect('log', stopped);
   const [head, controller, ...groups] = values;
@@ -96,7 +96,7 @@ test('the log of a stopped store tells terms, commands and entries, and nothing 
   expect(everything(stopped)).toEqual(before);
 });
 
-test('the state of a stopped store tells shards, records and sessions, and that all of it fits', async () => {
+test('inspect state shows shards and records and finds no corruption in an intact store', async () => {
   const before = everything(stopped);
   const { code, values } = await inspect('state', stopped);
   expect(code).toBe(0);
@@ -113,7 +113,7 @@ test('the state of a stopped store tells shards, records and sessions, and that 
   expect(everything(stopped)).toEqual(before);
 });
 
-test('a damaged directory is told as far as it can be read, what is wrong with it, and exit code 2', async () => {
+test('inspect shows the readable parts of a corrupt directory, reports the corruption and exits 2', async () => {
   const changed = damagedCopy(Page.leaf, LOST, 0xa5);
   const before = everything(changed);
   const found = await flotilla(['inspect', 'state', changed]);
@@ -127,14 +127,14 @@ test('a damaged directory is told as far as it can be read, what is wrong with i
   const severed = await flotilla(['inspect', 'state', damagedCopy(Page.branch, KEY, 0xa5)]);
   expect(severed.code).toBe(2);
   expect(severed.err).toContain('error: the state of other groups cannot be read: its pages are corrupt');
-  // LMDB ends the process that meets such a page.
+  // LMDB aborts the process when it reads a zeroed page.
   const blank = await flotilla(['inspect', 'state', damagedCopy(Page.leaf, LOST, 0)]);
   expect(blank.code).toBe(2);
   expect(blank.out).toMatch(/^controller group/m);
   expect(blank.err).toMatch(/error: .*corrupt state pages stopped the inspection/);
 });
 
-test('a group that the store does not have is told, with exit code 1', async () => {
+test('inspect reports an unknown group and exits 1', async () => {
   for (const what of ['log', 'state']) {
     const { code, err } = await flotilla(['inspect', what, stopped, '9']);
     const why = 'error: the store has no data for group 9: omit the group ID to see all groups';

@@ -6,8 +6,7 @@ import { removeDirectories } from './harness/resources.ts';
 import { endAll } from './harness/running.ts';
 import { health } from './harness/waits.ts';
 
-// The promise of the whole thing: stores die without warning, and nothing that was acknowledged is lost,
-// doubled or out of order.
+// No acknowledged write is lost, duplicated or reordered when stores crash.
 
 afterAll(async () => {
   await endAll();
@@ -23,7 +22,7 @@ test('every acknowledged append survives kill -9 of each store in turn and of al
 
   for (const id of fleet.ids) {
     await fleet.kill(id);
-    // Two of three go on without it.
+    // The other two stores form a quorum.
     await appenders.more(500);
     await fleet.revive(id);
     await appenders.more(500);
@@ -34,7 +33,7 @@ test('every acknowledged append survives kill -9 of each store in turn and of al
   await appenders.stop();
 
   expect(await appenders.check()).toEqual([]);
-  // Each outage is shorter than the deadline, so callers wait and nobody hears of it.
+  // Each outage is shorter than the deadline, so clients see no errors.
   expect([...appenders.refusals]).toEqual([]);
   expect(appenders.acknowledged).toBeGreaterThan(4_000);
   expect(await health(fleet, 'Healthy')).toMatch(/^Healthy: 3 stores up/);

@@ -13,20 +13,23 @@ import { removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, root } from './harness/running.ts';
 import { until } from './harness/waits.ts';
 
-// The manifests of `deploy/` as they would run in a cluster: each pod is a process with the command, environment, probes
-// and grace period that they give it (`tools/deploy`). Clients write all the time, and none may notice more than a pause.
+// Emulates the manifests in `deploy/`: each pod is a process with the command, environment, probes and grace
+// period from its manifest (see `tools/deploy`). Clients write continuously and may see delays but no errors.
 
 const deploy = join(root, 'deploy');
-/** Of each writer between its appends. Pods mostly wait, and a load that fills a core meanwhile is for `npm run test:long`. */
+/**
+ * Delay between a writer's appends. The test mostly waits for pods, so full load is left to `npm run
+ * test:long`.
+ */
 const restMs = Number(process.env.FLOTILLA_REST_MS ?? 75);
 
-/** A job as it stands there, or with another store in its arguments. */
+/** Loads a job manifest, optionally replacing the store in its arguments. */
 function job(name: string, store = ''): Job {
   const [found] = ofKind(readResources(join(deploy, 'jobs', `${name}.yaml`)), 'Job') as [Job];
   return store === '' ? found : JSON.parse(JSON.stringify(found).replace('flotilla-5', store));
 }
 
-/** What the guide tells people to type: each file that it names is there, and each command in a pod does its work. */
+/** Checks that every file named in the guide exists and that every `kubectl exec` command succeeds. */
 async function followGuide(pods: PodCluster): Promise<void> {
   const text = readFileSync(join(root, 'docs', 'operations', 'kubernetes.md'), 'utf8');
   const blocks = [...text.matchAll(/^```console\n([\s\S]*?)^```$/gm)].map(([, block = '']) => block.trim());
@@ -36,7 +39,8 @@ async function followGuide(pods: PodCluster): Promise<void> {
     const path = line.split(' ').find((word) => word.startsWith('deploy/'));
     if (path !== undefined) expect([line, existsSync(join(root, path))]).toEqual([line, true]);
     const [, command] = /^kubectl exec flotilla-0 -- flotilla (.+)$/.exec(line) ?? [];
-    // In a pod its own store answers at 127.0.0.1. Here all pods share the loopback, and none is there.
+    // A real pod reaches its store at 127.0.0.1. Emulated pods share the loopback interface and use other
+    // addresses.
     if (command !== undefined) await pods.exec(...command.split(' '), '--endpoints', 'flotilla:7401');
   }
 }
@@ -47,7 +51,7 @@ afterAll(async () => {
   removeDirectories();
 });
 
-test('pods are restarted one by one, added and removed, and no request of a client fails', async () => {
+test('no client request fails during a rolling restart, scale-up and scale-down', async () => {
   const pods = new PodCluster(render(join(deploy, 'overlays', 'dev')), temporaryDirectory());
   await pods.start();
   await pods.run(job('first-groups'));
@@ -56,7 +60,7 @@ test('pods are restarted one by one, added and removed, and no request of a clie
   const keys = Array.from({ length: 24 }, (_, at) => `key${at}`);
   const load = new Appenders(db, { writers: 8, keys, restMs });
   const stories: string[] = [];
-  /** Does something to the cluster under load, and remembers what its clients noticed. */
+  /** Runs an operation under load and records its effect on clients. */
   const during = async (what: string, work: () => Promise<unknown>): Promise<void> => {
     const [before, retries] = [load.acknowledged, db.retries];
     load.slowestMs = 0;
@@ -87,7 +91,7 @@ test('pods are restarted one by one, added and removed, and no request of a clie
   await pods.stop();
 }, 600_000);
 
-test('pods with certificates found a cluster that takes no client without one', async () => {
+test('pods with certificates bootstrap a cluster that rejects unauthenticated clients', async () => {
   const directory = temporaryDirectory();
   const secret = join(directory, 'flotilla-tls');
   mkdirSync(secret);

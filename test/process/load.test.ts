@@ -6,7 +6,7 @@ import { Cluster } from './harness/cluster.ts';
 import { removeDirectories } from './harness/resources.ts';
 import { endAll, root } from './harness/running.ts';
 
-// Real data through the real command. The file lies beside the repository, not in it.
+// Loads a real data set through the CLI. The file is not part of the repository.
 
 const file = join(root, '..', 'shared', 'data', 'debian-packages.jsonl');
 const absent = !existsSync(file);
@@ -18,7 +18,7 @@ afterAll(async () => {
 });
 
 test.skipIf(absent)(
-  '20,000 Debian packages are loaded, counted in key order, and equal byte by byte',
+  '20,000 Debian packages are loaded, scanned in key order and read back unchanged',
   async () => {
     const cluster = await Cluster.start();
     const loaded = await cluster.spawn(['load', file, '--json']);

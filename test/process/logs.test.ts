@@ -5,7 +5,7 @@ import { afterAll, afterEach, expect, onTestFinished, test } from 'vitest';
 import { removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { commandLine, endAll, runShell } from './harness/running.ts';
 
-// A log is never worth a store.
+// A logging failure must never stop or block a store.
 
 afterEach(endAll);
 afterAll(removeDirectories);
@@ -19,13 +19,13 @@ async function livesWithLogTo(path: string): Promise<void> {
 }
 
 test.runIf(existsSync('/dev/full'))(
-  'a store whose log cannot be written gets ready, and stops in good order',
+  'a store starts and stops cleanly when its log output cannot be written',
   async () => {
     await livesWithLogTo('/dev/full');
   },
 );
 
-test('a store whose log nobody reads gets ready, and stops in good order', async () => {
+test('a store starts and stops cleanly when its log pipe is full', async () => {
   const path = join(temporaryDirectory(), 'pipe');
   execFileSync('mkfifo', [path]);
   const pipe = openSync(path, constants.O_RDWR | constants.O_NONBLOCK);

@@ -8,8 +8,7 @@ import { removeDirectories } from './harness/resources.ts';
 import { endAll, flotilla } from './harness/running.ts';
 import { health, pause, until } from './harness/waits.ts';
 
-// The promise of changes of members: replicas go from store to store while they are written and stores are killed, and
-// nothing that was acknowledged is lost, doubled or out of order.
+// No acknowledged write is lost, duplicated or reordered when stores crash during membership changes.
 
 afterAll(async () => {
   await endAll();
@@ -17,7 +16,7 @@ afterAll(async () => {
 });
 
 const keys = Array.from({ length: 32 }, (_, at) => `append/${at}`);
-/** Replacements and drains with a kill in each; more of them in `npm run test:long`. */
+/** Each round is a replacement or drain with one crash. `npm run test:long` runs more rounds. */
 const rounds = Number(process.env.FLOTILLA_ROUNDS ?? 3);
 const seed = Number(process.env.FLOTILLA_SEED ?? 1);
 
@@ -25,7 +24,7 @@ function groupsOf({ controller, groups }: ClusterConfig): ClusterConfig['groups'
   return [controller, ...groups];
 }
 
-/** No replica is on its way any more, and the store holds none. */
+/** Waits until no membership change is in progress and the store `empty` has no replicas. */
 function atRest(db: Db, empty?: string): Promise<ClusterConfig> {
   return until(
     'the end of all changes of members',
@@ -40,7 +39,7 @@ function atRest(db: Db, empty?: string): Promise<ClusterConfig> {
   );
 }
 
-/** Orders a replacement as soon as all stores that matter answer again. */
+/** Requests a random replica replacement, retrying until the controller accepts one. */
 function replaceSome(db: Db, random: Prng, ids: readonly string[]): Promise<true> {
   return until('a replacement', async () => {
     const all = groupsOf(await db.admin.config());
@@ -61,7 +60,7 @@ function replaceSome(db: Db, random: Prng, ids: readonly string[]): Promise<true
   });
 }
 
-test(`replicas change their stores under writers while stores are killed (${rounds} rounds, seed ${seed})`, {
+test(`membership changes lose no writes while stores are killed (${rounds} rounds, seed ${seed})`, {
   timeout: 60_000 + rounds * 60_000,
 }, async () => {
   const random = new Prng(seed);
@@ -74,7 +73,7 @@ test(`replicas change their stores under writers while stores are killed (${roun
     const drained = round % 2 === 1 ? (ids[random.below(ids.length)] as string) : undefined;
     if (drained === undefined) await replaceSome(db, random, ids);
     else await db.admin.drain(drained);
-    // Any moment will do: nobody waits for anything here.
+    // This delay only randomizes the time of the crash.
     await pause(random.below(500));
     const victim = ids[random.below(ids.length)] as string;
     await fleet.kill(victim);
@@ -92,7 +91,7 @@ test(`replicas change their stores under writers while stores are killed (${roun
   }
 });
 
-test('replace and drain tell how far they are, end when it is done, and refuse what cannot be', async () => {
+test('replace and drain report progress, wait for completion and reject impossible requests', async () => {
   const fleet = await Fleet.around({ more: 1 });
   const replaced = await fleet.run(['replace', '1', '--from', 's1', '--to', 's4']);
   expect(replaced).toMatchObject({ code: 0, err: '' });

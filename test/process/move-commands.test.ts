@@ -6,10 +6,10 @@ import { endAll, Running } from './harness/running.ts';
 import { ownedCounts, settled, tagOf } from './harness/shards.ts';
 import { health, until } from './harness/waits.ts';
 
-// The commands on moves as a person types them, one after the other on one cluster.
+// CLI commands for shard moves. The tests run in order on one shared cluster.
 
 const SHARDS = 16;
-/** So slow that a move of the filled shard stays under way until it is let go. */
+/** Slow enough that a move of the filled shard stays in progress until the limit is lifted. */
 const SLOW = '20KB';
 
 let cluster: Cluster;
@@ -41,14 +41,14 @@ async function refused(...args: string[]): Promise<string> {
   return err;
 }
 
-test('without a move there is nothing to list, and nothing to balance', async () => {
+test('an idle, balanced cluster has no moves to list or plan', async () => {
   expect(await said('moves')).toBe('');
   expect(await said('moves', '--json')).toBe('');
   expect(await said('moves', '--watch')).toBe('');
   expect(await said('rebalance', '--plan')).toContain('no shard would move');
 });
 
-test('--plan tells what would move and changes nothing', async () => {
+test('--plan shows what would move and changes nothing', async () => {
   const before = await configNumber();
   const text = await said('join', '3', '--stores', 's1,s2,s3', '--plan');
   expect(text).toMatch(/^ *FROM +TO +COUNT +BYTES +SHARDS$/m);
@@ -62,7 +62,7 @@ test('--plan tells what would move and changes nothing', async () => {
   expect(await configNumber()).toBe(before);
 });
 
-test('join moves shards, a watch tells each of them until the last one is done', async () => {
+test('join moves shards, and moves --watch reports them until all are done', async () => {
   const tag = tagOf(0, SHARDS);
   const value = 'x'.repeat(1024);
   const lines = Array.from({ length: 2000 }, (_, at) => JSON.stringify({ key: `${tag}${at}`, value }));
@@ -84,7 +84,7 @@ test('join moves shards, a watch tells each of them until the last one is done',
   expect((await cluster.json(['scan', tag])).length).toBe(2000);
 });
 
-test('a move is paused, resumed and cancelled by its name', async () => {
+test('a move is paused, resumed and cancelled by its id', async () => {
   const { shards } = await db.admin.config();
   const home = shards[0]?.owner as number;
   const away = home === 1 ? 2 : 1;
@@ -95,7 +95,7 @@ test('a move is paused, resumed and cancelled by its name', async () => {
   const becomes = (wanted: string): Promise<true> =>
     until(`a move that is ${wanted}`, async () => ((await state()) === wanted ? true : undefined));
   await becomes('copying');
-  // The time that is left is known once a page has come.
+  // The remaining time is known only after the first page arrives.
   const line = new RegExp(`^${moveId}/0 +${home} -> ${away} +copying .*left`);
   await until(`a line like ${line}`, async () => line.test(await said('moves')) || undefined);
   await said('pause', `${moveId}/0`);
@@ -115,7 +115,7 @@ test('a move is paused, resumed and cancelled by its name', async () => {
   await said('policy', '--move-rate', 'unlimited');
 });
 
-test('policy says what holds, in the words that change it', async () => {
+test('policy prints the current settings using their flag names', async () => {
   await said('policy', '--auto', 'on', '--move-rate', '16MB', '--moves-per-store', '3');
   expect(await said('policy')).toBe('auto on\nmove-rate 16MB\nmoves-per-store 3');
   expect(await cluster.json(['policy'])).toEqual([
@@ -126,7 +126,7 @@ test('policy says what holds, in the words that change it', async () => {
   await said('policy', '--move-rate', 'unlimited');
 });
 
-test('a group that has left stays away when the local cluster is started again', async () => {
+test('restarting dev does not recreate a group that has left', async () => {
   await said('leave', '2');
   const counts = ownedCounts(await settled(db));
   expect(Object.keys(counts)).toEqual(['1', '3']);

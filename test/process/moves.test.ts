@@ -8,8 +8,8 @@ import { endAll } from './harness/running.ts';
 import { history, leaderOf, movesIn, openMoves, ownedCounts, settled, shardsOf } from './harness/shards.ts';
 import { until } from './harness/waits.ts';
 
-// The promise of moves: shards change their group while they are written, stores of both groups and the
-// controller's leader die meanwhile, and nothing that was acknowledged is lost, doubled or out of order.
+// No acknowledged write is lost, duplicated or reordered when source stores, target stores and the controller
+// leader crash during shard moves.
 
 afterAll(async () => {
   await endAll();
@@ -18,7 +18,7 @@ afterAll(async () => {
 
 const keys = Array.from({ length: 64 }, (_, at) => `append/${at}`);
 const PAGE_BYTES = 4096;
-/** Beside what is appended, so that a shard takes long enough to be met by a crash while it moves. */
+/** Filler data that makes moves last long enough for a crash to interrupt them. */
 const ballast = { records: 2_048, bytes: 4_096 };
 
 async function fill(db: Db): Promise<void> {
@@ -26,7 +26,7 @@ async function fill(db: Db): Promise<void> {
   await Promise.all(Array.from({ length: ballast.records }, (_, at) => db.put(`ballast/${at}`, value)));
 }
 
-/** Waits until so many more shards have gone to their new group. */
+/** Waits for `count` more moves to complete. */
 async function movesEnd(db: Db, count: number): Promise<void> {
   const before = openMoves(await db.admin.config());
   await until(`${count} more moves`, async () => {
@@ -35,7 +35,7 @@ async function movesEnd(db: Db, count: number): Promise<void> {
   });
 }
 
-/** While shards move: one store of each side dies, both come back, then the controller loses its leader. */
+/** During moves, kills and restarts one source store and one target store, then the controller leader. */
 async function strike(fleet: Fleet, db: Db, old: readonly string[], fresh: readonly string[]): Promise<void> {
   const controller = await leaderOf(db, 0);
   const ofOld = old.find((id) => id !== controller) as string;
@@ -49,7 +49,7 @@ async function strike(fleet: Fleet, db: Db, old: readonly string[], fresh: reado
   }
 }
 
-test('groups join and leave under writers while stores of both sides and the controller die', async () => {
+test('groups join and leave under load while source, target and controller stores crash', async () => {
   const fleet = await Fleet.around({ more: 3 });
   const old = ['s1', 's2', 's3'];
   const fresh = ['s4', 's5', 's6'];
@@ -93,10 +93,10 @@ test('groups join and leave under writers while stores of both sides and the con
   await appenders.stop();
 
   expect(await appenders.check()).toEqual([]);
-  // Each outage is shorter than the deadline, so callers wait and nobody hears of it.
+  // Each outage is shorter than the deadline, so clients see no errors.
   expect([...appenders.refusals]).toEqual([]);
 
-  // Removal goes on in the background; nothing of it is lost when the stores end.
+  // Replica data is removed in the background, and the removal must persist after the stores stop.
   for (const id of old) {
     await until(`the end of group 1 on ${id}`, async () => {
       const { state, logRuns } = await groupOnDisk(fleet.data(id), 1);
@@ -112,7 +112,7 @@ test('groups join and leave under writers while stores of both sides and the con
       { state: 0, logRuns: 0, hardStates: 0, replicas: 1 },
     ]);
     expect((await groupOnDisk(data, 2)).state).toBeGreaterThan(ballast.records / 4);
-    // Half of the ballast was group 1's and a sixth went from group 2 to 3: those pages are free to be written again.
+    // Group 1 held half of the filler data, and a sixth moved from group 2 to 3. Those pages are now free.
     const { live, used } = await statePages(data);
     expect(used - live).toBeGreaterThan(ballastPages / 2);
   }

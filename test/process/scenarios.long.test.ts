@@ -10,8 +10,8 @@ import { endAll } from './harness/running.ts';
 import { history, leaderOf, openMoves, ownedCounts, settled, shardsOf, tagOf } from './harness/shards.ts';
 import { pause, until } from './harness/waits.ts';
 
-// Situations of a sharded store, on real processes: three stores for the controller, and three groups with three
-// stores each. All scenarios share one cluster; each begins with the groups that it names, at rest. Times are in ms.
+// Sharding scenarios on real processes: three controller stores and three groups of three stores each. All
+// scenarios share one cluster, and each starts by arranging the groups it needs. Times are in ms.
 
 const SHARDS = 12;
 const stores: Readonly<Record<number, readonly string[]>> = {
@@ -38,7 +38,7 @@ afterAll(async () => {
 const of = (gid: number): readonly string[] => stores[gid] ?? [];
 const join = (...gids: number[]) => db.admin.join(Object.fromEntries(gids.map((gid) => [gid, of(gid)])));
 
-/** Exactly these groups, balanced and at rest. */
+/** Makes the cluster consist of exactly these groups, balanced and with no open moves. */
 async function arrange(...gids: number[]): Promise<ClusterConfig> {
   const { groups } = await db.admin.config();
   const there = groups.map(({ gid }) => gid);
@@ -57,7 +57,7 @@ function expectBalance(config: ClusterConfig, gids: readonly number[]): void {
   expect(Math.max(...Object.values(counts)) - Math.min(...Object.values(counts))).toBeLessThanOrEqual(1);
 }
 
-/** Looks at every config that comes within a time, and at the one at its end. */
+/** Polls the config for `ms`, and once more at the end, passing each result to the callback. */
 async function during(ms: number, look: (config: ClusterConfig) => void): Promise<void> {
   for (const begin = performance.now(); performance.now() - begin < ms; await pause(20)) {
     look(await db.admin.config());
@@ -69,13 +69,13 @@ let count = 0;
 let ledger: Ledger;
 
 beforeEach(async () => {
-  // A scenario that failed in its middle must not make all others fail.
+  // Restart any stores that a failed scenario left down.
   await fleet.revive(...fleet.down);
   ledger = new Ledger(db, `n${count++}`, SHARDS, 5);
 });
 
 describe('groups that are down', () => {
-  test('a stopped group takes exactly its own shards away, and all answer after its start', async () => {
+  test('only the shards of a stopped group are unavailable, until it restarts', async () => {
     const config = await arrange(1, 2, 3);
     await ledger.append('one;');
     const shards = (...gids: number[]) => gids.flatMap((gid) => shardsOf(config, gid));
@@ -90,7 +90,7 @@ describe('groups that are down', () => {
     expect(await ledger.check()).toEqual([]);
   });
 
-  test('what a group held is elsewhere once it has left, though all its stores are gone', async () => {
+  test('data remains available after its group leaves and its stores are killed', async () => {
     await arrange(1);
     await ledger.append('one;');
     await join(2);
@@ -109,7 +109,7 @@ describe('groups that are down', () => {
     expect(await ledger.check()).toEqual([]);
   });
 
-  test('groups come and go with one store of each group and of the controller down, whichever', async () => {
+  test('groups join and leave with one store down in each group, including the controller', async () => {
     await arrange(1);
     await ledger.append('one;');
     for (const at of [0, 1]) {
@@ -127,7 +127,7 @@ describe('groups that are down', () => {
     }
   });
 
-  test('a join waits while the only group is down, and ends after its start', async () => {
+  test('a join waits while the only group is down and completes after it restarts', async () => {
     await arrange(1);
     await ledger.append('one;');
     await fleet.kill(...of(1));
@@ -138,7 +138,7 @@ describe('groups that are down', () => {
     expect(await ledger.check()).toEqual([]);
   });
 
-  test('a leave waits while the group that gets the shards is down, and ends after its start', async () => {
+  test('a leave waits while the target group is down and completes after it restarts', async () => {
     await arrange(1, 2);
     await ledger.append('one;');
     await fleet.kill(...of(2));
@@ -149,13 +149,13 @@ describe('groups that are down', () => {
     expect(await ledger.check()).toEqual([]);
   });
 
-  test('shards leave a living group and serve elsewhere although another one that leaves is down', async () => {
+  test('a healthy group can leave while another leaving group is down', async () => {
     const config = await arrange(1, 2, 3);
     await ledger.append('one;');
     await fleet.kill(...of(1));
     await db.admin.leave([1, 3]);
     const from = (gid: number) => shardsOf(config, gid);
-    // Those of group 2 are not concerned, those of group 3 come to it; nothing comes from group 1.
+    // Group 2 keeps its shards and receives those of group 3. The shards of group 1 cannot move.
     await ledger.append('two;', [...from(2), ...from(3)]);
     const moved = await until('the shards of group 3', async () => {
       const now = await db.admin.config();
@@ -170,8 +170,8 @@ describe('groups that are down', () => {
   });
 });
 
-describe('work that goes on', () => {
-  test('ten writers lose nothing while groups come and go, every store starts anew and one needs a snapshot', async () => {
+describe('continuous writes', () => {
+  test('ten writers lose nothing across joins, leaves, restarts and a snapshot install', async () => {
     await arrange(1);
     const keys = Array.from({ length: 2 * SHARDS }, (_, at) => `ten${tagOf(at % SHARDS, SHARDS)}${at}`);
     const appenders = new Appenders(db, { writers: 10, keys, restMs: 10 });
@@ -179,7 +179,7 @@ describe('work that goes on', () => {
     await appenders.more(200);
     await settled(db);
 
-    // More than the log keeps for a store that is away.
+    // Write more than the log retains for a store that is down.
     await fleet.kill('s12');
     const { groups } = await db.admin.status();
     const known = groups.find(({ gid }) => gid === 3)?.commitIndex ?? 0;
@@ -195,7 +195,7 @@ describe('work that goes on', () => {
     await fleet.revive('s12');
     await fleet.line('s12', /snapshot-installed/);
 
-    // Both sources of these moves go down in the middle of them.
+    // Both source groups crash during these moves.
     await join(1);
     await fleet.kill(...of(2), ...of(3));
     await fleet.revive(...of(2), ...of(3));
@@ -245,7 +245,7 @@ describe('the controller', () => {
       await fleet.kill(leader);
       const config = await settled(db);
       expectBalance(config, round % 2 === 0 ? [1, 2] : [1]);
-      // The change was open when the leader died: what ended it came later.
+      // The change completed after the leader was killed.
       expect(config.number).toBeGreaterThan(configNumber);
       expect(config.atMs).toBeGreaterThan(killedAt);
       await fleet.revive(leader);
@@ -254,7 +254,7 @@ describe('the controller', () => {
     }
   });
 
-  test('dies in a join whose new group is down: the next leader ends it, and the first does nothing more', async () => {
+  test('completes a blocked join under a new leader, and the old leader changes nothing on restart', async () => {
     await arrange(1);
     await ledger.append('one;');
     const leader = await leaderOf(db, 0);
@@ -271,7 +271,7 @@ describe('the controller', () => {
     expect(await ledger.check()).toEqual([]);
   });
 
-  test('tells every saved config alike, whichever of its stores is down', async () => {
+  test('returns the same config history with any one of its stores down', async () => {
     const newest = await arrange(1, 2);
     const numbers = Array.from({ length: newest.number }, (_, at) => at + 1);
     const whole = await history(db, 1, newest.number);
@@ -284,7 +284,7 @@ describe('the controller', () => {
     }
   });
 
-  test('takes joins and leaves of four who fight, one after the other', async () => {
+  test('serializes conflicting joins and leaves from four clients', async () => {
     await arrange(1, 2);
     await ledger.append('one;');
     const ends = performance.now() + 2_000;
@@ -301,7 +301,7 @@ describe('the controller', () => {
     const config = await settled(db);
     expect(ownedCounts(config)).toHaveProperty('1');
     expectBalance(config, Object.keys(ownedCounts(config)).map(Number));
-    // A leave of a group that is gone is refused, and nothing else goes wrong.
+    // The only expected errors are rejections, such as a leave of a group that has already left.
     expect([...refusals].filter((outcome) => outcome !== 'not-applied')).toEqual([]);
     expect(await ledger.check()).toEqual([]);
     await ledger.append('two;');
@@ -310,7 +310,7 @@ describe('the controller', () => {
 });
 
 describe('disks', () => {
-  test('a group that gave shards away keeps no record of them', async () => {
+  test('a group deletes the records of shards that moved away', async () => {
     await arrange(1);
     await ledger.append('x'.repeat(1_000));
     await join(2);

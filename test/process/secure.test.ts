@@ -6,7 +6,7 @@ import { Authority } from '../security/certificates.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, flotilla, Running } from './harness/running.ts';
 
-// A store with TLS and tokens as a person starts it, and the commands that talk to it.
+// CLI commands against a store that requires TLS and authentication.
 
 const token = 'the-token-of-this-cluster';
 let directory: string;
@@ -45,14 +45,14 @@ afterAll(async () => {
 const run = (args: readonly string[], env: Readonly<Record<string, string>> = {}) =>
   flotilla([...args, '--endpoints', endpoints], { env });
 
-describe('a command and a store with TLS', () => {
-  test('understand each other by a token, by a certificate, and by what the environment says', async () => {
+describe('commands against a store with TLS', () => {
+  test('authenticate with a token, a certificate or credentials from the environment', async () => {
     const byToken = ['--tls-ca', file('ca.crt'), '--token-file', file('tokens')];
     expect((await run(['join', '1', '--stores', 's1', ...byToken])).code).toBe(0);
     expect((await run(['put', 'greeting', 'hello', ...byToken])).code).toBe(0);
     const byCertificate = [...byToken.slice(0, 2), '--tls-cert', file('me.crt'), '--tls-key', file('me.key')];
     expect((await run(['get', 'greeting', ...byCertificate])).out).toBe('hello');
-    // As in the container of a store, where its own variables are set.
+    // These variables are set inside a store's container.
     const env = {
       FLOTILLA_TLS_CA: file('ca.crt'),
       FLOTILLA_TLS_CERT: file('s1.crt'),
@@ -61,7 +61,7 @@ describe('a command and a store with TLS', () => {
     expect((await run(['get', 'greeting'], env)).out).toBe('hello');
   });
 
-  test('make a debug bundle with the metrics of the store, and without the token', async () => {
+  test('create a debug bundle that contains metrics but not the token', async () => {
     const out = file('bundle.json.gz');
     const args = [
       'debug',
@@ -80,7 +80,7 @@ describe('a command and a store with TLS', () => {
     expect(text).not.toContain(token);
   });
 
-  test('say what is missing where they do not', async () => {
+  test('report missing or invalid credentials', async () => {
     const ca = ['--tls-ca', file('ca.crt')];
     const failures = [
       [[], 3, /it may require TLS/],

@@ -6,7 +6,8 @@ import { freePorts, removeDirectories } from './harness/resources.ts';
 import { endAll, Running, root } from './harness/running.ts';
 import { makeDesk, runProgram } from './harness/shell.ts';
 
-// `docs/operations/security.md` word by word: certificates from OpenSSL, three stores, commands and a client that prove who they are.
+// Follows `docs/operations/security.md`: OpenSSL certificates, three stores, and authenticated commands and
+// clients.
 
 afterAll(async () => {
   await endAll();
@@ -22,7 +23,7 @@ function block(language: string): string {
 }
 
 test.skipIf(!isThere)(
-  'the guide to security does what it says (skipped without OpenSSL 3 and bash)',
+  'the security guide works as documented (requires OpenSSL 3 and bash)',
   async () => {
     const port = await freePorts(3);
     const endpoints = [1, 2, 3].map((at) => `127.0.0.1:${port + at - 1}`);
@@ -33,7 +34,7 @@ test.skipIf(!isThere)(
     const run = async (command: string): Promise<string> => {
       const running = new Running(['-euc', command], { file: 'bash', cwd, env });
       const { code } = await running.exit;
-      // No group has a shard yet, which is advice for whoever asks.
+      // Exit code 2 (degraded) is expected while no group owns the shards.
       expect([command, [0, 2].includes(code ?? -1), running.err]).toEqual([command, true, expect.anything()]);
       return running.out.join('\n');
     };
@@ -41,7 +42,7 @@ test.skipIf(!isThere)(
 
     const [first = '', ...questions] = block('console').replaceAll('\\\n', '').split(/^\$ /m).slice(1);
     const stores = [1, 2, 3].map((at) => {
-      // The others of the three have the same line with their own names.
+      // The guide shows the command for s1 only. Substitute each store's id and address.
       const line = first
         .replace(/(--id |\.\/| )s1(?=[ .])/g, `$1s${at}`)
         .replace('--listen 10.0.0.1', `--listen 10.0.0.${at}`)

@@ -4,13 +4,13 @@ import { afterAll, expect, test } from 'vitest';
 import { removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { flotilla } from './harness/running.ts';
 
-// The simulator as a program: what becomes of files, and exit codes.
+// File handling, output and exit codes of `flotilla sim`.
 
 afterAll(removeDirectories);
 
 const kept = join('test', 'sim', 'regressions', 'exactly-once.json');
 
-test('a kept run is replayed, twice if one likes', async () => {
+test('--replay with --twice replays a saved run', async () => {
   const { code, out, err } = await flotilla(['sim', '--replay', kept, '--twice']);
   expect({ code, err }).toEqual({ code: 0, err: '' });
   const [file, line] = out.split('\n');
@@ -18,7 +18,7 @@ test('a kept run is replayed, twice if one likes', async () => {
   expect(line).toMatch(/^seed \d+ .* 0 faults .* [0-9a-f]{16}$/);
 });
 
-test('with --json each run is one value, and words for people go to standard error', async () => {
+test('--json prints one value per run and writes the summary to standard error', async () => {
   const { code, out, err } = await flotilla([
     'sim',
     '--json',
@@ -40,7 +40,7 @@ test('with --json each run is one value, and words for people go to standard err
   expect(err).toMatch(/^2 seeds passed/);
 });
 
-test('a file that is no kept run is refused with the place of the mistake', async () => {
+test('an invalid replay file is rejected with the location of the error', async () => {
   const file = join(temporaryDirectory(), 'case.json');
   writeFileSync(file, '{"found":{},"options":{},"schedule":{}}');
   const { code, out, err } = await flotilla(['sim', '--replay', file]);
@@ -48,7 +48,7 @@ test('a file that is no kept run is refused with the place of the mistake', asyn
   expect(err).toBe(`${file}: found.story: a text is wanted, nothing stands there`);
 });
 
-test('an option that does not exist is answered with the usage', async () => {
+test('an unknown option prints the usage', async () => {
   const { code, err } = await flotilla(['sim', '--sed', '7']);
   expect(code).toBe(1);
   expect(err).toMatch(/^Unknown option '--sed'.*\nusage: npm run sim -- \[options\]/s);

@@ -8,8 +8,8 @@ afterAll(async () => {
   removeDirectories();
 });
 
-// With nothing beside it: it measures real time.
-test('is ready within five seconds, and a write to every shard succeeds at once', async () => {
+// This test measures wall-clock time, so it must run alone.
+test('dev is ready within five seconds and immediately accepts writes to every shard', async () => {
   const begin = performance.now();
   const cluster = await Cluster.start();
   expect(performance.now() - begin).toBeLessThan(5_000);

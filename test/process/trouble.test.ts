@@ -6,8 +6,8 @@ import { freePorts, removeDirectories, temporaryDirectory } from './harness/reso
 import { commandLine, endAll, flotilla, type Result, Running } from './harness/running.ts';
 import { until } from './harness/waits.ts';
 
-// What the commands that people type in trouble say about it: what is wrong, and what mends it. One cluster, which
-// is sound again after each test.
+// The diagnostic commands must report each fault and its fix. The tests share one cluster and restore its
+// health.
 
 const ids = ['s1', 's2', 's3'] as const;
 const doors = new Doors();
@@ -20,7 +20,7 @@ function ask(...args: readonly string[]): Promise<Result> {
   return flotilla([...args, '--endpoints', endpoints.join(',')]);
 }
 
-/** What the doctor says as soon as it says that; stores find out about each other by and by. */
+/** Polls `doctor` until its output matches, because stores take time to detect faults. */
 function diagnosis(pattern: RegExp): Promise<Result> {
   return until(`a diagnosis like ${pattern}`, async () => {
     const found = await ask('doctor');
@@ -28,7 +28,10 @@ function diagnosis(pattern: RegExp): Promise<Result> {
   });
 }
 
-/** What the doctor says, once it, status and top all say so. Some troubles look like that for some seconds only. */
+/**
+ * Waits until `doctor`, `status` and `top` all report the fault, and returns the result of `doctor`. They run
+ * concurrently because some symptoms last only a few seconds.
+ */
 async function allSay(doctor: RegExp, others: RegExp): Promise<Result> {
   const top = new Running(['top', '--json', '--interval', '100ms', '--endpoints', endpoints.join(',')]);
   const status = until(`a status like ${others}`, async () => {
@@ -65,7 +68,7 @@ afterAll(async () => {
 });
 
 describe('doctor, status and top', () => {
-  test('name a link that works in one direction only, and no store is called dead for it', async () => {
+  test('report a one-way partition without marking a store as down', async () => {
     doors.hold('s1', 's2');
     const { out, code } = await allSay(
       /^The network from store s1 to store s2 is cut in this direction/m,
@@ -77,7 +80,7 @@ describe('doctor, status and top', () => {
     await diagnosis(/^Healthy/);
   });
 
-  test('tell a process that was stopped from one that is gone', async () => {
+  test('distinguish a suspended process from one that has exited', async () => {
     stores.get('s3')?.signal('SIGSTOP');
     const hanging = await allSay(/^Store s3 .* hangs\.$/m, /store s3 \S+ hangs/i);
     expect(hanging.out).toMatch(/it has sent nothing for \d+ s/);
@@ -95,7 +98,7 @@ describe('doctor, status and top', () => {
   });
 });
 
-test('top tells one status a line until nobody reads it any more', async () => {
+test('top --json prints one status per line until interrupted', async () => {
   const top = new Running(['top', '--json', '--interval', '100ms', '--endpoints', endpoints.join(',')]);
   await until('three looks', () => (top.out.length >= 3 ? true : undefined));
   expect(await top.stop('SIGINT')).toEqual({ code: 0, signal: undefined });
@@ -104,16 +107,16 @@ test('top tells one status a line until nobody reads it any more', async () => {
   expect(second.atMs).toBeGreaterThan(first.atMs);
 });
 
-/** Runs a line of the shell with a small file system of its own at that place, which goes with its last process. */
+/** Returns `unshare` arguments that run a shell command with a small private tmpfs mounted at `place`. */
 function onSmallDisk(place: string, line: string): readonly string[] {
   const mount = `mount -t tmpfs -o size=200m none ${place} && ${line}`;
   return ['--user', '--map-root-user', '--mount', 'sh', '-c', mount];
 }
 const canMount = spawnSync('unshare', onSmallDisk('/mnt', 'true')).status === 0;
 
-// The last one: what the store writes there is gone with it.
+// This test must run last, because the store's data is lost with the tmpfs.
 test.skipIf(!canMount)(
-  'status, top and doctor name a full disk (skipped where no small file system can be mounted)',
+  'status, top and doctor report a full disk (requires mounting a tmpfs)',
   async () => {
     await stores.get('s3')?.stop();
     const place = temporaryDirectory();
@@ -127,7 +130,7 @@ test.skipIf(!canMount)(
     const { out, code } = await allSay(full, full);
     expect(code).toBe(2);
     expect(out).toMatch(/\d+ (B|[KM]iB) of 200 MiB are free/);
-    // The others take the writes.
+    // The other stores still accept writes.
     expect((await ask('put', 'key', 'value')).code).toBe(0);
   },
 );

@@ -4,12 +4,12 @@ import { report, simulate } from '@flotilla/testkit';
 import { caseOptions, caseText, readCase } from '@flotilla/testkit/internal';
 import { describe, expect, test } from 'vitest';
 
-// Runs that failed once, on sources that were wrong: what `npm run sim -- --shrink` has left of them. They must pass.
+// Replays runs that exposed bugs, minimized with `npm run sim -- --shrink`.
 
 const folder = join(import.meta.dirname, 'regressions');
 const files = readdirSync(folder).filter((name) => name.endsWith('.json'));
 
-describe('what failed once passes', () => {
+describe('simulator regressions', () => {
   test.each(files)('%s', (name) => {
     const text = readFileSync(join(folder, name), 'utf8');
     const kept = readCase(text);

@@ -5,12 +5,12 @@ import { expect, test } from 'vitest';
 import type { Lab } from './lab.ts';
 import { play, scenario } from './scenario.ts';
 
-// What the usual situations leave out.
+// Edge cases of shard moves: retries, degraded leaders, loss of the controller quorum and large shards.
 
-/** Writes of 500 bytes into one shard, so that its copy takes a while at this pace. */
+/** A move rate at which copying a shard of 500-byte values takes noticeable time. */
 const SLOW_COPY = { auto: undefined, moveBytesPerSecond: 8_000, movesPerStore: undefined };
 
-/** Runs until the next store applies such a step. */
+/** Runs until any store applies this move step. */
 function untilStep(lab: Lab, step: MoveStep): void {
   let isSeen = false;
   lab.cluster.entries.onStep = (_store, applied) => {
@@ -68,7 +68,7 @@ for (const [where, last] of detours) {
         lab.move(lab.shardOf(key), gid);
         lab.until('the move has ended', () => lab.openMoves === 0);
       }
-      // The answer dies with its connection. First nobody but the first owner can be reached.
+      // The response is lost with its connection. At first, only the original owner is reachable.
       for (const id of others) world.hub.breakLinks('doubtful', id);
       const far = [...lab.storesOf(2), ...lab.storesOf(3)];
       world.links.cut(
@@ -135,7 +135,7 @@ for (const { words, begin, end, forMs } of troubles) {
     lab.workers(3, 100, 4);
     lab.appenders(2, 40, lab.keys(1, [shard]));
     lab.ask('policy', SLOW_COPY);
-    // First the source is in trouble, then, on the way back and for longer, the target: group 1 both times.
+    // The fault hits group 1 twice: first as the source, then for longer as the target.
     for (const [turn, to] of [2, 1].entries()) {
       lab.move(shard, to);
       untilStep(lab, MoveStep.importChunk);
@@ -209,7 +209,7 @@ scenario(
   { groups: [1, 2], pieceBytes: 32_768 },
   (lab) => {
     const shard = must(lab.shardsOf(1)[0], 'a shard of group 1');
-    // A megabyte, which is many pages.
+    // One megabyte, so the copy takes many pages.
     fill(lab, shard, 256, 4_096);
     const writers = lab.appenders(12, 0, lab.keys(6, [shard]));
     lab.run(100);
@@ -226,7 +226,7 @@ scenario(
   },
 );
 
-test('the same title is the same run, event by event', () => {
+test('the same title produces the same sequence of events', () => {
   const run = (title: string): string =>
     play(title, { places: { 1: ['s1', 's2', 's3'], 2: ['s4', 's5', 's6'] } }, 'unreliable', (lab) => {
       lab.workers(2, 50, 4);

@@ -6,7 +6,7 @@ import type { Lab } from './lab.ts';
 import { scenario } from './scenario.ts';
 import { stateBytes } from './sizes.ts';
 
-// Changes whose orders come from a controller that may die, be cut off, or be told many things at once.
+// Config changes while the controller crashes, is partitioned or receives concurrent requests.
 
 const SIX = { places: { 1: ['s1', 's2', 's3'], 2: ['s4', 's5', 's6'] } } as const;
 /** Nine groups on six stores: each store is in four or five of them. */
@@ -20,7 +20,9 @@ const NINE_ON_SIX = {
   groups: [1],
 };
 const EIGHT = [2, 3, 4, 5, 6, 7, 8, 9];
-/** A group that starts as a whole elects within two election timeouts; then it must not take longer than this. */
+/**
+ * Time allowed for a restarted group to recover after its election, which takes up to two election timeouts.
+ */
 const RETURN_MS = 2_000;
 const ELECTION_MS_MAX = 2_000;
 
@@ -44,9 +46,9 @@ scenario('a join and five rounds of reads: what both groups store does not grow'
   lab.join(2);
   lab.settled(1, 2);
   for (let round = 0; round < 5; round++) expect(lab.answering(keys, 2_000)).toEqual(keys);
-  // What a group has given away is removed slice by slice.
+  // The source deletes moved shards incrementally.
   lab.run(1_000);
-  // A second group keeps records of its own about each shard, and the first one fences: names, no values.
+  // Allow for per-shard metadata in the second group and fences in the first, but not for values.
   const growth = replicas * lab.shards * 2 * 100;
   expect(growth).toBeLessThan(valueBytes * keys.length);
   expect(stored()).toBeLessThanOrEqual(before + growth);
@@ -100,7 +102,7 @@ scenario(
       return must(lab.config.shards[shard], 'the shard').epoch === epochs[shard];
     });
     expect(staying.length).toBeGreaterThanOrEqual(3);
-    // Half of what a loop can do at most, and a hundred in any case.
+    // Require half of the maximum closed-loop rate, which is more than 100 reads.
     const fewest = forMs / (2 * thinkMs);
     expect(fewest).toBeGreaterThan(100);
     for (const reader of staying) expect(reader.answered).toBeGreaterThan(fewest);
@@ -155,7 +157,7 @@ scenario(
       const former = must(lab.leaderOf(0), 'the controller leads');
       former.crash();
       lab.throughout(1_000, 'no shard of the group that is down moves', () => lab.openMoves > 0);
-      // A leave needs the one that is down as its target, a join as its source.
+      // The stopped group is the target of a leave and the source of a join.
       lab.start(2);
       lab.settled();
       expect(lab.config.number).toBeGreaterThan(number);
@@ -164,7 +166,7 @@ scenario(
   },
 );
 
-/** Joins and leaves of groups 2 and 3, in turn. */
+/** Creates an administrator that alternately joins and removes groups 2 and 3. */
 function fighter(lab: Lab, at: number): Administrator {
   let turn = at;
   return new Administrator(lab.cluster.addClient(`fighter${at}`), (): Wish => {
@@ -195,7 +197,7 @@ scenario(
   },
 );
 
-/** No other store hears it, and it hears nobody; clients still reach it. */
+/** Partitions a store from all other stores. Clients can still reach it. */
 function cutOff(lab: Lab, id: string): void {
   const others = lab.cluster.stores.map((store) => store.id).filter((other) => other !== id);
   lab.cluster.world.links.cut(
@@ -258,7 +260,7 @@ for (const clients of [0, 5]) {
   );
 }
 
-/** As a client is told that has never asked before. */
+/** Reads the config history through a new client, which has nothing cached. */
 function savedConfigs(lab: Lab, newest: number): readonly ClusterConfig[] {
   const { core } = lab.cluster.addClient(`historian${lab.cluster.clients.length}`);
   return Array.from({ length: newest }, (_, at) => {

@@ -4,9 +4,9 @@ import type { Lab } from './lab.ts';
 import { scenario } from './scenario.ts';
 import { logBytes, stateBytes } from './sizes.ts';
 
-// Groups that come and go while keys are written.
+// Groups join and leave while clients write.
 
-/** So small that a store which misses anything needs a snapshot. */
+/** Log retention so short that any lagging replica needs a snapshot. */
 const SHORT_LOG = { logKeepBytes: 1_024 };
 const SIX = { places: { 1: ['s1', 's2', 's3'], 2: ['s4', 's5', 's6'] } } as const;
 const BAD = ['unreliable', 'reordering'] as const;
@@ -83,7 +83,7 @@ scenario(
     lab.join(2);
     lab.join(3);
     lab.leave(1);
-    // In the middle of all that.
+    // Cut power while those moves are in progress.
     lab.run(100);
     lab.blackOut(300);
     lab.leave(3);
@@ -145,7 +145,7 @@ scenario(
     const change = (id: string, change: () => void): void => {
       change();
       lab.append(keys, `${id};`);
-      // A read is safe to repeat; one of them comes through.
+      // Reads are idempotent, so retry those that time out.
       let missing: readonly string[] = keys;
       for (let turn = 0; turn < 5 && missing.length > 0; turn++) {
         const found = lab.answering(missing, 5_000);
@@ -165,7 +165,7 @@ scenario(
   },
 );
 
-/** Half a second apart, whatever has moved by then. */
+/** Issues joins and leaves 500 ms apart, without waiting for their moves. */
 function halfSeconds(lab: Lab): void {
   const changes = [
     () => lab.join(2),
@@ -216,17 +216,17 @@ scenario(
       lab.leave(2, 3);
       lab.settled(1);
     }
-    // What groups give back they give back in slices.
+    // Groups delete moved shards incrementally.
     lab.run(2_000);
     const replicas = 3;
     const content = keys.length * valueBytes;
-    // Keys, names and versions of records, and the row of one client in each shard.
+    // Per-record keys and metadata, plus one session row per shard.
     const overhead = keys.length * 200 + lab.shards * 400;
     const stored = lab.cluster.stores.reduce((sum, store) => sum + stateBytes(store), 0);
     expect(stored).toBeGreaterThanOrEqual(replicas * content);
     expect(stored).toBeLessThanOrEqual(replicas * (content + overhead));
     for (const store of lab.cluster.stores) {
-      // What may be kept behind, and as much again as one entry that came last: a page of all values of a shard.
+      // The retained log, plus slack for the last entries, each of which may hold all values of a shard.
       const perGroup = SHORT_LOG.logKeepBytes + 8 * (2 * valueBytes + 1_024);
       for (const { group } of store.node?.host.replicas() ?? []) {
         if (group.gid !== 0) expect(logBytes(store, group)).toBeLessThanOrEqual(perGroup);
@@ -245,7 +245,8 @@ scenario(
     lab.leave(2);
     const before = appenders.map((appender) => appender.answered);
     lab.throughout(3_000, 'nothing moves', () => lab.openMoves === 8);
-    // One call costs a connection now and then; ten in three seconds is far below the pace and far from nothing.
+    // Connections break occasionally. Ten calls in three seconds is well below the normal rate but shows
+    // progress.
     for (const [at, appender] of appenders.entries())
       expect(appender.answered - (before[at] as number)).toBeGreaterThan(10);
     lab.start(2);
