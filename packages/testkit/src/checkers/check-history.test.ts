@@ -24,7 +24,7 @@ function failureOf(lines: readonly string[]): CheckFailure | undefined {
 
 const linesOf = (text: string): string[] => parseHistory(text).map(operationLine);
 
-describe('written histories are judged alike as recorded lines', () => {
+describe('example histories give the same results as JSON lines', () => {
   test.each(goodHistories)('good: $title', ({ text }) => {
     expect(failureOf(linesOf(text))?.report()).toBeUndefined();
   });
@@ -34,7 +34,7 @@ describe('written histories are judged alike as recorded lines', () => {
 });
 
 describe('a recorded line', () => {
-  test('is read as it was written', () => {
+  test('round-trips', () => {
     for (const { text } of [...goodHistories, ...badHistories]) {
       const operations = parseHistory(text);
       const again = read(operations.map(operationLine)).operations;
@@ -44,7 +44,7 @@ describe('a recorded line', () => {
     }
   });
 
-  test('whose call has the time of another one’s answer overlaps with it', () => {
+  test('invoked at the time of another response is concurrent with it', () => {
     const put = { client: 'a', call: 'put', key: 'k', value: '1', invoked: 1, responded: 5, outcome: 'ok' };
     const get = { client: 'b', call: 'get', key: 'k', responded: 7, outcome: 'ok', result: null };
     const history = (invoked: number): string[] =>
@@ -67,19 +67,19 @@ describe('a recorded line', () => {
     ['no client', JSON.stringify({ ...whole, client: undefined }), 'client: a text is wanted'],
     ['no time', JSON.stringify({ ...whole, invoked: undefined }), 'invoked: a number is wanted'],
     [
-      'no answer although it is known',
+      'a known outcome without a response time',
       JSON.stringify({ ...whole, responded: undefined }),
       'responded: a number',
     ],
-    ['an answer before the call', JSON.stringify({ ...whole, responded: 0 }), 'responded: a number from 1'],
+    ['a response before the invocation', JSON.stringify({ ...whole, responded: 0 }), 'responded: a number from 1'],
     ['no value', JSON.stringify({ ...whole, value: undefined }), 'value: a text is wanted'],
-    ['a version below nothing', JSON.stringify({ ...whole, version: -1 }), 'version: a whole number from 0'],
+    ['a negative version', JSON.stringify({ ...whole, version: -1 }), 'version: a whole number from 0'],
     [
       'two conditions',
       JSON.stringify({ ...whole, ifAbsent: true, ifVersion: 3 }),
       'ifVersion: an operation has one',
     ],
-    ['a condition that is none', JSON.stringify({ ...whole, ifAbsent: false }), 'ifAbsent: leave it out'],
+    ['a condition set to false', JSON.stringify({ ...whole, ifAbsent: false }), 'ifAbsent: leave it out'],
     [
       'a conflict without condition',
       JSON.stringify({ ...whole, outcome: 'conflict' }),
@@ -104,7 +104,7 @@ describe('a recorded line', () => {
       'records[0].key: a text is wanted',
     ],
   ];
-  test.each(wrong)('that is wrong is refused: %s', (_title, line, message) => {
+  test.each(wrong)('is rejected if invalid: %s', (_title, line, message) => {
     expect(() => read([line])).toThrow(message);
   });
 });
@@ -122,15 +122,15 @@ describe('beyond single registers', () => {
     });
   const writes = linesOf('a> put x1 1\na< ok @1\na> put x2 1\na< ok @2');
 
-  test('a scan that lists everything is fine', () => {
+  test('a complete scan passes', () => {
     expect(failureOf([...writes, scan('x1', 'x2')])).toBeUndefined();
   });
 
-  test('a scan that misses a key is wrong', () => {
+  test('a scan that misses a key fails', () => {
     expect(failureOf([...writes, scan('x2')])).toMatchObject({ checker: 'scans' });
   });
 
-  test('a scan that failed says nothing', () => {
+  test('a failed scan is ignored', () => {
     const failed = {
       client: 's',
       call: 'scan',
@@ -142,12 +142,12 @@ describe('beyond single registers', () => {
     expect(failureOf([...writes, JSON.stringify(failed)])).toBeUndefined();
   });
 
-  test('an append that happened twice is told by its name', () => {
+  test('a duplicate append is reported by its ID', () => {
     const lines = linesOf('a> append k x;\na< ok\nb> append k y;\nb< ok\nc> get k\nc< = x;y;x;');
     expect(failureOf(lines)?.message).toBe('key k: the append x; happened twice');
   });
 
-  test('a counter is counted', () => {
+  test('a counter outside its possible range is reported', () => {
     const lines = linesOf('a> incr k 5\na< ok\nb> incr k 2\nb?\nc> get k\nc< = 8');
     expect(failureOf(lines)?.message).toBe('counter k is 8 and must be 5 to 7');
   });
@@ -159,14 +159,14 @@ describe('beyond single registers', () => {
     expect(failureOf(lines)).toBeUndefined();
   });
 
-  test('appends whose ids are parts of one another are judged without them', () => {
+  test('append IDs may be substrings of one another', () => {
     const lines = linesOf(
       'a> append k 1;\na< ok\na> append k 11;\na< ok\na> append k 1;\na< ok\nc> get k\nc< = 1;11;1;',
     );
     expect(failureOf(lines)).toBeUndefined();
   });
 
-  test('an append that never happened may stand across two that did', () => {
+  test('the value of an unapplied append may span two applied ones', () => {
     const lines = linesOf(
       'a> append k ab\na< ok\na> append k cd\na< ok\nb> append k bc\nb?\nc> get k\nc< = abcd\nc> get k\nc< = abcd',
     );

@@ -41,7 +41,7 @@ function message(kind: MessageKind, fields: Partial<Message>): Message {
   };
 }
 
-/** Three replicas whose writes become durable at once, unless told otherwise. */
+/** Three replicas whose writes are durable immediately by default. */
 class Rig {
   readonly checker: ConsensusChecker = new ConsensusChecker(new Xxh64());
   readonly a: ReplicaWatch = this.#replica(1);
@@ -80,7 +80,7 @@ class Rig {
     replica.synced(this.#commit++);
   }
 
-  /** The usual beginning: 1 leads term 1, entries 1 and 2 are everywhere. */
+  /** Common setup: replica 1 leads term 1, and all replicas have entries 1 and 2. */
   begin(): this {
     for (const each of [this.a, this.b, this.c]) this.vote(each, 1, 1);
     this.a.sends(message(MessageKind.app, { term: 1, to: 2 }));
@@ -89,7 +89,7 @@ class Rig {
   }
 }
 
-test('a replica that was not durable when its disk was lost may be made again', () => {
+test('a replica that was not durable when its disk was lost may be recreated', () => {
   const checker = new ConsensusChecker(new Xxh64());
   const start = { index: 0, term: 0, confState: { voters: [1], ...conf } };
   const replica = { group, raftId: 1, generation: 1, start, removed: false };
@@ -102,7 +102,7 @@ test('a replica that was not durable when its disk was lost may be made again', 
   expect(() => watch.writes({ group, replica }, 3)).toThrow('is made again after it was removed, or lost');
 });
 
-describe('what a correct Raft does', () => {
+describe('accepts valid Raft behaviour', () => {
   const good: [string, (rig: Rig) => void][] = [
     [
       'entries are written, acknowledged and applied',
@@ -121,7 +121,7 @@ describe('what a correct Raft does', () => {
       },
     ],
     [
-      'a leader calls committed what its followers have made durable',
+      'a leader commits an entry that is durable on its followers',
       (rig) => {
         rig.write(rig.a, [entry(3, 1)], false);
         rig.write(rig.b, [entry(3, 1)]);
@@ -218,7 +218,7 @@ describe('what a correct Raft does', () => {
       },
     ],
     [
-      'a removed replica has lost all, also what a state commit under way had just made durable',
+      'a removed replica loses all state, including an in-flight state commit',
       (rig) => {
         rig.c.appliesTo(2);
         const start = { index: 0, term: 0, confState: { voters: [], ...conf } };
@@ -231,7 +231,7 @@ describe('what a correct Raft does', () => {
       },
     ],
     [
-      'a removed replica has lost all, also when its store died before it heard of the tombstone',
+      'a removed replica loses all state if its store crashes before the tombstone sync is reported',
       (rig) => {
         rig.c.appliesTo(2);
         rig.c.stateSynced(2);
@@ -243,7 +243,7 @@ describe('what a correct Raft does', () => {
       },
     ],
     [
-      'a creation that was not durable is forgotten and made again',
+      'a replica whose creation was not durable is recreated',
       ({ checker }) => {
         const start = { index: 0, term: 0, confState: { voters: [1, 2, 3], ...conf } };
         const replica = { group, raftId: 4, generation: 1, start, removed: false };
@@ -256,7 +256,7 @@ describe('what a correct Raft does', () => {
       },
     ],
     [
-      'a power cut takes what was not durable',
+      'a power cut loses unsynced writes',
       (rig) => {
         rig.write(rig.b, [entry(3, 1)], false);
         const state = { term: 1, vote: 1, commit: 0 };
@@ -272,7 +272,7 @@ describe('what a correct Raft does', () => {
       },
     ],
     [
-      'an acknowledgement leaves after a new leader has replaced the entry, and more',
+      'an acknowledgement is sent after a new leader has truncated the log below its entry',
       (rig) => {
         rig.write(rig.b, [entry(2, 1), entry(3, 1)]);
         rig.vote(rig.b, 2, 3);
@@ -294,7 +294,7 @@ describe('what a correct Raft does', () => {
   });
 });
 
-describe('what no correct Raft does', () => {
+describe('detects Raft safety violations', () => {
   const bad: [string, string, (rig: Rig) => void][] = [
     [
       'two leaders of one term',
@@ -323,7 +323,7 @@ describe('what no correct Raft does', () => {
       },
     ],
     [
-      'an entry after one that nobody ever had',
+      'an entry follows one that no replica ever had',
       'that nobody ever had',
       (rig) => {
         const start = { index: 7, term: 5, confState: { voters: [1, 2, 3], ...conf } };
@@ -361,7 +361,7 @@ describe('what no correct Raft does', () => {
       },
     ],
     [
-      'a leader calls committed what is durable on a minority',
+      'a leader commits an entry that is durable on a minority',
       'entry 3 of term 1 was called committed by 1.2/1@s1 while durable on 1 of 3',
       (rig) => {
         rig.write(rig.a, [entry(3, 1)]);
@@ -370,7 +370,7 @@ describe('what no correct Raft does', () => {
       },
     ],
     [
-      'a leader calls committed what a minority has, before its own disk hears of it',
+      'a leader commits an entry without a quorum before writing it locally',
       'entry 3 of term 1 was called committed by 1.2/1@s1 while durable on 1 of 3',
       (rig) => {
         rig.a.sends(message(MessageKind.heartbeat, { term: 1, to: 3, commit: 3 }));
@@ -436,7 +436,7 @@ describe('what no correct Raft does', () => {
       },
     ],
     [
-      'a vote for somebody else than the durable one',
+      'a granted vote differs from the durable vote',
       'granted its vote of term 2 to 1',
       (rig) => {
         rig.vote(rig.b, 2, 3);
@@ -478,9 +478,9 @@ describe('what no correct Raft does', () => {
         rig.b.sends(message(MessageKind.app, { term: 2, to: 1 }));
       },
     ],
-    ['the term falls', 'falls from term 1 to 0', (rig) => rig.vote(rig.b, 0, 0)],
+    ['the term decreases', 'falls from term 1 to 0', (rig) => rig.vote(rig.b, 0, 0)],
     [
-      'the commit index falls',
+      'the commit index decreases',
       'falls from commit index 2 to 1',
       (rig) => {
         rig.vote(rig.b, 1, 1, 2);
@@ -496,7 +496,7 @@ describe('what no correct Raft does', () => {
       },
     ],
     [
-      'the applied index falls',
+      'the applied index decreases',
       'went back from applied 2 to 1',
       ({ a }) => {
         a.appliesTo(2);
@@ -541,7 +541,7 @@ describe('what no correct Raft does', () => {
       },
     ],
     [
-      'a replica that was removed is made again',
+      'a removed replica is recreated',
       'is made again after it was removed',
       (rig) => {
         const start = { index: 0, term: 0, confState: { voters: [1, 2, 3], ...conf } };
@@ -551,7 +551,7 @@ describe('what no correct Raft does', () => {
       },
     ],
     [
-      'a replica that went with its disk is made again',
+      'a replica lost with its disk is recreated',
       'is made again after it was removed, or lost',
       (rig) => {
         const start = { index: 0, term: 0, confState: { voters: [1, 2, 3], ...conf } };
@@ -560,7 +560,7 @@ describe('what no correct Raft does', () => {
       },
     ],
     [
-      'a replica that has applied something begins anew',
+      'a replica is reset below its applied index',
       'begins anew at 0, after it has applied 2',
       ({ b }) => {
         b.appliesTo(2);
@@ -569,12 +569,12 @@ describe('what no correct Raft does', () => {
       },
     ],
     [
-      'a durable replica is not there any more',
+      'a durable replica is missing',
       'was durable and is not there any more',
       ({ b }) => b.isGone(),
     ],
     [
-      'a raft id lives on two stores',
+      'two stores use the same Raft ID',
       'lives on s2 and on s9',
       ({ checker }) => {
         checker.replica('s9', group, 2);

@@ -25,15 +25,15 @@ describe('appends', () => {
     ['a foreign id', three, 'a1;a2;z9;', 'z9;, which nobody appended'],
     ['a torn id', three, 'a1;a2;b', 'torn'],
     ['a refused append happened', 'a> append k a1;\na!', 'a1;', 'refused and yet happened'],
-    ['appends of one writer change places', three, 'a2;a1;', 'a1; stands after one that began later'],
+    ['appends of one writer are reordered', three, 'a2;a1;', 'a1; stands after one that began later'],
     [
-      'an append stands behind one that another client began after its answer',
+      'appends of two clients violate real-time order',
       'a> append k a1;\na< ok\nb> append k b1;\nb< ok',
       'b1;a1;',
       'a1; stands after',
     ],
     [
-      'an unknown append stands before what was answered before it began',
+      'an unknown append precedes one that completed before it began',
       'a> append k a1;\na< ok\nb> append k b1;\nb?',
       'b1;a1;',
       'a1; stands after',
@@ -51,10 +51,10 @@ describe('appends', () => {
 
 describe('counters', () => {
   const some = 'a> incr k 5\na< ok =5\nb> incr k 3\nb?\nc> incr k -2\nc?\nd> incr k 9\nd!';
-  test.each(['5', '8', '3', '6'])('%s can be', (final) => {
+  test.each(['5', '8', '3', '6'])('accepts %s', (final) => {
     checkCounter('k', parseHistory(some), final);
   });
-  test.each(['2', '9', '17', undefined, 'many', '5.5'])('%s cannot be', (final) => {
+  test.each(['2', '9', '17', undefined, 'many', '5.5'])('rejects %s', (final) => {
     expect(() => checkCounter('k', parseHistory(some), final)).toThrow('must be 3 to 8');
   });
 });

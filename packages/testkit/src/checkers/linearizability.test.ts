@@ -22,7 +22,7 @@ function verdict(operations: readonly Operation[], uniqueValues: boolean): boole
   return failureOf(() => checkKey('k', operations, { uniqueValues })) === undefined;
 }
 
-test('there are forty good and forty bad histories at least, each with a title of its own', () => {
+test('there are at least forty good and forty bad histories, with unique titles', () => {
   const titles = [...goodHistories, ...badHistories].map(({ title }) => title);
   expect(Math.min(goodHistories.length, badHistories.length)).toBeGreaterThanOrEqual(40);
   expect(new Set(titles).size).toBe(titles.length);
@@ -46,7 +46,7 @@ describe('bad histories are caught', () => {
   });
 });
 
-/** Tries every order: hopeless for long histories, beyond doubt for short ones. */
+/** Reference implementation that tries every order. Feasible only for short histories. */
 function bruteForce(operations: readonly Operation[]): boolean {
   const open = operations.filter(
     (each) => each.outcome.kind !== 'not-applied' && (mayChange(each) || !isUnknown(each)),
@@ -71,7 +71,7 @@ function bruteForce(operations: readonly Operation[]): boolean {
   return place(BLANK, open);
 }
 
-/** Runs random clients against a real register, then perhaps lies about one answer. */
+/** Generates a valid history by running random clients against a register. */
 function randomHistory(random: Prng): Operation[] {
   const lines: string[] = [];
   let value: string | undefined;
@@ -129,7 +129,7 @@ function lie(operations: readonly Operation[], random: Prng): readonly Operation
   });
 }
 
-test('ten thousand short histories, honest and not, are judged as by trying every order', () => {
+test('agrees with brute force on 10,000 short valid and corrupted histories', () => {
   const random = new Prng(7);
   let bad = 0;
   for (let round = 0; round < 10_000; round++) {
@@ -153,7 +153,7 @@ test('a history that cannot be decided is a failure, not a pass', () => {
   expect(failure?.message).toContain('too large');
 });
 
-test('thirty appends that end together, some of them never, are no riddle', () => {
+test('decides many concurrent appends, some with unknown outcomes', () => {
   const value = (count: number): string => Array.from({ length: count }, (_, at) => `${at};`).join('');
   const calls = Array.from({ length: 28 }, (_, at) => `c${at}> append k ${at};`);
   const answers = Array.from({ length: 28 }, (_, at) => (at % 7 === 3 ? `c${at}?` : `c${at}< ok @${at + 1}`));
@@ -163,7 +163,7 @@ test('thirty appends that end together, some of them never, are no riddle', () =
   expect(verdict(parseHistory(twice.join('\n')), true)).toBe(false);
 });
 
-test('appends of unknown outcome that nobody looks at for long are no riddle', () => {
+test('decides unknown appends that are observed much later', () => {
   const unknown = Array.from({ length: 9 }, (_, at) => [`u${at}> append k u${at};`, `u${at}?`]).flat();
   const known = Array.from({ length: 60 }, (_, at) => [
     `a> append k a${at};`,
@@ -183,7 +183,7 @@ test('appends of unknown outcome that nobody looks at for long are no riddle', (
   expect(verdict(parseHistory([...unknown, ...known, ...reads(other)].join('\n')), true)).toBe(false);
 });
 
-test('a long quiet history costs no more than its windows', () => {
+test('decides a long history with low concurrency', () => {
   const events: string[] = [];
   for (let at = 1; at <= 5_000; at++) {
     events.push(`a> put k ${at}a`, `b> put k ${at}b`, `a< ok @${at * 2}`, `b< ok @${at * 2 + 1}`);
@@ -191,7 +191,7 @@ test('a long quiet history costs no more than its windows', () => {
   expect(verdict(parseHistory(events.join('\n')), true)).toBe(true);
 });
 
-test('the report names the answer that nothing explains and only the window around it', () => {
+test('the report shows only the violating response and its window', () => {
   const quiet = Array.from({ length: 50 }, (_, at) => [`a> put k old${at}`, `a< ok @${at + 1}`]).flat();
   const operations = parseHistory(
     [...quiet, 'a> put k new', 'a< ok @99', 'c> get k', 'b> get k', 'b< = old49', 'c< = new'].join('\n'),
@@ -204,7 +204,7 @@ test('the report names the answer that nothing explains and only the window arou
   expect(failure?.report()).not.toContain('old3');
 });
 
-test('keys are judged one by one, and a scan is a read of every key in its range', () => {
+test('keys are checked separately, and a scan reads every key in its range', () => {
   const operations = parseHistory('a> put x1 1\na< ok @1\nb> put x2 2\nb< ok @2\nc> put y 3\nc< ok @1');
   const scan = { client: 's', prefix: 'x', invokedAt: 20, respondedAt: 21, limited: false };
   const whole = [

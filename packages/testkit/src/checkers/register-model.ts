@@ -1,8 +1,8 @@
 import type { Call, Condition, Outcome } from './history.ts';
 
 /**
- * One key as a client may imagine it. Versions are revisions of a whole shard, so the model cannot predict
- * them: it only demands that they rise. After a write of unknown outcome the version is known from below.
+ * The sequential model of one key. Versions are shard-wide revisions, so the model cannot predict them and
+ * only requires that they increase. After a write with an unknown outcome, only a lower bound is known.
  */
 export interface RegisterState {
   /** Undefined: the key is absent. */
@@ -84,8 +84,8 @@ function written(state: RegisterState, call: Exclude<Call, { kind: 'get' }>): st
 }
 
 /**
- * The state after the operation took place in `state`, or undefined if it cannot have had this outcome
- * there. A write of unknown outcome is imagined as done; that it never happened is for the search to say.
+ * Returns the state after the operation, or undefined if the outcome is impossible in `state`. A write with
+ * an unknown outcome is treated as applied; the search covers the case in which it was not.
  */
 export function step(state: RegisterState, call: Call, outcome: Outcome): RegisterState | undefined {
   if (call.kind === 'get') {
@@ -115,7 +115,7 @@ export function step(state: RegisterState, call: Call, outcome: Outcome): Regist
   if (outcome.kind === 'ok' && outcome.value !== undefined && outcome.value !== value) return undefined;
   const version = outcome.kind === 'ok' ? outcome.version : undefined;
   if (call.kind === 'delete') {
-    // The version of a deletion says whether there was anything: 0 if not.
+    // A deletion reports version 0 if the key was absent.
     if (before.value === undefined) return version === undefined || version === 0 ? before : undefined;
     if (version === 0) return undefined;
   }

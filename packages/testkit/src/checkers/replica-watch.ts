@@ -3,7 +3,7 @@ import type { LogWrite } from '@flotilla/ports';
 import type { GroupWatch } from './group-watch.ts';
 import { LogMirror } from './log-mirror.ts';
 
-/** What a store can show of one replica after a restart. */
+/** The log of one replica as recovered after a restart. */
 export interface SurvivingLog {
   readonly start: { readonly index: number; readonly term: number };
   readonly hardState: HardState | undefined;
@@ -19,14 +19,14 @@ interface Unsynced {
 }
 
 /**
- * One replica, seen from its disk and its wire. Its log is mirrored twice, as written and as durable; what it
- * sends is compared with what is durable at that moment:
+ * Checks one replica's disk writes and messages against two mirrors of its log, written and durable:
  *
- * - a vote is granted only after term and vote are durable, an append acknowledged only after the entries;
- * - who acts as leader of a term has made that term durable;
- * - term and commit index never fall, a vote within a term never changes;
- * - an entry that was applied anywhere is never replaced in a log that held it, and a leader replaces none of its own;
- * - a log is compacted only up to what the durable state contains.
+ * - a vote is granted only after term and vote are durable, an append acknowledged only after its entries
+ *   are;
+ * - a replica acts as leader only in a term that it has made durable;
+ * - term and commit index never decrease, and a vote never changes within a term;
+ * - an entry applied by any replica is never overwritten, and a leader only appends to its log;
+ * - the log is compacted only up to the durable applied index.
  */
 export class ReplicaWatch {
   readonly store: string;
@@ -35,12 +35,12 @@ export class ReplicaWatch {
   readonly group: GroupWatch;
   written: LogMirror = new LogMirror();
   durable: LogMirror = new LogMirror();
-  /** Applied in this life, and in the state that is durable. */
+  /** The applied index in this process run, and in the durable state. */
   applied = 0;
   durableApplied = 0;
   readonly #unsynced: Unsynced[] = [];
   #isDurable = false;
-  /** What was durable as the replica was removed: it counted for what was committed then. */
+  /** The durable log when the replica was removed or lost. It still counts toward earlier commits. */
   #buried: LogMirror | undefined;
 
   constructor(group: GroupWatch, store: string, raftId: number) {
@@ -50,7 +50,7 @@ export class ReplicaWatch {
     this.name = `${group.name}/${raftId}@${store}`;
   }
 
-  /** It was removed, or went with its disk: another one may be made in its place. */
+  /** Whether the replica was removed or lost with its disk, so that another may replace it. */
   get isBuried(): boolean {
     return this.#buried !== undefined;
   }
@@ -64,7 +64,7 @@ export class ReplicaWatch {
     );
   }
 
-  /** The store was told to make this write durable, with its commit of that number. */
+  /** Records a write submitted in the storage commit numbered `commit`. */
   writes(write: LogWrite, commit: number): void {
     this.#check(write);
     mirror(this.written, write);
@@ -94,14 +94,17 @@ export class ReplicaWatch {
     }
   }
 
-  /** Its tombstone is durable: nothing of its log and its state has to be there any more. */
+  /** Called once the tombstone is durable: the log and state may now be deleted. */
   #isBuried(): void {
     this.#buried = this.durable.copy();
     this.applied = 0;
     this.durableApplied = 0;
   }
 
-  /** After a crash or a power cut: what was durable must be there, and of later commits whole ones, in order. */
+  /**
+   * Checks the log after a crash or power loss: it must be the durable log plus a prefix of whole later
+   * commits.
+   */
   reopened(log: SurvivingLog): void {
     const found = new LogMirror();
     found.restart(log.start.index, log.start.term);
@@ -113,7 +116,7 @@ export class ReplicaWatch {
     found.vote = log.hardState?.vote ?? 0;
     found.commit = log.hardState?.commit ?? 0;
     this.#checkSurvivor(found);
-    // The store died between writing the tombstone and hearing that it is durable.
+    // The store crashed after writing the tombstone but before the sync was reported.
     if (log.removed && this.#buried === undefined) this.#isBuried();
     this.#isDurable = true;
     this.#unsynced.length = 0;
@@ -136,12 +139,14 @@ export class ReplicaWatch {
   }
 
   stateSynced(applied: number): void {
-    // A state commit that was under way as the tombstone became durable: that state goes all the same.
+    // A state commit that was in flight when the tombstone became durable is discarded too.
     if (this.#buried !== undefined) return;
     this.durableApplied = Math.max(this.durableApplied, applied);
   }
 
-  /** After a crash or a power cut its store knows nothing of it: then its creation was not durable. */
+  /**
+   * Records that the replica is missing after a restart, which is valid only if its creation was not durable.
+   */
   isGone(): void {
     if (this.#isDurable) this.group.fail('durability', `${this.name} was durable and is not there any more`);
     this.#unsynced.length = 0;
@@ -150,15 +155,15 @@ export class ReplicaWatch {
     this.applied = 0;
   }
 
-  /** Its disk was lost, or is not to be trusted any more: what it had counted until then. */
+  /** Records that the disk was lost or corrupted. Its log still counts toward earlier commits. */
   isLost(): void {
-    // Of one whose creation was not durable nothing was lost: it has promised nothing, and may be made again.
+    // A replica whose creation was not durable has acknowledged nothing and may be created again.
     if (this.#isDurable) this.#buried ??= this.durable.copy();
     this.#isDurable = false;
     this.isGone();
   }
 
-  /** What its state had made durable may be gone; its log is there. */
+  /** Records that the durable state may be lost while the log is intact. */
   stateIsLost(): void {
     this.durableApplied = 0;
   }
@@ -185,11 +190,11 @@ export class ReplicaWatch {
     return index < log.startIndex || log.termAt(index) === term;
   }
 
-  /** Its state machine has everything up to this entry. */
+  /** Records that the state machine has applied all entries up to `index`. */
   appliesTo(index: number): void {
     for (let next = this.applied + 1; next <= index; next++) {
       const term = this.written.termAt(next);
-      // What came with a snapshot was applied by its sender.
+      // Entries covered by a snapshot were applied by its sender.
       if (term === undefined || next <= this.written.startIndex) continue;
       this.group.applies(this, next, term);
     }
@@ -202,7 +207,7 @@ export class ReplicaWatch {
     this.applied = index;
   }
 
-  /** It hands this message to the transport. */
+  /** Checks a message as the replica passes it to the transport. */
   sends(message: Message): void {
     const { durable } = this;
     switch (message.kind) {
@@ -237,18 +242,18 @@ export class ReplicaWatch {
   }
 
   /**
-   * In a later term its log was cut below the acknowledged entry, and that is durable. Had the write before it been
-   * synced by itself, the answer could have left then, and come as late.
+   * Whether the log was durably truncated below the acknowledged entry in a later term. This is safe: it is
+   * equivalent to syncing the earlier write separately and delaying its acknowledgement in the network.
    */
   #isReplaced({ term, index }: Message): boolean {
     const { last } = this.durable;
     return last < index && (this.durable.termAt(last) ?? 0) > term;
   }
 
-  /** An entry that the acknowledged one replaces is still the durable one. */
+  /** Whether the durable log still holds the entry that the acknowledged one replaces. */
   #isOld({ term, index }: Message): boolean {
     const { written, durable } = this;
-    // In a later term something else may have been written there since, and what was compacted is committed.
+    // A later term may have overwritten the index since, and compacted entries are committed.
     if (written.term !== term || index < written.startIndex) return false;
     return durable.termAt(index) !== written.termAt(index);
   }

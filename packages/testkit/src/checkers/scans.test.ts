@@ -30,11 +30,11 @@ function scan(keys: string, options: Partial<ScanObservation> = {}): ScanObserva
 
 describe('scans', () => {
   const good: [string, ScanObservation][] = [
-    ['all that is there', scan('x1 x2 x4')],
+    ['all keys', scan('x1 x2 x4')],
     ['without the unknown write', scan('x1 x2')],
     ['after the unknown deletion', scan('x1 x4')],
-    ['cut at its limit', scan('x1', { limited: true })],
-    ['cut at a limit of nothing', scan('', { limited: true })],
+    ['truncated at its limit', scan('x1', { limited: true })],
+    ['truncated at a limit of zero', scan('', { limited: true })],
     ['before anything was written', scan('', { invokedAt: -2, respondedAt: -1 })],
     ['during the first write', scan('', { invokedAt: -2, respondedAt: 1.5 })],
     ['during the deletion, still there', scan('x1 x2 x3', { invokedAt: 6.5, respondedAt: 7.5 })],
@@ -51,9 +51,9 @@ describe('scans', () => {
     ['a key twice', scan('x1 x1 x2'), 'x1 is listed twice'],
     ['out of order', scan('x2 x1'), 'x1 comes after x2'],
     ['a key out of its range', scan('x1 x2 y1'), 'y1 is not in its range'],
-    ['a key that nobody wrote', scan('x1 x2 x9'), 'x9 was never written'],
+    ['a key that was never written', scan('x1 x2 x9'), 'x9 was never written'],
     [
-      'a key before its time',
+      'a key listed before it was written',
       scan('x1 x2', { invokedAt: -2, respondedAt: -1 }),
       'x1 was absent all the while',
     ],

@@ -8,15 +8,15 @@ import {
   type ScanObservation,
 } from './history.ts';
 
-/** What may have changed one key: whatever may have put something there, and whatever may have taken it away. */
+/** The operations that may have created or deleted one key. */
 interface Writes {
   readonly creators: Operation[];
   readonly removals: Operation[];
 }
 
 /**
- * A scan is not one moment, but it is bounded by two: what was there all the while must be listed, what was
- * absent all the while must not. Keys come in order, each at most once. (Values are for linearizability.)
+ * Checks scans, which are not atomic: a key present throughout the scan must be listed, and a key absent
+ * throughout must not. Keys must be sorted and unique. The linearizability check covers the values.
  */
 export function checkScans(operations: readonly Operation[], scans: readonly ScanObservation[]): void {
   const keys = new Map<string, Writes>();

@@ -21,13 +21,13 @@ function read(value: string, version: number, since: number): Operation {
 const writes = [put('a', 1, 10), put('b', 2, 20)];
 const crowd = Array.from({ length: 100 }, () => read('a', 1, 15));
 
-test('a stale read may show what was replaced within its age, however many are open at once', () => {
+test('many concurrent stale reads may return a value overwritten within their maximum age', () => {
   expect(() => checkStaleReads(writes, [], crowd)).not.toThrow();
 });
 
 test.each([
-  ['was replaced before', read('a', 1, 22)],
-  ['nobody wrote', read('c', 3, 15)],
-])('one among many that shows what %s is found', (_title, bad) => {
+  ['is too old', read('a', 1, 22)],
+  ['was never written', read('c', 3, 15)],
+])('detects one read among many whose value %s', (_title, bad) => {
   expect(() => checkStaleReads(writes, [], [...crowd, bad])).toThrow(/no order of the operations/);
 });

@@ -3,14 +3,17 @@ import { byKey, type Operation, type ScanObservation } from './history.ts';
 import { checkKey } from './linearizability.ts';
 
 /**
- * A stale read is a linearizable one that began as much earlier as its value may be old (I23). So each is open for long,
- * and together they would be more than a search can have open. A read can be left out of a good history, so they
- * are searched in layers: each of them once, with all other operations of its key, and with few of its kind at a time.
+ * A stale read is checked as a linearizable read invoked earlier by its maximum age (I23). Such reads overlap
+ * too much for a single search. Removing reads keeps a valid history valid, so they are checked in layers:
+ * each layer has all other operations on the key and at most this many concurrent stale reads.
  */
 
 const OPEN_MAX = 4;
 
-/** The `reads` are those that were answered, with their beginnings moved back; all else is known to be linearizable. */
+/**
+ * `reads` are completed stale reads with backdated invocations. The rest must already be known to be
+ * linearizable.
+ */
 export function checkStaleReads(
   operations: readonly Operation[],
   scans: readonly ScanObservation[],
@@ -31,7 +34,7 @@ export function checkStaleReads(
   }
 }
 
-/** In a lane one read ends before the next begins, and a layer has few lanes. */
+/** Assigns reads to lanes of non-overlapping reads, with `OPEN_MAX` lanes per layer. */
 function layersOf(reads: readonly Operation[]): Operation[][] {
   const layers: Operation[][] = [];
   const laneEnds: number[] = [];

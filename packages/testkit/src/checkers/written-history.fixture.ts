@@ -1,12 +1,11 @@
 /**
- * Hand-written histories of single keys, each titled by what it shows. A checker that accepts one of the bad
- * ones, or refuses one of the good ones, is worth nothing.
+ * An example history of a single key. The checker must accept every good history and reject every bad one.
  */
 
 export interface WrittenHistory {
   readonly title: string;
   readonly text: string;
-  /** Values are not unique in this one. */
+  /** Set if written values are not unique. */
   readonly repeats?: true;
 }
 

@@ -7,7 +7,7 @@ import { PassingWrite, SimRead, SimWrite } from '../workload/calls.ts';
 import { EventLog } from '../world/event-log.ts';
 import { CallHistory } from './call-history.ts';
 
-// Answers are made up here, since a store that works gives no wrong ones.
+// Responses are fabricated, because a correct store returns no invalid ones.
 
 function historyOf(): CallHistory {
   return new CallHistory(new EventLog(() => 0), () => 0);
@@ -45,7 +45,7 @@ function read(history: CallHistory, key: string, result: Partial<Result>): void 
 }
 
 describe('a history of calls', () => {
-  test('a read of what was overwritten before it was called is found', () => {
+  test('detects a stale read', () => {
     const history = historyOf();
     answer(write(history, 'k', { kind: 'put', value: 'old' }), ok(1));
     answer(write(history, 'k', { kind: 'put', value: 'new' }), ok(2));
@@ -54,7 +54,7 @@ describe('a history of calls', () => {
     expect(() => history.check()).toThrow(CheckFailure);
   });
 
-  test('a write without an answer may have happened, or not', () => {
+  test('a write without a response may or may not take effect', () => {
     const history = historyOf();
     answer(write(history, 'k', { kind: 'put', value: 'old' }), ok(1));
     write(history, 'k', { kind: 'put', value: 'new' });
@@ -65,7 +65,7 @@ describe('a history of calls', () => {
     expect(() => history.check()).toThrow('no order of the operations');
   });
 
-  test('bytes that are no text are told apart', () => {
+  test('distinguishes values that are not valid UTF-8', () => {
     const history = historyOf();
     const put = write(history, 'k', { kind: 'put', value: '' });
     const other = new SimWrite('k', { kind: 'put', value: '' }, 0, () => {});
@@ -80,7 +80,7 @@ describe('a history of calls', () => {
     expect(() => history.check()).toThrow(CheckFailure);
   });
 
-  test('the result of an increment counts, and a wrong one is found', () => {
+  test('detects a wrong increment result', () => {
     const history = historyOf();
     answer(write(history, 'n', { kind: 'increment', delta: 2 }), ok(1, '2'));
     history.check();
@@ -88,7 +88,7 @@ describe('a history of calls', () => {
     expect(() => history.check()).toThrow(CheckFailure);
   });
 
-  test('keys that a register cannot explain are left out, and only those', () => {
+  test('excludes only keys that the register model cannot represent', () => {
     const history = historyOf();
     const passing = new PassingWrite('passing', 'v', 10, 0, () => {});
     history.watch('c1', passing);

@@ -14,9 +14,9 @@ import { Recorder } from '../workload/recorder.ts';
 import type { EventLog } from '../world/event-log.ts';
 
 /**
- * What the programs of a user called, for the story and for the check at the end. Nothing is asked of the programs,
- * so keys with which they do something that a single register cannot do are left out: those that expire, that are
- * deleted by range, or whose writes combine conditions.
+ * Records the calls of user programs for the event log and the final linearizability check. Keys that the
+ * register model cannot represent are excluded: those with a TTL, in a deleted range, or written with
+ * multiple conditions.
  */
 
 /** A history is held in memory, and searched as a whole. */
@@ -24,7 +24,7 @@ const CALLS_MAX = 200_000;
 
 const conditionFlags = Flag.ifAbsent | Flag.ifPresent | Flag.ifVersion | Flag.ifValue;
 
-/** One letter for each byte: equal and joined exactly where the bytes are, and readable where they are ASCII. */
+/** Maps each byte to one character, which preserves equality and concatenation and keeps ASCII readable. */
 function lettersOf(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1');
 }
@@ -32,7 +32,7 @@ function lettersOf(bytes: Uint8Array): string {
 export class CallHistory {
   readonly #recorder: Recorder;
   readonly #leftOut = new Set<string>();
-  /** Ranges that were deleted as `from\nto`, which many commands name. */
+  /** Deleted ranges, keyed by `from\nto` because many commands carry the same range. */
   readonly #deleted = new Map<string, { readonly from: string; readonly to: string }>();
   #calls = 0;
 
@@ -40,7 +40,7 @@ export class CallHistory {
     this.#recorder = new Recorder(events, nowMs);
   }
 
-  /** Sees the operation off, and its end before anybody else. */
+  /** Records the invocation, and later the outcome before the caller sees it. */
   watch(client: string, operation: WriteOperation | ReadOperation): void {
     const call = operation instanceof WriteOperation ? this.#writeCall(operation) : readCall(operation);
     if (call === undefined || ++this.#calls > CALLS_MAX) return;
@@ -52,7 +52,7 @@ export class CallHistory {
     };
   }
 
-  /** Throws `CheckFailure` unless there is one order of all calls that explains every answer. */
+  /** Throws `CheckFailure` unless the history is linearizable. */
   check(): void {
     if (this.#calls > CALLS_MAX) {
       throw new UsageError(
@@ -83,7 +83,7 @@ export class CallHistory {
   }
 }
 
-/** Undefined for what a register of the checker cannot do. */
+/** Returns undefined for a write that the register model cannot represent. */
 function callOf(write: WriteOperation): Call | undefined {
   const given = write.flags & conditionFlags;
   if ((write.flags & Flag.ttl) !== 0 || (given & (given - 1)) !== 0) return undefined;
@@ -120,7 +120,7 @@ function conditionOf(write: WriteOperation, flag: number): Condition | undefined
   }
 }
 
-/** Pages and reads that may be old say nothing about the order of calls. */
+/** Scan pages and stale reads are not recorded. */
 function readCall(read: ReadOperation): Call | undefined {
   return read.kind === ReadKind.get && read.level !== ReadLevel.stale ? { kind: 'get' } : undefined;
 }
@@ -140,12 +140,12 @@ function outcomeOf(operation: WriteOperation | ReadOperation): Outcome {
     case Status.record:
       return { kind: 'found', value: lettersOf(result.value), version: result.version };
     default:
-      // Refused for what it is, like an increment of a word: nothing was changed.
+      // Rejected without effect, such as an increment of a non-numeric value.
       return { kind: 'not-applied' };
   }
 }
 
-/** The core of a client as people have it; each operation is shown to somebody first. */
+/** The production client core, with a hook that runs before each operation is submitted. */
 export class WatchedCore extends ClientCore {
   readonly #onSubmit: (operation: WriteOperation | ReadOperation) => void;
 

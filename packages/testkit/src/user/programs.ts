@@ -2,30 +2,29 @@ import { setImmediate } from 'node:timers';
 import { UsageError, type VirtualTime } from '@flotilla/base';
 
 /**
- * Programs of users wait for promises, the cluster lives on virtual time; here one waits for the other. After
- * every event that may have settled a promise, time stands still until no microtask is left: by then each
- * program waits again, or has ended, and what it did in between happened at that very moment. So programs that wait
- * for nothing else take one course for one seed, whatever the machine does meanwhile.
+ * Runs asynchronous user programs on virtual time. After each event that may have settled a promise, time
+ * stops until the microtask queue is empty, when every program is waiting again or has ended. Programs that
+ * wait only for the cluster are therefore deterministic for a given seed.
  */
 
 interface Program {
   readonly fail: (error: Error) => void;
 }
 
-/** A long time in which nobody is woken still lets the machine look after other things. */
+/** Yields to the real event loop after this many events, even if no program was woken. */
 const EVENTS_AT_ONCE_MAX = 10_000;
 
 export class Programs {
-  /** What programs may be waiting for, in words. */
+  /** Describes the pending calls for the timeout error. */
   readonly #describeOpen: () => string;
   readonly #time: VirtualTime;
   readonly #open = new Set<Program>();
   #isDriving = false;
   #isWoken = false;
   #waiting = 0;
-  /** What ended everything; from then on there is nothing left to run. */
+  /** The fatal error. Once it is set, no program runs. */
   #failure: Error | undefined;
-  /** Makes the error that everybody gets once something was found to be wrong. */
+  /** Builds the error that all programs receive when a check fails. */
   readonly #explain: (error: unknown) => Error;
 
   constructor(time: VirtualTime, describeOpen: () => string, explain: (error: unknown) => Error) {
@@ -39,12 +38,12 @@ export class Programs {
     return this.#isDriving;
   }
 
-  /** Something happened that a program may have waited for. */
+  /** Signals an event that a program may be waiting for. */
   wake(): void {
     this.#isWoken = true;
   }
 
-  /** Runs events until the program has ended, at most for so long on virtual time. */
+  /** Runs events until the program ends, for at most `withinMs` of virtual time. */
   run<T>(program: () => PromiseLike<T> | T, withinMs: number): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       if (this.#failure !== undefined) {
@@ -64,7 +63,7 @@ export class Programs {
       limit = this.#time.set(withinMs, () => entry.fail(this.#stuck(withinMs)));
       this.#open.add(entry);
       if (!this.#isDriving) void this.#drive();
-      // Also what the program throws before its first promise is its own end and nobody else's.
+      // A synchronous exception also rejects only this program.
       new Promise<T>((settle) => settle(program())).then(
         (value) => {
           if (end()) resolve(value);
@@ -76,7 +75,7 @@ export class Programs {
     });
   }
 
-  /** Resolves once so much virtual time has passed. */
+  /** Resolves after `ms` of virtual time. */
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => {
       this.#waiting++;
@@ -113,7 +112,7 @@ export class Programs {
     const before = this.#open.size;
     for (let events = 0; events < EVENTS_AT_ONCE_MAX && !this.#isWoken; events++) {
       this.#time.runNext();
-      // A program whose time is over has ended without being woken.
+      // A program that timed out has ended without being woken.
       if (this.#open.size !== before) return;
     }
   }

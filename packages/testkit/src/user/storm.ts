@@ -4,7 +4,7 @@ import { EventKind } from '../world/event-log.ts';
 import { actionWords } from '../world/fault-text.ts';
 import { makeSchedule } from '../world/faults.ts';
 
-/** What programs of users must live with. Disks that lose what they had kept are left to tests of the stores. */
+/** Faults that applications must tolerate. Loss of durable data is covered by the store tests instead. */
 export const stormKinds = [
   'crash',
   'power-cut',
@@ -26,7 +26,7 @@ export const stormKinds = [
 
 export type StormKind = (typeof stormKinds)[number];
 
-/** Sets up a random choice of faults for the next so many milliseconds; whoever calls it heals the cluster then. */
+/** Schedules random faults for the next `durationMs`. The caller must heal the cluster afterward. */
 export function planStorm(
   cluster: SimCluster,
   number: number,
@@ -43,7 +43,7 @@ export function planStorm(
     kinds,
   });
   for (const action of schedule) {
-    // What would end later is ended by the healing.
+    // Healing ends any fault that would last longer.
     if (action.atMs >= durationMs) continue;
     world.time.set(action.atMs, () => {
       world.events.mixText(EventKind.fault, action.kind);

@@ -15,7 +15,7 @@ afterEach(() => {
   for (const each of open.splice(0)) each.close();
 });
 
-/** Some hundred calls of four threads, while a store loses power and another is cut off. */
+/** Runs 200 calls from four tasks while one store loses power and another is partitioned. */
 async function busy(subject: TestCluster): Promise<string[]> {
   const seen: string[] = [];
   const thread = async (db: Db, name: string): Promise<void> => {
@@ -41,10 +41,10 @@ async function busy(subject: TestCluster): Promise<string[]> {
 }
 
 describe('time', () => {
-  test('the same seed and the same program are the same course of events, and another seed is another', async () => {
+  test('a run is determined by its seed and program', async () => {
     const [first, second, other] = [cluster({ seed: 5 }), cluster({ seed: 5 }), cluster({ seed: 6 })];
     const seen = await busy(first);
-    // The second run meets a machine that does other things meanwhile.
+    // Unrelated event loop activity must not affect the second run.
     const noise = setInterval(() => JSON.stringify(seen), 1);
     expect(await busy(second)).toEqual(seen);
     clearInterval(noise);
@@ -54,7 +54,7 @@ describe('time', () => {
     for (const each of [first, second, other]) each.check();
   });
 
-  test('a program goes on at the moment of its answer, before anything else happens', async () => {
+  test('a program resumes on its response before any other event runs', async () => {
     const subject = cluster();
     const db = subject.client();
     await subject.run(async () => {
@@ -65,7 +65,7 @@ describe('time', () => {
     });
   });
 
-  test('pauses of programs that run together pass together, to the millisecond', async () => {
+  test('concurrent sleeps overlap and advance time exactly', async () => {
     const subject = cluster();
     const before = subject.now();
     await subject.run(() => Promise.all([subject.advance(50), subject.advance(200), subject.advance(125)]));
@@ -74,7 +74,7 @@ describe('time', () => {
     expect(subject.now() - before).toBe(200.5);
   });
 
-  test('time stands still while nobody runs anything', async () => {
+  test('time does not advance outside a run', async () => {
     const subject = cluster();
     const db = subject.client();
     const put = db.put('a', '1');
@@ -84,7 +84,7 @@ describe('time', () => {
     expect((await subject.run(() => put)).version).toBeGreaterThan(0);
   });
 
-  test('programs may run others, side by side and one after the other', async () => {
+  test('runs may be nested, concurrent or sequential', async () => {
     const subject = cluster();
     const db = subject.client();
     const [left, right] = await Promise.all([
@@ -95,7 +95,7 @@ describe('time', () => {
     expect((await subject.run(() => db.get('n')))?.text()).toBe('11');
   });
 
-  test('what a program throws is what its run throws, and the cluster lives on', async () => {
+  test('an exception rejects the run and leaves the cluster usable', async () => {
     const subject = cluster();
     const db = subject.client();
     await subject.run(() => db.put('a', '1'));
@@ -108,7 +108,7 @@ describe('time', () => {
     expect((await subject.run(() => db.get('a')))?.text()).toBe('1');
   });
 
-  test('a program that waits for something else is told so in bounded time', async () => {
+  test('a program that does not finish times out', async () => {
     const subject = cluster();
     const before = subject.now();
     await expect(subject.run(() => new Promise(() => {}))).rejects.toThrow(
@@ -122,7 +122,7 @@ describe('time', () => {
     );
   });
 
-  test('a call that is awaited outside of a run is noticed', async () => {
+  test('a call pending outside a run triggers a warning', async () => {
     vi.useFakeTimers();
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     try {
@@ -138,7 +138,7 @@ describe('time', () => {
 });
 
 describe('faults', () => {
-  test('what was acknowledged survives a power cut of all stores', async () => {
+  test('acknowledged writes survive a power cut of all stores', async () => {
     const subject = cluster({ seed: 3 });
     const db = subject.client();
     await subject.run(async () => {
@@ -152,7 +152,7 @@ describe('faults', () => {
     subject.check();
   });
 
-  test('a leader that is killed is followed by another one, and comes back', async () => {
+  test('a killed leader is replaced and can restart', async () => {
     const subject = cluster();
     const db = subject.client();
     const gid = subject.groupOf('a');
@@ -168,7 +168,7 @@ describe('faults', () => {
     subject.check();
   });
 
-  test('a client on the lesser side of a partition waits until it is healed', async () => {
+  test('a client on the minority side cannot write until the partition heals', async () => {
     const subject = cluster();
     const [near, far] = [subject.client({ timeout: 2_000 }), subject.client({ name: 'far' })];
     await subject.run(async () => {
@@ -183,7 +183,7 @@ describe('faults', () => {
     subject.check();
   });
 
-  test('a paused leader is replaced, and does not answer with the past when it goes on', async () => {
+  test('a paused leader is replaced and serves no stale reads after resuming', async () => {
     const subject = cluster();
     const db = subject.client();
     await subject.run(async () => {
@@ -197,7 +197,7 @@ describe('faults', () => {
     subject.check();
   });
 
-  test('a slow network and a slow disk cost time, and their end gives it back', async () => {
+  test('network and disk delays add latency until they are removed', async () => {
     const subject = cluster({ seed: 2, stores: 1 });
     const db = subject.client();
     const cost = async (): Promise<number> => {
@@ -217,7 +217,7 @@ describe('faults', () => {
     expect(await cost()).toBeLessThan(usual + 40);
   });
 
-  test('groups join and leave and shards move by the admin face of the client', async () => {
+  test('groups join and leave and shards move through the admin API', async () => {
     const subject = cluster({ stores: 4, groups: 1 });
     const db = subject.client();
     await subject.run(async () => {
@@ -239,7 +239,7 @@ describe('faults', () => {
 });
 
 describe('storms', () => {
-  test('a storm strikes by the seed, ends by itself, and loses nothing that was acknowledged', async () => {
+  test('a storm is deterministic, ends by itself and loses no acknowledged write', async () => {
     const hashes = new Set<string>();
     for (const seed of [1, 2, 2]) {
       const subject = cluster({ seed });
@@ -274,7 +274,7 @@ describe('storms', () => {
 });
 
 describe('checks', () => {
-  test('histories are recorded with all conditions, and leave out what expires or is deleted by range', async () => {
+  test('histories record all conditions and exclude expiring and range-deleted keys', async () => {
     const subject = cluster();
     const db = subject.client();
     await subject.run(async () => {
@@ -298,7 +298,7 @@ describe('checks', () => {
     expect(subject.story(100).join('\n')).toMatch(/client c1 .* put "2" if version \d+ on a: ok/);
   });
 
-  test('what a check finds while time passes ends all programs, with seed and story', async () => {
+  test('a check failure ends all programs and reports the seed and recent events', async () => {
     let isBroken = false;
     const subject = cluster({
       seed: 9,
@@ -318,8 +318,8 @@ describe('checks', () => {
   });
 });
 
-describe('mistakes in tests', () => {
-  test('a wrong name is told together with the right ones', () => {
+describe('usage errors', () => {
+  test('invalid store and client names are rejected', () => {
     const subject = cluster();
     subject.client({ name: 'alice' });
     expect(() => subject.kill('s4')).toThrow('there is no store s4: this cluster has s1, s2, s3');
@@ -348,7 +348,7 @@ describe('mistakes in tests', () => {
     await expect(cluster().advance(-1)).rejects.toThrow('not by -1');
   });
 
-  test('a closed cluster says so, and ends what waits for it', async () => {
+  test('a closed cluster rejects pending and new calls', async () => {
     const subject = cluster();
     const db = subject.client();
     const waiting = subject.run(() => new Promise(() => {}));

@@ -12,24 +12,24 @@ import { Programs } from './programs.ts';
 import { planStorm, type StormKind, stormKinds } from './storm.ts';
 
 export interface TestClusterOptions {
-  /** Everything that is left to chance follows from it: a whole number from 0 to 2^32 - 1. Default: 1. */
+  /** Seed for all random choices: an integer from 0 to 2^32 - 1. Default: 1. */
   readonly seed?: number;
   /** Stores, named `s1`, `s2` and so on: 1 to 9. Default: 3. */
   readonly stores?: number;
-  /** Groups that serve data, on three stores each if there are so many: 1 to 64. Default: 2. */
+  /** Data groups, each with up to three replicas: 1 to 64. Default: 2. */
   readonly groups?: number;
-  /** Parts of the key space, spread over the groups: 1 to 4096, and no fewer than groups. Default: 16. */
+  /** Number of shards: 1 to 4096, and at least `groups`. Default: 16. */
   readonly shards?: number;
-  /** Keep the calls of all clients, for the story and the check of the history. Default: true. */
+  /** Records all client calls for `story` and `check`. Default: true. */
   readonly record?: boolean;
-  /** Sees every told event as it happens, with its virtual time. */
+  /** Called for each logged event, with its virtual time. */
   readonly trace?: (ms: number, words: string) => void;
 }
 
 export interface TestClientOptions {
-  /** Names the client in stories and for partitions. Default: `c1`, `c2` and so on. */
+  /** The client's name in the event log and in partitions. Default: `c1`, `c2` and so on. */
   readonly name?: string;
-  /** For a call and all its retries, ms of virtual time. Default: 10,000, as in production. */
+  /** Timeout of a call including retries, in virtual ms. Default: 10,000, as in production. */
   readonly timeout?: number;
 }
 
@@ -42,10 +42,10 @@ const WITHIN_MS = 60_000;
 const CLIENT_TIMEOUT_MS = 10_000;
 const GROUPS_MAX = 64;
 const STORY_EVENTS = 30;
-/** A call that nobody lets go on waits so long, in real time, before somebody is told. */
+/** Real time after which a call pending outside `run` triggers a warning. */
 const UNRUN_CALL_MS = 1_000;
 
-/** What reaches the process of a client may settle a promise, and then programs go on. */
+/** Wakes the programs after each event in a client process, since it may have settled a promise. */
 class WakingGate extends ProcessGate {
   readonly #wake: () => void;
 
@@ -60,14 +60,14 @@ class WakingGate extends ProcessGate {
   }
 }
 
-/** A cluster in this process on virtual time, founded and serving. See docs/guide/testing-applications.md. */
+/** Creates a bootstrapped in-process cluster on virtual time. See docs/guide/testing-applications.md. */
 export function testCluster(options: TestClusterOptions = {}): TestCluster {
   return new TestCluster(options);
 }
 
 /**
- * Real stores and real clients; network, disks and clocks are simulated, and time passes only while `run` or
- * `advance` wait. The same seed and the same program are the same course of events, with the same `hash`.
+ * Runs real stores and clients on a simulated network, disks and clocks. Time passes only during `run` or
+ * `advance`. The same seed and program produce the same events and the same `hash`.
  */
 export class TestCluster implements Disposable {
   readonly seed: number;
@@ -80,7 +80,7 @@ export class TestCluster implements Disposable {
   readonly #random: Prng;
   #partitions = 0;
   #storms = 0;
-  /** What a check found; from then on nothing else can be learnt from this cluster. */
+  /** The first check failure. The cluster is unusable afterward. */
   #broken: CheckFailure | undefined;
   #isClosed = false;
   #unrunTimer: NodeJS.Timeout | undefined;
@@ -109,7 +109,7 @@ export class TestCluster implements Disposable {
     this.#act(() => this.#cluster.found());
   }
 
-  /** A new client, which may be used at once: the class that `connect` gives, in a process of its own. */
+  /** Returns a ready client, of the same class as `connect` returns, in its own simulated process. */
   client(options: TestClientOptions = {}): Db {
     this.#checkOpen();
     const { name = this.#freeName(), timeout = CLIENT_TIMEOUT_MS } = options;
@@ -136,16 +136,16 @@ export class TestCluster implements Disposable {
   // ---------- time ----------
 
   /**
-   * Lets virtual time pass until the program has ended, and gives its result. The program may wait for calls of
-   * this cluster's clients and for `advance`, and for nothing else. Rejects with `CheckFailure` at the first
-   * event that breaks a promise of the system, with `UsageError` if the program does not end `withinMs`.
+   * Advances virtual time until the program ends, and returns its result. The program may await only calls of
+   * this cluster's clients and `advance`. Rejects with `CheckFailure` at the first violated guarantee, or
+   * with `UsageError` if the program exceeds `withinMs`.
    */
   run<T>(program: () => PromiseLike<T> | T, options: RunOptions = {}): Promise<T> {
     if (this.#isClosed) return Promise.reject(closed());
     return this.#programs.run(program, wholeNumber('withinMs', options.withinMs ?? WITHIN_MS, 1, 1e9));
   }
 
-  /** Resolves after so many milliseconds of virtual time. Within a program it is a pause of that program. */
+  /** Resolves after `ms` of virtual time. Within a program, it acts as a sleep. */
   advance(ms: number): Promise<void> {
     if (this.#isClosed) return Promise.reject(closed());
     if (!(ms >= 0 && ms <= 1e9)) {
@@ -154,25 +154,25 @@ export class TestCluster implements Disposable {
     return this.#programs.run(() => this.#programs.sleep(ms), ms + 1);
   }
 
-  /** Virtual ms since 1970: instead of `Date.now()`. */
+  /** Returns virtual ms since the Unix epoch. Use it instead of `Date.now()`. */
   now(): number {
     return this.#cluster.world.time.wallMs();
   }
 
-  /** From 0 to below 1, by the seed: instead of `Math.random()`. */
+  /** Returns a seeded random number in [0, 1). Use it instead of `Math.random()`. */
   random(): number {
     return this.#random.unit();
   }
 
   // ---------- faults ----------
 
-  /** The process dies, as by `kill -9`: what it wrote is on its disk, its connections are closed. */
+  /** Kills the process, like `kill -9`: its writes stay on disk and its connections close. */
   kill(store: string): void {
     const victim = this.#runningStore(store, 'killed');
     this.#act(() => victim.crash(), `${store} is killed`);
   }
 
-  /** The machine dies without a word, with what its disk had not made durable. Several at once: a black-out. */
+  /** Cuts power to the stores simultaneously. Unsynced writes may be lost, and peers are not notified. */
   powerCut(...stores: readonly string[]): void {
     const victims = stores.map((store) => this.#runningStore(store, 'cut from power'));
     this.#act(
@@ -183,7 +183,7 @@ export class TestCluster implements Disposable {
     );
   }
 
-  /** Starts a store that is down; one that is up dies first. */
+  /** Starts a store, killing it first if it is running. */
   restart(store: string): void {
     const subject = this.#store(store);
     this.#act(() => {
@@ -192,7 +192,7 @@ export class TestCluster implements Disposable {
     }, `${store} is started`);
   }
 
-  /** The process stands still, as by `SIGSTOP`, and meets everything that came meanwhile at `resume`. */
+  /** Suspends the process, like `SIGSTOP`. Pending events are delivered on `resume`. */
   pause(store: string): void {
     const victim = this.#runningStore(store, 'paused');
     this.#act(() => victim.pause(), `${store} stands still`);
@@ -204,8 +204,8 @@ export class TestCluster implements Disposable {
   }
 
   /**
-   * Nothing gets from one side to another until `heal`. Sides hold names of stores and clients; who is on no
-   * side reaches everybody. One side alone is cut off from all other stores: `partition(['s1'])`.
+   * Blocks traffic between the sides until `heal`. Each side lists stores and clients; unlisted ones are
+   * unaffected. A single side is isolated from all other stores: `partition(['s1'])`.
    */
   partition(...sides: readonly (readonly string[])[]): void {
     const named = sides.flat();
@@ -224,7 +224,7 @@ export class TestCluster implements Disposable {
     this.#act(() => this.#cluster.world.links.cut(name, directions), `${name}: ${words}`);
   }
 
-  /** Everything between these two, stores or clients, takes so much longer until `heal`. */
+  /** Adds `ms` of latency between two stores or clients until `heal`. */
   slow(left: string, right: string, ms: number): void {
     for (const name of [left, right]) this.#checkNode(name);
     const delay = wholeNumber('a delay', ms, 0, 3_600_000);
@@ -235,7 +235,7 @@ export class TestCluster implements Disposable {
     );
   }
 
-  /** Every write to the disk of that store takes so much longer; 0 ends it, and so does `recover`. */
+  /** Adds `ms` of latency to each disk write of the store. Pass 0 or call `recover` to remove it. */
   slowDisk(store: string, ms: number): void {
     const victim = this.#store(store);
     const delay = wholeNumber('a delay', ms, 0, 3_600_000);
@@ -244,7 +244,7 @@ export class TestCluster implements Disposable {
     }, `the disk of ${store} takes ${ms} ms longer`);
   }
 
-  /** All partitions and delays of the network end. What was on its way arrives. */
+  /** Removes all network partitions and delays. Messages in flight are delivered. */
   heal(): void {
     const { links, hub } = this.#cluster.world;
     this.#act(() => {
@@ -253,14 +253,14 @@ export class TestCluster implements Disposable {
     }, 'the network is healed');
   }
 
-  /** Everything ends that was done to the cluster: all stores are up, nothing is cut, slow or paused. */
+  /** Clears all faults: starts and resumes all stores, and removes partitions and delays. */
   recover(): void {
     this.#act(() => this.#cluster.heal(), 'everything is healed');
   }
 
   /**
-   * Faults of all kinds, or of these, chosen by the seed, for so many ms of virtual time; resolves when it is over
-   * and everything has recovered. For a program that runs meanwhile: `Promise.all([storm(5_000), program()])`.
+   * Injects seeded random faults of the given kinds (default: all) for `ms` of virtual time, then calls
+   * `recover`. To run a program concurrently: `Promise.all([storm(5_000), program()])`.
    */
   async storm(ms: number, kinds: readonly StormKind[] = stormKinds): Promise<void> {
     const unknown = kinds.find((kind) => !stormKinds.includes(kind));
@@ -273,20 +273,23 @@ export class TestCluster implements Disposable {
     this.recover();
   }
 
-  // ---------- what is so now ----------
+  // ---------- inspection ----------
 
   isUp(store: string): boolean {
     return this.#store(store).isRunning;
   }
 
-  /** The store that leads a group, or the group that owns a key; undefined while nobody does. */
+  /**
+   * Returns the store that leads the given group, or the group of the given key; undefined if there is no
+   * leader.
+   */
   leaderOf(where: number | string): string | undefined {
     const gid = typeof where === 'string' ? this.groupOf(where) : where;
     let leader: { readonly id: string; readonly term: number } | undefined;
     for (const { id, node } of this.#cluster.stores) {
       const replica = node?.host.replica(gid);
       if (replica?.isLeader !== true) continue;
-      // One that was cut off may not know yet that there is a newer one.
+      // A partitioned leader may not know that it has been replaced.
       if (leader === undefined || replica.raft.term > leader.term) leader = { id, term: replica.raft.term };
     }
     return leader?.id;
@@ -299,19 +302,19 @@ export class TestCluster implements Disposable {
     return must(shards[shard], 'a shard of the config').owner;
   }
 
-  /** The last events in words, oldest first: what was done to the cluster, what it logged, what clients called. */
+  /** Returns the latest events as text, oldest first: faults, log messages and client calls. */
   story(events: number = STORY_EVENTS): string[] {
     return this.#cluster.world.events.story(events);
   }
 
-  /** Over everything that has happened so far. Two runs are the same run exactly if their hashes are equal. */
+  /** A hash of all events so far, for checking that two runs are identical. */
   get hash(): string {
     return this.#cluster.world.events.hash;
   }
 
   /**
-   * Throws `CheckFailure` if the system broke a promise: the first thing that a check found while time passed,
-   * or calls of clients that no order explains. Keys that expire, or were deleted by range, are left out.
+   * Throws `CheckFailure` if an invariant was violated during the run or the client history is not
+   * linearizable. Keys with a TTL or in a deleted range are excluded.
    */
   check(): void {
     if (this.#broken !== undefined) throw this.#broken;
@@ -365,7 +368,7 @@ export class TestCluster implements Disposable {
     if (this.#broken !== undefined) throw this.#broken;
   }
 
-  /** What is done to the cluster may itself be what brings a mistake to light. */
+  /** Performs an action on the cluster. The action itself may trigger a check failure. */
   #act(act: () => void, words?: string): void {
     this.#checkOpen();
     if (words !== undefined) {
@@ -405,7 +408,7 @@ export class TestCluster implements Disposable {
     return new CheckFailure(checker, [head, ...lines.map((line) => `  ${line}`)].join('\n'), lines, atMs);
   }
 
-  /** A call that is awaited while no time passes would hang without a word. */
+  /** Warns about a call awaited outside `run`, which would otherwise hang silently. */
   #watchUnrun(): void {
     if (this.#programs.isDriving || this.#unrunTimer !== undefined) return;
     this.#unrunTimer = setTimeout(() => {

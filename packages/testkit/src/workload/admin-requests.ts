@@ -2,9 +2,9 @@ import type { Prng } from '@flotilla/base';
 import { type ClusterConfig, clusterFormat, entryFormats } from '@flotilla/wire';
 import type { Decision } from './operator.ts';
 
-/** What operators ask for. Nothing here need succeed, and much of it is refused. */
+/** Random admin requests for simulated operators. None has to succeed, and many are rejected. */
 
-/** One of several, by weight. */
+/** Picks one of the decisions at random, by weight. */
 function oneOf(...choices: readonly (readonly [weight: number, decide: Decision])[]): Decision {
   const sum = choices.reduce((total, [weight]) => total + weight, 0);
   return (situation) => {
@@ -28,13 +28,13 @@ const askForMoves: Decision = ({ random }) => ({
 const transferLeader: Decision = ({ random, stores, config }) => {
   const gid = pick(random, [0, ...config.groups.map((group) => group.gid)]);
   const replicas = config.groups.find((group) => group.gid === gid)?.replicas ?? [];
-  // Mostly a store that can; sometimes one that has no replica.
+  // Usually a store with a replica of the group; sometimes any store.
   const able = random.chance(0.8) && replicas.length > 0 ? replicas.map((place) => place.storeId) : stores;
   const store = pick(random, able);
   return { method: 'transferLeader', params: { gid, store }, words: `transfer of group ${gid} to ${store}` };
 };
 
-/** New groups beyond those that the cluster began with. */
+/** Groups that join after bootstrap get IDs above this. */
 const FIRST_JOINED_GID = 100;
 
 function joinOf(groupsMax: number): Decision {
@@ -51,7 +51,7 @@ function joinOf(groupsMax: number): Decision {
   };
 }
 
-/** A group on its way out is to stay after all. */
+/** Rejoins a group that is leaving. */
 const joinAgain: Decision = ({ random, config }) => {
   const leaving = config.groups.filter((group) => group.leaving);
   if (leaving.length === 0) return undefined;
@@ -75,7 +75,7 @@ function leaveOf(groupsMin: number): Decision {
   };
 }
 
-/** Some have second thoughts, while the copy is under way. */
+/** Moves a shard, and sometimes cancels or pauses a move shortly afterward. */
 export const moveShard: Decision = ({ random, config }) => {
   const shard = random.below(config.shards.length);
   const gids = config.groups.map((group) => group.gid);
@@ -107,7 +107,7 @@ const changePolicy: Decision = ({ random }) => {
   };
 };
 
-/** Of one open move, or of all that its config ordered. */
+/** Targets one open move, or all moves with the same ID. */
 function ofMove(method: 'cancel' | 'pause' | 'resume', wanted: (paused: boolean) => boolean): Decision {
   return ({ random, config }) => {
     const open = openMoves(config).filter(({ paused }) => wanted(paused));
@@ -132,7 +132,8 @@ export function openMoves(config: ClusterConfig): { moveId: number; shard: numbe
 const replaceSome: Decision = ({ random, stores, config }) => {
   const { gid, replicas } = pick(random, [config.controller, ...config.groups]);
   const from = pick(random, replicas).storeId;
-  // Now and then to where a replica is, which is refused, or to the same store, which waits until that is taken back.
+  // Occasionally target a store that has a replica (rejected), or the source itself (pending until
+  // cancelled).
   const free = stores.filter((id) => !replicas.some((place) => place.storeId === id));
   const to = pick(random, free.length === 0 || random.chance(0.05) ? stores : free);
   const words = `replacement of ${from} by ${to} in group ${gid}`;
@@ -169,7 +170,7 @@ export const finalizer: Decision = ({ config }) =>
     ? { method: 'finalizeUpgrade', params: {}, words: 'upgrade finalize' }
     : undefined;
 
-/** Brings replicas from store to store, one by one or all at once. */
+/** Moves replicas between stores, by replacement or drain. */
 export const replacer: Decision = oneOf(
   [50, replaceSome],
   [10, cancelReplacement],
@@ -177,12 +178,12 @@ export const replacer: Decision = oneOf(
   [20, undrainSome],
 );
 
-/** Looks at things and moves leaders about; founds groups, if it may. */
+/** Requests status, transfers leadership and adds groups up to `groupsMax`. */
 export function caretaker(groupsMax: number): Decision {
   return oneOf([70, transferLeader], [15, lookAround], [15, joinOf(groupsMax)]);
 }
 
-/** Everything that begins, ends or holds up moves, but single moves. */
+/** Issues every request that starts, cancels or delays moves, except single-shard moves. */
 export function shuffler(groupsMin: number, groupsMax: number): Decision {
   return oneOf(
     [14, joinOf(groupsMax)],

@@ -4,7 +4,7 @@ import { Flag, Op, type Result, Status } from '@flotilla/wire';
 import { CheckFailure } from '../checkers/failure.ts';
 import type { Call, Outcome } from '../checkers/history.ts';
 
-/** One call of a history as an operation of the client core, and its end as an outcome of the history. */
+/** Adapts a history call to a client write, and its result to a history outcome. */
 
 export class SimWrite extends WriteOperation {
   readonly #done: (outcome: Outcome) => void;
@@ -40,7 +40,7 @@ export class SimWrite extends WriteOperation {
   }
 }
 
-/** A record that expires: no part of the history. */
+/** Writes a record with a TTL. It is not part of the history. */
 export class PassingWrite extends WriteOperation {
   readonly #done: (isWritten: boolean) => void;
 
@@ -81,8 +81,8 @@ export class SimRead extends ReadOperation {
 }
 
 /**
- * Failures that say the truth about a sick cluster. All others mean that client and store do not fit: no session is
- * old enough to expire, and no write that somebody waits for may be called older than its session's floor.
+ * Failures expected from an unhealthy cluster. Any other indicates a bug: no session is old enough to expire,
+ * and a pending write is never below its session's floor.
  */
 const expected: ReadonlySet<string> = new Set(['deadline', 'unavailable', 'overloaded', 'aborted', 'closed']);
 

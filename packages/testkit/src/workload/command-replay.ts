@@ -29,19 +29,19 @@ export interface EchoParts {
   readonly leaderOf: (gid: number) => string | undefined;
 }
 
-/** How many of the entries with executed commands are heard again. */
+/** Fraction of executed entries that are replayed. */
 const CHANCE = 0.05;
-/** How many of those come from a sleeper. */
+/** Fraction of replays sent with a stale epoch. */
 const SLEEPER_CHANCE = 0.2;
 const DELAY_MS_MAX = 12_000;
 const TIME_LEFT_MS = 5_000;
 
 /**
- * Sends commands that were executed once more, as a retry that comes late: under the number that they had, to the
- * group that owns their shard by then, at its epoch. Wherever the shard has gone, none may be executed again.
+ * Resends executed commands as late retries: with their original sequence numbers, to the shard's current
+ * owner, at its current epoch. None may execute again.
  *
- * Some come as from a client that slept through a move: in a session that no row knows, under the epoch before. Nothing
- * but that epoch keeps them from being executed.
+ * Some replays imitate a client that missed a move, with an unknown session and the previous epoch. Only the
+ * epoch check prevents their execution.
  */
 export class Echo {
   readonly #parts: EchoParts;
@@ -49,7 +49,7 @@ export class Echo {
   readonly #sockets = new Map<string, { readonly socket: Socket; isOpen: boolean }>();
   #request = 0;
   #stopped = false;
-  /** Sent to a leader. */
+  /** Number of replays sent. */
   count = 0;
 
   constructor(parts: EchoParts) {
@@ -61,7 +61,7 @@ export class Echo {
     this.#stopped = true;
   }
 
-  /** This batch of a client was applied, and all its commands executed. */
+  /** Called for each client batch whose commands were all executed. */
   executed(entry: Uint8Array): void {
     const { random, world } = this.#parts;
     if (this.#stopped || !random.chance(CHANCE)) return;
@@ -95,7 +95,7 @@ export class Echo {
     link.socket.send(frame);
   }
 
-  /** Opened at the first use, and again at the next one after it broke. */
+  /** Returns the connection to `address`, dialing if there is none. */
   #link(address: string): { readonly socket: Socket; isOpen: boolean } {
     const known = this.#sockets.get(address);
     if (known !== undefined) return known;

@@ -1,14 +1,14 @@
-/** The keys of a workload by what is done to them. Each kind has checks of its own. */
+/** Workload keys, grouped by the operations they receive. Each kind has its own checks. */
 
-/** Records that expire. They lie behind all keys of the history, so that scans list them last. */
+/** Records with a TTL. They sort after all history keys, so scans list them last. */
 export const PASSING_PREFIX = 'tmp/';
-/** Those that anybody overwrites and removes. */
+/** Expiring records that any worker may overwrite or delete. */
 export const SHARED_PASSING_PREFIX = 'tmp/any/';
-/** Those that only their writer touches: they are there until their time is over. */
+/** Expiring records private to one worker, which must exist until they expire. */
 export const OWN_PASSING_PREFIX = 'tmp/own/';
 
 export interface KeySpace {
-  /** Everything happens to these; linearizability is their check. */
+  /** Receive mixed operations and are checked for linearizability. */
   readonly registers: readonly string[];
   /** Only appended to, with unique ids. */
   readonly lists: readonly string[];
@@ -18,7 +18,7 @@ export interface KeySpace {
 
 export function keySpace(registers: number, lists: number, counters: number): KeySpace {
   const names = (prefix: string, count: number): string[] => {
-    // Equally long, so that the order of the numbers is that of the keys: ranges reach from one to another.
+    // Zero-pad so that key order equals numeric order, which range deletions rely on.
     const digits = Math.max(3, String(count - 1).length);
     return Array.from({ length: count }, (_, at) => `${prefix}/${String(at).padStart(digits, '0')}`);
   };

@@ -8,24 +8,24 @@ export type Wish = {
   readonly [M in AdminMethod]: {
     readonly method: M;
     readonly params: Omit<AdminParams[M], 'requestId'>;
-    /** For the story. */
+    /** Description for the event log. */
     readonly words: string;
   } & {
-    /** What to ask for soon afterwards, while this is under way. */
+    /** A follow-up request, sent while this change is still in progress. */
     readonly soonThen?: Decision;
   };
 }[AdminMethod];
 
-/** What to ask for now; undefined: nothing, this time. */
+/** Chooses the next request, or returns undefined to skip a round. */
 export type Decision = (situation: Situation) => Wish | undefined;
 
-/** What an operator knows as it decides. */
+/** The inputs of a decision. */
 export interface Situation {
   readonly random: Prng;
   readonly stores: readonly string[];
-  /** The newest there is; an operator who looks at an older one does nothing that this one would not do, too. */
+  /** The latest config. Using older ones would not produce additional kinds of request. */
   readonly config: ClusterConfig;
-  /** Of new groups: where a disk may be lost, none may hang on one store. */
+  /** Replica count of new groups. If disks can be lost, no group may depend on a single store. */
   readonly replicasMin: number;
   readonly replicasMax: number;
 }
@@ -46,7 +46,9 @@ export interface OperatorParts {
 const DEADLINE_MS = 5_000;
 const SOON_MS_MAX = 400;
 
-/** A person who runs the cluster, at any bad moment: decides, asks, waits for the answer, pauses. */
+/**
+ * A simulated operator that repeatedly chooses an admin request, sends it, awaits the response and pauses.
+ */
 export class Operator {
   readonly #parts: OperatorParts;
   #stopped = false;
@@ -81,7 +83,7 @@ export class Operator {
     }
     this.isBusy = true;
     const { core } = client;
-    // A request without effect takes no id and ignores one.
+    // Read-only requests ignore the request ID.
     const params = { requestId: core.requestId(), ...wish.params } as AdminParams[AdminMethod];
     core.admin(wish.method, params, core.deadlineMs(DEADLINE_MS), (call) => {
       this.#done(wish, call.failure?.message);

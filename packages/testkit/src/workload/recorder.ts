@@ -7,7 +7,7 @@ import {
 } from '../checkers/history.ts';
 import { EventKind, type EventLog } from '../world/event-log.ts';
 
-/** An operation that was called and not answered yet. */
+/** An invoked operation that has no response yet. */
 export interface OpenCall {
   readonly client: string;
   readonly key: string;
@@ -16,11 +16,11 @@ export interface OpenCall {
   readonly invokedMs: number;
 }
 
-/** The history of all clients of one world: one order for all calls and answers. */
+/** Records the invocations and responses of all simulated clients in a total order. */
 export class Recorder {
   readonly operations: Operation[] = [];
   readonly scans: ScanObservation[] = [];
-  /** Apart from the operations: each begins as much before its call as its value may be old. */
+  /** Kept separate from `operations`, with each invocation backdated by the read's maximum age. */
   readonly staleReads: Operation[] = [];
   readonly #open = new Set<OpenCall>();
   readonly #events: EventLog;
@@ -35,7 +35,7 @@ export class Recorder {
     this.#nowMs = nowMs;
   }
 
-  /** A place in the order of all events. */
+  /** Allocates the next position in the event order. */
   mark(): number {
     return this.#marksMs.push(this.#nowMs());
   }
@@ -63,7 +63,7 @@ export class Recorder {
     return operation;
   }
 
-  /** A read that was answered just now with what the key held at `sinceMs` or later. */
+  /** Records a completed stale read, whose value must have been current at or after `sinceMs`. */
   readStale(client: string, key: string, sinceMs: number, outcome: Outcome): void {
     const before = this.#marksMs.findLastIndex((ms) => ms < sinceMs) + 1;
     const read: Operation = {
@@ -86,7 +86,7 @@ export class Recorder {
     return this.#open.size;
   }
 
-  /** Everything so far, with what was never answered as of unknown outcome. */
+  /** Returns all operations so far. Pending ones have an unknown outcome. */
   history(): Operation[] {
     const open = [...this.#open].map(
       (call): Operation => ({ ...call, respondedAt: undefined, outcome: { kind: 'unknown' } }),

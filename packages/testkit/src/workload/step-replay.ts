@@ -5,17 +5,17 @@ import type { SimWorld } from '../world/sim-world.ts';
 export interface StepEchoParts {
   readonly world: SimWorld;
   readonly random: Prng;
-  /** The host that leads this very group now; undefined if none does. */
+  /** Returns the host that leads this incarnation of the group, if any. */
   readonly leaderOf: (group: GroupName) => Host | undefined;
 }
 
-/** How many of the steps are taken again. */
+/** Fraction of steps that are replayed. */
 const CHANCE = 0.05;
 const DELAY_MS_MAX = 12_000;
 
 /**
- * Puts steps of moves into the log of their group once more, when they are long over: what a driver proposes that
- * was held up, and acts on what it believed then. Wherever the shard has gone, a step that does not fit changes nothing.
+ * Proposes applied move steps again later, as a delayed driver with stale state would. A step whose
+ * precondition no longer holds must be a no-op.
  */
 export class StepEcho {
   readonly #parts: StepEchoParts;
@@ -29,7 +29,7 @@ export class StepEcho {
     this.#stopped = true;
   }
 
-  /** This step was applied for the first time. */
+  /** Called when a step is first applied. */
   applied(group: GroupName, entry: Uint8Array): void {
     const { random, world } = this.#parts;
     if (this.#stopped || !random.chance(CHANCE)) return;
@@ -45,7 +45,7 @@ export class StepEcho {
   }
 }
 
-/** Nobody waits for it, and its stamp is that of the first time. */
+/** A proposal that ignores its result and keeps its original timestamp. */
 class LateStep implements Proposal {
   readonly data: Uint8Array;
 

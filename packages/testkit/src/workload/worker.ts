@@ -18,16 +18,21 @@ export interface WorkerParts {
   readonly random: Prng;
   readonly recorder: Recorder;
   readonly keys: KeySpace;
-  /** Mean pause between an answer and the next call. */
+  /** Mean pause between a response and the next call. */
   readonly thinkMs: number;
-  /** Calls that it begins in one turn; it pauses longer for each, and begins again when half are answered. */
+  /**
+   * Calls started in one turn. The pause scales with this count and begins when half of them have completed.
+   */
   readonly burst: number;
-  /** How far the clocks of two stores may be apart by now, ms; undefined where faults put them wrong. */
+  /** Current bound on clock skew between stores, in ms; undefined if clock faults are injected. */
   readonly clockSpreadMs?: (() => number) | undefined;
   readonly sabotage?: WorkerSabotage | undefined;
 }
 
-/** Mistakes of a client, to show that they are noticed: a doubtful write sent again as a new one; old reads. */
+/**
+ * Client bugs that the checkers must detect: resending a write of unknown outcome as a new one, and stale
+ * reads.
+ */
 export type WorkerSabotage = 'blind-retry' | 'stale-reads';
 
 const PASSING_KEYS = 40;
@@ -35,18 +40,17 @@ const PASSING_KEYS = 40;
 const SCANNED_KEYS_MAX = 100;
 const RANGE_KEYS_MAX = 10;
 
-/** Deadlines of an operation: short ones make unknown outcomes, long ones ride out an election. */
+/** Operation timeouts. Short ones produce unknown outcomes; long ones outlast an election. */
 const TIMEOUTS_MS = [150, 600, 2_500, 2_500, 10_000] as const;
 
-/** From what only a leader can promise to what a replica that was cut off still can. */
+/** Staleness bounds, from those only a leader can meet to those a partitioned replica can. */
 const MAX_AGES_MS = [40, 60, 120, 250, 1_000, 3_000] as const;
-/** Stores measure ages by their own clocks, and none goes slower than this. */
+/** The slowest clock rate of any store. Stores measure staleness on their own clocks. */
 const CLOCK_RATE_MIN = (1 - CLOCK_RATE_SPREAD / 2) * (1 - DRIFT_MAX);
 
 /**
- * One caller in a closed loop: thinks, calls, waits for the answer. All values it writes are unique. Some begin
- * many calls at once, as a server does that handles what came in one turn of its loop: they share frames, entries
- * and commits, which single calls never do.
+ * A closed-loop client that pauses, calls and awaits the response. All written values are unique. Some
+ * workers issue bursts, as an application server does, to exercise batching in frames, entries and commits.
  */
 export class Worker {
   readonly name: string;
@@ -56,7 +60,7 @@ export class Worker {
   #number = 0;
   #stopped = false;
   #unanswered = 0;
-  /** Reads besides its calls, of records that must not have expired yet. */
+  /** Pending reads that check that a record has not expired early. */
   #looks = 0;
 
   constructor(parts: WorkerParts) {
@@ -73,7 +77,7 @@ export class Worker {
     this.#later(random.unit() * thinkMs * burst);
   }
 
-  /** Finishes what is under way and calls no more. */
+  /** Stops issuing calls. Pending calls still complete. */
   stop(): void {
     this.#stopped = true;
   }
@@ -106,7 +110,9 @@ export class Worker {
     else this.#register(pickKey(random, keys.registers));
   }
 
-  /** What expires by itself, now and then removed before: history says nothing of it, revisions and the finale do. */
+  /**
+   * Writes or deletes expiring records. The revision and end-of-run checks cover them; the history does not.
+   */
   #passingRecord(): void {
     const { core, random, nowMs, clockSpreadMs } = this.#parts;
     const deadlineMs = nowMs() + pick(random, TIMEOUTS_MS);
@@ -125,7 +131,7 @@ export class Worker {
     );
   }
 
-  /** Nobody else touches it: until its time is over, as far as the clocks of the stores agree, it must be there. */
+  /** Writes a private record and checks that it does not expire early, allowing for clock skew. */
   #ownPassingRecord(deadlineMs: number, clockSpreadMs: () => number): void {
     const { core, random, recorder, timers, nowMs } = this.#parts;
     const key = OWN_PASSING_PREFIX + this.#id();
@@ -161,7 +167,7 @@ export class Worker {
     else this.#call(key, { kind: 'put', value: this.#value(), condition: this.#condition(key) });
   }
 
-  /** This register and some that follow: each is deleted at a moment of its own while the call is under way. */
+  /** Deletes a range of registers. It is not atomic, so each key is recorded as a separate deletion. */
   #deleteFrom(first: string): void {
     const { core, random, recorder, keys } = this.#parts;
     const at = keys.registers.indexOf(first);
@@ -175,7 +181,7 @@ export class Worker {
     }).start();
   }
 
-  /** A hundred keys of one kind, or all; where there are very many, some ten. */
+  /** Picks a scan prefix: the registers or all keys, or about ten keys in a large key space. */
   #prefix(): string {
     const { random, keys } = this.#parts;
     if (keys.registers.length > SCANNED_KEYS_MAX) return pickKey(random, keys.registers).slice(0, -1);
@@ -296,7 +302,7 @@ export class Worker {
   }
 }
 
-/** Half of all calls go to the first few keys: races need callers who meet. */
+/** Sends half of all calls to the first quarter of the keys, to create contention. */
 function pickKey(random: Prng, keys: readonly string[]): string {
   const hot = Math.ceil(keys.length / 4);
   return keys[random.below(random.chance(0.5) ? hot : keys.length)] as string;

@@ -40,7 +40,7 @@ const intent = (moveId: number, target: number): ShardRecord['intent'] => ({
   next: 0,
 });
 
-/** A checker that has seen the first assignment to group 1 and the order to move to group 2. */
+/** Returns a checker that has seen the first assignment to group 1 and the intent to move to group 2. */
 function ordered(groups: PaperGroups): ConfigChecker {
   const checker = new ConfigChecker(groups.checker, new Xxh64());
   for (let number = 1; number < 10; number++) checker.decided(configOf(number, {}));
@@ -53,7 +53,7 @@ function ordered(groups: PaperGroups): ConfigChecker {
 test('a config follows what the groups decided', () => {
   const groups = new PaperGroups().moved();
   const early = new ConfigChecker(groups.checker, new Xxh64());
-  // Group 1 does not serve the shard any more, so this history cannot be one of these logs.
+  // Group 1 no longer serves the shard, so these configs contradict the logs.
   for (let number = 1; number < 10; number++) early.decided(configOf(number, {}));
   early.decided(configOf(10, { intent: intent(10, 1) }));
   expect(() => early.decided(configOf(11, { owner: 1, epoch: 1 }))).toThrow(
@@ -69,7 +69,7 @@ test('an owner changes only once the target serves', () => {
   );
 });
 
-test('a whole move leaves a done config', () => {
+test('a completed move is accepted and counted', () => {
   const groups = new PaperGroups().copied();
   const checker = ordered(groups);
   const tally = new MoveTally();
@@ -89,11 +89,11 @@ test('a whole move leaves a done config', () => {
     configOf(21, { owner: 2, epoch: 2 }),
     configOf(20, { owner: 1, epoch: 1, intent: intent(20, 2) }),
   );
-  // One fault came before the first step, the other met neither store.
+  // One fault preceded the first step; the other hit an unrelated store.
   expect(tally.counts).toEqual({ begun: 1, done: 1, cancelled: 0, restarted: 0, hit: 0 });
 });
 
-test('an intent goes only when its source has closed it', () => {
+test('an intent is removed only after its source has closed the move', () => {
   const groups = new PaperGroups().copied();
   const checker = ordered(groups);
   expect(() => checker.decided(configOf(21, { owner: 1, epoch: 1 }))).toThrow(
@@ -106,7 +106,7 @@ test('an intent goes only when its source has closed it', () => {
   calm.decided(configOf(21, { owner: 1, epoch: 1 }));
 });
 
-test('numbers have no gaps, epochs no jumps, and a group that holds content stays', () => {
+test('rejects skipped numbers, epoch jumps and removal of a group that holds data', () => {
   const groups = new PaperGroups().copied();
   expect(() => ordered(groups).decided(configOf(22, {}))).toThrow('it follows config 20');
   expect(() => ordered(groups).decided(configOf(21, { owner: 1, epoch: 2, intent: intent(20, 2) }))).toThrow(
@@ -116,7 +116,7 @@ test('numbers have no gaps, epochs no jumps, and a group that holds content stay
   expect(() => ordered(groups).decided(gone)).toThrow('group 1.5 is gone, and shard 3 names it');
 });
 
-test('whoever holds a config holds the one of that number', () => {
+test('configs with the same number must be identical', () => {
   const groups = new PaperGroups().copied();
   const checker = ordered(groups);
   checker.held('s1', configOf(19, { owner: 1, epoch: 1 }));
@@ -124,7 +124,7 @@ test('whoever holds a config holds the one of that number', () => {
   expect(() => checker.held('s1', configOf(21, {}))).toThrow('s1 has it, and the controller group does not');
 });
 
-test('nobody goes back to an older config', () => {
+test('a store must not revert to an older config', () => {
   const checker = ordered(new PaperGroups().copied());
   const [older, newer] = [18, 19].map((number) => configOf(number, { owner: 1, epoch: 1 }));
   checker.held('s1', newer as ClusterConfig, older);

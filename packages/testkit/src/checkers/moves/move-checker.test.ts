@@ -15,14 +15,14 @@ function failureOf(act: () => void): CheckFailure {
 
 const ofMove = { shard: SHARD, moveId: 20 };
 
-describe('a move that goes as it should', () => {
-  test('is found right, from the first copy to the last trace', () => {
+describe('a valid move', () => {
+  test('is accepted from the first copy through cleanup', () => {
     const groups = new PaperGroups().moved();
     groups.step(A, { step: MoveStep.forget, ...ofMove }, { state: 'absent', opened: undefined });
     expect(groups.checker.holder(SHARD)?.group).toEqual(B);
   });
 
-  test('may be told by any replica, and by each of them again', () => {
+  test('may be reported repeatedly by any replica', () => {
     const groups = new PaperGroups().moved();
     const old = {
       facts: () => expect.unreachable('nobody looks'),
@@ -31,7 +31,7 @@ describe('a move that goes as it should', () => {
     expect(groups.checker.applied(B, 1, batch(2, 0, 0), old)).toBe(false);
   });
 
-  test('may be refused anywhere: what does not fit changes nothing', () => {
+  test('may include no-op steps whose preconditions fail', () => {
     const groups = new PaperGroups().frozen();
     groups.step(A, { step: MoveStep.cancel, ...ofMove }, {});
     groups.step(A, { step: MoveStep.freeze, shard: SHARD, moveId: 19, epoch: 2, pos: 0, target: 2 }, {});
@@ -41,14 +41,14 @@ describe('a move that goes as it should', () => {
 });
 
 describe('two groups that serve one shard', () => {
-  test('are noticed where the target begins before the source ends', () => {
+  test('are detected when the target activates before the source freezes', () => {
     const groups = new PaperGroups().copied();
     const failure = failureOf(() => groups.activate());
     expect(failure.report()).toContain('one owner: shard 3: activate of move 20');
     expect(failure.report()).toContain('serves while group 1.5 serves it');
   });
 
-  test('are noticed where a late first assignment begins an empty copy', () => {
+  test('are detected when a late first assignment activates an empty copy', () => {
     const groups = new PaperGroups().moved();
     groups.step(A, { step: MoveStep.forget, ...ofMove }, { state: 'absent', opened: undefined });
     const late = { step: MoveStep.activateEmpty, shard: SHARD, moveId: 30, epoch: 3 } as const;
@@ -57,7 +57,7 @@ describe('two groups that serve one shard', () => {
     expect(failure.checker).toBe('one owner');
   });
 
-  test('are noticed where the source executes after it froze', () => {
+  test('are detected when the source executes after freezing', () => {
     const groups = new PaperGroups().frozen();
     const failure = failureOf(() => groups.entry(A, batch(1, 0, 0), { revision: 1 }));
     expect(failure.report()).toContain('one owner: shard 3: group 1.5 executed 1 commands of entry 4');
@@ -65,14 +65,14 @@ describe('two groups that serve one shard', () => {
 });
 
 describe('content', () => {
-  test('is lost where the only copy is dropped', () => {
+  test('is reported lost when the only copy is dropped', () => {
     const groups = new PaperGroups().frozen();
     const forget = { step: MoveStep.forget, ...ofMove } as const;
     const failure = failureOf(() => groups.step(A, forget, { state: 'absent', opened: undefined }));
     expect(failure.checker).toBe('content is kept');
   });
 
-  test('differs where the target serves another sum, revision or epoch than was frozen', () => {
+  test('must be activated with the expected digest, revision and epoch', () => {
     expect(failureOf(() => new PaperGroups().frozen().activate({}, 2)).checker).toBe('shard content');
     const wrong = [{ revision: 1 }, { epoch: 3 }, { fence: 0 }, { timeFloor: 1_000 }, { generation: 9 }];
     for (const leaves of wrong) {
@@ -80,7 +80,7 @@ describe('content', () => {
     }
   });
 
-  test('differs where the target says so itself and drops its staging', () => {
+  test('is reported as a digest mismatch when the target drops its staged copy', () => {
     const failure = failureOf(() => new PaperGroups().frozen().activate({ state: 'absent', fence: 0 }));
     expect(failure.checker).toBe('digest');
   });
@@ -99,7 +99,7 @@ describe('steps', () => {
     );
   });
 
-  test('may not be without effect where they fit', () => {
+  test('must take effect when their preconditions hold', () => {
     const groups = new PaperGroups().copied();
     const cancel = { step: MoveStep.cancel, ...ofMove } as const;
     expect(failureOf(() => groups.step(A, cancel, {})).report()).toContain('it fits and changed nothing');
@@ -134,7 +134,7 @@ describe('a command of a session', () => {
     expect(failure.report()).toContain('where their sessions allow 0');
   });
 
-  test('is refused at another epoch than that of the shard', () => {
+  test('is rejected at the wrong epoch', () => {
     const groups = new PaperGroups().moved();
     groups.entry(B, batch(1, 0, 0), {});
     expect(failureOf(() => groups.entry(B, batch(1, 0, 0), { revision: 1 })).checker).toBe('exactly once');

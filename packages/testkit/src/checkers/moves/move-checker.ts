@@ -18,11 +18,11 @@ import { judgeStep } from './step-rules.ts';
 /** The state machine of a replica right after it applied an entry. */
 export interface AppliedState {
   facts(shard: number): ShardFacts;
-  /** Of a copy that is there. */
+  /** Requires that the replica has a copy of the shard. */
   digests(shard: number): ShardDigests;
 }
 
-/** What the furthest replica of a group has applied: its log decides, however few know of it. */
+/** The applied state of a group's most advanced replica. */
 interface Group {
   readonly name: string;
   readonly group: GroupName;
@@ -31,7 +31,7 @@ interface Group {
   readonly shards: Map<number, ShardFacts>;
 }
 
-/** Content in its final state, as the source's log says. */
+/** The final content of a shard, as frozen by the source. */
 interface Frozen {
   readonly by: number;
   readonly revision: number;
@@ -39,32 +39,32 @@ interface Frozen {
   readonly digests: ShardDigests;
 }
 
-/** One shard through all groups. */
+/** The ownership of one shard across all groups. */
 interface Life {
-  /** Who has the content of now: it serves, or it froze it and nobody serves yet. */
+  /** The group with the current data: it serves the shard, or froze it and no target serves yet. */
   readonly holder: Group;
   readonly frozen: Frozen | undefined;
 }
 
 /**
- * Moves of shards, seen from the logs of all groups at once. For each entry, as its first replica applies it:
+ * Checks shard moves across the logs of all groups. When an entry is first applied, it verifies that:
  *
- * - a step does what its rule says, and nothing where it does not fit; fences never fall;
- * - at most one group serves a shard, and some group always has its content: a target activates what its source
- *   froze, at the same revision, with the same digests, the time not going back, at the next epoch;
- * - only the group that serves executes commands; revisions go on without a break over all groups;
- * - a command of a session is executed once, wherever it is sent again.
+ * - a step follows its rule and is a no-op if its precondition fails, and fences never decrease;
+ * - at most one group serves a shard, and some group always has its data;
+ * - a target activates the frozen revision and digests at the next epoch, without moving time backward;
+ * - only the serving group executes commands, and revisions are contiguous across groups;
+ * - a session's command executes at most once, wherever it is retried.
  */
 export class MoveChecker {
   readonly #groups = new Map<string, Group>();
   readonly #lives = new Map<number, Life>();
   readonly #sessions = new SessionModel();
-  /** Hears of each step that changed something. */
+  /** Called for each step that changed the shard's state. */
   onStep: (step: MoveEntry, before: ShardFacts, after: ShardFacts) => void = () => {};
-  /** Hears of each batch of a client of which every command was executed. */
+  /** Called for each client batch whose commands were all executed. */
   onExecuted: (entry: Uint8Array) => void = () => {};
 
-  /** A replica applied that entry. True if it was the first of its group. */
+  /** Records an applied entry. Returns true if the replica is the first in its group to apply it. */
   applied(name: GroupName, index: number, entry: Uint8Array, state: AppliedState): boolean {
     const group = this.#group(name);
     if (index <= group.index) return false;
@@ -79,12 +79,12 @@ export class MoveChecker {
     return true;
   }
 
-  /** As far as any replica of that group has applied. */
+  /** Returns the shard's state on the group's most advanced replica. */
   facts(name: GroupName, shard: number): ShardFacts {
     return this.#groups.get(groupNameText(name))?.shards.get(shard) ?? NOTHING_KNOWN;
   }
 
-  /** The group that has the content of now, and whether it serves it; undefined before the first assignment. */
+  /** Returns the group with the current data and its shard state; undefined before the first assignment. */
   holder(shard: number): { readonly group: GroupName; readonly facts: ShardFacts } | undefined {
     const life = this.#lives.get(shard);
     if (life === undefined) return undefined;
@@ -141,7 +141,7 @@ export class MoveChecker {
     what: () => string,
   ): void {
     const changed = differences(expected, after);
-    // Also where a staging counts them: a command has no business there.
+    // `differences` ignores the revision of an importing shard, but commands must not execute there either.
     const executes = after.revision !== expected.revision;
     if (changed.length === 0 && !executes) return;
     if (executes) {
@@ -172,7 +172,7 @@ export class MoveChecker {
     this.onStep(step, before, after);
   }
 
-  /** Where the content of the shard is after a step that changed something. */
+  /** Updates the shard's ownership after a step that changed its state. */
   #follow(
     group: Group,
     step: MoveEntry,

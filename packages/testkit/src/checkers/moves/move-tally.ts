@@ -9,17 +9,17 @@ interface OpenMove {
 }
 
 export interface MoveCounts {
-  /** Shards that somebody served and that were to go elsewhere. */
+  /** Moves started for shards that had an owner. */
   readonly begun: number;
   readonly done: number;
   readonly cancelled: number;
-  /** Copies that had to begin anew. */
+  /** Imports that restarted. */
   readonly restarted: number;
   /** Ended moves in which a fault hit a store of source or target between the first step and the last. */
   readonly hit: number;
 }
 
-/** Counts what became of all moves of shards between groups. First assignments copy nothing and do not count. */
+/** Counts the outcomes of shard moves. First assignments copy no data and are excluded. */
 export class MoveTally {
   readonly #open = new Map<string, OpenMove>();
   #begun = 0;

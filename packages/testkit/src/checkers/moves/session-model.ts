@@ -10,9 +10,9 @@ import {
   sessionOpenedAt,
 } from '@flotilla/wire';
 
-/** What a command is judged by besides its session. */
+/** The shard state that, with the session, determines whether a command executes. */
 export interface ShardView {
-  /** Undefined unless the shard is served: nothing is executed then. */
+  /** Undefined if the shard is not serving, in which case no command executes. */
   readonly epoch: number | undefined;
   readonly timeFloor: number;
 }
@@ -24,15 +24,15 @@ interface Row {
 }
 
 /**
- * Session rows as they must be, whichever group holds them: rows belong to a shard and go where it goes. It says
- * of each entry how many of its commands are executed. A group that lost rows on the way executes more.
+ * Reference model of session rows, which move with their shard. Predicts how many commands of each entry
+ * execute. A group that lost rows during a move executes more.
  */
 export class SessionModel {
   /** By shard and session. */
   readonly #rows = new Map<string, Row>();
   readonly #command = emptyCommand();
 
-  /** Shards that a batch speaks of, and how many of its commands each of them executes. */
+  /** Returns the expected number of executed commands for each shard in the batch. */
   apply(
     entry: Uint8Array,
     head: EntryHead,

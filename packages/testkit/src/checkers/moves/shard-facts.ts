@@ -1,8 +1,8 @@
-/** What the applied state of one group says of one shard, as far as the checks look at it. */
+/** The checked fields of a shard's applied state in one group. */
 export interface ShardFacts {
   readonly state: 'absent' | 'importing' | 'serving' | 'frozen';
   readonly fence: number;
-  /** The move that brought the copy (serving), brings it (importing) or took it away (frozen). */
+  /** The move that imported the copy (serving), is importing it (importing) or froze it (frozen). */
   readonly moveId: number;
   readonly epoch: number;
   readonly generation: number;
@@ -23,7 +23,7 @@ export interface Staged {
   readonly pos: number;
 }
 
-/** Before anything was heard of it. */
+/** The state of a shard that the group has never held. */
 export const NOTHING_KNOWN: ShardFacts = {
   state: 'absent',
   fence: 0,
@@ -50,7 +50,7 @@ export function factsWords(facts: ShardFacts): string {
   return parts.join(', ');
 }
 
-/** Names of the fields in which two differ. */
+/** Returns the names of the fields that differ. */
 export function differences(left: ShardFacts, right: ShardFacts): string[] {
   const names: string[] = [];
   for (const name of ['state', 'fence'] as const) if (left[name] !== right[name]) names.push(name);
@@ -58,7 +58,7 @@ export function differences(left: ShardFacts, right: ShardFacts): string[] {
   for (const name of ['moveId', 'epoch', 'generation'] as const) {
     if (left[name] !== right[name]) names.push(name);
   }
-  // What a staging has counted so far says nothing: revision and time come with the activation.
+  // Revision and time are meaningless during an import; activation sets them.
   if (left.state !== 'importing') {
     if (left.revision !== right.revision) names.push('revision');
     if (left.timeFloor !== right.timeFloor) names.push('timeFloor');

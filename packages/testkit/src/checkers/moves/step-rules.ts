@@ -3,19 +3,19 @@ import { type MoveEntry, MoveStep } from '@flotilla/wire';
 import { differences, type ShardFacts } from './shard-facts.ts';
 
 /**
- * What a step of a move does to a shard of the group in whose log it stands, told a second time and apart from
- * the state machine: when it must fit, when it must not, and what it leaves. Where that depends on more than
- * these facts (bytes that are open, a checksum, a cursor), both ways are right.
+ * A specification of each move step's precondition and effect, independent of the state machine. If the
+ * precondition depends on more than `ShardFacts` (outstanding bytes, a checksum, a cursor), the step may
+ * either take effect or be a no-op.
  */
 
 type Of<S extends MoveStep> = Extract<MoveEntry, { step: S }>;
 
 interface Rule<S extends MoveStep> {
-  /** `maybe`: it depends on what these facts do not tell. */
+  /** The precondition. `maybe` means that it depends on state outside `ShardFacts`. */
   readonly fits: (before: ShardFacts, step: Of<S>) => boolean | 'maybe';
-  /** How the facts look afterwards; fields that are left out stay. */
+  /** The resulting state. Omitted fields are unchanged. */
   readonly leaves: (before: ShardFacts, step: Of<S>, index: number) => Partial<ShardFacts>;
-  /** What those fields cannot say. Returns what is wrong. */
+  /** An additional postcondition. Returns a description of the violation, if any. */
   readonly also?: (before: ShardFacts, after: ShardFacts, step: Of<S>) => string | undefined;
 }
 
@@ -145,7 +145,7 @@ function keptAbove(before: ShardFacts, moveId: number): ShardFacts['opened'] {
   return before.opened !== undefined && before.opened.moveId > moveId ? before.opened : undefined;
 }
 
-/** What is wrong with the effect of a step; undefined if nothing is. */
+/** Checks the effect of a step. Returns a description of the violation, if any. */
 export function judgeStep<S extends MoveStep>(
   before: ShardFacts,
   after: ShardFacts,
@@ -165,7 +165,7 @@ export function judgeStep<S extends MoveStep>(
   return rule.also?.(before, after, step);
 }
 
-/** Fields whose outcome only `also` can judge. */
+/** Whether the field is checked by `also` instead of `leaves`. */
 function judged(step: MoveStep, name: string): boolean {
   if (step === MoveStep.freeze) return name === 'timeFloor';
   return name === 'staging';
