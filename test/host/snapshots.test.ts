@@ -21,7 +21,7 @@ function countItems(items: Uint8Array): number {
   return found;
 }
 
-/** A cluster in which one store was away for so long that the log does not reach back to it. */
+/** Returns a cluster with a stopped follower whose missing entries have been compacted. */
 function laggard(
   lines = 60,
   lineBytes = 100,
@@ -45,13 +45,13 @@ function caughtUp(bench: Bench, store: BenchStore): boolean {
   return store.host.replica(1)?.applied.index === leader.replica().applied.index;
 }
 
-/** Without printing megabytes when they differ. */
+/** Compares two journals without printing a large diff. */
 function same(one: BenchStore, other: BenchStore, gid = 1): boolean {
   return one.lines(gid).join('\n') === other.lines(gid).join('\n');
 }
 
 describe('a snapshot', () => {
-  test('brings a follower up that needs more than the log holds, and replication goes on behind it', () => {
+  test('catches up a follower that needs compacted entries, and replication resumes', () => {
     const { bench, away } = laggard();
     away.start();
     bench.until(() => caughtUp(bench, away));
@@ -60,14 +60,14 @@ describe('a snapshot', () => {
     bench.write('after');
     expect(bench.settle().at(-1)).toBe('after');
     expect(same(away, bench.leader())).toBe(true);
-    // And what it has survives: the log points at the new generation.
+    // The installed state is durable: the log refers to the new generation.
     away.powerCut();
     away.start();
     bench.settle();
     expect(same(away, bench.leader())).toBe(true);
   });
 
-  test('begins anew at once when the bulk lane breaks alone: what was on it is lost without a word', () => {
+  test('restarts immediately when only the bulk lane breaks', () => {
     const { bench, away } = laggard();
     const offers = (): number => count(bench.leader(), 'snapshot-send');
     bench.wires.tap = (frame) => frame.lane !== Lane.bulk;
@@ -82,7 +82,7 @@ describe('a snapshot', () => {
     expect(same(away, bench.leader())).toBe(true);
   });
 
-  test('whose receiver could not say that it has it is not offered for ever', () => {
+  test('is not offered forever when its acknowledgement is lost', () => {
     const { bench, away } = laggard();
     const leader = bench.leader();
     away.start();
@@ -97,7 +97,7 @@ describe('a snapshot', () => {
     expect(bench.leader()).toBe(leader);
   });
 
-  test('of several chunks arrives whole while the group goes on writing', () => {
+  test('of several chunks arrives intact during writes', () => {
     const { bench, away } = laggard(12, 200_000);
     away.start();
     for (let at = 0; at < 20; at++) {
@@ -108,7 +108,7 @@ describe('a snapshot', () => {
     expect(same(away, bench.leader())).toBe(true);
   });
 
-  test('is followed by the log, though writers go on and the log is short', () => {
+  test('is followed by log replication despite ongoing writes and short log retention', () => {
     const { bench, away } = laggard(40, 100_000);
     away.diskMs = 20;
     away.start();
@@ -122,7 +122,7 @@ describe('a snapshot', () => {
     expect(count(away, 'snapshot-installed')).toBe(1);
   });
 
-  test('is followed by a log that is longer than its limit, if the snapshot is longer still', () => {
+  test('retains the log beyond its limit if the snapshot is larger still', () => {
     const { bench, away } = laggard(40, 100_000, { logHoldBytes: 500_000, snapshotBytesPerSecond: 4e6 });
     away.start();
     const leader = bench.leader();
@@ -138,8 +138,8 @@ describe('a snapshot', () => {
 
   test.each([
     ['its limit and the four chunks that were sent', { logHoldBytes: 50_000 }, 1e12, 850_000],
-    ['what the disk has free for it', {}, hostTuning.diskFullBytes + 300_000, 300_000],
-  ])('that takes too long is given up: the log is held up to %s', (_, tuning, freeBytes, heldBytes) => {
+    ['the available disk space', {}, hostTuning.diskFullBytes + 300_000, 300_000],
+  ])('is abandoned when the retained log exceeds %s', (_, tuning, freeBytes, heldBytes) => {
     const { bench, away } = laggard(10, 100_000, { ...tuning, snapshotSilenceMs: 60_000 });
     const leader = bench.leader();
     leader.freeBytes = freeBytes;
@@ -160,7 +160,7 @@ describe('a snapshot', () => {
     bench.until(() => caughtUp(bench, away));
   });
 
-  test('does not wait for a slow disk with each window, and is never far ahead of it', () => {
+  test('runs ahead of a slow disk by a bounded amount', () => {
     const { bench, away } = laggard(48, 250_000, { snapshotAheadBytesMax: 4_000_000 });
     away.start();
     away.state.stall();
@@ -170,7 +170,7 @@ describe('a snapshot', () => {
       return true;
     };
     bench.run(1_000);
-    // 15 fit into the bytes, and a window is on its way.
+    // 15 chunks fit in the byte limit, and one window is in flight.
     expect(chunks).toBe(15 + 4);
     away.state.resume();
     bench.until(() => caughtUp(bench, away));
@@ -178,7 +178,7 @@ describe('a snapshot', () => {
     expect(same(away, bench.leader())).toBe(true);
   });
 
-  test('of small records is read a thousand at a time, and clients have a turn in between', () => {
+  test('of small records is read 1,024 records per turn', () => {
     const { bench, away } = laggard(3_000, 1);
     const leader = bench.leader();
     const turns: number[] = [];
@@ -195,7 +195,7 @@ describe('a snapshot', () => {
     expect(new Set(turns).size).toBe(3);
   });
 
-  test('keeps to the pace of its sender', () => {
+  test('respects the rate limit of its sender', () => {
     const { bench, away } = laggard(40, 100_000, { snapshotBytesPerSecond: 1e6 });
     away.start();
     const tookMs = bench.until(() => caughtUp(bench, away));
@@ -203,7 +203,7 @@ describe('a snapshot', () => {
     expect(tookMs).toBeLessThan(4_300);
   });
 
-  test('shares that pace with the other one that is under way', () => {
+  test('shares the rate limit with a concurrent snapshot', () => {
     const bench = new Bench(5, { ...SMALL_LOG, snapshotBytesPerSecond: 1e6 }).withLeader();
     const away = bench.followers().slice(0, 2);
     for (const store of away) store.crash();
@@ -214,8 +214,8 @@ describe('a snapshot', () => {
     expect(bench.until(() => away.every((store) => caughtUp(bench, store)))).toBeLessThan(500);
   });
 
-  test('is old state or new, never a mix, wherever the receiver loses power (S17)', () => {
-    // First learn how long it takes, then cut the power at every half millisecond of it.
+  test('is installed atomically, whenever the receiver loses power', () => {
+    // Measure the duration first, then cut the power at every half millisecond of it.
     const rehearsal = laggard(4, 100_000);
     rehearsal.away.start();
     const took = rehearsal.bench.until(() => caughtUp(rehearsal.bench, rehearsal.away));
@@ -239,11 +239,11 @@ describe('a snapshot', () => {
     expect(installed).toBeGreaterThan(0);
   });
 
-  test('leaves the old state alone until the log points at the new one, however long that takes', () => {
+  test('keeps the old state until the log refers to the new one', () => {
     const { bench, away } = laggard();
     away.start();
     bench.until(() => count(away, 'snapshot-receive') > 0);
-    // The disk of the state goes on: whatever is deleted there meanwhile is gone for good.
+    // The state store keeps committing, so a premature delete would be permanent.
     away.log.stall();
     bench.run(1_000);
     expect(away.log.pendingCommits).toBeGreaterThan(0);
@@ -256,9 +256,9 @@ describe('a snapshot', () => {
     expect(same(away, bench.leader())).toBe(true);
   });
 
-  test('staged while the left-overs of an earlier one are still being removed stays whole', () => {
+  test('stays intact when staged during the cleanup of an earlier snapshot', () => {
     const { bench, away } = laggard(8, 150_000);
-    // Left-overs of a stage that was cut off: so many keys that their removal takes a while.
+    // Orphaned keys of an interrupted snapshot, enough to make their removal slow.
     const { state } = away;
     for (let at = 0; at < 20_000; at++) {
       const key = new Uint8Array(22);
@@ -281,7 +281,7 @@ describe('a snapshot', () => {
     expect(same(away, bench.leader())).toBe(true);
   });
 
-  test('whose offer or acknowledgement is lost is given up and begun again', () => {
+  test('is restarted when its offer, acknowledgement or chunks are lost', () => {
     for (const kind of [FrameKind.snapshotOffer, FrameKind.snapshotAck, FrameKind.snapshotChunk]) {
       const { bench, away } = laggard(8, 150_000);
       let lost = 0;
@@ -293,7 +293,7 @@ describe('a snapshot', () => {
     }
   });
 
-  test('with a flipped bit is refused and begun again (M19)', () => {
+  test('with a flipped bit is refused and sent again', () => {
     const { bench, away } = laggard();
     let flips = 1;
     bench.wires.tap = (frame) => {
@@ -322,7 +322,7 @@ describe('a snapshot', () => {
     expect(same(away, bench.leader())).toBe(true);
   });
 
-  test('goes on from another leader when the sender dies in the middle', () => {
+  test('is sent by the next leader when the sender crashes', () => {
     const { bench, away } = laggard(8, 150_000);
     const old = bench.leader();
     away.start();
@@ -341,7 +341,7 @@ describe('a snapshot', () => {
     ['received', 2, 2],
     ['sent by each of two stores', 9, 4],
   ])(
-    'is one of two at most that are %s, and all get theirs in the end (O6)',
+    'is one of at most two that are %s, and all groups catch up',
     (_who, snapshotsInMax, limit) => {
       const bench = new Bench(3, { ...SMALL_LOG, snapshotsInMax }).start();
       const gids = [1, 2, 3, 4, 5, 6];
@@ -367,7 +367,7 @@ describe('a snapshot', () => {
         most = Math.max(most, begun - done);
         return true;
       };
-      // So slow that all six would be under way together.
+      // Slow enough that all six would overlap without the limit.
       away.diskMs = 200;
       away.start();
       const isThere = (gid: number): boolean =>
@@ -378,7 +378,7 @@ describe('a snapshot', () => {
     },
   );
 
-  test('is refused where the disk is nearly full, and comes when there is room again (S3)', () => {
+  test('is refused on a nearly full disk and accepted once space is available', () => {
     const { bench, away } = laggard();
     away.freeBytes = 1_000;
     away.start();
@@ -389,8 +389,8 @@ describe('a snapshot', () => {
     expect(same(away, bench.leader())).toBe(true);
   });
 
-  test('ends where the disk fills up while it comes, and comes again when there is room', () => {
-    // More chunks than are under way at a time.
+  test('is aborted when the disk fills and sent again once space is available', () => {
+    // More chunks than fit in one window.
     const { bench, away } = laggard(150, 10_000);
     bench.wires.tap = ({ kind }) => {
       if (kind === FrameKind.snapshotAck) away.freeBytes = 1_000;
@@ -406,7 +406,7 @@ describe('a snapshot', () => {
     expect(same(away, bench.leader())).toBe(true);
   });
 
-  test('is offered less and less often to a store that has no room', () => {
+  test('is offered with backoff to a store with a full disk', () => {
     const { bench, away } = laggard();
     away.freeBytes = 1_000;
     let offers = 0;
@@ -422,7 +422,7 @@ describe('a snapshot', () => {
     bench.until(() => caughtUp(bench, away), 10_100);
   });
 
-  test('compaction never passes what the state has durable: a state disk that hangs keeps the whole log', () => {
+  test('compaction never passes the durable index, so a hung state store retains the log', () => {
     const bench = new Bench(3, SMALL_LOG).withLeader();
     const leader = bench.leader();
     bench.settle();

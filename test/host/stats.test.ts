@@ -2,8 +2,8 @@ import { must } from '@flotilla/base';
 import { describe, expect, test } from 'vitest';
 import { Bench } from './bench.ts';
 
-describe('a host tells', () => {
-  test('of elections: who asked, who won, how long nobody led', () => {
+describe('a host reports', () => {
+  test('elections started and won, and the time without a leader', () => {
     const bench = new Bench().withLeader();
     bench.run(500);
     const [leader, followers] = [bench.leader(), bench.followers()];
@@ -26,7 +26,7 @@ describe('a host tells', () => {
     }
   });
 
-  test('of no change of leader when a follower finds the one again that it had lost', () => {
+  test('no leader change when a follower reconnects to the same leader', () => {
     const bench = new Bench().withLeader();
     bench.run(500);
     const follower = must(bench.followers()[0], 'a follower');
@@ -41,7 +41,7 @@ describe('a host tells', () => {
     expect([raft.term, follower.host.figures().leaderChanges]).toEqual([term, before]);
   });
 
-  test('how long one write at a time took to be committed, by the disks and wires of a majority', () => {
+  test('commit latency, sampled one write at a time', () => {
     const bench = new Bench().withLeader();
     for (const store of bench.stores) store.diskMs = 40;
     const leader = bench.leader();
@@ -56,7 +56,7 @@ describe('a host tells', () => {
     expect(logSyncMs.sum - syncs).toBeGreaterThanOrEqual(40);
   });
 
-  test('what each replica became, the newest 32 transitions of it', () => {
+  test('the latest 32 role transitions of each replica', () => {
     const bench = new Bench().withLeader();
     const leader = bench.leader();
     const { raft, seen } = leader.replica();
@@ -74,7 +74,7 @@ describe('a host tells', () => {
     expect(terms.at(-1)).toBe(raft.term);
   });
 
-  test('of snapshots at both ends', () => {
+  test('snapshots sent and installed', () => {
     const bench = new Bench(3, { logKeepBytes: 200 }).withLeader();
     const away = bench.followers()[0];
     away?.crash();

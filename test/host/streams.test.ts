@@ -3,7 +3,7 @@ import { FrameKind, readSnapshotAck } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
 
-/** A follower that needs several windows of chunks, right as its stream has begun. */
+/** Returns a cluster with a stopped follower that needs a snapshot of several windows. */
 function streaming(tuning: object = {}): {
   readonly bench: Bench;
   readonly away: BenchStore;
@@ -25,7 +25,7 @@ function caughtUp(bench: Bench, store: BenchStore): boolean {
 const received = (store: BenchStore): number =>
   store.events.filter((event) => event.startsWith('snapshot-receive')).length;
 
-test('a chunk of a stream that nobody offered is refused at once: the sender does not wait for silence', () => {
+test('a chunk of an unknown stream is refused immediately, without a timeout', () => {
   const { bench, away } = streaming({ snapshotSilenceMs: 60_000 });
   let lost = 1;
   bench.wires.tap = (frame) => frame.kind !== FrameKind.snapshotOffer || lost-- <= 0;
@@ -33,7 +33,7 @@ test('a chunk of a stream that nobody offered is refused at once: the sender doe
   expect(bench.until(() => caughtUp(bench, away))).toBeLessThan(1_000);
 });
 
-test('an offer that the links do not take ends its stream at once', () => {
+test('an offer that the link rejects ends its stream immediately', () => {
   const { bench, away } = streaming({ snapshotSilenceMs: 60_000 });
   const refused = bench.wires.refuse((frame) => frame.kind === FrameKind.snapshotOffer, 1);
   let unasked = 0;
@@ -47,7 +47,7 @@ test('an offer that the links do not take ends its stream at once', () => {
   expect(bench.until(() => caughtUp(bench, away))).toBeLessThan(1_000);
 });
 
-test('offers that the links do not take are made less and less often', () => {
+test('offers that the link rejects are retried with backoff', () => {
   const { bench, away } = streaming();
   const refused = bench.wires.refuse((frame) => frame.kind === FrameKind.snapshotOffer, 1_000);
   away.start();
@@ -58,20 +58,20 @@ test('offers that the links do not take are made less and less often', () => {
   expect(bench.until(() => caughtUp(bench, away))).toBeLessThan(10_000);
 });
 
-test('acknowledgements that get lost end the stream after a silence, at both ends, and it begins anew', () => {
+test('lost acknowledgements time out the stream at both ends, and it restarts', () => {
   const { bench, away } = streaming();
   bench.wires.tap = (frame) => frame.kind !== FrameKind.snapshotAck;
   away.start();
   bench.until(() => received(away) > 0);
   bench.run(1_900);
   expect(received(away)).toBe(1);
-  // The receiver's refusal is lost as well: the sender has to notice by itself.
+  // The receiver's refusal is lost too, so the sender must time out on its own.
   bench.run(3_000);
   bench.wires.tap = () => true;
   expect(bench.until(() => caughtUp(bench, away))).toBeLessThan(2_500);
 });
 
-test('a sender that gives up without a word blocks no slot of the receiver for long', () => {
+test('the receiver releases the slot of a silent sender', () => {
   const { bench, away, sender } = streaming();
   bench.wires.tap = (frame) => frame.kind !== FrameKind.snapshotChunk;
   away.start();
@@ -88,7 +88,7 @@ test('a sender that gives up without a word blocks no slot of the receiver for l
   expect(sender.fatal).toEqual([]);
 });
 
-test('damage behind the first window stops the sending replica and nothing else', () => {
+test('corruption after the first window stops only the sending replica', () => {
   const { bench, away, sender } = streaming();
   sender.state.corrupt(sender.journal().keyOf(sender.replica().applied.index - 1));
   away.start();
@@ -98,14 +98,14 @@ test('damage behind the first window stops the sending replica and nothing else'
   bench.until(() => caughtUp(bench, away));
 });
 
-test('a view that outlives its time ends its stream, and the next one begins with a newer state', () => {
+test('an expired state view ends its stream, and the next stream uses a newer state', () => {
   const { bench, away, sender } = streaming({ snapshotSilenceMs: 3_600_000 });
   bench.wires.tap = (frame) => frame.kind !== FrameKind.snapshotAck;
   away.start();
   bench.until(() => received(away) > 0);
   bench.run(11 * 60_000);
   bench.wires.tap = () => true;
-  // One late acknowledgement makes the sender read on.
+  // A late acknowledgement makes the sender read the next chunk.
   const out = new Writer(16);
   out.u53(1);
   out.u32(3);
@@ -122,7 +122,7 @@ test('a view that outlives its time ends its stream, and the next one begins wit
   expect(sender.replica().broken).toBeUndefined();
 });
 
-test('what becomes durable after the process has failed is not acknowledged', () => {
+test('chunks that become durable after a fatal error are not acknowledged', () => {
   const { bench, away } = streaming();
   away.diskMs = 30;
   away.start();
@@ -132,7 +132,7 @@ test('what becomes durable after the process has failed is not acknowledged', ()
     if (frame.from === away.id && away.fatal.length > 0) after++;
     return true;
   };
-  // Chunks come, and take 30 ms to become durable. Meanwhile the log fails.
+  // The log fails during the 30 ms that chunks take to become durable.
   bench.run(5);
   expect(away.state.pendingCommits).toBeGreaterThan(0);
   away.log.failNextCommit();

@@ -15,7 +15,7 @@ function patched(inner: LogStore, patch: Partial<LogStore>): LogStore {
   });
 }
 
-test('apply stops while too much is not durable, and goes on by itself when there is room', () => {
+test('apply pauses at the replay limit and resumes once the state is durable', () => {
   const bench = new Bench(1, { replayBytesMax: 3_000, applyBytesPerTurn: 1_000 }).withLeader();
   const store = bench.leader();
   store.state.stall();
@@ -29,7 +29,7 @@ test('apply stops while too much is not durable, and goes on by itself when ther
   expect(lines.every(({ fate }) => fate === 'applied')).toBe(true);
 });
 
-test('a slice over many groups is bounded, and every group gets its turn', () => {
+test('every group makes progress under a small per-turn apply budget', () => {
   const bench = new Bench(1, { applyBytesPerTurn: 1_000 }).start();
   const gids = Array.from({ length: 20 }, (_, at) => at + 1);
   for (const gid of gids) bench.found(gid);
@@ -39,7 +39,7 @@ test('a slice over many groups is bounded, and every group gets its turn', () =>
   expect(lines.every(({ fate }) => fate === 'applied')).toBe(true);
 });
 
-test('the limit of the store counts what waits in all its groups, also within one turn', () => {
+test('the uncommitted bytes limit of a store covers all its groups, even within one turn', () => {
   const bench = new Bench(1, { storeUncommittedBytesMax: 1_000 }).start();
   bench.found(1);
   bench.found(2);
@@ -50,7 +50,7 @@ test('the limit of the store counts what waits in all its groups, also within on
   expect(second.fate).toBe('overloaded');
   expect(second.why).toContain('uncommitted');
   bench.until(() => first.fate === 'applied');
-  // All of it was given back, with refusals too.
+  // Neither applied nor refused proposals leak budget.
   for (let at = 0; at < 10; at++) {
     const line = store.propose('x'.repeat(900), 2);
     store.propose('x'.repeat(900), 1);
@@ -58,7 +58,7 @@ test('the limit of the store counts what waits in all its groups, also within on
   }
 });
 
-test('the entry in which a machine breaks is lost for who waits for it, not open for ever', () => {
+test('a proposal that meets corruption during apply is reported as lost', () => {
   const bench = new Bench().withLeader();
   const leader = bench.leader();
   const lines = ['before', POISON, 'after'].map((text) => leader.propose(text));
@@ -69,7 +69,7 @@ test('the entry in which a machine breaks is lost for who waits for it, not open
 });
 
 describe('a fatal fault in the middle of a turn', () => {
-  test('lets nothing leave any more: no frame, no answer', () => {
+  test('suppresses all further frames and responses', () => {
     const bench = new Bench();
     let isSick = false;
     const sick = bench.store('s1');
@@ -94,7 +94,7 @@ describe('a fatal fault in the middle of a turn', () => {
     };
     sick.propose('a');
     const look = sick.look();
-    // Beats of other groups would be in the same turn.
+    // Stands in for heartbeats of other groups in the same turn.
     sick.host.transferLeader(sick.replica(), 2);
     bench.run(500);
     expect(sick.fatal).toHaveLength(1);
@@ -104,7 +104,7 @@ describe('a fatal fault in the middle of a turn', () => {
   });
 });
 
-test('a group without a readable record is named, and is not made again (L8)', () => {
+test('a group without a readable record is reported and is not created again', () => {
   const bench = new Bench().withLeader();
   const sick = bench.followers()[0] as BenchStore;
   sick.crash();

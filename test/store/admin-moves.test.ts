@@ -55,7 +55,7 @@ function isAtRest(): boolean {
   );
 }
 
-/** Some keys in the shards that group 1 has had from the beginning. */
+/** Writes keys to the shards that group 1 has always owned. */
 function write(count: number): void {
   const writer = bench.client(bench.leader(1));
   for (let at = 0; at < count; at++) {
@@ -76,10 +76,10 @@ function twoGroups(): void {
   bench.until(isAtRest);
 }
 
-describe('a change of the cluster', () => {
+describe('a cluster change', () => {
   beforeEach(twoGroups);
 
-  test('that is only planned tells what it would do, and does nothing', () => {
+  test('in plan mode reports its moves and changes nothing', () => {
     write(40);
     const { number } = config();
     const plan = change('leave', { gids: [1], plan: true });
@@ -104,7 +104,7 @@ describe('a change of the cluster', () => {
     expect(config().number).toBe(number);
   });
 
-  test('tells its plan as it is made, and a repeat tells the same', () => {
+  test('returns its plan, and a retry returns the same result', () => {
     write(10);
     const shard = config().shards.findIndex(({ owner }) => owner === 1);
     const params = { requestId: 'same', shard, gid: 2, plan: false };
@@ -121,7 +121,7 @@ describe('a change of the cluster', () => {
     });
   });
 
-  test('reaches the leader of the controller from any store, also when it is a plan or needs measured loads', () => {
+  test('is forwarded to the controller leader from any store, including plans and rebalances', () => {
     for (const store of bench.stores) {
       const other = bench.client(store);
       expect(ask('leave', { gids: [1], plan: true }, other)).toMatchObject({ ok: true });
@@ -133,7 +133,7 @@ describe('a change of the cluster', () => {
     }
   });
 
-  test('of the policy, and orders to moves that do not exist, are answered', () => {
+  test('updates the policy, and rejects commands for unknown moves', () => {
     expect(ask('policy', { movesPerStore: 4, moveBytesPerSecond: 0 })).toMatchObject({
       ok: true,
       result: { changed: true },
@@ -148,7 +148,7 @@ describe('a change of the cluster', () => {
 describe('moves', () => {
   beforeEach(twoGroups);
 
-  test('are listed while they are open, with what people ordered, and when they have ended on demand', () => {
+  test('are listed with their state while open, and on request after they end', () => {
     for (const id of TWO) bench.store(id).crash();
     const shard = config().shards.findIndex(({ owner }) => owner === 1);
     const { configNumber: moveId } = change('move', { shard, gid: 2, plan: false });
@@ -172,7 +172,7 @@ describe('moves', () => {
     expect(ended.every(({ state }) => state === 'done' || state === 'cancelled')).toBe(true);
   });
 
-  test('come in pages', () => {
+  test('are paginated', () => {
     bench = new Bench({ count: 3, shardCount: 512 }).bootstrap();
     client = bench.client();
     change('join', { groups: [{ gid: 1, stores: ['s1'] }] });
@@ -196,11 +196,11 @@ describe('moves', () => {
     expect(found).toEqual([...found].sort((left, right) => left - right));
   });
 
-  test('that strand a shard are in the status, and how to end that', () => {
+  test('that leave a shard unavailable appear in the status with a fix', () => {
     const target = bench.leader(2);
     const shard = config().shards.findIndex(({ owner }) => owner === 1);
     const { configNumber } = change('move', { shard, gid: 2, plan: false });
-    // The source has just said that it is frozen.
+    // The source has just reported the freeze.
     const isFrozen = (event: string): boolean =>
       event.startsWith('move-frozen') && event.includes(`"moveId":${configNumber},`);
     bench.until(() => target.events.some(isFrozen));
@@ -222,7 +222,7 @@ describe('moves', () => {
     expect(status().problems).toEqual([]);
   });
 
-  test('are paged through from one survey of the stores, for a second', () => {
+  test('are paginated from one survey of the stores, cached for a second', () => {
     const [first, second] = config().shards.flatMap(({ owner }, shard) => (owner === 1 ? [shard] : []));
     for (const id of TWO) bench.store(id).crash();
     const later = (): number => (result('moves', { all: false, after: '1.0' }) as MovesPage).moves.length;
@@ -234,12 +234,12 @@ describe('moves', () => {
     expect(later()).toBe(2);
   });
 
-  test('that stand still for a minute are in the status, and how to end that', () => {
+  test('that stall for a minute appear in the status with a fix', () => {
     const shard = config().shards.findIndex(({ owner }) => owner === 1);
     for (const id of ONE) {
       const links = bench.linksOf(bench.store(id));
       const send = links.send.bind(links);
-      // Every question about content stays without an answer, and so does every step.
+      // Drop all responses to data requests and move steps.
       links.send = (to, lane, kind, body, urgency) =>
         kind === FrameKind.moveReply ||
         kind === FrameKind.moveStepReply ||
@@ -267,7 +267,7 @@ describe('moves', () => {
 describe('a group that leaves', () => {
   beforeEach(twoGroups);
 
-  test('is dismantled with its last shard, and its id comes back as another group on other stores', () => {
+  test('is removed after its last shard moves, and its ID can be reused on other stores', () => {
     write(20);
     const { configNumber } = change('leave', { gids: [2], plan: false });
     bench.until(() => config().groups.every(({ gid }) => gid !== 2));
@@ -288,7 +288,7 @@ describe('a group that leaves', () => {
     expect(shards).toHaveLength(8);
   });
 
-  test('and comes back at once ends and begins on each store in this order, also over crashes', () => {
+  test('and rejoins immediately is removed and then recreated on each store, even across a crash', () => {
     const victim = bench.store('s5');
     change('leave', { gids: [2], plan: false });
     bench.until(() => config().groups.every(({ gid }) => gid !== 2));
@@ -304,7 +304,7 @@ describe('a group that leaves', () => {
 });
 
 describe('load', () => {
-  test('moves shards from a busy group to an idle one, on request and by itself', () => {
+  test('moves shards from a busy group to an idle one, on request and automatically', () => {
     twoGroups();
     // Two shards of group 1 are hot.
     const hot = (): number[] => {

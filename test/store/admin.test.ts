@@ -6,7 +6,7 @@ function controllerLeader(bench: Bench): BenchStore {
   return bench.leader(0);
 }
 
-test('a change asked of any store reaches the controller, and a repeat gets the first answer', () => {
+test('a change sent to any store reaches the controller, and a retry gets the first response', () => {
   const bench = new Bench().bootstrap();
   const replies = bench.stores.map((store) => {
     const slot = bench
@@ -20,7 +20,7 @@ test('a change asked of any store reaches the controller, and a repeat gets the 
   expect(replies[2]).toEqual(replies[0]);
 });
 
-test('with the controller out of reach every request gets an answer that says so', () => {
+test('every response reports an unreachable controller', () => {
   const bench = new Bench().bootstrap();
   const alone = bench.stores.find((store) => store !== controllerLeader(bench)) as BenchStore;
   for (const store of bench.stores) if (store !== alone) store.crash();
@@ -40,7 +40,7 @@ test('with the controller out of reach every request gets an answer that says so
   for (const { next } of page.result.problems) expect(next.length).toBeGreaterThan(10);
 });
 
-test('a controller leader that is cut off while it changes something says that the outcome is unknown', () => {
+test('a controller leader that is partitioned during a change reports an unknown outcome', () => {
   const bench = new Bench().bootstrap();
   const leader = controllerLeader(bench);
   const client = bench.client(leader);
@@ -59,12 +59,12 @@ test('a controller leader that is cut off while it changes something says that t
   bench.until(() => again.value !== undefined, 20_000);
 });
 
-test('a controller leader that is cut off tells old configs, but not which is the newest, nor that one is missing', () => {
+test('a partitioned controller leader serves past configs but no query that depends on the latest', () => {
   const bench = new Bench().serving();
   const leader = controllerLeader(bench);
   const client = bench.client(leader);
   const ask = (number: number | undefined) => client.admin('config', number === undefined ? {} : { number });
-  // Long enough to quiesce: nothing tells it then that it is cut off.
+  // Long enough to quiesce, so that the leader does not detect the partition.
   bench.run(30_000);
   const newest = leader.node.config.number;
   bench.hub.policy = {
@@ -84,7 +84,7 @@ test('a controller leader that is cut off tells old configs, but not which is th
   ]);
 });
 
-test('a controller that was idle for long tells its newest config, and that a later one is missing, at first asking', () => {
+test('a quiesced controller serves queries for the latest or a missing config on the first attempt', () => {
   const bench = new Bench().bootstrap();
   const client = bench.client(controllerLeader(bench));
   const replies = [{}, { number: 1_000 }].map((params) => {
@@ -96,11 +96,11 @@ test('a controller that was idle for long tells its newest config, and that a la
   expect(replies).toMatchObject([{ ok: true }, { ok: false, code: 'no-such-config', retry: 'never' }]);
 });
 
-test('an answer of another store that cannot be read is an answer all the same', () => {
+test('the client gets a response even if a forwarded response cannot be decoded', () => {
   const bench = new Bench().bootstrap();
   const leader = controllerLeader(bench);
   const asked = bench.stores.find((store) => store !== leader) as BenchStore;
-  // Whatever another store answers is damaged inside of a sound frame, as by another version.
+  // Put an undecodable payload in a valid frame, as another version might.
   const links = bench.linksOf(leader);
   const send = links.send.bind(links);
   links.send = (to, lane, kind, body, urgency) => {
@@ -116,10 +116,10 @@ test('an answer of another store that cannot be read is an answer all the same',
   expect(asked.fatal).toEqual([]);
 });
 
-test('a request that is as large as one can be is refused, by whoever leads and whoever would pass it on', () => {
+test('a maximum-size request is refused by the leader and by forwarding stores', () => {
   const bench = new Bench().bootstrap();
   for (const store of bench.stores) {
-    // With the request and its two parts these are the 4,096 elements that a message may have.
+    // With the request and its two fields, this reaches the limit of 4,096 elements per message.
     const gids = Array.from({ length: 4_092 }, (_, at) => at + 1);
     const slot = bench.client(store).admin('leave', { requestId: 'x', gids });
     bench.until(() => slot.value !== undefined);
@@ -127,7 +127,7 @@ test('a request that is as large as one can be is refused, by whoever leads and 
   }
 });
 
-test('garbage in the place of a question between stores ends nothing', () => {
+test('a malformed forwarded request does not stop a store', () => {
   const bench = new Bench().bootstrap();
   const [from, to] = bench.stores as [BenchStore, BenchStore];
   for (const value of [

@@ -12,7 +12,7 @@ function hasController(store: BenchStore): boolean {
   return store.isRunning && store.node.host.replica(0) !== undefined;
 }
 
-/** How long s1, with s2 and s3 as its seeds, takes to found alone while these of them run. */
+/** Returns how long s1 takes to bootstrap alone, given which of its seeds (s2, s3) are running. */
 function founderAmong(running: readonly string[]): number {
   const bench = new Bench();
   const founder = bench.store('s1');
@@ -21,8 +21,8 @@ function founderAmong(running: readonly string[]): number {
   return bench.until(() => founder.clusterId !== undefined);
 }
 
-describe('a founding', () => {
-  test('makes one cluster of blank stores, each with a replica of the controller group', () => {
+describe('bootstrap', () => {
+  test('forms one cluster from empty stores, each with a controller replica', () => {
     const bench = new Bench().bootstrap();
     const ids = new Set(bench.stores.map((store) => store.clusterId));
     expect(ids.size).toBe(1);
@@ -30,7 +30,7 @@ describe('a founding', () => {
     bench.until(() => bench.stores.every((store) => store.node.readiness().ready));
   });
 
-  test('is told at once to those who joined by the cluster id before the founder had its replica', () => {
+  test('immediately notifies stores that joined before the first controller replica existed', () => {
     const bench = new Bench();
     bench.store('s1').diskMs = 120;
     for (const store of bench.stores) {
@@ -41,7 +41,7 @@ describe('a founding', () => {
     expect(bench.until(() => bench.stores.every(hasController))).toBeLessThan(200);
   });
 
-  test('waits for all stores that it names', () => {
+  test('waits for all listed stores', () => {
     const bench = new Bench();
     const ids = ['s1', 's2', 's3'];
     for (const store of bench.stores) store.bootstrap = ids;
@@ -54,7 +54,7 @@ describe('a founding', () => {
     bench.until(() => founded(bench));
   });
 
-  test('that a crash of any store interrupts, at any moment, is finished after its restart', () => {
+  test('completes after any store crashes and restarts at any point', () => {
     const rehearsal = new Bench();
     rehearsal.bootstrap();
     const took = rehearsal.time.monoMs();
@@ -75,7 +75,7 @@ describe('a founding', () => {
     }
   });
 
-  test('goes on when the founder dies between its cluster id and its replica, and the others have joined', () => {
+  test('resumes when the first store crashes between saving the cluster ID and creating its replica', () => {
     const bench = new Bench();
     const founder = bench.store('s1');
     let wasHeld = false;
@@ -95,7 +95,7 @@ describe('a founding', () => {
     bench.until(() => founded(bench) && bench.stores.every(hasController));
   });
 
-  test('reaches a member that joined, and died, before it was told', () => {
+  test('reaches a member that joined and crashed before it was notified', () => {
     const bench = new Bench();
     const late = bench.store('s3');
     let wasHeld = false;
@@ -114,7 +114,7 @@ describe('a founding', () => {
     bench.until(() => founded(bench) && hasController(late));
   });
 
-  test('never happens again: a wiped founder joins, under another incarnation and another raft id', () => {
+  test('is not repeated: a wiped bootstrap store rejoins with a new incarnation and Raft ID', () => {
     const bench = new Bench().bootstrap();
     const founder = bench.store('s1');
     const { clusterId } = founder;
@@ -132,7 +132,7 @@ describe('a founding', () => {
     expect(bench.store('s2').node.host.replica(0)?.raft.leaderId).not.toBe(0);
   });
 
-  test('by one store alone is not repeated when it comes back blank to a cluster that is slow to answer', () => {
+  test('by a single store is not repeated when it restarts empty and the cluster responds slowly', () => {
     const bench = new Bench({ count: 2 });
     const founder = bench.store('s1');
     founder.bootstrap = ['s1'];
@@ -145,12 +145,12 @@ describe('a founding', () => {
     expect(founder.clusterId).toBe(bench.store('s2').clusterId);
   });
 
-  test('waits three seconds for a seed that is silent, and not for those that are blank', () => {
+  test('waits three seconds for an unreachable seed, but not for uninitialized seeds', () => {
     expect(founderAmong(['s2', 's3'])).toBeLessThan(200);
     expect(Math.floor(founderAmong(['s2']) / 100)).toBe(30);
   });
 
-  test('a blank store without a list joins whom it meets; one of another cluster is refused', () => {
+  test('an empty store without a bootstrap list joins its peers; a store of another cluster is refused', () => {
     const bench = new Bench({ count: 5 });
     const other = bench.store('s5');
     other.clusterId = 'another';
@@ -172,7 +172,7 @@ describe('a founding', () => {
 });
 
 describe('the config', () => {
-  test('reaches every store, survives its restart, and is asked for by one that was away', () => {
+  test('reaches every store, survives a restart, and is fetched by a store that was down', () => {
     const bench = new Bench().serving();
     const away = bench.store('s3');
     away.crash();
@@ -188,11 +188,11 @@ describe('the config', () => {
   });
 
   test.each(['config', 'configDelta'] as const)(
-    'is not taken as a %s from a store that is not known to be of this cluster',
+    'is not accepted as a %s from a store that is not known to belong to this cluster',
     (kind) => {
       const bench = new Bench({ count: 4 });
       const [own, stranger] = [bench.store('s1'), bench.store('s4')];
-      // Its links go on saying that it is blank.
+      // Its peer links keep reporting no cluster ID.
       stranger.holdClusterId = () => {};
       own.bootstrap = ['s1'];
       for (const store of bench.stores) store.start();
@@ -208,7 +208,7 @@ describe('the config', () => {
     },
   );
 
-  test('assigns every shard once, whoever leads the target in between', () => {
+  test('assigns every shard once despite leader changes in the target group', () => {
     const bench = new Bench({ shardCount: 64 }).bootstrap();
     const client = bench.client();
     const reply = client.admin('join', { requestId: 'j', groups: [{ gid: 1, stores: ['s1', 's2', 's3'] }] });

@@ -3,7 +3,7 @@ import { Flag, Op, Status } from '@flotilla/wire';
 import { expect, test, vi } from 'vitest';
 import { MoveBench } from './moves-bench.ts';
 
-// Whole clusters, on machines that do other things as well.
+// These tests run whole clusters, which is slow on a busy machine.
 vi.setConfig({ testTimeout: 60_000 });
 
 function oneShard(): MoveBench {
@@ -17,7 +17,7 @@ function isQuiesced(bench: MoveBench): boolean {
   return bench.stores.every(({ node }) => node.host.replica(1)?.quiet.isQuiesced);
 }
 
-/** How often any store asks a group what is due, for its shards or for its time, during a minute. */
+/** Counts how often stores poll a group's expiry deadline, shards or log time in one minute. */
 function looksAtGroups(bench: MoveBench): number {
   using dueAt = vi.spyOn(DataGroup.prototype, 'dueAt');
   using shards = vi.spyOn(DataGroup.prototype, 'shards');
@@ -26,7 +26,7 @@ function looksAtGroups(bench: MoveBench): number {
   return [dueAt, shards, time].reduce((sum, { mock }) => sum + mock.calls.length, 0);
 }
 
-test('a group that has quiesced is left alone until a record of it expires, and loses that within a second', () => {
+test('a quiesced group is not polled until a record expires, and deletes it within a second', () => {
   const bench = oneShard();
   bench.put('a', 'short', 80_000);
   bench.run(10_000);
@@ -37,7 +37,7 @@ test('a group that has quiesced is left alone until a record of it expires, and 
   expect(bench.shardOf(1, 0)?.recordCount).toBe(0);
 });
 
-test('the time of a record that was renewed passes without waking its group, and the new one counts', () => {
+test('a renewed record expires at its new deadline, and the old deadline does not wake the group', () => {
   const bench = oneShard();
   bench.put('a', 'short', 10_000);
   bench.put('a', 'longer', 80_000);
@@ -48,7 +48,7 @@ test('the time of a record that was renewed passes without waking its group, and
   expect(bench.shardOf(1, 0)?.recordCount).toBe(0);
 });
 
-test('a new leader removes what expires, though its group has quiesced since it took over', () => {
+test('a new leader deletes expired records after its group has quiesced', () => {
   const bench = oneShard();
   bench.put('a', 'short', 40_000);
   const former = bench.leader(1);
@@ -61,7 +61,7 @@ test('a new leader removes what expires, though its group has quiesced since it 
   expect(bench.shardOf(1, 0)?.recordCount).toBe(0);
 });
 
-test('what expires faster than one entry a second can remove does not pile up', () => {
+test('expired records do not accumulate when one entry per second cannot delete them all', () => {
   const bench = oneShard();
   let open = 0;
   for (const key of bench.keys(0, 4_500)) {

@@ -4,16 +4,16 @@ import { Status } from '@flotilla/wire';
 import { expect, test, vi } from 'vitest';
 import { MoveBench } from './moves-bench.ts';
 
-// Whole clusters, on machines that do other things as well.
+// These tests run whole clusters, which is slow on a busy machine.
 vi.setConfig({ testTimeout: 60_000 });
 
-test('a store whose disk is full leaves what it leads to one that has room', () => {
+test('a store with a full disk transfers leadership to one with free space', () => {
   const bench = MoveBench.with({ count: 3, shardCount: 2 });
   bench.join([1, 's1', 's2', 's3']);
   bench.settled();
   const full = bench.leader(1);
   const other = bench.stores.find((store) => store !== full) ?? full;
-  // That one could only refuse writes as well, and has said so.
+  // This follower also reports a full disk, so it is not a valid target.
   other.freeBytes = hostTuning.diskFullBytes - 1;
   bench.run(200);
   full.freeBytes = hostTuning.diskFullBytes - 1;
@@ -22,13 +22,13 @@ test('a store whose disk is full leaves what it leads to one that has room', () 
   bench.run(10_000);
   expect(bench.leader(1)).not.toBe(full);
   expect(bench.leader(1)).not.toBe(other);
-  // Two of three have no room, so nobody may write data; with one of them back it goes on.
+  // Writes are rejected while two of three disks are full, and resume when one has space.
   full.freeBytes = bench.leader(1).freeBytes;
   bench.run(200);
   expect(bench.put('a', 'b').status).toBe(Status.ok);
 });
 
-test('it leaves it also to a store whose clock is off, and does not get it back', () => {
+test('a store with a full disk transfers leadership even to one with clock skew, which keeps it', () => {
   const bench = MoveBench.with({ count: 7, shardCount: 2 });
   bench.join([1, 's1', 's2', 's3']);
   bench.settled();
@@ -45,7 +45,7 @@ test('it leaves it also to a store whose clock is off, and does not get it back'
   expect(bench.put('a', 'b').status).toBe(Status.ok);
 });
 
-test.each([0, 1])('but only if no other is there: the clock of follower %i is off', (which) => {
+test.each([0, 1])('a store with a full disk prefers a target without clock skew (follower %i is skewed)', (which) => {
   const bench = MoveBench.with({ count: 3, shardCount: 2 });
   bench.join([1, 's1', 's2', 's3']);
   bench.settled();

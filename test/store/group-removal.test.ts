@@ -12,7 +12,7 @@ function without(config: ClusterConfig): ClusterConfig {
   return { ...config, number: config.number + 1, groups: [], shards };
 }
 
-/** Every running store hears of a config, as if the controller had made it. */
+/** Sends a config to every running store, as if the controller had committed it. */
 function tellAll(bench: Bench, config: ClusterConfig): void {
   const out = new Writer(4096);
   writeConfig(out, config);
@@ -44,7 +44,7 @@ function isForgotten(bench: Bench, store: BenchStore): void {
   expect([...store.node.host.unopened()]).toEqual([]);
 }
 
-test('a group that a newer config does not name ends on every store, and its writers are told', () => {
+test('a group missing from a newer config is removed on every store, and its writers get responses', () => {
   const bench = new Bench().serving();
   const leader = bench.leader(1);
   const client = bench.client(leader);
@@ -58,7 +58,7 @@ test('a group that a newer config does not name ends on every store, and its wri
   const late = client.put(['d'], SHARDS);
   bench.until(() => client.batches.has(late));
   expect(client.batches.get(late)?.status).not.toBe(BatchStatus.results);
-  // The controller group goes on, and so does each store after a restart.
+  // The controller group keeps running, and the removal survives a restart.
   bench.leader(0);
   for (const store of bench.stores) {
     expect(store.events.filter((event) => event.startsWith('group-dismantled'))).toHaveLength(1);
@@ -70,7 +70,7 @@ test('a group that a newer config does not name ends on every store, and its wri
   bench.leader(0);
 });
 
-test('a store that was away when its group ended drops its replica as soon as it hears of it', () => {
+test('a store that missed a group removal drops its replica when it receives the config', () => {
   const bench = new Bench().serving();
   const away = bench.stores.find((store) => store !== bench.leader(1)) as BenchStore;
   away.crash();
@@ -82,7 +82,7 @@ test('a store that was away when its group ended drops its replica as soon as it
   isForgotten(bench, away);
 });
 
-test('a replica that could not be opened ends with its group', () => {
+test('a replica that could not be opened is removed with its group', () => {
   const bench = new Bench().serving();
   const sick = bench.stores.find((store) => store !== bench.leader(1)) as BenchStore;
   const group = sick.node.host.replica(1)?.group;
@@ -95,7 +95,7 @@ test('a replica that could not be opened ends with its group', () => {
   isForgotten(bench, sick);
 });
 
-test('wherever a store crashes while it drops a replica, it has dropped it in the end', () => {
+test('replica removal completes after a crash at any point', () => {
   for (let at = 0; at < 12; at += at < 2 ? 0.1 : 1) {
     const bench = new Bench().serving();
     const victim = bench.store('s2');

@@ -2,7 +2,7 @@ import { must } from '@flotilla/base';
 import { expect, test } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
 
-test('a group whose followers are there and store nothing shows as stuck, and gets on once they do', () => {
+test('a group is reported as stuck while its connected followers persist nothing, and then recovers', () => {
   const bench = new Bench().serving();
   const leader = bench.leader(1);
   const others = bench.stores.filter((store) => store !== leader);
@@ -19,7 +19,7 @@ test('a group whose followers are there and store nothing shows as stuck, and ge
   const { stuck, lagOf } = leader.node.figures();
   expect(stuck).toBe(1);
   for (const { id } of others) expect(lagOf.get(id)).toBeGreaterThan(0);
-  // They keep hearing their leader: nothing is wrong with them, and a restart would help nobody.
+  // The followers still receive heartbeats. A restart would not help, so liveness checks pass.
   for (const store of bench.stores) expect(store.node.fatigue()).toEqual([]);
   for (const store of others) store.diskMs = 0.2;
   bench.until(() => client.batches.get(put) !== undefined);
@@ -28,7 +28,7 @@ test('a group whose followers are there and store nothing shows as stuck, and ge
   expect(leader.node.figures().stuck).toBe(0);
 });
 
-test('figures follow clients: commands, reads by what they rest on, refusals by reason', () => {
+test('stats count client writes, reads, and refusals by reason', () => {
   const bench = new Bench().serving();
   const leader = bench.leader(1);
   const follower = bench.stores.find((store) => store !== leader) as BenchStore;
@@ -45,7 +45,7 @@ test('figures follow clients: commands, reads by what they rest on, refusals by 
   expect(leader.node.figures()).toMatchObject({ connections: 1, inFlight: 0, leaders: expect.any(Number) });
 });
 
-test('a replica that could not be opened counts among the replicas, and writes to it among those refused', () => {
+test('stats count a replica that could not be opened and the writes refused for it', () => {
   const bench = new Bench().serving();
   const sick = bench.stores.find((store) => store !== bench.leader(1)) as BenchStore;
   sick.log.corrupt(must(sick.node.host.replica(1), 'a replica').group);

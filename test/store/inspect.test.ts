@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { type ReplicaReport, replicaReports } from '../../packages/server/src/inspect/index.ts';
 import { Bench } from './bench.ts';
 
-// Reports of the state of a store that has served, with a choice of its rows hidden.
+// Inspects the state of a store that has served writes, with selected rows hidden.
 
 function served(gid: number): { readonly state: StateView; readonly keys: readonly Uint8Array[] } {
   const bench = new Bench().serving();
@@ -20,7 +20,7 @@ function served(gid: number): { readonly state: StateView; readonly keys: readon
   return { state: store.state, keys };
 }
 
-/** `isThere` is asked about each row that is read. */
+/** Calls `isThere` for each row that is read; false hides the row. */
 function reportsOf(state: StateView, gid: number, isThere: (key: Uint8Array) => boolean): ReplicaReport[] {
   const view: StateView = {
     get: (key) => (isThere(key) ? state.get(key) : undefined),
@@ -31,14 +31,14 @@ function reportsOf(state: StateView, gid: number, isThere: (key: Uint8Array) => 
   ];
 }
 
-test('the remains of a replica are no damage, however much of them is removed yet', () => {
+test('a partially removed replica is not reported as corrupt', () => {
   const { state, keys } = served(1);
   for (const first of keys) {
     expect(reportsOf(state, 1, (key) => compareBytes(key, first) >= 0)).toMatchObject([{ damage: [] }]);
   }
 });
 
-test.each([0, 1])('every row of group %i is read, so that no checksum is vouched for unseen', (gid) => {
+test.each([0, 1])('every row of group %i is read, so that every checksum is verified', (gid) => {
   const { state, keys } = served(gid);
   const unread = new Set(keys.map((key) => hexEncode(key)));
   reportsOf(state, gid, (key) => {

@@ -46,7 +46,7 @@ function loseRecord(store: BenchStore): void {
   store.state.delete(storedKey(store, Kind.record));
 }
 
-/** The replica skips one write. Its state stays consistent in itself. */
+/** Makes the replica skip one write. Its state stays internally consistent. */
 function diverge(bench: MoveBench, id: string): void {
   bench.lead(1, 's1');
   vi.spyOn(replicaOn(bench.store(id)).machine, 'apply').mockImplementationOnce(() => {});

@@ -44,7 +44,7 @@ function cuts(): readonly string[] {
   return bench.store('s1').events.filter((event) => event.startsWith('client-cut'));
 }
 
-test('a client that reads its replies gets 18 MB that it asked for at once, over one connection', () => {
+test('a client that consumes its replies can request 18 MB at once over one connection', () => {
   let isDone = false;
   read(SHARDS.flatMap(valuesOf), () => {
     isDone = true;
@@ -53,7 +53,7 @@ test('a client that reads its replies gets 18 MB that it asked for at once, over
   expect(cuts()).toEqual([]);
 });
 
-test('of callers that together ask for more than their client can read each gets its share', () => {
+test('concurrent readers share a saturated connection fairly', () => {
   const counts = SHARDS.map(() => 0);
   let isOver = false;
   const call = (shard: number): void =>

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Bench } from './bench.ts';
 
-/** Five groups with the controller's, all on the same three stores. */
+/** Creates five groups, including the controller group, on the same three stores. */
 function fiveGroups(): Bench {
   const bench = new Bench().serving();
   const stores = ['s1', 's2', 's3'];
@@ -26,14 +26,14 @@ function counts(bench: Bench): number[] {
   return ids.map((id) => ledBy(bench, id).length).sort();
 }
 
-test('groups that begin with their leaders on one store have them spread over all after a while', () => {
+test('leaders that start on one store are eventually balanced across all stores', () => {
   const bench = fiveGroups();
   expect(Math.max(...counts(bench))).toBeGreaterThan(2);
   bench.run(WHILE_MS);
   expect(counts(bench)).toEqual([1, 2, 2]);
 });
 
-test('whoever was chosen by hand leads for ten minutes at least', () => {
+test('a manually chosen leader stays for at least ten minutes', () => {
   const bench = fiveGroups();
   bench.run(WHILE_MS);
   const one = ids.find((id) => ledBy(bench, id).length === 1) as string;

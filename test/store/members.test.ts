@@ -7,7 +7,7 @@ import { Bench, type BenchOptions, type BenchStore } from './bench.ts';
 
 const SHARDS = 16;
 
-/** Orders something of the controller, and asks again while that has no leader. */
+/** Sends an admin request and retries while the controller has no leader. */
 function order(bench: Bench, method: string, params: object): AdminReply {
   const requestId = `${method} ${bench.time.monoMs()}`;
   for (;;) {
@@ -40,7 +40,9 @@ function isChanging(store: BenchStore): boolean {
   return [controller, ...groups].some((group) => group.change !== undefined);
 }
 
-/** Every store knows that the group runs on these stores, and each of them holds the same state, and no other one any. */
+/**
+ * Asserts that all stores agree on the group's members, and that exactly those hold an up-to-date replica.
+ */
 function isAt(bench: Bench, stores: string, gid = 1): void {
   const ids = stores.split(' ');
   const replicaOn = (id: string) => bench.store(id).node.host.replica(gid);
@@ -63,7 +65,7 @@ function isAt(bench: Bench, stores: string, gid = 1): void {
   for (const store of bench.stores) expect(store.fatal).toEqual([]);
 }
 
-/** Group 1 on s1 to s3, and other stores that stand by. */
+/** Creates group 1 on s1 to s3; the other stores are spares. */
 function serving(count = 4, options: BenchOptions = {}): Bench {
   const bench = new Bench({ count, ...options }).serving();
   bench.until(() => bench.stores.every((store) => store.node.config.stores.length === count));
@@ -71,7 +73,7 @@ function serving(count = 4, options: BenchOptions = {}): Bench {
 }
 
 describe('a replica is replaced', () => {
-  test('by one on another store, which has all that was written; the old one is gone', () => {
+  test('by one on another store that has all writes, and the old one is removed', () => {
     const bench = serving();
     write(bench, 'a');
     const answer = order(bench, 'replace', { plan: false, gid: 1, from: 's2', to: 's4' });
@@ -82,7 +84,7 @@ describe('a replica is replaced', () => {
     write(bench, 'c');
   });
 
-  test('from a snapshot, where the log does not reach back any more', () => {
+  test('from a snapshot when the log has been compacted', () => {
     const bench = serving(4, { logKeepBytes: 1 });
     for (let at = 0; at < 40; at++) write(bench, `key${at}`);
     order(bench, 'replace', { plan: false, gid: 1, from: 's3', to: 's4' });
@@ -90,7 +92,7 @@ describe('a replica is replaced', () => {
     expect(bench.store('s4').events.some((event) => event.startsWith('snapshot-installed'))).toBe(true);
   });
 
-  test('by one on a store that stays ready while it is filled: nothing rests on it yet', () => {
+  test('by one on a store that stays ready while the learner catches up', () => {
     const bench = serving();
     const store = bench.store('s4');
     bench.until(() => store.node.readiness().ready);
@@ -103,7 +105,7 @@ describe('a replica is replaced', () => {
     expect([...reasons]).toEqual([]);
   });
 
-  test('by a distant one, which always lacks hundreds of entries while writers go on', () => {
+  test('by a distant one that stays hundreds of entries behind during writes', () => {
     const bench = serving();
     const leader = bench.leader(1);
     const from = leader.id === 's3' ? 's2' : 's3';
@@ -118,7 +120,7 @@ describe('a replica is replaced', () => {
     bench.until(() => leader.node.host.replica(1)?.confState.voters.includes(4) === true, 2_000);
   });
 
-  test('also if it leads: another one does before it goes', () => {
+  test('after a leadership transfer if it is the leader', () => {
     const bench = serving();
     const leader = bench.leader(1);
     order(bench, 'replace', { plan: false, gid: 1, from: leader.id, to: 's4' });
@@ -127,7 +129,7 @@ describe('a replica is replaced', () => {
     expect(leader.events.filter((event) => event.startsWith('members-change')).length).toBe(1);
   });
 
-  test('while shards move in and out of the group: both complete (M15)', () => {
+  test('while shards move in and out of the group, and both operations complete', () => {
     const bench = serving(5);
     for (let at = 0; at < 20; at++) write(bench, `key${at}`);
     order(bench, 'join', { plan: false, groups: [{ gid: 2, stores: ['s3', 's4', 's5'] }] });
@@ -151,23 +153,23 @@ describe('a replica is replaced', () => {
   });
 });
 
-/** Calls back as a store applies the given change of members of a group, the first one being 1. */
+/** Calls back when a leader applies the group's nth membership change, counting from 1. */
 function atChange(bench: Bench, number: number, gid: number, act: (store: BenchStore) => void): void {
   let seen = 0;
   bench.onApplied = (store, replica, entry) => {
     if (replica.group.gid !== gid || entry.kind === EntryKind.normal || !replica.isLeader) return;
     seen++;
-    // Not in the middle of a turn: the store goes as it is at the end of it.
+    // Deferred so that the callback runs after the current turn.
     if (seen === number) bench.time.soon(() => act(store));
   };
 }
 
-// The changes of one replacement: a learner comes, old and new members decide together, the new ones alone, it is noted.
+// A replacement has four changes: add the learner, enter joint consensus, leave it, and record completion.
 describe.each([1, 2, 3, 4])(
-  'the store of the leader is lost as it applies change %i of a replacement',
+  'the leader crashes as it applies change %i of a replacement',
   (number) => {
     for (const gid of [1, 0]) {
-      test(`for a while: group ${gid} gets there all the same, and keeps what was written`, () => {
+      test(`and restarts: group ${gid} completes the replacement`, () => {
         const bench = serving();
         const first = bench.leader(gid);
         const from = first.id === 's1' ? 's2' : 's1';
@@ -182,7 +184,7 @@ describe.each([1, 2, 3, 4])(
       });
     }
 
-    test('for ever: the others finish it', () => {
+    test('and stays down: the other replicas complete the replacement', () => {
       const bench = serving();
       const leader = bench.leader(1);
       write(bench, 'a');
@@ -195,7 +197,7 @@ describe.each([1, 2, 3, 4])(
       write(bench, 'b');
     });
 
-    test('while it is the one that goes', () => {
+    test('while it is the replica being replaced', () => {
       const bench = serving();
       const leader = bench.leader(1);
       atChange(bench, number, 1, (store) => {
@@ -208,7 +210,7 @@ describe.each([1, 2, 3, 4])(
       write(bench, 'a');
     });
 
-    test('and the replacement is taken back meanwhile: it ends one way or the other', () => {
+    test('and the replacement is cancelled: it either completes or rolls back', () => {
       const bench = serving();
       const leader = bench.leader(1);
       const from = leader.id === 's1' ? 's2' : 's1';
@@ -229,7 +231,7 @@ describe.each([1, 2, 3, 4])(
   },
 );
 
-describe('a replacement is refused as things are now, in words that help', () => {
+describe('a replacement is refused with an explanation', () => {
   const refusal = (bench: Bench, from: string, to: string): string => {
     const client = bench.client(bench.stores.find((each) => each.isRunning));
     const reply = client.admin('replace', { requestId: `${from} ${to}`, plan: false, gid: 1, from, to });
@@ -237,7 +239,7 @@ describe('a replacement is refused as things are now, in words that help', () =>
     return reply.value?.ok === false ? `${reply.value.code}: ${reply.value.message}` : 'taken';
   };
 
-  test('into a store that does not answer', () => {
+  test('if the target store is down', () => {
     const bench = serving();
     bench.store('s4').crash();
     bench.run(1_000);
@@ -246,7 +248,7 @@ describe('a replacement is refused as things are now, in words that help', () =>
     );
   });
 
-  test('of a sound replica while another one of its group is away; that one may be replaced', () => {
+  test('for a healthy replica while another is down; the one that is down can be replaced', () => {
     const bench = serving();
     bench.store('s3').crash();
     bench.run(2_000);
@@ -257,13 +259,13 @@ describe('a replacement is refused as things are now, in words that help', () =>
     isAt(bench, 's1 s2 s4');
   });
 
-  test('of a sound replica by one on the same store', () => {
+  test('for a healthy replica if the target is the same store', () => {
     expect(refusal(serving(), 's2', 's2')).toMatch(/^replica-sound: the replica of group 1 on s2 is healthy/);
   });
 });
 
-describe('a replacement that is taken back', () => {
-  test('before its store had the log leaves no trace but a raft id that is gone', () => {
+describe('a cancelled replacement', () => {
+  test('only consumes a Raft ID if the learner had not caught up', () => {
     const bench = serving();
     order(bench, 'replace', { plan: false, gid: 1, from: 's2', to: 's4' });
     bench.store('s4').crash();
@@ -279,7 +281,7 @@ describe('a replacement that is taken back', () => {
 });
 
 describe('a store', () => {
-  test('that comes back with a blank disk is given new replicas in place of the old ones', () => {
+  test('that restarts with an empty disk has its replicas replaced', () => {
     const bench = serving(3);
     write(bench, 'a');
     const lost = bench.store('s2');
@@ -294,7 +296,7 @@ describe('a store', () => {
     write(bench, 'c');
   });
 
-  test('that comes back with a blank disk is not ready before its new replicas vote', () => {
+  test('that restarts with an empty disk is not ready until its new replicas are voters', () => {
     const bench = serving(3);
     const lost = bench.store('s2');
     lost.wipe();
@@ -303,7 +305,7 @@ describe('a store', () => {
     for (const gid of [0, 1]) expect(lost.node.host.replica(gid)?.confState.voters).toContain(4);
   });
 
-  test('that drains leads nothing soon, and holds nothing in the end', () => {
+  test('that drains gives up its leaderships promptly and its replicas eventually', () => {
     const bench = serving(5);
     const store = bench.leader(1);
     const answer = order(bench, 'drain', { plan: true, store: store.id });
@@ -329,7 +331,7 @@ describe('a store', () => {
     order(bench, 'undrain', { store: store.id });
   });
 
-  test('that drains tells of a store that is down and would get its replicas; drained too, that gets none', () => {
+  test('that drains warns about a target that is down; draining that target excludes it', () => {
     const bench = serving(5);
     bench.store('s4').crash();
     bench.run(1_000);
@@ -344,7 +346,7 @@ describe('a store', () => {
     isAt(bench, 's2 s3 s5', 1);
   });
 
-  test('that drains together with others gives up a group that has leaders on such stores only', () => {
+  test('that drains gives up a group whose replicas are all on draining stores', () => {
     const bench = serving(6);
     order(bench, 'join', { plan: false, groups: [{ gid: 2, stores: ['s3'] }] });
     for (const store of ['s1', 's2', 's3']) order(bench, 'drain', { plan: false, store });
@@ -356,7 +358,7 @@ describe('a store', () => {
     bench.leader(2);
   });
 
-  test('that drains does not hand a leadership back to the replica that is to go', () => {
+  test('that drains does not transfer leadership to the replica being removed', () => {
     const bench = serving(5);
     const [leader, drained, away] = [bench.leader(1), ...bench.stores].filter(
       (store, at, all) => all.indexOf(store) === at && ['s1', 's2', 's3'].includes(store.id),
@@ -371,7 +373,7 @@ describe('a store', () => {
     write(bench, 'a');
   });
 
-  test('that was away for the whole change learns that its replica has ended, and gives up its data', () => {
+  test('that missed the whole change learns that its replica was removed and deletes it', () => {
     const bench = serving();
     const away = bench.store('s3');
     away.crash();
@@ -381,7 +383,7 @@ describe('a store', () => {
     bench.until(() => away.node.host.replica(1) === undefined);
   });
 
-  test('whose new replica is damaged before it has a vote gives it up, and gets another one', () => {
+  test('whose learner is corrupt discards it and gets another', () => {
     const bench = serving();
     const store = bench.store('s4');
     order(bench, 'drain', { plan: false, store: 's3' });
@@ -395,7 +397,7 @@ describe('a store', () => {
     expect(store.node.host.replica(1)?.raftId).toBe(5);
   });
 
-  test('whose replica is damaged gets another one under a new raft id', () => {
+  test('whose replica is corrupt gets another with a new Raft ID', () => {
     const bench = serving(3);
     write(bench, 'a');
     const store = bench.stores.find((each) => each !== bench.leader(1)) as BenchStore;
@@ -413,11 +415,11 @@ describe('a store', () => {
   });
 });
 
-describe('a store that was drained and stopped for good', () => {
+describe('a drained and permanently stopped store', () => {
   const idsIn = ({ node }: BenchStore): string => node.config.stores.map((store) => store.storeId).join(' ');
   const isEmpty = ({ node }: BenchStore): boolean => [...node.host.replicas()].length === 0;
 
-  /** One store after the other leaves for ever. */
+  /** Drains, stops and forgets the stores. */
   const remove = (bench: Bench, ...stores: readonly BenchStore[]): void => {
     for (const { id } of stores) order(bench, 'drain', { plan: false, store: id });
     bench.until(() => stores.every(isEmpty), 60_000);
@@ -426,7 +428,7 @@ describe('a store that was drained and stopped for good', () => {
     for (const { id } of stores) order(bench, 'forget', { store: id });
   };
 
-  test('is forgotten by all others, though it founded the cluster with them', () => {
+  test('is forgotten by all others, even if it was a bootstrap store', () => {
     const bench = serving();
     const gone = bench.store('s3');
     remove(bench, gone);
@@ -443,7 +445,7 @@ describe('a store that was drained and stopped for good', () => {
     });
   });
 
-  test('has to be stopped first: it would come back at once, and be given replicas', () => {
+  test('cannot be forgotten while running, because it would rejoin immediately', () => {
     const bench = serving();
     const reply = bench.client().admin('forget', { requestId: 'f', store: 's4' });
     bench.until(() => reply.value !== undefined);
@@ -451,7 +453,7 @@ describe('a store that was drained and stopped for good', () => {
     expect(idsIn(bench.store('s1'))).toBe('s1 s2 s3 s4');
   });
 
-  test.each(['its old disk', 'a blank disk'])('joins as any other when it comes back with %s', (disk) => {
+  test.each(['its old disk', 'a blank disk'])('rejoins normally when it restarts with %s', (disk) => {
     const bench = serving();
     const store = bench.store('s3');
     remove(bench, store);
@@ -463,7 +465,7 @@ describe('a store that was drained and stopped for good', () => {
     write(bench, 'a');
   });
 
-  test('finds the cluster through its seeds, where all that it knew are gone, too', () => {
+  test('finds the cluster through its seeds when all its known peers are gone', () => {
     const bench = new Bench({ count: 7 });
     const [s1, s2, s3, s4, ...others] = bench.stores as [BenchStore, BenchStore, BenchStore, BenchStore];
     const founders = [s1, s2, s3];
@@ -479,7 +481,7 @@ describe('a store that was drained and stopped for good', () => {
   });
 });
 
-test('a state with a new member is not left to gather, since only its checkpoint makes a snapshot for that one', () => {
+test('state is committed promptly after adding a member, whose snapshot needs that checkpoint', () => {
   const bench = serving();
   bench.run(500);
   const commit = vi.spyOn(bench.leader(1).state as StateStore, 'commit');

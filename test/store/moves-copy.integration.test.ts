@@ -23,7 +23,7 @@ import { describe, expect, test, vi } from 'vitest';
 import type { BenchStore, RawClient } from './bench.ts';
 import { MoveBench } from './moves-bench.ts';
 
-// Whole clusters, on machines that do other things as well.
+// These tests run whole clusters, which is slow on a busy machine.
 vi.setConfig({ testTimeout: 60_000 });
 
 const hasher = new Xxh64();
@@ -38,7 +38,7 @@ const moveFrames: readonly number[] = [
   FrameKind.moveStepReply,
 ];
 
-/** Comes in between a store and its links. A rule that returns true has taken the frame. */
+/** Intercepts a store's outgoing frames. A rule returns true to consume the frame. */
 function onSend(store: BenchStore, rule: Rule): void {
   const { links } = store;
   const send = links.send.bind(links);
@@ -59,7 +59,7 @@ interface Said {
 
 let requests = 1_000_000;
 
-/** An append to shard 0 with a number of the caller's choice: a repeat has the same. */
+/** Appends to shard 0 with an explicit sequence number, so that a retry can reuse it. */
 function append(bench: MoveBench, client: RawClient, said: Said): Result {
   const request = ++requests;
   client.frame(FrameKind.write, (out) => {
@@ -100,8 +100,8 @@ function expectAll(bench: MoveBench, records: readonly (readonly [string, string
   for (const [key, value] of records) expect(bench.get(key)).toBe(value);
 }
 
-describe('what travels with a shard', () => {
-  test('the answers that its callers were given: a write that is said again in the new place is not done again', () => {
+describe('a shard move preserves', () => {
+  test('session results, so that a write retried on the target is not applied twice', () => {
     const bench = twoGroups();
     const { from, to } = ends(bench);
     const [key] = bench.keys(0, 1) as [string];
@@ -124,7 +124,7 @@ describe('what travels with a shard', () => {
     expect(bench.get(key)).toBe('once more');
   });
 
-  test('the times at which its records end', () => {
+  test('record expiry times', () => {
     const bench = twoGroups();
     const { to } = ends(bench);
     const [short, long, forever] = bench.keys(0, 3) as [string, string, string];
@@ -138,13 +138,13 @@ describe('what travels with a shard', () => {
     expect([short, long, forever].map((key) => bench.get(key))).toEqual([undefined, 'long', 'forever']);
     bench.run(18_000);
     expect([short, long, forever].map((key) => bench.get(key))).toEqual([undefined, undefined, 'forever']);
-    // Removed by an entry of its new group, not only hidden.
+    // The new group deletes the expired records and does not merely hide them.
     bench.until(() => bench.shardOf(to, 0)?.recordCount === 1);
   });
 });
 
-describe('frames of moves', () => {
-  test.each([1, 2, 3, 4])('may be lost, late and doubled: the move ends well (course %i)', (seed) => {
+describe('move frames', () => {
+  test.each([1, 2, 3, 4])('can be lost, delayed and duplicated, and the move completes (seed %i)', (seed) => {
     const bench = twoGroups({ pieceBytes: 4_000 });
     const { to } = ends(bench);
     const records = filled(bench);
@@ -167,20 +167,20 @@ describe('frames of moves', () => {
     expectAll(bench, records);
     expect(bench.lines('move-digest-mismatch')).toEqual([]);
     expect(bench.lines('frame-refused')).toEqual([]);
-    // What is still late comes into a group that has closed the move.
+    // The remaining delayed frames arrive after the move is closed.
     bench.run(5_000);
     expect(bench.shardOf(to, 0)?.state).toBe(ShardState.serving);
     expectAll(bench, records.slice(0, 10));
   });
 
-  test('that were damaged on their way are asked for again', () => {
+  test('are requested again when corrupted in transit', () => {
     const bench = twoGroups();
     const { to } = ends(bench);
     const records = filled(bench);
     let damaged = 0;
     for (const store of bench.stores) {
       onSend(store, (_to, kind, body) => {
-        // Inside of the page, which has a checksum of its own: the frame's was made by whoever read it wrong.
+        // Corrupt the page before the frame is sealed, so that only the page checksum detects it.
         if (kind === FrameKind.moveReply && body.length > 500 && damaged < 5) {
           body[400] = (body[400] as number) ^ 1;
           damaged++;
@@ -196,7 +196,7 @@ describe('frames of moves', () => {
     expect(bench.lines('move-digest-mismatch')).toEqual([]);
   });
 
-  test('are not needed where a replica of the source lies on the store of the leader', () => {
+  test('are not needed when the target leader shares a store with a source replica', () => {
     const bench = MoveBench.with({ count: 4, shardCount: 2, pieceBytes: 500 });
     bench.join([1, 's1', 's2', 's3'], [2, 's2', 's3', 's4']);
     bench.settled();
@@ -215,13 +215,13 @@ describe('frames of moves', () => {
     bench.move(0, to);
     bench.settled();
     expectAll(bench, records);
-    // Others are asked only as long as the own replica has not heard of the export.
+    // Remote replicas are queried only until the local replica has opened the export.
     const bytes = bench.lines('move-copy-complete')[0]?.bytes as number;
     expect(asked.length).toBeLessThan(bytes / 1_000);
   });
 });
 
-/** Sources leave all records out, and seal what is left, until the returned function is called. */
+/** Makes sources send empty pages with valid checksums until the returned function is called. */
 function forgePages(bench: MoveBench): () => void {
   let isMended = false;
   for (const store of bench.stores) {
@@ -239,7 +239,7 @@ function forgePages(bench: MoveBench): () => void {
   };
 }
 
-/** Answers to questions tell of a freeze with other digests than the step of the source's leader does. */
+/** Makes data responses report freeze digests that differ from those of the source leader. */
 function forgeDigests(bench: MoveBench): void {
   for (const store of bench.stores) {
     onSend(store, (_to, kind, body, send) => {
@@ -257,8 +257,8 @@ function crashMajority(bench: MoveBench, gid: number): void {
   for (const id of gid === 1 ? ['s1', 's2'] : ['s4', 's5']) bench.store(id).crash();
 }
 
-describe('a copy that is not what its source holds', () => {
-  test('is made anew from the frozen source, with an alarm, and is served only once it is right', () => {
+describe('a copy that differs from its source', () => {
+  test('is reported, restarted from the frozen source, and served only once it matches', () => {
     const bench = twoGroups();
     const { from, to } = ends(bench);
     const records = filled(bench);
@@ -271,7 +271,7 @@ describe('a copy that is not what its source holds', () => {
         const page = openPage(reply.page, hasher);
         if (page === undefined) return false;
         forged++;
-        // A source that leaves records out, and seals what is left.
+        // Simulate a source that omits records but produces a valid checksum.
         const empty = sealPage({ ...page, items: new Uint8Array(0) }, hasher);
         send(encodeMoveReply(id, { ...reply, page: empty }));
         return true;
@@ -287,7 +287,7 @@ describe('a copy that is not what its source holds', () => {
     expectAll(bench, records);
   });
 
-  test('again and again is made anew at growing distances, until somebody has mended the source', () => {
+  test('is restarted with exponential backoff until the source is fixed', () => {
     const bench = twoGroups();
     const { to } = ends(bench);
     const records = filled(bench);
@@ -295,14 +295,14 @@ describe('a copy that is not what its source holds', () => {
     bench.move(0, to);
     bench.until(() => bench.lines('move-digest-mismatch').length > 1);
     bench.run(14_000);
-    // One, two, four and eight seconds lie between them.
+    // The delays are 1, 2, 4 and 8 seconds.
     expect(bench.lines('move-digest-mismatch').length).toBe(5);
     mend();
     bench.settled();
     expectAll(bench, records);
   });
 
-  test('is made a third time from the one replica that its source has left', () => {
+  test('is attempted a third time from the only remaining source replica', () => {
     const bench = twoGroups();
     const { from, to } = ends(bench);
     const records = filled(bench);
@@ -316,7 +316,7 @@ describe('a copy that is not what its source holds', () => {
     expect(bench.shardOf(to, 0)?.recordCount).toBe(records.length);
   });
 
-  test('is made anew although the move was paused then, and its driver went down', () => {
+  test('is restarted even if the move is paused and its driver crashes', () => {
     const bench = twoGroups();
     const { to } = ends(bench);
     const records = filled(bench);
@@ -333,8 +333,8 @@ describe('a copy that is not what its source holds', () => {
   test.each<[string, (bench: MoveBench, source: number) => void]>([
     ['nothing of it is left in the target', () => {}],
     ['its source has one replica left', crashMajority],
-    ['the digests that it hears first are wrong', forgeDigests],
-  ])('does not wait for its turn under a new driver, although %s', (_what, harm) => {
+    ['the first digests that it receives are wrong', forgeDigests],
+  ])('bypasses the concurrency limit under a new driver, although %s', (_what, harm) => {
     const bench = twoGroups({ shardCount: 4 });
     const { from, to } = ends(bench);
     const other = bench.config.shards.findLastIndex(({ owner }) => owner === from);
@@ -355,7 +355,7 @@ describe('a copy that is not what its source holds', () => {
     expect(bench.shardOf(to, other)?.state).toBe(ShardState.importing);
   });
 
-  test('is not held to the pace by a new driver, since nobody serves the shard meanwhile', () => {
+  test('is not rate-limited by a new driver, because the shard is unavailable', () => {
     const bench = twoGroups();
     const { to } = ends(bench);
     const records = filled(bench, 2_000);
@@ -372,7 +372,7 @@ describe('a copy that is not what its source holds', () => {
     expectAll(bench, records);
   });
 
-  test('because its source forgot what it had not seen twice holds its writers back from then on', () => {
+  test('throttles writers after the source trims uncopied changes twice', () => {
     const bench = twoGroups();
     const { from, to } = ends(bench);
     const records = filled(bench, 400);
@@ -394,7 +394,7 @@ describe('a copy that is not what its source holds', () => {
 });
 
 describe('many moves', () => {
-  test('of small shards end within a few seconds, two at a time', () => {
+  test('of small shards complete within a few seconds, two at a time', () => {
     const bench = twoGroups({ shardCount: 100 });
     bench.fill(Array.from({ length: 2_000 }, (_, at) => [`key ${at}`, `value ${at}`] as const));
     let most = 0;
@@ -434,7 +434,7 @@ describe('many moves', () => {
 describe('a hot shard', () => {
   const value = 'x'.repeat(20_000);
 
-  /** A copy may take half a million bytes a second, and forty large records are written in turn until the test says stop. */
+  /** Limits moves to 500 kB/s and writes 40 large records round-robin until stopped. */
   function heated(op: Op, written: string, everyMs: number) {
     const bench = twoGroups({ pieceBytes: 65_536 });
     bench.policy({ moveBytesPerSecond: 500_000 });
@@ -455,7 +455,7 @@ describe('a hot shard', () => {
     return { bench, keys, stop, ...ends(bench) };
   }
 
-  test('moves, since its writers are held back, and only its own', () => {
+  test('moves by throttling only its own writers', () => {
     const { bench, keys, stop, to } = heated(Op.put, value, 20);
     bench.move(0, to);
     const took = bench.until(() => bench.config.shards[0]?.owner === to, 60_000);
@@ -467,7 +467,7 @@ describe('a hot shard', () => {
     for (const key of keys) expect(bench.get(key)).toBe(value);
   });
 
-  test('moves although its writers send few bytes, which they append to large records', () => {
+  test('moves despite small appends to large records', () => {
     const { bench, keys, stop, to } = heated(Op.append, 'y', 20);
     bench.move(0, to);
     bench.until(() => bench.config.shards[0]?.owner === to, 90_000);
@@ -475,7 +475,7 @@ describe('a hot shard', () => {
     expect(keys.map((key) => bench.get(key)).join('')).toHaveLength(keys.length * value.length + appended);
   });
 
-  test('is not held back for what was written while its move was paused', () => {
+  test('is not throttled for writes made while its move was paused', () => {
     const { bench, stop, to } = heated(Op.put, value, 100);
     const moveId = bench.move(0, to);
     bench.until(() => bench.shardOf(to, 0)?.staging?.isComplete === true);

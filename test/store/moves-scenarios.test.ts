@@ -4,7 +4,7 @@ import { expect, test, vi } from 'vitest';
 import type { BenchStore } from './bench.ts';
 import { MoveBench, stepOf } from './moves-bench.ts';
 
-// Whole clusters, on machines that do other things as well.
+// These tests run whole clusters, which is slow on a busy machine.
 vi.setConfig({ testTimeout: 60_000 });
 
 const groups: readonly (readonly [number, ...string[]])[] = [
@@ -39,7 +39,7 @@ function isClean(bench: MoveBench): boolean {
   );
 }
 
-test('a shard that goes there and back again, over and over, loses nothing and leaves nothing', () => {
+test('moving a shard back and forth loses no data and leaves no orphaned state', () => {
   const bench = twoGroups();
   const records = bench.keys(0, 100).map((key) => [key, `value of ${key}`] as const);
   bench.fill(records);
@@ -47,7 +47,7 @@ test('a shard that goes there and back again, over and over, loses nothing and l
   for (let turn = 0; turn < 10; turn++) {
     const to = 3 - ownerOf(bench);
     bench.move(0, to);
-    // The next one is ordered while the old copy is still there.
+    // The next move starts while the old copy still exists.
     bench.until(() => ownerOf(bench) === to);
   }
   expect(bench.config.shards[0]?.epoch).toBe(11);
@@ -58,7 +58,7 @@ test('a shard that goes there and back again, over and over, loses nothing and l
   expect(bench.lines('move-restarted')).toEqual([]);
 });
 
-test('a move goes on without a store of each group, and those catch up by snapshot when they are back', () => {
+test('a move completes with one store of each group down, and those stores catch up by snapshot', () => {
   const bench = twoGroups({ logKeepBytes: 4_096 });
   const from = ownerOf(bench);
   const to = 3 - from;
@@ -75,7 +75,7 @@ test('a move goes on without a store of each group, and those catch up by snapsh
   });
   for (const store of down) store.crash();
   bench.until(() => ownerOf(bench) === to);
-  // Long enough for the logs to be cut.
+  // Long enough for the logs to be compacted.
   bench.run(6_000);
   for (const store of down) store.start();
   bench.settled();
@@ -86,7 +86,7 @@ test('a move goes on without a store of each group, and those catch up by snapsh
   expect(bench.lines('move-restarted')).toEqual([]);
 });
 
-test('a follower that comes back by snapshot in the middle of a copy goes on with it as the leader', () => {
+test('a follower that installs a snapshot during a copy resumes the copy as leader', () => {
   const bench = twoGroups({ logKeepBytes: 4_096 });
   const from = ownerOf(bench);
   const to = 3 - from;
@@ -109,7 +109,7 @@ test('a follower that comes back by snapshot in the middle of a copy goes on wit
   expect(bench.lines('move-restarted')).toEqual([]);
 });
 
-test('much that is written during a copy comes before its last page, and the source need not keep it', () => {
+test('a large backlog of changes is copied before the last page, so the source need not retain it', () => {
   const bench = twoGroups({ pieceBytes: 262_144 });
   const from = ownerOf(bench);
   const to = 3 - from;
@@ -131,7 +131,7 @@ test('much that is written during a copy comes before its last page, and the sou
     });
   }
   bench.until(() => open === 0);
-  // Until the followers, who are asked, have heard of all.
+  // Wait until the followers, which serve the copy, have applied all writes.
   bench.run(100);
   bench.policy({ moveBytesPerSecond: 0 });
   bench.settled();
@@ -141,7 +141,7 @@ test('much that is written during a copy comes before its last page, and the sou
   for (const key of later) expect(bench.get(key)?.length).toBe(900_000);
 });
 
-test('a replica of the source that hears no more of its leader does not keep a move from its end', () => {
+test('a source replica that is partitioned from its leader does not block a move', () => {
   const bench = twoGroups({ pieceBytes: 262_144 });
   const from = ownerOf(bench);
   const to = 3 - from;
@@ -149,14 +149,14 @@ test('a replica of the source that hears no more of its leader does not keep a m
   bench.policy({ moveBytesPerSecond: 50_000 });
   bench.move(0, to);
   bench.until(() => (bench.progress(to)[0]?.bytes ?? 0) > 0);
-  // Until the followers have heard of the export. The first of them is asked from then on.
+  // Wait until the followers have opened the export. The first follower then serves the copy.
   bench.run(200);
   const home = storesOf(bench, from).map((store) => store.id);
   const away = home.find((id) => id !== bench.leader(from).id) as string;
   const isCut = (left: string, right: string): boolean => left === away && home.includes(right);
   bench.hub.policy = { route: (left, right) => (isCut(left, right) || isCut(right, left) ? undefined : 0.3) };
   for (const id of home) bench.hub.breakLinks(away, id);
-  // More than a freeze allows, of which that replica never hears.
+  // Write more than a freeze allows. The partitioned replica never receives these writes.
   bench.fill(bench.keys(0, 2, 'later').map((key) => [key, 'b'.repeat(900_000)] as const));
   const freezes: MoveStep[] = [];
   bench.onApplied = (_store, replica, { data }) => {
@@ -165,13 +165,13 @@ test('a replica of the source that hears no more of its leader does not keep a m
   };
   bench.policy({ moveBytesPerSecond: 0 });
   bench.until(() => ownerOf(bench) === to, 5_000);
-  // The one that came too early, and the one that was taken.
+  // One premature freeze and one accepted freeze.
   expect(freezes.filter((step) => step === MoveStep.freeze).length).toBe(2);
 });
 
-test('a frozen shard finds its new owner although its source lost its majority before it could say so', () => {
+test('a move completes when the source loses its quorum before it can report the freeze', () => {
   const bench = twoGroups();
-  // The controller lives with group 1, and must stay.
+  // The controller shares the stores of group 1 and must stay available.
   const [source, target] = [2, 1];
   bench.move(0, source);
   bench.settled();
@@ -188,7 +188,7 @@ test('a frozen shard finds its new owner although its source lost its majority b
   };
   bench.move(0, target);
   bench.until(() => isFrozen);
-  // Until the followers know of it.
+  // Wait until the followers have applied the freeze.
   bench.run(200);
   const [follower] = storesOf(bench, source).filter((store) => store !== leader);
   leader.crash();
@@ -197,9 +197,9 @@ test('a frozen shard finds its new owner although its source lost its majority b
   for (const key of keys) expect(bench.get(key)).toBe(`value of ${key}`);
 });
 
-test('a move whose source is gone waits and says why, also when it is cancelled', () => {
+test('a move whose source is down reports why and waits, even when cancelled', () => {
   const bench = twoGroups();
-  // The controller lives with group 1, and must stay.
+  // The controller shares the stores of group 1 and must stay available.
   const [source, target] = [2, 1];
   bench.move(0, source);
   bench.settled();

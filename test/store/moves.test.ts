@@ -4,10 +4,10 @@ import { describe, expect, test, vi } from 'vitest';
 import type { BenchStore } from './bench.ts';
 import { MoveBench } from './moves-bench.ts';
 
-// Whole clusters, on machines that do other things as well.
+// These tests run whole clusters, which is slow on a busy machine.
 vi.setConfig({ testTimeout: 60_000 });
 
-/** Two groups on stores of their own, the controller on the first three; all shards on group 1 or 2. */
+/** Creates groups 1 and 2 on separate stores, with the controller on the first three. */
 function twoGroups(options: { shardCount?: number; pieceBytes?: number } = {}): MoveBench {
   const bench = MoveBench.with({ count: 6, shardCount: 2, pieceBytes: 2_000, ...options });
   bench.join([1, 's1', 's2', 's3'], [2, 's4', 's5', 's6']);
@@ -15,13 +15,13 @@ function twoGroups(options: { shardCount?: number; pieceBytes?: number } = {}): 
   return bench;
 }
 
-/** Where shard 0 is and where it goes. */
+/** Returns the source and target groups for a move of shard 0. */
 function ends(bench: MoveBench): { from: number; to: number } {
   const from = bench.config.shards[0]?.owner as number;
   return { from, to: 3 - from };
 }
 
-/** Nothing of the shard is left where it was, and nothing but it where it is. */
+/** Returns whether only group `gid` holds shard 0, with no export or staging state left. */
 function isClean(bench: MoveBench, gid: number): boolean {
   return bench.stores.every((store) =>
     [1, 2].every((group) => {
@@ -34,7 +34,7 @@ function isClean(bench: MoveBench, gid: number): boolean {
 }
 
 describe('a shard moves to another group', () => {
-  test('with its records while writers go on, each write once, and both ends are clean', () => {
+  test('during writes, applying each write once and leaving no move state', () => {
     const bench = twoGroups();
     const { to } = ends(bench);
     bench.fill(bench.keys(0, 300).map((key) => [key, `value of ${key}`] as const));
@@ -56,12 +56,12 @@ describe.each([
   ['the target', 'to'],
   ['the source', 'from'],
   ['the controller', 'controller'],
-] as const)('a move goes on when the leader of %s goes down', (_whose, whose) => {
+] as const)('a move continues when the leader of %s crashes', (_whose, whose) => {
   test.each([
     ['the export is open', MoveStep.beginExport],
     ['the import begins', MoveStep.beginImport],
-    ['a page came in', MoveStep.importChunk],
-    ['changes came in', MoveStep.importDelta],
+    ['a page is imported', MoveStep.importChunk],
+    ['a delta is imported', MoveStep.importDelta],
     ['the source is frozen', MoveStep.freeze],
     ['the target is active', MoveStep.activate],
     ['the frozen copy is forgotten', MoveStep.forget],
@@ -80,7 +80,7 @@ describe.each([
     bench.move(0, to);
     bench.until(() => victim !== undefined);
     const isDown = bench.config.shards[0]?.intent !== undefined;
-    // The others finish it without the one that is down.
+    // The remaining stores complete the move.
     bench.settled();
     if (isDown) expect(bench.config.shards[0]?.owner).toBe(to);
     bench.run(200);
@@ -94,12 +94,12 @@ describe.each([
   });
 });
 
-describe('every store goes down and comes back', () => {
+describe('every store crashes and restarts', () => {
   test.each([
-    ['a page came in', MoveStep.importChunk],
+    ['a page is imported', MoveStep.importChunk],
     ['the source is frozen', MoveStep.freeze],
     ['the target is active', MoveStep.activate],
-  ])('after %s: the move goes on', (_what, step) => {
+  ])('after %s: the move continues', (_what, step) => {
     const bench = twoGroups();
     const { to } = ends(bench);
     bench.fill(bench.keys(0, 200).map((key) => [key, `value of ${key}`] as const));
@@ -123,7 +123,7 @@ describe('every store goes down and comes back', () => {
 });
 
 describe('a cancelled move', () => {
-  test('that is not frozen yet never happened, and another one can follow', () => {
+  test('is rolled back before the freeze, and another move can follow', () => {
     const bench = twoGroups();
     const { from, to } = ends(bench);
     bench.fill(bench.keys(0, 200).map((key) => [key, `value of ${key}`] as const));
@@ -148,7 +148,7 @@ describe('a cancelled move', () => {
     bench.until(() => isClean(bench, to));
   });
 
-  test('of which the config has not heard yet is left alone by its driver', () => {
+  test('is not retried by its driver while the config still lists it', () => {
     const bench = twoGroups();
     const { from, to } = ends(bench);
     bench.fill(bench.keys(0, 200).map((key) => [key, `value of ${key}`] as const));
@@ -163,7 +163,7 @@ describe('a cancelled move', () => {
       entries++;
     };
     bench.run(3_000);
-    // Those of the controller, on each of its replicas.
+    // Allows for controller entries, counted once per replica.
     expect(entries).toBeLessThan(50);
     expect(bench.lines('move-closed').length).toBe(1);
     bench.order('cancel', moveId);
@@ -172,12 +172,12 @@ describe('a cancelled move', () => {
     bench.until(() => isClean(bench, from));
   });
 
-  test('that is frozen already goes forward, and the cancel says that it came too late', () => {
+  test('still completes if the source is already frozen', () => {
     const bench = twoGroups();
     const { from, to } = ends(bench);
     bench.fill(bench.keys(0, 50).map((key) => [key, `value of ${key}`] as const));
     let isFrozen = false;
-    // Nobody is there to activate it.
+    // Stop the target so that it cannot activate the shard.
     bench.after(MoveStep.freeze, () => {
       for (const id of bench.config.groups.find(({ gid }) => gid === to)?.replicas ?? []) {
         if (!['s1', 's2', 's3'].includes(id.storeId)) bench.store(id.storeId).crash();
@@ -198,7 +198,7 @@ describe('a cancelled move', () => {
     bench.until(() => isClean(bench, to));
   });
 
-  test('of a shard that nobody serves yet is decided by its target', () => {
+  test('of an unassigned shard is decided by its target', () => {
     const bench = MoveBench.with({ count: 6, shardCount: 2 });
     for (const id of ['s4', 's5', 's6']) bench.store(id).crash();
     bench.join([1, 's1', 's2', 's3'], [2, 's4', 's5', 's6']);
@@ -238,7 +238,7 @@ describe('a paused move', () => {
     expect(from).not.toBe(to);
   });
 
-  test('whose source is frozen already is not held up, though its driver went down', () => {
+  test('completes if the source is already frozen, even when its driver crashes', () => {
     const bench = twoGroups();
     const { to } = ends(bench);
     bench.fill(bench.keys(0, 50).map((key) => [key, `value of ${key}`] as const));
@@ -256,7 +256,7 @@ describe('a paused move', () => {
 });
 
 describe('a source that trimmed its index', () => {
-  test('beyond what the target has is copied anew, and the move ends well', () => {
+  test('past the position of the target is copied again, and the move completes', () => {
     const bench = twoGroups();
     const { from, to } = ends(bench);
     bench.fill(bench.keys(0, 100).map((key) => [key, `value of ${key}`] as const));

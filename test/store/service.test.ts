@@ -39,7 +39,7 @@ describe('a client that does not follow the protocol', () => {
     client.close();
   }
 
-  test('is cut when it says no hello within three seconds, and not before', () => {
+  test('is disconnected after three seconds without a hello, and not before', () => {
     const client = new RawClient(bench, 's1');
     bench.run(2_900);
     expect(client.closed).toBeUndefined();
@@ -48,7 +48,7 @@ describe('a client that does not follow the protocol', () => {
     stillServes();
   });
 
-  test('is cut for garbage, for a frame with a flipped bit, and for a frame before its hello', () => {
+  test('is disconnected for garbage, a flipped bit, or a frame before its hello', () => {
     const garbage: ((client: RawClient) => void)[] = [
       (client) => client.raw(new Uint8Array(0)),
       (client) => client.raw(new Uint8Array(100).fill(7)),
@@ -78,7 +78,7 @@ describe('a client that does not follow the protocol', () => {
     ['another protocol', { protocolMin: 9, protocolMax: 12 }, 'wrong-protocol'],
     ['another cluster', { clusterId: 'elsewhere' }, 'wrong-cluster'],
     ['the role of a store', { role: Role.peer }, 'wrong-role'],
-  ])('is refused with a reason when it brings %s', (_what, change, code) => {
+  ])('is refused with a reason when its hello specifies %s', (_what, change, code) => {
     const client = new RawClient(bench, 's1');
     client.hello(change);
     bench.run(10);
@@ -87,7 +87,7 @@ describe('a client that does not follow the protocol', () => {
     stillServes();
   });
 
-  test('harms nothing with any kind of frame and truncated bodies after its hello', () => {
+  test('cannot disrupt the store with truncated frames of any kind', () => {
     for (let kind = 0; kind < 64; kind++) {
       for (const length of [0, 1, 11, 12, 40]) {
         const client = bench.client(store);
@@ -100,7 +100,7 @@ describe('a client that does not follow the protocol', () => {
     stillServes();
   });
 
-  test('gets an answer to an admin request that makes no sense', () => {
+  test('gets a response to an invalid admin request', () => {
     const client = bench.client(store);
     const slots = [
       client.admin('no-such-method', {}),
@@ -118,7 +118,7 @@ describe('a client that does not follow the protocol', () => {
     stillServes();
   });
 
-  test('that pings with more than anybody needs is cut, and one byte less is answered', () => {
+  test('is disconnected for a ping over the size limit, but not for one at the limit', () => {
     const client = bench.client(store);
     const ping = (bytes: number): void =>
       client.frame(FrameKind.ping, (out) => out.raw(new Uint8Array(bytes)));
@@ -131,7 +131,7 @@ describe('a client that does not follow the protocol', () => {
     stillServes();
   });
 
-  test('that reads nothing is cut, whether it asks for reads, configs or pongs', () => {
+  test('is disconnected when it does not read its replies', () => {
     const client = bench.client(store);
     bench.hub.policy = { route: (from) => (from === 's1' ? Number.POSITIVE_INFINITY : 0.3) };
     for (let at = 0; at < 600 && client.closed === undefined; at++) {
@@ -146,7 +146,7 @@ describe('a client that does not follow the protocol', () => {
   });
 });
 
-test('a store has places for 4,096 clients, and sends the next one away', () => {
+test('a store accepts 4,096 clients and rejects the next', () => {
   const bench = new Bench().serving();
   const clients = Array.from({ length: limits.connections + 1 }, () => new RawClient(bench, 's1'));
   bench.run(10);
@@ -164,7 +164,7 @@ describe('batches', () => {
     bench = new Bench().serving();
   });
 
-  test('that cannot be taken say why: no group, not the leader, expired, too many reads, malformed', () => {
+  test('are rejected with a reason: no group, not the leader, or expired', () => {
     const leader = bench.leader(1);
     const follower = bench.stores.find((store) => store !== leader) as BenchStore;
     const client = bench.client(leader);
@@ -195,7 +195,7 @@ describe('batches', () => {
     expect(client.replyFrames - before).toBeLessThanOrEqual(2);
   });
 
-  test('beyond the limit in flight are refused at once, and the others get their answers', () => {
+  test('over the in-flight limit are refused immediately, and the others complete', () => {
     const leader = bench.leader(1);
     const client = bench.client(leader);
     leader.log.stall();
@@ -209,20 +209,20 @@ describe('batches', () => {
     expect(leader.node.figures().service.refused['in-flight']).toBe(refused.length);
     leader.log.resume();
     bench.until(() => requests.every((request) => client.batches.has(request)));
-    // They were counted down again: there is room for as many as before.
+    // Completed requests no longer count against the limit.
     const again = client.put(['again'], SHARDS);
     bench.until(() => client.batches.has(again));
     expect(client.batches.get(again)?.status).toBe(BatchStatus.results);
   });
 
-  test('with one command for a wrong shard among good ones are answered whole', () => {
+  test('return results even if a command names the wrong shard', () => {
     const client = bench.client(bench.leader(1));
     const mixed = client.put(['a', 'b', 'c'], SHARDS, { shard: 3 });
     bench.until(() => client.batches.has(mixed));
     expect(client.batches.get(mixed)?.status).toBe(BatchStatus.results);
   });
 
-  test('at a follower are read through the leader, or stale within the bound that was asked for', () => {
+  test('at a follower are read through the leader, or locally within the requested staleness', () => {
     const leader = bench.leader(1);
     const follower = bench.stores.find((store) => store !== leader) as BenchStore;
     const client = bench.client(follower);
@@ -238,7 +238,7 @@ describe('batches', () => {
 });
 
 describe('a store that drains', () => {
-  test('hands its leaderships away, answers what is in flight, takes no new client, and is done soon', () => {
+  test('transfers leadership, completes in-flight requests, rejects new clients, and finishes promptly', () => {
     const bench = new Bench().serving();
     const leader = bench.leader(1);
     const client = bench.client(leader);
@@ -259,7 +259,7 @@ describe('a store that drains', () => {
     expect(late.isWelcome).toBe(false);
   });
 
-  test('that is asked twice answers both, and a third one at once', () => {
+  test('completes two concurrent drain calls, and a later one immediately', () => {
     const bench = new Bench().serving();
     const leader = bench.leader(1);
     const done: number[] = [];
@@ -270,14 +270,14 @@ describe('a store that drains', () => {
     expect(done).toEqual([1, 2, 3]);
   });
 
-  test('with all others of its cluster waits for nobody who could take what it leads', () => {
+  test('does not wait for a transfer target when all stores drain', () => {
     const bench = new Bench().serving();
     let open = bench.stores.length;
     for (const store of bench.stores) store.node.drain(DRAIN_MS, () => open--);
     expect(bench.until(() => open === 0)).toBeLessThan(1_000);
   });
 
-  test('asks again when a transfer fails', () => {
+  test('retries a failed transfer', () => {
     const bench = new Bench().serving();
     const leader = bench.leader(1);
     const links = bench.linksOf(leader);
@@ -297,7 +297,7 @@ describe('a store that drains', () => {
     expect([...leader.node.host.replicas()].some((replica) => replica.isLeader)).toBe(false);
   });
 
-  test('is done when its time is up, and not before, if nobody takes what it leads', () => {
+  test('finishes at its deadline, and not before, if no transfer succeeds', () => {
     const bench = new Bench().serving();
     const leader = bench.leader(1);
     const links = bench.linksOf(leader);
@@ -316,7 +316,7 @@ describe('a store that drains', () => {
   });
 });
 
-test('range deletes that together find too much are put off until those before them are applied', () => {
+test('range deletes over the combined limit are throttled until earlier ones are applied', () => {
   const bench = new Bench({ shardCount: 1 }).serving();
   const client = bench.client(bench.leader(1));
   const filled = client.put(
@@ -325,7 +325,7 @@ test('range deletes that together find too much are put off until those before t
   );
   bench.until(() => client.batches.has(filled));
   let request = 1_000;
-  /** Each may find a thousand keys, and all but the first find none. */
+  /** Each delete could match 1,000 keys, but only the first matches any. */
   const clear = (count: number): (() => readonly Status[]) => {
     const own = ++request;
     client.frame(FrameKind.write, (out) => {
@@ -349,7 +349,7 @@ test('range deletes that together find too much are put off until those before t
   expect(clear(17)()).toEqual(new Array(17).fill(rangeDeleted));
 });
 
-test('a client that seeks the leader is no stranger to the follower that refuses its write', () => {
+test('a write that a follower redirects still counts as a valid request on its connection', () => {
   const bench = new Bench().serving();
   const client = bench.client(bench.store(bench.leader(1).id === 's1' ? 's2' : 's1'));
   using vouch = vi.spyOn(ClientConnection.prototype, 'vouch');

@@ -3,7 +3,7 @@ import { parseAdminResult, type StatusPage, shardOf } from '@flotilla/wire';
 import { beforeEach, expect, test } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
 
-// What the status says of a cluster in trouble: what is wrong, how that is known, and how to mend it.
+// Status reports for an unhealthy cluster: the problem, the evidence and the fix.
 
 let bench: Bench;
 
@@ -11,7 +11,7 @@ beforeEach(() => {
   bench = new Bench().serving();
 });
 
-/** As a client of that store gets it; all other ways are as the test arranged them. */
+/** Requests the status through a client of the given store. */
 function status(asked: BenchStore = bench.store('s1')): StatusPage {
   const slot = bench.client(asked).admin('status', { after: '' });
   bench.until(() => slot.value !== undefined);
@@ -19,7 +19,7 @@ function status(asked: BenchStore = bench.store('s1')): StatusPage {
   return parseAdminResult('status', reply.result);
 }
 
-/** Nothing gets through in these directions, and nobody is told. */
+/** Silently blocks traffic in these directions. */
 function cut(...directions: readonly string[]): void {
   bench.hub.policy = {
     route: (from, to) => {
@@ -29,7 +29,7 @@ function cut(...directions: readonly string[]): void {
   };
 }
 
-test('a sound cluster is healthy, and nothing is said but that', () => {
+test('a healthy cluster reports no problems', () => {
   expect(status()).toMatchObject({
     health: 'healthy',
     headline: 'Healthy: 3 stores up, 1 data group with a leader, all 16 shards are served.',
@@ -38,7 +38,7 @@ test('a sound cluster is healthy, and nothing is said but that', () => {
   expect(status().stores[0]).toMatchObject({ version: '1.0.0', up: true, diskFreeBytes: 1e12 });
 });
 
-test('a store that was killed is named, with what it puts at risk and the line that starts it', () => {
+test('a killed store is reported with the groups at risk and the command that starts it', () => {
   bench.store('s2').crash();
   bench.until(() => status().health !== 'healthy');
   bench.run(3_000);
@@ -55,7 +55,7 @@ test('a store that was killed is named, with what it puts at risk and the line t
   );
 });
 
-test('a group without a majority is out of reach, and how many stores it needs is said', () => {
+test('a group without a quorum is reported as unavailable, with the stores that it needs', () => {
   for (const id of ['s2', 's3']) bench.store(id).crash();
   bench.run(3_000);
   const { health, headline, problems } = status();
@@ -72,7 +72,7 @@ test('a group without a majority is out of reach, and how many stores it needs i
   });
 });
 
-test('a store that stands still hangs, which is not the same as being down', () => {
+test('an unresponsive store with open connections is reported as hung, not down', () => {
   cut('s3>s1', 's3>s2', 's1>s3', 's2>s3');
   bench.run(6_000);
   const { problems } = status();
@@ -81,7 +81,7 @@ test('a store that stands still hangs, which is not the same as being down', () 
   expect(problems[0]?.evidence).toMatch(/its connections are open, but it has sent nothing for [67] s$/);
 });
 
-test('a cut between two stores makes neither look dead to the other', () => {
+test('a partition between two stores does not report either as down', () => {
   cut('s1>s2', 's2>s1');
   bench.run(20_000);
   for (const id of ['s1', 's2', 's3']) {
@@ -95,7 +95,7 @@ test('a cut between two stores makes neither look dead to the other', () => {
   }
 });
 
-test('a link that works in one direction only is named with that direction', () => {
+test('a one-way partition is reported with its direction', () => {
   cut('s1>s3');
   bench.run(6_000);
   for (const id of ['s1', 's2', 's3']) {
@@ -109,7 +109,7 @@ test('a link that works in one direction only is named with that direction', () 
   }
 });
 
-test('a link over which all comes late is called slow, and not cut in each direction', () => {
+test('a high-latency link is reported as slow, not partitioned', () => {
   const isFar = (...ends: readonly string[]): boolean => ends.every((end) => /^s[13]\b/.test(end));
   bench.hub.policy = { route: (from, to) => (isFar(from, to) ? 5_000 : 0.3) };
   bench.run(8_000);
@@ -119,7 +119,7 @@ test('a link over which all comes late is called slow, and not cut in each direc
   expect(ofNetwork[0]?.evidence).toMatch(/^both receive messages, but neither has had a response for \d s$/);
 });
 
-test('a full disk and a nearly full one are told apart, at the very bounds', () => {
+test('full and nearly full disks are distinguished at the exact thresholds', () => {
   const store = bench.store('s3');
   const found = (freeBytes: number): string[] => {
     store.freeBytes = freeBytes;
@@ -136,7 +136,7 @@ test('a full disk and a nearly full one are told apart, at the very bounds', () 
   expect(status().problems[0]?.evidence).toContain('256 MiB of');
 });
 
-test('a group whose followers store nothing is out of order although it has a leader, and they are named', () => {
+test('a group whose followers persist nothing is unavailable, and the report names them', () => {
   const leader = bench.leader(1);
   const others = bench.stores.filter((store) => store !== leader);
   for (const store of others) store.diskMs = 9_000;
@@ -152,13 +152,13 @@ test('a group whose followers store nothing is out of order although it has a le
   );
 });
 
-test('a wild clock is named with how far it is off', () => {
+test('clock skew is reported with its offset', () => {
   bench.store('s2').wallOffsetMs = 90_000;
   bench.run(3_000);
   expect(status().problems.map(({ what }) => what)).toEqual(['the clock of store s2 is 90 s ahead']);
 });
 
-test('a cluster without groups is not an outage: it says how to make the first one', () => {
+test('a cluster without groups is degraded, and the report shows how to create one', () => {
   bench = new Bench().bootstrap();
   const { health, problems } = status();
   expect(health).toBe('degraded');
@@ -173,7 +173,7 @@ test('a cluster without groups is not an outage: it says how to make the first o
   ]);
 });
 
-test('stores of two versions are trouble, and a clock that drifts is none yet', () => {
+test('mixed versions produce a warning, and small clock skew only advice', () => {
   const store = bench.store('s2');
   store.crash();
   Object.assign(store, { version: '1.1.0', wallOffsetMs: -500 });
@@ -188,7 +188,7 @@ test('stores of two versions are trouble, and a clock that drifts is none yet', 
   expect(problems[0]?.evidence).toBe('s1 and s3 run 1.0.0; s2 runs 1.1.0');
 });
 
-test('long ways between stores are told once for each pair', () => {
+test('high round-trip time is reported once per store pair', () => {
   bench.hub.policy = {
     route: (from, to) => (from.startsWith('client') || to.startsWith('client') ? 0.3 : 60),
   };
@@ -200,7 +200,7 @@ test('long ways between stores are told once for each pair', () => {
   ]);
 });
 
-test('the shards with the most to do come first, and a group has to do what its shards have', () => {
+test('shards are sorted by load, and the load of a group is the sum over its shards', () => {
   const client = bench.client(bench.leader(1));
   const hasher = new Xxh64();
   const keys = ['a', 'b', 'c', 'd', 'e', 'f'];

@@ -2,7 +2,7 @@ import { Status, sessionOpenedAt } from '@flotilla/wire';
 import { expect, test, vi } from 'vitest';
 import { MoveBench } from './moves-bench.ts';
 
-// Whole clusters, on machines that do other things as well.
+// These tests run whole clusters, which is slow on a busy machine.
 vi.setConfig({ testTimeout: 60_000 });
 
 const HOUR_MS = 3_600_000;
@@ -14,7 +14,7 @@ function oneGroup(): MoveBench {
   return bench;
 }
 
-test('clocks that were ahead together and were put right keep nobody from writing', () => {
+test('writes succeed after clocks that were all ahead are corrected', () => {
   const bench = oneGroup();
   for (const store of bench.stores) store.wallOffsetMs = 2 * HOUR_MS;
   bench.run(3_000);
@@ -25,12 +25,12 @@ test('clocks that were ahead together and were put right keep nobody from writin
   const before = bench.time.monoMs();
   expect(bench.put('a', 'afterwards', 1_000).status).toBe(Status.ok);
   expect(bench.time.monoMs() - before).toBeLessThan(1_000);
-  // Time in the logs goes on, and with it what is to expire.
+  // Log time keeps advancing, so records still expire.
   bench.run(3_000);
   expect(bench.get('a')).toBeUndefined();
 });
 
-test('the time of a group that has quiesced still counts when a clock is put right', () => {
+test('the log time of a quiesced group still counts after a clock correction', () => {
   // Among several stores the correction itself would wake the group.
   const bench = MoveBench.with({ count: 1, shardCount: 2 });
   bench.join([1, 's1']);
@@ -46,7 +46,7 @@ test('the time of a group that has quiesced still counts when a clock is put rig
   expect(sessionOpenedAt(bench.client(store).session)).toBeGreaterThan(bench.time.wallMs() + HOUR_MS);
 });
 
-test('two stores whose clocks are off do not hand a leadership to and fro', () => {
+test('two stores with clock skew do not transfer leadership back and forth', () => {
   const bench = MoveBench.with({ count: 6, shardCount: 2 });
   bench.join([1, 's1', 's2', 's3']);
   bench.settled();
@@ -56,7 +56,7 @@ test('two stores whose clocks are off do not hand a leadership to and fro', () =
   expect(bench.leader(1).node.host.replica(1)?.raft.term).toBeLessThan(10);
 });
 
-test('a store whose clock is far off hands over what it leads, and opens no sessions', () => {
+test('a store with large clock skew transfers leadership and opens no sessions', () => {
   const bench = oneGroup();
   const wrong = bench.leader(1);
   wrong.wallOffsetMs = -HOUR_MS;
@@ -66,7 +66,7 @@ test('a store whose clock is far off hands over what it leads, and opens no sess
   expect(bench.put('a', 'b').status).toBe(Status.ok);
 });
 
-test('a store that starts with such a clock opens none before it knows', () => {
+test('a store that starts with large clock skew opens no session before it detects the skew', () => {
   const bench = oneGroup();
   const wrong = bench.store('s2');
   wrong.crash();
@@ -78,7 +78,7 @@ test('a store that starts with such a clock opens none before it knows', () => {
   }
 });
 
-test('one that starts and meets nobody goes by its own clock after a second', () => {
+test('a store that reaches no peer at startup uses its own clock after a second', () => {
   const bench = oneGroup();
   for (const store of bench.stores) store.crash();
   bench.store('s2').start();

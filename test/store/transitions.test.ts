@@ -2,7 +2,7 @@ import { parseAdminResult, type TransitionsPage } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
 
-// What the replicas of a store became in Raft, asked of any store.
+// The Raft role transitions of a store's replicas, requested through any store.
 
 function ask(bench: Bench, asked: BenchStore, store: string, after = ''): unknown {
   const slot = bench.client(asked).admin('transitions', { store, after });
@@ -14,7 +14,7 @@ function page(reply: unknown): TransitionsPage {
   return parseAdminResult('transitions', (reply as { readonly result: never }).result);
 }
 
-test('every store tells the story of every other one, the same as that store itself', () => {
+test('every store returns the same transitions for a given store', () => {
   const bench = new Bench().serving();
   const leader = bench.leader(1);
   for (const store of bench.stores) {
@@ -27,7 +27,7 @@ test('every store tells the story of every other one, the same as that store its
   }
 });
 
-test('a store that is down, or that nobody knows, is named at once', () => {
+test('a request for a stopped or unknown store fails with an error that names it', () => {
   const bench = new Bench().serving();
   const asked = bench.store('s1');
   bench.store('s3').crash();
@@ -38,13 +38,13 @@ test('a store that is down, or that nobody knows, is named at once', () => {
   }
 });
 
-test('many groups come in pages, each within what one answer may hold', () => {
+test('many groups are paginated within the response size limit', () => {
   const bench = new Bench().bootstrap();
   const groups = Array.from({ length: 20 }, (_, at) => ({ gid: at + 1, stores: ['s1'] }));
   const joined = bench.client(bench.store('s1')).admin('join', { requestId: 'j', groups });
   bench.until(() => joined.value !== undefined);
   bench.until(() => [...bench.store('s1').node.host.replicas()].length === 21);
-  // The fullest ring that there can be.
+  // Fill each ring buffer.
   for (const { seen } of bench.store('s1').node.host.replicas()) {
     const one = { atMs: 1, role: 'follower', term: 2, leaderId: 3, lastIndex: 4, commitIndex: 5 } as const;
     seen.transitions.splice(0, 32, ...Array.from({ length: 32 }, () => one));
