@@ -10,17 +10,17 @@ import { seedOptions } from './sim-seeds.ts';
 import { type SimulationOptions, type SimulationResult, simulate } from './simulation.ts';
 import { faultKinds } from './world/faults.ts';
 
-// Whole clusters under load and faults, every promise checked. FLOTILLA_SEED=N shifts the seeds, so that a
-// nightly run need not repeat what every run has seen.
+// Runs whole clusters under load and faults with all checkers. FLOTILLA_SEED=N shifts the seeds, so that
+// nightly runs cover new ones.
 
 const FIRST = Number(process.env.FLOTILLA_SEED ?? 1);
 const SEEDS = 100;
 const PER_TEST = 5;
 const SECONDS = 30;
 const STRIKES_MIN = 8;
-/** Points where so much has to come together that a hundred short runs may not meet it. */
+/** Some failpoints need conditions so specific that a hundred short runs may miss them. */
 const RARE_MISSING_MAX = 6;
-/** Half of the clusters move shards, and have twice the stores: a shorter time costs as much. */
+/** Half of the clusters move shards. They have twice as many stores, so their runs are shorter. */
 const MOVING: Omit<SimulationOptions, 'seed'> = { seconds: 12, movesMs: 600 };
 
 function run(options: SimulationOptions): SimulationResult {
@@ -29,7 +29,7 @@ function run(options: SimulationOptions): SimulationResult {
   return result;
 }
 
-describe(`${SEEDS} clusters, half of which move shards about, live through faults`, () => {
+describe(`${SEEDS} clusters, half of them with shard moves, tolerate faults`, () => {
   const sum = {
     operations: 0,
     crashes: 0,
@@ -58,7 +58,7 @@ describe(`${SEEDS} clusters, half of which move shards about, live through fault
     });
   }
 
-  test('something happened in them: a run in which nothing fails proves nothing', () => {
+  test('the runs exercise enough operations, faults and moves', () => {
     expect(sum.operations).toBeGreaterThan(SEEDS * 1_000);
     expect(sum.crashes).toBeGreaterThan(SEEDS);
     expect(sum.powerCuts).toBeGreaterThan(SEEDS);
@@ -73,17 +73,17 @@ describe(`${SEEDS} clusters, half of which move shards about, live through fault
     expect(moves.hit).toBeGreaterThan(SEEDS * 2);
   });
 
-  test('every kind of fault struck in them', () => {
+  test('the runs inject every kind of fault', () => {
     for (const kind of faultKinds) expect(kinds.get(kind) ?? 0, kind).toBeGreaterThanOrEqual(STRIKES_MIN);
   });
 
-  test('nearly all rare branches were taken in them', () => {
+  test('the runs trigger nearly all failpoints', () => {
     const missing = Object.keys(failpointDescriptions).filter((point) => !rare.has(point));
     expect(missing.length, `never taken: ${missing.join(', ')}`).toBeLessThanOrEqual(RARE_MISSING_MAX);
   });
 });
 
-test('the same seed is the same run, event by event', () => {
+test('the same seed produces the same events', () => {
   for (let seed = 1; seed <= 6; seed++) {
     const options = { seed, seconds: 5, ...(seed % 2 === 0 ? { movesMs: 500 } : {}) };
     const [first, second] = [simulate(options), simulate(options)];
@@ -94,20 +94,20 @@ test('the same seed is the same run, event by event', () => {
   expect(simulate({ seed: 6, seconds: 5 }).hash).not.toBe(simulate({ seed: 7, seconds: 5 }).hash);
 });
 
-describe('what is wrong on purpose is noticed', () => {
+describe('the checkers detect sabotage', () => {
   const sabotages = [
-    ['a disk that calls commits durable before they are', 'disk-lies', ['durable before sent']],
+    ['a disk that acknowledges commits before they are durable', 'disk-lies', ['durable before sent']],
     [
-      'a disk that comes back blank under the same incarnation',
+      'a disk that is wiped without a new incarnation',
       'disk-blank',
       ['durability', 'replica identity'],
     ],
     [
-      'a client that sends a doubtful write again as a new one',
+      'a client that retries an indeterminate write as a new write',
       'blind-retry',
       ['exactly once', 'linearizability'],
     ],
-    ['a client that takes stale reads for the newest', 'stale-reads', ['linearizability']],
+    ['a client that treats stale reads as linearizable', 'stale-reads', ['linearizability']],
   ] as const;
 
   test.each(sabotages)('%s', (_title, sabotage, checkers) => {
@@ -128,7 +128,7 @@ describe('what is wrong on purpose is noticed', () => {
 });
 
 test.each([50, 700, 4_000])(
-  'memory tables with a checkpoint every %i ms live through faults',
+  'memtables with a checkpoint interval of %i ms tolerate faults',
   (checkpointMs) => {
     run({ seed: FIRST + checkpointMs, ...MOVING, checkpointMs });
     const cuts = { seed: FIRST, seconds: 8, checkpointMs, faults: ['power-cut', 'black-out'] } as const;
@@ -138,11 +138,11 @@ test.each([50, 700, 4_000])(
   },
 );
 
-test('five stores with three groups live through faults too', () => {
+test('five stores with three groups tolerate faults', () => {
   for (let seed = 1; seed <= 3; seed++) run({ seed, seconds: 15, stores: 5, groups: 3 });
 });
 
-test.each([2, 5])('groups of %i voters, and their controller, live through faults and moves', (replicas) => {
+test.each([2, 5])('data groups and a controller with %i voters tolerate faults and moves', (replicas) => {
   const options = { seed: FIRST + replicas, ...MOVING, seconds: 8, replicas };
   const cluster = new SimCluster(options.seed, { ...shapeOf(options), tuning: {} });
   cluster.found();
@@ -151,19 +151,19 @@ test.each([2, 5])('groups of %i voters, and their controller, live through fault
   run(options);
 });
 
-test('groups of two voters lose no disk, which would be the end of them', () => {
+test('no disk loss is scheduled for groups of two voters', () => {
   const options = { seed: 1, seconds: 60, stores: 5, faults: ['blank-disk'] } as const;
   expect(drawSchedule(options).faults).not.toEqual([]);
   expect(drawSchedule({ ...options, replicas: 2 }).faults).toEqual([]);
 });
 
-test('a single store has nobody to fail over to and keeps its promises all the same', () => {
+test('a single store keeps its guarantees without failover', () => {
   for (let seed = 1; seed <= 2; seed++) {
     run({ seed, seconds: 10, stores: 1, groups: 2, faults: ['crash', 'power-cut', 'disk', 'stall'] });
   }
 });
 
-test('a replay command names everything that the run depends on', () => {
+test('the replay command includes every option that affects the run', () => {
   expect(replayCommand({ seed: 7, seconds: 10 })).toBe('npm run sim -- --seed 7 --seconds 10 --moves 0');
   const options = {
     seed: 7,

@@ -7,8 +7,8 @@ import { openMoves } from './workload/admin-requests.ts';
 import { keySpace } from './workload/keys.ts';
 import { Recorder } from './workload/recorder.ts';
 
-// An order of an operator whose answer never came may be carried out at any time, also right after the one with which
-// the end of a run takes it back. The cluster is right then, and the end must not call it stuck.
+// An operator request with an unknown outcome may be applied at any time, even right after the final checks
+// revert it. That is correct behaviour and must not be reported as a liveness failure.
 
 function scene() {
   const cluster = new SimCluster(1, { stores: 4, groups: 2, shards: 16, tuning: {}, pieceBytes: 4_096 });
@@ -23,7 +23,7 @@ function scene() {
     order<M extends AdminMethod>(method: M, params: Parameters<typeof ask<M>>[2]): void {
       expect(ask(operator, method, params, 5_000)).toBeUndefined();
     },
-    /** Once, as soon as the end has been granted its first order of this kind. */
+    /** Runs `late` once, right after the first request with this method completes. */
     after(wanted: AdminMethod, late: () => void): void {
       const spy = vi.spyOn(cluster, 'ask').mockImplementation((client, method, params, atMostMs) => {
         const trouble = ask(client, method, params, atMostMs);
@@ -36,7 +36,7 @@ function scene() {
   };
 }
 
-test('a slow pace that takes effect just after the end has lifted it is lifted again', () => {
+test('a move rate limit that is applied late is removed again', () => {
   const { finale, config, order, after } = scene();
   // Every shard gets something to copy.
   finale.answer([]);
@@ -50,7 +50,7 @@ test('a slow pace that takes effect just after the end has lifted it is lifted a
   expect(config().policy.moveBytesPerSecond).toBe(0);
 });
 
-test('a drain that takes effect just after its store was told to stay is taken back, and the last group joins', () => {
+test('a drain that is applied right after an undrain is reverted, and the last group joins', () => {
   const { finale, config, order, after } = scene();
   const draining = (): string[] => config().stores.flatMap((store) => (store.draining ? store.storeId : []));
   const store = must(config().stores[0], 'a store').storeId;

@@ -12,7 +12,7 @@ function founded(pieceBytes = 4_096): SimCluster {
   return cluster;
 }
 
-test('of the stores that may stay broken as many do as all groups can spare, and the cluster goes on', () => {
+test('stores that no quorum needs stay down, and the cluster makes progress', () => {
   const cluster = founded();
   const core = new HealedCore(cluster);
   core.begin(stores.map((store) => ({ store, harm: 'crash' })));
@@ -30,7 +30,7 @@ test('of the stores that may stay broken as many do as all groups can spare, and
   for (const store of cluster.stores) expect(store.isRunning).toBe(true);
 });
 
-test('a store that stays broken is mended when a config gives it a group that needs it', () => {
+test('a faulty store is healed when a new group needs it for a quorum', () => {
   const cluster = founded();
   const core = new HealedCore(cluster);
   core.begin([{ store: 's5', harm: 'crash' }]);
@@ -43,7 +43,7 @@ test('a store that stays broken is mended when a config gives it a group that ne
   expect(cluster.store('s5').isRunning).toBe(true);
 });
 
-test('a store that stays slow is nearer where moves go in tiny pieces', () => {
+test('the latency of a slow store scales with the move chunk size', () => {
   const delayMs = (pieceBytes: number): number | undefined => {
     const cluster = founded(pieceBytes);
     const slow = vi.spyOn(cluster.world.links, 'slow');
@@ -53,7 +53,7 @@ test('a store that stays slow is nearer where moves go in tiny pieces', () => {
   expect([64, 512, 4_096].map(delayMs)).toEqual([2, 16, 40]);
 });
 
-test('a replica that its disk has cost counts for no majority', () => {
+test('a replica lost with its disk does not count towards a quorum', () => {
   const cluster = founded();
   const config = must(cluster.newestConfig(), 'a config');
   const [lost, other] = must(config.groups[0], 'a group').replicas;

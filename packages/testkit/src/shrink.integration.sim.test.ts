@@ -7,14 +7,14 @@ import { simOptions } from './sim-options.ts';
 import { seedOptions } from './sim-seeds.ts';
 import { runOnce, type SimulationOptions, type SimulationResult } from './simulation.ts';
 
-// What is wrong on purpose stands for a bug: from the failure to the smallest run that shows it.
+// Uses sabotage in place of a real bug to test the path from a failure to a minimal reproduction.
 
 const BUDGET_MS = 60_000;
 const ACTIONS_MAX = 10;
 
 const planted = [
-  ['a client that sends a doubtful write again as a new one', 'blind-retry'],
-  ['a disk that comes back blank', 'disk-blank'],
+  ['a client that retries an indeterminate write as a new write', 'blind-retry'],
+  ['a disk that is wiped on restart', 'disk-blank'],
 ] as const;
 
 function firstFailure(sabotage: SimulationOptions['sabotage']): [SimulationOptions, SimulationResult] {
@@ -53,12 +53,12 @@ test.each(planted)(
     const kept = caseOptions(readCase(file));
     const { hash } = shrunk.result;
     expect(runOnce({ ...kept, sabotage })).toMatchObject({ hash, failure: { checker, message } });
-    // Nothing else is wrong: the sources as they are pass.
+    // The case passes without the sabotage.
     expect(runOnce(kept).failure?.report()).toBeUndefined();
   },
 );
 
-test('a failure that needs moves, however rare, is not shrunk without end', () => {
+test('shrinking terminates if the failure needs moves at any interval', () => {
   const [options, failed] = firstFailure('disk-blank');
   const run = ({ movesMs }: SimulationOptions): SimulationResult =>
     movesMs === undefined ? { ...failed, failure: undefined } : failed;

@@ -4,7 +4,7 @@ import { drawSchedule, type Schedule } from './schedule.ts';
 import { type Shrunk, shrink } from './shrink.ts';
 import type { SimulationOptions, SimulationResult } from './simulation.ts';
 
-/** A run that is never made: it fails by this checker, or not at all. */
+/** A fake run. Returns the name of the failing checker, or undefined if the run passes. */
 type Verdict = (schedule: Schedule, options: SimulationOptions) => string | undefined;
 
 const options: SimulationOptions = { seed: 5, seconds: 20, movesMs: 500 };
@@ -32,8 +32,8 @@ const drawn = drawSchedule(options);
 const names = [...new Set(drawn.faults.map((action) => action.strike))];
 const [first = '', second = ''] = [names[3], names[Math.floor(names.length / 2)]];
 
-describe('a failing run', () => {
-  test('is left with the strikes that it needs, each with its start and its end', () => {
+describe('shrinking a failing run', () => {
+  test('keeps only the required faults, each with its recovery', () => {
     const shrunk = shrinkBy((schedule) => (has(schedule, first, second) ? 'leases' : undefined)) as Shrunk;
     const { schedule, ...rest } = shrunk.options;
     expect(schedule.faults).toEqual(
@@ -48,13 +48,13 @@ describe('a failing run', () => {
     expect(shrunk.isDone).toBe(true);
   });
 
-  test('that one strike among many causes is small after few runs', () => {
+  test('isolates a single responsible fault in few runs', () => {
     const shrunk = shrinkBy((schedule) => (has(schedule, first) ? 'liveness' : undefined)) as Shrunk;
     expect(new Set(shrunk.options.schedule.faults.map(({ strike }) => strike))).toEqual(new Set([first]));
     expect(shrunk.runs).toBeLessThan(50);
   });
 
-  test('that needs nothing at all is left with nothing', () => {
+  test('removes all faults if the failure needs none', () => {
     const shrunk = shrinkBy(() => 'no error') as Shrunk;
     expect(shrunk.options).toMatchObject({
       seconds: 1,
@@ -63,14 +63,14 @@ describe('a failing run', () => {
     expect(shrunk.runs).toBeLessThan(20);
   });
 
-  test('must fail by the same checker', () => {
+  test('requires the same checker to fail', () => {
     const verdict: Verdict = (schedule) => (has(schedule, first) ? 'leases' : 'liveness');
     const shrunk = shrinkBy(verdict) as Shrunk;
     expect(shrunk.result.failure?.checker).toBe('leases');
     expect(new Set(shrunk.options.schedule.faults.map(({ strike }) => strike))).toEqual(new Set([first]));
   });
 
-  test('keeps moves, callers and seconds that it needs', () => {
+  test('keeps the required moves, callers and duration', () => {
     const verdict: Verdict = (_schedule, { clients = 5, workersPerClient = 3, movesMs, seconds }) =>
       clients >= 3 && workersPerClient >= 2 && (movesMs ?? 1e9) <= 1_000 && seconds >= 11
         ? 'digest'
@@ -79,7 +79,7 @@ describe('a failing run', () => {
     expect(shrunk.options).toMatchObject({ clients: 3, workersPerClient: 2, movesMs: 1_000, seconds: 11 });
   });
 
-  test('of a strike at all stores keeps those that it needs', () => {
+  test('reduces a cluster-wide fault to the required stores', () => {
     const blackOut: SimulationOptions = { ...options, faults: ['black-out'] };
     const schedule = drawSchedule(blackOut);
     const shrunk = shrink(
@@ -102,13 +102,13 @@ describe('a failing run', () => {
     expect(left.every((action) => 'store' in action && action.store === 's2')).toBe(true);
   });
 
-  test('stays as small as it has become when time is up', () => {
+  test('returns the smallest run so far when time runs out', () => {
     const shrunk = shrinkBy((schedule) => (has(schedule, first, second) ? 'leases' : undefined), 8) as Shrunk;
     expect(shrunk).toMatchObject({ runs: 9, isDone: false });
     expect(has(shrunk.options.schedule, first, second)).toBe(true);
   });
 
-  test('is told whenever it has become smaller', () => {
+  test('reports progress after each reduction', () => {
     const lines: string[] = [];
     shrink(options, {
       budgetMs: 1,

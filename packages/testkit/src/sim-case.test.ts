@@ -10,25 +10,25 @@ const found = { story: 'for this test', checker: 'leases', message: 'it broke', 
 const schedule = drawSchedule({ ...options, faults: faultKinds });
 const whole: SimCase = { found, options, schedule };
 
-test('a case is the same after it was written and read', () => {
+test('a case round-trips through its file format', () => {
   for (let seed = 1; seed <= 40; seed++) {
     const each: SimCase = { ...whole, schedule: drawSchedule({ seed, seconds: 30, movesMs: 500 }) };
     expect(readCase(caseText(each))).toEqual(each);
   }
 });
 
-test('a case has an action on each line', () => {
+test('a case file has one action per line', () => {
   const lines = caseText(whole)
     .split('\n')
     .filter((line) => line.includes('"atMs"'));
   expect(lines.length).toBe(schedule.founding.length + schedule.faults.length);
 });
 
-test('the run of a case is that of its options with its schedule', () => {
+test('caseOptions combines the options and the schedule', () => {
   expect(caseOptions(whole)).toEqual({ ...options, schedule });
 });
 
-describe('a case that is wrong is refused with the place of the mistake', () => {
+describe('an invalid case is rejected with the path of the invalid value', () => {
   type Json = Record<string, unknown>;
   const fault = { atMs: 5, kind: 'crash', strike: 'crash 1', store: 's1' };
   const change = (at: 'found' | 'options' | 'schedule', fields: Json): string =>
@@ -37,19 +37,19 @@ describe('a case that is wrong is refused with the place of the mistake', () => 
   const shape = (fields: Json): string => change('schedule', { shape: { ...schedule.shape, ...fields } });
 
   const wrong: [string, string, string][] = [
-    ['no JSON', '{', 'this is no JSON'],
-    ['no object', '7', 'an object is wanted, 7 stands there'],
-    ['a strange field', change('options', { sed: 1 }), 'options: there is no field "sed"'],
-    ['a seed that is none', change('options', { seed: -1 }), 'options.seed: a whole number from 0'],
+    ['invalid JSON', '{', 'this is no JSON'],
+    ['not an object', '7', 'an object is wanted, 7 stands there'],
+    ['an unknown field', change('options', { sed: 1 }), 'options: there is no field "sed"'],
+    ['a negative seed', change('options', { seed: -1 }), 'options.seed: a whole number from 0'],
     ['no seconds', change('options', { seconds: undefined }), 'options.seconds: a whole number from 1'],
-    ['a story that is none', change('found', { story: 3 }), 'found.story: a text is wanted, 3 stands there'],
+    ['a non-string story', change('found', { story: 3 }), 'found.story: a text is wanted, 3 stands there'],
     ['too many stores', shape({ stores: 99 }), 'schedule.shape.stores: a whole number from 1 to 9'],
-    ['a pause below nothing', shape({ thinkMs: -4 }), 'schedule.shape.thinkMs: a number from 0'],
-    ['bursts of nothing', shape({ bursts: [4, 0] }), 'schedule.shape.bursts[1]: a whole number from 1'],
+    ['a negative pause', shape({ thinkMs: -4 }), 'schedule.shape.thinkMs: a number from 0'],
+    ['a burst of zero', shape({ bursts: [4, 0] }), 'schedule.shape.bursts[1]: a whole number from 1'],
     ['no bursts', shape({ bursts: [] }), 'schedule.shape.bursts: a list of at least one number'],
-    ['no pause at all', shape({ operatorPauseMs: 0 }), 'schedule.shape.operatorPauseMs: a number from 1'],
-    ['strange tuning', shape({ moveTuning: { x: 1 } }), 'schedule.shape.moveTuning: there is no field "x"'],
-    ['faults that are no list', change('schedule', { faults: {} }), 'schedule.faults: a list is wanted'],
+    ['a pause of zero', shape({ operatorPauseMs: 0 }), 'schedule.shape.operatorPauseMs: a number from 1'],
+    ['unknown tuning', shape({ moveTuning: { x: 1 } }), 'schedule.shape.moveTuning: there is no field "x"'],
+    ['non-array faults', change('schedule', { faults: {} }), 'schedule.faults: a list is wanted'],
     [
       'an unknown kind',
       faults({ ...fault, kind: 'flood' }),
@@ -72,37 +72,37 @@ describe('a case that is wrong is refused with the place of the mistake', () => 
       'schedule.faults[1].atMs: 4 comes after 5',
     ],
     [
-      'a probability beyond one',
+      'a probability above one',
       faults({ atMs: 1, strike: 'x', kind: 'damage', probability: 2 }),
       'schedule.faults[0].probability: a probability from 0 to 1',
     ],
     [
-      'a clock that stands still',
+      'a clock rate of zero',
       faults({ atMs: 1, strike: 'x', kind: 'drift', store: 's1', factor: 0 }),
       'schedule.faults[0].factor: a number from 0.6 is wanted, 0 stands there',
     ],
     [
-      'a clock that races',
+      'an excessive clock rate',
       faults({ atMs: 1, strike: 'x', kind: 'drift', store: 's1', factor: 3 }),
       'schedule.faults[0].factor: a clock goes at 0.6 to 1.8 of its speed, not at 3',
     ],
     [
-      'directions that are no texts',
+      'a non-string direction',
       faults({ atMs: 1, strike: 'x', kind: 'cut', name: 'x', directions: ['s1>s2', 4] }),
       'schedule.faults[0].directions[1]: a text is wanted, 4 stands there',
     ],
     [
-      'a frozen store that is none',
+      'an unknown store in the frozen list',
       change('schedule', { frozen: [{ store: 's77', harm: 'pause' }] }),
       'schedule.frozen[0].store: "s77" is none of s1',
     ],
     [
-      'a rare branch that is always taken',
+      'a failpoint that always fires',
       change('schedule', { rare: { 'apply-later': 1 } }),
       'schedule.rare.apply-later: a rare branch has a chance of 0.5 at most, not 1',
     ],
     [
-      'a rare point that is none',
+      'an unknown failpoint name',
       change('schedule', { rare: { x: 1 } }),
       'schedule.rare: there is no field "x"',
     ],

@@ -11,28 +11,28 @@ export const REGRESSIONS = 'test/sim/regressions';
 
 const usage = `usage: ${simCommand} [options]
   --seed N      first seed (default: from the clock)
-  --seeds N     how many seeds, one after the other (default 1)
-  --seconds S   simulated seconds of load and faults for each (default 30)
-  --moves MS    mean pause between two moves of shards (default 2000; 0: nothing moves)
-  --stores N    stores of the cluster (default: 3 more than --replicas, or as many where nothing moves)
-  --replicas N  voters of the controller and of the first groups, and at most of later ones (default ${REPLICAS})
-  --groups N    data groups at the start (default 3 or 4, or 2 where nothing moves)
+  --seeds N     number of consecutive seeds (default 1)
+  --seconds S   simulated seconds of load and faults per seed (default 30)
+  --moves MS    mean interval between shard moves (default 2000; 0 disables moves)
+  --stores N    number of stores (default: --replicas, plus 3 if moves are enabled)
+  --replicas N  voters in the controller and initial groups, and the maximum for later groups (default ${REPLICAS})
+  --groups N    initial data groups (default 3 or 4, or 2 without moves)
   --clients N   clients (default ${CLIENTS})
   --callers N   callers of each client, one operation in flight each (default ${CALLERS})
-  --think MS    mean pause of a caller between an answer and its next call (default: from the seed)
-  --burst N     calls that a caller begins in one turn (default: from the seed, client by client)
+  --think MS    mean pause of a caller between a response and its next call (default: from the seed)
+  --burst N     calls that a caller begins in one turn (default: from the seed, per client)
   --tables MS   memtable checkpoint interval (production: 4000), or off for no memtables (default: from the seed)
   --faults a,b  only these kinds: ${faultKinds.join(', ')}
   --workers N   threads that share the seeds (default: one for each 50 seeds, at most the cores, at most 8)
-  --all         go on after a seed that failed
+  --all         continue after a seed fails
   --twice       run every seed twice and compare the event hashes (always done with every hundredth seed)
   --trace       print every event (with one seed)
-  --json        one JSON value for each run on standard output; goes without --trace and --shrink
-  --replay FILE run the case in that file, or those in that folder, instead of what seeds draw
-  --shrink      cut the first run that fails down to what it needs, and keep that as a file (default with several
-                seeds; --no-shrink: only tell it)
-  --budget S    real seconds that shrinking may take (default 300)
-  --out DIR     where it is kept (default ${REGRESSIONS}, or this folder where that is missing)`;
+  --json        one JSON value for each run on standard output; incompatible with --trace and --shrink
+  --replay FILE replay a case file, or all cases in a directory
+  --shrink      minimize the first failing run and save it as a case file (default with several
+                seeds; --no-shrink only reports the failure)
+  --budget S    time limit for shrinking, in real seconds (default 300)
+  --out DIR     directory for saved cases (default ${REGRESSIONS} if it exists, else the current directory)`;
 
 const BUDGET_S = 300;
 

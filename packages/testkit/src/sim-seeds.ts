@@ -3,11 +3,11 @@ import type { SimOptions } from './sim-options.ts';
 import { type SimulationOptions, type SimulationResult, simulate } from './simulation.ts';
 import { timeWords } from './world/event-log.ts';
 
-/** What one run came to. Plain data, so that a thread can tell it. */
+/** The result of one run. Plain data, so that a worker thread can post it. */
 export interface SeedRun {
   readonly text: string;
   readonly passed: boolean;
-  /** It was run a second time, to compare the hashes. */
+  /** True if the run was repeated to compare event hashes. */
   readonly twice: boolean;
   readonly realMs: number;
   readonly result: Omit<SimulationResult, 'failure' | 'story' | 'schedule'>;
@@ -15,10 +15,10 @@ export interface SeedRun {
   readonly checker: string;
 }
 
-/** Of so many seeds one is always run twice: nothing but that shows that runs can be replayed. */
+/** One in this many seeds always runs twice, to verify determinism. */
 const TWICE_EVERY = 100;
 
-/** The seed at that place of those that are asked for. */
+/** Runs the seed at the given offset in the requested range. */
 export function runSeed(at: number, options: SimOptions): SeedRun {
   const run = seedOptions(at, options);
   const twice = options.twice || run.seed % TWICE_EVERY === 0;
@@ -30,7 +30,7 @@ export function seedOptions(at: number, { first, run }: SimOptions): SimulationO
 }
 
 export interface Telling {
-  /** What replays the run. */
+  /** The command that replays the run. */
   readonly command: string;
   readonly twice: boolean;
   readonly trace: boolean;

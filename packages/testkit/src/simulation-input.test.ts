@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { type SimulationOptions, simulate } from './simulation.ts';
 
-test('options that make no sense are told before anything is simulated', () => {
+test('invalid options are rejected before the simulation starts', () => {
   const wrong = (options: Record<string, unknown>) => () =>
     simulate({ seed: 1, seconds: 1, ...options } as SimulationOptions);
   expect(wrong({ seconds: Number.NaN })).toThrow('seconds: a whole number from 1 to 3600 is wanted, null');

@@ -4,7 +4,7 @@ import { InputError, listOf, numberOf, show, wholeOf } from './input.ts';
 import type { SimulationOptions } from './simulation.ts';
 import { faultKinds } from './world/faults.ts';
 
-/** Options come from programs of users, too: what makes no sense is told, not simulated. Throws an `InputError`. */
+/** Validates options, which may come from user programs. Throws an `InputError`. */
 export function checkSimulationOptions(options: SimulationOptions): void {
   const { seed, seconds, stores, groups, clients, workersPerClient, thinkMs, burst, movesMs, faults } =
     options;

@@ -35,95 +35,109 @@ import { clockKinds, lossKinds } from './world/machine-faults.ts';
 import type { DiskSabotage, SimStore } from './world/sim-store.ts';
 
 export interface SimulationOptions {
-  /** Everything that is left to chance follows from it: a whole number from 0 to 2^32 - 1. */
+  /** Determines every random choice. An integer from 0 to 2^32 - 1. */
   readonly seed: number;
-  /** Simulated seconds of load and faults. What comes before and after takes some seconds more. */
+  /** Simulated seconds of load and faults. Bootstrap and the final checks add a few more. */
   readonly seconds: number;
-  /** Default: as many as `replicas`, and 3 more where shards move. */
+  /** Default: `replicas`, plus 3 if shards move. */
   readonly stores?: number;
-  /** Voters of the controller and of the first groups, and at most of later ones. Below 3 no disk is lost. Default: 3. */
+  /**
+   * Voters in the controller and the initial groups, and the maximum for later groups. Values below 3 disable
+   * disk loss. Default: 3.
+   */
   readonly replicas?: number;
-  /** Groups that serve data at the start. Default: 2, or 3 to 4 where shards move. */
+  /** Initial data groups. Default: 2, or 3 to 4 if shards move. */
   readonly groups?: number;
   /** Client processes. Default: 5. */
   readonly clients?: number;
-  /** Threads in each client, which call one thing after the other. Default: 3. */
+  /** Concurrent workers in each client. Default: 3. */
   readonly workersPerClient?: number;
-  /** Mean pause of a thread between two calls, ms. Default: by the seed. */
+  /** Mean time that a worker waits between calls. Default: derived from the seed. */
   readonly thinkMs?: number;
-  /** Calls that each thread begins in one turn and waits for together. Default: by the seed, client by client. */
+  /**
+   * Calls that each worker starts in one turn and awaits together. Default: derived from the seed, per
+   * client.
+   */
   readonly burst?: number;
-  /** Mean pause between two moves of shards, ms; left out: nobody asks for any. */
+  /** Mean interval between shard moves. If omitted, none are requested. */
   readonly movesMs?: number;
-  /** Memtable checkpoint interval, ms; with `off`, every commit goes directly to the disk. Default: by the seed. */
+  /**
+   * Memtable checkpoint interval. With `off`, every commit goes directly to disk. Default: derived from the
+   * seed.
+   */
   readonly checkpointMs?: number | 'off';
-  /** Only these kinds of faults; by default a random choice among all. */
+  /** Restricts faults to these kinds. Default: a random subset of all kinds. */
   readonly faults?: readonly FaultKind[];
-  /** Instead of what the seed would draw; stores, groups, pauses of callers and kinds of faults do not count then. */
+  /**
+   * Replaces the generated schedule. The options for stores, groups, think time and fault kinds are then
+   * ignored.
+   */
   readonly schedule?: Schedule;
-  /** One thing that is wrong on purpose, to show that the checks notice. */
+  /** A deliberate defect, used to verify that the checkers detect it. */
   readonly sabotage?: DiskSabotage | WorkerSabotage;
-  /** Sees every told event as it happens. */
+  /** Receives every trace event as it occurs. */
   readonly trace?: (ms: number, words: string) => void;
 }
 
 export interface SimulationResult {
   readonly seed: number;
-  /** Over all events: two runs are the same run exactly if their hashes are equal. */
+  /** Hash of all events. Equal hashes indicate identical runs. */
   readonly hash: string;
   readonly events: number;
-  /** How long all of it took in the simulated world. */
+  /** Total simulated time. */
   readonly virtualMs: number;
-  /** Calls of clients that ended, however they did. */
+  /** Completed client calls, with any outcome. */
   readonly operations: number;
-  /** Those among them whose outcome the client could not know. */
+  /** Calls with an unknown outcome. */
   readonly unknown: number;
   readonly scans: number;
   /** Terms in which some group had a leader. */
   readonly elections: number;
-  /** Snapshots that a replica took over from another one. */
+  /** Snapshots installed. */
   readonly snapshots: number;
   readonly crashes: number;
   readonly powerCuts: number;
-  /** Actions of the schedule that changed anything. */
+  /** Scheduled actions that had an effect. */
   readonly faults: number;
-  /** How often each kind of fault struck. */
+  /** Number of injected faults, by kind. */
   readonly faultCounts: Readonly<Record<string, number>>;
-  /** Faults that struck right after a step of a move. */
+  /** Faults injected right after a move step. */
   readonly strikes: number;
   /** Commands that were sent once more after they had been executed. */
   readonly echoes: number;
   readonly moves: MoveCounts;
-  /** How often the rare branch was taken, by point. */
+  /** Number of times that each failpoint fired. */
   readonly rare: Readonly<Record<string, number>>;
-  /** From the end of all faults until everything was as it should be. */
+  /** Time from the end of the faults to full recovery. */
   readonly recoveryMs: number;
-  /** What was decided before the run began: the same options with it are the same run. */
+  /** The schedule that was used. Passing it with the same options reproduces the run. */
   readonly schedule: Schedule;
-  /** The first promise of the system that was broken; undefined if all were kept. */
+  /** The first violated guarantee, or undefined if the run passed. */
   readonly failure: CheckFailure | undefined;
-  /** The last told events before the failure, oldest first; empty without one. */
+  /** The last trace events before the failure, oldest first. Empty if the run passed. */
   readonly story: readonly string[];
 }
 
 const STORY_EVENTS = 30;
-/** What begins, ends or holds up moves comes this much less often than moves of single shards. */
+/** Interval between operations that start, end or pause moves, as a multiple of `movesMs`. */
 const SHUFFLES_RARER = 1.5;
-/** Changes of members come more often: each takes some steps, and much can go wrong meanwhile. */
+/**
+ * Membership changes are more frequent than moves, because each has several steps that faults can interrupt.
+ */
 const REPLACEMENTS_OFTENER = 0.6;
-/** While shards move, there are groups enough to move them between. */
+/** Bounds on the group count, so that there is always a group to move shards to. */
 const MOVING_GROUPS_MIN = 2;
 const MOVING_GROUPS_MAX = 7;
-/** Groups that an operator adds where nobody moves anything on purpose. */
+/** Groups that the operator adds in runs without explicit moves. */
 const EXTRA_GROUPS = 2;
-/** Whoever takes first assignments back does so at once: they take no longer than an election. */
+/** Initial assignments take no longer than an election, so attempts to cancel them must be frequent. */
 const DOUBTS_MS = 40;
 /** Pause between the restarts of a rolling upgrade, and between attempts to finalize it. */
 const UPGRADE_STEP_MS = 200;
 
 /**
- * One seed, from the founding of a cluster over load and faults to the last check: see `failure` of the result.
- * Never throws for what the system did wrong. A simulated second takes some ten milliseconds, in one piece.
+ * Runs one seed through bootstrap, load with faults, and the final checks. A violation is returned in
+ * `failure`, never thrown. The call is synchronous and takes tens of milliseconds per simulated second.
  */
 export function simulate(options: SimulationOptions): SimulationResult {
   const result = runOnce(options);
@@ -132,7 +146,7 @@ export function simulate(options: SimulationOptions): SimulationResult {
   return { ...result, story: storyUntil(options, failure.atMs) };
 }
 
-/** The same without a second run that tells the story up to what was found only at the end. */
+/** Like {@link simulate}, but without the second run that traces a failure detected only at the end. */
 export function runOnce(options: SimulationOptions): SimulationResult {
   const run = new Simulation(options);
   try {
@@ -143,7 +157,7 @@ export function runOnce(options: SimulationOptions): SimulationResult {
   return run.result(undefined);
 }
 
-/** What was found after the run happened long before its last events: the same run again tells them. */
+/** Repeats the run to collect the events leading up to a violation that was detected afterwards. */
 function storyUntil(options: SimulationOptions, untilMs: number): string[] {
   const story: string[] = [];
   const trace = (ms: number, words: string): void => {
@@ -229,12 +243,12 @@ class Simulation {
     this.#recoveryMs = world.time.monoMs() - healedMs;
     finale.expire();
     finale.checkBudgets();
-    // Until the state of the last entries is committed, and thereby compared.
+    // Wait for the state of the last entries to be committed, which triggers its comparison.
     world.time.advance(200);
     this.#check();
   }
 
-  /** From the first entry on: first assignments are steps, too. */
+  /** Starts before bootstrap, because initial assignments are also move steps. */
   #startStepEcho(): void {
     const { world, stores, entries } = this.#cluster;
     this.#stepEcho = new StepEcho({
@@ -300,7 +314,9 @@ class Simulation {
     }
   }
 
-  /** Clocks begin a little apart, and each goes at a rate of its own. */
+  /**
+   * Returns a bound on clock skew from initial offsets and drift, or undefined if the schedule can exceed it.
+   */
   #clockSpreadMs(): (() => number) | undefined {
     const { faults, founding, rare } = this.#schedule;
     const isWrong = [...faults, ...founding].some(({ kind }) => clockKinds.includes(kind));
@@ -356,7 +372,7 @@ class Simulation {
     return operator;
   }
 
-  /** Some clusters are founded in a storm, too, and first assignments are taken back meanwhile. */
+  /** Injects faults and cancels initial assignments during bootstrap. */
   #troubleFounding(): void {
     this.#plan(this.#schedule.founding);
     const isMoving = this.#options.movesMs !== undefined;
@@ -379,7 +395,7 @@ class Simulation {
     world.events.tell(`fault: ${actionWords(action)}`);
   }
 
-  /** No more faults, and so much of what was broken is whole again that everything can go on. */
+  /** Stops fault injection and heals enough stores for every group to make progress. */
   #recover(): HealedCore {
     this.#cluster.world.events.tell('all faults end');
     this.#hand.rest();

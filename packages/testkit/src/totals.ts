@@ -13,10 +13,10 @@ const names = [
   'echoes',
 ] as const;
 
-/** Of the table of faults. */
+/** Columns in the fault table. */
 const COLUMNS = 4;
 
-/** What many seeds came to together. */
+/** Aggregate stats over many seeds. */
 export class Totals {
   failed = 0;
   #seeds = 0;
@@ -56,7 +56,7 @@ export class Totals {
     ].join('\n');
   }
 
-  /** Each kind of fault and how often it struck. */
+  /** Formats the count of each fault kind. */
   #faultTable(): string {
     const cells = faultKinds.map(
       (kind) => `${kind.padEnd(18)}${String(this.#faults.get(kind) ?? 0).padStart(8)}`,

@@ -1,9 +1,9 @@
-/** Sum of item hashes in two halves of 32 bits: items come and go in any order. */
+/** An order-independent sum of item hashes, in two 32-bit halves. */
 export class DigestPair {
   high = 0;
   low = 0;
 
-  /** The item under `key`, of which the bytes from `keyFrom` on count, comes (1) or goes (-1). */
+  /** Adds (1) or removes (-1) an item. Key bytes before `keyFrom` are not hashed. */
   add(key: Uint8Array, keyFrom: number, value: Uint8Array, sign: 1 | -1): void {
     let high = 0x811c9dc5 ^ value.length;
     let low = 0x9e3779b1 ^ key.length;
@@ -19,7 +19,7 @@ export class DigestPair {
     this.low = (this.low + Math.imul(low ^ (low >>> 13), sign)) | 0;
   }
 
-  /** Adds a sum as one item of a larger one, under two numbers that name it. */
+  /** Adds another sum as a single item identified by `a` and `b`. */
   mix(sum: DigestPair, a: number, b: number): void {
     const name = Math.imul(a + 1, 0x9e3779b1) ^ Math.imul((b | 0) + 1, 0xc2b2ae3d);
     const high = Math.imul(sum.high ^ name, 0x85ebca77);
@@ -28,7 +28,7 @@ export class DigestPair {
     this.low = (this.low + (low ^ (low >>> 16))) | 0;
   }
 
-  /** Another sum comes (1) or goes (-1) as a whole. */
+  /** Adds (1) or subtracts (-1) another sum. */
   addSum(sum: DigestPair, sign: 1 | -1): void {
     this.high = (this.high + Math.imul(sum.high, sign)) | 0;
     this.low = (this.low + Math.imul(sum.low, sign)) | 0;

@@ -6,20 +6,20 @@ import { replicaOf } from './state-keys.ts';
 const NOTHING = new Uint8Array(0);
 
 /**
- * Which replicas of one store its disk may have cost. They may stop for good, which nobody else may, not even those
- * that take their places; they must not do anything wrong.
+ * Tracks the replicas of one store that may have lost data to a disk fault. Only these replicas, and not
+ * their replacements, may stop permanently. They must still preserve safety.
  */
 export class DiskLosses {
-  /** Highest raft id of each group that was lost: on one store they only rise. */
+  /** The highest affected Raft ID of each group. IDs only increase on a store. */
   readonly #raftIds = new Map<string, number>();
-  /** Of the groups, up to which raft id they have stopped already. */
+  /** The highest Raft ID of each group that has already stopped. */
   readonly #ended = new Map<string, number>();
 
   hasLost(group: GroupName, raftId: number): boolean {
     return raftId <= (this.#raftIds.get(groupNameText(group)) ?? 0);
   }
 
-  /** Everything that the log knows of. */
+  /** Marks every replica in the log store as affected. */
   loseAll(log: MemoryLogStore): void {
     for (const record of log.replicas()) this.#lose(record);
   }
@@ -29,8 +29,8 @@ export class DiskLosses {
   }
 
   /**
-   * Chooses among entries and values of replicas that have not stopped yet. A store that is down reads its whole
-   * logs as it opens them; one that runs meets the damage when it reads that entry.
+   * Corrupts an entry or a value of a replica that has not stopped. A store that is down detects log
+   * corruption when it opens the log; a running store detects it when it reads the entry.
    */
   flipBit(log: MemoryLogStore, state: MemoryStateStore, choice: number, isRunning: boolean): boolean {
     const damaged = new Set(log.damaged().map(groupNameText));
@@ -59,7 +59,7 @@ export class DiskLosses {
     return key !== undefined;
   }
 
-  /** What a store tells, in which the end of such a replica is no error. */
+  /** Wraps a log sink so that expected failures of affected replicas are warnings instead of errors. */
   tolerant(sink: LogSink, log: MemoryLogStore): LogSink {
     return {
       log: (level, event, fields) => {
@@ -71,7 +71,7 @@ export class DiskLosses {
     };
   }
 
-  /** The replica of that group has stopped or is known to be corrupt; true if its disk may have cost it. */
+  /** Records that the group's replica stopped or is corrupt. Returns true if a disk fault explains it. */
   #ends(log: MemoryLogStore, name: string): boolean {
     const record = log.replicas().find(({ group }) => groupNameText(group) === name);
     if (record === undefined || !this.hasLost(record.group, record.raftId)) return false;

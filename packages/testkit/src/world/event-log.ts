@@ -1,6 +1,6 @@
 /**
- * Everything that happens in a simulated world passes by here. Two runs of one seed are the same run exactly
- * if their event hashes are equal; and the last events that mean something to a person are kept as a story.
+ * Hashes every event of a simulation, so that runs can be compared for determinism, and keeps the most recent
+ * human-readable events for failure reports.
  */
 export class EventLog {
   readonly #nowMs: () => number;
@@ -10,7 +10,7 @@ export class EventLog {
   #high = 0x243f6a88;
   #low = 0x85a308d3;
   #count = 0;
-  /** Sees every told event at once; for traces on a terminal. */
+  /** Receives each trace event immediately, for live output. */
   listener: ((ms: number, words: string) => void) | undefined;
 
   constructor(nowMs: () => number, kept = 200) {
@@ -37,7 +37,9 @@ export class EventLog {
     this.#low = (low ^ Math.imul(this.#high, 0x27d4eb2f)) | 0;
   }
 
-  /** A frame reached a process. Its bytes are mixed in thinly: length and checksum tell most differences at little cost. */
+  /**
+   * Records a delivered frame. Hashing only its length and checksum is cheap and detects most differences.
+   */
   mixFrame(to: number, bytes: Uint8Array): void {
     const { length } = bytes;
     this.delivered.frames++;
@@ -55,7 +57,7 @@ export class EventLog {
     this.mix(kind, text.length, hash);
   }
 
-  /** Something that belongs into the story of a failure. Words that are costly to make may be a function. */
+  /** Records a trace event. Pass a function if the text is expensive to build. */
   tell(words: string | (() => string)): void {
     const ms = this.#nowMs();
     const story = { ms, words };
@@ -65,7 +67,7 @@ export class EventLog {
     this.listener?.(ms, typeof words === 'string' ? words : words());
   }
 
-  /** The last told events, oldest first. */
+  /** Returns the most recent trace events, oldest first. */
   story(count: number): string[] {
     const from = this.#next <= this.#kept ? 0 : this.#next % this.#kept;
     const ordered = [...this.#stories.slice(from), ...this.#stories.slice(0, from)];
@@ -85,7 +87,7 @@ export function timeWords(ms: number): string {
   return `${(ms / 1000).toFixed(4).padStart(9)} s`;
 }
 
-/** Kinds of mixed events. */
+/** Kinds of hashed events. */
 export const EventKind = {
   deliver: 1,
   logCommit: 2,

@@ -5,12 +5,12 @@ import { drawOpenPoints, RareDice } from './failpoints.ts';
 
 const points = Object.keys(failpointDescriptions) as Failpoint[];
 
-test('every point has its own description, and production takes none', () => {
+test('every failpoint has a unique description, and none fires in production', () => {
   expect(new Set(Object.values(failpointDescriptions)).size).toBe(points.length);
   for (const point of points) expect(noFailpoints.take(point)).toBe(false);
 });
 
-test('about a quarter of the points is open in a run, another one in each, at chances from 1 to 10 %', () => {
+test('each seed enables about a quarter of the failpoints, with probabilities of 1 to 10%', () => {
   const counts = new Map<string, number>();
   for (let seed = 0; seed < 400; seed++) {
     const open = drawOpenPoints(new Prng(seed));
@@ -27,7 +27,7 @@ test('about a quarter of the points is open in a run, another one in each, at ch
   }
 });
 
-test('a dice takes what is open as often as it was told, counts it, and nothing else', () => {
+test('only enabled failpoints fire, at the configured rate, and they are counted', () => {
   const dice = new RareDice(new Prng(1));
   const ofStore = dice.of('s1');
   const taken = (): number => {
@@ -46,7 +46,7 @@ test('a dice takes what is open as often as it was told, counts it, and nothing 
   expect(taken()).toBe(0);
 });
 
-test('what one process throws does not change what another one does', () => {
+test('the failpoints of different processes are independent', () => {
   const course = (disturbed: boolean): boolean[] => {
     const dice = new RareDice(new Prng(7));
     dice.open({ 'inbox-full': 0.5 });

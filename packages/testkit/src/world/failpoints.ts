@@ -1,7 +1,7 @@
 import type { Prng } from '@flotilla/base';
 import { type Failpoint, type Failpoints, failpointDescriptions } from '@flotilla/ports';
 
-/** Points that are open in a run, and the chance of the rare branch at each. */
+/** The failpoints enabled in a run, with their probabilities. */
 export type OpenPoints = { readonly [point in Failpoint]?: number };
 
 const allPoints: readonly Failpoint[] = Object.keys(failpointDescriptions) as Failpoint[];
@@ -9,7 +9,10 @@ const allPoints: readonly Failpoint[] = Object.keys(failpointDescriptions) as Fa
 const OPEN_CHANCE = 0.25;
 const [TAKE_CHANCE_MIN, TAKE_CHANCE_MAX] = [0.01, 0.1];
 
-/** A quarter of all points, each with a chance of its own: a run in which everything is rare would see nothing else. */
+/**
+ * Enables about a quarter of the failpoints, each with its own probability. Enabling all would crowd out
+ * normal paths.
+ */
 export function drawOpenPoints(random: Prng): OpenPoints {
   const open: { [point in Failpoint]?: number } = {};
   for (const point of allPoints) {
@@ -21,9 +24,9 @@ export function drawOpenPoints(random: Prng): OpenPoints {
   return open;
 }
 
-/** Decides at the rare points of all processes of one world. Nothing is rare until points are opened. */
+/** Drives the failpoints of all processes in a simulation. All are initially disabled. */
 export class RareDice {
-  /** How often the rare branch was taken, by point. */
+  /** Number of times that each failpoint fired. */
   readonly taken: Map<Failpoint, number> = new Map();
   readonly #random: Prng;
   #open = new Map<Failpoint, number>();
@@ -36,15 +39,15 @@ export class RareDice {
     this.#open = new Map(Object.entries(points) as [Failpoint, number][]);
   }
 
-  /** From now on everything goes its usual way. */
+  /** Disables all failpoints. */
   rest(): void {
     this.#open.clear();
   }
 
-  /** The dice of one process, or of one disk. */
+  /** Returns the failpoints of one process or disk. */
   of(name: string): Failpoints {
     const random = this.#random.fork(name);
-    // A stream for each point: leaving one out does not shift the others.
+    // One random stream per failpoint, so that disabling one does not affect the others.
     const streams = new Map<Failpoint, Prng>();
     return {
       take: (point) => {

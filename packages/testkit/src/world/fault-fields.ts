@@ -2,7 +2,7 @@ import { MoveStep } from '@flotilla/wire';
 import { fieldsOf, flagOf, InputError, listOf, numberOf, oneOf, partOf, textOf, wholeOf } from '../input.ts';
 import { type FaultAction, harms, moveEnds, type ScheduledFault } from './faults.ts';
 
-/** How each field of each action is read back from a file; an action without a row here does not compile. */
+/** Parses one field of an action. An action without a row in the table is a compile error. */
 
 type Read = (value: unknown, place: string, stores: readonly string[]) => unknown;
 type FieldsOf<A> = { readonly [F in Exclude<keyof A, 'kind' | 'atMs'>]: Read };
@@ -23,7 +23,10 @@ const store: Read = (value, place, stores) => {
   if (stores.includes(textOf(value, place))) return value;
   throw new InputError(place, `there is no store "${value}" among ${stores.join(', ')}`);
 };
-/** Far beyond what leases allow for; a clock that stands still would never come to an end. */
+/**
+ * The range is far wider than leases tolerate, but excludes a stopped clock, with which a run would never
+ * end.
+ */
 const pace: Read = (value, place) => {
   if (numberOf(value, place, PACES[0]) <= PACES[1]) return value;
   throw new InputError(place, `a clock goes at ${PACES[0]} to ${PACES[1]} of its speed, not at ${value}`);
@@ -91,7 +94,7 @@ const table: Table = {
 
 const kinds = Object.keys(table) as FaultAction['kind'][];
 
-/** Actions in order of time, on stores of these names. Throws {@link InputError}. */
+/** Parses actions, which must be in time order and refer to the given stores. Throws {@link InputError}. */
 export function readFaults(value: unknown, place: string, stores: readonly string[]): ScheduledFault[] {
   let last = 0;
   return listOf(value, place).map((each, at) => {

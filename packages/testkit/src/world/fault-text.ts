@@ -2,7 +2,7 @@ import { MoveStep } from '@flotilla/wire';
 import type { FaultAction } from './faults.ts';
 import { machineWords } from './machine-faults.ts';
 
-/** One action of a schedule for people. */
+/** Returns a human-readable description of an action. */
 export function actionWords(action: FaultAction): string {
   switch (action.kind) {
     case 'crash':
@@ -79,7 +79,6 @@ function lossWords({ loss, doubles, late }: Losses): string {
   return `${percent(loss)} lost, ${percent(doubles)} doubled, ${percent(late)} late`;
 }
 
-/** The name of a step as the log of a group would be told. */
 export function stepName(step: MoveStep): string {
   return Object.entries(MoveStep).find(([, value]) => value === step)?.[0] ?? `step ${step}`;
 }

@@ -3,8 +3,8 @@ import { MoveStep } from '@flotilla/wire';
 import { lossKinds, type MachineAction, machinePausesMs, machineStrike } from './machine-faults.ts';
 
 /**
- * Faults are data, made before the run: a list that can be printed, cut down and replayed. Times are
- * milliseconds after the cluster was ready.
+ * Faults are plain data generated before the run, so they can be printed, shrunk and replayed. Times are
+ * milliseconds after the cluster becomes ready.
  */
 export type FaultAction = { readonly atMs: number } & (
   | MachineAction
@@ -15,7 +15,7 @@ export type FaultAction = { readonly atMs: number } & (
   | { readonly kind: 'restart'; readonly store: string }
   | { readonly kind: 'pause'; readonly store: string }
   | { readonly kind: 'resume'; readonly store: string }
-  /** Directions `from>to` that carry nothing until the heal of that name. */
+  /** Blocks the directions `from>to` until the `heal` with the same name. */
   | { readonly kind: 'cut'; readonly name: string; readonly directions: readonly string[] }
   | {
       readonly kind: 'slow';
@@ -31,35 +31,38 @@ export type FaultAction = { readonly atMs: number } & (
       readonly right: string;
       readonly told: readonly string[];
     }
-  /** Consensus frames are lost, doubled or late inside working connections. */
+  /** Drops, duplicates or delays consensus frames on live connections. */
   | { readonly kind: 'lossy'; readonly loss: number; readonly doubles: number; readonly late: number }
   | { readonly kind: 'damage'; readonly probability: number }
   | { readonly kind: 'disk'; readonly store: string; readonly delayMs: number }
   | { readonly kind: 'stall'; readonly store: string }
   | { readonly kind: 'unstall'; readonly store: string }
   | { readonly kind: 'clock-step'; readonly store: string; readonly ms: number }
-  /** Whoever leads the group then: named only when it happens, so that a schedule need not know the run. */
+  /** Targets the group's leader at injection time, so that the schedule is independent of the run. */
   | { readonly kind: 'leader-crash'; readonly name: string; readonly gid: number }
   | { readonly kind: 'leader-pause'; readonly name: string; readonly gid: number }
-  /** From all other stores, while clients still reach it. */
+  /** Partitions the leader from all other stores. Clients can still reach it. */
   | { readonly kind: 'leader-cut'; readonly name: string; readonly gid: number }
-  /** The same, and its connections break: others need not wait for its silence. */
+  /** Like `leader-cut`, but also resets its connections, so that peers notice without a timeout. */
   | { readonly kind: 'leader-drop'; readonly name: string; readonly gid: number }
-  /** Its machine stands still with its clock, and comes back a moment before its connections to other stores do. */
+  /** Suspends the leader's machine and clock. It resumes shortly before its peer links recover. */
   | { readonly kind: 'leader-suspend'; readonly name: string; readonly gid: number }
   /**
-   * One follower loses its connection to the leader, and will ask for votes soon. Just before, the other one starts
-   * anew, out of the leader's reach: nothing but its restart could make it forget what it promised.
+   * One follower is disconnected from the leader and will soon campaign. Just before it does, another
+   * follower restarts, also cut off from the leader. This tests that a voter honours the lease across a
+   * restart.
    */
   | { readonly kind: 'voter-restart'; readonly name: string; readonly gid: number; readonly afterMs: number }
   /** Undoes the action of that name. */
   | { readonly kind: 'leader-back'; readonly name: string }
-  /** What belongs to moves is lost, doubled or late, some of it by seconds: any age must do no harm. */
+  /** Drops, duplicates or delays move frames, some by seconds. Frames of any age must be harmless. */
   | { readonly kind: 'move-frames'; readonly loss: number; readonly doubles: number; readonly late: number }
-  /** No config reaches the store until the `hearing` of that name: it acts on what it believes. */
+  /**
+   * Drops config updates to the store until the `hearing` with the same name, so it acts on a stale config.
+   */
   | { readonly kind: 'deaf'; readonly name: string; readonly store: string }
   | { readonly kind: 'hearing'; readonly name: string }
-  /** Whoever leads one end of some open move then, or the controller; ended by a `leader-back`. */
+  /** Targets the leader of an open move's source, target or controller. Ended by `leader-back`. */
   | {
       readonly kind: 'move-leader';
       readonly name: string;
@@ -68,7 +71,7 @@ export type FaultAction = { readonly atMs: number } & (
       /** Chooses among the open moves. */
       readonly choice: number;
     }
-  /** The next store that applies such a step, as leader or as follower, right after it did. */
+  /** Targets the next store that applies this step in the given role, right after it does. */
   | {
       readonly kind: 'move-step';
       readonly name: string;
@@ -80,14 +83,14 @@ export type FaultAction = { readonly atMs: number } & (
     }
 );
 
-/** One action of a schedule. Its strike names what belongs together: a start and its end. */
+/** One action of a schedule. `strike` identifies the fault, linking its start and its recovery. */
 export type ScheduledFault = FaultAction & { readonly strike: string };
 
 function strikeName(kind: FaultKind, number: number): string {
   return `${kind} ${number}`;
 }
 
-/** The kind of fault that a strike belongs to. */
+/** Extracts the fault kind from a `strike` name. */
 export function kindOf(strike: string): string {
   return strike.slice(0, strike.lastIndexOf(' '));
 }
@@ -95,7 +98,7 @@ export function kindOf(strike: string): string {
 export const moveEnds = ['source', 'target', 'controller'] as const;
 export type MoveEnd = (typeof moveEnds)[number];
 
-/** What happens to one store. */
+/** Faults that can be applied to a single store. */
 export const harms = ['crash', 'power-cut', 'pause', 'cut'] as const;
 export type Harm = (typeof harms)[number];
 
@@ -139,10 +142,10 @@ export const faultKinds = [
 ] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
-/** These find something to hit only while shards move. */
+/** Fault kinds that have an effect only while shards move. */
 export const moveFaultKinds: readonly FaultKind[] = ['deaf', 'move-frames', 'move-leader', 'move-step'];
 
-/** How often each kind strikes when it is chosen, in milliseconds between two of them. */
+/** The range of the mean interval between faults of each enabled kind. */
 const pauseBetweenMs: { readonly [kind in FaultKind]: readonly [number, number] } = {
   crash: [2_500, 12_000],
   'power-cut': [2_500, 12_000],
@@ -172,27 +175,30 @@ const pauseBetweenMs: { readonly [kind in FaultKind]: readonly [number, number] 
   ...machinePausesMs,
 };
 
-/** What is aimed at moves is chosen more often than the rest: there is little else in which a move goes wrong. */
+/** Faults that target moves are enabled more often, because other faults rarely disrupt a move. */
 const AIMED_CHANCE = 0.7;
 const CHANCE = 0.35;
-/** What is lost stays lost: too much of it, and little else happens. */
+/** Data loss is permanent, so frequent losses would crowd out other behaviour. */
 const LOSS_CHANCE = 0.25;
-/** A store has only so many replicas in which a bit can flip. */
+/** Bit flips are limited by the number of replicas on the store. */
 const FLIP_CHANCE = 0.45;
-/** With fewer stores than this a minority is nobody. */
+/** A smaller cluster cannot tolerate the loss of any store. */
 const LOSS_STORES_MIN = 3;
 
 export interface ScheduleOptions {
   readonly stores: readonly string[];
   readonly clients: readonly string[];
-  /** Groups 0 to this one. */
+  /** The highest group ID to target. */
   readonly groups: number;
   readonly durationMs: number;
   /** Choose only among these. */
   readonly kinds?: readonly FaultKind[];
 }
 
-/** A random subset of kinds at random rates: some runs meet one kind often, some all kinds at once. */
+/**
+ * Enables a random subset of kinds at random rates, so that some runs stress one kind and others combine
+ * many.
+ */
 export function makeSchedule(random: Prng, options: ScheduleOptions): ScheduledFault[] {
   const kinds = (options.kinds ?? faultKinds).filter(
     (kind) => options.stores.length >= LOSS_STORES_MIN || !lossKinds.includes(kind),
@@ -244,7 +250,7 @@ function strike(
     case 'fail-commit':
       return [
         { atMs, kind, store },
-        // Some processes are back before anybody has noticed.
+        // Some processes restart before their peers detect the failure.
         { atMs: random.chance(0.3) ? later(1, 120) : later(20, 4_000), kind: 'restart', store },
       ];
     case 'black-out':

@@ -1,7 +1,7 @@
 import type { Listener, Network, Socket, SocketHandler, SocketPath } from '@flotilla/ports';
 import type { ProcessGate } from './process-gate.ts';
 
-/** The network as one process sees it: a stopped process takes nothing from its sockets until it goes on. */
+/** One process's view of the network. A paused process receives no socket events until it resumes. */
 export class GatedNetwork implements Network {
   readonly #network: Network;
   readonly #gate: ProcessGate;
@@ -31,7 +31,7 @@ export class GatedNetwork implements Network {
         const handler = accept(socket, path);
         return handler === undefined ? undefined : this.#gated(() => handler);
       }
-      // The machine takes the connection; the process sees it once it goes on.
+      // The kernel accepts the connection; the process sees it when it resumes.
       let handler: SocketHandler | undefined;
       this.#gate.enter(() => {
         handler = accept(socket, path);

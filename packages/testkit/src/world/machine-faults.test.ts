@@ -8,8 +8,8 @@ import { NodeClock, NodeTimers } from './node-clock.ts';
 import { ProcessGate, ReadFailure } from './process-gate.ts';
 import { quietLinks, SimLinks } from './sim-links.ts';
 
-describe('a clock that changes its pace', () => {
-  test('goes on from where it is', () => {
+describe('a clock whose rate changes', () => {
+  test('does not jump', () => {
     const time = new VirtualTime();
     const clock = new NodeClock(time, { rate: 1.002, originMs: 7 });
     time.advance(1_000);
@@ -22,7 +22,7 @@ describe('a clock that changes its pace', () => {
     expect(clock.rate).toBe(1.002);
   });
 
-  test('never rings a timer early on its own clock, however often it changes', () => {
+  test('never fires a timer early after repeated changes', () => {
     const time = new VirtualTime();
     const clock = new NodeClock(time);
     const timers = new NodeTimers(clock, new ProcessGate());
@@ -41,7 +41,7 @@ describe('a clock that changes its pace', () => {
     expect(rangAt).toBeLessThan(120);
   });
 
-  test('never rings one early that was slow for a while and is not any more', () => {
+  test('never fires a timer early after a temporary slowdown', () => {
     const time = new VirtualTime();
     const clock = new NodeClock(time);
     const timers = new NodeTimers(clock, new ProcessGate());
@@ -57,8 +57,8 @@ describe('a clock that changes its pace', () => {
   });
 });
 
-describe('a clock that stands still with its machine', () => {
-  test('goes on from where it stood, while the wall clock has been set right', () => {
+describe('a suspended clock', () => {
+  test('resumes where it stopped, while the wall clock catches up', () => {
     const time = new VirtualTime();
     const clock = new NodeClock(time, { rate: 1.002, wallMs: 5_000 });
     time.advance(100);
@@ -72,7 +72,7 @@ describe('a clock that stands still with its machine', () => {
     expect(clock.wokeMs).toBe(mono);
   });
 
-  test('rings a timer when its time is over there, and never one that was cleared first', () => {
+  test('delays timers by the suspension and does not fire cleared ones', () => {
     const time = new VirtualTime();
     const clock = new NodeClock(time);
     const gate = new ProcessGate();
@@ -92,7 +92,7 @@ describe('a clock that stands still with its machine', () => {
   });
 });
 
-test('whoever goes on after a pause may clear a timer that became due meanwhile', () => {
+test('a resumed process can clear a timer that became due during the pause', () => {
   const time = new VirtualTime();
   const gate = new ProcessGate();
   const timers = new NodeTimers(new NodeClock(time), gate);
@@ -108,7 +108,7 @@ test('whoever goes on after a pause may clear a timer that became due meanwhile'
 describe('links', () => {
   const quality = { ...quietLinks, jitterMs: 0, tailProbability: 0 };
 
-  test('of little bandwidth carry one message after the other, in each direction, until they are clogged', () => {
+  test('with limited bandwidth queue messages per direction, up to the backlog limit', () => {
     const links = new SimLinks(new Prng(1), quality, () => 0);
     links.narrow('n', 'a', 'b', 2);
     expect(links.route('a:1', 'b', 1_000)).toBe(quality.delayMs + 500);
@@ -120,7 +120,7 @@ describe('links', () => {
     expect(links.route('a', 'b', 1_100)).toBe(quality.delayMs);
   });
 
-  test('break off in the middle of one message, and not while a connection is made', () => {
+  test('tear exactly one message, and never a connection attempt', () => {
     const links = new SimLinks(new Prng(1), quality);
     links.tear('a', 'b');
     expect(links.route('b', 'a', 0)).toBe(quality.delayMs);
@@ -129,7 +129,7 @@ describe('links', () => {
   });
 });
 
-test('a process that cannot read its disk ends where it stands; any other error passes on', () => {
+test('a read failure terminates the process, and other errors propagate', () => {
   const gate = new ProcessGate();
   const heard: string[] = [];
   const fail = (cause: Error) => (): void => {
@@ -143,7 +143,7 @@ test('a process that cannot read its disk ends where it stands; any other error 
 });
 
 describe('a disk', () => {
-  test('without room fails every commit, and one with room again has all that was durable', () => {
+  test('fails commits while full and keeps its durable data', () => {
     const timers = new VirtualTime();
     let isFull = false;
     const disk = { timers, delayMs: () => 1, isFull: () => isFull };
@@ -167,7 +167,7 @@ describe('a disk', () => {
     expect(answers[2]).toBeUndefined();
   });
 
-  test('comes back with an older state, and without what was written later', () => {
+  test('loses later writes when it is rolled back', () => {
     const timers = new VirtualTime();
     let store = new MemoryStateStore({ timers, delayMs: () => 1 });
     const put = (at: number): void => {
@@ -185,7 +185,7 @@ describe('a disk', () => {
     expect([1, 2, 3].map((at) => store.get(Uint8Array.of(at))?.[0])).toEqual([1, undefined, 3]);
   });
 
-  test('loses bits of a replica until that stops, and its end is no error from then on', () => {
+  test('corrupts a replica until it stops, and its quarantine is not an error', () => {
     const timers = new VirtualTime();
     const log = new MemoryLogStore({ timers, delayMs: () => 1 });
     const state = new MemoryStateStore({ timers, delayMs: () => 1 });
@@ -206,7 +206,7 @@ describe('a disk', () => {
     sink.log('error', 'something-else', { group: '1.4' });
     expect(levels).toEqual(['warn', 'error', 'error']);
     expect(losses.flipBit(log, state, 8, true)).toBe(false);
-    // Another one takes its place. It has lost nothing, and may not stop.
+    // The replacement replica has lost no data, so it must not stop.
     log.commit([{ group, replica: { group, raftId: 2, generation: 2, start, removed: false } }], () => {});
     sink.log('error', 'replica-quarantined', { group: '1.4' });
     expect(levels.at(-1)).toBe('error');
@@ -214,7 +214,7 @@ describe('a disk', () => {
   });
 });
 
-describe('losses of disks', () => {
+describe('disk losses', () => {
   const options = {
     clients: ['c1'],
     groups: 2,
@@ -222,7 +222,7 @@ describe('losses of disks', () => {
     kinds: ['blank-disk', 'old-state', 'bit-flip'] as const,
   };
 
-  test('hit one store in a whole run, whatever their kind: a minority of each group', () => {
+  test('of all kinds target a single store per run', () => {
     for (let seed = 1; seed <= 20; seed++) {
       const stores = ['s1', 's2', 's3', 's4'];
       const schedule = makeSchedule(new Prng(seed), { ...options, stores });
@@ -232,7 +232,7 @@ describe('losses of disks', () => {
     }
   });
 
-  test('do not happen where a minority is nobody', () => {
+  test('are not scheduled with fewer than three stores', () => {
     for (const kind of faultKinds.filter((each) => lossKinds.includes(each))) {
       expect(makeSchedule(new Prng(1), { ...options, kinds: [kind], stores: ['s1', 's2'] })).toEqual([]);
     }

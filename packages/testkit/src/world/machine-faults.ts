@@ -1,9 +1,9 @@
 import type { Prng } from '@flotilla/base';
 import type { FaultAction } from './faults.ts';
 
-/** Faults of single machines, of their disks and of the cables between them. */
+/** Faults of individual machines, disks and links. */
 export type MachineAction =
-  /** Both directions carry so many bytes a millisecond until the heal of that name; what is too much piles up. */
+  /** Limits bandwidth in both directions until the `heal` with the same name. Excess traffic is queued. */
   | {
       readonly kind: 'bandwidth';
       readonly name: string;
@@ -11,32 +11,32 @@ export type MachineAction =
       readonly right: string;
       readonly bytesPerMs: number;
     }
-  /** The next message between the two breaks off in its middle, and the connection with it. */
+  /** The connection between the two nodes breaks in the middle of the next message. */
   | { readonly kind: 'torn-frame'; readonly left: string; readonly right: string }
-  /** The clocks of the machine go faster or slower by this factor; 1 ends it. */
+  /** Multiplies the machine's clock rate by this factor; 1 restores it. */
   | { readonly kind: 'drift'; readonly store: string; readonly factor: number }
-  /** So little is free; with nothing left every commit fails, and the process must stop. */
+  /** Sets the free space. At 0, every commit fails and the process must stop. */
   | { readonly kind: 'full-disk'; readonly store: string; readonly freeBytes: number }
   | { readonly kind: 'room'; readonly store: string }
   /** The next commit of the state fails: the process must stop by itself. */
   | { readonly kind: 'fail-state-commit'; readonly store: string }
-  /** The next read ends the process, in the middle of whatever it does. */
+  /** The next disk read fails and terminates the process mid-operation. */
   | { readonly kind: 'fail-read'; readonly store: string }
-  /** The disk is gone, and with it the incarnation of the store. */
+  /** Replaces the disk with an empty one, which gives the store a new incarnation. */
   | { readonly kind: 'blank-disk'; readonly store: string }
   | { readonly kind: 'copy-state'; readonly store: string }
-  /** The machine dies, and its state comes back as it was at the `copy-state` before. */
+  /** The machine loses power, and its state store reverts to the preceding `copy-state`. */
   | { readonly kind: 'old-state'; readonly store: string }
   /** The whole disk is copied now; later the store runs on that copy for `forMs`. */
   | { readonly kind: 'old-disk'; readonly store: string; readonly forMs: number }
   /** The disks of a majority are copied now; later the copies run beside the originals for `forMs`. */
   | { readonly kind: 'cloned-disks'; readonly choice: number; readonly forMs: number }
-  /** In an entry or a value of some replica that the choice names. */
+  /** Corrupts an entry or a value of the replica that `choice` selects. */
   | { readonly kind: 'bit-flip'; readonly store: string; readonly choice: number };
 
 export type MachineFaultKind = Exclude<MachineAction['kind'], 'room' | 'copy-state'>;
 
-/** Milliseconds between two of a kind that is chosen, shortest and longest. */
+/** The range of the mean interval between faults of each enabled kind. */
 export const machinePausesMs: { readonly [kind in MachineFaultKind]: readonly [number, number] } = {
   bandwidth: [4_000, 15_000],
   'torn-frame': [1_500, 8_000],
@@ -51,24 +51,27 @@ export const machinePausesMs: { readonly [kind in MachineFaultKind]: readonly [n
   'bit-flip': [3_000, 10_000],
 };
 
-/** These may cost replicas for good. All of a run hit the same store, so that each group loses a minority. */
+/**
+ * Kinds that can destroy replicas. Within a run they all target one store, so each group loses only a
+ * minority.
+ */
 export const lossKinds: readonly string[] = ['blank-disk', 'old-state', 'old-disk', 'bit-flip'];
 
-/** With these, clocks of machines may be apart by more than they are from the start. */
+/** Kinds that can increase clock skew beyond its normal bound. */
 export const clockKinds: readonly string[] = ['clock-step', 'drift', 'leader-suspend'];
 
 /** Leases allow for rates that differ by 11 %; machines differ by 1 % already. */
 export const DRIFT_MAX = 0.045;
-/** From a modem to a cable that only snapshots notice. */
+/** From modem speed to a limit that affects only snapshots. */
 const BYTES_PER_MS = [2, 20, 200, 2_000] as const;
-/** None, and less than production wants to see before it takes another write. */
+/** Completely full, and below the production threshold for accepting writes. */
 const FREE_BYTES = [0, 200_000_000] as const;
 
 export interface Aim {
   readonly atMs: number;
   readonly name: string;
   readonly store: string;
-  /** Whose disk may be lost in this run. */
+  /** The store whose disk may be lost in this run. */
   readonly victim: string;
   /** Another store, or a client. */
   readonly right: string;
@@ -124,7 +127,7 @@ export function machineStrike(kind: MachineFaultKind, aim: Aim): FaultAction[] {
   }
 }
 
-/** One action for people. */
+/** Returns a human-readable description of an action. */
 export function machineWords(action: MachineAction): string {
   switch (action.kind) {
     case 'bandwidth':

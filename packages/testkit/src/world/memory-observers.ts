@@ -6,7 +6,7 @@ export interface MemoryLine {
   readonly fields: LogFields;
 }
 
-/** Keeps the newest lines, for tests and for the story of a failed run. */
+/** Keeps the most recent log lines, for tests and failure reports. */
 export class MemoryLogSink implements LogSink {
   readonly #linesMax: number;
   readonly #lines: MemoryLine[] = [];

@@ -3,20 +3,20 @@ import type { Clock, TimerId, Timers } from '@flotilla/ports';
 import type { ProcessGate } from './process-gate.ts';
 
 /**
- * The clock of one machine: its own origin, its own rate, and a wall clock that somebody may step. It goes on
- * while the process is down, and starts anew only with the machine.
+ * The clock of one machine, with its own origin and rate, and a wall clock that can be stepped. It keeps
+ * running while the process is down and resets only on reboot.
  */
 export class NodeClock implements Clock {
   readonly time: VirtualTime;
   readonly #ownRate: number;
   #rate: number;
-  /** How often its pace has changed. */
+  /** Number of rate changes and suspensions. */
   changes = 0;
   #origin: number;
   #wallOffset: number;
-  /** What it shows while it stands still. */
+  /** The clock's reading while suspended. */
   #stoodMs: number | undefined;
-  /** When it went on last, by itself: what was measured before has become older than it looks. */
+  /** The clock's reading when it last resumed. Earlier timestamps are older than they appear. */
   wokeMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -31,7 +31,7 @@ export class NodeClock implements Clock {
     this.#wallOffset = (options.wallMs ?? time.wallMs()) - this.monoMs();
   }
 
-  /** Milliseconds of this clock in one true millisecond. */
+  /** Milliseconds of this clock per millisecond of simulation time. */
   get rate(): number {
     return this.#rate;
   }
@@ -44,13 +44,13 @@ export class NodeClock implements Clock {
     return this.#stoodMs !== undefined;
   }
 
-  /** Its machine is suspended: no time passes there. */
+  /** Stops the clock, as when the machine is suspended. */
   standStill(): void {
     this.changes++;
     this.#stoodMs = this.monoMs();
   }
 
-  /** The monotonic clock goes on from where it stood; the wall clock has been set right meanwhile. */
+  /** Resumes the monotonic clock where it stopped. The wall clock catches up. */
   goOn(): void {
     const stoodMs = this.#stoodMs;
     if (stoodMs === undefined) return;
@@ -61,7 +61,7 @@ export class NodeClock implements Clock {
     this.wokeMs = stoodMs;
   }
 
-  /** From now on it goes faster or slower than it usually does; it does not jump. */
+  /** Scales the clock's base rate without making it jump. */
   drift(factor: number): void {
     const rate = this.#ownRate * factor;
     if (rate === this.#rate) return;
@@ -82,13 +82,13 @@ export class NodeClock implements Clock {
 /** A multiplication by the rate may round down by this much; a timer must never come early on its own clock. */
 const ROUNDING_MS = 1e-6;
 
-/** Timers of one process: by the clock of its machine, and only while it lives. */
+/** The timers of one process. They follow the machine's clock and fire only while the process is alive. */
 export class NodeTimers implements Timers {
   readonly #clock: NodeClock;
   readonly #gate: ProcessGate;
-  /** Timers that had to be set again because the clock became slower, by the id that their owner knows. */
+  /** Timers rescheduled because the clock slowed down, keyed by their original ID. */
   readonly #again = new Map<TimerId, TimerId>();
-  /** Timers that became due while the process stood still: what goes on before them may still clear them. */
+  /** Timers that became due during a pause. An earlier callback may still clear them on resume. */
   readonly #held = new Set<TimerId>();
 
   constructor(clock: NodeClock, gate: ProcessGate) {
@@ -106,10 +106,10 @@ export class NodeTimers implements Timers {
     return id;
   }
 
-  /** The clock has changed its pace meanwhile: a timer must never come early on its own clock. */
+  /** Rechecks a timer after a rate change, because it must never fire early on its own clock. */
   #due(id: TimerId, dueMs: number, callback: () => void): void {
     if (this.#clock.standsStill) {
-      // Its process stands still, too, and looks at the time again when both go on.
+      // The process is paused too, so check again when both resume.
       this.#enter(id, () => this.#due(id, dueMs, callback));
       return;
     }

@@ -3,14 +3,17 @@ import type { Lane, PeerHandler, PeerLinks, PeerStatus, Timers, Urgency } from '
 import { FrameKind, readHeartbeats, readRaftMessage } from '@flotilla/wire';
 import type { StoreWatch } from './store-watch.ts';
 
-/** What happens to frames of one kind on their way, whatever connection carries them. */
+/** Probabilities that a frame is dropped, duplicated or delayed, on any connection. */
 export interface FrameFaults {
   loss: number;
   doubles: number;
   late: number;
 }
 
-/** Only these and those of moves may be lost or doubled inside a working connection; streams rest on it. */
+/**
+ * Only these frames and move frames may be dropped or duplicated on a live connection. Streams need reliable
+ * delivery.
+ */
 const consensus: ReadonlySet<number> = new Set([
   FrameKind.raft,
   FrameKind.beat,
@@ -18,7 +21,7 @@ const consensus: ReadonlySet<number> = new Set([
   FrameKind.voteRefusal,
 ]);
 
-/** On both lanes: nothing in a move may depend on the fate or the age of a message. */
+/** Move frames of both lanes. A move must tolerate the loss or delay of any message. */
 const ofMoves: ReadonlySet<number> = new Set([
   FrameKind.moveAsk,
   FrameKind.moveReply,
@@ -29,7 +32,7 @@ const ofMoves: ReadonlySet<number> = new Set([
 const ofConfigs: ReadonlySet<number> = new Set([FrameKind.config, FrameKind.configDelta]);
 
 const LATE_MS_MAX = 60;
-/** A late frame of a move may come when the move is over and the next one under way. */
+/** A delayed frame may arrive after its move has finished and the next one has started. */
 const AGED_CHANCE = 0.3;
 const AGED_MS_MAX = 6_000;
 
@@ -38,13 +41,15 @@ export interface ObservedLinksParts {
   readonly watch: StoreWatch;
   readonly faults: FrameFaults;
   readonly moveFaults: FrameFaults;
-  /** Who gets no configs, by the name of the fault. */
+  /** Stores that receive no configs, by fault name. */
   readonly deaf: ReadonlyMap<string, string>;
   readonly random: Prng;
   readonly timers: Timers;
 }
 
-/** The links of one store: the checker sees what the store sends, and the world may lose, double or delay it. */
+/**
+ * Wraps a store's peer links to report outgoing frames to the checker and to drop, duplicate or delay them.
+ */
 export class ObservedLinks implements PeerLinks {
   readonly #parts: ObservedLinksParts;
 

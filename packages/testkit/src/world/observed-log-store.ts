@@ -3,7 +3,7 @@ import type { LogStore, LogWrite, ReplicaRecord, Timers } from '@flotilla/ports'
 import { type ProcessGate, ReadFailure } from './process-gate.ts';
 import type { StoreWatch } from './store-watch.ts';
 
-/** A log store that tells the checker what is written and what became durable. */
+/** A log store that reports writes and syncs to the checker. */
 export class ObservedLogStore implements LogStore {
   readonly #inner: LogStore;
   readonly #watch: StoreWatch;
@@ -12,7 +12,7 @@ export class ObservedLogStore implements LogStore {
   #commits = 0;
   #failsNextRead = false;
 
-  /** `liar`: sabotage, commits are called durable before they are. */
+  /** Passing timers enables the sabotage that acknowledges commits before they are durable. */
   constructor(inner: LogStore, watch: StoreWatch, gate: ProcessGate, liar?: Timers) {
     this.#inner = inner;
     this.#watch = watch;

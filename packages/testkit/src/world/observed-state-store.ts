@@ -6,10 +6,10 @@ import type { StoreWatch } from './store-watch.ts';
 
 const NOTHING = new Uint8Array(0);
 
-/** Damage is for the store to meet: the digests are made of what was written. */
+/** Digests use the raw view, so that only the store under test encounters injected corruption. */
 type Inner = StateStore & Pick<MemoryStateStore, 'raw'>;
 
-/** A state store that keeps digests of what it holds and tells the checker of every commit. */
+/** A state store that maintains digests of its contents and reports every commit to the checker. */
 export class ObservedStateStore implements StateStore {
   readonly #inner: Inner;
   readonly #watch: StoreWatch;
@@ -22,7 +22,7 @@ export class ObservedStateStore implements StateStore {
     this.#inner = inner;
     this.#watch = watch;
     this.#gate = gate;
-    // A restart goes on with what survived.
+    // After a restart, rebuild the digests from the surviving state.
     inner.raw.scan(NOTHING, undefined, (key, value) => {
       this.#digests.change(key.slice(), undefined, value);
       return true;
@@ -78,7 +78,8 @@ export class ObservedStateStore implements StateStore {
   }
 
   commit(done: (failure: Error | undefined) => void, urgency?: CommitUrgency): void {
-    // Here and not in the inner store: what is written back belongs to the digests of this transaction.
+    // Write back here rather than in the inner store, so that this transaction's digests include those
+    // writes.
     this.#writeBack?.();
     const synced = this.#watch.stateCommits(this.#digests);
     this.#inner.commit((failure) => {

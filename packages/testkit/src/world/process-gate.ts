@@ -1,12 +1,12 @@
-/** What a process gets instead of data. It cannot go on. */
+/** An injected disk read error, which is fatal to the process. */
 export class ReadFailure extends Error {}
 
 /**
- * Between a process and its world: nothing reaches a dead process, and what arrives while a process is
- * stopped (SIGSTOP, a suspended machine) waits until it goes on. Then it meets everything at once.
+ * Controls event delivery to a process. Events for a dead process are dropped. Events for a paused process
+ * (SIGSTOP, a suspended machine) are queued and delivered together when it resumes.
  */
 export class ProcessGate {
-  /** Ends the process because its disk could not be read; without it such an error passes on. */
+  /** Terminates the process after a read failure. If unset, the error propagates. */
   unreadable: ((cause: ReadFailure) => void) | undefined;
   #dead = false;
   #paused = false;
@@ -20,7 +20,7 @@ export class ProcessGate {
     return this.#paused;
   }
 
-  /** Runs it now, later or never. */
+  /** Runs the callback, queues it if the process is paused, or drops it if the process is dead. */
   enter(callback: () => void): void {
     if (this.#dead) return;
     if (this.#paused) this.#held.push(callback);

@@ -6,7 +6,7 @@ import { NodeClock, NodeTimers } from './node-clock.ts';
 import { ProcessGate } from './process-gate.ts';
 import type { SimWorld } from './sim-world.ts';
 
-/** What somebody who looks into a client process puts in its place. */
+/** Overrides for instrumenting a client process. */
 export interface SimClientParts {
   readonly gate?: ProcessGate;
   readonly makeCore?: (ports: ClientPorts, options: ClientOptions) => ClientCore;
@@ -47,7 +47,7 @@ export class SimClient {
     this.core = parts.makeCore?.(ports, options) ?? new ClientCore(ports, options);
   }
 
-  /** Goes on trying until some store answers. */
+  /** Retries until a store responds. */
   start(): void {
     this.core.start(() => {});
   }

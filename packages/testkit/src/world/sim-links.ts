@@ -1,20 +1,20 @@
 import type { Prng } from '@flotilla/base';
 import type { LinkPolicy } from '@flotilla/transport';
 
-/** How the links of one world behave when nobody disturbs them. */
+/** Link behaviour when no fault is active. */
 export interface LinkQuality {
-  /** Every message takes this long … */
+  /** Base latency of every message. */
   readonly delayMs: number;
-  /** … and up to this much more. */
+  /** Maximum additional random latency. */
   readonly jitterMs: number;
-  /** Each link is slower or faster than others by a factor of its own, of this much at most. */
+  /** Maximum factor by which an individual link is slower or faster than the base. */
   readonly unlike: number;
-  /** Some take much longer. */
+  /** Probability that a message incurs tail latency. */
   readonly tailProbability: number;
   readonly tailMs: number;
   /** Chance that sending a message finds the connection reset. */
   readonly resetProbability: number;
-  /** Chance that a byte of a message arrives changed. */
+  /** Probability that a message arrives corrupted. */
   readonly damageProbability: number;
 }
 
@@ -28,22 +28,22 @@ export const quietLinks: LinkQuality = {
   damageProbability: 0,
 };
 
-/** A narrow link with more to carry than this is clogged. */
+/** A bandwidth-limited link with a longer backlog than this is blocked. */
 const CLOGGED_MS = 1_500;
 
 /**
- * All links of the world. A cut holds bytes as TCP does: they arrive after the cut is healed, unless an end
- * gave up first. Cuts are counted by name, so that overlapping faults heal one by one.
+ * All simulated links. A cut buffers bytes as TCP does: they arrive after it heals, unless an endpoint closed
+ * first. Cuts are named, so that overlapping faults heal independently.
  */
 export class SimLinks implements LinkPolicy {
   quality: LinkQuality;
-  /** Weather of a test's own, link by link: what it adds to the delay; undefined breaks the connection. */
+  /** A test-defined link policy. It returns an extra delay, or undefined to reset the connection. */
   weather: LinkPolicy['route'] = () => 0;
   readonly #random: Prng;
   readonly #cuts = new Map<string, ReadonlySet<string>>();
   readonly #nowMs: () => number;
   readonly #narrow = new Map<string, { readonly link: string; readonly bytesPerMs: number }>();
-  /** When each direction of a narrow link will have carried what it was given. */
+  /** The time at which each direction of a bandwidth-limited link clears its backlog. */
   readonly #carriedMs = new Map<string, number>();
   readonly #torn = new Set<string>();
   readonly #factors = new Map<string, number>();
@@ -69,17 +69,17 @@ export class SimLinks implements LinkPolicy {
     this.#slow.set(name, { link: linkName(left, right), ms });
   }
 
-  /** Bounds what both directions between two nodes carry in a millisecond. */
+  /** Limits the bandwidth between two nodes in both directions. */
   narrow(name: string, left: string, right: string, bytesPerMs: number): void {
     this.#narrow.set(name, { link: linkName(left, right), bytesPerMs });
   }
 
-  /** The next message between the two breaks off, and the connection with it. */
+  /** Breaks the connection between two nodes in the middle of the next message. */
   tear(left: string, right: string): void {
     this.#torn.add(linkName(left, right));
   }
 
-  /** Ends a cut, a delay or a bound. True if there was one. */
+  /** Removes the named cut, delay or bandwidth limit. Returns true if it existed. */
   heal(name: string): boolean {
     const was = this.#cuts.delete(name);
     this.#update();
@@ -138,7 +138,7 @@ export class SimLinks implements LinkPolicy {
     return factor;
   }
 
-  /** How long these bytes wait for those before them. Beyond a bound they are held until the link is healed. */
+  /** Returns the queueing delay. If the backlog is too long, the bytes are held until the link heals. */
   #queuedMs(from: string, to: string, bytes: number): number {
     const link = linkName(from, to);
     let bytesPerMs = Number.POSITIVE_INFINITY;
@@ -167,7 +167,7 @@ export class SimLinks implements LinkPolicy {
   }
 }
 
-/** Somebody who dials a store that is down knows no more than its address. */
+/** Strips the port: a store that is down is identified only by the dialled address. */
 function machineOf(node: string): string {
   const colon = node.indexOf(':');
   return colon < 0 ? node : node.slice(0, colon);

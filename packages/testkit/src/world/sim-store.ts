@@ -25,7 +25,7 @@ import { ProcessGate } from './process-gate.ts';
 import type { SimWorld } from './sim-world.ts';
 import { StoreWatch } from './store-watch.ts';
 
-/** How one disk behaves. Both environments of a store lie on it. */
+/** Latency of a disk, which holds both the log store and the state store. */
 export interface DiskQuality {
   readonly syncMs: number;
   readonly jitterMs: number;
@@ -33,7 +33,7 @@ export interface DiskQuality {
   readonly tailMs: number;
 }
 
-/** Ways in which a machine can break its word. Every one must be noticed, else the checks are worth nothing. */
+/** Deliberate durability violations. The checkers must detect each of them. */
 export type DiskSabotage = 'disk-lies' | 'disk-blank';
 
 export interface SimStoreOptions {
@@ -41,27 +41,27 @@ export interface SimStoreOptions {
   readonly seeds: readonly string[];
   readonly shardCount: number;
   readonly tuning: Partial<HostTuning>;
-  /** How much of a shard travels at once. */
+  /** Chunk size for shard moves. */
   readonly pieceBytes: number;
   readonly moveTuning: Partial<MoveTuning>;
   readonly disk: DiskQuality;
-  /** Pace of the memory tables; undefined: each state commit goes to the disk. */
+  /** Memtable checkpoint interval. If undefined, every state commit goes to disk. */
   readonly checkpointMs?: number | undefined;
   readonly clockRate: number;
   readonly wallOffsetMs: number;
   readonly sabotage?: DiskSabotage | undefined;
-  /** Sees every entry right after it was applied. */
+  /** Called after each entry is applied. */
   readonly onApplied: (store: SimStore, replica: Replica, entry: Entry) => void;
 }
 
-/** One life of the process. */
+/** One run of the store process. */
 interface Life {
   readonly gate: ProcessGate;
   readonly network: MemoryNetwork;
   readonly fabric: PeerMesh;
   readonly node: StoreNode;
   readonly state: StateView;
-  /** Either of the two, whichever is read first. */
+  /** Fails the next read from the log store or the state store. */
   readonly failNextRead: () => void;
 }
 
@@ -69,17 +69,17 @@ const PLENTY = 1e12;
 const SUPERVISOR_MS = 200;
 
 /**
- * A machine with a disk, and the store process that runs on it from time to time. A crash takes the process;
- * a power cut takes the machine and with it what its disk had not made durable.
+ * A machine with a disk and a store process. A crash kills only the process; a power cut can also lose
+ * unsynced writes.
  */
 export class SimStore {
   readonly id: string;
   readonly address: string;
   /** Added to every sync while it is set. */
   diskDelayMs = 0;
-  /** What the disk has left; with nothing left no commit succeeds. */
+  /** Free disk space. At 0, every commit fails. */
   freeBytes: number = PLENTY;
-  /** Somebody starts the process again when it ends itself. */
+  /** If true, the process is restarted after it exits on its own. */
   isSupervised = false;
   /** The newest format that the installed binary supports; read at each start. */
   formatMax: number = entryFormats.max;
@@ -97,7 +97,7 @@ export class SimStore {
   #clock: NodeClock;
   #log: MemoryLogStore;
   #state: MemoryStateStore;
-  /** Small files of the data directory: written through at once. */
+  /** Metadata files of the data directory, modelled as immediately durable. */
   #clusterId: string | undefined;
   #addressBook: readonly AddressEntry[] = [];
   #lineageFile = new SimLineageFile();
@@ -138,7 +138,7 @@ export class SimStore {
     return this.#clock;
   }
 
-  /** What it holds of the state right now, as far as it was applied, damaged or not. */
+  /** The currently applied state, ignoring injected corruption. */
   get state(): StateView {
     return this.#life?.state ?? this.#state.raw;
   }
@@ -147,12 +147,12 @@ export class SimStore {
     return this.#incarnation;
   }
 
-  /** What its disk holds of the logs of its groups. */
+  /** The Raft logs on disk. */
   get log(): LogStore {
     return this.#log;
   }
 
-  /** What its disk holds of its lineage. */
+  /** The lineage on disk. */
   get lineage(): Lineage | undefined {
     return this.#lineageFile.content;
   }
@@ -299,7 +299,7 @@ export class SimStore {
     );
   }
 
-  /** The process dies; its machine goes on: what it wrote is safe, its connections are closed. */
+  /** Kills the process. The machine stays up, so its writes survive and its connections are closed. */
   crash(): boolean {
     if (this.#life === undefined) return false;
     this.crashes++;
@@ -312,7 +312,7 @@ export class SimStore {
     return true;
   }
 
-  /** The machine dies without a word: of what was not durable, a random prefix survives. */
+  /** Stops the machine without closing connections. A random prefix of the unsynced commits survives. */
   powerCut(): boolean {
     if (this.#life === undefined) return false;
     this.powerCuts++;
@@ -325,7 +325,7 @@ export class SimStore {
     return true;
   }
 
-  /** The disk is replaced by a blank one, and the store comes back as another incarnation. */
+  /** Replaces the disk with an empty one and starts the store as a new incarnation. */
   replaceDisk(): boolean {
     this.powerCut();
     this.losses.loseAll(this.#log);
@@ -355,7 +355,7 @@ export class SimStore {
     return true;
   }
 
-  /** The machine dies; half of its disk, the one with the state, comes back as it was when the copy was made. */
+  /** Cuts power and reverts the state store, but not the log, to the saved copy. */
   rollBack(): boolean {
     if (this.#copy === undefined) return false;
     this.powerCut();
@@ -384,7 +384,7 @@ export class SimStore {
     return true;
   }
 
-  /** The machine stands still and its clock with it, as when a virtual machine is moved or saved. */
+  /** Pauses the process and its clock, as when a virtual machine is migrated or saved. */
   suspend(): boolean {
     if (!this.pause()) return false;
     this.#clock.standStill();
@@ -395,7 +395,7 @@ export class SimStore {
     this.#clock.stepWall(ms);
   }
 
-  /** Its clocks go faster or slower, until this is called with 1. */
+  /** Scales the clock rate; 1 restores it. */
   drift(factor: number): void {
     this.#clock.drift(factor);
   }
@@ -454,7 +454,10 @@ export class SimStore {
     life.network.stop({ silently });
   }
 
-  /** The process ends itself: at once for everybody else, while its last words are still being said. */
+  /**
+   * Handles a fatal error. Event delivery stops immediately, and the crash follows once the current callback
+   * returns.
+   */
   #exit(gate: ProcessGate, reason: string, code: number): void {
     this.#world.events.tell(`${this.id} exits with code ${code}: ${reason}`);
     if (code !== 70) throw new CheckFailure('no error', `${this.id} exits with code ${code}: ${reason}`);
@@ -481,7 +484,7 @@ export class SimStore {
     return ms;
   }
 
-  /** A machine that boots begins its monotonic clock anew. */
+  /** The monotonic clock resets on boot. */
   #bootClock(wallMs: number): NodeClock {
     const { time } = this.#world;
     const rate = this.#options.clockRate;

@@ -13,7 +13,7 @@ import type { FrameFaults } from './observed-links.ts';
 import { type LinkQuality, quietLinks, SimLinks } from './sim-links.ts';
 import { WatchedTime } from './watched-time.ts';
 
-/** Everything that the stores and clients of one simulation share. One seed, one course of events. */
+/** The environment shared by all stores and clients of a simulation. The seed determines every event. */
 export class SimWorld {
   readonly seed: number;
   readonly random: Prng;
@@ -29,9 +29,9 @@ export class SimWorld {
   readonly hasher: Xxh64 = new Xxh64();
   readonly frames: FrameFaults = { loss: 0, doubles: 0, late: 0 };
   readonly moveFrames: FrameFaults = { loss: 0, doubles: 0, late: 0 };
-  /** Stores that no config reaches, by the name of the fault. */
+  /** Stores that receive no configs, by fault name. */
   readonly deaf: Map<string, string> = new Map();
-  /** What links are like in this world when no fault is active. */
+  /** Link quality when no fault is active. */
   readonly quality: LinkQuality;
   readonly rare: RareDice;
   /** How often each event was logged, by any node. */
@@ -55,7 +55,7 @@ export class SimWorld {
     };
   }
 
-  /** Lets time pass until the condition holds; false if that took longer. Looked at every few milliseconds. */
+  /** Advances time, polling until the condition holds. Returns false on timeout. */
   waitFor(condition: () => boolean, atMostMs: number, everyMs = 5): boolean {
     const until = this.time.monoMs() + atMostMs;
     while (!condition()) {
@@ -65,7 +65,7 @@ export class SimWorld {
     return true;
   }
 
-  /** Counts as an event of the world, and belongs into its story. */
+  /** Returns a log sink that feeds the event hash and the trace. Logging an error fails the run. */
   log(node: string): LogSink {
     return {
       log: (level: LogLevel, event: string, fields: LogFields): void => {

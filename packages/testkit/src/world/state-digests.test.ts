@@ -38,7 +38,7 @@ const item = (copy: number, generation = 1): Uint8Array =>
   Uint8Array.of(...copyHead(prefixOf(generation), 3, copy), 1, 65);
 const value = Uint8Array.of(1, 2, 3);
 
-test('what a shard record names counts, under every generation of the replica alike', () => {
+test('the digest covers referenced copies and is independent of the replica generation', () => {
   const [left, right] = [digestsOf(1), digestsOf(2)];
   expect(left.found.digest().equals(right.found.digest())).toBe(true);
   left.digests.change(item(7), undefined, value);
@@ -47,7 +47,7 @@ test('what a shard record names counts, under every generation of the replica al
   expect(left.found.digest().equals(right.found.digest())).toBe(true);
 });
 
-test('copies that nobody names may be there on one replica and gone on the other', () => {
+test('the digest ignores unreferenced copies', () => {
   const { digests, found } = digestsOf(1);
   const before = found.digest();
   digests.change(item(6), undefined, value);
@@ -57,7 +57,7 @@ test('copies that nobody names may be there on one replica and gone on the other
   expect(found.digest().equals(before)).toBe(false);
 });
 
-test('a copy of which everything has gone again is like one that never held anything', () => {
+test('an emptied copy has the same digest as one that never held data', () => {
   const { digests, found } = digestsOf(1);
   const before = found.digest();
   digests.change(item(7), undefined, value);
@@ -65,7 +65,7 @@ test('a copy of which everything has gone again is like one that never held anyt
   expect(found.digest().equals(before)).toBe(true);
 });
 
-test('what is counted after every change comes to the same as what is counted once', () => {
+test('a digest computed after every change equals one computed at the end', () => {
   const [often, once] = [digestsOf(1), digestsOf(1)];
   for (let at = 0; at < 40; at++) {
     for (const { digests } of [often, once]) {
@@ -77,7 +77,7 @@ test('what is counted after every change comes to the same as what is counted on
   expect(often.found.digest().equals(once.found.digest())).toBe(true);
 });
 
-test('the content of a shard is told at its revision, when it changed', () => {
+test('shard content is reported with its revision when it changes', () => {
   const { digests, found } = digestsOf(1);
   const [first] = found.takeContents();
   expect(first).toMatchObject({ shard: 3, names: { revision: 0, content: 7 } });

@@ -13,11 +13,11 @@ import {
 } from './state-keys.ts';
 
 /**
- * Digests of the applied state of every replica generation in one state store: sums of the hashes of all
- * items, so that order does not matter and a change costs one item.
+ * Digests of the applied state of every replica generation in one state store. A digest is a sum of item
+ * hashes, so it is order-independent and can be updated incrementally.
  *
- * In a data group each copy of a shard has a sum of its own. What no shard record names any more is deleted by
- * each replica at its leisure, so only named copies count in what is compared between replicas.
+ * In a data group, each shard copy has its own sum. Replicas delete unreferenced copies independently, so
+ * only copies that a shard record references are compared.
  */
 
 export interface ShardContent {
@@ -30,7 +30,7 @@ export interface ShardContent {
 class ShardCopies {
   readonly sums: Map<number, DigestPair> = new Map();
   names: ShardNames | undefined;
-  /** What its named copies came to when they were summed up last. */
+  /** The most recently computed sum of the referenced copies. */
   counted: DigestPair = new DigestPair();
 }
 
@@ -41,11 +41,11 @@ export class Generation {
   readonly generation: number;
   /** From the host's record; undefined before it was written. */
   appliedIndex: number | undefined;
-  /** The host has marked it: what broke in the middle of an entry has half of that. */
+  /** True if the host quarantined the replica, whose state may contain a partially applied entry. */
   isBroken = false;
   /** Changed since it was last compared. */
   isDirty = true;
-  /** Everything that counts, but for the shards that changed since they were counted. */
+  /** The overall digest, excluding shard changes since it was last computed. */
   readonly #total: DigestPair = new DigestPair();
   readonly #shards = new Map<number, ShardCopies>();
   readonly #dirtyShards = new Set<number>();
@@ -61,7 +61,7 @@ export class Generation {
   change(key: Uint8Array, old: Uint8Array | undefined, value: Uint8Array | undefined): void {
     this.isDirty = true;
     if (isHostRecord(key)) {
-      // The mark of a quarantine is another record of the host.
+      // The quarantine marker is a separate host record.
       if (key.length > PREFIX_BYTES + 1) this.isBroken = value !== undefined;
       else if (value !== undefined) this.appliedIndex = appliedIndexOf(value);
       return;
@@ -82,7 +82,7 @@ export class Generation {
     this.#changed(recorded);
   }
 
-  /** Forgets the copies that lie in [from, to), which nobody reads any more. */
+  /** Forgets the released copies in [from, to). */
   drop(from: Uint8Array, to: Uint8Array): void {
     for (const [shard, copies] of this.#shards) {
       for (const copy of copies.sums.keys()) {
@@ -94,7 +94,7 @@ export class Generation {
     }
   }
 
-  /** Over everything that is named. */
+  /** Returns the digest of all referenced state. */
   digest(): DigestPair {
     for (const shard of this.#uncounted) {
       const copies = this.#copies(shard);
@@ -106,7 +106,7 @@ export class Generation {
     return this.#total.copy();
   }
 
-  /** Whole copies that changed since the last call: those that are served, or will not change any more. */
+  /** Returns the complete (serving or immutable) copies that changed since the last call. */
   takeContents(): readonly ShardContent[] {
     const contents: ShardContent[] = [];
     for (const shard of this.#dirtyShards) {
@@ -142,7 +142,7 @@ export class StateDigests {
     this.#of(key)?.change(key, old, value);
   }
 
-  /** [from, to) is given up: whole generations of replicas, or single copies of shards. */
+  /** Forgets the replica generations and shard copies in [from, to). */
   drop(from: Uint8Array, to: Uint8Array): void {
     for (const generation of [...this.#generations]) {
       const end = prefixEnd(generation.prefix);
@@ -199,7 +199,7 @@ function appliedIndexOf(record: Uint8Array): number {
 
 function countOf(shard: number, { names, sums }: ShardCopies): DigestPair {
   const total = new DigestPair();
-  // One of which everything has gone again is like one that never held anything.
+  // An emptied copy must hash the same as one that never held data.
   for (const copy of names?.copies ?? []) total.mix(sums.get(copy) ?? new DigestPair(), shard, copy);
   return total;
 }

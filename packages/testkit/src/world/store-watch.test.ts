@@ -28,14 +28,14 @@ function watched(): StoreWatch {
   return watch;
 }
 
-/** All keys from those of a generation up to those of another one. */
+/** Returns a function that releases the generations in [first, end). */
 function releases(watch: StoreWatch, first: number, end: number = first + 1): () => void {
   const [from, to] = [first, end].map((each) => hostRecordKey(group, each).subarray(0, 16));
   return () => watch.stateReleases(from as Uint8Array, to as Uint8Array);
 }
 
-describe('the state of a replica is given up', () => {
-  test('not while the log points at it, also where it is about to point elsewhere', () => {
+describe('releasing the state of a replica', () => {
+  test('fails while the durable log points at it, even if a new pointer is pending', () => {
     const watch = watched();
     expect(releases(watch, 1)).toThrow('gives up its state of generation 1, which its log needs');
     watch.logWrites([pointsAt(2)], 2);
@@ -45,7 +45,7 @@ describe('the state of a replica is given up', () => {
     expect(releases(watch, 2)).toThrow('generation 2');
   });
 
-  test('when its tombstone is durable, and not before', () => {
+  test('is allowed only once its tombstone is durable', () => {
     const watch = watched();
     watch.logWrites([pointsAt(0, true)], 2);
     const whole = releases(watch, 0, 9);
@@ -54,11 +54,11 @@ describe('the state of a replica is given up', () => {
     expect(whole).not.toThrow();
   });
 
-  test('at once where no log ever pointed at it', () => {
+  test('is allowed if no log ever pointed at it', () => {
     expect(releases(watched(), 5)).not.toThrow();
   });
 
-  test('in part at any time: its copies of shards are the business of the state machine', () => {
+  test('is always allowed for shard copies, which the state machine manages', () => {
     const head = Uint8Array.of(...hostRecordKey(group, 1).subarray(0, 16), 1, 0, 3);
     expect(() => watched().stateReleases(head, Uint8Array.of(...head, 255))).not.toThrow();
   });
@@ -68,7 +68,9 @@ describe('the states of two replicas at one index', () => {
   const checker = new ConsensusChecker(new Xxh64());
   const record = hostRecordKey(group, 1);
 
-  /** A store that has applied one entry, and what it made of it. */
+  /**
+   * Sets up a store that applied one entry with the given result. Returns a function that commits its state.
+   */
   function commits(store: string, losses: DiskLosses, value: string, ...more: Uint8Array[]): () => void {
     const watch = new StoreWatch(checker, new ContentLedger(), store, losses);
     watch.opens({ replicas: () => [], damaged: () => [] } as unknown as LogStore);
@@ -84,7 +86,7 @@ describe('the states of two replicas at one index', () => {
     return () => watch.stateCommits(digests);
   }
 
-  test('are the same, also where a disk may have lost something, unless that replica has stopped', () => {
+  test('must match even after a disk fault, unless the replica is quarantined', () => {
     const losses = new DiskLosses();
     losses.loseAll({ replicas: () => [{ group, raftId: 9 }] } as unknown as MemoryLogStore);
     expect(commits('s1', new DiskLosses(), 'one')).not.toThrow();

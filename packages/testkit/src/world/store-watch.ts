@@ -12,13 +12,16 @@ interface Watched {
   readonly watch: ReplicaWatch;
   /** The generation that the log points at. */
   generation: number;
-  /** The one that it points at after a crash; undefined while the replica is not durable, and behind its tombstone. */
+  /**
+   * The generation that the log would point at after a crash. Undefined before the replica is durable and
+   * after its tombstone is.
+   */
   durable: number | undefined;
   /** Pointers that are not durable yet. */
   readonly moved: { readonly commit: number; readonly to: number | undefined }[];
 }
 
-/** One life of one store, as the checker of the whole world sees it. */
+/** Reports the activity of one process run of a store to the global checker. */
 export class StoreWatch {
   readonly #checker: ConsensusChecker;
   readonly #contents: ContentLedger;
@@ -43,11 +46,11 @@ export class StoreWatch {
     return this.#find(group)?.watch;
   }
 
-  /** Before the store starts: what its disk brought through the crash. */
+  /** Checks the log state that survived the crash. Called before the store starts. */
   opens(logStore: LogStore): void {
     const damaged = logStore.damaged();
     for (const record of logStore.replicas()) {
-      // It takes part in nothing any more.
+      // A replica with a corrupt log no longer participates.
       if (damaged.some((group) => sameGroup(group, record.group))) continue;
       const { group, raftId, start, generation, removed } = record;
       const watch = removed ? this.#buried(group, raftId) : this.#checker.replica(this.#store, group, raftId);
@@ -65,11 +68,11 @@ export class StoreWatch {
     }
   }
 
-  /** After {@link opens}: how far the surviving state is. */
+  /** Checks the surviving applied state. Called after {@link opens}. */
   stateOpened(digests: StateDigests): void {
     this.#digests = digests;
     for (const { group, watch, durable } of this.#replicas) {
-      // Behind a tombstone something may be left, which will go.
+      // A tombstoned replica may have state that is awaiting deletion.
       const state = durable === undefined ? undefined : digests.find(group.gid, group.incarnation, durable);
       if (this.#losses.hasLost(group, watch.raftId)) watch.stateIsLost();
       watch.restartsFrom(state?.appliedIndex ?? 0);
@@ -110,7 +113,7 @@ export class StoreWatch {
     }
   }
 
-  /** The store gives up this range of its state: a crash must not bring back a log that points into it. */
+  /** Checks that no durable log points into a state range that the store releases. */
   stateReleases(from: Uint8Array, to: Uint8Array): void {
     for (const { group, watch, durable } of this.#replicas) {
       if (durable === undefined) continue;
@@ -122,7 +125,7 @@ export class StoreWatch {
     }
   }
 
-  /** Compares what is in the transaction; the returned function says that it became durable. */
+  /** Compares the transaction's state with other replicas. Call the returned function once it is durable. */
   stateCommits(digests: StateDigests): () => void {
     const applied: [ReplicaWatch, number][] = [];
     for (const state of digests.takeDirty()) {
@@ -137,7 +140,7 @@ export class StoreWatch {
     };
   }
 
-  /** The state that the log points at from now on must be the one that others had at that index. */
+  /** Checks that newly installed state matches that of other replicas at the same index. */
   #compareInstalled({ group, watch, generation }: Watched): void {
     const state = this.#digests?.find(group.gid, group.incarnation, generation);
     if (state !== undefined) this.#compare(watch, state);
@@ -152,14 +155,17 @@ export class StoreWatch {
     }
   }
 
-  /** Whose tombstone that is; its id stands for a lower one where that could not be read. */
+  /**
+   * Finds the replica that a tombstone belongs to. The tombstone's ID may be higher if the replica's was
+   * unreadable.
+   */
   #buried(group: GroupName, raftId: number): ReplicaWatch | undefined {
     const own = this.#checker.replicasOn(this.#store).filter((watch) => sameGroup(watch.group.group, group));
     const below = own.filter((watch) => watch.raftId <= raftId);
     return below.sort((left, right) => left.raftId - right.raftId).at(-1);
   }
 
-  /** Another one of the group has taken the place of its tombstone. */
+  /** Returns true if a newer replica of the group has replaced the tombstone. */
   #hasSuccessor({ group, raftId }: ReplicaWatch): boolean {
     return this.#replicas.some(
       ({ watch }) => sameGroup(watch.group.group, group.group) && watch.raftId > raftId,

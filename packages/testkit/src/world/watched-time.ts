@@ -1,10 +1,10 @@
 import { VirtualTime } from '@flotilla/base';
 import { CheckFailure } from '../checkers/failure.ts';
 
-/** Far more than anybody can mean to do in no time at all. */
+/** Far more events than correct code runs in a single instant. */
 const EVENTS_AT_ONCE_MAX = 100_000;
 
-/** Virtual time in which nobody may keep busy for ever at one moment: a real processor would be fully used. */
+/** Virtual time that detects busy loops: endless events at one instant, which would saturate a real CPU. */
 export class WatchedTime extends VirtualTime {
   #nowMs = -1;
   #events = 0;

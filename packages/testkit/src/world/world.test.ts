@@ -32,7 +32,7 @@ for (const rate of [1, 1.0004, 0.93]) {
 randomContract('a stream of the world', () => new Prng(9).fork('store s1'));
 
 describe('the clock of a node', () => {
-  test('a fast clock reaches its timers earlier in true time', () => {
+  test('a fast clock fires its timers earlier in simulation time', () => {
     const time = new VirtualTime();
     const timers = new NodeTimers(new NodeClock(time, { rate: 1.25 }), new ProcessGate());
     let at = 0;
@@ -54,7 +54,7 @@ describe('the clock of a node', () => {
 });
 
 describe('a process', () => {
-  test('a dead one hears nothing; a paused one hears everything when it goes on, in order', () => {
+  test('receives queued events in order when it resumes, and none once it is dead', () => {
     const time = new VirtualTime();
     const gate = new ProcessGate();
     const timers = new NodeTimers(new NodeClock(time), gate);
@@ -71,7 +71,7 @@ describe('a process', () => {
     expect(heard).toHaveLength(3);
   });
 
-  test('a paused one takes connections and messages when it goes on', () => {
+  test('receives pending connections and messages when it resumes', () => {
     const time = new VirtualTime();
     const hub = new MemoryNetworkHub({ timers: time });
     const gate = new ProcessGate();
@@ -101,7 +101,7 @@ describe('a process', () => {
   });
 });
 
-test('whoever keeps busy for ever at one moment is stopped', () => {
+test('a busy loop at a single instant fails the run', () => {
   const time = new WatchedTime();
   const again = (): void => time.soon(again);
   again();
@@ -138,7 +138,7 @@ describe('links', () => {
     expect(links.route('b', 'c', 1)).toBeLessThan(1);
   });
 
-  test('damage changes one bit now and then', () => {
+  test('corruption changes a single byte of a message', () => {
     const links = new SimLinks(new Prng(1), { ...quietLinks, damageProbability: 1 });
     const copy = new Uint8Array(100);
     links.damage('a', 'b', copy);
@@ -148,7 +148,7 @@ describe('links', () => {
 });
 
 describe('the event log', () => {
-  test('equal events give equal hashes, and order, kind and numbers count', () => {
+  test('the hash is deterministic and depends on event order, kind and values', () => {
     const hashOf = (...events: readonly [number, number, number][]): string => {
       const log = new EventLog(() => 0);
       for (const [kind, a, b] of events) log.mix(kind, a, b);
@@ -167,7 +167,7 @@ describe('the event log', () => {
     expect(new Set([base, ...others]).size).toBe(6);
   });
 
-  test('a million random events collide with none of their neighbours', () => {
+  test('200,000 successive events produce distinct hashes', () => {
     const log = new EventLog(() => 0);
     const seen = new Set<string>();
     for (let event = 0; event < 200_000; event++) {
@@ -177,7 +177,7 @@ describe('the event log', () => {
     expect(seen.size).toBe(200_000);
   });
 
-  test('the story keeps the newest events in order', () => {
+  test('the trace keeps the newest events in order', () => {
     let now = 0;
     const log = new EventLog(() => now, 5);
     for (let event = 0; event < 12; event++) {
@@ -192,13 +192,13 @@ describe('the event log', () => {
 describe('the schedule of faults', () => {
   const options = { stores: ['s1', 's2', 's3'], clients: ['c1'], groups: 2, durationMs: 30_000 };
 
-  test('the same seed gives the same faults, another seed others', () => {
+  test('is determined by the seed', () => {
     const schedule = (seed: number): FaultAction[] => makeSchedule(new Prng(seed), options);
     expect(schedule(1)).toEqual(schedule(1));
     expect(schedule(1)).not.toEqual(schedule(2));
   });
 
-  test('every kind occurs among a hundred seeds, and everything that begins also ends', () => {
+  test('covers every kind in a hundred seeds and pairs faults with their recovery', () => {
     const kinds = new Set<string>();
     for (let seed = 0; seed < 100; seed++) {
       const actions = makeSchedule(new Prng(seed), options);
@@ -233,7 +233,7 @@ describe('the schedule of faults', () => {
     expect(kinds.size).toBe(41);
   });
 
-  test('taking one kind away leaves the times of the others as they were', () => {
+  test('keeps the timing of other kinds when one kind is removed', () => {
     const all = makeSchedule(new Prng(3), { ...options, kinds: ['crash', 'reset'] });
     const some = makeSchedule(new Prng(3), { ...options, kinds: ['reset'] });
     expect(all.filter((action) => action.kind === 'reset')).toEqual(some);

@@ -22,8 +22,8 @@ const DISK_BYTES = 1e12;
 const CHECKPOINT_MS = 1_000;
 
 /**
- * Runs a store on an image, and returns the function that kills it. The checkers do not observe it: it has broken
- * its promises by construction, and what they check is that the cluster and its clients are unaffected.
+ * Runs a store on an image, and returns the function that kills it. The checkers do not observe it, because
+ * it violates durability by construction. They verify that the cluster and its clients are unaffected.
  */
 export function startCopy(
   world: SimWorld,
