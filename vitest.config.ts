@@ -18,14 +18,15 @@ const never = ['**/node_modules/**', '**/dist/**'];
 const beside = { maxWorkers: Math.max(2, availableParallelism() - 1), sequence: { groupOrder: 0 } };
 const inThrees = { maxWorkers: 3, sequence: { groupOrder: 1 } };
 const alone = { maxWorkers: 1, fileParallelism: false, sequence: { groupOrder: 2 } };
-// Node's own imports cost nothing at each use: simulations take a sixth less time.
+// Native imports avoid the module runner's overhead on each access, which slows simulations.
 const native = {
   experimental: { viteModuleRunner: false },
   execArgv: conditions.map((name) => `--conditions=${name}`),
 };
-// Files without I/O share their workers: loading and optimizing the same code for each takes longer than most of them.
+// Files without I/O share workers, because loading and optimizing the code takes longer than most of their
+// tests.
 const pure = { ...native, isolate: false };
-// Only ever reached by a test that hangs: on a slow machine, beside two others, some take two minutes.
+// Only a hung test should reach these timeouts. Some tests take two minutes on a slow, busy machine.
 const processes = { ...native, testTimeout: 360_000, hookTimeout: 240_000 };
 const timed = 'test/process/{attacks,kill,start,trouble}.test.ts';
 const smoke = 'test/process/smoke.test.ts';
@@ -63,7 +64,7 @@ export default defineConfig({
   ssr: { resolve: { conditions } },
   test: {
     sequence: { sequencer: SlowFirst },
-    // CommonJS packages are imported exactly as Node does it, so that what passes here also starts there.
+    // Import CommonJS packages exactly as Node does, so that tests match production.
     deps: { interopDefault: false },
     setupFiles: ['tools/seed-properties.ts'],
     projects: [

@@ -22,7 +22,7 @@ const pinnedNode = join(root, 'node_modules', 'node', 'bin', windows ? 'node.exe
 const stampFile = join(root, 'node_modules', '.flotilla-installed');
 const lockFile = join(root, 'node_modules', '.flotilla-installing');
 
-/** A digest of everything that decides what an install puts into node_modules. */
+/** Returns a digest of all inputs that determine the contents of node_modules. */
 function wantedStamp() {
   const manifests = ['package.json', 'pnpm-lock.yaml', 'pnpm-workspace.yaml'];
   for (const name of ['examples', 'test']) manifests.push(join(name, 'package.json'));
@@ -69,7 +69,8 @@ function withInstallLock(work) {
     } catch {
       continue; // The owner has just finished.
     }
-    // An empty file is an owner between create and write; a dead owner was killed in the middle of its install.
+    // An empty file means that the owner has not written its PID yet. A dead owner was killed during its
+    // install.
     if (owner !== 0 && !alive(owner)) rmSync(lockFile, { force: true });
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
   }
@@ -118,7 +119,8 @@ function ensureInstalled() {
 
 /** @param {readonly string[]} args */
 function run(args) {
-  // A program that switches the cache on by itself has loaded the TypeScript parser by then: half the time of a command.
+  // Enabling the cache from within the program is too late for the TypeScript parser, half of a command's run
+  // time.
   process.env.NODE_COMPILE_CACHE ??= join(root, 'node_modules', '.cache', 'flotilla', 'compiled');
   const nodeArgs = ['--conditions=flotilla-source', ...args];
   if (process.execve && !windows) process.execve(pinnedNode, [pinnedNode, ...nodeArgs], process.env);
@@ -135,7 +137,7 @@ function run(args) {
   child.on('error', (error) => fail(`Cannot start ${pinnedNode}: ${error.message}`));
   child.on('exit', (code, signal) => {
     for (const name of signals) process.off(name, forward);
-    // Death by a signal is reported the way shells do it, in case the signal does not end this process too.
+    // Use the shell convention for signals, in case re-raising the signal does not terminate this process.
     process.exitCode = signal ? 128 + constants.signals[signal] : code;
     if (signal) process.kill(process.pid, signal);
   });

@@ -1,9 +1,10 @@
-// Puts together what a container image holds: `npm run image -- DIRECTORY`. `deploy/Dockerfile` copies it to the root
-// of the image; a test starts a store from it, so that images are tested where there is no container engine.
+// Assembles the contents of the container image: `npm run image -- DIRECTORY`. `deploy/Dockerfile` copies the
+// directory to the image root. A test starts a store from it, so the image is tested without a container
+// engine.
 //
-//   usr/local/bin/node        the Node that all tests ran on
-//   usr/local/bin/flotilla    the command, for `kubectl exec`
-//   app/                      compiled code and the dependencies that it needs at run time
+//   usr/local/bin/node        the pinned Node binary
+//   usr/local/bin/flotilla    the CLI, for `kubectl exec`
+//   app/                      compiled code and runtime dependencies
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -14,7 +15,7 @@ function run(file: string, ...args: readonly string[]): void {
   execFileSync(file, args, { cwd: root, stdio: ['ignore', 2, 2] });
 }
 
-/** Compiled code of all packages in their `dist`. */
+/** Compiles every package into its `dist` directory. */
 export function compile(): void {
   run(process.execPath, join('node_modules', 'typescript', 'bin', 'tsc'), '-b');
 }
@@ -26,7 +27,7 @@ export function buildImage(directory: string): void {
   mkdirSync(bin, { recursive: true });
   compile();
   const { packageManager } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-  // Packages of the workspace are copied instead of linked: nothing but the directory goes into the image.
+  // Copy workspace packages instead of linking them, because only this directory goes into the image.
   const options = ['--config.inject-workspace-packages=true', '--filter', '@flotilla/cli'];
   run('npx', '--yes', packageManager, ...options, 'deploy', '--prod', app);
   cpSync(process.execPath, join(bin, 'node'));

@@ -1,4 +1,5 @@
-// Shows with the real compiler that tsconfig.pure.json keeps the world out of pure packages.
+// Verifies with the real compiler that tsconfig.pure.json keeps I/O and platform globals out of pure
+// packages.
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -25,7 +26,7 @@ const worldly = [
   "export * from 'node:fs';",
 ];
 
-test('the compiler refuses timers, globals and modules of Node in a pure package', async () => {
+test('the compiler rejects Node timers, globals and modules in a pure package', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-purity-'));
   try {
     const file = join(directory, 'src.ts');

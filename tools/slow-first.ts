@@ -1,8 +1,8 @@
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /**
- * Files that take a minute or more, the slowest first. vitest knows that of files which it has run before; on a fresh
- * clone it begins with the largest, and at the end one worker would be busy with one of these while the others wait.
+ * Files that take a minute or more, slowest first. Without cached timings, vitest orders files by size, and
+ * one of these could run last while the other workers are idle.
  */
 const slow = [
   'process/dev',

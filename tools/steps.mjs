@@ -1,4 +1,5 @@
-// Steps of a test run: each is a child process whose output goes to the terminal, and the last line counts them all.
+// Runs each step of a test run as a child process with inherited output, and prints the totals as the last
+// line.
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 

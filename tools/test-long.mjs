@@ -1,6 +1,6 @@
-// What takes too long for CI: mostly searches that find more the longer they run, and begin at another seed every
-// time. `npm run test:long` runs all, `npm run test:long -- fuzz attacks` those that are named. The last line is
-// `N passed, N failed, N skipped`, one for each.
+// Suites too slow for CI, mostly randomized searches with a new seed on each run. `npm run test:long` runs
+// all of them; `npm run test:long -- fuzz attacks` runs the named ones. The last line counts suites as `N
+// passed, N failed, N skipped`.
 import { finish, step } from './steps.mjs';
 
 const seed = process.env.FLOTILLA_SEED ?? String(Math.floor(Date.now() / 1000));
@@ -15,20 +15,20 @@ const model = 'packages/testkit/src/model/model-main.ts';
 const suites = {
   // The property tests and simulations that otherwise run with fixed seeds.
   'fresh-seeds': [vitest('--project=*:unit', '--project=*:sim'), { FLOTILLA_SEED: seed }],
-  // A minute for each kind of bytes that come from outside.
+  // One minute for each untrusted input format.
   fuzz: [vitest('test/fuzz'), { FLOTILLA_FUZZ_SECONDS: '60', FLOTILLA_SEED: seed }],
-  // A gigabyte of what no client would send.
+  // One gigabyte of malformed input.
   attacks: [vitest('test/process/attacks'), { FLOTILLA_ATTACK_MEGABYTES: '1000', FLOTILLA_SEED: seed }],
-  // The situations of a sharded store on twelve processes. The integration suite has them in the simulator.
+  // Sharding scenarios on twelve processes. The integration suite runs them in the simulator.
   scenarios: [vitest('test/process/scenarios')],
-  // Replicas change their stores twenty times, and a store is killed each time.
+  // Twenty replica replacements, with a store killed during each.
   members: [vitest('test/process/members'), { FLOTILLA_ROUNDS: '20', FLOTILLA_SEED: seed }],
-  // Stores are frozen, cut off and killed under callers while shards move.
+  // Stores are paused, partitioned and killed under load while shards move.
   chaos: [
     vitest('test/process/chaos'),
     { FLOTILLA_ROUNDS: process.env.FLOTILLA_ROUNDS ?? '60', FLOTILLA_SEED: seed },
   ],
-  // Pods are restarted, added and removed under writers that hardly rest.
+  // Pods are restarted, added and removed under heavy writes.
   pods: [vitest('test/process/kubernetes'), { FLOTILLA_REST_MS: '15' }],
   // A rolling upgrade from the previous release, which is installed from git history.
   upgrade: [bootstrap('test/compat/upgrade/main.ts'), { FLOTILLA_SEED: seed }],
@@ -37,7 +37,7 @@ const suites = {
   // Single flipped bits in the files of a real store.
   'bit-flips': [bootstrap('test/bit-flips/main.ts', '--flips', '1000', '--seed', seed)],
   simulator: [bootstrap(sim, '--seed', seed, '--seeds', '300', '--seconds', '30')],
-  // With two voters each is needed, and of five a leader and a follower are still a minority.
+  // With two voters, a quorum needs both. With five, the leader and one follower are still a minority.
   'two-voters': [bootstrap(sim, '--seed', seed, '--seeds', '100', '--seconds', '30', '--replicas', '2')],
   'five-voters': [bootstrap(sim, '--seed', seed, '--seeds', '100', '--seconds', '30', '--replicas', '5')],
   'model-move': [bootstrap(model, 'move', '--minutes', '20')],

@@ -1,5 +1,5 @@
-// A test of the code base itself: the layer table and the house rules, checked on every file of the repository.
-// The rules are in tools/tidy; each of them is shown to fail on a bad example in the tests beside it.
+// Checks every file in the repository against the layer table and the style rules. The rules and their unit
+// tests are in tools/tidy.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -26,7 +26,7 @@ function read(path: string): string {
 
 const generated = new Set(['.git', '.flotilla', 'node_modules', 'dist', 'coverage']);
 
-/** Everything that is or could be committed; it does not ask git, since an archive of the sources has none. */
+/** Lists all files except generated ones. Does not use git, so that it also works in a source archive. */
 function filesIn(directory: string): readonly string[] {
   return readdirSync(join(root, directory), { withFileTypes: true }).flatMap((entry) => {
     if (generated.has(entry.name)) return [];
@@ -53,7 +53,7 @@ function expectNone(violations: readonly Violation[]): void {
   expect(violations.map(describeViolation)).toEqual([]);
 }
 
-/** A compiler configuration without its comments: only whole lines are comments in this repository. */
+/** Parses a tsconfig file. Only whole-line comments are supported. */
 function readSettings(path: string): { readonly extends?: string } {
   return JSON.parse(read(path).replace(/^\s*\/\/.*$/gm, '')) as { readonly extends?: string };
 }
@@ -67,11 +67,11 @@ test('every dependency of a package is named by its row in the layer table', () 
   expectNone([...manifests].flatMap(([name, manifest]) => checkLayer(name, manifest)));
 });
 
-test('every package offers its sources and its compiled code', () => {
+test('every package exports its sources and its compiled code', () => {
   expectNone([...manifests].flatMap(([name, manifest]) => checkExports(name, manifest)));
 });
 
-test('every import is named by the row of its package', () => {
+test('every import is allowed by the layer table', () => {
   expectNone(
     sources.flatMap((file) => {
       const owner = manifests.get(file.path.split('/')[1] ?? '');
@@ -80,7 +80,7 @@ test('every import is named by the row of its package', () => {
   );
 });
 
-test('pure packages use no clock, chance, timers, promises or globals of the machine', () => {
+test('pure packages use no system clock, unseeded randomness, timers, promises or globals', () => {
   expectNone(sources.flatMap(checkPurity));
 });
 
@@ -92,7 +92,7 @@ test('pure packages are compiled without the types of Node', () => {
   expectNone(pure.flatMap((path) => checkPureSettings(path, readSettings(path))));
 });
 
-test('sources keep to the house style', () => {
+test('sources follow the style rules', () => {
   expectNone(sources.flatMap(checkStyle));
 });
 
@@ -108,7 +108,7 @@ test('the lockfile installs from any registry', () => {
   expectNone(checkLockfile('pnpm-lock.yaml', read('pnpm-lock.yaml')));
 });
 
-test('no file holds markers for work that is left', () => {
+test('no file contains markers of unfinished work', () => {
   const written = files.filter((path) => /\.(?:ts|mts|js|mjs|json|md|yaml|yml|sh|html|css)$/.test(path));
   expectNone(
     written.filter((path) => path !== 'pnpm-lock.yaml').flatMap((path) => checkMarkers(path, read(path))),
@@ -121,14 +121,14 @@ test('links and source paths in documents resolve', () => {
   expectNone(documents.flatMap((path) => checkReferences(path, read(path), directories, exists)));
 });
 
-test('every decision record has a number of its own, which its title repeats', () => {
+test('every decision record has a unique number that matches its title', () => {
   const records = files.filter((path) => /^docs\/decisions\/\d/.test(path));
   const numbers = records.map((path) => Number(path.slice('docs/decisions/'.length).slice(0, 4)));
   expect(numbers.filter((number, at) => numbers.indexOf(number) !== at)).toEqual([]);
   expect(records.filter((path, at) => !read(path).startsWith(`# ${numbers[at]}. `))).toEqual([]);
 });
 
-test('every snippet of the guides to programming is run as it stands there', () => {
+test('every snippet in the programming guides appears verbatim in a test', () => {
   const tests = files.filter((path) => /^examples\/.*\.ts$/.test(path)).map(read);
   for (const document of ['docs/guide/client.md', 'docs/guide/testing-applications.md']) {
     expectNone(checkSnippets(document, read(document), tests));

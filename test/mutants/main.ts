@@ -4,8 +4,8 @@ import process from 'node:process';
 
 const usage = `usage: npm run mutants -- check | raft | system [options]
   check   lists the patches of mutants, sabotages and model variants that no longer apply
-  raft    breaks the consensus core and the leases of the host: the tests must notice
-  system  breaks the whole system: the simulator must notice
+  raft    breaks the consensus core and the leases of the host: the tests must detect it
+  system  breaks the whole system: the simulator must detect it
 raft and system take many minutes; without an argument their faults are only listed`;
 
 const [, , what] = process.argv;

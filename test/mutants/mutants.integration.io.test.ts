@@ -14,7 +14,7 @@ test('mutant names are unique', () => {
   expect(names.size).toBe(mutants.length);
 });
 
-test('whoever does not say what to break is told what there is', () => {
+test('without arguments, the command lists all mutants and sabotages', () => {
   const main = join(root, 'test', 'mutants', 'main.ts');
   const { status, stdout } = spawnSync(process.execPath, ['--conditions=flotilla-source', main]);
   expect(status).toBe(0);
@@ -26,7 +26,7 @@ test('no survivor is listed twice', () => {
   expect(new Set(survivors.map(({ place }) => place)).size).toBe(survivors.length);
 });
 
-test('there are places to choose from, each with a name of its own', () => {
+test('mutation sites exist and have unique names', () => {
   const places = allPlaces();
   expect(places).not.toEqual([]);
   expect(new Set(places.map(({ name }) => name)).size).toBe(places.length);
@@ -41,7 +41,7 @@ describe('the runner', () => {
 
   afterAll(() => runner.stop());
 
-  test('tells a core that gives its vote twice from a harmless change, in either order', async () => {
+  test('distinguishes a double-vote mutant from a harmless change, in either order', async () => {
     const harmless = textsWith('    core.vote = 0;\n', '    core.vote = 0 + 0;\n');
     const wrong = textsWith('  if (core.term !== term) {', '  {');
     expect(await runner.run({ texts: harmless, files })).toMatchObject({ kind: 'survived' });
@@ -49,14 +49,14 @@ describe('the runner', () => {
     expect(await runner.run({ texts: harmless, files })).toMatchObject({ kind: 'survived' });
   });
 
-  test('praises nobody for a module that does not load', async () => {
+  test('reports a module that does not load as broken', async () => {
     const broken = textsWith('export function becomeFollower', 'nowhere();\nexport function becomeFollower');
     expect(await runner.run({ texts: broken, files })).toMatchObject({ kind: 'broken' });
     const other = { [join(root, 'packages/raft/src/no-such-file.ts')]: '' };
     expect(await runner.run({ texts: other, files })).toMatchObject({ kind: 'broken' });
   });
 
-  test('ends what does not end by itself, and goes on', async () => {
+  test('kills a mutant that hangs, and later tasks still run', async () => {
     const endless = textsWith('  core.electionElapsed = 0;\n', '  for (;;);\n');
     const hasty = new Runner(3_000, 'ignore');
     expect(await hasty.run({ texts: endless, files })).toEqual({ kind: 'killed', by: 'time' });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { choose, mutated, placesOf } from './places.ts';
 
-/** What becomes of the body of a function, one change at a time. */
+/** Returns every single mutation of a function body. */
 function changed(body: string, returns = 'void'): readonly string[] {
   const head = `function f(a: number, b: number): ${returns} { `;
   const text = `${head}${body} }`;
@@ -9,22 +9,22 @@ function changed(body: string, returns = 'void'): readonly string[] {
   return all.map((one) => one.slice(head.length, -2));
 }
 
-describe('mechanical changes', () => {
-  test('a comparison is turned, and its limit moved', () => {
+describe('mutation operators', () => {
+  test('a comparison is negated and its boundary is changed', () => {
     expect(changed('c = a < b;')).toEqual([';', 'c = a <= b;', 'c = a >= b;']);
     expect(changed('c = a === b;')).toEqual([';', 'c = a !== b;']);
   });
 
-  test('a step of one is left out', () => {
+  test('an added constant is removed', () => {
     expect(changed('const c = a + 1;')).toEqual(['const c = a;']);
     expect(changed('const c = a + b;')).toEqual([]);
   });
 
-  test('and becomes or', () => {
+  test('&& becomes ||', () => {
     expect(changed('const c = a && b;')).toEqual(['const c = (a) || (b);']);
   });
 
-  test('a condition is always true, always false, and with an else turned round', () => {
+  test('a condition becomes true or false, and is negated if it has an else branch', () => {
     expect(changed('if (a) g = 1; else g = 2;')).toEqual([
       'if (true) g = 1; else g = 2;',
       'if (false) g = 1; else g = 2;',
@@ -35,7 +35,7 @@ describe('mechanical changes', () => {
     expect(changed('const c = a ? 1 : 2;')).toEqual(['const c = true ? 1 : 2;', 'const c = false ? 1 : 2;']);
   });
 
-  test('a loop does not begin', () => {
+  test('a loop is skipped', () => {
     expect(changed('while (a) g();')).toEqual(['while (false) g();', 'while (a) ;']);
   });
 
@@ -43,24 +43,24 @@ describe('mechanical changes', () => {
     expect(changed('g(); x?.y(); a++;')).toEqual(['; x?.y(); a++;', 'g(); ; a++;', 'g(); x?.y(); ;']);
   });
 
-  test('the larger of two is the smaller one', () => {
+  test('Math.max becomes Math.min', () => {
     expect(changed('const c = Math.max(a, b);')).toEqual(['const c = Math.min(a, b);']);
   });
 
-  test('a function returns something else of its type', () => {
+  test('a return value is replaced by another of the same type', () => {
     expect(changed('return c;', 'boolean')).toEqual(['return !(c);']);
     expect(changed('return c;', 'number')).toEqual(['return (c) + 1;']);
     expect(changed('return c;', 'number | undefined')).toEqual(['return undefined;']);
     expect(changed('return c;', 'string')).toEqual([]);
   });
 
-  test('log lines, texts, types, errors and assertions stay', () => {
+  test('logging, messages, types, errors and assertions are not mutated', () => {
     expect(changed('core.logger?.log("info", () => a < b); assert(a < b, "no");')).toEqual([]);
     expect(changed('throw new Error(a < b); const t: 1 | 2 = x; const verb = a ? 1 : 2;')).toEqual([]);
     expect(changed(`const t = \`\${a < b}\`;`)).toEqual([]);
   });
 
-  test('each place has a name of its own, and what is drawn depends on the seed alone', () => {
+  test('site names are unique, and sampling depends only on the seed', () => {
     const places = placesOf('packages/raft/src/x.ts', 'function f(): void { g(); g(); g(); h(); i(); }');
     expect(places.map(({ name }) => name).slice(0, 2)).toEqual([
       'x.ts f: g(); is dropped',

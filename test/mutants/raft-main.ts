@@ -17,12 +17,12 @@ import type { Verdict } from './verdict.ts';
 const COUNT = 100;
 
 const usage = `usage: npm run mutants -- raft [options]
-breaks the consensus core, and what guards leases in the host, one rule at a time, and asks the suites
-  --only TEXT    mutants whose name has this in it (may be repeated); names of mechanical ones begin with a file
+mutates the Raft core and the lease code of the host, one rule at a time, and runs the test suites
+  --only TEXT    mutants whose name contains TEXT (may be repeated); names of mechanical ones begin with a file
   --count N      mechanical mutants (default ${COUNT})
-  --seed N       which of them (default 1)
-  --jobs N       suites at once (default: the cores, 2 at most)
-  --list         name mutants, rules and places, and run nothing`;
+  --seed N       seed for sampling them (default 1)
+  --jobs N       parallel suites (default: CPU count, at most 2)
+  --list         list mutants without running them`;
 
 const JOBS_MAX = 2;
 /** The suite timeout is the larger of this (ms) and `SLOWDOWN_MAX` times the unmutated duration. */

@@ -9,13 +9,13 @@ import type { Verdict } from './system/verdict.ts';
 /** `npm run mutants -- system`: system-level bugs, each of which the simulator must detect. */
 
 const usage = `usage: npm run mutants -- system [options]
-breaks one rule of the system at a time, and runs clusters in the simulator until a check notices
-  --only TEXT    sabotages whose name has this in it (may be repeated)
-  --seeds N      clusters for each, at most (default 200)
-  --seed N       the first of them (default: the recorded seed, then from 1)
-  --jobs N       processes at once (default: the cores, 2 at most)
+breaks one rule of the system at a time, and runs clusters in the simulator until a check fails
+  --only TEXT    sabotages whose name contains TEXT (may be repeated)
+  --seeds N      maximum seeds per sabotage (default 200)
+  --seed N       first seed (default: the recorded seed, then from 1)
+  --jobs N       parallel processes (default: CPU count, at most 2)
   --write        records the catching seeds in test/mutants/system/seeds.json
-  --list         name sabotages, rules and checks, and run nothing`;
+  --list         list sabotages, rules and checks without running them`;
 
 const JOBS_MAX = 2;
 const SEEDS = 200;

@@ -3,7 +3,7 @@ import { ask } from './system/ask.ts';
 import { sabotages } from './system/index.ts';
 import { searchOrder } from './system/seeds.ts';
 
-/** Of each kind one that shows in the first clusters. */
+/** A sample of sabotages of different kinds that are caught within a few seeds. */
 const sample = [
   'answers-before-the-commit',
   'log-dropped-beyond-the-durable-state',
@@ -22,7 +22,7 @@ test('sabotage names are unique', () => {
   expect(names.size).toBe(sabotages.length);
 });
 
-test.each(sample)('the simulator notices the sabotage %s', { timeout: 2 * TEST_MS_MAX }, async (name) => {
+test.each(sample)('the simulator detects the sabotage %s', { timeout: 2 * TEST_MS_MAX }, async (name) => {
   const verdict = await ask({ name, seeds: searchOrder(name, SAMPLE_SEEDS) }, TEST_MS_MAX);
   expect(verdict).toMatchObject({ kind: 'caught' });
   const checkers = sabotages.find((each) => each.name === name)?.checkers ?? [];

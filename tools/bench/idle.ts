@@ -11,13 +11,10 @@ import { processorMs } from './compare/peer.ts';
 import { readOptions, say } from './program.ts';
 import { memoryMiB, metricsOf } from './vitals.ts';
 
-const options = readOptions(
-  'Adds groups to three stores and prints the resource usage of each idle store.',
-  {
-    groups: { fallback: '2,1000', help: 'data group counts, ascending' },
-    seconds: { fallback: '30', help: 'settling time after the joins, and measurement duration' },
-  },
-);
+const options = readOptions('Adds groups to three stores and prints the resource usage of each idle store.', {
+  groups: { fallback: '2,1000', help: 'data group counts, ascending' },
+  seconds: { fallback: '30', help: 'settling time after the joins, and measurement duration' },
+});
 const periodMs = 1_000 * Number(options.seconds);
 const GROUPS_PER_JOIN = 50;
 

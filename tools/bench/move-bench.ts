@@ -1,5 +1,5 @@
-// What the programs that measure moves share: a local cluster with two groups, one shard of a given size, writers
-// that keep to a rate whatever the answers do, and moves there and back.
+// Shared setup of the move benchmarks: a local cluster with two groups, one shard of a given size, open-loop
+// writers, and moves between the groups.
 import { randomBytes } from 'node:crypto';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { type ClientEvent, connect, type Db, EVENT_CHANNEL } from '../../packages/client/src/index.ts';
@@ -10,12 +10,12 @@ import { settled, tagOf } from '../../test/process/harness/shards.ts';
 import { pause } from '../../test/process/harness/waits.ts';
 
 export const SHARDS = 16;
-/** The shard that moves, and the groups between which it goes. */
+/** The shard that is moved. */
 export const SHARD = 0;
 const FILL_IN_FLIGHT = 256;
 const TICK_MS = 1;
 
-/** Runs a measurement on a fresh cluster and removes all of it afterwards. */
+/** Runs a measurement on a fresh cluster, then stops the cluster and deletes its data. */
 export async function withCluster(run: (db: Db, cluster: Cluster) => Promise<void>): Promise<void> {
   try {
     const cluster = await Cluster.start({ args: ['--shards', String(SHARDS)] });
@@ -28,7 +28,7 @@ export async function withCluster(run: (db: Db, cluster: Cluster) => Promise<voi
   }
 }
 
-/** Bytes that no compression makes smaller. */
+/** Returns a generator of incompressible values. */
 export function noise(bytes: number): (at: number) => Uint8Array {
   const pool = randomBytes(bytes + 4_096);
   return (at) => pool.subarray(at % 4_096, (at % 4_096) + bytes);
@@ -36,12 +36,12 @@ export function noise(bytes: number): (at: number) => Uint8Array {
 
 const TAG = tagOf(SHARD, SHARDS);
 
-/** Of the record that `fill` puts in that place. */
+/** Returns the key of the record that `fill` writes at position `at`. */
 export function keyOf(name: string, at: number): string {
   return `${name}${TAG}${String(at).padStart(8, '0')}`;
 }
 
-/** Fills the shard with records up to a size; returns how many there are. */
+/** Fills the shard to the given size and returns the record count. */
 export async function fill(db: Db, name: string, bytes: number, valueBytes: number): Promise<number> {
   const value = noise(valueBytes);
   const records = Math.max(1, Math.round(bytes / (valueBytes + keyOf(name, 0).length)));
@@ -58,14 +58,16 @@ export async function empty(db: Db, name: string): Promise<void> {
 }
 
 export interface Moved {
-  /** From the order to the config without the move. */
+  /** Time from the move request to the config that completes the move. */
   readonly tookMs: number;
-  /** As the store measured it. */
+  /** Write pause as measured by the store. */
   readonly pauseMs: number;
   readonly bytes: number;
 }
 
-/** As the store tells it that drove the move, which may hear of the end a little later than others. */
+/**
+ * Polls for the stats of the store that drove the move, which may learn of its completion after other stores.
+ */
 async function endOf(db: Db, moveId: number): Promise<{ readonly pauseMs: number; readonly bytes: number }> {
   for (let left = 50; left > 0; left--) {
     for (const { shard, state, pauseMs, bytes, ...move } of await db.admin.moves({ all: true })) {
@@ -77,7 +79,7 @@ async function endOf(db: Db, moveId: number): Promise<{ readonly pauseMs: number
   throw new Error(`no store knows the pause of move ${moveId}`);
 }
 
-/** Until the client is told of that config or a later one. Asking again and again would be a load that no move makes. */
+/** Waits until the client receives this config or a later one. Polling would add load to the measurement. */
 function configReached(number: number): Promise<void> {
   return new Promise((resolve, reject) => {
     setTimeout(() => reject(new Error(`config ${number} did not come in an hour`)), 3_600_000).unref();
@@ -90,7 +92,7 @@ function configReached(number: number): Promise<void> {
   });
 }
 
-/** Takes the shard to the other one of the two groups. */
+/** Moves the shard to the other group. */
 export async function moveShard(db: Db): Promise<Moved> {
   const { shards, number } = await db.admin.config();
   // One config begins a move, and one ends it.
@@ -104,7 +106,7 @@ export async function moveShard(db: Db): Promise<Moved> {
   return { tookMs, pauseMs: ended.pauseMs, bytes: ended.bytes };
 }
 
-/** The share `part` of the values is at most so large; 0 for none. */
+/** Returns the quantile `part` (0 to 1), or 0 if there are no values. */
 export function percentile(values: readonly number[], part: number): number {
   const sorted = [...values].sort((left, right) => left - right);
   return sorted[Math.max(0, Math.ceil(sorted.length * part) - 1)] ?? 0;
@@ -122,18 +124,18 @@ export function spreadOf(values: readonly number[]): Spread {
 }
 
 export interface Observed {
-  /** From the moment at which each write was due, so that a pause counts for every write that it held up. */
+  /** Measured from the scheduled time of each write, to avoid coordinated omission. */
   readonly latenciesMs: readonly number[];
   /** The longest time without an acknowledgement. */
   readonly gapMs: number;
-  /** When it began, in ms since 1970. */
+  /** Start of that gap, in Unix ms. */
   readonly gapAtMs: number;
   readonly errors: number;
-  /** Writes that were due and not sent, since too many were open. */
+  /** Scheduled writes that were not sent because too many were in flight. */
   readonly skipped: number;
 }
 
-/** Writers that send when a write is due, not when the last one was answered. */
+/** Sends writes at a fixed rate, without waiting for responses. */
 export class OpenLoop {
   readonly #write: (at: number) => Promise<unknown>;
   readonly #perMs: number;
@@ -156,7 +158,7 @@ export class OpenLoop {
     void this.#run();
   }
 
-  /** Begins to observe anew; returns what was observed since the last time. */
+  /** Returns the observations since the last call and resets them. */
   take(): Observed {
     this.#endGap(performance.now());
     const observed = {
@@ -188,7 +190,7 @@ export class OpenLoop {
 
   async #run(): Promise<void> {
     for (; !this.#stopping; await pause(TICK_MS)) {
-      // The first one is due at once.
+      // The first write is due immediately.
       const due = Math.floor((performance.now() - this.#beginMs) * this.#perMs) + 1;
       for (; this.#sent < due; this.#sent++) {
         if (this.#open < this.#openMax) void this.#send(this.#sent);

@@ -1,9 +1,9 @@
-// A shard that is written as fast as a small cluster can is moved there and back: does it arrive, how long does it
-// take, how many writes are told to wait, and how long do all of them stand still.
+// Moves a shard back and forth under heavy writes, and measures move duration, throttled writes and the write
+// pause.
 //
 //   node tools/bootstrap.mjs tools/bench/move-hot.ts [--rate 5000] [--moves 6]
 //
-// Two harder ones: writers that never repeat a key beside a long copy, and a few bytes that open whole records.
+// Two harder cases are unique keys during a long copy, and small appends to large records:
 //
 //   … --rate 2000 --keys 10000000 --bytes 400MB --moves 1
 //   … --rate 200 --keys 1000 --append-to 100KB --write-bytes 10 --moves 1
@@ -24,18 +24,18 @@ import {
 import { bytesOf, readOptions, say } from './program.ts';
 import { metricsOf } from './vitals.ts';
 
-const options = readOptions('Moves a shard there and back while it takes thousands of writes a second.', {
-  rate: { fallback: '5000', help: 'writes a second to the moving shard' },
+const options = readOptions('Moves a shard back and forth under thousands of writes per second.', {
+  rate: { fallback: '5000', help: 'writes per second to the moving shard' },
   moves: { fallback: '6', help: 'moves, each to the other group' },
-  bytes: { fallback: '20MB', help: 'size of the shard at the beginning' },
-  'write-bytes': { fallback: '128', help: 'size of a value that is written meanwhile' },
+  bytes: { fallback: '20MB', help: 'initial shard size' },
+  'write-bytes': { fallback: '128', help: 'value size of concurrent writes' },
   keys: { fallback: '20000', help: 'number of keys that are written' },
-  'append-to': { fallback: '', help: 'the writes are appends, to values of this size' },
+  'append-to': { fallback: '', help: 'append to values of this size instead of using put' },
 });
 
 const WARM_MS = 3_000;
 
-/** What all stores have counted since their start. */
+/** Returns counters summed over all stores. */
 async function counted({
   stores,
 }: Cluster): Promise<{ readonly throttled: number; readonly restarts: number }> {

@@ -1,11 +1,12 @@
-// How long writes to a shard stand still while it moves, whatever its size, and what writes to other shards notice.
+// Measures the write pause of a moving shard at several sizes, and the effect on writes to other shards.
 //
-//   node tools/bootstrap.mjs tools/bench/move-pause.ts [--sizes 1MB:20,100MB:10,1GB:3] [--rate 1000] [--pace 32MiB]
+//   node tools/bootstrap.mjs tools/bench/move-pause.ts [--sizes 1MB:20,100MB:10,1GB:3] [--rate 1000] [--pace
+//   32MiB]
 //
-// A gap is the longest time between two acknowledged writes of the moving shard in the course of one move, as the
-// writers see it; a pause is what the store reports, from freezing the source to activation in the target. The first moves
-// of a cluster compile the code of moves; they are told, and not counted. After a move the stores write its last pages and
-// remove the old copy: that time is told by itself, and is no part of the quiet one.
+// A gap is the longest time between acknowledged writes to the shard during one move, as seen by the writers.
+// A pause is the time from freezing the source to activating the target, as reported by the store. The first
+// moves warm up the JIT compiler; they are printed but not counted. After a move, the stores flush its last
+// pages and delete the old copy. That period is reported separately and excluded from the baseline.
 import { must } from '../../packages/base/src/index.ts';
 import type { Db } from '../../packages/client/src/index.ts';
 import { checkpointLimits, storageTuning } from '../../packages/storage/src/limits.ts';
@@ -32,19 +33,19 @@ const options = readOptions(
   {
     sizes: {
       fallback: '1MB:20,100MB:10,1GB:3',
-      help: 'size of the shard and number of moves, several by commas',
+      help: 'comma-separated list of SHARD_SIZE:MOVES',
     },
-    rate: { fallback: '1000', help: 'writes a second to the moving shard' },
-    'other-rate': { fallback: '1000', help: 'writes a second to all other shards together' },
-    'value-bytes': { fallback: '4096', help: 'size of a value that fills the shard' },
-    'write-bytes': { fallback: '128', help: 'size of a value that is written meanwhile' },
+    rate: { fallback: '1000', help: 'writes per second to the moving shard' },
+    'other-rate': { fallback: '1000', help: 'total writes per second to the other shards' },
+    'value-bytes': { fallback: '4096', help: 'value size of preloaded records' },
+    'write-bytes': { fallback: '128', help: 'value size of concurrent writes' },
     pace: {
       fallback: '',
-      help: 'bytes a second that moves may copy, 0 for all they can; otherwise as clusters do',
+      help: 'copy rate in bytes per second, 0 for unlimited (default: the cluster policy)',
     },
     'quiet-seconds': {
       fallback: '40',
-      help: 'time of the same load without a move, for each size, spread over the gaps between its moves',
+      help: 'baseline time without a move for each size, divided between its moves',
     },
   },
 );
@@ -85,15 +86,15 @@ function p99(observed: readonly Observed[]): number {
   return spreadOf(observed.flatMap(({ latenciesMs }) => latenciesMs)).p99;
 }
 
-/** Until the slowest store has made a checkpoint. */
+/** Time for the slowest store to complete a checkpoint. */
 const CHECKPOINT_MS = 1.25 * checkpointLimits.paceMs;
 
-/** How long stores take to remove so many records, if each of their transactions takes `keys`. */
+/** Estimates the time to delete `records` records at `keys` per transaction. */
 function removalMs(records: number, keys: number): number {
   return 1.5 * Math.ceil(records / keys) * storageTuning.releaseDelayMs;
 }
 
-/** What the writers saw in all stretches of time of one kind. */
+/** The observations from all periods of one kind. */
 class Phase {
   readonly moving: Observed[] = [];
   readonly others: Observed[] = [];
@@ -107,7 +108,10 @@ class Phase {
     return result;
   }
 
-  /** With its time, for a look into logs, and what other shards saw: a gap that all have is no pause of a move. */
+  /**
+   * Includes the timestamp, for searching logs, and the gap of other shards: a gap on all shards is not a
+   * move pause.
+   */
   longestGap(): string {
     const gaps = this.moving.map(({ gapMs }) => gapMs);
     const at = gaps.indexOf(Math.max(...gaps));
@@ -123,7 +127,8 @@ function gapText(observed: Observed | undefined): string {
 async function measure(db: Db, load: Load, size: string, count: number) {
   const filledFrom = performance.now();
   const records = await fill(db, size, bytesOf(size), bytesOf(options['value-bytes']));
-  // A virtual disk stalls now and then for a while after gigabytes: beside a quiet time with such stalls any move would look good.
+  // Virtual disks stall intermittently after large writes. Such stalls in the baseline would hide the cost of
+  // a move.
   await pause(CHECKPOINT_MS + performance.now() - filledFrom);
   const quietMs = Math.max(QUIET_MS_MIN, (Number(options['quiet-seconds']) * 1_000) / count);
   const [quiet, during, after, later] = [new Phase(), new Phase(), new Phase(), new Phase()];
@@ -131,11 +136,12 @@ async function measure(db: Db, load: Load, size: string, count: number) {
   const longestRemovalMs = removalMs(records + HOT_KEYS, storageTuning.releaseKeysMin);
   const moves: Moved[] = [];
   for (let at = 0; at < count; at++) {
-    // Between the moves, not once before them: what a disk or a machine does varies from minute to minute.
+    // Sample the baseline between moves, because disk and machine speed vary over time.
     await quiet.watch(load, () => pause(quietMs));
     moves.push(await during.watch(load, () => moveShard(db)));
     await after.watch(load, () => pause(CHECKPOINT_MS + shortestRemovalMs));
-    // Apart, because the removal may be over by now, and that would flatter it.
+    // Measured separately: the deletion may have finished, so including this period would understate its
+    // cost.
     await later.watch(load, () => pause(longestRemovalMs - shortestRemovalMs));
   }
   await empty(db, size);

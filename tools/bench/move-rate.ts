@@ -1,4 +1,4 @@
-// How fast a shard is copied when nothing paces the move and nobody else writes.
+// Measures the shard copy rate without pacing or concurrent writes.
 //
 //   node tools/bootstrap.mjs tools/bench/move-rate.ts [--values 4KiB,128] [--bytes 200MB] [--moves 5]
 import { empty, fill, moveShard, spreadOf, withCluster } from './move-bench.ts';
@@ -8,8 +8,8 @@ const options = readOptions(
   'Copies a shard between two groups without pacing and prints bytes and records a second.',
   {
     values: { fallback: '4KiB,128', help: 'sizes of the values, one measurement each' },
-    bytes: { fallback: '200MB', help: 'keys and values of the shard together' },
-    moves: { fallback: '5', help: 'moves for each size of values' },
+    bytes: { fallback: '200MB', help: 'total size of keys and values in the shard' },
+    moves: { fallback: '5', help: 'moves per value size' },
   },
 );
 

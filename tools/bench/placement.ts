@@ -1,10 +1,10 @@
-// How evenly groups share the keys, and how much of them moves when a group joins or leaves: fixed shards with a planned
-// assignment against consistent hashing with virtual nodes. Nothing is measured in time; the numbers are computed.
+// Compares fixed shards with consistent hashing using virtual nodes: key balance across groups, and the
+// fraction of keys moved when a group joins or leaves. The results are computed, not timed.
 //
 //   node tools/bootstrap.mjs tools/bench/placement.ts [--rings 100]
 //
-// A ring is drawn anew for each of `--rings` seeds; its cells show the mean and, in brackets, what one ring in twenty
-// exceeds. The placement of fixed shards has no chance in it: they hold equal parts of the keys.
+// One ring is generated for each of `--rings` seeds. Ring cells show the mean and, in parentheses, the 95th
+// percentile. Fixed shards are placed deterministically and hold equal fractions of the keys.
 import { Xxh64 } from '../../packages/base/src/index.ts';
 import { type PlanShard, plan } from '../../packages/controller/src/index.ts';
 import { readOptions } from './program.ts';
@@ -14,14 +14,14 @@ const VIRTUAL_NODES = [16, 64, 256, 1024];
 const GROUPS = [3, 4, 5, 8, 16, 32];
 
 const options = readOptions('Compares fixed shards with consistent hashing: imbalance, and what moves.', {
-  rings: { fallback: '100', help: 'drawn for each cell' },
+  rings: { fallback: '100', help: 'random rings per table cell' },
 });
 const rings = Number(options.rings);
 
 interface Outcome {
   /** Share of the fullest group, as a multiple of the mean. */
   readonly imbalance: number;
-  /** Part of all keys that moves when one more group joins, and when one of these leaves. */
+  /** Fraction of keys moved when a group joins (`joined`) or leaves (`left`). */
   readonly joined: number;
   readonly left: number;
 }
@@ -60,7 +60,7 @@ function position(name: string): number {
   return (hasher.high + hasher.low / 2 ** 32) / 2 ** 32;
 }
 
-/** Share of each group: every point owns what lies between it and the point before. */
+/** Returns each group's share. A point owns the arc back to the previous point. */
 function ringShares(seed: number, groupCount: number, virtualNodes: number): readonly number[] {
   const points = Array.from({ length: groupCount * virtualNodes }, (_, at) => {
     const group = Math.floor(at / virtualNodes);
@@ -80,7 +80,7 @@ function ring(seed: number, groupCount: number, virtualNodes: number): Outcome {
   const more = ringShares(seed, groupCount + 1, virtualNodes);
   return {
     imbalance: Math.max(...shares) * groupCount,
-    // Points of a group that comes take from others, points of one that goes fall to others: nothing else moves.
+    // Only the share of the joining or leaving group moves.
     joined: more[groupCount] ?? 0,
     left: shares[groupCount - 1] ?? 0,
   };
@@ -96,7 +96,7 @@ function spread(values: readonly number[], text: (value: number) => string): str
   return `${text(mean)} (${text(sorted[Math.floor(0.95 * sorted.length)] ?? mean)})`;
 }
 
-/** One line of all tables: what each way of placing comes to with so many groups. */
+/** The results of every placement scheme for one group count. */
 interface Row {
   readonly groups: number;
   readonly fixed: readonly Outcome[];
@@ -118,7 +118,7 @@ interface Table {
   readonly title: string;
   readonly pick: (outcome: Outcome) => number;
   readonly text: (value: number) => string;
-  /** What a group would hold if keys could be divided at will. */
+  /** The ideal value if keys could be divided arbitrarily. */
   readonly even: (groups: number) => number;
 }
 

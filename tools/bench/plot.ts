@@ -1,4 +1,4 @@
-/** Lines over two logarithmic axes, as an SVG that reads well on light and dark pages. */
+/** Renders log-log line charts as SVG, legible on light and dark backgrounds. */
 
 export interface Series {
   readonly name: string;
@@ -15,7 +15,7 @@ export interface Plot {
 const WIDTH = 640;
 const HEIGHT = 360;
 const EDGE = { left: 70, right: 70, top: 36, bottom: 48 } as const;
-/** Told apart by everybody, also without colours: each line has marks of its own size and its name at its end. */
+/** A colour-blind-safe palette. Each line also has its own marker size and a label. */
 const COLOURS = ['#0072b2', '#d55e00', '#009e73', '#cc79a7'];
 
 interface Axis {

@@ -1,4 +1,4 @@
-// What all programs here share: their options, sizes among them, and their output.
+// Option parsing, size parsing and output for the benchmark programs.
 import { parseArgs } from 'node:util';
 
 const units: Readonly<Record<string, number>> = {
@@ -29,7 +29,7 @@ type Chosen<O extends Record<string, Option>> = {
   readonly [N in keyof O]: O[N]['fallback'] extends string ? string : boolean;
 };
 
-/** Options with their defaults. `--help` prints what the program does and them, and ends it; so does a mistake, with 1. */
+/** Parses the command line. Prints usage and exits on `--help` (status 0) or an invalid option (status 1). */
 export function readOptions<O extends Record<string, Option>>(about: string, options: O): Chosen<O> {
   const entries = Object.entries(options);
   const lines = entries.map(
@@ -52,7 +52,7 @@ export function readOptions<O extends Record<string, Option>>(about: string, opt
   process.exit(0);
 }
 
-// A reader that has seen enough must not end a program before it has removed its cluster's gigabytes.
+// A closed pipe must not terminate the program before it deletes its cluster's data.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error;
 });

@@ -1,13 +1,13 @@
-// The consensus core alone: three cores wired in memory with asynchronous storage, no disk, no network, no bytes copied.
+// Benchmarks the Raft core alone: three nodes connected in memory with asynchronous storage, without I/O or
+// copying.
 //
 //   node tools/bootstrap.mjs tools/bench/raft-core.ts [--seconds 3]
 //
-// A batch is proposed at the leader, and goes through append, acknowledgement, commit and application on all three
-// before the next one is proposed. Storage is a list in memory that is shortened from time to time. Reported are
-// entries per second of wall time, entries per second of user CPU time (which does not depend on what else the machine
-// does), and bytes of heap allocated per entry on all three nodes together. Those are counted in a process of its own
-// whose young generation is so large that no collection comes in between: the growth of the used heap is then what was
-// allocated. Ticks are counted over followers that hear their leader once per shortest election timeout.
+// Each batch is applied on all three nodes before the next is proposed. The in-memory log is compacted
+// periodically. Reports entries per second of wall time and of user CPU time (which is independent of other
+// load), and heap bytes allocated per entry across all nodes. Allocations are measured as heap growth in a
+// child process whose young generation is large enough to avoid garbage collection. Ticks are measured on
+// followers that receive one heartbeat per minimum election timeout.
 import { spawnSync } from 'node:child_process';
 import { PerformanceObserver } from 'node:perf_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -32,7 +32,7 @@ const COUNTED_ENTRIES = 20_480;
 const options = readOptions(
   'Times three Raft cores that are wired in memory, and counts what they allocate.',
   {
-    seconds: { fallback: '3', help: 'for each size of batches' },
+    seconds: { fallback: '3', help: 'duration per batch size' },
     allocations: { fallback: false, help: 'only count allocations, in this process' },
   },
 );
@@ -68,7 +68,7 @@ class Group {
     this.#settle();
   }
 
-  /** One batch, until all three have applied it. */
+  /** Proposes one batch and runs until all three nodes have applied it. */
   commitBatch(): void {
     this.#leader.node.propose(this.#data);
     this.#settle();
@@ -107,7 +107,7 @@ interface Rate {
   readonly perCpuSecond: number;
 }
 
-/** Repeats `work`, which does `count` things each time, for the asked time; the first second does not count. */
+/** Repeats `work`, which performs `count` operations, for the configured time after a one-second warm-up. */
 function measure(count: number, work: () => void): Rate {
   const forSeconds = (duration: number): Rate => {
     const begin = performance.now();
@@ -139,7 +139,7 @@ function measureTicks(): Rate {
   });
 }
 
-/** Bytes of heap per entry, by batch size. Fails if the collector came in between. */
+/** Returns heap bytes per entry for each batch size. Throws if a garbage collection occurred. */
 async function countAllocations(): Promise<readonly number[]> {
   let collections = 0;
   const observer = new PerformanceObserver((list) => {

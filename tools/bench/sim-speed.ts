@@ -1,23 +1,23 @@
-// How fast the simulator is: simulated seconds per second of CPU time on one core, checks included.
+// Measures simulator speed in simulated seconds per CPU second, including checks.
 //
 //   node tools/bootstrap.mjs tools/bench/sim-speed.ts [--seeds 4] [--first 1] [--seconds 60] [--functions 0]
 //                                                     [--callers 2] [--burst 32] [--think 60]
 //
-// Every seed is a cluster of 5 stores with 3 groups at the beginning, 10 clients, faults, moves of shards and all
-// checks. A client is a server that needs many records at once: each of its callers begins 32 calls in one turn, and
-// pauses so long that a little more than 300 calls are answered per simulated second. `--callers 8 --burst 1 --think 50`
-// are callers that do one thing after the other, which costs several times as much for each call.
-// CPU time is counted instead of wall time, as other work on the machine does not change it; it contains the collector,
-// whose threads run beside the simulation. One seed runs before the clock starts, so that the code is compiled.
+// Each seed runs 5 stores, 3 initial groups and 10 clients, with faults, shard moves and all checks. Each
+// caller issues 32 calls in one turn and then pauses, for a total of just over 300 calls per simulated
+// second. `--callers 8 --burst 1 --think 50` models sequential callers, which cost several times as much per
+// call.
 //
-// Then half of the seeds run once more under the profiler of V8, which tells where the time goes: a sample belongs to
-// the checks if any function on its stack is one of them, whatever that calls. `--functions N` lists the N functions
-// that cost most by themselves.
+// CPU time is used because it is independent of other load; it includes garbage collector threads. One seed
+// runs first as a warm-up.
+//
+// Half of the seeds then run again under the V8 profiler. A sample is attributed to the checks if any frame
+// on its stack belongs to one. `--functions N` lists the N functions with the highest self time.
 import { type Profiler, Session } from 'node:inspector';
 import { type SimulationResult, simulate } from '../../packages/testkit/src/index.ts';
 import { readOptions } from './program.ts';
 
-/** What only looks at the stores and at the history. */
+/** Source paths of code that only inspects the stores and the history. */
 const CHECKS = [
   '/testkit/src/checkers/',
   '/testkit/src/world/state-digests',
@@ -26,18 +26,15 @@ const CHECKS = [
 const PARTS = /\/packages\/([a-z]+)\/src\//;
 const MS = 1_000;
 
-const options = readOptions(
-  'Prints simulated seconds for each second of processor time, and where that time goes.',
-  {
-    seeds: { fallback: '4', help: 'clusters' },
-    first: { fallback: '1', help: 'the first seed' },
-    seconds: { fallback: '60', help: 'simulated in each cluster' },
-    functions: { fallback: '0', help: 'list so many of those that cost most' },
-    callers: { fallback: '2', help: 'of each client' },
-    burst: { fallback: '32', help: 'calls that a caller begins in one turn' },
-    think: { fallback: '60', help: 'ms that it pauses then' },
-  },
-);
+const options = readOptions('Prints simulated seconds per CPU second, and a profile of the CPU time.', {
+  seeds: { fallback: '4', help: 'clusters' },
+  first: { fallback: '1', help: 'the first seed' },
+  seconds: { fallback: '60', help: 'simulated time per cluster' },
+  functions: { fallback: '0', help: 'number of most expensive functions to list' },
+  callers: { fallback: '2', help: 'callers per client' },
+  burst: { fallback: '32', help: 'calls that a caller begins in one turn' },
+  think: { fallback: '60', help: 'pause between bursts, in ms' },
+});
 const SHAPE = {
   stores: 5,
   groups: 3,
@@ -82,13 +79,13 @@ function measure(): void {
     );
   }
   console.log(`simulated seconds per CPU second  ${(virtualMs / totalMs).toFixed(1)}`);
-  // Nobody calls while a cluster is founded, nor after its last fault.
+  // There is no load during bootstrap or after the last fault.
   console.log(`operations per second of load     ${Math.round(operations / (seeds * seconds))}`);
   console.log(`operations per CPU second         ${Math.round((operations / totalMs) * MS)}`);
   console.log(`events per CPU second             ${Math.round((events / totalMs) * MS)}`);
 }
 
-/** Runs while the profiler looks on. Calls of a local session are answered before they return. */
+/** Runs `work` under the profiler. An in-process inspector session invokes its callbacks synchronously. */
 function profiled(work: () => void): readonly Profiler.ProfileNode[] {
   const session = new Session();
   session.connect();

@@ -1,4 +1,5 @@
-// What a long time at full load does to the stores: rate, memory and the longest stall of their loops, step by step.
+// Reports throughput, memory and the longest event loop stall of the stores at intervals under sustained full
+// load.
 //
 //   node tools/bootstrap.mjs tools/bench/soak.ts [--seconds 600] [--step 30] [--callers 512] [--workload put]
 
@@ -19,15 +20,15 @@ const options = readOptions(
   'Loads a cluster fully, and prints rate, memory and stalls of its stores over time.',
   {
     seconds: { fallback: '600', help: 'length of the run' },
-    step: { fallback: '30', help: 'seconds between two lines' },
+    step: { fallback: '30', help: 'reporting interval in seconds' },
     callers: { fallback: '512', help: 'operations in flight' },
-    workload: { fallback: 'put', help: 'one of those of `flotilla bench`' },
+    workload: { fallback: 'put', help: 'a workload of `flotilla bench`' },
   },
 );
 
 interface Vitals {
   readonly memoryMiB: number;
-  /** How late a timer came at worst, since the last look. Waiting for a core counts, too. */
+  /** Maximum timer delay since the last sample, including time spent waiting for a CPU. */
   readonly stallMs: number;
 }
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** What the image runs, read from `deploy/Dockerfile`, so that tests run the same. */
+/** Reads the image's commands from `deploy/Dockerfile`, so that tests run the same ones. */
 
 const text = readFileSync(join(import.meta.dirname, '..', '..', 'deploy', 'Dockerfile'), 'utf8');
 

@@ -12,7 +12,7 @@ function field(name: string, fieldPath: string) {
   return { name, valueFrom: { fieldRef: { fieldPath } } };
 }
 
-test('a variable may name those before it, and a name that is not there stays as it is written', () => {
+test('a variable may reference earlier ones, and an unknown reference is left unchanged', () => {
   const env = [
     { name: 'HOST', value: '$(POD).peers' },
     field('POD', 'metadata.name'),
@@ -25,7 +25,7 @@ test('a variable may name those before it, and a name that is not there stays as
   });
 });
 
-test('a label that the pod does not have is empty, and an unknown field is refused', () => {
+test('a missing label is empty, and an unknown field is rejected', () => {
   const zone = (name: string) => variables([field('ZONE', `metadata.labels['${name}']`)]);
   expect(zone('topology.kubernetes.io/zone')).toEqual({ ZONE: 'b' });
   expect(zone('zone')).toEqual({ ZONE: '' });

@@ -1,6 +1,6 @@
 import type { Container, Labels } from './resources.ts';
 
-/** What a container is told, as Kubernetes works it out from its manifest and from the pod that it is in. */
+/** Computes a container's environment from its manifest and pod, as Kubernetes does. */
 
 export interface PodIdentity {
   readonly name: string;
@@ -21,7 +21,7 @@ function fieldOf(pod: PodIdentity, path: string): string {
   return read(pod);
 }
 
-/** The variables in their order; each may name those before it. */
+/** Resolves the variables in order. Each may reference earlier ones. */
 export function environmentOf(container: Container, pod: PodIdentity): Record<string, string> {
   const variables: Record<string, string> = {};
   for (const { name, value = '', valueFrom } of container.env ?? []) {
@@ -31,7 +31,7 @@ export function environmentOf(container: Container, pod: PodIdentity): Record<st
   return variables;
 }
 
-/** `$(NAME)` becomes the value of the variable; an unknown name stays as it is written. */
+/** Expands `$(NAME)` references. Unknown references are left unchanged. */
 export function expand(text: string, variables: Readonly<Record<string, string>>): string {
   return text.replace(/\$\((\w+)\)/g, (whole, name: string) => variables[name] ?? whole);
 }

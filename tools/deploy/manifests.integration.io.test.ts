@@ -9,7 +9,7 @@ import { checkManifests } from './policies.ts';
 import { readResources, render } from './render.ts';
 import { type Container, ofKind, type Resource, type StatefulSet } from './resources.ts';
 
-// The manifests of `deploy/`: rendered, checked against the rules, and read by the store that they start.
+// Renders the manifests in `deploy/`, checks them against the policies, and loads their store configuration.
 
 const folder = join(import.meta.dirname, '..', '..', 'deploy');
 const overlays = readdirSync(join(folder, 'overlays'));
@@ -34,18 +34,18 @@ describe.each(overlays)('the overlay %s', (overlay) => {
   const resources = render(directory);
   const [stores] = ofKind(resources, 'StatefulSet') as [StatefulSet];
 
-  test('is rendered by kubectl as it is here', ({ skip }) => {
+  test('renders identically with kubectl', ({ skip }) => {
     const text = kubectl('kustomize', directory);
     if (text === undefined) return skip('kubectl is not installed: rendering was not compared');
     const theirs = parseAllDocuments(text).map((document) => document.toJS() as Resource);
     expect(sorted(resources)).toEqual(sorted(theirs));
   });
 
-  test('keeps all rules, and so do the jobs that run beside it', () => {
+  test('satisfies all policies, together with the jobs', () => {
     expect(checkManifests([...resources, ...jobs])).toEqual([]);
   });
 
-  test('gives every pod settings that a store takes', () => {
+  test('gives every pod a valid store configuration', () => {
     const [container] = stores.spec.template.spec.containers as [Container];
     const known = ['POD_NAMESPACE', ...settingNames.map(environmentName)];
     const configs = ['flotilla-0', 'flotilla-5'].map((name) => {
@@ -63,7 +63,7 @@ describe.each(overlays)('the overlay %s', (overlay) => {
     );
   });
 
-  test('has the image that the jobs have', () => {
+  test('uses the same image as the jobs', () => {
     const images = [stores, ...ofKind(jobs, 'Job')].flatMap(({ spec }) =>
       [...(spec.template.spec.initContainers ?? []), ...spec.template.spec.containers].map(
         ({ image }) => image,

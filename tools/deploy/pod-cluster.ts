@@ -7,27 +7,27 @@ import { ANSWER_SECONDS } from './policies.ts';
 import { type Job, type Labels, ofKind, type Resource, type StatefulSet } from './resources.ts';
 
 /**
- * Rendered manifests, run as local processes: what the controllers of Kubernetes would make of a StatefulSet, its
- * services and jobs, for stores that need nothing else of it. A pod is in `pod.ts`, its names are in `pod-names.ts`.
+ * Runs rendered manifests as local processes, emulating the Kubernetes controllers for a StatefulSet, its
+ * services and jobs. See `pod.ts` for pods and `pod-names.ts` for DNS.
  */
 
 const NAMESPACE = 'default';
 
 export class PodCluster {
-  /** For processes that are to know the names of this cluster. */
+  /** Path of the DNS records file, for processes that resolve names in this cluster. */
   readonly names: string;
   readonly #resources: readonly Resource[];
   readonly #set: StatefulSet;
   readonly #directory: string;
   readonly #secrets: Readonly<Record<string, string>>;
   readonly #pods: Pod[] = [];
-  /** Where pods are by their names; after a restart still where they were before. */
+  /** Published addresses by pod name. A record remains stale for a while after a restart. */
   readonly #found = new Map<string, string>();
-  /** Every pod of a cluster, and of most others, has an address of its own below it. */
+  /** A random loopback subnet, so that pod addresses rarely collide between clusters. */
   readonly #network = `127.${1 + Math.floor(Math.random() * 254)}.${Math.floor(Math.random() * 256)}`;
   #lastHost = 0;
 
-  /** Data and names go into the directory; secrets are directories, by name. */
+  /** `directory` holds volumes and DNS records. `secrets` maps secret names to directories. */
   constructor(
     resources: readonly Resource[],
     directory: string,
@@ -43,19 +43,22 @@ export class PodCluster {
     this.#publish();
   }
 
-  /** As many pods as the manifest wants. */
+  /** Starts the number of replicas given in the manifest. */
   start(): Promise<void> {
     return this.scale(this.#set.spec.replicas);
   }
 
-  /** More pods all at once, or fewer, the last ones first; resolves when all are ready, or gone. */
+  /**
+   * Adds pods in parallel, or removes those with the highest ordinals. Resolves when all are ready or
+   * stopped.
+   */
   async scale(replicas: number): Promise<void> {
     while (this.#pods.length < replicas) this.#startPod(this.#pods.length);
     await Promise.all(this.#pods.splice(replicas).map((pod) => pod.stop()));
     await this.#ready();
   }
 
-  /** Ends all pods; their volumes stay. */
+  /** Stops all pods and keeps their volumes. */
   stop(): Promise<void> {
     return this.scale(0);
   }
@@ -76,7 +79,9 @@ export class PodCluster {
     return finished(running, `${pod.name}: flotilla ${args.join(' ')}`);
   }
 
-  /** Runs a job to its end and resolves to what it printed. One that would have to be repeated is a failure. */
+  /**
+   * Runs a job to completion and resolves to its output. A failed container is an error and is not retried.
+   */
   async run({ metadata, spec }: Job): Promise<readonly string[]> {
     const name = `${metadata.generateName}x`;
     const { initContainers = [], containers } = spec.template.spec;
@@ -108,7 +113,7 @@ export class PodCluster {
     else find();
   }
 
-  /** Directories by the path at which a pod sees them: its claims, and the secrets of all. */
+  /** Maps a pod's mount paths to the directories of its volume claims and the shared secrets. */
   #volumesOf(pod: string): Home['volumes'] {
     const { template, volumeClaimTemplates } = this.#set.spec;
     const directories = new Map<string, string>();
@@ -135,7 +140,7 @@ export class PodCluster {
     return { address: `${this.#network}.${this.#lastHost}`, volumes, names: this.names };
   }
 
-  /** Names of services, and of single pods below a headless one, as DNS would have them now. */
+  /** Writes the current DNS records of services, and of the pods behind headless services. */
   #publish(): void {
     const found = ofKind(this.#resources, 'Service').flatMap(({ metadata, spec }): [string, string[]][] => {
       if (spec.clusterIP === 'None') {
@@ -150,7 +155,7 @@ export class PodCluster {
         [`${name}.${NAMESPACE}.svc`, addresses],
       ]),
     );
-    // Readers never see half a file.
+    // Rename atomically, so that readers never see a partial file.
     writeFileSync(`${this.names}.new`, JSON.stringify(names));
     renameSync(`${this.names}.new`, this.names);
   }

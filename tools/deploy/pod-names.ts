@@ -2,20 +2,20 @@ import dns from 'node:dns';
 import { readFileSync } from 'node:fs';
 
 /**
- * The names of a cluster, for processes that stand for its pods and clients. In Kubernetes DNS knows them; here a file
- * says which addresses a name has at this moment, and this module, loaded before anything else, reads it at each
- * look-up. So manifests keep their names, and a pod that comes back has another address, as it has there.
+ * Emulates cluster DNS for local pods and clients. This module is preloaded and reads the current records
+ * from a file on each lookup. Manifests can therefore keep their host names, and a restarted pod gets a new
+ * address, as in Kubernetes.
  */
 
 /** Addresses by name. */
 export type Names = Readonly<Record<string, readonly string[]>>;
 
-/** Tells a process where the file is. */
+/** Environment variable that holds the path of the records file. */
 export const NAMES_VARIABLE = 'POD_NAMES';
 
 type Answer = (error: Error | null, address?: unknown, family?: number) => void;
 
-/** From here on this process knows the names in the file, and all others as before. */
+/** Patches `dns.lookup` to resolve the names in the file. Other names use the original resolver. */
 export function resolveFrom(file: string): void {
   const lookup = dns.lookup as (host: string, options: object, answer: Answer) => void;
   const ours = (host: string, options: { readonly all?: boolean }, answer: Answer): void => {
@@ -24,7 +24,7 @@ export function resolveFrom(file: string): void {
       lookup(host, options, answer);
       return;
     }
-    // Any of them, as a service chooses.
+    // Pick a random backend, as a service does.
     const address = addresses[Math.floor(Math.random() * addresses.length)];
     const error = Object.assign(new Error(`nobody is behind ${host}`), { code: 'ENOTFOUND' });
     setImmediate(() => {

@@ -11,37 +11,37 @@ import { portOf } from './policies.ts';
 import type { Container, PodSpec, Probe } from './resources.ts';
 
 /**
- * A pod as a local process: the command, arguments, environment, probes and grace period of its manifest. What differs
- * is where things are, and all of that stands in {@link placesOf}.
+ * Runs a pod as a local process with the command, arguments, environment, probes and grace period of its
+ * manifest. Only paths and addresses differ; see {@link placesOf}.
  */
 
 const root = join(import.meta.dirname, '..', '..');
 
-/** How much faster than in Kubernetes names change, and probes wait for that. */
+/** Factor by which the DNS TTL and initial probe delays are shortened. */
 export const HASTE = 7;
 
-/** Where a pod lives here. */
+/** The local address and paths of a pod. */
 export interface Home {
-  /** An address of the loopback network that no other pod has. */
+  /** A unique loopback address. */
   readonly address: string;
-  /** Directories by the path at which the container sees them. */
+  /** Local directories by mount path. */
   readonly volumes: Readonly<Record<string, string>>;
-  /** The file of all names: see `pod-names.ts`. */
+  /** The DNS records file; see `pod-names.ts`. */
   readonly names: string;
 }
 
-/** What is written in image and manifest, and what stands for it here. */
+/** Maps paths and addresses in the image and manifest to their local equivalents. */
 function placesOf({ address, volumes }: Home): readonly (readonly [string, string])[] {
   return [
     ['/usr/local/bin/node', process.execPath],
     ['/app/', `${join(root, 'packages', 'cli')}/`],
-    // All addresses of a pod are one: it shares its machine with the others only here.
+    // Local pods share one machine, so each must bind only its own address.
     ['0.0.0.0', address],
     ...Object.entries(volumes),
   ];
 }
 
-/** Starts what the image runs, with the arguments of the container. */
+/** Starts the container's command, or the image's entrypoint, with the container's arguments. */
 export function startContainer(container: Container, pod: PodIdentity, home: Home): Running {
   const places = placesOf(home);
   const here = (text: string): string => places.reduce((all, [from, to]) => all.replace(from, to), text);
@@ -57,7 +57,7 @@ export function startContainer(container: Container, pod: PodIdentity, home: Hom
   return new Running(words, { file, env });
 }
 
-/** Unlike a kubelet, it takes an end that nobody asked for, and a probe that fails for long, as a failure of the run. */
+/** Unlike a kubelet, treats an unexpected exit or a persistent probe failure as a test failure. */
 export class Pod {
   readonly name: string;
   readonly address: string;
@@ -106,19 +106,19 @@ export class Pod {
     );
   }
 
-  /** `kubectl exec`: a command beside the store, with its variables and files. */
+  /** `kubectl exec`: runs a command with the pod's environment and volumes. */
   exec(args: readonly string[]): Running {
     return startContainer({ ...this.#container, args }, this.#identity, this.#home);
   }
 
-  /** Throws if something happened to it that would have started its container again. */
+  /** Throws if Kubernetes would have restarted the container. */
   check(): void {
     if (this.#trouble === undefined) return;
     const words = this.#running.err.slice(-10).join('\n');
     throw new Error(`pod ${this.name}: ${this.#trouble}. It said\n${words}`);
   }
 
-  /** SIGTERM, and nothing else within the grace period. */
+  /** Sends SIGTERM. Throws unless the process exits cleanly within the grace period. */
   async stop(): Promise<void> {
     this.check();
     this.#stopped.abort();
@@ -146,7 +146,7 @@ export class Pod {
     });
   }
 
-  /** Tells each change between well and not well, as a kubelet sees it. */
+  /** Reports each health transition, applying the failure threshold as a kubelet does. */
   async #follow(probe: Probe, wasWell: boolean, changed: (isWell: boolean) => void): Promise<void> {
     let isWell = wasWell;
     let failures = 0;
@@ -160,7 +160,7 @@ export class Pod {
     } while (await this.#pause(probe));
   }
 
-  /** Like a kubelet, it does not look at certificates. */
+  /** Like a kubelet, skips certificate verification. */
   #ask({ httpGet, timeoutSeconds = 1 }: Probe): Promise<boolean> {
     const { scheme, path } = httpGet;
     const port = portOf(this.#container, httpGet.port);

@@ -3,13 +3,13 @@ import { expect, test } from 'vitest';
 import { checkManifests } from './policies.ts';
 import { readResources, render } from './render.ts';
 
-// Each rule finds what it is there for: the real manifests, with one thing wrong.
+// Tests each policy by introducing one error into the real manifests.
 
 const folder = join(import.meta.dirname, '..', '..', 'deploy');
 const pod = 'spec.template.spec';
 const container = `${pod}.containers.0`;
 
-/** The base and a job; one field of one resource gets another value, or goes. */
+/** Checks the base manifests and a job after changing or deleting one field. */
 function problemsWith(kind: string, name: string | undefined, path: string, value: unknown): string[] {
   const resources = [...render(join(folder, 'base')), ...readResources(join(folder, 'jobs', 'join.yaml'))];
   const steps = path.split('.');
@@ -61,7 +61,7 @@ test.each([
   expect(problemsWith(kind, 'flotilla', path, value)).toEqual([expect.stringMatching(problem)]);
 });
 
-test('a job may do no more than a store', () => {
+test('a job has the same security restrictions as a store', () => {
   const path = `${pod}.initContainers.0.securityContext.allowPrivilegeEscalation`;
   expect(problemsWith('Job', undefined, path, true)).toEqual([
     'Job flotilla-join-: join: may gain privileges, or write to its own image',

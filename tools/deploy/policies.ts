@@ -9,17 +9,17 @@ import {
 } from './resources.ts';
 
 /**
- * What manifests must say to be applied to a cluster that matters. Kubernetes takes most mistakes without a word: a
- * selector that fits nothing, a probe of a port that nobody opens, a container that may do everything.
+ * Policy checks for production manifests. Kubernetes silently accepts most mistakes, such as a selector that
+ * matches nothing, a probe of a closed port, or an unrestricted container.
  */
 
-/** Whoever has asked for a name goes on with that answer for so long: the usual lifetime of records in a cluster. */
+/** The usual TTL of cluster DNS records. */
 export const ANSWER_SECONDS = 30;
 
-/** A store under load, the pages of a checkpoint, and what waits for clients: see "Memory" in docs/reference/limits.md. */
+/** A store under load, checkpoint pages, and client buffers. See "Memory" in docs/reference/limits.md. */
 const STORE_MEBIBYTES = 330 + 448 + 384;
 
-/** All that is wrong, one line each. */
+/** Returns one message per violation. */
 export function checkManifests(resources: readonly Resource[]): string[] {
   const owners = [...ofKind(resources, 'StatefulSet'), ...ofKind(resources, 'Job')];
   const pods = owners.map(({ spec }) => spec.template);
@@ -74,7 +74,7 @@ function* containerProblems({ name, image, resources, securityContext }: Contain
   if (requests?.cpu === undefined || requests.memory === undefined || requests.memory !== limits?.memory) {
     yield `${name}: wants a request for processor and memory, and the same memory as its limit`;
   }
-  // Throttled in the middle of a turn, a store loses its leases and then its leaderships.
+  // CPU throttling during a turn makes a store lose its leases and then its leaderships.
   if (limits?.cpu !== undefined) yield `${name}: its processor time is limited`;
   if (!has(securityContext, confined)) yield `${name}: may gain privileges, or write to its own image`;
 }
@@ -109,7 +109,7 @@ function* storeProblems({ spec }: StatefulSet, resources: readonly Resource[]): 
   }
 }
 
-/** 0 for other units than Mi and Gi. */
+/** Returns 0 for units other than Mi and Gi. */
 function mebibytesOf(quantity = ''): number {
   const [, count = 0, unit] = /^(\d+)(Mi|Gi)$/.exec(quantity) ?? [];
   return Number(count) * (unit === 'Gi' ? 1_024 : 1);
@@ -126,16 +126,16 @@ function* probeProblems(container: Container): Generator<string> {
   if ((readinessProbe?.initialDelaySeconds ?? 0) <= ANSWER_SECONDS) {
     yield `${name}: lets the next pod be stopped while its own name may lead to its old address`;
   }
-  // A store without a majority is not ready, but starting it again would not bring the others back.
+  // A store without a quorum is not ready, but restarting it would not restore the quorum.
   if (livenessProbe?.httpGet.path !== '/livez') yield `${name}: is started again because others are down`;
 }
 
-/** The number of a port that a container opens, found by that number or by its name. */
+/** Resolves a container port by name or number. */
 export function portOf({ ports = [] }: Container, wanted: string | number): number | undefined {
   return ports.find((port) => port.name === wanted || port.containerPort === wanted)?.containerPort;
 }
 
-/** Whatever chooses pods must choose some, and the right ones. */
+/** Checks that services and network policies select the intended pods. */
 function* selectorProblems(resource: Resource, pods: readonly PodTemplate[]): Generator<string> {
   const chosenBy = (selector: Labels): readonly PodTemplate[] => pods.filter((pod) => fits(pod, selector));
   const [service] = ofKind([resource], 'Service');

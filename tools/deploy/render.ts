@@ -4,8 +4,8 @@ import { parse, parseAllDocuments } from 'yaml';
 import type { Labels, Resource } from './resources.ts';
 
 /**
- * `kubectl kustomize` for what `deploy/` uses of it, so that manifests are checked and run where kubectl is not
- * installed. It refuses the rest by name; a test compares both where kubectl is there.
+ * Implements the subset of `kubectl kustomize` that `deploy/` uses, so that manifests can be tested without
+ * kubectl. Unsupported fields are rejected. A test compares the output with kubectl's if it is installed.
  */
 
 interface Kustomization {
@@ -16,7 +16,7 @@ interface Kustomization {
   readonly patches?: readonly { readonly target: { readonly kind: string }; readonly patch: string }[];
 }
 
-/** Files as a ConfigMap whose name stays when they change. */
+/** Generates a ConfigMap from files, without a content hash in its name. */
 interface ConfigMapSource {
   readonly name: string;
   readonly files: readonly string[];
@@ -38,7 +38,7 @@ export function render(directory: string): Resource[] {
   return build(directory, []);
 }
 
-/** Adds what a folder has of its own, then lets its components and its patches change all that is there. */
+/** Adds a folder's resources to `given`, then applies its components and patches to all of them. */
 function build(directory: string, given: readonly Resource[]): Resource[] {
   const file = join(directory, 'kustomization.yaml');
   const kustomization = parse(readFileSync(file, 'utf8')) as Kustomization;
@@ -69,16 +69,16 @@ function configMap(directory: string, { name, files, options }: ConfigMapSource)
   return { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name, labels }, data } as Resource;
 }
 
-/** The resources of one file, as they stand there. */
+/** Parses the resources in one file, without patches. */
 export function readResources(file: string): Resource[] {
   return parseAllDocuments(readFileSync(file, 'utf8')).map((document) => {
     if (document.errors[0] !== undefined) throw document.errors[0];
-    // Written out: a patch must not change what an alias stands for in other places.
+    // Deep-copy to expand YAML aliases, so that a patch changes only one occurrence.
     return JSON.parse(JSON.stringify(document.toJS())) as Resource;
   });
 }
 
-/** One operation of a JSON patch (RFC 6902); lists grow at their end only. */
+/** Applies one JSON Patch operation (RFC 6902). Array insertion is supported only at the end. */
 function apply(resource: Resource, { op, path, value }: Operation): void {
   const steps = path.split('/').map((step) => step.replace('~1', '/'));
   const last = steps.pop() as string;

@@ -1,4 +1,4 @@
-/** The parts of Kubernetes resources that the checks and the local pods look at. */
+/** The subset of Kubernetes resource types used by the policy checks and local pods. */
 
 export interface Resource {
   readonly apiVersion: string;

@@ -8,7 +8,7 @@ function found(text: string): readonly string[] {
   return violations.map(({ line, rule }) => `${line} ${rule}`);
 }
 
-test('short paths are those of sources, contracts and tests', () => {
+test('short paths resolve to sources, contracts and tests', () => {
   expect(fullPath('raft/log/log.ts', ['raft'])).toBe('packages/raft/src/log/log.ts');
   expect(fullPath('ports/contract/network.ts', ['ports'])).toBe('packages/ports/contract/network.ts');
   expect(fullPath('test/host/leases.test.ts', [])).toBe('test/host/leases.test.ts');

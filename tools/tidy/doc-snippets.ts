@@ -8,7 +8,7 @@ export function snippetsOf(text: string): readonly { readonly line: number; read
   }));
 }
 
-/** What a document shows stands word for word in a test, where it is compiled and run. */
+/** Checks that every snippet appears verbatim in a test, where it is compiled and run. */
 export function checkSnippets(
   document: string,
   text: string,

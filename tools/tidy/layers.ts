@@ -1,12 +1,12 @@
-// The layer table: what each package may depend on and import. It is a decision, not an observation: a package that
-// needs more than its row asks for a change of the architecture first. Tooling for tests is not listed here.
+// The layer table: the allowed dependencies and imports of each package. Extending a row is an architectural
+// decision. Test tooling is not part of the rows.
 
 export interface LayerRow {
   /** No I/O, no timers, no `async`; compiled without Node types. */
   readonly pure: boolean;
   /** Packages of this repository. */
   readonly packages: readonly string[];
-  /** Packages from outside that may be there at run time. */
+  /** Allowed third-party runtime dependencies. */
   readonly externals: readonly string[];
 }
 
@@ -32,7 +32,7 @@ export const layers: Readonly<Record<string, LayerRow>> = {
   transport: worldly(['base', 'ports', 'wire'], ['ws', 'msgpackr', 'xxhash-wasm']),
   host: pure('base', 'ports', 'raft', 'wire'),
   store: pure(...core, 'host'),
-  // The core of the client has a row of its own below: only its promise facade may know a transport.
+  // The client core has a stricter row below: only the promise facade may import a transport.
   client: worldly(['base', 'ports', 'wire', 'transport'], []),
   server: worldly(stores, ['pino', 'prom-client', 'zod', 'yaml']),
   console: worldly(['wire'], []),
@@ -58,7 +58,7 @@ export const nodePackages: readonly string[] = [
   'testkit',
 ];
 
-/** Single `node:` modules for other packages: what does no I/O and needs no port. */
+/** Individual `node:` modules allowed in other packages because they perform no I/O. */
 export const nodeModules: Readonly<Record<string, readonly string[]>> = {
   client: ['node:diagnostics_channel'],
 };
@@ -66,5 +66,5 @@ export const nodeModules: Readonly<Record<string, readonly string[]>> = {
 /** Modules that every test may import. */
 export const testTools: readonly string[] = ['vitest', 'fast-check'];
 
-/** A test that needs more than its package may use belongs to one of these, or to the folder `test`. */
+/** A test that needs more than its package may import belongs in another of these packages, or in `test`. */
 export const packageNames: readonly string[] = Object.keys(layers);

@@ -28,7 +28,7 @@ test('a range, a tag and a workspace package with a version are not exact', () =
   ]);
 });
 
-test('a dependency outside of the row is refused, with the row as advice', () => {
+test('a dependency not in the layer table is rejected with a list of the allowed ones', () => {
   const [found] = checkLayer('raft', {
     name: '@flotilla/raft',
     dependencies: { '@flotilla/base': 'workspace:*', ws: '8.23.0' },
@@ -38,7 +38,7 @@ test('a dependency outside of the row is refused, with the row as advice', () =>
   );
 });
 
-test('a package without a row and a package with another name are refused', () => {
+test('unlisted and misnamed packages are rejected', () => {
   expect(checkLayer('gossip', { name: '@flotilla/gossip' })).toHaveLength(1);
   expect(checkLayer('raft', { name: '@flotilla/paxos' })).toHaveLength(1);
   expect(checkLayer('raft', { name: '@flotilla/raft' })).toEqual([]);
@@ -79,7 +79,7 @@ test('an address or a tarball in the lockfile is found', () => {
   expect(checkLockfile('pnpm-lock.yaml', 'resolution: {integrity: sha512-abc}')).toEqual([]);
 });
 
-test('markers for work that is left are found as words, not inside of words', () => {
+test('markers of unfinished work match only whole words', () => {
   expect(checkMarkers('a.ts', `// ${'TO'}DO: later`)).toHaveLength(1);
   expect(checkMarkers('a.md', `ok\n${'FIX'}ME`)[0]?.line).toBe(2);
   expect(checkMarkers('a.ts', 'const mastodon = HACKNEY;')).toEqual([]);

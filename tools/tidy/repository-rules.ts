@@ -27,7 +27,7 @@ export function checkVersions(file: string, manifest: Manifest): readonly Violat
   );
 }
 
-/** Dependencies of a package are a part of its row in the layer table. */
+/** A package's dependencies must be a subset of its row in the layer table. */
 export function checkLayer(directory: string, manifest: Manifest): readonly Violation[] {
   const file = `packages/${directory}/package.json`;
   const row = layers[directory];
@@ -92,10 +92,10 @@ export function checkLockfile(file: string, text: string): readonly Violation[] 
   });
 }
 
-// In two halves, because this file is checked too.
+// The markers are split because this file is checked too.
 const markers = new RegExp(`\\b(?:${['TO' + 'DO', 'FIX' + 'ME', 'XX' + 'X', 'HA' + 'CK'].join('|')})\\b`);
 
-/** Work that is left is written where it is planned, not into files. */
+/** Unfinished work belongs in the issue tracker, not in source files. */
 export function checkMarkers(file: string, text: string): readonly Violation[] {
   return text.split('\n').flatMap((line, index): Violation[] => {
     const marker = markers.exec(line)?.[0];

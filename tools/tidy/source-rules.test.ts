@@ -8,7 +8,7 @@ const purity = (path: string, text: string) =>
 const style = (path: string, text: string) => checkStyle(sourceFile(path, text)).map((found) => found.rule);
 
 describe('imports', () => {
-  test('a package below may not know a package above', () => {
+  test('a lower layer may not import a higher layer', () => {
     const text = "import type { Host } from '@flotilla/host';";
     expect(imports('packages/raft/src/core.ts', text)).toEqual(['raft may not import @flotilla/host']);
     expect(imports('packages/store/src/store.ts', text)).toEqual([]);
@@ -22,20 +22,20 @@ describe('imports', () => {
     expect(imports('packages/kv/src/a.test.ts', text)).toEqual([]);
   });
 
-  test('a module of Node is written with node:', () => {
+  test('a Node module requires the node: prefix', () => {
     expect(imports('packages/storage/src/a.ts', "import { open } from 'fs';")).toEqual([
       'storage may not import fs',
     ]);
   });
 
-  test('a package from outside must be named by the row', () => {
+  test('a third-party package must be listed in the layer table', () => {
     expect(imports('packages/transport/src/a.ts', "import { open } from 'lmdb';")).toEqual([
       'transport may not import lmdb',
     ]);
     expect(imports('packages/storage/src/a.ts', "import { open } from 'lmdb';")).toEqual([]);
   });
 
-  test('only the facade of the client knows a transport', () => {
+  test('only the client facade may import a transport', () => {
     const text = "import { connect } from '@flotilla/transport';";
     expect(imports('packages/client/src/connect.ts', text)).toEqual([]);
     expect(imports('packages/client/src/core/routing.ts', text)).toEqual([
@@ -43,7 +43,7 @@ describe('imports', () => {
     ]);
   });
 
-  test('test tools belong to tests', () => {
+  test('only tests may import test tools', () => {
     const text = "import { test } from 'vitest';";
     expect(imports('packages/raft/src/a.ts', text)).toEqual(['raft may not import vitest']);
     expect(imports('packages/raft/src/a.test.ts', text)).toEqual([]);
@@ -108,7 +108,7 @@ describe('purity', () => {
     expect(purity(path, text)).toEqual([]);
   });
 
-  test('tests, facades and packages of the outer layers are free', () => {
+  test('tests, facades and outer layers are exempt', () => {
     const text = 'const a = await f(Date.now());';
     expect(purity('packages/raft/src/a.test.ts', text)).toEqual([]);
     expect(purity('packages/server/src/a.ts', text)).toEqual([]);
@@ -130,7 +130,7 @@ describe('style', () => {
     expect(style('vitest.config.ts', 'export default {};')).toEqual([]);
   });
 
-  test('tests that run alone or not at all are found', () => {
+  test('focused and skipped tests are reported', () => {
     expect(style(testPath, "test.only('a', f);")).toEqual(['a test that keeps all others from running']);
     expect(style(testPath, "describe.concurrent.skip('a', f);")).toEqual(['a test that never runs']);
     expect(style(testPath, "it.todo('a');")).toEqual(['a test that never runs']);

@@ -1,10 +1,11 @@
-// Rules about one source file. Each rule is a function from a file to violations, so that each can be shown to fail.
+// Rules for a single source file. Each is a function from a file to violations, so that it can be tested
+// alone.
 import { folders, type LayerRow, layers, nodeModules, nodePackages, testTools } from './layers.ts';
 import { type ImportOf, parseSyntax, type Syntax } from './syntax.ts';
 import type { Violation } from './violation.ts';
 
 export interface SourceFile extends Syntax {
-  /** From the root of the repository, with forward slashes. */
+  /** Relative to the repository root, with forward slashes. */
   readonly path: string;
 }
 
@@ -52,7 +53,7 @@ function relativeImport(file: SourceFile, { specifier, line }: ImportOf): Violat
       advice: 'Import @flotilla/<package> and let its index.ts export the name',
     };
   }
-  // Browsers run JavaScript as it stands, and know no other name for it.
+  // Browser scripts are served uncompiled, so they import `.js` files.
   if (file.path.endsWith('.js') && specifier.endsWith('.js')) return undefined;
   if (/\.(?:ts|mjs|json)$/.test(specifier)) return undefined;
   return {
@@ -145,7 +146,7 @@ const impure: readonly Ban[] = [
   },
 ];
 
-/** Layers 0 and 1, `host`, `store` and the core of the client run the same way under a seed every time. */
+/** Layers 0 and 1, `host`, `store` and the client core must be deterministic for a given seed. */
 export function checkPurity(file: SourceFile): readonly Violation[] {
   if (rowOf(file.path)?.pure !== true || isTest(file.path)) return [];
   return findBans(file, impure);

@@ -22,6 +22,6 @@ test('every form of import and re-export is found with its line', () => {
   expect(specifiers(text)).toEqual(['1 ./a.ts', '4 b', '5 side-effect', '6 ./c.ts', '7 d', '8 e', '9 f']);
 });
 
-test('imports in comments and in quoted code are no imports', () => {
+test('imports in comments and strings are ignored', () => {
   expect(specifiers("// import { a } from 'a';\nconst text = `\nimport { b } from 'b';\n`;")).toEqual([]);
 });

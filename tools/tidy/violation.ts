@@ -1,4 +1,4 @@
-/** What a rule found. The advice says what to do instead, so that nobody has to read the rule. */
+/** A rule violation. `advice` explains how to fix it. */
 export interface Violation {
   readonly file: string;
   readonly line?: number;
