@@ -1,7 +1,7 @@
 // Measures throughput by concurrency, value size, group count and data size, and latency by offered load.
 //
 //   node tools/bootstrap.mjs tools/bench/curves.ts [--only callers,values,groups,data,load] [--seconds 4]
-//   [--data-max 1GB]
+//     [--data-max 1GB]
 //
 // Each curve uses a fresh three-store `flotilla dev` cluster on the same machine as the callers, and is
 // written to docs/reference/performance as a data file and a plot.
