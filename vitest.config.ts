@@ -14,10 +14,10 @@ import { SlowFirst } from './tools/slow-first.ts';
 //   npm test                   everything else, and test/process/smoke.test.ts
 
 const conditions = ['flotilla-source'];
-const never = ['**/node_modules/**', '**/dist/**'];
-const beside = { maxWorkers: Math.max(2, availableParallelism() - 1), sequence: { groupOrder: 0 } };
-const inThrees = { maxWorkers: 3, sequence: { groupOrder: 1 } };
-const alone = { maxWorkers: 1, fileParallelism: false, sequence: { groupOrder: 2 } };
+const alwaysExcluded = ['**/node_modules/**', '**/dist/**'];
+const parallel = { maxWorkers: Math.max(2, availableParallelism() - 1), sequence: { groupOrder: 0 } };
+const threeWorkers = { maxWorkers: 3, sequence: { groupOrder: 1 } };
+const serial = { maxWorkers: 1, fileParallelism: false, sequence: { groupOrder: 2 } };
 // Native imports avoid the module runner's overhead on each access, which slows simulations.
 const native = {
   experimental: { viteModuleRunner: false },
@@ -38,7 +38,10 @@ function project(
   exclude: readonly string[],
   options: TestProjectInlineConfiguration['test'],
 ): TestProjectInlineConfiguration {
-  return { extends: true, test: { ...options, name, include: [include], exclude: [...never, ...exclude] } };
+  return {
+    extends: true,
+    test: { ...options, name, include: [include], exclude: [...alwaysExcluded, ...exclude] },
+  };
 }
 
 /** The projects of one suite outside test/process. Timeouts are generous: only a hung test should reach them. */
@@ -49,9 +52,9 @@ function projectsOf(
 ): TestProjectInlineConfiguration[] {
   const files = `{examples,packages,test,tools}/**/${stem}`;
   const others = [...exclude, long, 'test/process/**'];
-  const unit = { ...beside, ...pure, testTimeout: 60_000 };
-  const io = { ...beside, testTimeout: 30_000, hookTimeout: 30_000 };
-  const sim = { ...beside, ...pure, testTimeout: 120_000, hookTimeout: 30_000 };
+  const unit = { ...parallel, ...pure, testTimeout: 60_000 };
+  const io = { ...parallel, testTimeout: 30_000, hookTimeout: 30_000 };
+  const sim = { ...parallel, ...pure, testTimeout: 120_000, hookTimeout: 30_000 };
   return [
     project(`${suite}:unit`, `${files}.test.ts`, [...others, '**/*.{io,sim}.test.ts'], unit),
     project(`${suite}:io`, `${files}.io.test.ts`, others, io),
@@ -69,16 +72,16 @@ export default defineConfig({
     setupFiles: ['tools/seed-properties.ts'],
     projects: [
       ...projectsOf('quick', '*', ['**/*.integration.*']),
-      project('quick:smoke', smoke, [], { ...beside, ...processes }),
+      project('quick:smoke', smoke, [], { ...parallel, ...processes }),
       ...projectsOf('integration', '*.integration', []),
       // Process tests mostly wait, so three files run at once. Those that measure real time run last, one at a time.
       project('integration:process', 'test/process/**/*.test.ts', [smoke, timed, long], {
-        ...inThrees,
+        ...threeWorkers,
         ...processes,
         globalSetup: 'test/process/harness/warm-up.ts',
       }),
-      project('integration:timed', timed, [], { ...alone, ...processes }),
-      project('long', long, [], { ...alone, ...processes }),
+      project('integration:timed', timed, [], { ...serial, ...processes }),
+      project('long', long, [], { ...serial, ...processes }),
     ],
   },
 });

@@ -10,7 +10,7 @@ import { expect, test } from 'vitest';
 const root = join(import.meta.dirname, '..');
 const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
 
-const worldly = [
+const impureStatements = [
   'setTimeout(() => {}, 1);',
   'setInterval(() => {}, 1);',
   'queueMicrotask(() => {});',
@@ -32,7 +32,7 @@ test('the compiler rejects Node timers, globals and modules in a pure package', 
     const file = join(directory, 'src.ts');
     writeFileSync(
       file,
-      `${worldly.join('\n')}\nexport const fine = new Map([[1, new Uint8Array(2)]]).size;\n`,
+      `${impureStatements.join('\n')}\nexport const fine = new Map([[1, new Uint8Array(2)]]).size;\n`,
     );
     writeFileSync(join(directory, 'package.json'), '{ "type": "module" }');
     const settings = {
@@ -51,7 +51,7 @@ test('the compiler rejects Node timers, globals and modules in a pure package', 
     );
     const lines = [...failure.stdout.matchAll(/src\.ts[(:](\d+)/g)].map((match) => Number(match[1]));
     expect([...new Set(lines)].sort((left, right) => left - right)).toEqual(
-      worldly.map((_, index) => index + 1),
+      impureStatements.map((_, index) => index + 1),
     );
   } finally {
     rmSync(directory, { recursive: true, force: true });

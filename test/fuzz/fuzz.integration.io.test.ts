@@ -15,9 +15,9 @@ describe.each([...readerTargets, ...textTargets, ...storeTargets])('fuzz target 
   });
 
   test(`handles mutated inputs (FLOTILLA_SEED=${seed})`, { timeout: 30_000 + 3 * ms }, () => {
-    const { rounds, outcomes: ways } = fuzz(target, { seed, ms });
+    const { rounds, outcomes } = fuzz(target, { seed, ms });
     // The inputs must reach more than one code path.
-    expect(ways).toBeGreaterThan(1);
-    if (ms > 1000) console.log(`${target.name}: ${rounds} inputs, ${ways} outcomes`);
+    expect(outcomes).toBeGreaterThan(1);
+    if (ms > 1000) console.log(`${target.name}: ${rounds} inputs, ${outcomes} outcomes`);
   });
 });

@@ -3,13 +3,13 @@ import { Host, type HostTuning, type Replica } from '@flotilla/host';
 import type { Hasher, LogStore, StateStore, TimerId, Timers } from '@flotilla/ports';
 import { MemoryLogStore, MemoryStateStore } from '@flotilla/storage';
 import type { ReplicaPlace } from '@flotilla/wire';
-import { Wires } from './fake-links.ts';
-import { Journal, Line, Look, sparesRoom } from './journal.ts';
+import { FakeLinks } from './fake-links.ts';
+import { isAllowedOnFullDisk, Journal, JournalRead, Line } from './journal.ts';
 
 const GIB = 1024 ** 3;
 
 /** Timers of one process run. Callbacks are dropped after a crash and deferred during a pause. */
-class LifeTimers implements Timers {
+class ProcessTimers implements Timers {
   isAlive = true;
   #waiting: (() => void)[] | undefined;
   readonly #time: VirtualTime;
@@ -84,8 +84,8 @@ export class BenchStore {
   onFatal: () => void = () => {};
   incarnation: string;
   hooks: StoreHooks = {};
-  #life: { readonly host: Host; readonly timers: LifeTimers } | undefined;
-  #lives = 0;
+  #process: { readonly host: Host; readonly timers: ProcessTimers } | undefined;
+  #startCount = 0;
   readonly #bench: Bench;
 
   constructor(bench: Bench, id: string) {
@@ -98,17 +98,17 @@ export class BenchStore {
   }
 
   get host(): Host {
-    if (this.#life === undefined) throw new Error(`${this.id} does not run`);
-    return this.#life.host;
+    if (this.#process === undefined) throw new Error(`${this.id} does not run`);
+    return this.#process.host;
   }
 
   get isRunning(): boolean {
-    return this.#life !== undefined;
+    return this.#process !== undefined;
   }
 
   start(): void {
     const { time, wires, tuning } = this.#bench;
-    const timers = new LifeTimers(time);
+    const timers = new ProcessTimers(time);
     const state = this.hooks.stateStore?.(this.state) ?? this.state;
     const host = new Host(
       {
@@ -117,7 +117,7 @@ export class BenchStore {
           wallMs: () => time.wallMs() + this.wallOffsetMs,
         },
         timers,
-        random: new Prng(this.#bench.seed).fork(`${this.id} ${++this.#lives}`),
+        random: new Prng(this.#bench.seed).fork(`${this.id} ${++this.#startCount}`),
         hasher: new QuickHash(),
         logStore: this.hooks.logStore?.(this.log) ?? this.log,
         stateStore: state,
@@ -131,7 +131,7 @@ export class BenchStore {
       },
       {
         machines: (_group, prefix) => new (this.hooks.journal ?? Journal)(state, prefix),
-        spares: (_group, data) => sparesRoom(data),
+        spares: (_group, data) => isAllowedOnFullDisk(data),
         tuning,
         onTurnEnd: () => this.turns++,
         onFatal: (reason, code) => {
@@ -141,7 +141,7 @@ export class BenchStore {
         onLeadership: (replica, leads) => this.leaderships.push(`${replica.name} ${leads}`),
       },
     );
-    this.#life = { host, timers };
+    this.#process = { host, timers };
     host.start();
   }
 
@@ -159,11 +159,11 @@ export class BenchStore {
   }
 
   pause(): void {
-    this.#life?.timers.pause();
+    this.#process?.timers.pause();
   }
 
   resume(): void {
-    this.#life?.timers.resume();
+    this.#process?.timers.resume();
   }
 
   replica(gid = 1): Replica {
@@ -186,16 +186,16 @@ export class BenchStore {
     return line;
   }
 
-  look(gid = 1, onEvaluate: () => void = () => {}): Look {
-    const look = new Look(() => this.journal(gid), onEvaluate);
+  look(gid = 1, onEvaluate: () => void = () => {}): JournalRead {
+    const look = new JournalRead(() => this.journal(gid), onEvaluate);
     this.host.read(this.replica(gid), look);
     return look;
   }
 
   #die(): void {
-    const life = this.#life;
+    const life = this.#process;
     if (life === undefined) throw new Error(`${this.id} does not run`);
-    this.#life = undefined;
+    this.#process = undefined;
     life.timers.isAlive = false;
     this.#bench.wires.detach(this.id);
   }
@@ -204,7 +204,7 @@ export class BenchStore {
 /** A cluster on virtual time whose groups use {@link Journal} as their state machine. */
 export class Bench {
   readonly time = new VirtualTime();
-  readonly wires: Wires = new Wires(this.time);
+  readonly wires: FakeLinks = new FakeLinks(this.time);
   readonly stores: readonly BenchStore[];
   readonly tuning: Partial<HostTuning>;
   readonly seed: number;

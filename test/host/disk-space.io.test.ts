@@ -49,7 +49,7 @@ test('a follower with a full disk accepts entries and snapshots again once its s
 });
 
 test('despite reusable state space, a store rejects writes first, then appends, before its disk fills', () => {
-  const deafMiB = availableMiBBelow(hostTuning.diskReserveBytes, 5_000);
-  expect(deafMiB).toBe(hostTuning.diskReserveBytes / MIB - 1);
-  expect(availableMiBBelow(hostTuning.diskFullBytes, 5_000)).toBe(deafMiB + 32);
+  const reserveMiB = availableMiBBelow(hostTuning.diskReserveBytes, 5_000);
+  expect(reserveMiB).toBe(hostTuning.diskReserveBytes / MIB - 1);
+  expect(availableMiBBelow(hostTuning.diskFullBytes, 5_000)).toBe(reserveMiB + 32);
 });

@@ -103,30 +103,27 @@ function watched(bench: Bench): { problems: string[]; answers: () => number } {
 }
 
 describe('persist before send', () => {
-  test.each([1, 2, 3, 4])(
-    'no vote or acknowledgement is sent before it is durable (seed %i)',
-    (seed) => {
-      const bench = new Bench(3, {}, seed);
-      const { problems, answers } = watched(bench);
-      const random = new Prng(seed).fork('disk');
-      for (const store of bench.stores) store.diskMs = 1 + random.below(20);
-      bench.withLeader();
-      for (let round = 0; round < 12; round++) {
-        for (let at = 0; at < 5; at++) {
-          bench.leaderOf()?.propose(`${round} ${at}`);
-          bench.run(random.below(10));
-        }
-        const victim = bench.stores[random.below(3)] as BenchStore;
-        victim.crash();
-        bench.run(random.below(600));
-        victim.start();
-        bench.until(() => bench.leaderOf() !== undefined);
+  test.each([1, 2, 3, 4])('no vote or acknowledgement is sent before it is durable (seed %i)', (seed) => {
+    const bench = new Bench(3, {}, seed);
+    const { problems, answers } = watched(bench);
+    const random = new Prng(seed).fork('disk');
+    for (const store of bench.stores) store.diskMs = 1 + random.below(20);
+    bench.withLeader();
+    for (let round = 0; round < 12; round++) {
+      for (let at = 0; at < 5; at++) {
+        bench.leaderOf()?.propose(`${round} ${at}`);
+        bench.run(random.below(10));
       }
-      bench.settle();
-      expect(answers()).toBeGreaterThan(100);
-      expect(problems).toEqual([]);
-    },
-  );
+      const victim = bench.stores[random.below(3)] as BenchStore;
+      victim.crash();
+      bench.run(random.below(600));
+      victim.start();
+      bench.until(() => bench.leaderOf() !== undefined);
+    }
+    bench.settle();
+    expect(answers()).toBeGreaterThan(100);
+    expect(problems).toEqual([]);
+  });
 
   test('a vote survives a power loss immediately after it is sent', () => {
     const bench = new Bench();
@@ -228,21 +225,21 @@ describe('storage failures', () => {
   test('a failed log commit exits with code 70, and no frame is sent afterwards', () => {
     for (const who of ['leader', 'follower']) {
       const bench = new Bench().withLeader();
-      const sick = who === 'leader' ? bench.leader() : (bench.followers()[0] as BenchStore);
-      sick.log.failNextCommit();
+      const faulty = who === 'leader' ? bench.leader() : (bench.followers()[0] as BenchStore);
+      faulty.log.failNextCommit();
       let after = 0;
       bench.wires.tap = (frame) => {
-        if (frame.from === sick.id && sick.fatal.length > 0) after++;
+        if (frame.from === faulty.id && faulty.fatal.length > 0) after++;
         return true;
       };
       const line = bench.leader().propose('a');
-      bench.until(() => sick.fatal.length > 0);
-      const transactions = sick.state.pendingCommits;
+      bench.until(() => faulty.fatal.length > 0);
+      const transactions = faulty.state.pendingCommits;
       bench.run(5_000);
-      expect(sick.fatal).toHaveLength(1);
-      expect(sick.fatal[0]).toMatch(/^70 a log commit failed: /);
+      expect(faulty.fatal).toHaveLength(1);
+      expect(faulty.fatal[0]).toMatch(/^70 a log commit failed: /);
       expect(after).toBe(0);
-      expect(sick.state.pendingCommits).toBeLessThanOrEqual(transactions);
+      expect(faulty.state.pendingCommits).toBeLessThanOrEqual(transactions);
       if (who === 'leader') expect(line.fate).not.toBe('applied');
     }
   });
@@ -295,39 +292,39 @@ describe('storage failures', () => {
 
   test('a hung state commit transfers leadership after 20 s, repeatedly, and exits after 3 minutes', () => {
     const bench = new Bench().withLeader();
-    const sick = bench.leader();
-    sick.state.stall();
-    sick.propose('a');
+    const faulty = bench.leader();
+    faulty.state.stall();
+    faulty.propose('a');
     bench.run(19_000);
-    expect(bench.leader()).toBe(sick);
+    expect(bench.leader()).toBe(faulty);
     bench.run(2_000);
-    expect(bench.leader()).not.toBe(sick);
-    bench.leader().host.transferLeader(bench.leader().replica(), sick.replica().raftId);
+    expect(bench.leader()).not.toBe(faulty);
+    bench.leader().host.transferLeader(bench.leader().replica(), faulty.replica().raftId);
     bench.run(1_000);
-    expect(sick.leaderships).toEqual(['1.1 true', '1.1 false', '1.1 true', '1.1 false']);
+    expect(faulty.leaderships).toEqual(['1.1 true', '1.1 false', '1.1 true', '1.1 false']);
     bench.run(157_000);
-    expect(sick.fatal).toEqual([]);
+    expect(faulty.fatal).toEqual([]);
     bench.run(2_000);
-    expect(sick.fatal).toHaveLength(1);
-    expect(sick.fatal[0]).toMatch(/^70 a commit of the state has been pending for \d+ ms$/);
+    expect(faulty.fatal).toHaveLength(1);
+    expect(faulty.fatal[0]).toMatch(/^70 a commit of the state has been pending for \d+ ms$/);
   });
 
   test('a hung log commit transfers leadership after 3 s and exits after 20 s', () => {
     const bench = new Bench().withLeader();
-    const sick = bench.leader();
-    sick.log.stall();
-    sick.propose('a');
-    expect(bench.until(() => bench.leaderOf() !== sick && bench.leaderOf() !== undefined)).toBeLessThan(
+    const faulty = bench.leader();
+    faulty.log.stall();
+    faulty.propose('a');
+    expect(bench.until(() => bench.leaderOf() !== faulty && bench.leaderOf() !== undefined)).toBeLessThan(
       3_300,
     );
-    expect(sick.fatal).toEqual([]);
+    expect(faulty.fatal).toEqual([]);
     bench.write('b');
     bench.run(17_500);
-    expect(sick.fatal).toHaveLength(1);
-    expect(sick.fatal[0]).toMatch(/^70 a log commit has been pending for \d+ ms$/);
-    sick.crash();
-    sick.log.resume();
-    sick.start();
+    expect(faulty.fatal).toHaveLength(1);
+    expect(faulty.fatal[0]).toMatch(/^70 a log commit has been pending for \d+ ms$/);
+    faulty.crash();
+    faulty.log.resume();
+    faulty.start();
     expect(bench.settle()).toContain('b');
   });
 });

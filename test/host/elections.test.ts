@@ -47,19 +47,22 @@ describe('elections', () => {
     }
   });
 
-  test.each([9, 12, 25, 60])('network latency of %i ms adds only the message delays to failover', (wireMs) => {
-    for (const seed of THREE_SEEDS) {
-      for (const count of [3, 5]) {
-        const bench = new Bench(count, {}, seed).withLeader();
-        bench.write('a');
-        bench.wires.delayMs = wireMs;
-        bench.run(777 + seed);
-        bench.leader().crash();
-        // After the disconnect: one round trip each for pre-vote, vote and the first append.
-        expect(bench.until(() => bench.leaderOf() !== undefined)).toBeLessThan(200 + 6 * wireMs);
+  test.each([9, 12, 25, 60])(
+    'network latency of %i ms adds only the message delays to failover',
+    (wireMs) => {
+      for (const seed of THREE_SEEDS) {
+        for (const count of [3, 5]) {
+          const bench = new Bench(count, {}, seed).withLeader();
+          bench.write('a');
+          bench.wires.delayMs = wireMs;
+          bench.run(777 + seed);
+          bench.leader().crash();
+          // After the disconnect: one round trip each for pre-vote, vote and the first append.
+          expect(bench.until(() => bench.leaderOf() !== undefined)).toBeLessThan(200 + 6 * wireMs);
+        }
       }
-    }
-  });
+    },
+  );
 
   test('a single follower that is disconnected from the leader does not disrupt the group', () => {
     const bench = new Bench().withLeader();

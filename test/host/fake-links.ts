@@ -8,7 +8,7 @@ import type {
   Timers,
   Urgency,
 } from '@flotilla/ports';
-import { Narrows } from './slow-link.ts';
+import { SlowLink } from './slow-link.ts';
 
 /** A frame as it leaves a store. */
 export interface Sent {
@@ -25,13 +25,13 @@ const RECONNECT_MS = 20;
  * Replaces the peer mesh: delivers whole frames in order after a fixed delay. A link can be cut (both ends
  * are notified) or silenced in one direction (neither is).
  */
-export class Wires {
+export class FakeLinks {
   readonly #time: VirtualTime;
-  readonly #ends = new Map<StoreId, WireEnd>();
+  readonly #ends = new Map<StoreId, LinkEndpoint>();
   readonly #cut = new Set<string>();
   readonly #silent = new Set<string>();
   readonly #held = new Map<string, Sent[]>();
-  readonly #narrows = new Map<string, Narrows>();
+  readonly #slowLinks = new Map<string, SlowLink>();
   /** Called for every outgoing frame. Returning false drops the frame. */
   tap: (frame: Sent) => boolean = () => true;
   frames = 0;
@@ -47,7 +47,11 @@ export class Wires {
 
   /** Returns the links for one process run of a store. */
   attach(storeId: StoreId, incarnation: string, timers: Timers): PeerLinks {
-    const end = new WireEnd(this, { storeId, incarnation, address: `${storeId}:1`, formats: [1, 1] }, timers);
+    const end = new LinkEndpoint(
+      this,
+      { storeId, incarnation, address: `${storeId}:1`, formats: [1, 1] },
+      timers,
+    );
     this.#ends.set(storeId, end);
     return end;
   }
@@ -81,14 +85,14 @@ export class Wires {
   }
 
   /** Limits the bandwidth and queue size of this direction. */
-  narrow(from: StoreId, to: StoreId, bytesPerSecond: number, queueBytesMax: number): Narrows {
-    const narrows = new Narrows(this.#time, bytesPerSecond, queueBytesMax);
-    this.#narrows.set(`${from}>${to}`, narrows);
+  narrow(from: StoreId, to: StoreId, bytesPerSecond: number, queueBytesMax: number): SlowLink {
+    const narrows = new SlowLink(this.#time, bytesPerSecond, queueBytesMax);
+    this.#slowLinks.set(`${from}>${to}`, narrows);
     return narrows;
   }
 
   queuedBytes(from: StoreId, to: StoreId): number {
-    return this.#narrows.get(`${from}>${to}`)?.queuedBytes ?? 0;
+    return this.#slowLinks.get(`${from}>${to}`)?.queuedBytes ?? 0;
   }
 
   /** Delivers the frame again over the current connection. */
@@ -116,7 +120,7 @@ export class Wires {
     return this.#ends.get(from)?.isUp(to) === true;
   }
 
-  began(end: WireEnd): void {
+  began(end: LinkEndpoint): void {
     this.#connectLater(end);
   }
 
@@ -126,7 +130,7 @@ export class Wires {
     return this.#refuse;
   }
 
-  send(end: WireEnd, frame: Sent, urgency: Urgency): boolean {
+  send(end: LinkEndpoint, frame: Sent, urgency: Urgency): boolean {
     const refuse = this.#refuse;
     if (refuse !== undefined && refuse.left > 0 && refuse.which(frame)) {
       refuse.left--;
@@ -143,7 +147,7 @@ export class Wires {
       return true;
     }
     if (this.#ends.get(frame.from) !== end) return false;
-    const narrows = this.#narrows.get(direction);
+    const narrows = this.#slowLinks.get(direction);
     if (narrows !== undefined) return narrows.push(frame.body.length, urgency, () => this.#deliver(frame));
     this.#deliver(frame);
     return true;
@@ -164,7 +168,7 @@ export class Wires {
     });
   }
 
-  #connectLater(end: WireEnd): void {
+  #connectLater(end: LinkEndpoint): void {
     this.#time.set(RECONNECT_MS, () => {
       const { storeId } = end.self;
       if (this.#ends.get(storeId) !== end) return;
@@ -177,15 +181,15 @@ export class Wires {
   }
 }
 
-class WireEnd implements PeerLinks {
+class LinkEndpoint implements PeerLinks {
   readonly self: PeerIdentity;
-  readonly #wires: Wires;
+  readonly #wires: FakeLinks;
   readonly #timers: Timers;
   readonly #up = new Map<StoreId, number>();
   #epoch = 0;
   #handler: PeerHandler | undefined;
 
-  constructor(wires: Wires, self: PeerIdentity, timers: Timers) {
+  constructor(wires: FakeLinks, self: PeerIdentity, timers: Timers) {
     this.#wires = wires;
     this.self = self;
     this.#timers = timers;

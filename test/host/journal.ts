@@ -73,16 +73,16 @@ export class Journal implements GroupMachine {
 }
 
 /** Empty entries and lines that start with a minus are accepted on a nearly full disk. */
-export function sparesRoom(data: Uint8Array): boolean {
+export function isAllowedOnFullDisk(data: Uint8Array): boolean {
   return data.length === 0 || data[0] === '-'.charCodeAt(0);
 }
 
-export type Fate = 'open' | 'applied' | 'lost' | 'not-leader' | 'overloaded';
+export type ProposalOutcome = 'open' | 'applied' | 'lost' | 'not-leader' | 'overloaded';
 
 export class Line implements Proposal {
   readonly text: string;
   readonly data: Uint8Array;
-  fate: Fate = 'open';
+  fate: ProposalOutcome = 'open';
   index = 0;
   why = '';
   prepared = 0;
@@ -93,7 +93,7 @@ export class Line implements Proposal {
   }
 
   spares(): boolean {
-    return sparesRoom(this.data);
+    return isAllowedOnFullDisk(this.data);
   }
 
   prepare(): void {
@@ -118,13 +118,13 @@ export class Line implements Proposal {
     this.#settle('lost');
   }
 
-  #settle(fate: Fate): void {
+  #settle(fate: ProposalOutcome): void {
     if (this.fate !== 'open') throw new Error(`"${this.text}" was ${this.fate} and is now ${fate}`);
     this.fate = fate;
   }
 }
 
-export class Look implements ReadBatch {
+export class JournalRead implements ReadBatch {
   value: string | undefined;
   refusal: Refusal | undefined;
   evaluations = 0;

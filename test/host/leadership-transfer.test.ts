@@ -17,7 +17,7 @@ function three(bench: Bench): Three {
 }
 
 /** The first follower appends entries but cannot apply them until its state store resumes. */
-function withLaggard(): Three {
+function withLaggingFollower(): Three {
   const group = three(
     new Bench(3, { replayBytesMax: 10_000, stateSlowMs: 3_600_000, stateStuckMs: 7_200_000 }),
   );
@@ -28,10 +28,10 @@ function withLaggard(): Three {
 }
 
 /** Requests a transfer and writes once every 50 ms. Returns how long writes failed, in ms. */
-function writeAndWish({ bench, leader }: Three, ms: number, wish: () => void): number {
+function writeWhileTransferring({ bench, leader }: Three, ms: number, requestTransfer: () => void): number {
   let failedMs = 0;
   for (let at = 0; at < ms; at += 50) {
-    wish();
+    requestTransfer();
     bench.run(25);
     const line = (bench.leaderOf() ?? leader).propose('a');
     bench.run(25);
@@ -44,27 +44,27 @@ describe('a follower with a complete log and a large apply backlog', () => {
   test.each<[string, (leader: BenchStore) => void]>([
     ['is unfit to lead', (leader) => leader.host.placement.transferToBest(leader.replica(), 'none')],
     ['is about to stop', (leader) => leader.host.drain()],
-  ])('is tried once by a store that %s, before the other follower', (_, wish) => {
-    const group = withLaggard();
+  ])('is tried once by a store that %s, before the other follower', (_, requestTransfer) => {
+    const group = withLaggingFollower();
     const { bench, leader, second } = group;
-    const failedMs = writeAndWish(group, 10_000, () => {
-      if (leader.replica().isLeader) wish(leader);
+    const failedMs = writeWhileTransferring(group, 10_000, () => {
+      if (leader.replica().isLeader) requestTransfer(leader);
     });
     expect(failedMs).toBeLessThanOrEqual(1_100);
     expect(bench.leader().id).toBe(second.id);
   });
 
   test('is retried with exponential backoff, and becomes leader once it has caught up', () => {
-    const group = withLaggard();
+    const group = withLaggingFollower();
     const { bench, leader, first } = group;
     const triedAt: number[] = [];
-    const wish = (): void => {
+    const requestTransfer = (): void => {
       const isTried =
         leader.replica().isLeader && leader.host.placement.transferTo(leader.replica(), first.id);
       if (isTried) triedAt.push(bench.time.monoMs());
     };
     for (let second = 0; second < 800; second++) {
-      wish();
+      requestTransfer();
       bench.run(1_000);
     }
     const gaps = triedAt.slice(1).map((at, before) => Math.round((at - (triedAt[before] as number)) / 1_000));
@@ -72,13 +72,13 @@ describe('a follower with a complete log and a large apply backlog', () => {
     bench.write('a');
     first.state.resume();
     bench.run(256_000);
-    wish();
+    requestTransfer();
     bench.run(100);
     expect(bench.leader().id).toBe(first.id);
   });
 
   test('does not prevent a draining store from retrying the other follower after a lost TimeoutNow', () => {
-    const group = withLaggard();
+    const group = withLaggingFollower();
     const { bench, leader, second } = group;
     let isLost = false;
     bench.wires.tap = ({ to, kind, body }) => {
@@ -86,16 +86,16 @@ describe('a follower with a complete log and a large apply backlog', () => {
       isLost = readRaftMessage(new Reader(body)).message.kind === MessageKind.timeoutNow;
       return !isLost;
     };
-    writeAndWish(group, 3_500, () => leader.host.drain());
+    writeWhileTransferring(group, 3_500, () => leader.host.drain());
     expect([isLost, bench.leader().id]).toEqual([true, second.id]);
   });
 
   test('ignores TimeoutNow once the leader has abandoned the transfer', () => {
-    const group = withLaggard();
+    const group = withLaggingFollower();
     const { bench, leader, first } = group;
     const { term } = leader.replica().raft;
     expect(leader.host.placement.transferTo(leader.replica(), first.id)).toBe(true);
-    writeAndWish(group, 2_000, () => {});
+    writeWhileTransferring(group, 2_000, () => {});
     // The follower catches up while an entry is in flight. A campaign would depose the leader and win no
     // votes.
     bench.wires.hold(leader.id, first.id);
@@ -103,7 +103,7 @@ describe('a follower with a complete log and a large apply backlog', () => {
     first.state.resume();
     bench.run(20);
     bench.wires.release(leader.id, first.id);
-    expect(writeAndWish(group, 3_000, () => {})).toBe(0);
+    expect(writeWhileTransferring(group, 3_000, () => {})).toBe(0);
     expect(leader.replica().raft.term).toBe(term);
   });
 });

@@ -3,7 +3,7 @@ import { FrameKind, readRaftMessage } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
 import type { Sent } from './fake-links.ts';
-import type { Look } from './journal.ts';
+import type { JournalRead } from './journal.ts';
 
 function kindsIn(frame: Sent): MessageKind[] {
   if (frame.kind !== FrameKind.raft) return [];
@@ -13,7 +13,7 @@ function kindsIn(frame: Sent): MessageKind[] {
   return kinds;
 }
 
-function answered(bench: Bench, look: Look): Look {
+function answered(bench: Bench, look: JournalRead): JournalRead {
   bench.until(() => look.isDone);
   return look;
 }

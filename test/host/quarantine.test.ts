@@ -26,26 +26,26 @@ function twoGroups(): Bench {
 }
 
 /** Asserts that the replica stays quarantined across a restart while both groups keep serving. */
-function staysQuarantined(bench: Bench, sick: BenchStore): void {
-  bench.until(() => bench.leaderOf(1) !== undefined && bench.leaderOf(1) !== sick);
+function staysQuarantined(bench: Bench, faulty: BenchStore): void {
+  bench.until(() => bench.leaderOf(1) !== undefined && bench.leaderOf(1) !== faulty);
   bench.write('after', 1);
   bench.write('after', 2);
-  let said = 0;
+  let framesSent = 0;
   bench.wires.tap = (frame) => {
-    if (frame.from === sick.id) said++;
+    if (frame.from === faulty.id) framesSent++;
     return true;
   };
   bench.run(300);
-  expect(said).toBeGreaterThan(0);
-  sick.crash();
-  sick.start();
+  expect(framesSent).toBeGreaterThan(0);
+  faulty.crash();
+  faulty.start();
   bench.write('again', 1);
   bench.settle(2);
-  expect(sick.host.replica(1)).toBeUndefined();
-  expect([...sick.host.unopened()].map(({ group }) => group.gid)).toEqual([1]);
-  expect(sick.fatal).toEqual([]);
+  expect(faulty.host.replica(1)).toBeUndefined();
+  expect([...faulty.host.unopened()].map(({ group }) => group.gid)).toEqual([1]);
+  expect(faulty.fatal).toEqual([]);
   let refused: string | undefined = 'not asked';
-  sick.host.create(GROUP, 1, bench.places(), (why) => {
+  faulty.host.create(GROUP, 1, bench.places(), (why) => {
     refused = why;
   });
   bench.run(10);
@@ -55,84 +55,90 @@ function staysQuarantined(bench: Bench, sick: BenchStore): void {
 describe('corruption quarantines only the affected replica', () => {
   test('when a message shows that the leader has lost acknowledged entries', () => {
     const bench = twoGroups();
-    const sick = bench.leader(1);
-    const witness = bench.followers(1)[0] as BenchStore;
-    const { raft, raftId } = sick.replica(1);
+    const faulty = bench.leader(1);
+    const follower = bench.followers(1)[0] as BenchStore;
+    const { raft, raftId } = faulty.replica(1);
     const out = new Writer();
     writeRaftMessage(out, GROUP, {
-      ...plainMessage(MessageKind.appResp, witness.replica(1).raftId, raftId, raft.term),
+      ...plainMessage(MessageKind.appResp, follower.replica(1).raftId, raftId, raft.term),
       index: raft.lastIndex + 5,
     });
-    bench.wires.replay({ from: witness.id, to: sick.id, lane: 0, kind: FrameKind.raft, body: out.finish() });
+    bench.wires.replay({
+      from: follower.id,
+      to: faulty.id,
+      lane: 0,
+      kind: FrameKind.raft,
+      body: out.finish(),
+    });
     bench.run(10);
-    expect(sick.replica(1).broken).toMatch(/contradicts/);
-    expect(sick.replica(2).broken).toBeUndefined();
-    staysQuarantined(bench, sick);
+    expect(faulty.replica(1).broken).toMatch(/contradicts/);
+    expect(faulty.replica(2).broken).toBeUndefined();
+    staysQuarantined(bench, faulty);
   });
 
   test('when a read detects it on the leader', () => {
     const bench = twoGroups();
-    const sick = bench.leader(1);
-    const { index } = sick.replica(1).applied;
-    sick.state.corrupt(sick.journal(1).keyOf(index));
-    const open = sick.propose('open', 1);
-    const look = sick.look(1);
+    const faulty = bench.leader(1);
+    const { index } = faulty.replica(1).applied;
+    faulty.state.corrupt(faulty.journal(1).keyOf(index));
+    const open = faulty.propose('open', 1);
+    const look = faulty.look(1);
     bench.run(0);
     expect(look.refusal).toEqual({ kind: 'not-leader' });
     expect(open.fate).not.toBe('open');
-    expect(sick.replica(1).isLeader).toBe(false);
-    expect(sick.leaderships.at(-1)).toMatch(/^1.* false$/);
-    expect(sick.replica(2).broken).toBeUndefined();
-    staysQuarantined(bench, sick);
+    expect(faulty.replica(1).isLeader).toBe(false);
+    expect(faulty.leaderships.at(-1)).toMatch(/^1.* false$/);
+    expect(faulty.replica(2).broken).toBeUndefined();
+    staysQuarantined(bench, faulty);
   });
 
   test('when a proposal detects it in entries that a follower lacks; the proposal fails and is released', () => {
     const bench = twoGroups();
-    const sick = bench.leader(1);
+    const faulty = bench.leader(1);
     const behind = bench.followers(1)[0] as BenchStore;
-    bench.wires.silence(sick.id, behind.id);
+    bench.wires.silence(faulty.id, behind.id);
     bench.write('missed', 1);
     bench.run(100);
-    const { raft } = sick.replica(1);
-    sick.log.corrupt(GROUP, raft.lastIndex);
+    const { raft } = faulty.replica(1);
+    faulty.log.corrupt(GROUP, raft.lastIndex);
     raft.reportUnreachable(behind.replica(1).raftId);
-    const open = sick.propose('open', 1);
+    const open = faulty.propose('open', 1);
     bench.run(0);
-    expect(sick.replica(1).broken).toMatch(/checksum/);
-    expect([open.fate, sick.host.figures().uncommittedBytes]).toEqual(['lost', 0]);
+    expect(faulty.replica(1).broken).toMatch(/checksum/);
+    expect([open.fate, faulty.host.figures().uncommittedBytes]).toEqual(['lost', 0]);
   });
 
   test('when a confirmed read detects it on a follower; every read gets a response', () => {
     const bench = twoGroups();
-    const sick = bench.followers(1)[0] as BenchStore;
-    sick.state.corrupt(sick.journal(1).keyOf(sick.replica(1).applied.index));
-    const looks = [sick.look(1), sick.look(1)];
+    const faulty = bench.followers(1)[0] as BenchStore;
+    faulty.state.corrupt(faulty.journal(1).keyOf(faulty.replica(1).applied.index));
+    const looks = [faulty.look(1), faulty.look(1)];
     bench.run(50);
     for (const look of looks) expect(look.refusal).toEqual({ kind: 'not-leader' });
-    expect(sick.replica(1).broken).toMatch(/checksum/);
+    expect(faulty.replica(1).broken).toMatch(/checksum/);
     // The replica will miss the next election, so its last known leader would be a misleading hint.
-    expect(sick.replica(1).leaderStore()).toBeUndefined();
-    staysQuarantined(bench, sick);
+    expect(faulty.replica(1).leaderStore()).toBeUndefined();
+    staysQuarantined(bench, faulty);
   });
 
   test('when a stale read detects it outside a turn', () => {
     const bench = twoGroups();
-    const sick = bench.followers(1)[0] as BenchStore;
-    sick.state.corrupt(sick.journal(1).keyOf(sick.replica(1).applied.index));
-    sick.host.attempt(sick.replica(1), () => void sick.journal(1).last);
-    expect(sick.replica(1).broken).toMatch(/checksum/);
-    staysQuarantined(bench, sick);
+    const faulty = bench.followers(1)[0] as BenchStore;
+    faulty.state.corrupt(faulty.journal(1).keyOf(faulty.replica(1).applied.index));
+    faulty.host.attempt(faulty.replica(1), () => void faulty.journal(1).last);
+    expect(faulty.replica(1).broken).toMatch(/checksum/);
+    staysQuarantined(bench, faulty);
   });
 
   test('when a log entry is corrupt; the replica neither votes nor leads', () => {
     const bench = twoGroups();
-    const sick = bench.followers(1)[0] as BenchStore;
-    const { last } = sick.log.span(GROUP);
-    sick.log.corrupt(GROUP, last);
-    sick.crash();
-    sick.start();
+    const faulty = bench.followers(1)[0] as BenchStore;
+    const { last } = faulty.log.span(GROUP);
+    faulty.log.corrupt(GROUP, last);
+    faulty.crash();
+    faulty.start();
     bench.run(500);
-    expect(sick.host.replica(1)).toBeUndefined();
+    expect(faulty.host.replica(1)).toBeUndefined();
     bench.leader(1).crash();
     bench.run(5_000);
     // Two of three replicas are unavailable. No candidate may win with the corrupt replica's vote.
@@ -142,18 +148,18 @@ describe('corruption quarantines only the affected replica', () => {
   test('when the whole log of a running replica becomes unreadable', () => {
     for (const who of ['leader', 'follower']) {
       const bench = twoGroups();
-      const sick = who === 'leader' ? bench.leader(1) : (bench.followers(1)[0] as BenchStore);
-      sick.log.corrupt(GROUP);
+      const faulty = who === 'leader' ? bench.leader(1) : (bench.followers(1)[0] as BenchStore);
+      faulty.log.corrupt(GROUP);
       bench.leader(1).propose('next', 1);
       bench.run(4_000);
-      if (sick.fatal.length === 0) expect(sick.host.replica(1)?.broken).toMatch(/checksum/);
+      if (faulty.fatal.length === 0) expect(faulty.host.replica(1)?.broken).toMatch(/checksum/);
       else {
         // The log write failed, so the process exits and detects the corruption on restart.
-        sick.crash();
-        sick.start();
+        faulty.crash();
+        faulty.start();
       }
       bench.run(3_000);
-      bench.until(() => bench.leaderOf(1) !== undefined && bench.leaderOf(1) !== sick);
+      bench.until(() => bench.leaderOf(1) !== undefined && bench.leaderOf(1) !== faulty);
       bench.write('after', 1);
       expect(bench.leaderOf(2)).toBeDefined();
     }
@@ -161,12 +167,12 @@ describe('corruption quarantines only the affected replica', () => {
 
   test('when a campaign or transfer reads a corrupt log', () => {
     const bench = twoGroups();
-    const sick = bench.leader(1);
+    const faulty = bench.leader(1);
     const target = bench.followers(1)[0] as BenchStore;
-    sick.log.corrupt(GROUP);
-    sick.host.transferLeader(sick.replica(1), target.replica(1).raftId);
+    faulty.log.corrupt(GROUP);
+    faulty.host.transferLeader(faulty.replica(1), target.replica(1).raftId);
     bench.run(5_000);
-    bench.until(() => bench.leaderOf(1) !== undefined && bench.leaderOf(1) !== sick, 5_000);
+    bench.until(() => bench.leaderOf(1) !== undefined && bench.leaderOf(1) !== faulty, 5_000);
     expect(bench.leaderOf(2)).toBeDefined();
   });
 
@@ -176,8 +182,8 @@ describe('corruption quarantines only the affected replica', () => {
     bench.found(2);
     bench.until(() => bench.leaderOf(1) !== undefined && bench.leaderOf(2) !== undefined);
     bench.run(100);
-    const sick = bench.leader(1);
-    for (const text of ['x'.repeat(200), POISON]) sick.propose(text, 1);
+    const faulty = bench.leader(1);
+    for (const text of ['x'.repeat(200), POISON]) faulty.propose(text, 1);
     bench.until(() => bench.stores.every((store) => store.replica(1).broken !== undefined));
     bench.write('after', 2);
   });
@@ -189,14 +195,14 @@ describe('corruption quarantines only the affected replica', () => {
     away.crash();
     for (let at = 0; at < 20; at++) bench.write(`line ${at} ${'x'.repeat(1_000)}`);
     bench.run(100);
-    const sick = bench.leader();
-    sick.state.corrupt(sick.journal().keyOf(8));
+    const faulty = bench.leader();
+    faulty.state.corrupt(faulty.journal().keyOf(8));
     away.start();
-    bench.until(() => sick.replica().broken !== undefined);
-    bench.until(() => bench.leaderOf() !== undefined && bench.leaderOf() !== sick);
+    bench.until(() => faulty.replica().broken !== undefined);
+    bench.until(() => bench.leaderOf() !== undefined && bench.leaderOf() !== faulty);
     bench.until(() => away.replica().applied.index === bench.leader().replica().applied.index);
     expect(away.lines()).toEqual(bench.leader().lines());
-    expect(sick.fatal).toEqual([]);
+    expect(faulty.fatal).toEqual([]);
   });
 });
 

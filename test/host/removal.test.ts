@@ -11,7 +11,7 @@ import { Bench, type BenchStore } from './bench.ts';
 import type { Sent } from './fake-links.ts';
 import type { Journal } from './journal.ts';
 
-const DEAD = { gid: 1, incarnation: 1 };
+const REMOVED_GROUP = { gid: 1, incarnation: 1 };
 
 /** Creates groups 1 and 2 on all stores and writes to both. */
 function twoGroups(bench = new Bench()): Bench {
@@ -28,7 +28,7 @@ function twoGroups(bench = new Bench()): Bench {
 
 function destroy(store: BenchStore): { refused: string | undefined; isDone: boolean } {
   const end = { refused: undefined as string | undefined, isDone: false };
-  store.host.destroy(DEAD, (refused) => {
+  store.host.destroy(REMOVED_GROUP, (refused) => {
     end.refused = refused;
     end.isDone = true;
   });
@@ -69,14 +69,14 @@ function keysOf(store: BenchStore, gid: number, incarnation = 1): number {
 }
 
 /** Asserts that group 1 is permanently removed and group 2 still serves. */
-function isGone(bench: Bench, store: BenchStore): void {
+function expectRemoved(bench: Bench, store: BenchStore): void {
   bench.until(() => keysOf(store, 1) === 0);
   expect(store.host.replica(1)).toBeUndefined();
   expect([...store.host.unopened()]).toEqual([]);
-  expect(store.log.bytes(DEAD)).toBe(0);
+  expect(store.log.bytes(REMOVED_GROUP)).toBe(0);
   expect(store.log.replicas().find(({ group }) => group.gid === 1)?.removed).toBe(true);
   let refused: string | undefined;
-  store.host.create(DEAD, 1, bench.places(), (why) => {
+  store.host.create(REMOVED_GROUP, 1, bench.places(), (why) => {
     refused = why;
   });
   expect(refused).toMatch(/never used again/);
@@ -124,10 +124,10 @@ describe('a removed replica', () => {
     bench.run(2_000);
     expect([...said]).toEqual([2]);
     bench.wires.tap = () => true;
-    isGone(bench, leader);
+    expectRemoved(bench, leader);
     leader.crash();
     leader.start();
-    isGone(bench, leader);
+    expectRemoved(bench, leader);
   });
 
   test('is deleted on all stores, and the group can be created with a new incarnation', () => {
@@ -186,7 +186,7 @@ describe('a removed replica', () => {
     destroy(follower);
     for (const frame of frames) bench.wires.replay(frame);
     bench.run(2_000);
-    isGone(bench, follower);
+    expectRemoved(bench, follower);
   });
 
   test.each(['crash', 'power cut', 'power cut that keeps a part'])(
@@ -224,7 +224,7 @@ describe('a removed replica', () => {
         } else {
           gone++;
         }
-        isGone(bench, store);
+        expectRemoved(bench, store);
       }
       expect(gone).toBeGreaterThan(8);
       expect(kept > 0).toBe(how === 'power cut');
@@ -250,7 +250,7 @@ describe('a removed replica', () => {
         if (!has('snapshot-installed')) caught++;
         destroy(ending);
         bench.run(3_000);
-        isGone(bench, ending);
+        expectRemoved(bench, ending);
         expect([...away.host.replicas()].length).toBe(end === 'receiver' ? 1 : 2);
       }
       expect(caught).toBeGreaterThan(2);
@@ -260,39 +260,39 @@ describe('a removed replica', () => {
   test('can be one that is quarantined or could not be opened', () => {
     for (const isOpened of [true, false]) {
       const bench = twoGroups();
-      const sick = bench.followers(1)[0] as BenchStore;
+      const faulty = bench.followers(1)[0] as BenchStore;
       if (isOpened) {
-        sick.state.corrupt((sick.replica(1).machine as Journal).keyOf(2));
-        sick.host.attempt(sick.replica(1), () => sick.journal(1).load());
-        expect(sick.replica(1).broken).toBeDefined();
+        faulty.state.corrupt((faulty.replica(1).machine as Journal).keyOf(2));
+        faulty.host.attempt(faulty.replica(1), () => faulty.journal(1).load());
+        expect(faulty.replica(1).broken).toBeDefined();
       } else {
-        sick.log.corrupt(DEAD);
-        sick.crash();
-        sick.start();
-        expect([...sick.host.unopened()].map(({ group }) => group)).toEqual([DEAD]);
+        faulty.log.corrupt(REMOVED_GROUP);
+        faulty.crash();
+        faulty.start();
+        expect([...faulty.host.unopened()].map(({ group }) => group)).toEqual([REMOVED_GROUP]);
         let refused: string | undefined;
-        sick.host.create({ gid: 1, incarnation: 7 }, 1, bench.places(), (why) => {
+        faulty.host.create({ gid: 1, incarnation: 7 }, 1, bench.places(), (why) => {
           refused = why;
         });
         expect(refused).toMatch(/is still here/);
       }
-      const end = destroy(sick);
+      const end = destroy(faulty);
       bench.until(() => end.isDone);
-      isGone(bench, sick);
-      sick.crash();
-      sick.start();
-      isGone(bench, sick);
+      expectRemoved(bench, faulty);
+      faulty.crash();
+      faulty.start();
+      expectRemoved(bench, faulty);
     }
   });
 
   test('can be one whose replica record is unreadable', () => {
     const bench = twoGroups();
-    const sick = bench.followers(1)[0] as BenchStore;
+    const faulty = bench.followers(1)[0] as BenchStore;
     let isUnreadable = true;
-    sick.hooks = {
+    faulty.hooks = {
       logStore: (store) => ({
         replicas: () => store.replicas().filter(({ group }) => group.gid !== 1 || !isUnreadable),
-        damaged: () => (isUnreadable ? [DEAD] : []),
+        damaged: () => (isUnreadable ? [REMOVED_GROUP] : []),
         hardState: (group) => store.hardState(group),
         span: (group) => store.span(group),
         term: (group, index) => store.term(group, index),
@@ -301,14 +301,14 @@ describe('a removed replica', () => {
         commit: (writes, done) => store.commit(writes, done),
       }),
     };
-    sick.log.corrupt(DEAD);
-    sick.crash();
-    sick.start();
-    expect([...sick.host.unopened()].map(({ raftId }) => raftId)).toEqual([0]);
-    const end = destroy(sick);
+    faulty.log.corrupt(REMOVED_GROUP);
+    faulty.crash();
+    faulty.start();
+    expect([...faulty.host.unopened()].map(({ raftId }) => raftId)).toEqual([0]);
+    const end = destroy(faulty);
     isUnreadable = false;
     bench.until(() => end.isDone);
-    isGone(bench, sick);
+    expectRemoved(bench, faulty);
   });
 
   test('removal is refused during creation and is a no-op for an unknown replica', () => {
@@ -395,20 +395,20 @@ test('apply time is measured per replica', () => {
 
 test('replica creation that is interrupted by a crash leaves no orphaned state', () => {
   const bench = twoGroups();
-  const [sick] = bench.stores as [BenchStore];
-  const unborn = { gid: 9, incarnation: 1 };
-  sick.log.failNextCommit();
-  sick.host.create(unborn, 1, [{ raftId: 1, storeId: sick.id, storeIncarnation: 'x' }], () => {});
-  bench.until(() => sick.fatal.length > 0);
-  expect(keysOf(sick, 9)).toBe(1);
-  sick.crash();
-  expect(keysOf(sick, 9)).toBe(1);
-  sick.start();
-  expect(keysOf(sick, 9)).toBe(0);
-  expect(keysOf(sick, 1)).toBeGreaterThan(0);
+  const [faulty] = bench.stores as [BenchStore];
+  const incomplete = { gid: 9, incarnation: 1 };
+  faulty.log.failNextCommit();
+  faulty.host.create(incomplete, 1, [{ raftId: 1, storeId: faulty.id, storeIncarnation: 'x' }], () => {});
+  bench.until(() => faulty.fatal.length > 0);
+  expect(keysOf(faulty, 9)).toBe(1);
+  faulty.crash();
+  expect(keysOf(faulty, 9)).toBe(1);
+  faulty.start();
+  expect(keysOf(faulty, 9)).toBe(0);
+  expect(keysOf(faulty, 1)).toBeGreaterThan(0);
   // Cleanup must not delete the state of a replica that is created again immediately.
-  sick.host.create(unborn, 1, [{ raftId: 1, storeId: sick.id, storeIncarnation: 'x' }], () => {});
+  faulty.host.create(incomplete, 1, [{ raftId: 1, storeId: faulty.id, storeIncarnation: 'x' }], () => {});
   bench.run(2_000);
-  expect(keysOf(sick, 9)).toBeGreaterThan(0);
-  expect(sick.host.replica(9)?.isLeader).toBe(true);
+  expect(keysOf(faulty, 9)).toBeGreaterThan(0);
+  expect(faulty.host.replica(9)?.isLeader).toBe(true);
 });

@@ -5,7 +5,7 @@ import type { Urgency } from '@flotilla/ports';
  * One direction of a bandwidth-limited link. Sends one frame at a time, urgent frames first, like the peer
  * mesh.
  */
-export class Narrows {
+export class SlowLink {
   queuedBytes = 0;
   queuedBytesMost = 0;
   /** Total bytes offered, including those dropped because the queue was full. */
@@ -36,17 +36,17 @@ export class Narrows {
     this.#waiting[urgency].push({ bytes, passed });
     this.queuedBytes += bytes;
     this.queuedBytesMost = Math.max(this.queuedBytesMost, this.queuedBytes);
-    if (wasIdle) this.#carryNext();
+    if (wasIdle) this.#sendNext();
     return true;
   }
 
-  #carryNext(): void {
+  #sendNext(): void {
     const frame = this.#waiting.urgent.shift() ?? this.#waiting.normal.shift();
     if (frame === undefined) return;
     this.#time.set(frame.bytes / this.#bytesPerMs, () => {
       this.queuedBytes -= frame.bytes;
       frame.passed();
-      this.#carryNext();
+      this.#sendNext();
     });
   }
 }

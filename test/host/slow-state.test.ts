@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
 
-const ROOM_BYTES = 10_000;
+const REPLAY_BYTES = 10_000;
 const SYNC_MS = 3_000;
 const WRITE_MS = 50;
 const LINE = 'x'.repeat(1_000);
 
-function withLittleRoom(): Bench {
-  return new Bench(3, { replayBytesMax: ROOM_BYTES }).withLeader();
+function withSmallReplayBudget(): Bench {
+  return new Bench(3, { replayBytesMax: REPLAY_BYTES }).withLeader();
 }
 
 /**
@@ -41,7 +41,7 @@ function load(bench: Bench, ms: number): number {
 
 describe('a store whose state is slower than its writers', () => {
   test('transfers leadership to a fast store, which serves all writes', () => {
-    const bench = withLittleRoom();
+    const bench = withSmallReplayBudget();
     const slow = bench.leader();
     slowDown(bench, slow);
     expect(load(bench, 20_000)).toBeLessThan(0.2);
@@ -53,7 +53,7 @@ describe('a store whose state is slower than its writers', () => {
   });
 
   test('keeps leadership while the other stores are equally slow', () => {
-    const bench = withLittleRoom();
+    const bench = withSmallReplayBudget();
     const leader = bench.leader();
     const { term } = leader.replica().raft;
     for (const store of bench.followers()) slowDown(bench, store);
@@ -65,7 +65,7 @@ describe('a store whose state is slower than its writers', () => {
   });
 
   test('does not transfer to a replica that is about to be removed', () => {
-    const bench = withLittleRoom();
+    const bench = withSmallReplayBudget();
     const slow = bench.leader();
     const [leaving, away] = bench.followers() as [BenchStore, BenchStore];
     away.crash();
@@ -85,7 +85,7 @@ describe('a store whose state is slower than its writers', () => {
   });
 
   test('receives no leadership until it has kept up for the same period', () => {
-    const bench = withLittleRoom();
+    const bench = withSmallReplayBudget();
     const [leader, slow] = [bench.leader(), bench.followers()[0] as BenchStore];
     const speedUp = slowDown(bench, slow);
     load(bench, 25_000);
@@ -99,7 +99,7 @@ describe('a store whose state is slower than its writers', () => {
   });
 
   test('does not keep a group waiting for its backlog when it wins an election', () => {
-    const bench = withLittleRoom();
+    const bench = withSmallReplayBudget();
     const [slow, quick] = bench.followers() as [BenchStore, BenchStore];
     slowDown(bench, slow);
     // Too short for the store to count as slow, but the backlog takes 25 s to apply.
@@ -110,7 +110,7 @@ describe('a store whose state is slower than its writers', () => {
   });
 
   test('keeps rejecting writes while it has a backlog of large entries', () => {
-    const bench = withLittleRoom();
+    const bench = withSmallReplayBudget();
     const leader = bench.leader();
     slowDown(bench, leader);
     // Each entry exceeds the Raft core's apply batch size.
@@ -121,7 +121,7 @@ describe('a store whose state is slower than its writers', () => {
 });
 
 test('intermittent state backpressure does not transfer leadership', () => {
-  const bench = withLittleRoom();
+  const bench = withSmallReplayBudget();
   const leader = bench.leader();
   for (let round = 0; round < 12; round++) {
     leader.state.stall();
@@ -133,7 +133,7 @@ test('intermittent state backpressure does not transfer leadership', () => {
 });
 
 test('a permanent backlog rejects no writes if no entry waits for a second', () => {
-  const bench = withLittleRoom();
+  const bench = withSmallReplayBudget();
   const leader = bench.leader();
   slowDown(bench, leader, 200);
   const lines = Array.from({ length: 25 }, () => leader.propose(LINE));

@@ -22,7 +22,7 @@ function countItems(items: Uint8Array): number {
 }
 
 /** Returns a cluster with a stopped follower whose missing entries have been compacted. */
-function laggard(
+function withLaggingFollower(
   lines = 60,
   lineBytes = 100,
   tuning: Partial<HostTuning> = {},
@@ -52,7 +52,7 @@ function same(one: BenchStore, other: BenchStore, gid = 1): boolean {
 
 describe('a snapshot', () => {
   test('catches up a follower that needs compacted entries, and replication resumes', () => {
-    const { bench, away } = laggard();
+    const { bench, away } = withLaggingFollower();
     away.start();
     bench.until(() => caughtUp(bench, away));
     expect(away.events.some((event) => event.startsWith('snapshot-installed'))).toBe(true);
@@ -68,7 +68,7 @@ describe('a snapshot', () => {
   });
 
   test('restarts immediately when only the bulk lane breaks', () => {
-    const { bench, away } = laggard();
+    const { bench, away } = withLaggingFollower();
     const offers = (): number => count(bench.leader(), 'snapshot-send');
     bench.wires.tap = (frame) => frame.lane !== Lane.bulk;
     away.start();
@@ -83,7 +83,7 @@ describe('a snapshot', () => {
   });
 
   test('is not offered forever when its acknowledgement is lost', () => {
-    const { bench, away } = laggard();
+    const { bench, away } = withLaggingFollower();
     const leader = bench.leader();
     away.start();
     bench.until(() => leader.events.some((event) => event.startsWith('snapshot-send')));
@@ -98,7 +98,7 @@ describe('a snapshot', () => {
   });
 
   test('of several chunks arrives intact during writes', () => {
-    const { bench, away } = laggard(12, 200_000);
+    const { bench, away } = withLaggingFollower(12, 200_000);
     away.start();
     for (let at = 0; at < 20; at++) {
       bench.run(2);
@@ -109,7 +109,7 @@ describe('a snapshot', () => {
   });
 
   test('is followed by log replication despite ongoing writes and short log retention', () => {
-    const { bench, away } = laggard(40, 100_000);
+    const { bench, away } = withLaggingFollower(40, 100_000);
     away.diskMs = 20;
     away.start();
     const leader = bench.leader();
@@ -123,7 +123,10 @@ describe('a snapshot', () => {
   });
 
   test('retains the log beyond its limit if the snapshot is larger still', () => {
-    const { bench, away } = laggard(40, 100_000, { logHoldBytes: 500_000, snapshotBytesPerSecond: 4e6 });
+    const { bench, away } = withLaggingFollower(40, 100_000, {
+      logHoldBytes: 500_000,
+      snapshotBytesPerSecond: 4e6,
+    });
     away.start();
     const leader = bench.leader();
     for (let at = 0; count(away, 'snapshot-installed') === 0; at++) {
@@ -140,7 +143,7 @@ describe('a snapshot', () => {
     ['its limit and the four chunks that were sent', { logHoldBytes: 50_000 }, 1e12, 850_000],
     ['the available disk space', {}, hostTuning.diskFullBytes + 300_000, 300_000],
   ])('is abandoned when the retained log exceeds %s', (_, tuning, freeBytes, heldBytes) => {
-    const { bench, away } = laggard(10, 100_000, { ...tuning, snapshotSilenceMs: 60_000 });
+    const { bench, away } = withLaggingFollower(10, 100_000, { ...tuning, snapshotSilenceMs: 60_000 });
     const leader = bench.leader();
     leader.freeBytes = freeBytes;
     leader.idleBytes = 1e12;
@@ -161,7 +164,7 @@ describe('a snapshot', () => {
   });
 
   test('runs ahead of a slow disk by a bounded amount', () => {
-    const { bench, away } = laggard(48, 250_000, { snapshotAheadBytesMax: 4_000_000 });
+    const { bench, away } = withLaggingFollower(48, 250_000, { snapshotAheadBytesMax: 4_000_000 });
     away.start();
     away.state.stall();
     let chunks = 0;
@@ -179,7 +182,7 @@ describe('a snapshot', () => {
   });
 
   test('of small records is read 1,024 records per turn', () => {
-    const { bench, away } = laggard(3_000, 1);
+    const { bench, away } = withLaggingFollower(3_000, 1);
     const leader = bench.leader();
     const turns: number[] = [];
     const counts: number[] = [];
@@ -196,7 +199,7 @@ describe('a snapshot', () => {
   });
 
   test('respects the rate limit of its sender', () => {
-    const { bench, away } = laggard(40, 100_000, { snapshotBytesPerSecond: 1e6 });
+    const { bench, away } = withLaggingFollower(40, 100_000, { snapshotBytesPerSecond: 1e6 });
     away.start();
     const tookMs = bench.until(() => caughtUp(bench, away));
     expect(tookMs).toBeGreaterThan(3_700);
@@ -216,13 +219,13 @@ describe('a snapshot', () => {
 
   test('is installed atomically, whenever the receiver loses power', () => {
     // Measure the duration first, then cut the power at every half millisecond of it.
-    const rehearsal = laggard(4, 100_000);
-    rehearsal.away.start();
-    const took = rehearsal.bench.until(() => caughtUp(rehearsal.bench, rehearsal.away));
+    const baseline = withLaggingFollower(4, 100_000);
+    baseline.away.start();
+    const took = baseline.bench.until(() => caughtUp(baseline.bench, baseline.away));
     expect(took).toBeLessThan(500);
     let installed = 0;
     for (let at = 19.75; at < took + 2; at += 0.5) {
-      const { bench, away } = laggard(4, 100_000);
+      const { bench, away } = withLaggingFollower(4, 100_000);
       away.start();
       bench.run(at);
       const keepAll = Math.floor(at * 2) % 2 === 0;
@@ -240,7 +243,7 @@ describe('a snapshot', () => {
   });
 
   test('keeps the old state until the log refers to the new one', () => {
-    const { bench, away } = laggard();
+    const { bench, away } = withLaggingFollower();
     away.start();
     bench.until(() => count(away, 'snapshot-receive') > 0);
     // The state store keeps committing, so a premature delete would be permanent.
@@ -257,7 +260,7 @@ describe('a snapshot', () => {
   });
 
   test('stays intact when staged during the cleanup of an earlier snapshot', () => {
-    const { bench, away } = laggard(8, 150_000);
+    const { bench, away } = withLaggingFollower(8, 150_000);
     // Orphaned keys of an interrupted snapshot, enough to make their removal slow.
     const { state } = away;
     for (let at = 0; at < 20_000; at++) {
@@ -283,7 +286,7 @@ describe('a snapshot', () => {
 
   test('is restarted when its offer, acknowledgement or chunks are lost', () => {
     for (const kind of [FrameKind.snapshotOffer, FrameKind.snapshotAck, FrameKind.snapshotChunk]) {
-      const { bench, away } = laggard(8, 150_000);
+      const { bench, away } = withLaggingFollower(8, 150_000);
       let lost = 0;
       bench.wires.tap = (frame) => frame.kind !== kind || ++lost > 3;
       away.start();
@@ -294,7 +297,7 @@ describe('a snapshot', () => {
   });
 
   test('with a flipped bit is refused and sent again', () => {
-    const { bench, away } = laggard();
+    const { bench, away } = withLaggingFollower();
     let flips = 1;
     bench.wires.tap = (frame) => {
       if (frame.kind === FrameKind.snapshotChunk && flips-- > 0) {
@@ -310,7 +313,7 @@ describe('a snapshot', () => {
   });
 
   test('whose staged copy is corrupt is refused and sent again', () => {
-    const { bench, away } = laggard();
+    const { bench, away } = withLaggingFollower();
     away.start();
     vi.spyOn(away.state, 'get').mockImplementationOnce(() => {
       throw new CorruptionError('injected corruption');
@@ -323,7 +326,7 @@ describe('a snapshot', () => {
   });
 
   test('is sent by the next leader when the sender crashes', () => {
-    const { bench, away } = laggard(8, 150_000);
+    const { bench, away } = withLaggingFollower(8, 150_000);
     const old = bench.leader();
     away.start();
     bench.until(() => away.events.some((event) => event.startsWith('snapshot-receive')));
@@ -340,46 +343,43 @@ describe('a snapshot', () => {
   test.each([
     ['received', 2, 2],
     ['sent by each of two stores', 9, 4],
-  ])(
-    'is one of at most two that are %s, and all groups catch up',
-    (_who, snapshotsInMax, limit) => {
-      const bench = new Bench(3, { ...SMALL_LOG, snapshotsInMax }).start();
-      const gids = [1, 2, 3, 4, 5, 6];
-      for (const gid of gids) bench.found(gid);
-      bench.until(() => gids.every((gid) => bench.leaderOf(gid) !== undefined));
-      for (const gid of gids) bench.write('first', gid);
-      const away = bench.store('s3');
-      away.crash();
-      bench.until(() => gids.every((gid) => bench.leaderOf(gid) !== undefined));
-      for (const gid of gids) for (let at = 0; at < 40; at++) bench.write(`${at} ${'y'.repeat(20_000)}`, gid);
-      bench.run(100);
-      const second = bench.store('s2');
-      for (const gid of [2, 4, 6]) {
-        const first = bench.leader(gid);
-        first.host.transferLeader(first.replica(gid), second.replica(gid).raftId);
-        bench.until(() => bench.leaderOf(gid) === second);
-      }
-      let done = 0;
-      let most = 0;
-      bench.wires.tap = ({ kind, body }) => {
-        if (kind === FrameKind.snapshotAck && readSnapshotAck(body).verdict === SnapshotVerdict.done) done++;
-        const begun = count(away, 'snapshot-receive');
-        most = Math.max(most, begun - done);
-        return true;
-      };
-      // Slow enough that all six would overlap without the limit.
-      away.diskMs = 200;
-      away.start();
-      const isThere = (gid: number): boolean =>
-        away.host.replica(gid)?.applied.index === bench.leaderOf(gid)?.replica(gid).applied.index;
-      bench.until(() => gids.every(isThere), 30_000);
-      expect(most).toBe(limit);
-      for (const gid of gids) expect(same(away, bench.leader(gid), gid)).toBe(true);
-    },
-  );
+  ])('is one of at most two that are %s, and all groups catch up', (_who, snapshotsInMax, limit) => {
+    const bench = new Bench(3, { ...SMALL_LOG, snapshotsInMax }).start();
+    const gids = [1, 2, 3, 4, 5, 6];
+    for (const gid of gids) bench.found(gid);
+    bench.until(() => gids.every((gid) => bench.leaderOf(gid) !== undefined));
+    for (const gid of gids) bench.write('first', gid);
+    const away = bench.store('s3');
+    away.crash();
+    bench.until(() => gids.every((gid) => bench.leaderOf(gid) !== undefined));
+    for (const gid of gids) for (let at = 0; at < 40; at++) bench.write(`${at} ${'y'.repeat(20_000)}`, gid);
+    bench.run(100);
+    const second = bench.store('s2');
+    for (const gid of [2, 4, 6]) {
+      const first = bench.leader(gid);
+      first.host.transferLeader(first.replica(gid), second.replica(gid).raftId);
+      bench.until(() => bench.leaderOf(gid) === second);
+    }
+    let done = 0;
+    let most = 0;
+    bench.wires.tap = ({ kind, body }) => {
+      if (kind === FrameKind.snapshotAck && readSnapshotAck(body).verdict === SnapshotVerdict.done) done++;
+      const begun = count(away, 'snapshot-receive');
+      most = Math.max(most, begun - done);
+      return true;
+    };
+    // Slow enough that all six would overlap without the limit.
+    away.diskMs = 200;
+    away.start();
+    const isThere = (gid: number): boolean =>
+      away.host.replica(gid)?.applied.index === bench.leaderOf(gid)?.replica(gid).applied.index;
+    bench.until(() => gids.every(isThere), 30_000);
+    expect(most).toBe(limit);
+    for (const gid of gids) expect(same(away, bench.leader(gid), gid)).toBe(true);
+  });
 
   test('is refused on a nearly full disk and accepted once space is available', () => {
-    const { bench, away } = laggard();
+    const { bench, away } = withLaggingFollower();
     away.freeBytes = 1_000;
     away.start();
     bench.run(1_000);
@@ -391,7 +391,7 @@ describe('a snapshot', () => {
 
   test('is aborted when the disk fills and sent again once space is available', () => {
     // More chunks than fit in one window.
-    const { bench, away } = laggard(150, 10_000);
+    const { bench, away } = withLaggingFollower(150, 10_000);
     bench.wires.tap = ({ kind }) => {
       if (kind === FrameKind.snapshotAck) away.freeBytes = 1_000;
       return true;
@@ -407,7 +407,7 @@ describe('a snapshot', () => {
   });
 
   test('is offered with backoff to a store with a full disk', () => {
-    const { bench, away } = laggard();
+    const { bench, away } = withLaggingFollower();
     away.freeBytes = 1_000;
     let offers = 0;
     bench.wires.tap = ({ kind }) => {

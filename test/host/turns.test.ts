@@ -71,34 +71,34 @@ test('a proposal that meets corruption during apply is reported as lost', () => 
 describe('a fatal fault in the middle of a turn', () => {
   test('suppresses all further frames and responses', () => {
     const bench = new Bench();
-    let isSick = false;
-    const sick = bench.store('s1');
-    sick.hooks = {
+    let isFailing = false;
+    const faulty = bench.store('s1');
+    faulty.hooks = {
       logStore: (inner) =>
         patched(inner, {
           commit: (writes, done) => {
-            if (isSick) throw new CorruptionError('a run that is to be cut is gone');
+            if (isFailing) throw new CorruptionError('a run that is to be cut is gone');
             inner.commit(writes, done);
           },
         }),
     };
     bench.withLeader();
     bench.leader().host.transferLeader(bench.leader().replica(), 1);
-    bench.until(() => bench.leaderOf() === sick);
+    bench.until(() => bench.leaderOf() === faulty);
     bench.run(200);
-    isSick = true;
+    isFailing = true;
     let after = 0;
     bench.wires.tap = (frame) => {
-      if (frame.from === sick.id && sick.fatal.length > 0) after++;
+      if (frame.from === faulty.id && faulty.fatal.length > 0) after++;
       return true;
     };
-    sick.propose('a');
-    const look = sick.look();
+    faulty.propose('a');
+    const look = faulty.look();
     // Stands in for heartbeats of other groups in the same turn.
-    sick.host.transferLeader(sick.replica(), 2);
+    faulty.host.transferLeader(faulty.replica(), 2);
     bench.run(500);
-    expect(sick.fatal).toHaveLength(1);
-    expect(sick.fatal[0]).toMatch(/^70 /);
+    expect(faulty.fatal).toHaveLength(1);
+    expect(faulty.fatal[0]).toMatch(/^70 /);
     expect(after).toBe(0);
     expect(look.value).toBeUndefined();
   });
@@ -106,18 +106,18 @@ describe('a fatal fault in the middle of a turn', () => {
 
 test('a group without a readable record is reported and is not created again', () => {
   const bench = new Bench().withLeader();
-  const sick = bench.followers()[0] as BenchStore;
-  sick.crash();
-  sick.hooks = {
+  const faulty = bench.followers()[0] as BenchStore;
+  faulty.crash();
+  faulty.hooks = {
     logStore: (inner) => patched(inner, { replicas: () => [], damaged: () => [GROUP] }),
   };
-  sick.start();
-  expect([...sick.host.unopened()]).toMatchObject([{ group: GROUP, raftId: 0 }]);
+  faulty.start();
+  expect([...faulty.host.unopened()]).toMatchObject([{ group: GROUP, raftId: 0 }]);
   let refused: string | undefined;
-  sick.host.create(GROUP, 2, bench.places(), (why) => {
+  faulty.host.create(GROUP, 2, bench.places(), (why) => {
     refused = why;
   });
   bench.run(10);
   expect(refused).toMatch(/never used again/);
-  expect(sick.host.replica(1)).toBeUndefined();
+  expect(faulty.host.replica(1)).toBeUndefined();
 });

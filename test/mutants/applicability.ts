@@ -2,7 +2,7 @@ import { models } from '../../packages/testkit/src/model/models.ts';
 import { noAssertions, type Patch } from '../../packages/testkit/src/model/patches.ts';
 import { patchedTexts } from './apply.ts';
 import { mutants } from './named/index.ts';
-import { allPlaces } from './places.ts';
+import { allSites } from './places.ts';
 import { survivors } from './survivors.ts';
 import { sabotages } from './system/index.ts';
 
@@ -42,7 +42,7 @@ export function patchProblems({ name, patches }: PatchSet): readonly string[] {
 
 /** One message for each accepted survivor whose code no longer exists. */
 export function survivorProblems(): readonly string[] {
-  const names = new Set(allPlaces().map(({ name }) => name));
+  const names = new Set(allSites().map(({ name }) => name));
   return survivors
     .filter(({ place }) => !names.has(place))
     .map(({ place }) => `survivor "${place}": no such code; update test/mutants/survivors.ts`);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { patchedTexts } from './apply.ts';
 import { mutants } from './named/index.ts';
-import { allPlaces } from './places.ts';
+import { allSites } from './places.ts';
 import { Runner } from './runner.ts';
 import { filesOf, root } from './suites.ts';
 import { survivors } from './survivors.ts';
@@ -27,7 +27,7 @@ test('no survivor is listed twice', () => {
 });
 
 test('mutation sites exist and have unique names', () => {
-  const places = allPlaces();
+  const places = allSites();
   expect(places).not.toEqual([]);
   expect(new Set(places.map(({ name }) => name)).size).toBe(places.length);
 });
@@ -58,9 +58,9 @@ describe('the runner', () => {
 
   test('kills a mutant that hangs, and later tasks still run', async () => {
     const endless = textsWith('  core.electionElapsed = 0;\n', '  for (;;);\n');
-    const hasty = new Runner(3_000, 'ignore');
-    expect(await hasty.run({ texts: endless, files })).toEqual({ kind: 'killed', by: 'time' });
-    hasty.stop();
+    const shortTimeoutRunner = new Runner(3_000, 'ignore');
+    expect(await shortTimeoutRunner.run({ texts: endless, files })).toEqual({ kind: 'killed', by: 'time' });
+    shortTimeoutRunner.stop();
     expect(await runner.run({ texts: {}, files })).toMatchObject({ kind: 'survived' });
   });
 });

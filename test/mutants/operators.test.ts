@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { choose, mutated, placesOf } from './places.ts';
+import { choose, mutated, sitesOf } from './places.ts';
 
 /** Returns every single mutation of a function body. */
 function changed(body: string, returns = 'void'): readonly string[] {
   const head = `function f(a: number, b: number): ${returns} { `;
   const text = `${head}${body} }`;
-  const all = placesOf('packages/raft/src/x.ts', text).map((place) => mutated(text, place));
+  const all = sitesOf('packages/raft/src/x.ts', text).map((place) => mutated(text, place));
   return all.map((one) => one.slice(head.length, -2));
 }
 
@@ -61,7 +61,7 @@ describe('mutation operators', () => {
   });
 
   test('site names are unique, and sampling depends only on the seed', () => {
-    const places = placesOf('packages/raft/src/x.ts', 'function f(): void { g(); g(); g(); h(); i(); }');
+    const places = sitesOf('packages/raft/src/x.ts', 'function f(): void { g(); g(); g(); h(); i(); }');
     expect(places.map(({ name }) => name).slice(0, 2)).toEqual([
       'x.ts f: g(); is dropped',
       'x.ts f: g(); is dropped (2)',

@@ -31,7 +31,7 @@ export interface Change {
   readonly words: string;
 }
 
-const TURNED: Readonly<Record<string, readonly string[]>> = {
+const COMPARISON_MUTATIONS: Readonly<Record<string, readonly string[]>> = {
   '<': ['<=', '>='],
   '<=': ['<', '>'],
   '>': ['>=', '<='],
@@ -41,7 +41,14 @@ const TURNED: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Variables and functions used only for logging and descriptions. */
-const SPOKEN: readonly string[] = ['verb', 'name', 'text', 'describe', 'countVotes', 'messageKindName'];
+const DIAGNOSTIC_NAMES: readonly string[] = [
+  'verb',
+  'name',
+  'text',
+  'describe',
+  'countVotes',
+  'messageKindName',
+];
 
 /** Returns true for code that is not mutated: types, logging, messages and assertions. */
 export function skipped(node: SyntaxNode, text: string): boolean {
@@ -51,8 +58,8 @@ export function skipped(node: SyntaxNode, text: string): boolean {
   }
   if (type === 'TemplateLiteral' || type === 'ThrowStatement' || type === 'ImportDeclaration') return true;
   if (type === 'VariableDeclarator' || type === 'FunctionDeclaration')
-    return SPOKEN.includes(node.id?.name ?? '');
-  if (type === 'MethodDefinition') return SPOKEN.includes(node.key?.name ?? '');
+    return DIAGNOSTIC_NAMES.includes(node.id?.name ?? '');
+  if (type === 'MethodDefinition') return DIAGNOSTIC_NAMES.includes(node.key?.name ?? '');
   if (type !== 'CallExpression') return false;
   const callee = text.slice(node.callee.start, node.callee.end);
   return callee === 'assert' || callee === 'must' || /logger\??\.log$/.test(callee);
@@ -73,7 +80,9 @@ export function changesOf(node: SyntaxNode, around: readonly SyntaxNode[], text:
     case 'BinaryExpression': {
       const { operator, right } = node;
       const left = source(node.left);
-      const turned = (TURNED[operator] ?? []).map((other) => becomes(`${left} ${other} ${source(right)}`));
+      const turned = (COMPARISON_MUTATIONS[operator] ?? []).map((other) =>
+        becomes(`${left} ${other} ${source(right)}`),
+      );
       const isStep = (operator === '+' || operator === '-') && right.type === 'Literal';
       return isStep ? [becomes(left)] : turned;
     }

@@ -6,7 +6,7 @@ import { changesOf, type SyntaxNode, skipped } from './operators.ts';
 import { root } from './suites.ts';
 
 /** A syntactic mutation at one location in the Raft core. */
-export interface Place {
+export interface MutationSite {
   /** Relative to the repository root. */
   readonly file: string;
   readonly start: number;
@@ -19,7 +19,7 @@ export interface Place {
 const FOLDER = 'packages/raft/src';
 
 /** Diagnostics, exports and test support. */
-const NOT_THE_CORE: readonly string[] = [
+const EXCLUDED_FILES: readonly string[] = [
   'describe.ts',
   'index.ts',
   'logger.ts',
@@ -29,15 +29,15 @@ const NOT_THE_CORE: readonly string[] = [
   'testing.ts',
 ];
 
-export function allPlaces(): readonly Place[] {
+export function allSites(): readonly MutationSite[] {
   return readdirSync(join(root, FOLDER), { recursive: true, encoding: 'utf8' })
-    .filter((name) => /^(?!testing\/)[a-z/-]+\.ts$/.test(name) && !NOT_THE_CORE.includes(basename(name)))
+    .filter((name) => /^(?!testing\/)[a-z/-]+\.ts$/.test(name) && !EXCLUDED_FILES.includes(basename(name)))
     .sort()
-    .flatMap((name) => placesOf(`${FOLDER}/${name}`, readFileSync(join(root, FOLDER, name), 'utf8')));
+    .flatMap((name) => sitesOf(`${FOLDER}/${name}`, readFileSync(join(root, FOLDER, name), 'utf8')));
 }
 
-export function placesOf(file: string, text: string): readonly Place[] {
-  const found: Place[] = [];
+export function sitesOf(file: string, text: string): readonly MutationSite[] {
+  const found: MutationSite[] = [];
   const seen = new Map<string, number>();
   const short = (source: string): string => {
     const line = source.replaceAll(/\s+/g, ' ');
@@ -58,7 +58,11 @@ export function placesOf(file: string, text: string): readonly Place[] {
 }
 
 /** Samples by the hash of each name, so unrelated source changes barely affect the selection. */
-export function choose(places: readonly Place[], seed: number, count: number): readonly Place[] {
+export function choose(
+  places: readonly MutationSite[],
+  seed: number,
+  count: number,
+): readonly MutationSite[] {
   const drawn = places.map((place) => ({
     place,
     lot: createHash('sha256').update(`${seed} ${place.name}`).digest('hex'),
@@ -67,7 +71,7 @@ export function choose(places: readonly Place[], seed: number, count: number): r
   return drawn.slice(0, count).map(({ place }) => place);
 }
 
-export function mutated(text: string, { start, end, replacement }: Place): string {
+export function mutated(text: string, { start, end, replacement }: MutationSite): string {
   return text.slice(0, start) + replacement + text.slice(end);
 }
 

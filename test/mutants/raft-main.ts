@@ -5,7 +5,7 @@ import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { patchedTexts } from './apply.ts';
 import { mutants } from './named/index.ts';
-import { allPlaces, choose, mutated } from './places.ts';
+import { allSites, choose, mutated } from './places.ts';
 import { Runner, runAll } from './runner.ts';
 import { filesOf, root, type Suite } from './suites.ts';
 import { survivors } from './survivors.ts';
@@ -78,7 +78,7 @@ const named: readonly Job[] = mutants.filter(isWanted).map(({ name, rule, source
   excuse: undefined,
 }));
 const seed = count(values.seed, 'seed', 1);
-const places = choose(allPlaces(), seed, count(values.count, 'count', COUNT));
+const places = choose(allSites(), seed, count(values.count, 'count', COUNT));
 const mechanical: readonly Job[] = places.filter(isWanted).map((place) => {
   const path = join(root, place.file);
   return {
@@ -148,7 +148,7 @@ const jobs = Math.max(1, count(values.jobs, 'jobs', Math.min(JOBS_MAX, available
 const runners = Array.from({ length: jobs }, () => new Runner(limit, 'ignore'));
 /** The test file that last killed a mutant of a source file is likely to kill the next one, so it runs first. */
 const lastKiller = new Map<string, string | undefined>();
-async function ask(job: Job, runner: Runner): Promise<void> {
+async function runJob(job: Job, runner: Runner): Promise<void> {
   const start = performance.now();
   const [source = ''] = Object.keys(job.texts);
   const files = filesOf(job.suite, [
@@ -164,9 +164,9 @@ async function ask(job: Job, runner: Runner): Promise<void> {
   report(job, verdict, performance.now() - start);
 }
 if (named.length > 0) console.log(`\nnamed mutants: ${named.length}`);
-await runAll(named, runners, ask);
+await runAll(named, runners, runJob);
 if (mechanical.length > 0) console.log(`\nmechanical mutants, seed ${seed}: ${mechanical.length}`);
-await runAll(mechanical, runners, ask);
+await runAll(mechanical, runners, runJob);
 for (const runner of runners) runner.stop();
 
 const { killed, survived, excused, stale, broken } = totals;

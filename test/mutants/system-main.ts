@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
-import { ask } from './system/ask.ts';
+import { runSabotage } from './system/ask.ts';
 import { type Sabotage, sabotages } from './system/index.ts';
 import { recordSeeds, searchOrder, seedRange } from './system/seeds.ts';
 import type { Verdict } from './system/verdict.ts';
@@ -93,7 +93,7 @@ async function work(): Promise<void> {
   for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
     const start = performance.now();
     const order = values.seed === undefined ? searchOrder(next.name, seeds) : seedRange(first, seeds);
-    const verdict = await ask({ name: next.name, seeds: order }, START_MS_MAX + seeds * SEED_MS_MAX);
+    const verdict = await runSabotage({ name: next.name, seeds: order }, START_MS_MAX + seeds * SEED_MS_MAX);
     report(next, verdict, performance.now() - start);
   }
 }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ask } from './system/ask.ts';
+import { runSabotage } from './system/ask.ts';
 import { sabotages } from './system/index.ts';
 import { searchOrder } from './system/seeds.ts';
 
@@ -23,7 +23,7 @@ test('sabotage names are unique', () => {
 });
 
 test.each(sample)('the simulator detects the sabotage %s', { timeout: 2 * TEST_MS_MAX }, async (name) => {
-  const verdict = await ask({ name, seeds: searchOrder(name, SAMPLE_SEEDS) }, TEST_MS_MAX);
+  const verdict = await runSabotage({ name, seeds: searchOrder(name, SAMPLE_SEEDS) }, TEST_MS_MAX);
   expect(verdict).toMatchObject({ kind: 'caught' });
   const checkers = sabotages.find((each) => each.name === name)?.checkers ?? [];
   expect(checkers).toContain(verdict.kind === 'caught' ? verdict.checker : '');

@@ -26,7 +26,7 @@ afterAll(async () => {
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** Clients that continuously write and read back. Each stops at its first error. */
-class Customers {
+class BackgroundClients {
   readonly failures: string[] = [];
   readonly #db: Db;
   readonly #loops: Promise<void>[];
@@ -89,12 +89,13 @@ async function residentMiB(address: string): Promise<number> {
  * A real attacker has its own machine, so this one gets only idle CPU time. The lowest nice level is not
  * enough: a store that wakes up would wait for the attacker's time slice to end.
  */
-const idly: readonly string[] = process.platform === 'linux' ? ['chrt', '--idle', '0'] : ['nice', '-n', '19'];
+const idlePriorityCommand: readonly string[] =
+  process.platform === 'linux' ? ['chrt', '--idle', '0'] : ['nice', '-n', '19'];
 
 function attack(amount: number, clusterId: string): Promise<Readonly<Record<string, unknown>>> {
   const program = join(import.meta.dirname, 'harness', 'attacker.ts');
   const [file, ...args] = [
-    ...idly,
+    ...idlePriorityCommand,
     process.execPath,
     '--conditions=flotilla-source',
     program,
@@ -112,23 +113,23 @@ test('garbage, oversized frames, and half-open and slow connections do not disru
 }, async () => {
   // The timeout is long so that a busy disk on the test machine does not fail the test.
   await using db = await connect({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
-  const customers = new Customers(db);
+  const clients = new BackgroundClients(db);
   // Warm up, so that the baseline includes one-time allocations.
   const { clusterId } = await db.admin.status();
   await attack(megabytes / 10, clusterId);
   const before = await Promise.all(cluster.endpoints.map(residentMiB));
   // The first `fetch` blocks this process and delays in-flight calls. Exclude them from the baseline.
-  await customers.more(10 * CALLERS);
-  customers.latencies();
+  await clients.more(10 * CALLERS);
+  clients.latencies();
   // Take about as many samples as during a short attack, so that the p99 values are comparable.
-  await customers.more(megabytes > 100 ? 4_000 : 1_000);
-  const calm = customers.latencies();
+  await clients.more(megabytes > 100 ? 4_000 : 1_000);
+  const calm = clients.latencies();
   const report = await attack(megabytes, clusterId);
-  const attacked = customers.latencies();
-  await customers.stop();
+  const attacked = clients.latencies();
+  await clients.stop();
   const after = await Promise.all(cluster.endpoints.map(residentMiB));
   console.log(JSON.stringify({ report, before, after, calm, attacked }));
-  expect(customers.failures).toEqual([]);
+  expect(clients.failures).toEqual([]);
   expect(attacked.calls).toBeGreaterThan(0);
   for (const { pid } of cluster.stores) expect(isAlive(pid)).toBe(true);
   const grown = after.map((mib, at) => mib - (before[at] as number));

@@ -72,9 +72,9 @@ describe('a data directory', () => {
 
   test('that lost its data but not its identity is refused', async () => {
     const data = await usedDirectory();
-    const blank = join(temporaryDirectory(), 's1');
-    cpSync(join(data, 'identity.json'), join(blank, 'identity.json'));
-    expect(await refusalOf(['--id', 's1', '--data', blank])).toMatch(/is empty: its file was lost/);
+    const empty = join(temporaryDirectory(), 's1');
+    cpSync(join(data, 'identity.json'), join(empty, 'identity.json'));
+    expect(await refusalOf(['--id', 's1', '--data', empty])).toMatch(/is empty: its file was lost/);
   });
 
   test('that a running store uses is refused', async () => {
@@ -89,11 +89,11 @@ describe('a data directory', () => {
     const alone = new Running([...base, '--bootstrap', 's9']);
     await alone.line(/^store s9 is ready/);
     await alone.stop();
-    const stranger = new Running([...base, '--join', cluster.endpoints.join(',')]);
-    const line = await stranger.line(/wrong-cluster/);
+    const foreignStore = new Running([...base, '--join', cluster.endpoints.join(',')]);
+    const line = await foreignStore.line(/wrong-cluster/);
     expect(JSON.parse(line).store).toBe('s9');
-    expect(stranger.running).toBe(true);
-    await stranger.stop();
+    expect(foreignStore.running).toBe(true);
+    await foreignStore.stop();
     const { out } = await cluster.run(['status', '--json']);
     expect(JSON.parse(out).stores.map(({ storeId }: { storeId: string }) => storeId)).not.toContain('s9');
   });
@@ -103,19 +103,19 @@ describe('a data directory', () => {
  * Sends raw messages to a store, each after the previous response. Returns all responses when the socket
  * closes.
  */
-function converse(messages: readonly Uint8Array[]): Promise<{ answers: Uint8Array[]; reason: string }> {
+function exchange(messages: readonly Uint8Array[]): Promise<{ answers: Uint8Array[]; reason: string }> {
   const answers: Uint8Array[] = [];
   const left = [...messages];
   return new Promise((resolve) => {
-    const say = (): void => {
+    const sendNext = (): void => {
       const message = left.shift();
       if (message !== undefined) socket.send(message);
     };
     const socket = new WsNetwork().dial(cluster.endpoints[0] as string, '/client', {
-      onOpen: say,
+      onOpen: sendNext,
       onMessage: (bytes) => {
         answers.push(bytes);
-        say();
+        sendNext();
       },
       onClose: (reason) => resolve({ answers, reason }),
     });
@@ -152,7 +152,7 @@ function hello(change: Partial<Hello> = {}): Uint8Array {
 
 describe('a raw connection', () => {
   test('with an unsupported protocol version is refused with both versions', async () => {
-    const { answers } = await converse([hello({ protocolMin: 98, protocolMax: 99 })]);
+    const { answers } = await exchange([hello({ protocolMin: 98, protocolMax: 99 })]);
     expect(answers).toHaveLength(1);
     const answer = openFrame(answers[0] as Uint8Array, new Xxh64(), 1_000_000);
     expect(answer.kind).toBe(FrameKind.refusal);
@@ -162,7 +162,7 @@ describe('a raw connection', () => {
   });
 
   test('of another cluster is refused', async () => {
-    const { answers } = await converse([hello({ clusterId: 'another' })]);
+    const { answers } = await exchange([hello({ clusterId: 'another' })]);
     const answer = openFrame(answers[0] as Uint8Array, new Xxh64(), 1_000_000);
     expect(answer.kind).toBe(FrameKind.refusal);
     expect(readRefusal(answer.body).code).toBe('wrong-cluster');
@@ -171,20 +171,20 @@ describe('a raw connection', () => {
   test('that sends a frame with a bad checksum is closed', async () => {
     const broken = hello();
     broken[20] = (broken[20] as number) ^ 1;
-    const { answers, reason } = await converse([broken]);
+    const { answers, reason } = await exchange([broken]);
     expect(answers).toEqual([]);
     expect(reason).not.toBe('');
   });
 
   test('that sends garbage after its hello is closed', async () => {
     const garbage = Uint8Array.from({ length: 500 }, (_, at) => (at * 37) & 0xff);
-    const { answers } = await converse([hello(), garbage]);
+    const { answers } = await exchange([hello(), garbage]);
     expect(openFrame(answers[0] as Uint8Array, new Xxh64(), 1_000_000).kind).toBe(FrameKind.welcome);
   });
 
   test('that sends a malformed body in a valid frame is closed', async () => {
     for (const kind of [FrameKind.write, FrameKind.read, FrameKind.admin]) {
-      const { answers } = await converse([hello(), frame(kind, Uint8Array.of(1, 2, 3))]);
+      const { answers } = await exchange([hello(), frame(kind, Uint8Array.of(1, 2, 3))]);
       expect(answers).toHaveLength(1);
     }
   });

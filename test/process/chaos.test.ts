@@ -6,7 +6,7 @@ import { connect, type Db } from '@flotilla/client';
 import { afterAll, expect, onTestFailed, test } from 'vitest';
 import { Callers } from './harness/callers.ts';
 import { Fleet } from './harness/fleet.ts';
-import { Doors } from './harness/proxies.ts';
+import { Proxies } from './harness/proxies.ts';
 import { removeDirectories } from './harness/resources.ts';
 import { endAll, flotilla } from './harness/running.ts';
 import { leaderOf, settled } from './harness/shards.ts';
@@ -20,7 +20,7 @@ const SHARDS = 4;
 const SHORT_ROUNDS = 5;
 const rounds = Number(process.env.FLOTILLA_ROUNDS ?? SHORT_ROUNDS);
 const seed = Number(process.env.FLOTILLA_SEED ?? 1);
-const doors = new Doors();
+const doors = new Proxies();
 
 afterAll(async () => {
   doors.close();
@@ -90,15 +90,15 @@ function plan(random: Prng): Round[] {
 }
 
 /** Injects the first fault into a group leader and the second into another store, then heals all faults. */
-async function play(
+async function runRound(
   { strikes, span, atController }: Round,
   fleet: Fleet,
   db: Db,
   random: Prng,
-  story: string[],
+  faultLog: string[],
 ): Promise<void> {
-  const tell = (what: string) =>
-    story.push(`${new Date().toISOString()} [${Math.round(performance.now())} ms] ${what}`);
+  const log = (what: string) =>
+    faultLog.push(`${new Date().toISOString()} [${Math.round(performance.now())} ms] ${what}`);
   const [fromMs, toMs] = spans[span];
   const ms = fromMs + random.below(toMs - fromMs);
   const { owner } = pick(random, (await db.admin.config()).shards);
@@ -107,13 +107,13 @@ async function play(
     for (const fault of strikes) {
       const others = fleet.ids.filter((other) => other !== id);
       others.push(...others.splice(0, random.below(others.length)));
-      tell(`${fault} ${id}`);
+      log(`${fault} ${id}`);
       await faults[fault](fleet, id, others);
       await pause(ms / strikes.length);
       id = pick(random, others);
     }
   } finally {
-    tell('mend');
+    log('mend');
     doors.release();
     for (const each of fleet.ids) fleet.signal(each, 'SIGCONT');
   }
@@ -134,11 +134,11 @@ function keepMoving(db: Db, random: Prng): { moves: number; isStopping: boolean;
   return mover;
 }
 
-function keep(story: readonly string[], history: readonly string[], fleet: Fleet): void {
+function saveArtifacts(faultLog: readonly string[], history: readonly string[], fleet: Fleet): void {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-chaos-'));
   const write = (name: string, lines: readonly string[]) =>
     writeFileSync(join(directory, name), `${lines.join('\n')}\n`, { flag: 'a' });
-  write('faults.txt', story);
+  write('faults.txt', faultLog);
   write('history.jsonl', history);
   for (const { id, running } of fleet.lives) write(`${id}.log`, running.err);
   process.stderr.write(
@@ -157,13 +157,13 @@ test(`calls are linearizable during moves, pauses, partitions and crashes (${rou
   await settled(db);
   const callers = new Callers(fleet.endpoints, SHARDS, random.fork('callers'));
   const mover = keepMoving(db, random.fork('moves'));
-  const story: string[] = [];
-  onTestFailed(() => keep(story, callers.lines, fleet));
+  const faultLog: string[] = [];
+  onTestFailed(() => saveArtifacts(faultLog, callers.lines, fleet));
   const nemesis = async (): Promise<void> => {
     await callers.served();
     for (const round of schedule) {
       if (mover.isStopping) return;
-      await play(round, fleet, db, random, story);
+      await runRound(round, fleet, db, random, faultLog);
       const { moves } = mover;
       await callers.served();
       await until('the end of a move', () => mover.moves > moves || undefined);

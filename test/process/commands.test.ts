@@ -77,8 +77,13 @@ describe('single keys', () => {
     expect(lost.code).toBe(1);
     const [{ version } = {}] = await cluster.json(['get', 'race']);
     expect(errorOf(lost.err)).toEqual({
-      ...{ code: 'FLOTILLA_CONFLICT', message: expect.any(String), retry: 'never', outcome: 'not-applied' },
-      ...{ key: 'race', expected: 'value', actual: version },
+      code: 'FLOTILLA_CONFLICT',
+      message: expect.any(String),
+      retry: 'never',
+      outcome: 'not-applied',
+      key: 'race',
+      expected: 'value',
+      actual: version,
     });
     const taken = await cluster.run(['put', 'race', 'x', '--if-absent', '--json']);
     expect([taken.code, errorOf(taken.err)]).toMatchObject([1, { expected: 0, actual: version }]);

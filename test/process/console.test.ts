@@ -22,13 +22,13 @@ const LOOPBACK_ONLY = [
   '--no-proxy-server',
   '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
 ];
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 describe.skipIf(executablePath === undefined)('the console', () => {
   let cluster: Cluster;
   let browser: Browser;
   let page: Page;
-  const complaints: string[] = [];
+  const browserMessages: string[] = [];
 
   beforeAll(async () => {
     cluster = await Cluster.start();
@@ -37,9 +37,9 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     if (process.getuid?.() === 0) args.push('--no-sandbox');
     browser = await chromium.launch({ executablePath: executablePath as string, args });
     page = await browser.newPage({ viewport: { width: 1_280, height: 900 } });
-    page.setDefaultTimeout(PATIENCE_MS);
-    page.on('console', (message) => complaints.push(message.text()));
-    page.on('pageerror', (error) => complaints.push(error.message));
+    page.setDefaultTimeout(TIMEOUT_MS);
+    page.on('console', (message) => browserMessages.push(message.text()));
+    page.on('pageerror', (error) => browserMessages.push(error.message));
     await page.goto(`http://${cluster.endpoints[0]}/console`);
   });
 
@@ -49,7 +49,7 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     removeDirectories();
   });
 
-  async function picture(name: string): Promise<void> {
+  async function screenshot(name: string): Promise<void> {
     const { FLOTILLA_PICTURES: directory } = process.env;
     if (directory === undefined) return;
     mkdirSync(directory, { recursive: true });
@@ -65,7 +65,7 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     expect(await page.locator('.shard[data-owner="1"]').count()).toBe(32);
     expect(await page.locator('.shard[data-owner="2"]').count()).toBe(32);
     expect(await page.locator('#fleet .leader').count()).toBe(3);
-    await picture('healthy');
+    await screenshot('healthy');
   });
 
   test('can be used without a mouse', async () => {
@@ -97,7 +97,7 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     expect((await cluster.run(['join', '3', '--stores', 's1,s2,s3'])).code).toBe(0);
     await page.locator('.shard[data-moving="yes"]').first().waitFor();
     await page.locator('#moves li', { hasText: 'copying' }).first().waitFor();
-    await picture('moving');
+    await screenshot('moving');
     expect((await cluster.run(['policy', '--move-rate', 'unlimited'])).code).toBe(0);
     await page.locator('.shard[data-owner="3"]').nth(20).waitFor();
     await page.locator('#events li', { hasText: 'moved from group' }).first().waitFor();
@@ -108,10 +108,10 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     await page.locator('#state[data-health="degraded"]').waitFor();
     const problem = page.locator('.problem', { hasText: 'Store s3' });
     expect(await problem.locator('code').textContent()).toContain('flotilla store --id s3');
-    await picture('lost');
+    await screenshot('lost');
   });
 
   test('logs no browser messages or page errors', () => {
-    expect(complaints).toEqual([]);
+    expect(browserMessages).toEqual([]);
   });
 });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, expect, test } from 'vitest';
 import { Cluster } from './harness/cluster.ts';
-import { ends } from './harness/processes.ts';
+import { waitForExit } from './harness/processes.ts';
 import { removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll } from './harness/running.ts';
 import { until } from './harness/waits.ts';
@@ -33,15 +33,15 @@ test('a debug bundle contains diagnostics but no user data, and lists stores tha
   expect((await cluster.run(['put', 'secret-key', 'secret-value'])).code).toBe(0);
   const whole = join(temporaryDirectory(), 'whole.json.gz');
   // Retry, because a store that stalls under load from other tests is correctly reported as missing.
-  const told = await until('a bundle of a healthy cluster', async () => {
+  const bundled = await until('a bundle of a healthy cluster', async () => {
     rmSync(whole, { force: true });
     const result = await cluster.run(['debug', 'bundle', '--out', whole]);
     const { status, missing } = read(whole).bundle;
     return status.health === 'healthy' && missing.length === 0 ? result : undefined;
   });
-  expect([told.code, told.err]).toEqual([0, '']);
-  expect(told.out).toContain(`read with: gunzip -c ${whole}`);
-  expect(told.out).not.toContain('Missing');
+  expect([bundled.code, bundled.err]).toEqual([0, '']);
+  expect(bundled.out).toContain(`read with: gunzip -c ${whole}`);
+  expect(bundled.out).not.toContain('Missing');
   expect(statSync(whole).mode & 0o077).toBe(0);
   const { text, bundle } = read(whole);
   expect(text).not.toContain('secret');
@@ -69,7 +69,7 @@ test('a debug bundle contains diagnostics but no user data, and lists stores tha
 
   const { pid } = cluster.store('s3');
   process.kill(pid, 'SIGKILL');
-  await ends(pid);
+  await waitForExit(pid);
   await until('that the cluster misses a store', async () =>
     (await cluster.run(['status'])).code === 2 ? true : undefined,
   );

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, test } from 'vitest';
 import { Cluster, devArgs } from './harness/cluster.ts';
-import { ends } from './harness/processes.ts';
+import { waitForExit } from './harness/processes.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, flotilla, Running, runShell } from './harness/running.ts';
 import { health } from './harness/waits.ts';
@@ -20,7 +20,7 @@ describe('flotilla dev', () => {
       expect((await first.run(['put', 'kept', 'over the stop'])).code).toBe(0);
       const before = await first.json(['config']);
       expect(await first.dev.stop(signal)).toEqual({ code: 0, signal: undefined });
-      for (const { pid } of first.stores) await ends(pid);
+      for (const { pid } of first.stores) await waitForExit(pid);
       const { directory, port } = first;
       const second = await Cluster.start({ directory, port });
       expect((await second.run(['get', 'kept'])).out).toBe('over the stop');
@@ -83,13 +83,13 @@ describe('flotilla dev', () => {
     const started = await cluster.dev.event('store-started');
     expect(started.id).toBe('s3');
     await cluster.stop();
-    await ends(started.pid as number);
+    await waitForExit(started.pid as number);
   });
 
   test('leaves no store running when it is killed', async () => {
     const cluster = await Cluster.start();
     await cluster.dev.stop('SIGKILL');
-    for (const { pid } of cluster.stores) await ends(pid);
+    for (const { pid } of cluster.stores) await waitForExit(pid);
   });
 
   test('reports a port conflict when started twice', async () => {

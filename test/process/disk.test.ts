@@ -13,13 +13,13 @@ afterAll(async () => {
 });
 
 const BLOCKS = 8_000;
-const AT_ONCE = 50;
+const CONCURRENCY = 50;
 
 /** Writes until a write fails. Returns the acknowledged keys. */
-async function writeOn(db: Db): Promise<string[]> {
+async function writeUntilFailure(db: Db): Promise<string[]> {
   const acknowledged: string[] = [];
   for (let round = 0, failed = false; !failed; round++) {
-    const keys = Array.from({ length: AT_ONCE }, (_, at) => `told/${round}/${at}`);
+    const keys = Array.from({ length: CONCURRENCY }, (_, at) => `told/${round}/${at}`);
     const puts = keys.map((key) => db.put(key, 'x'.repeat(500)).then(() => acknowledged.push(key)));
     failed = (await Promise.allSettled(puts)).some(({ status }) => status === 'rejected');
     // Otherwise these writes could fill the disk before the `load` process has started.
@@ -54,7 +54,7 @@ test('a full disk stops the store with exit code 70 and loses no acknowledged wr
     JSON.stringify({ key: `disk/${at}`, value: 'x'.repeat(500) }),
   );
   const db = await connect({ endpoints: [address], timeoutMs: 6_000 });
-  const writes = writeOn(db);
+  const writes = writeUntilFailure(db);
   const load = flotilla(['load', '-', '--json', '--timeout', '6s', ...endpoint], { input: lines.join('\n') });
   expect(await store.exit).toEqual({ code: 70, signal: undefined });
   expect(store.err.some((line) => line.includes('"event":"fatal"'))).toBe(true);

@@ -5,7 +5,7 @@ import { Cluster } from './harness/cluster.ts';
 import { call } from './harness/in-process.ts';
 import { removeDirectories } from './harness/resources.ts';
 import { endAll, Running, root } from './harness/running.ts';
-import { makeDesk, runProgram } from './harness/shell.ts';
+import { makeShellContext, runProgram } from './harness/shell.ts';
 
 // Runs the examples from --help verbatim.
 
@@ -40,7 +40,7 @@ function linesOfReadme(): string[] {
 }
 
 test('every example in the help and the README is a valid command', async () => {
-  const { cwd, env } = makeDesk(cluster.endpoints);
+  const { cwd, env } = makeShellContext(cluster.endpoints);
   writeFileSync(join(cwd, 'entry.txt'), 'entry\n');
   writeFileSync(join(cwd, 'records.jsonl'), '{"key":"user:1","value":{"name":"a"}}\n');
   const examples = (await Promise.all(commands.map(examplesOf))).flat();
@@ -51,9 +51,9 @@ test('every example in the help and the README is a valid command', async () => 
     const input = '{"key":"user:2","value":"b"}\n';
     const running = new Running(['-c', example], { file: 'sh', cwd, env, input });
     const { code } = await running.exit;
-    const said = running.err.join('\n');
+    const stderr = running.err.join('\n');
     // A conflict, an unknown store or a rejected move is acceptable. A usage error is not.
-    expect([example, said]).not.toEqual([example, expect.stringMatching(/See flotilla|usage|defect/)]);
+    expect([example, stderr]).not.toEqual([example, expect.stringMatching(/See flotilla|usage|defect/)]);
     expect([example, [0, 1].includes(code ?? -1)]).toEqual([example, true]);
   }
   const { out } = await cluster.run(['scan', 'user:', '--keys']);
@@ -66,6 +66,6 @@ test('the first program in the README prints the documented output', async () =>
   const endpoints = cluster.endpoints.map((endpoint) => `'${endpoint}'`).join(', ');
   const text = program.replace(/endpoints: \[.*?\]/, `endpoints: [${endpoints}]`);
   expect(text).not.toBe(program);
-  const told = await runProgram(makeDesk(cluster.endpoints), text);
-  expect(told).toEqual(['hello', expect.stringMatching(/^alice \d+$/)]);
+  const output = await runProgram(makeShellContext(cluster.endpoints), text);
+  expect(output).toEqual(['hello', expect.stringMatching(/^alice \d+$/)]);
 });

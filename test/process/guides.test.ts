@@ -4,7 +4,7 @@ import { afterAll, expect, test } from 'vitest';
 import { Cluster } from './harness/cluster.ts';
 import { freePorts, removeDirectories } from './harness/resources.ts';
 import { endAll, Running, root } from './harness/running.ts';
-import { type Desk, makeDesk } from './harness/shell.ts';
+import { makeShellContext, type ShellContext } from './harness/shell.ts';
 import { until } from './harness/waits.ts';
 
 // Runs every command in the guides in order and compares its output with the documented output.
@@ -40,7 +40,7 @@ function patternOf(expected: readonly string[]): RegExp {
   return new RegExp(`^${escaped.join('')}$`);
 }
 
-async function follow({ command, expected }: Step, { cwd, env }: Desk): Promise<void> {
+async function runStep({ command, expected }: Step, { cwd, env }: ShellContext): Promise<void> {
   if (command.endsWith(' &')) {
     const store = new Running(['-c', `exec ${command.slice(0, -2)}`], { file: 'sh', cwd, env });
     await store.line(/ is ready/);
@@ -60,12 +60,12 @@ async function follow({ command, expected }: Step, { cwd, env }: Desk): Promise<
 test('the commands in the guides behave as documented', async () => {
   const port = await freePorts(4);
   const cluster = await Cluster.start({ port, stores: 3 });
-  const desk = makeDesk(cluster.endpoints);
+  const shell = makeShellContext(cluster.endpoints);
   const ownPorts = (text: string): string =>
     text.replace(/\b740([1-9])\b/g, (_, digit) => `${port + Number(digit) - 1}`);
-  for (const step of stepsOf('guide/getting-started.md')) await follow(step, desk);
+  for (const step of stepsOf('guide/getting-started.md')) await runStep(step, shell);
   // The second guide assumes a cluster with two groups.
-  await follow({ command: 'flotilla leave 3', expected: ['…'] }, desk);
+  await runStep({ command: 'flotilla leave 3', expected: ['…'] }, shell);
   const isLeft = (lines: readonly string[]): boolean => !lines.some((line) => /^ +3 /.test(line));
   await until(
     'the end of group 3',
@@ -73,5 +73,5 @@ test('the commands in the guides behave as documented', async () => {
     120_000,
   );
   for (const step of ['operations/clusters.md', 'operations/monitoring.md'].flatMap(stepsOf))
-    await follow({ ...step, command: ownPorts(step.command) }, desk);
+    await runStep({ ...step, command: ownPorts(step.command) }, shell);
 });

@@ -50,10 +50,10 @@ test('a store runs from the image as an unprivileged user, passes its health che
   if (uid.uid !== undefined) chownSync(data, uid.uid, uid.uid);
   const address = `127.0.0.1:${await freePorts(1)}`;
   /** Maps image paths to the local directory and replaces the default port. */
-  const here = (words: readonly string[]): readonly string[] =>
+  const localize = (words: readonly string[]): readonly string[] =>
     words.map((word) => word.replace(/^(?=\/)/, image).replace('127.0.0.1:7401', address));
   const start = (command: readonly string[], args: readonly string[]): Running => {
-    const [file = '', ...words] = here(command);
+    const [file = '', ...words] = localize(command);
     return new Running([...words, ...args], { file, cwd: '/', ...uid });
   };
   const health = (): Promise<unknown> => start(healthcheck, []).exit;

@@ -34,7 +34,7 @@ afterAll(async () => {
   removeDirectories();
 });
 
-function everything(directory: string): unknown[] {
+function fingerprint(directory: string): unknown[] {
   const names = readdirSync(directory, { recursive: true, encoding: 'utf8' }).sort();
   return names.map((name) => {
     const path = join(directory, name);
@@ -53,11 +53,11 @@ async function inspect(
 
 const PAGE_BYTES = 4096;
 /** Offset of the page type. Branch pages repeat some keys of their leaf pages. */
-const KIND_AT = 18;
+const PAGE_KIND_OFFSET = 18;
 const Page = { branch: 1, leaf: 2 } as const;
 
 /** Copies the directory and overwrites the state pages of this kind that contain the text. */
-function damagedCopy(kind: number, text: string, filler: number): string {
+function corruptCopy(kind: number, text: string, filler: number): string {
   const copy = join(temporaryDirectory(), 's1');
   cpSync(stopped, copy, { recursive: true });
   const path = join(copy, 'state', 'data.mdb');
@@ -65,14 +65,14 @@ function damagedCopy(kind: number, text: string, filler: number): string {
   // Skip the two LMDB meta pages.
   for (let at = 2 * PAGE_BYTES; at < bytes.length; at += PAGE_BYTES) {
     const page = bytes.subarray(at, at + PAGE_BYTES);
-    if (page.readUInt16LE(KIND_AT) === kind && page.includes(text)) page.fill(filler);
+    if (page.readUInt16LE(PAGE_KIND_OFFSET) === kind && page.includes(text)) page.fill(filler);
   }
   writeFileSync(path, bytes);
   return copy;
 }
 
 test('inspect log shows terms, commands and entries but no user data', async () => {
-  const before = everything(stopped);
+  const before = fingerprint(stopped);
   const { code, values } = await inspect('log', stopped);
   const [head, controller, ...groups] = values;
   expect(code).toBe(0);
@@ -82,22 +82,22 @@ test('inspect log shows terms, commands and entries but no user data', async () 
   const puts = groups.map(({ commands }) => (commands as Record<string, number>).put ?? 0);
   expect(puts.reduce((sum, count) => sum + count, 0)).toBe(2_000);
 
-  const words = await flotilla(['inspect', 'log', stopped, '1']);
-  expect(words.out).toMatch(/^group 1, incarnation \d+$/m);
-  expect(words.out).toContain('all checksums match, and no entries are missing');
-  expect(words.out).toMatch(/^ +1 +\d+ +0 {2}beginTerm$/m);
-  expect(words.out).not.toContain('secret');
+  const text = await flotilla(['inspect', 'log', stopped, '1']);
+  expect(text.out).toMatch(/^group 1, incarnation \d+$/m);
+  expect(text.out).toContain('all checksums match, and no entries are missing');
+  expect(text.out).toMatch(/^ +1 +\d+ +0 {2}beginTerm$/m);
+  expect(text.out).not.toContain('secret');
   const keys = await flotilla(['inspect', 'log', stopped, '1', '--keys']);
   expect(keys.out).toContain(`put ${KEY}/`);
   expect(keys.out).not.toContain('secret-value');
 
   const page = await inspect('log', stopped, '1', '--from', '3', '--limit', '2');
   expect(page.values.slice(2).map(({ index }) => index)).toEqual([3, 4]);
-  expect(everything(stopped)).toEqual(before);
+  expect(fingerprint(stopped)).toEqual(before);
 });
 
 test('inspect state shows shards and records and finds no corruption in an intact store', async () => {
-  const before = everything(stopped);
+  const before = fingerprint(stopped);
   const { code, values } = await inspect('state', stopped);
   expect(code).toBe(0);
   const [, controller, ...groups] = values;
@@ -110,12 +110,12 @@ test('inspect state shows shards and records and finds no corruption in an intac
   expect(new Set(shards.map(({ state }) => state))).toEqual(new Set(['serving']));
   expect(shards.reduce((sum, { records }) => sum + records, 0)).toBe(1_999);
   expect((await flotilla(['inspect', 'state', stopped])).out).not.toContain('secret');
-  expect(everything(stopped)).toEqual(before);
+  expect(fingerprint(stopped)).toEqual(before);
 });
 
 test('inspect shows the readable parts of a corrupt directory, reports the corruption and exits 2', async () => {
-  const changed = damagedCopy(Page.leaf, LOST, 0xa5);
-  const before = everything(changed);
+  const changed = corruptCopy(Page.leaf, LOST, 0xa5);
+  const before = fingerprint(changed);
   const found = await flotilla(['inspect', 'state', changed]);
   expect(found.code).toBe(2);
   expect(found.out).toMatch(/^ {2}DAMAGED: records or sessions were lost; .*: \d+/m);
@@ -123,15 +123,15 @@ test('inspect shows the readable parts of a corrupt directory, reports the corru
   expect(found.out.match(/ serving /g)).toHaveLength(64);
   expect(found.out).not.toContain('secret');
   expect((await flotilla(['inspect', 'log', changed])).code).toBe(0);
-  expect(everything(changed)).toEqual(before);
-  const severed = await flotilla(['inspect', 'state', damagedCopy(Page.branch, KEY, 0xa5)]);
+  expect(fingerprint(changed)).toEqual(before);
+  const severed = await flotilla(['inspect', 'state', corruptCopy(Page.branch, KEY, 0xa5)]);
   expect(severed.code).toBe(2);
   expect(severed.err).toContain('error: the state of other groups cannot be read: its pages are corrupt');
   // LMDB aborts the process when it reads a zeroed page.
-  const blank = await flotilla(['inspect', 'state', damagedCopy(Page.leaf, LOST, 0)]);
-  expect(blank.code).toBe(2);
-  expect(blank.out).toMatch(/^controller group/m);
-  expect(blank.err).toMatch(/error: .*corrupt state pages stopped the inspection/);
+  const zeroed = await flotilla(['inspect', 'state', corruptCopy(Page.leaf, LOST, 0)]);
+  expect(zeroed.code).toBe(2);
+  expect(zeroed.out).toMatch(/^controller group/m);
+  expect(zeroed.err).toMatch(/error: .*corrupt state pages stopped the inspection/);
 });
 
 test('inspect reports an unknown group and exits 1', async () => {

@@ -59,14 +59,14 @@ test('no client request fails during a rolling restart, scale-up and scale-down'
   const db = await connect('flotilla://flotilla:7401');
   const keys = Array.from({ length: 24 }, (_, at) => `key${at}`);
   const load = new Appenders(db, { writers: 8, keys, restMs });
-  const stories: string[] = [];
+  const summaries: string[] = [];
   /** Runs an operation under load and records its effect on clients. */
   const during = async (what: string, work: () => Promise<unknown>): Promise<void> => {
     const [before, retries] = [load.acknowledged, db.retries];
     load.slowestMs = 0;
     await work();
     await load.more(100);
-    stories.push(
+    summaries.push(
       `${what}: ${load.acknowledged - before} requests, ${db.retries - retries} retries, ` +
         `${[...load.refusals.values()].reduce((sum, count) => sum + count, 0)} failures, slowest ${load.slowestMs.toFixed(0)} ms`,
     );
@@ -84,7 +84,7 @@ test('no client request fails during a rolling restart, scale-up and scale-down'
   await load.stop();
   await until('a healthy cluster', async () => (await db.admin.status()).health === 'healthy' || undefined);
   await followGuide(pods);
-  console.log(stories.join('\n'));
+  console.log(summaries.join('\n'));
   expect([...load.refusals]).toEqual([]);
   expect(await load.check()).toEqual([]);
   await db.close();

@@ -10,7 +10,7 @@ import { commandLine, endAll, runShell } from './harness/running.ts';
 afterEach(endAll);
 afterAll(removeDirectories);
 
-async function livesWithLogTo(path: string): Promise<void> {
+async function startAndStopWithLog(path: string): Promise<void> {
   const data = join(temporaryDirectory(), 's1');
   const args = ['store', '--id', 's1', '--data', data, '--listen', '127.0.0.1:0', '--bootstrap', 's1'];
   const store = runShell(`${commandLine(args)} 2>${path}`);
@@ -21,7 +21,7 @@ async function livesWithLogTo(path: string): Promise<void> {
 test.runIf(existsSync('/dev/full'))(
   'a store starts and stops cleanly when its log output cannot be written',
   async () => {
-    await livesWithLogTo('/dev/full');
+    await startAndStopWithLog('/dev/full');
   },
 );
 
@@ -33,5 +33,5 @@ test('a store starts and stops cleanly when its log pipe is full', async () => {
   expect(() => {
     for (;;) writeSync(pipe, new Uint8Array(4096));
   }).toThrow(/EAGAIN/);
-  await livesWithLogTo(path);
+  await startAndStopWithLog(path);
 });

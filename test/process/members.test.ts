@@ -25,22 +25,22 @@ function groupsOf({ controller, groups }: ClusterConfig): ClusterConfig['groups'
 }
 
 /** Waits until no membership change is in progress and the store `empty` has no replicas. */
-function atRest(db: Db, empty?: string): Promise<ClusterConfig> {
+function waitForStableMembership(db: Db, empty?: string): Promise<ClusterConfig> {
   return until(
     'the end of all changes of members',
     async () => {
       const config = await db.admin.config();
-      const isCalm = groupsOf(config).every(
+      const isStable = groupsOf(config).every(
         ({ change, replicas }) => change === undefined && replicas.every((place) => place.storeId !== empty),
       );
-      return isCalm ? config : undefined;
+      return isStable ? config : undefined;
     },
     60_000,
   );
 }
 
 /** Requests a random replica replacement, retrying until the controller accepts one. */
-function replaceSome(db: Db, random: Prng, ids: readonly string[]): Promise<true> {
+function replaceRandomReplica(db: Db, random: Prng, ids: readonly string[]): Promise<true> {
   return until('a replacement', async () => {
     const all = groupsOf(await db.admin.config());
     const { gid, replicas } = all[random.below(all.length)] as (typeof all)[number];
@@ -71,7 +71,7 @@ test(`membership changes lose no writes while stores are killed (${rounds} round
   await appenders.more(200);
   for (let round = 0; round < rounds; round++) {
     const drained = round % 2 === 1 ? (ids[random.below(ids.length)] as string) : undefined;
-    if (drained === undefined) await replaceSome(db, random, ids);
+    if (drained === undefined) await replaceRandomReplica(db, random, ids);
     else await db.admin.drain(drained);
     // This delay only randomizes the time of the crash.
     await pause(random.below(500));
@@ -79,7 +79,7 @@ test(`membership changes lose no writes while stores are killed (${rounds} round
     await fleet.kill(victim);
     await appenders.more(100);
     await fleet.revive(victim);
-    await atRest(db, drained);
+    await waitForStableMembership(db, drained);
     if (drained !== undefined) await db.admin.undrain(drained);
     await appenders.more(100);
   }

@@ -28,13 +28,13 @@ afterAll(async () => {
 
 const configNumber = async (): Promise<number> => (await db.admin.config()).number;
 
-async function said(...args: string[]): Promise<string> {
+async function expectSuccess(...args: string[]): Promise<string> {
   const { code, out, err } = await cluster.run(args);
   expect([args, code, err]).toEqual([args, 0, '']);
   return out;
 }
 
-async function refused(...args: string[]): Promise<string> {
+async function expectRefusal(...args: string[]): Promise<string> {
   const { code, out, err } = await cluster.run(args);
   expect([args, code, out]).toEqual([args, 1, '']);
   expect(err).toMatch(/^error: /);
@@ -42,15 +42,15 @@ async function refused(...args: string[]): Promise<string> {
 }
 
 test('an idle, balanced cluster has no moves to list or plan', async () => {
-  expect(await said('moves')).toBe('');
-  expect(await said('moves', '--json')).toBe('');
-  expect(await said('moves', '--watch')).toBe('');
-  expect(await said('rebalance', '--plan')).toContain('no shard would move');
+  expect(await expectSuccess('moves')).toBe('');
+  expect(await expectSuccess('moves', '--json')).toBe('');
+  expect(await expectSuccess('moves', '--watch')).toBe('');
+  expect(await expectSuccess('rebalance', '--plan')).toContain('no shard would move');
 });
 
 test('--plan shows what would move and changes nothing', async () => {
   const before = await configNumber();
-  const text = await said('join', '3', '--stores', 's1,s2,s3', '--plan');
+  const text = await expectSuccess('join', '3', '--stores', 's1,s2,s3', '--plan');
   expect(text).toMatch(/^ *FROM +TO +COUNT +BYTES +SHARDS$/m);
   expect(text).toMatch(/^5 shards, .*, about \d/m);
   const [plan] = await cluster.json(['join', '3=s1,s2,s3', '--plan']);
@@ -67,70 +67,70 @@ test('join moves shards, and moves --watch reports them until all are done', asy
   const value = 'x'.repeat(1024);
   const lines = Array.from({ length: 2000 }, (_, at) => JSON.stringify({ key: `${tag}${at}`, value }));
   expect((await cluster.run(['load', '-'], { input: lines.join('\n') })).code).toBe(0);
-  await said('policy', '--move-rate', SLOW);
-  expect(await said('join', '3=s1,s2,s3')).toContain('3');
+  await expectSuccess('policy', '--move-rate', SLOW);
+  expect(await expectSuccess('join', '3=s1,s2,s3')).toContain('3');
   const watch = new Running(['moves', '--watch', '--json', '--endpoints', cluster.endpoints.join(',')]);
   await watch.line(/"state":"copying"/);
-  expect(await said('status')).toMatch(/^moving \d shards?: see flotilla moves$/m);
-  await said('policy', '--move-rate', 'unlimited');
+  expect(await expectSuccess('status')).toMatch(/^moving \d shards?: see flotilla moves$/m);
+  await expectSuccess('policy', '--move-rate', 'unlimited');
   expect(await watch.exit).toEqual({ code: 0, signal: undefined });
-  const told = watch.out.map((line) => JSON.parse(line) as Record<string, unknown>);
-  const last = new Map(told.map((move) => [move.shard, move]));
+  const updates = watch.out.map((line) => JSON.parse(line) as Record<string, unknown>);
+  const last = new Map(updates.map((move) => [move.shard, move]));
   expect([...last.values()].map(({ state }) => state)).toEqual(Array(last.size).fill('done'));
   for (const { pauseMs } of last.values()) expect(pauseMs).toBeGreaterThanOrEqual(0);
   expect(Object.values(ownedCounts(await settled(db))).sort()).toEqual([5, 5, 6]);
-  expect(await said('moves')).toBe('');
+  expect(await expectSuccess('moves')).toBe('');
   expect((await cluster.json(['moves', '--all'])).length).toBeGreaterThanOrEqual(last.size);
   expect((await cluster.json(['scan', tag])).length).toBe(2000);
 });
 
 test('a move is paused, resumed and cancelled by its id', async () => {
   const { shards } = await db.admin.config();
-  const home = shards[0]?.owner as number;
-  const away = home === 1 ? 2 : 1;
-  await said('policy', '--move-rate', SLOW);
-  const ordered = (await cluster.json(['move', '0', String(away)]))[0] as { configNumber: number };
+  const source = shards[0]?.owner as number;
+  const target = source === 1 ? 2 : 1;
+  await expectSuccess('policy', '--move-rate', SLOW);
+  const ordered = (await cluster.json(['move', '0', String(target)]))[0] as { configNumber: number };
   const moveId = ordered.configNumber;
   const state = async (): Promise<unknown> => (await cluster.json(['moves']))[0]?.state;
   const becomes = (wanted: string): Promise<true> =>
     until(`a move that is ${wanted}`, async () => ((await state()) === wanted ? true : undefined));
   await becomes('copying');
   // The remaining time is known only after the first page arrives.
-  const line = new RegExp(`^${moveId}/0 +${home} -> ${away} +copying .*left`);
-  await until(`a line like ${line}`, async () => line.test(await said('moves')) || undefined);
-  await said('pause', `${moveId}/0`);
+  const line = new RegExp(`^${moveId}/0 +${source} -> ${target} +copying .*left`);
+  await until(`a line like ${line}`, async () => line.test(await expectSuccess('moves')) || undefined);
+  await expectSuccess('pause', `${moveId}/0`);
   await becomes('paused');
-  await said('resume', String(moveId));
+  await expectSuccess('resume', String(moveId));
   await becomes('copying');
-  expect(await refused('cancel', `${moveId}/1`)).toContain('1');
-  expect(await refused('pause', '999')).toContain('999');
+  expect(await expectRefusal('cancel', `${moveId}/1`)).toContain('1');
+  expect(await expectRefusal('pause', '999')).toContain('999');
 
   const watch = new Running(['moves', '--watch', '--endpoints', cluster.endpoints.join(',')]);
   await watch.line(/copying/);
   expect(await watch.stop('SIGINT')).toEqual({ code: 0, signal: undefined });
 
-  await said('cancel', `${moveId}/0`);
+  await expectSuccess('cancel', `${moveId}/0`);
   await until('no open move', async () => ((await state()) === undefined ? true : undefined));
-  expect((await db.admin.config()).shards[0]?.owner).toBe(home);
-  await said('policy', '--move-rate', 'unlimited');
+  expect((await db.admin.config()).shards[0]?.owner).toBe(source);
+  await expectSuccess('policy', '--move-rate', 'unlimited');
 });
 
 test('policy prints the current settings using their flag names', async () => {
-  await said('policy', '--auto', 'on', '--move-rate', '16MB', '--moves-per-store', '3');
-  expect(await said('policy')).toBe('auto on\nmove-rate 16MB\nmoves-per-store 3');
+  await expectSuccess('policy', '--auto', 'on', '--move-rate', '16MB', '--moves-per-store', '3');
+  expect(await expectSuccess('policy')).toBe('auto on\nmove-rate 16MB\nmoves-per-store 3');
   expect(await cluster.json(['policy'])).toEqual([
     { auto: true, moveBytesPerSecond: 16_000_000, movesPerStore: 3 },
   ]);
-  await said('policy', '--auto', 'off');
-  expect(await said('policy')).toBe('auto off\nmove-rate 16MB\nmoves-per-store 3');
-  await said('policy', '--move-rate', 'unlimited');
+  await expectSuccess('policy', '--auto', 'off');
+  expect(await expectSuccess('policy')).toBe('auto off\nmove-rate 16MB\nmoves-per-store 3');
+  await expectSuccess('policy', '--move-rate', 'unlimited');
 });
 
 test('restarting dev does not recreate a group that has left', async () => {
-  await said('leave', '2');
+  await expectSuccess('leave', '2');
   const counts = ownedCounts(await settled(db));
   expect(Object.keys(counts)).toEqual(['1', '3']);
-  expect(await refused('leave', '2')).toContain('2');
+  expect(await expectRefusal('leave', '2')).toContain('2');
   const { directory, port } = cluster;
   await db.close();
   await cluster.stop();

@@ -19,15 +19,15 @@ afterAll(async () => {
 const keys = Array.from({ length: 64 }, (_, at) => `append/${at}`);
 const PAGE_BYTES = 4096;
 /** Filler data that makes moves last long enough for a crash to interrupt them. */
-const ballast = { records: 2_048, bytes: 4_096 };
+const filler = { records: 2_048, bytes: 4_096 };
 
 async function fill(db: Db): Promise<void> {
-  const value = new Uint8Array(ballast.bytes).fill(7);
-  await Promise.all(Array.from({ length: ballast.records }, (_, at) => db.put(`ballast/${at}`, value)));
+  const value = new Uint8Array(filler.bytes).fill(7);
+  await Promise.all(Array.from({ length: filler.records }, (_, at) => db.put(`ballast/${at}`, value)));
 }
 
 /** Waits for `count` more moves to complete. */
-async function movesEnd(db: Db, count: number): Promise<void> {
+async function waitForMoves(db: Db, count: number): Promise<void> {
   const before = openMoves(await db.admin.config());
   await until(`${count} more moves`, async () => {
     const open = openMoves(await db.admin.config());
@@ -36,7 +36,12 @@ async function movesEnd(db: Db, count: number): Promise<void> {
 }
 
 /** During moves, kills and restarts one source store and one target store, then the controller leader. */
-async function strike(fleet: Fleet, db: Db, old: readonly string[], fresh: readonly string[]): Promise<void> {
+async function crashDuringMoves(
+  fleet: Fleet,
+  db: Db,
+  old: readonly string[],
+  fresh: readonly string[],
+): Promise<void> {
   const controller = await leaderOf(db, 0);
   const ofOld = old.find((id) => id !== controller) as string;
   const ofFresh = await leaderOf(db, 3);
@@ -44,7 +49,7 @@ async function strike(fleet: Fleet, db: Db, old: readonly string[], fresh: reado
   for (const victims of [[ofOld, ofFresh], [await leaderOf(db, 0)]]) {
     await fleet.kill(...victims);
     expect(openMoves(await db.admin.config())).toBeGreaterThan(3);
-    await movesEnd(db, 2);
+    await waitForMoves(db, 2);
     await fleet.revive(...victims);
   }
 }
@@ -71,7 +76,7 @@ test('groups join and leave under load while source, target and controller store
   await slowly('150KB');
   const beforeJoin = await newest();
   await command('join', '3', '--stores', fresh.join(','));
-  await strike(fleet, db, old, fresh);
+  await crashDuringMoves(fleet, db, old, fresh);
   await freely();
   const joined = await settled(db);
   expect(await command('moves')).toBe('');
@@ -83,7 +88,7 @@ test('groups join and leave under load while source, target and controller store
   await slowly('75KB');
   const beforeLeave = await newest();
   await command('leave', '1');
-  await strike(fleet, db, old, fresh);
+  await crashDuringMoves(fleet, db, old, fresh);
   await freely();
   const left = await settled(db);
   expect(await command('moves')).toBe('');
@@ -104,16 +109,16 @@ test('groups join and leave under load while source, target and controller store
     });
   }
   await fleet.end();
-  const ballastPages = (ballast.records * ballast.bytes) / PAGE_BYTES;
+  const fillerPages = (filler.records * filler.bytes) / PAGE_BYTES;
   for (const id of old) {
     const data = fleet.data(id);
     expect([id, await groupOnDisk(data, 1)]).toEqual([
       id,
       { state: 0, logRuns: 0, hardStates: 0, replicas: 1 },
     ]);
-    expect((await groupOnDisk(data, 2)).state).toBeGreaterThan(ballast.records / 4);
+    expect((await groupOnDisk(data, 2)).state).toBeGreaterThan(filler.records / 4);
     // Group 1 held half of the filler data, and a sixth moved from group 2 to 3. Those pages are now free.
     const { live, used } = await statePages(data);
-    expect(used - live).toBeGreaterThan(ballastPages / 2);
+    expect(used - live).toBeGreaterThan(fillerPages / 2);
   }
 });

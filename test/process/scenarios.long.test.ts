@@ -58,11 +58,11 @@ function expectBalance(config: ClusterConfig, gids: readonly number[]): void {
 }
 
 /** Polls the config for `ms`, and once more at the end, passing each result to the callback. */
-async function during(ms: number, look: (config: ClusterConfig) => void): Promise<void> {
+async function during(ms: number, check: (config: ClusterConfig) => void): Promise<void> {
   for (const begin = performance.now(); performance.now() - begin < ms; await pause(20)) {
-    look(await db.admin.config());
+    check(await db.admin.config());
   }
-  look(await db.admin.config());
+  check(await db.admin.config());
 }
 
 let count = 0;

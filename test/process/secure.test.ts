@@ -73,8 +73,8 @@ describe('commands against a store with TLS', () => {
       '--token-file',
       file('tokens'),
     ];
-    const { code, out: told } = await run([...args, '--json']);
-    expect([code, JSON.parse(told)]).toMatchObject([0, { missing: [] }]);
+    const { code, out: stdout } = await run([...args, '--json']);
+    expect([code, JSON.parse(stdout)]).toMatchObject([0, { missing: [] }]);
     const text = gunzipSync(readFileSync(out)).toString();
     expect(text).toContain('flotilla_');
     expect(text).not.toContain(token);

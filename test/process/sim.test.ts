@@ -8,13 +8,13 @@ import { flotilla } from './harness/running.ts';
 
 afterAll(removeDirectories);
 
-const kept = join('test', 'sim', 'regressions', 'exactly-once.json');
+const savedRun = join('test', 'sim', 'regressions', 'exactly-once.json');
 
 test('--replay with --twice replays a saved run', async () => {
-  const { code, out, err } = await flotilla(['sim', '--replay', kept, '--twice']);
+  const { code, out, err } = await flotilla(['sim', '--replay', savedRun, '--twice']);
   expect({ code, err }).toEqual({ code: 0, err: '' });
   const [file, line] = out.split('\n');
-  expect(file).toBe(kept);
+  expect(file).toBe(savedRun);
   expect(line).toMatch(/^seed \d+ .* 0 faults .* [0-9a-f]{16}$/);
 });
 

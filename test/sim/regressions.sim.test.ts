@@ -12,9 +12,9 @@ const files = readdirSync(folder).filter((name) => name.endsWith('.json'));
 describe('simulator regressions', () => {
   test.each(files)('%s', (name) => {
     const text = readFileSync(join(folder, name), 'utf8');
-    const kept = readCase(text);
-    expect(caseText(kept)).toBe(text);
-    const options = caseOptions(kept);
+    const saved = readCase(text);
+    expect(caseText(saved)).toBe(text);
+    const options = caseOptions(saved);
     const command = `npm run sim -- --replay test/sim/regressions/${name}`;
     const result = simulate(options);
     if (result.failure !== undefined) throw new Error(report(options, result, command));

@@ -19,7 +19,7 @@ let bench: Bench;
 let client: RawClient;
 let requests = 0;
 
-function ask(method: string, params: object, from = client): unknown {
+function sendAdmin(method: string, params: object, from = client): unknown {
   const slot = from.admin(method, { requestId: `r${++requests}`, ...params });
   bench.until(() => slot.value !== undefined);
   return slot.value;
@@ -27,7 +27,7 @@ function ask(method: string, params: object, from = client): unknown {
 
 /** The result of a request that must succeed. */
 function result(method: Parameters<typeof parseAdminResult>[0], params: object): unknown {
-  const reply = ask(method, params) as { ok: boolean; result: never };
+  const reply = sendAdmin(method, params) as { ok: boolean; result: never };
   if (!reply.ok) throw new Error(JSON.stringify(reply));
   return parseAdminResult(method, reply.result);
 }
@@ -49,7 +49,7 @@ function status(): StatusPage {
   return result('status', { after: '' }) as StatusPage;
 }
 
-function isAtRest(): boolean {
+function hasNoOpenMoves(): boolean {
   return bench.stores.every(
     (store) => !store.isRunning || store.node.config.shards.every(({ intent }) => intent === undefined),
   );
@@ -71,9 +71,9 @@ function twoGroups(): void {
   client = bench.client();
   bench.until(() => bench.stores.every((store) => store.node.readiness().ready));
   change('join', { groups: [{ gid: 1, stores: ONE }] });
-  bench.until(isAtRest);
+  bench.until(hasNoOpenMoves);
   change('join', { groups: [{ gid: 2, stores: TWO }] });
-  bench.until(isAtRest);
+  bench.until(hasNoOpenMoves);
 }
 
 describe('a cluster change', () => {
@@ -100,7 +100,7 @@ describe('a cluster change', () => {
     const shard = config().shards.findIndex(({ owner }) => owner === 1);
     const one = change('move', { shard, gid: 2, plan: true });
     expect(one.plan?.moves).toMatchObject([{ shard, from: 1, to: 2 }]);
-    expect(ask('leave', { gids: [9], plan: true })).toMatchObject({ ok: false, code: 'unknown-group' });
+    expect(sendAdmin('leave', { gids: [9], plan: true })).toMatchObject({ ok: false, code: 'unknown-group' });
     expect(config().number).toBe(number);
   });
 
@@ -110,7 +110,7 @@ describe('a cluster change', () => {
     const params = { requestId: 'same', shard, gid: 2, plan: false };
     const first = change('move', params);
     expect(first.plan).toMatchObject({ count: 1, moves: [{ shard, from: 1, to: 2 }] });
-    bench.until(isAtRest);
+    bench.until(hasNoOpenMoves);
     const again = change('move', params);
     expect({ ...again, plan: undefined }).toEqual({ ...first, plan: undefined });
     expect(again.plan?.moves).toMatchObject([{ shard, from: 1, to: 2 }]);
@@ -124,23 +124,23 @@ describe('a cluster change', () => {
   test('is forwarded to the controller leader from any store, including plans and rebalances', () => {
     for (const store of bench.stores) {
       const other = bench.client(store);
-      expect(ask('leave', { gids: [1], plan: true }, other)).toMatchObject({ ok: true });
-      expect(ask('rebalance', { plan: false }, other)).toMatchObject({
+      expect(sendAdmin('leave', { gids: [1], plan: true }, other)).toMatchObject({ ok: true });
+      expect(sendAdmin('rebalance', { plan: false }, other)).toMatchObject({
         ok: true,
         result: { changed: false },
       });
-      expect(ask('policy', { auto: false }, other)).toMatchObject({ ok: true });
+      expect(sendAdmin('policy', { auto: false }, other)).toMatchObject({ ok: true });
     }
   });
 
   test('updates the policy, and rejects commands for unknown moves', () => {
-    expect(ask('policy', { movesPerStore: 4, moveBytesPerSecond: 0 })).toMatchObject({
+    expect(sendAdmin('policy', { movesPerStore: 4, moveBytesPerSecond: 0 })).toMatchObject({
       ok: true,
       result: { changed: true },
     });
     expect(config().policy).toEqual({ auto: false, moveBytesPerSecond: 0, movesPerStore: 4 });
     for (const method of ['pause', 'resume', 'cancel']) {
-      expect(ask(method, { moveId: 77 })).toMatchObject({ ok: false, code: 'unknown-move' });
+      expect(sendAdmin(method, { moveId: 77 })).toMatchObject({ ok: false, code: 'unknown-move' });
     }
   });
 });
@@ -152,20 +152,20 @@ describe('moves', () => {
     for (const id of TWO) bench.store(id).crash();
     const shard = config().shards.findIndex(({ owner }) => owner === 1);
     const { configNumber: moveId } = change('move', { shard, gid: 2, plan: false });
-    const told = (): unknown => moves().moves[0];
+    const firstMove = (): unknown => moves().moves[0];
     bench.run(2_000);
-    expect(told()).toMatchObject({ moveId, shard, source: 1, target: 2, state: 'waiting' });
-    expect((told() as { problem: string }).problem).toContain('group 2 has no leader');
+    expect(firstMove()).toMatchObject({ moveId, shard, source: 1, target: 2, state: 'waiting' });
+    expect((firstMove() as { problem: string }).problem).toContain('group 2 has no leader');
     change('pause', { moveId });
-    expect(told()).toMatchObject({ state: 'paused' });
+    expect(firstMove()).toMatchObject({ state: 'paused' });
     change('cancel', { moveId });
     expect(moves().moves.every(({ state }) => state === 'cancelling')).toBe(true);
-    bench.until(isAtRest);
+    bench.until(hasNoOpenMoves);
     expect(moves()).toEqual({ configNumber: config().number, moves: [], next: '' });
     for (const id of TWO) bench.store(id).start();
     bench.leader(2);
     change('move', { shard, gid: 2, plan: false });
-    bench.until(isAtRest);
+    bench.until(hasNoOpenMoves);
     expect(moves().moves).toEqual([]);
     const ended = moves(true).moves;
     expect(ended.at(-1)).toMatchObject({ shard, source: 1, target: 2, state: 'done' });
@@ -176,7 +176,7 @@ describe('moves', () => {
     bench = new Bench({ count: 3, shardCount: 512 }).bootstrap();
     client = bench.client();
     change('join', { groups: [{ gid: 1, stores: ['s1'] }] });
-    bench.until(isAtRest);
+    bench.until(hasNoOpenMoves);
     bench.store('s1').crash();
     client = bench.client(bench.store('s2'));
     bench.leader(0);
@@ -216,7 +216,7 @@ describe('moves', () => {
     });
     expect(problems.map(({ what }) => what).join()).not.toContain('does not serve');
     for (const id of TWO) bench.store(id).start();
-    bench.until(isAtRest);
+    bench.until(hasNoOpenMoves);
     expect(config().shards[shard]?.owner).toBe(2);
     bench.run(1_000);
     expect(status().problems).toEqual([]);
@@ -280,9 +280,9 @@ describe('a group that leaves', () => {
       expect(store.fatal).toEqual([]);
     }
     change('join', { groups: [{ gid: 2, stores: ['s1', 's4', 's5'] }] });
-    bench.until(isAtRest);
-    const reborn = config().groups.find(({ gid }) => gid === 2);
-    expect(reborn?.incarnation).toBeGreaterThan(configNumber);
+    bench.until(hasNoOpenMoves);
+    const recreated = config().groups.find(({ gid }) => gid === 2);
+    expect(recreated?.incarnation).toBeGreaterThan(configNumber);
     expect(bench.store('s6').node.host.replica(2)).toBeUndefined();
     const shards = config().shards.filter(({ owner }) => owner === 2);
     expect(shards).toHaveLength(8);
@@ -294,7 +294,7 @@ describe('a group that leaves', () => {
     bench.until(() => config().groups.every(({ gid }) => gid !== 2));
     victim.crash();
     change('join', { groups: [{ gid: 2, stores: TWO }] });
-    bench.until(isAtRest);
+    bench.until(hasNoOpenMoves);
     victim.start();
     const { incarnation } = config().groups.find(({ gid }) => gid === 2) ?? { incarnation: 0 };
     bench.until(() => victim.node.host.replica(2)?.group.incarnation === incarnation);
@@ -328,12 +328,12 @@ describe('load', () => {
     const planned = change('rebalance', { plan: true });
     expect(planned.changed).toBe(true);
     expect(planned.plan?.moves.some(({ shard, from }) => from === 1 && shards.includes(shard))).toBe(true);
-    expect(ask('policy', { auto: true })).toMatchObject({ ok: true });
+    expect(sendAdmin('policy', { auto: true })).toMatchObject({ ok: true });
     const before = config().number;
     busy(bench.leader(1), 40);
     bench.until(() => config().number > before);
     expect(config().cause.length).toBeGreaterThan(0);
-    bench.until(isAtRest);
+    bench.until(hasNoOpenMoves);
     const owners = shards.map((shard) => config().shards[shard]?.owner);
     expect(new Set(owners).size).toBe(2);
     expect(config().shards.filter(({ owner }) => owner === 1)).toHaveLength(8);

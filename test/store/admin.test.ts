@@ -152,16 +152,16 @@ test('a malformed forwarded request does not stop a store', () => {
 
 test('a replica that could not be opened is in the status, and the store is not ready', () => {
   const bench = new Bench().serving();
-  const sick = bench.stores.find((store) => store !== bench.leader(1)) as BenchStore;
-  const group = sick.node.host.replica(1)?.group;
+  const faulty = bench.stores.find((store) => store !== bench.leader(1)) as BenchStore;
+  const group = faulty.node.host.replica(1)?.group;
   if (group === undefined) throw new Error('no replica');
-  sick.log.corrupt(group);
-  sick.crash();
-  sick.start();
+  faulty.log.corrupt(group);
+  faulty.crash();
+  faulty.start();
   bench.run(1_000);
-  expect(sick.node.host.replica(1)).toBeUndefined();
-  expect(sick.node.readiness().reasons.join()).toContain('is quarantined');
-  const slot = bench.client(sick).admin('status', { after: '' });
+  expect(faulty.node.host.replica(1)).toBeUndefined();
+  expect(faulty.node.readiness().reasons.join()).toContain('is quarantined');
+  const slot = bench.client(faulty).admin('status', { after: '' });
   bench.until(() => slot.value !== undefined);
   const page = slot.value as unknown as { result: { problems: { what: string }[] } };
   expect(page.result.problems.map(({ what }) => what).join('\n')).toMatch(

@@ -34,11 +34,11 @@ import {
   writeWriteHead,
 } from '@flotilla/wire';
 
-const PLENTY = 1e12;
+const DISK_BYTES = 1e12;
 const codec = new PlainControlCodec();
 const hasher = new Xxh64();
 
-interface Life {
+interface StoreProcess {
   node: StoreNode;
   fabric: PeerMesh;
   stop: () => void;
@@ -68,7 +68,7 @@ export class BenchStore {
   log: MemoryLogStore;
   state: MemoryStateStore;
   wallOffsetMs = 0;
-  freeBytes = PLENTY;
+  freeBytes = DISK_BYTES;
   version = '1.0.0';
   /** The newest format that the binary supports; read at each start. */
   formatMax: number = entryFormats.max;
@@ -78,10 +78,10 @@ export class BenchStore {
   diskMs = 0.2;
   /** Called instead of finishing the write of the cluster id. */
   holdClusterId: (() => void) | undefined;
-  #book: readonly AddressEntry[] = [];
-  #life: Life | undefined;
-  #lives = 0;
-  #blanks = 1;
+  #addressBook: readonly AddressEntry[] = [];
+  #process: StoreProcess | undefined;
+  #startCount = 0;
+  #incarnationCount = 1;
   readonly #bench: Bench;
 
   constructor(bench: Bench, id: string) {
@@ -94,23 +94,23 @@ export class BenchStore {
   }
 
   get node(): StoreNode {
-    if (this.#life === undefined) throw new Error(`${this.id} does not run`);
-    return this.#life.node;
+    if (this.#process === undefined) throw new Error(`${this.id} does not run`);
+    return this.#process.node;
   }
 
   get links(): PeerLinks {
-    if (this.#life === undefined) throw new Error(`${this.id} does not run`);
-    return this.#life.fabric;
+    if (this.#process === undefined) throw new Error(`${this.id} does not run`);
+    return this.#process.fabric;
   }
 
   get isRunning(): boolean {
-    return this.#life !== undefined;
+    return this.#process !== undefined;
   }
 
   start(): void {
     const { time, hub, stores, logKeepBytes } = this.#bench;
     const network = hub.network(this.id);
-    const life = { isAlive: true } as Life;
+    const life = { isAlive: true } as StoreProcess;
     const gated = (callback: () => void) => () => {
       if (life.isAlive) callback();
     };
@@ -120,20 +120,20 @@ export class BenchStore {
       soon: (callback) => time.soon(gated(callback)),
     };
     const clock = { monoMs: () => time.monoMs(), wallMs: () => time.wallMs() + this.wallOffsetMs };
-    const random = new Prng(7).fork(`${this.id} ${++this.#lives}`);
+    const random = new Prng(7).fork(`${this.id} ${++this.#startCount}`);
     const log = {
       log: (_level: string, event: string, fields: object) =>
         void this.events.push(`${event} ${JSON.stringify(fields)}`),
     };
-    const fabric = new PeerMesh({
+    const mesh = new PeerMesh({
       identity: { storeId: this.id, incarnation: this.incarnation },
       address: `${this.id}:7400`,
       clusterId: this.clusterId ?? '',
       formats: [this.storageFormat, this.formatMax],
       seeds: stores.filter((store) => store !== this).map((store) => `${store.id}:7400`),
-      addressBook: this.#book,
+      addressBook: this.#addressBook,
       onAddressBook: (entries) => {
-        this.#book = entries;
+        this.#addressBook = entries;
       },
       network,
       timers,
@@ -151,11 +151,11 @@ export class BenchStore {
         hasher,
         logStore: this.log,
         stateStore: this.state,
-        links: fabric,
+        links: mesh,
         disk: {
           freeBytes: () => this.freeBytes,
           vacantBytes: () => this.freeBytes,
-          totalBytes: () => PLENTY,
+          totalBytes: () => DISK_BYTES,
         },
         log,
         codec,
@@ -164,7 +164,7 @@ export class BenchStore {
         storeId: this.id,
         incarnation: this.incarnation,
         address: `${this.id}:7400`,
-        addressVersion: this.#lives,
+        addressVersion: this.#startCount,
         zone: '',
         version: this.version,
         clusterId: this.clusterId,
@@ -179,7 +179,7 @@ export class BenchStore {
             this.holdClusterId();
             return;
           }
-          fabric.setClusterId(clusterId);
+          mesh.setClusterId(clusterId);
           done();
         },
         formatMax: this.formatMax,
@@ -188,7 +188,7 @@ export class BenchStore {
           raise: (format, done) => {
             timers.set(this.raiseMs, () => {
               this.storageFormat = format;
-              fabric.requireFormat(format);
+              mesh.requireFormat(format);
               done();
             });
           },
@@ -197,20 +197,20 @@ export class BenchStore {
         onApplied: (replica, entry) => this.#bench.onApplied?.(this, replica, entry),
       },
     );
-    Object.assign(life, { node, fabric, stop: () => network.stop() });
-    this.#life = life;
+    Object.assign(life, { node, fabric: mesh, stop: () => network.stop() });
+    this.#process = life;
     node.start();
     network.listen(
       `${this.id}:7400`,
-      (socket, path) => (path === '/peer' ? fabric.acceptPeer(socket) : node.acceptClient(socket)),
-      () => fabric.start(),
+      (socket, path) => (path === '/peer' ? mesh.acceptPeer(socket) : node.acceptClient(socket)),
+      () => mesh.start(),
     );
   }
 
   crash(): void {
-    const life = this.#life;
+    const life = this.#process;
     if (life === undefined) return;
-    this.#life = undefined;
+    this.#process = undefined;
     life.isAlive = false;
     life.stop();
     this.log = this.log.crash();
@@ -225,8 +225,8 @@ export class BenchStore {
     this.state = new MemoryStateStore(disk);
     this.clusterId = undefined;
     this.storageFormat = entryFormats.min;
-    this.#book = [];
-    this.incarnation = `${this.id}-inc${++this.#blanks}`;
+    this.#addressBook = [];
+    this.incarnation = `${this.id}-inc${++this.#incarnationCount}`;
   }
 }
 

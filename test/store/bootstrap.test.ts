@@ -4,7 +4,7 @@ import { diffConfig, FrameKind, writeConfig, writeConfigDelta } from '@flotilla/
 import { describe, expect, test } from 'vitest';
 import { Bench, type BenchStore } from './bench.ts';
 
-function founded(bench: Bench): boolean {
+function isBootstrapped(bench: Bench): boolean {
   return bench.stores.every((store) => store.isRunning && store.node.config.number > 0);
 }
 
@@ -13,12 +13,12 @@ function hasController(store: BenchStore): boolean {
 }
 
 /** Returns how long s1 takes to bootstrap alone, given which of its seeds (s2, s3) are running. */
-function founderAmong(running: readonly string[]): number {
+function bootstrapMsWith(running: readonly string[]): number {
   const bench = new Bench();
-  const founder = bench.store('s1');
-  founder.bootstrap = ['s1'];
+  const bootstrapStore = bench.store('s1');
+  bootstrapStore.bootstrap = ['s1'];
   for (const id of ['s1', ...running]) bench.store(id).start();
-  return bench.until(() => founder.clusterId !== undefined);
+  return bench.until(() => bootstrapStore.clusterId !== undefined);
 }
 
 describe('bootstrap', () => {
@@ -51,13 +51,13 @@ describe('bootstrap', () => {
     expect(bench.store('s1').clusterId).toBeUndefined();
     expect(bench.store('s1').node.readiness().reasons).toContain('this store belongs to no cluster yet');
     bench.store('s2').start();
-    bench.until(() => founded(bench));
+    bench.until(() => isBootstrapped(bench));
   });
 
   test('completes after any store crashes and restarts at any point', () => {
-    const rehearsal = new Bench();
-    rehearsal.bootstrap();
-    const took = rehearsal.time.monoMs();
+    const baseline = new Bench();
+    baseline.bootstrap();
+    const took = baseline.time.monoMs();
     for (const victim of ['s1', 's2', 's3']) {
       for (let at = 1; at < took + 60; at += 7) {
         const bench = new Bench();
@@ -69,7 +69,7 @@ describe('bootstrap', () => {
         bench.store(victim).crash();
         bench.run(150);
         bench.store(victim).start();
-        bench.until(() => founded(bench) && bench.stores.every(hasController));
+        bench.until(() => isBootstrapped(bench) && bench.stores.every(hasController));
         expect(new Set(bench.stores.map((store) => store.clusterId)).size).toBe(1);
       }
     }
@@ -77,9 +77,9 @@ describe('bootstrap', () => {
 
   test('resumes when the first store crashes between saving the cluster ID and creating its replica', () => {
     const bench = new Bench();
-    const founder = bench.store('s1');
+    const bootstrapStore = bench.store('s1');
     let wasHeld = false;
-    founder.holdClusterId = () => {
+    bootstrapStore.holdClusterId = () => {
       wasHeld = true;
     };
     for (const store of bench.stores) {
@@ -87,12 +87,12 @@ describe('bootstrap', () => {
       store.start();
     }
     bench.until(() => wasHeld);
-    founder.crash();
-    founder.holdClusterId = undefined;
-    founder.start();
-    bench.until(() => bench.stores.every((store) => store.clusterId === founder.clusterId));
+    bootstrapStore.crash();
+    bootstrapStore.holdClusterId = undefined;
+    bootstrapStore.start();
+    bench.until(() => bench.stores.every((store) => store.clusterId === bootstrapStore.clusterId));
     expect(bench.stores.some(hasController)).toBe(false);
-    bench.until(() => founded(bench) && bench.stores.every(hasController));
+    bench.until(() => isBootstrapped(bench) && bench.stores.every(hasController));
   });
 
   test('reaches a member that joined and crashed before it was notified', () => {
@@ -111,43 +111,43 @@ describe('bootstrap', () => {
     late.holdClusterId = undefined;
     bench.run(5_000);
     late.start();
-    bench.until(() => founded(bench) && hasController(late));
+    bench.until(() => isBootstrapped(bench) && hasController(late));
   });
 
   test('is not repeated: a wiped bootstrap store rejoins with a new incarnation and Raft ID', () => {
     const bench = new Bench().bootstrap();
-    const founder = bench.store('s1');
-    const { clusterId } = founder;
-    founder.wipe();
-    founder.start();
-    bench.until(() => founder.clusterId !== undefined);
-    expect(founder.clusterId).toBe(clusterId);
+    const bootstrapStore = bench.store('s1');
+    const { clusterId } = bootstrapStore;
+    bootstrapStore.wipe();
+    bootstrapStore.start();
+    bench.until(() => bootstrapStore.clusterId !== undefined);
+    expect(bootstrapStore.clusterId).toBe(clusterId);
     for (let life = 0; life < 3; life++) {
       bench.run(8_000);
-      expect(founder.node.host.replica(0)?.raftId).toBe(4);
-      founder.crash();
-      founder.start();
+      expect(bootstrapStore.node.host.replica(0)?.raftId).toBe(4);
+      bootstrapStore.crash();
+      bootstrapStore.start();
     }
-    bench.until(() => founder.node.config.number > 0);
+    bench.until(() => bootstrapStore.node.config.number > 0);
     expect(bench.store('s2').node.host.replica(0)?.raft.leaderId).not.toBe(0);
   });
 
   test('by a single store is not repeated when it restarts empty and the cluster responds slowly', () => {
     const bench = new Bench({ count: 2 });
-    const founder = bench.store('s1');
-    founder.bootstrap = ['s1'];
+    const bootstrapStore = bench.store('s1');
+    bootstrapStore.bootstrap = ['s1'];
     for (const store of bench.stores) store.start();
-    bench.until(() => founded(bench));
-    founder.wipe();
+    bench.until(() => isBootstrapped(bench));
+    bootstrapStore.wipe();
     bench.delayMs = () => 200;
-    founder.start();
-    bench.until(() => founder.clusterId !== undefined);
-    expect(founder.clusterId).toBe(bench.store('s2').clusterId);
+    bootstrapStore.start();
+    bench.until(() => bootstrapStore.clusterId !== undefined);
+    expect(bootstrapStore.clusterId).toBe(bench.store('s2').clusterId);
   });
 
   test('waits three seconds for an unreachable seed, but not for uninitialized seeds', () => {
-    expect(founderAmong(['s2', 's3'])).toBeLessThan(200);
-    expect(Math.floor(founderAmong(['s2']) / 100)).toBe(30);
+    expect(bootstrapMsWith(['s2', 's3'])).toBeLessThan(200);
+    expect(Math.floor(bootstrapMsWith(['s2']) / 100)).toBe(30);
   });
 
   test('an empty store without a bootstrap list joins its peers; a store of another cluster is refused', () => {
@@ -191,18 +191,18 @@ describe('the config', () => {
     'is not accepted as a %s from a store that is not known to belong to this cluster',
     (kind) => {
       const bench = new Bench({ count: 4 });
-      const [own, stranger] = [bench.store('s1'), bench.store('s4')];
+      const [own, nonMember] = [bench.store('s1'), bench.store('s4')];
       // Its peer links keep reporting no cluster ID.
-      stranger.holdClusterId = () => {};
+      nonMember.holdClusterId = () => {};
       own.bootstrap = ['s1'];
       for (const store of bench.stores) store.start();
-      bench.until(() => own.node.config.stores.length === 3 && stranger.links.isUp('s1'));
+      bench.until(() => own.node.config.stores.length === 3 && nonMember.links.isUp('s1'));
       const { config } = own.node;
       const foreign = { ...config, number: config.number + 1 };
       const out = new Writer();
       if (kind === 'config') writeConfig(out, foreign);
       else writeConfigDelta(out, diffConfig(config, foreign));
-      expect(stranger.links.send('s1', Lane.consensus, FrameKind[kind], out.take(), 'normal')).toBe(true);
+      expect(nonMember.links.send('s1', Lane.consensus, FrameKind[kind], out.take(), 'normal')).toBe(true);
       bench.run(10);
       expect(own.node.config.number).toBe(config.number);
     },

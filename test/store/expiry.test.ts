@@ -18,7 +18,7 @@ function isQuiesced(bench: MoveBench): boolean {
 }
 
 /** Counts how often stores poll a group's expiry deadline, shards or log time in one minute. */
-function looksAtGroups(bench: MoveBench): number {
+function countGroupPolls(bench: MoveBench): number {
   using dueAt = vi.spyOn(DataGroup.prototype, 'dueAt');
   using shards = vi.spyOn(DataGroup.prototype, 'shards');
   using time = vi.spyOn(DataGroup.prototype, 'newestTime', 'get');
@@ -30,7 +30,7 @@ test('a quiesced group is not polled until a record expires, and deletes it with
   const bench = oneShard();
   bench.put('a', 'short', 80_000);
   bench.run(10_000);
-  expect(looksAtGroups(bench)).toBe(0);
+  expect(countGroupPolls(bench)).toBe(0);
   bench.run(9_500);
   expect([isQuiesced(bench), bench.shardOf(1, 0)?.recordCount]).toEqual([true, 1]);
   bench.run(1_700);
@@ -43,7 +43,7 @@ test('a renewed record expires at its new deadline, and the old deadline does no
   bench.put('a', 'longer', 80_000);
   bench.run(12_000);
   expect(isQuiesced(bench)).toBe(true);
-  expect(looksAtGroups(bench)).toBe(0);
+  expect(countGroupPolls(bench)).toBe(0);
   bench.run(9_200);
   expect(bench.shardOf(1, 0)?.recordCount).toBe(0);
 });

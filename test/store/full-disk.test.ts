@@ -45,15 +45,18 @@ test('a store with a full disk transfers leadership even to one with clock skew,
   expect(bench.put('a', 'b').status).toBe(Status.ok);
 });
 
-test.each([0, 1])('a store with a full disk prefers a target without clock skew (follower %i is skewed)', (which) => {
-  const bench = MoveBench.with({ count: 3, shardCount: 2 });
-  bench.join([1, 's1', 's2', 's3']);
-  bench.settled();
-  const full = bench.leader(1);
-  const others = bench.stores.filter((store) => store !== full);
-  must(others[which], 'a follower').wallOffsetMs = -60_000;
-  bench.run(3_200);
-  full.freeBytes = hostTuning.diskFullBytes - 1;
-  bench.until(() => bench.leader(1) !== full, 10_000);
-  expect(bench.leader(1).id).toBe(others[1 - which]?.id);
-});
+test.each([0, 1])(
+  'a store with a full disk prefers a target without clock skew (follower %i is skewed)',
+  (which) => {
+    const bench = MoveBench.with({ count: 3, shardCount: 2 });
+    bench.join([1, 's1', 's2', 's3']);
+    bench.settled();
+    const full = bench.leader(1);
+    const others = bench.stores.filter((store) => store !== full);
+    must(others[which], 'a follower').wallOffsetMs = -60_000;
+    bench.run(3_200);
+    full.freeBytes = hostTuning.diskFullBytes - 1;
+    bench.until(() => bench.leader(1) !== full, 10_000);
+    expect(bench.leader(1).id).toBe(others[1 - which]?.id);
+  },
+);

@@ -13,7 +13,7 @@ function without(config: ClusterConfig): ClusterConfig {
 }
 
 /** Sends a config to every running store, as if the controller had committed it. */
-function tellAll(bench: Bench, config: ClusterConfig): void {
+function broadcastConfig(bench: Bench, config: ClusterConfig): void {
   const out = new Writer(4096);
   writeConfig(out, config);
   const body = out.take();
@@ -38,7 +38,7 @@ function keysOfGroup1(store: BenchStore): number {
   return count;
 }
 
-function isForgotten(bench: Bench, store: BenchStore): void {
+function expectRemoved(bench: Bench, store: BenchStore): void {
   bench.until(() => store.node.host.replica(1) === undefined && keysOfGroup1(store) === 0);
   expect(store.fatal).toEqual([]);
   expect([...store.node.host.unopened()]).toEqual([]);
@@ -52,8 +52,8 @@ test('a group missing from a newer config is removed on every store, and its wri
   bench.until(() => client.batches.has(kept));
   const inFlight = client.put(['c'], SHARDS);
   bench.run(0.4);
-  tellAll(bench, without(leader.node.config));
-  for (const store of bench.stores) isForgotten(bench, store);
+  broadcastConfig(bench, without(leader.node.config));
+  for (const store of bench.stores) expectRemoved(bench, store);
   bench.until(() => client.batches.has(inFlight));
   const late = client.put(['d'], SHARDS);
   bench.until(() => client.batches.has(late));
@@ -66,7 +66,7 @@ test('a group missing from a newer config is removed on every store, and its wri
     store.start();
   }
   bench.run(2_000);
-  for (const store of bench.stores) isForgotten(bench, store);
+  for (const store of bench.stores) expectRemoved(bench, store);
   bench.leader(0);
 });
 
@@ -75,24 +75,24 @@ test('a store that missed a group removal drops its replica when it receives the
   const away = bench.stores.find((store) => store !== bench.leader(1)) as BenchStore;
   away.crash();
   const config = without(bench.leader(1).node.config);
-  tellAll(bench, config);
+  broadcastConfig(bench, config);
   away.start();
   expect(away.node.host.replica(1)).toBeDefined();
   bench.until(() => isAt(away, config.number));
-  isForgotten(bench, away);
+  expectRemoved(bench, away);
 });
 
 test('a replica that could not be opened is removed with its group', () => {
   const bench = new Bench().serving();
-  const sick = bench.stores.find((store) => store !== bench.leader(1)) as BenchStore;
-  const group = sick.node.host.replica(1)?.group;
+  const faulty = bench.stores.find((store) => store !== bench.leader(1)) as BenchStore;
+  const group = faulty.node.host.replica(1)?.group;
   if (group === undefined) throw new Error('no replica');
-  sick.log.corrupt(group);
-  sick.crash();
-  sick.start();
-  expect([...sick.node.host.unopened()]).toHaveLength(1);
-  tellAll(bench, without(bench.leader(1).node.config));
-  isForgotten(bench, sick);
+  faulty.log.corrupt(group);
+  faulty.crash();
+  faulty.start();
+  expect([...faulty.node.host.unopened()]).toHaveLength(1);
+  broadcastConfig(bench, without(bench.leader(1).node.config));
+  expectRemoved(bench, faulty);
 });
 
 test('replica removal completes after a crash at any point', () => {
@@ -100,11 +100,11 @@ test('replica removal completes after a crash at any point', () => {
     const bench = new Bench().serving();
     const victim = bench.store('s2');
     const config = without(victim.node.config);
-    tellAll(bench, config);
+    broadcastConfig(bench, config);
     bench.run(at);
     victim.crash();
     victim.start();
     bench.until(() => isAt(victim, config.number));
-    isForgotten(bench, victim);
+    expectRemoved(bench, victim);
   }
 });

@@ -47,14 +47,14 @@ test('stats count client writes, reads, and refusals by reason', () => {
 
 test('stats count a replica that could not be opened and the writes refused for it', () => {
   const bench = new Bench().serving();
-  const sick = bench.stores.find((store) => store !== bench.leader(1)) as BenchStore;
-  sick.log.corrupt(must(sick.node.host.replica(1), 'a replica').group);
-  sick.crash();
-  sick.start();
+  const faulty = bench.stores.find((store) => store !== bench.leader(1)) as BenchStore;
+  faulty.log.corrupt(must(faulty.node.host.replica(1), 'a replica').group);
+  faulty.crash();
+  faulty.start();
   bench.run(1_000);
-  const client = bench.client(sick);
+  const client = bench.client(faulty);
   const requests = [client.put(['key'], bench.shardCount), client.get('key', bench.shardCount)];
   bench.until(() => requests.every((request) => client.batches.has(request)));
-  expect(sick.node.figures()).toMatchObject({ replicas: 2, quarantined: 1 });
-  expect(sick.node.figures().service.refused).toMatchObject({ 'no-group': 1 });
+  expect(faulty.node.figures()).toMatchObject({ replicas: 2, quarantined: 1 });
+  expect(faulty.node.figures().service.refused).toMatchObject({ 'no-group': 1 });
 });

@@ -40,7 +40,7 @@ function read(keys: readonly string[], done: () => void): void {
   }).start();
 }
 
-function cuts(): readonly string[] {
+function disconnects(): readonly string[] {
   return bench.store('s1').events.filter((event) => event.startsWith('client-cut'));
 }
 
@@ -50,7 +50,7 @@ test('a client that consumes its replies can request 18 MB at once over one conn
     isDone = true;
   });
   expect(bench.until(() => isDone)).toBeLessThan(300);
-  expect(cuts()).toEqual([]);
+  expect(disconnects()).toEqual([]);
 });
 
 test('concurrent readers share a saturated connection fairly', () => {
@@ -66,5 +66,5 @@ test('concurrent readers share a saturated connection fairly', () => {
   isOver = true;
   bench.until(() => bench.core.openOperations === 0);
   expect(Math.min(...counts)).toBeGreaterThan(Math.max(...counts) / 3);
-  expect(cuts()).toEqual([]);
+  expect(disconnects()).toEqual([]);
 });

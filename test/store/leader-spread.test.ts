@@ -14,7 +14,7 @@ function fiveGroups(): Bench {
 
 const ids = ['s1', 's2', 's3'];
 /** Ten minutes as leader, and then half a minute for each group. */
-const WHILE_MS = 780_000;
+const BALANCE_MS = 780_000;
 
 /** Groups that the store leads. */
 function ledBy(bench: Bench, id: string): number[] {
@@ -29,13 +29,13 @@ function counts(bench: Bench): number[] {
 test('leaders that start on one store are eventually balanced across all stores', () => {
   const bench = fiveGroups();
   expect(Math.max(...counts(bench))).toBeGreaterThan(2);
-  bench.run(WHILE_MS);
+  bench.run(BALANCE_MS);
   expect(counts(bench)).toEqual([1, 2, 2]);
 });
 
 test('a manually chosen leader stays for at least ten minutes', () => {
   const bench = fiveGroups();
-  bench.run(WHILE_MS);
+  bench.run(BALANCE_MS);
   const one = ids.find((id) => ledBy(bench, id).length === 1) as string;
   const two = ids.find((id) => ledBy(bench, id).length === 2) as string;
   const gid = ledBy(bench, two)[0] as number;

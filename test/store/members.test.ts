@@ -8,7 +8,7 @@ import { Bench, type BenchOptions, type BenchStore } from './bench.ts';
 const SHARDS = 16;
 
 /** Sends an admin request and retries while the controller has no leader. */
-function order(bench: Bench, method: string, params: object): AdminReply {
+function sendAdmin(bench: Bench, method: string, params: object): AdminReply {
   const requestId = `${method} ${bench.time.monoMs()}`;
   for (;;) {
     const client = bench.client(bench.stores.find((each) => each.isRunning));
@@ -43,7 +43,7 @@ function isChanging(store: BenchStore): boolean {
 /**
  * Asserts that all stores agree on the group's members, and that exactly those hold an up-to-date replica.
  */
-function isAt(bench: Bench, stores: string, gid = 1): void {
+function expectMembers(bench: Bench, stores: string, gid = 1): void {
   const ids = stores.split(' ');
   const replicaOn = (id: string) => bench.store(id).node.host.replica(gid);
   bench.until(() => {
@@ -76,9 +76,9 @@ describe('a replica is replaced', () => {
   test('by one on another store that has all writes, and the old one is removed', () => {
     const bench = serving();
     write(bench, 'a');
-    const answer = order(bench, 'replace', { plan: false, gid: 1, from: 's2', to: 's4' });
+    const answer = sendAdmin(bench, 'replace', { plan: false, gid: 1, from: 's2', to: 's4' });
     expect(answer).toMatchObject({ ok: true, result: { replicas: [{ gid: 1, from: 's2', to: 's4' }] } });
-    isAt(bench, 's1 s3 s4');
+    expectMembers(bench, 's1 s3 s4');
     write(bench, 'b');
     bench.store('s1').crash();
     write(bench, 'c');
@@ -87,8 +87,8 @@ describe('a replica is replaced', () => {
   test('from a snapshot when the log has been compacted', () => {
     const bench = serving(4, { logKeepBytes: 1 });
     for (let at = 0; at < 40; at++) write(bench, `key${at}`);
-    order(bench, 'replace', { plan: false, gid: 1, from: 's3', to: 's4' });
-    isAt(bench, 's1 s2 s4');
+    sendAdmin(bench, 'replace', { plan: false, gid: 1, from: 's3', to: 's4' });
+    expectMembers(bench, 's1 s2 s4');
     expect(bench.store('s4').events.some((event) => event.startsWith('snapshot-installed'))).toBe(true);
   });
 
@@ -97,7 +97,7 @@ describe('a replica is replaced', () => {
     const store = bench.store('s4');
     bench.until(() => store.node.readiness().ready);
     const reasons = new Set<string>();
-    order(bench, 'replace', { plan: false, gid: 1, from: 's3', to: 's4' });
+    sendAdmin(bench, 'replace', { plan: false, gid: 1, from: 's3', to: 's4' });
     bench.until(() => {
       for (const reason of store.node.readiness().reasons) reasons.add(reason);
       return store.node.host.replica(1)?.confState.learners.includes(4) === true;
@@ -116,29 +116,29 @@ describe('a replica is replaced', () => {
       bench.time.set(1, writeOn);
     };
     writeOn();
-    order(bench, 'replace', { plan: false, gid: 1, from, to: 's4' });
+    sendAdmin(bench, 'replace', { plan: false, gid: 1, from, to: 's4' });
     bench.until(() => leader.node.host.replica(1)?.confState.voters.includes(4) === true, 2_000);
   });
 
   test('after a leadership transfer if it is the leader', () => {
     const bench = serving();
     const leader = bench.leader(1);
-    order(bench, 'replace', { plan: false, gid: 1, from: leader.id, to: 's4' });
+    sendAdmin(bench, 'replace', { plan: false, gid: 1, from: leader.id, to: 's4' });
     const rest = ['s1', 's2', 's3', 's4'].filter((id) => id !== leader.id);
-    isAt(bench, rest.join(' '));
+    expectMembers(bench, rest.join(' '));
     expect(leader.events.filter((event) => event.startsWith('members-change')).length).toBe(1);
   });
 
   test('while shards move in and out of the group, and both operations complete', () => {
     const bench = serving(5);
     for (let at = 0; at < 20; at++) write(bench, `key${at}`);
-    order(bench, 'join', { plan: false, groups: [{ gid: 2, stores: ['s3', 's4', 's5'] }] });
-    order(bench, 'replace', { plan: false, gid: 1, from: 's1', to: 's4' });
-    order(bench, 'replace', { plan: false, gid: 2, from: 's3', to: 's1' });
+    sendAdmin(bench, 'join', { plan: false, groups: [{ gid: 2, stores: ['s3', 's4', 's5'] }] });
+    sendAdmin(bench, 'replace', { plan: false, gid: 1, from: 's1', to: 's4' });
+    sendAdmin(bench, 'replace', { plan: false, gid: 2, from: 's3', to: 's1' });
     const { config } = bench.store('s1').node;
     expect(config.shards.some((shard) => shard.intent !== undefined)).toBe(true);
-    isAt(bench, 's2 s3 s4', 1);
-    isAt(bench, 's4 s5 s1', 2);
+    expectMembers(bench, 's2 s3 s4', 1);
+    expectMembers(bench, 's4 s5 s1', 2);
     const owned = (gid: number): number =>
       bench.store('s1').node.config.shards.filter(({ owner, intent }) => owner === gid && !intent).length;
     bench.until(() => owned(1) === 8 && owned(2) === 8);
@@ -146,10 +146,10 @@ describe('a replica is replaced', () => {
 
   test('in the controller group, whose leader then reports to itself', () => {
     const bench = serving();
-    order(bench, 'replace', { plan: false, gid: 0, from: 's1', to: 's4' });
-    isAt(bench, 's2 s3 s4', 0);
-    order(bench, 'replace', { plan: false, gid: 1, from: 's1', to: 's4' });
-    isAt(bench, 's2 s3 s4', 1);
+    sendAdmin(bench, 'replace', { plan: false, gid: 0, from: 's1', to: 's4' });
+    expectMembers(bench, 's2 s3 s4', 0);
+    sendAdmin(bench, 'replace', { plan: false, gid: 1, from: 's1', to: 's4' });
+    expectMembers(bench, 's2 s3 s4', 1);
   });
 });
 
@@ -165,71 +165,68 @@ function atChange(bench: Bench, number: number, gid: number, act: (store: BenchS
 }
 
 // A replacement has four changes: add the learner, enter joint consensus, leave it, and record completion.
-describe.each([1, 2, 3, 4])(
-  'the leader crashes as it applies change %i of a replacement',
-  (number) => {
-    for (const gid of [1, 0]) {
-      test(`and restarts: group ${gid} completes the replacement`, () => {
-        const bench = serving();
-        const first = bench.leader(gid);
-        const from = first.id === 's1' ? 's2' : 's1';
-        const to = bench.stores.map((store) => store.id).filter((id) => id !== from);
-        atChange(bench, number, gid, (store) => {
-          store.crash();
-          bench.time.set(3_000, () => store.start());
-        });
-        order(bench, 'replace', { plan: false, gid, from, to: 's4' });
-        bench.until(() => !first.isRunning);
-        isAt(bench, to.join(' '), gid);
-      });
-    }
-
-    test('and stays down: the other replicas complete the replacement', () => {
+describe.each([1, 2, 3, 4])('the leader crashes as it applies change %i of a replacement', (number) => {
+  for (const gid of [1, 0]) {
+    test(`and restarts: group ${gid} completes the replacement`, () => {
       const bench = serving();
-      const leader = bench.leader(1);
-      write(bench, 'a');
-      const from = leader.id === 's1' ? 's2' : 's1';
-      atChange(bench, number, 1, (store) => store.crash());
-      order(bench, 'replace', { plan: false, gid: 1, from, to: 's4' });
-      bench.until(() => !leader.isRunning);
+      const first = bench.leader(gid);
+      const from = first.id === 's1' ? 's2' : 's1';
       const to = bench.stores.map((store) => store.id).filter((id) => id !== from);
-      isAt(bench, to.join(' '));
-      write(bench, 'b');
-    });
-
-    test('while it is the replica being replaced', () => {
-      const bench = serving();
-      const leader = bench.leader(1);
-      atChange(bench, number, 1, (store) => {
+      atChange(bench, number, gid, (store) => {
         store.crash();
         bench.time.set(3_000, () => store.start());
       });
-      order(bench, 'replace', { plan: false, gid: 1, from: leader.id, to: 's4' });
-      const to = bench.stores.map((store) => store.id).filter((id) => id !== leader.id);
-      isAt(bench, to.join(' '));
-      write(bench, 'a');
+      sendAdmin(bench, 'replace', { plan: false, gid, from, to: 's4' });
+      bench.until(() => !first.isRunning);
+      expectMembers(bench, to.join(' '), gid);
     });
+  }
 
-    test('and the replacement is cancelled: it either completes or rolls back', () => {
-      const bench = serving();
-      const leader = bench.leader(1);
-      const from = leader.id === 's1' ? 's2' : 's1';
-      atChange(bench, number, 1, (store) => {
-        store.crash();
-        bench.time.set(3_000, () => store.start());
-      });
-      order(bench, 'replace', { plan: false, gid: 1, from, to: 's4' });
-      bench.until(() => !leader.isRunning);
-      order(bench, 'cancelReplace', { gid: 1 });
-      bench.until(() => bench.stores.every((store) => store.isRunning && !isChanging(store)));
-      const gone = storesOf(leader).includes('s4') ? from : 's4';
-      if (number > 1) expect(gone).toBe(from);
-      const all = bench.stores.map((store) => store.id);
-      isAt(bench, all.filter((id) => id !== gone).join(' '));
-      write(bench, 'a');
+  test('and stays down: the other replicas complete the replacement', () => {
+    const bench = serving();
+    const leader = bench.leader(1);
+    write(bench, 'a');
+    const from = leader.id === 's1' ? 's2' : 's1';
+    atChange(bench, number, 1, (store) => store.crash());
+    sendAdmin(bench, 'replace', { plan: false, gid: 1, from, to: 's4' });
+    bench.until(() => !leader.isRunning);
+    const to = bench.stores.map((store) => store.id).filter((id) => id !== from);
+    expectMembers(bench, to.join(' '));
+    write(bench, 'b');
+  });
+
+  test('while it is the replica being replaced', () => {
+    const bench = serving();
+    const leader = bench.leader(1);
+    atChange(bench, number, 1, (store) => {
+      store.crash();
+      bench.time.set(3_000, () => store.start());
     });
-  },
-);
+    sendAdmin(bench, 'replace', { plan: false, gid: 1, from: leader.id, to: 's4' });
+    const to = bench.stores.map((store) => store.id).filter((id) => id !== leader.id);
+    expectMembers(bench, to.join(' '));
+    write(bench, 'a');
+  });
+
+  test('and the replacement is cancelled: it either completes or rolls back', () => {
+    const bench = serving();
+    const leader = bench.leader(1);
+    const from = leader.id === 's1' ? 's2' : 's1';
+    atChange(bench, number, 1, (store) => {
+      store.crash();
+      bench.time.set(3_000, () => store.start());
+    });
+    sendAdmin(bench, 'replace', { plan: false, gid: 1, from, to: 's4' });
+    bench.until(() => !leader.isRunning);
+    sendAdmin(bench, 'cancelReplace', { gid: 1 });
+    bench.until(() => bench.stores.every((store) => store.isRunning && !isChanging(store)));
+    const gone = storesOf(leader).includes('s4') ? from : 's4';
+    if (number > 1) expect(gone).toBe(from);
+    const all = bench.stores.map((store) => store.id);
+    expectMembers(bench, all.filter((id) => id !== gone).join(' '));
+    write(bench, 'a');
+  });
+});
 
 describe('a replacement is refused with an explanation', () => {
   const refusal = (bench: Bench, from: string, to: string): string => {
@@ -256,7 +253,7 @@ describe('a replacement is refused with an explanation', () => {
       /^quorum-endangered: group 1 has no healthy replica on s3 now, .* flotilla replace 1 --from s3 --to s4$/,
     );
     expect(refusal(bench, 's3', 's4')).toBe('taken');
-    isAt(bench, 's1 s2 s4');
+    expectMembers(bench, 's1 s2 s4');
   });
 
   test('for a healthy replica if the target is the same store', () => {
@@ -267,15 +264,15 @@ describe('a replacement is refused with an explanation', () => {
 describe('a cancelled replacement', () => {
   test('only consumes a Raft ID if the learner had not caught up', () => {
     const bench = serving();
-    order(bench, 'replace', { plan: false, gid: 1, from: 's2', to: 's4' });
+    sendAdmin(bench, 'replace', { plan: false, gid: 1, from: 's2', to: 's4' });
     bench.store('s4').crash();
     bench.run(2_000);
     expect(bench.leader(1).node.host.replica(1)?.confState.learners).toEqual([4]);
-    order(bench, 'cancelReplace', { gid: 1 });
-    isAt(bench, 's1 s2 s3');
+    sendAdmin(bench, 'cancelReplace', { gid: 1 });
+    expectMembers(bench, 's1 s2 s3');
     bench.store('s4').start();
-    order(bench, 'replace', { plan: false, gid: 1, from: 's2', to: 's4' });
-    isAt(bench, 's1 s3 s4');
+    sendAdmin(bench, 'replace', { plan: false, gid: 1, from: 's2', to: 's4' });
+    expectMembers(bench, 's1 s3 s4');
     expect(bench.store('s4').node.host.replica(1)?.raftId).toBe(5);
   });
 });
@@ -289,8 +286,8 @@ describe('a store', () => {
     write(bench, 'b');
     lost.start();
     bench.until(() => storesOf(lost) === 's1 s3 s2');
-    isAt(bench, 's1 s3 s2', 0);
-    isAt(bench, 's1 s3 s2', 1);
+    expectMembers(bench, 's1 s3 s2', 0);
+    expectMembers(bench, 's1 s3 s2', 1);
     expect(lost.node.host.replica(1)?.raftId).toBe(4);
     bench.store('s1').crash();
     write(bench, 'c');
@@ -308,13 +305,13 @@ describe('a store', () => {
   test('that drains gives up its leaderships promptly and its replicas eventually', () => {
     const bench = serving(5);
     const store = bench.leader(1);
-    const answer = order(bench, 'drain', { plan: true, store: store.id });
+    const answer = sendAdmin(bench, 'drain', { plan: true, store: store.id });
     expect(answer).toMatchObject({ result: { replicas: [{ gid: 0 }, { gid: 1 }] } });
     bench.run(500);
     expect(store.node.config.stores.some((each) => each.draining)).toBe(false);
-    order(bench, 'drain', { plan: false, store: store.id });
+    sendAdmin(bench, 'drain', { plan: false, store: store.id });
     bench.until(() => [...store.node.host.replicas()].every((replica) => !replica.isLeader), 1_000);
-    const advice = (): string => JSON.stringify(order(bench, 'status', { after: '' }));
+    const advice = (): string => JSON.stringify(sendAdmin(bench, 'status', { after: '' }));
     expect(advice()).toMatch(
       /store s\d is draining","evidence":"remaining replicas: group 1 and the controller group/,
     );
@@ -328,7 +325,7 @@ describe('a store', () => {
     bench.run(1_000);
     expect(advice()).toMatch(/"health":"healthy",.*store s\d is drained and down",.*"flotilla forget s\d"/);
     store.start();
-    order(bench, 'undrain', { store: store.id });
+    sendAdmin(bench, 'undrain', { store: store.id });
   });
 
   test('that drains warns about a target that is down; draining that target excludes it', () => {
@@ -337,19 +334,19 @@ describe('a store', () => {
     bench.run(1_000);
     const warning = /\nstore s4 does not answer, .* flotilla drain s4$/;
     for (const plan of [true, false]) {
-      const answer = order(bench, 'drain', { plan, store: 's1' });
+      const answer = sendAdmin(bench, 'drain', { plan, store: 's1' });
       expect(answer).toMatchObject({ result: { message: expect.stringMatching(warning) } });
     }
-    const last = order(bench, 'drain', { plan: false, store: 's4' });
+    const last = sendAdmin(bench, 'drain', { plan: false, store: 's4' });
     expect(last).toMatchObject({ result: { message: expect.not.stringContaining('does not answer') } });
-    isAt(bench, 's2 s3 s5', 0);
-    isAt(bench, 's2 s3 s5', 1);
+    expectMembers(bench, 's2 s3 s5', 0);
+    expectMembers(bench, 's2 s3 s5', 1);
   });
 
   test('that drains gives up a group whose replicas are all on draining stores', () => {
     const bench = serving(6);
-    order(bench, 'join', { plan: false, groups: [{ gid: 2, stores: ['s3'] }] });
-    for (const store of ['s1', 's2', 's3']) order(bench, 'drain', { plan: false, store });
+    sendAdmin(bench, 'join', { plan: false, groups: [{ gid: 2, stores: ['s3'] }] });
+    for (const store of ['s1', 's2', 's3']) sendAdmin(bench, 'drain', { plan: false, store });
     bench.until(() =>
       ['s1', 's2', 's3'].every((id) => [...bench.store(id).node.host.replicas()].length === 0),
     );
@@ -363,9 +360,9 @@ describe('a store', () => {
     const [leader, drained, away] = [bench.leader(1), ...bench.stores].filter(
       (store, at, all) => all.indexOf(store) === at && ['s1', 's2', 's3'].includes(store.id),
     ) as [BenchStore, BenchStore, BenchStore];
-    order(bench, 'replace', { plan: false, gid: 1, from: leader.id, to: 's4' });
+    sendAdmin(bench, 'replace', { plan: false, gid: 1, from: leader.id, to: 's4' });
     bench.store('s4').crash();
-    order(bench, 'drain', { plan: false, store: drained.id });
+    sendAdmin(bench, 'drain', { plan: false, store: drained.id });
     away.crash();
     bench.run(2_000);
     bench.store('s4').start();
@@ -377,8 +374,8 @@ describe('a store', () => {
     const bench = serving();
     const away = bench.store('s3');
     away.crash();
-    order(bench, 'replace', { plan: false, gid: 1, from: 's3', to: 's4' });
-    isAt(bench, 's1 s2 s4');
+    sendAdmin(bench, 'replace', { plan: false, gid: 1, from: 's3', to: 's4' });
+    expectMembers(bench, 's1 s2 s4');
     away.start();
     bench.until(() => away.node.host.replica(1) === undefined);
   });
@@ -386,14 +383,14 @@ describe('a store', () => {
   test('whose learner is corrupt discards it and gets another', () => {
     const bench = serving();
     const store = bench.store('s4');
-    order(bench, 'drain', { plan: false, store: 's3' });
+    sendAdmin(bench, 'drain', { plan: false, store: 's3' });
     bench.until(() => store.node.host.replica(1) !== undefined);
     const replica = store.node.host.replica(1);
     if (replica === undefined) throw new Error('a replica is there');
     store.node.host.attempt(replica, () => {
       throw new CorruptionError('a checksum does not fit');
     });
-    isAt(bench, 's1 s2 s4');
+    expectMembers(bench, 's1 s2 s4');
     expect(store.node.host.replica(1)?.raftId).toBe(5);
   });
 
@@ -407,10 +404,10 @@ describe('a store', () => {
       throw new CorruptionError('a checksum does not fit');
     });
     expect(replica.broken).toBeDefined();
-    order(bench, 'replace', { plan: false, gid: 1, from: store.id, to: store.id });
+    sendAdmin(bench, 'replace', { plan: false, gid: 1, from: store.id, to: store.id });
     bench.until(() => store.node.host.replica(1)?.raftId === 4);
     const rest = ['s1', 's2', 's3'].filter((id) => id !== store.id);
-    isAt(bench, [...rest, store.id].join(' '));
+    expectMembers(bench, [...rest, store.id].join(' '));
     write(bench, 'b');
   });
 });
@@ -421,11 +418,11 @@ describe('a drained and permanently stopped store', () => {
 
   /** Drains, stops and forgets the stores. */
   const remove = (bench: Bench, ...stores: readonly BenchStore[]): void => {
-    for (const { id } of stores) order(bench, 'drain', { plan: false, store: id });
+    for (const { id } of stores) sendAdmin(bench, 'drain', { plan: false, store: id });
     bench.until(() => stores.every(isEmpty), 60_000);
     for (const store of stores) store.crash();
     bench.run(1_000);
-    for (const { id } of stores) order(bench, 'forget', { store: id });
+    for (const { id } of stores) sendAdmin(bench, 'forget', { store: id });
   };
 
   test('is forgotten by all others, even if it was a bootstrap store', () => {
@@ -440,7 +437,7 @@ describe('a drained and permanently stopped store', () => {
         ['s1', 's2', 's4'].filter((each) => each !== id),
       );
     }
-    expect(order(bench, 'status', { after: '' })).toMatchObject({
+    expect(sendAdmin(bench, 'status', { after: '' })).toMatchObject({
       result: { health: 'healthy', problems: [] },
     });
   });
@@ -460,22 +457,22 @@ describe('a drained and permanently stopped store', () => {
     if (disk === 'a blank disk') store.wipe();
     store.start();
     bench.until(() => bench.stores.every((each) => idsIn(each) === 's1 s2 s3 s4'));
-    order(bench, 'replace', { plan: false, gid: 1, from: 's4', to: 's3' });
-    isAt(bench, 's1 s2 s3');
+    sendAdmin(bench, 'replace', { plan: false, gid: 1, from: 's4', to: 's3' });
+    expectMembers(bench, 's1 s2 s3');
     write(bench, 'a');
   });
 
   test('finds the cluster through its seeds when all its known peers are gone', () => {
     const bench = new Bench({ count: 7 });
     const [s1, s2, s3, s4, ...others] = bench.stores as [BenchStore, BenchStore, BenchStore, BenchStore];
-    const founders = [s1, s2, s3];
-    for (const store of founders) store.bootstrap = founders.map(({ id }) => id);
-    for (const store of [...founders, s4]) store.start();
+    const bootstrapStores = [s1, s2, s3];
+    for (const store of bootstrapStores) store.bootstrap = bootstrapStores.map(({ id }) => id);
+    for (const store of [...bootstrapStores, s4]) store.start();
     bench.until(() => idsIn(s4) === 's1 s2 s3 s4');
     remove(bench, s4);
     for (const store of others as BenchStore[]) store.start();
     bench.until(() => idsIn(s1) === 's1 s2 s3 s5 s6 s7');
-    remove(bench, ...founders);
+    remove(bench, ...bootstrapStores);
     s4.start();
     bench.until(() => idsIn(s4) === 's4 s5 s6 s7');
   });
@@ -490,7 +487,7 @@ test('state is committed promptly after adding a member, whose snapshot needs th
   bench.run(100);
   expect(urgencies()).toEqual(['relaxed']);
   const from = bench.stores.slice(0, 3).find((store) => store !== bench.leader(1))?.id;
-  order(bench, 'replace', { gid: 1, from, to: 's4', plan: false });
+  sendAdmin(bench, 'replace', { gid: 1, from, to: 's4', plan: false });
   bench.run(1_000);
   expect(urgencies()).toContain('timely');
 });

@@ -172,7 +172,9 @@ export class MoveBench extends Bench {
   policy(change: Partial<Omit<AdminParams['policy'], 'requestId'>>): void {
     this.admin('policy', {
       requestId: this.core.requestId(),
-      ...{ auto: undefined, moveBytesPerSecond: undefined, movesPerStore: undefined },
+      auto: undefined,
+      moveBytesPerSecond: undefined,
+      movesPerStore: undefined,
       ...change,
     });
   }

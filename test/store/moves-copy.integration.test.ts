@@ -48,7 +48,7 @@ function onSend(store: BenchStore, rule: Rule): void {
   };
 }
 
-interface Said {
+interface AppendRequest {
   readonly session: Uint8Array;
   readonly gid: number;
   readonly epoch: number;
@@ -60,16 +60,20 @@ interface Said {
 let requests = 1_000_000;
 
 /** Appends to shard 0 with an explicit sequence number, so that a retry can reuse it. */
-function append(bench: MoveBench, client: RawClient, said: Said): Result {
+function append(bench: MoveBench, client: RawClient, command: AppendRequest): Result {
   const request = ++requests;
   client.frame(FrameKind.write, (out) => {
-    writeWriteHead(out, { request, gid: said.gid, timeLeftMs: 5_000 });
+    writeWriteHead(out, { request, gid: command.gid, timeLeftMs: 5_000 });
     beginEntry(out, EntryBody.clientBatch, 1);
-    writeBatchHead(out, { session: said.session, floor: 1 });
+    writeBatchHead(out, { session: command.session, floor: 1 });
     writeCommand(out, {
       ...emptyCommand(),
-      ...{ op: Op.append, shard: 0, epoch: said.epoch, seqOffset: said.seq - 1 },
-      ...{ key: utf8Encode(said.key), value: utf8Encode(said.word) },
+      op: Op.append,
+      shard: 0,
+      epoch: command.epoch,
+      seqOffset: command.seq - 1,
+      key: utf8Encode(command.key),
+      value: utf8Encode(command.word),
     });
   });
   bench.until(() => client.batches.has(request));
@@ -223,10 +227,10 @@ describe('move frames', () => {
 
 /** Makes sources send empty pages with valid checksums until the returned function is called. */
 function forgePages(bench: MoveBench): () => void {
-  let isMended = false;
+  let isFixed = false;
   for (const store of bench.stores) {
     onSend(store, (_to, kind, body, send) => {
-      if (kind !== FrameKind.moveReply || isMended) return false;
+      if (kind !== FrameKind.moveReply || isFixed) return false;
       const { id, reply } = decodeMoveReply(body);
       const page = reply.verdict === MoveReplyStatus.page ? openPage(reply.page, hasher) : undefined;
       if (page === undefined || reply.verdict !== MoveReplyStatus.page) return false;
@@ -235,7 +239,7 @@ function forgePages(bench: MoveBench): () => void {
     });
   }
   return () => {
-    isMended = true;
+    isFixed = true;
   };
 }
 
@@ -291,13 +295,13 @@ describe('a copy that differs from its source', () => {
     const bench = twoGroups();
     const { to } = ends(bench);
     const records = filled(bench);
-    const mend = forgePages(bench);
+    const stopForging = forgePages(bench);
     bench.move(0, to);
     bench.until(() => bench.lines('move-digest-mismatch').length > 1);
     bench.run(14_000);
     // The delays are 1, 2, 4 and 8 seconds.
     expect(bench.lines('move-digest-mismatch').length).toBe(5);
-    mend();
+    stopForging();
     bench.settled();
     expectAll(bench, records);
   });
@@ -306,10 +310,10 @@ describe('a copy that differs from its source', () => {
     const bench = twoGroups();
     const { from, to } = ends(bench);
     const records = filled(bench);
-    const mend = forgePages(bench);
+    const stopForging = forgePages(bench);
     bench.move(0, to);
     bench.until(() => bench.lines('move-digest-mismatch').length === 2);
-    mend();
+    stopForging();
     bench.run(200);
     crashMajority(bench, from);
     bench.until(() => bench.shardOf(to, 0)?.state === ShardState.serving, 5_000);
@@ -320,10 +324,10 @@ describe('a copy that differs from its source', () => {
     const bench = twoGroups();
     const { to } = ends(bench);
     const records = filled(bench);
-    const mend = forgePages(bench);
+    const stopForging = forgePages(bench);
     const moveId = bench.move(0, to);
     bench.until(() => bench.lines('move-digest-mismatch').length === 2);
-    mend();
+    stopForging();
     bench.leader(to).crash();
     bench.order('pause', moveId);
     bench.until(() => bench.config.shards[0]?.owner === to);
@@ -334,21 +338,21 @@ describe('a copy that differs from its source', () => {
     ['nothing of it is left in the target', () => {}],
     ['its source has one replica left', crashMajority],
     ['the first digests that it receives are wrong', forgeDigests],
-  ])('bypasses the concurrency limit under a new driver, although %s', (_what, harm) => {
+  ])('bypasses the concurrency limit under a new driver, although %s', (_what, injectFault) => {
     const bench = twoGroups({ shardCount: 4 });
     const { from, to } = ends(bench);
     const other = bench.config.shards.findLastIndex(({ owner }) => owner === from);
     const records = filled(bench);
     bench.fill(bench.keys(other, 2_000).map((key) => [key, 'x'.repeat(200)] as const));
-    const mend = forgePages(bench);
+    const stopForging = forgePages(bench);
     bench.move(0, to);
     bench.until(() => bench.lines('move-digest-mismatch').length === 4);
-    mend();
+    stopForging();
     bench.policy({ moveBytesPerSecond: 4_000 });
     bench.move(other, to);
     bench.until(() => bench.shardOf(to, other)?.staging !== undefined);
     bench.policy({ movesPerStore: 1 });
-    harm(bench, from);
+    injectFault(bench, from);
     bench.leader(to).crash();
     bench.until(() => bench.shardOf(to, 0)?.state === ShardState.serving, 5_000);
     expect(bench.shardOf(to, 0)?.recordCount).toBe(records.length);
@@ -359,10 +363,10 @@ describe('a copy that differs from its source', () => {
     const bench = twoGroups();
     const { to } = ends(bench);
     const records = filled(bench, 2_000);
-    const mend = forgePages(bench);
+    const stopForging = forgePages(bench);
     bench.move(0, to);
     bench.until(() => bench.lines('move-digest-mismatch').length === 2);
-    mend();
+    stopForging();
     bench.policy({ moveBytesPerSecond: 8_000 });
     bench.until(() => bench.shardOf(to, 0)?.staging?.isComplete === false);
     bench.leader(to).crash();
@@ -435,7 +439,7 @@ describe('a hot shard', () => {
   const value = 'x'.repeat(20_000);
 
   /** Limits moves to 500 kB/s and writes 40 large records round-robin until stopped. */
-  function heated(op: Op, written: string, everyMs: number) {
+  function withHotShard(op: Op, written: string, everyMs: number) {
     const bench = twoGroups({ pieceBytes: 65_536 });
     bench.policy({ moveBytesPerSecond: 500_000 });
     const keys = bench.keys(0, 40, 'hot');
@@ -456,7 +460,7 @@ describe('a hot shard', () => {
   }
 
   test('moves by throttling only its own writers', () => {
-    const { bench, keys, stop, to } = heated(Op.put, value, 20);
+    const { bench, keys, stop, to } = withHotShard(Op.put, value, 20);
     bench.move(0, to);
     const took = bench.until(() => bench.config.shards[0]?.owner === to, 60_000);
     expect(took).toBeGreaterThan(1_000);
@@ -468,7 +472,7 @@ describe('a hot shard', () => {
   });
 
   test('moves despite small appends to large records', () => {
-    const { bench, keys, stop, to } = heated(Op.append, 'y', 20);
+    const { bench, keys, stop, to } = withHotShard(Op.append, 'y', 20);
     bench.move(0, to);
     bench.until(() => bench.config.shards[0]?.owner === to, 90_000);
     const appended = stop();
@@ -476,7 +480,7 @@ describe('a hot shard', () => {
   });
 
   test('is not throttled for writes made while its move was paused', () => {
-    const { bench, stop, to } = heated(Op.put, value, 100);
+    const { bench, stop, to } = withHotShard(Op.put, value, 100);
     const moveId = bench.move(0, to);
     bench.until(() => bench.shardOf(to, 0)?.staging?.isComplete === true);
     for (let pauses = 0; pauses < 12; pauses++) {

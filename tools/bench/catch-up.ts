@@ -10,7 +10,7 @@ import { removeDirectories } from '../../test/process/harness/resources.ts';
 import { endAll } from '../../test/process/harness/running.ts';
 import { pause } from '../../test/process/harness/waits.ts';
 import { fill, keyOf, noise, type Observed, OpenLoop, SHARDS, spreadOf } from './move-bench.ts';
-import { bytesOf, readOptions, say } from './program.ts';
+import { bytesOf, printLine, readOptions } from './program.ts';
 
 const QUIET_MS = 20_000;
 const NAME = 'catch-up';
@@ -50,7 +50,7 @@ try {
   await pause(QUIET_MS / 2);
   writers.take();
   await pause(QUIET_MS);
-  say(`writes before: ${latencyText(writers.take())}`);
+  printLine(`writes before: ${latencyText(writers.take())}`);
 
   const leader = await leaderOf(db);
   const megabytesBefore = stateMegabytes(fleet, leader);
@@ -61,10 +61,10 @@ try {
   const begin = performance.now();
   await fleet.line(away, /snapshot-installed/);
   const seconds = (performance.now() - begin) / 1_000;
-  say(`writes meanwhile: ${latencyText(writers.take())}`);
+  printLine(`writes meanwhile: ${latencyText(writers.take())}`);
   await Promise.all([writers.stop(), revived]);
-  say(`${records} records came in ${seconds.toFixed(1)} s: ${(bytes / seconds / 1e6).toFixed(1)} MB/s`);
-  say(`the state of the leader grew from ${megabytesBefore} to ${stateMegabytes(fleet, leader)} MB`);
+  printLine(`${records} records came in ${seconds.toFixed(1)} s: ${(bytes / seconds / 1e6).toFixed(1)} MB/s`);
+  printLine(`the state of the leader grew from ${megabytesBefore} to ${stateMegabytes(fleet, leader)} MB`);
 } finally {
   await endAll();
   removeDirectories();

@@ -17,7 +17,7 @@ import { removeDirectories } from '../../test/process/harness/resources.ts';
 import { endAll } from '../../test/process/harness/running.ts';
 import { targetOf } from './db-target.ts';
 import { type Plot, plotSvg, type Series } from './plot.ts';
-import { bytesOf, readOptions, say } from './program.ts';
+import { bytesOf, printLine, readOptions } from './program.ts';
 
 const FOLDER = fileURLToPath(new URL('../../docs/reference/performance/', import.meta.url));
 const KEYS = 100_000;
@@ -88,7 +88,7 @@ async function putsAndGets(
       puts.push([x, perSecond(await measure(db, shape))]);
       gets.push([x, perSecond(await measure(db, { ...shape, kind: 'get' }))]);
     });
-    say(`at ${x.toLocaleString('en')}: ${puts.at(-1)?.[1]} puts/s, ${gets.at(-1)?.[1]} gets/s`);
+    printLine(`at ${x.toLocaleString('en')}: ${puts.at(-1)?.[1]} puts/s, ${gets.at(-1)?.[1]} gets/s`);
   }
   return [
     { name: 'puts', points: puts },
@@ -159,7 +159,7 @@ const curves: Record<string, () => Promise<Plot>> = {
         const result = await measure(db, { rate, callers: 20_000 });
         for (const [name, part] of Object.entries(percentiles))
           points[name as keyof typeof percentiles].push([rate, result.latencies.percentileMs(part)]);
-        say(`${rate} puts/s: p50 ${points.p50.at(-1)?.[1]} ms, p99 ${points.p99.at(-1)?.[1]} ms`);
+        printLine(`${rate} puts/s: p50 ${points.p50.at(-1)?.[1]} ms, p99 ${points.p99.at(-1)?.[1]} ms`);
         if (perSecond(result) < 0.9 * rate) break;
       }
     });

@@ -57,7 +57,7 @@ class Get extends ReadOperation {
   }
 }
 
-class Guarded {
+class MeasuredCluster {
   readonly #cluster: SimCluster;
   readonly #client: SimClient;
   readonly #keys = Array.from({ length: KEYS }, (_, at) => utf8Encode(`key-${String(at).padStart(12, '0')}`));
@@ -114,7 +114,7 @@ class Guarded {
 }
 
 function measure(): Costs {
-  const guarded = new Guarded();
+  const guarded = new MeasuredCluster();
   const costs: Costs = {};
   for (const [name, workload] of Object.entries(WORKLOADS)) {
     guarded.run(workload);
@@ -129,7 +129,7 @@ function measure(): Costs {
 }
 
 /** Measures in a child process without background compilation or garbage collection. */
-function measureAlone(): Costs {
+function measureInChild(): Costs {
   const flags = ['--predictable', '--min-semi-space-size=1024', '--max-semi-space-size=1024', '--expose-gc'];
   const args = [...process.execArgv, ...flags, fileURLToPath(import.meta.url), '--measure'];
   const { stdout, stderr, status } = spawnSync(process.execPath, args, { encoding: 'utf8' });
@@ -165,7 +165,7 @@ const options = readOptions(
 if (options.measure) {
   process.stdout.write(JSON.stringify(measure()));
 } else {
-  const now = measureAlone();
+  const now = measureInChild();
   if (options.update) writeFileSync(BASELINE, `${JSON.stringify(now, undefined, 2)}\n`);
   const hasGrown = compare(now, JSON.parse(readFileSync(BASELINE, 'utf8')));
   if (hasGrown) {

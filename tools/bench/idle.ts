@@ -8,7 +8,7 @@ import { endAll } from '../../test/process/harness/running.ts';
 import { settled } from '../../test/process/harness/shards.ts';
 import { pause } from '../../test/process/harness/waits.ts';
 import { processorMs } from './compare/peer.ts';
-import { readOptions, say } from './program.ts';
+import { printLine, readOptions } from './program.ts';
 import { memoryMiB, metricsOf } from './vitals.ts';
 
 const options = readOptions('Adds groups to three stores and prints the resource usage of each idle store.', {
@@ -48,7 +48,7 @@ try {
   for (const count of options.groups.split(',').map(Number)) {
     await growTo(db, count);
     await pause(periodMs);
-    for (const cost of await Promise.all(cluster.stores.map(costOf))) say(`${count} groups: ${cost}`);
+    for (const cost of await Promise.all(cluster.stores.map(costOf))) printLine(`${count} groups: ${cost}`);
   }
 } finally {
   await endAll();

@@ -11,7 +11,7 @@ import { connect, type Db } from '../../packages/client/src/index.ts';
 import { devArgs } from '../../test/process/harness/cluster.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from '../../test/process/harness/resources.ts';
 import { noise, spreadOf } from './move-bench.ts';
-import { bytesOf, readOptions, say } from './program.ts';
+import { bytesOf, printLine, readOptions } from './program.ts';
 
 const STORES = 3;
 const WARM_UP_MS = 2_000;
@@ -93,20 +93,20 @@ try {
   const own = sideOf(resolve(import.meta.dirname, '../..'));
   const other = sideOf(resolve(options.against));
   for (const { checkout, loaded } of [other, own]) {
-    say(`${checkout}: loading ${options.records} records`);
+    printLine(`${checkout}: loading ${options.records} records`);
     await withStores(checkout, loaded, (db) => insertWhile(db, (count) => count < Number(options.records)));
   }
   for (let round = 1; round <= Number(options.rounds); round++) {
     for (const { checkout, loaded, rates } of [other, own]) {
       rates.push(await measure(checkout, loaded));
-      say(`${checkout}: round ${round}: ${rates.at(-1)} inserts/s`);
+      printLine(`${checkout}: round ${round}: ${rates.at(-1)} inserts/s`);
     }
   }
   const rate = spreadOf(own.rates).median;
   const against = spreadOf(other.rates).median;
   const ratio = Number((rate / against).toFixed(3));
-  say(`median: ${rate} inserts/s here, ${against} in ${other.checkout}; ratio ${ratio}`);
-  say(JSON.stringify({ bench: 'inserts', rate, against, ratio }));
+  printLine(`median: ${rate} inserts/s here, ${against} in ${other.checkout}; ratio ${ratio}`);
+  printLine(JSON.stringify({ bench: 'inserts', rate, against, ratio }));
 } finally {
   removeDirectories();
 }

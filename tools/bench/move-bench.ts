@@ -57,7 +57,7 @@ export async function empty(db: Db, name: string): Promise<void> {
   await db.deleteRange({ prefix: `${name}${TAG}` });
 }
 
-export interface Moved {
+export interface MoveResult {
   /** Time from the move request to the config that completes the move. */
   readonly tookMs: number;
   /** Write pause as measured by the store. */
@@ -71,8 +71,8 @@ export interface Moved {
 async function endOf(db: Db, moveId: number): Promise<{ readonly pauseMs: number; readonly bytes: number }> {
   for (let left = 50; left > 0; left--) {
     for (const { shard, state, pauseMs, bytes, ...move } of await db.admin.moves({ all: true })) {
-      const isIt = move.moveId === moveId && shard === SHARD && state === 'done';
-      if (isIt && pauseMs !== undefined) return { pauseMs, bytes };
+      const matches = move.moveId === moveId && shard === SHARD && state === 'done';
+      if (matches && pauseMs !== undefined) return { pauseMs, bytes };
     }
     await pause(100);
   }
@@ -84,8 +84,8 @@ function configReached(number: number): Promise<void> {
   return new Promise((resolve, reject) => {
     setTimeout(() => reject(new Error(`config ${number} did not come in an hour`)), 3_600_000).unref();
     subscribe(EVENT_CHANNEL, function listen(message) {
-      const told = message as ClientEvent;
-      if (told.event !== 'config' || told.number < number) return;
+      const notification = message as ClientEvent;
+      if (notification.event !== 'config' || notification.number < number) return;
       unsubscribe(EVENT_CHANNEL, listen);
       resolve();
     });
@@ -93,13 +93,13 @@ function configReached(number: number): Promise<void> {
 }
 
 /** Moves the shard to the other group. */
-export async function moveShard(db: Db): Promise<Moved> {
+export async function moveShard(db: Db): Promise<MoveResult> {
   const { shards, number } = await db.admin.config();
   // One config begins a move, and one ends it.
-  const told = configReached(number + 2);
+  const notification = configReached(number + 2);
   const begin = performance.now();
   const { configNumber } = await db.admin.move(SHARD, shards[SHARD]?.owner === 1 ? 2 : 1);
-  await told;
+  await notification;
   await settled(db);
   const tookMs = performance.now() - begin;
   const ended = await endOf(db, configNumber);

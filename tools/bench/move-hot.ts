@@ -21,7 +21,7 @@ import {
   spreadOf,
   withCluster,
 } from './move-bench.ts';
-import { bytesOf, readOptions, say } from './program.ts';
+import { bytesOf, printLine, readOptions } from './program.ts';
 import { metricsOf } from './vitals.ts';
 
 const options = readOptions('Moves a shard back and forth under thousands of writes per second.', {
@@ -36,7 +36,7 @@ const options = readOptions('Moves a shard back and forth under thousands of wri
 const WARM_MS = 3_000;
 
 /** Returns counters summed over all stores. */
-async function counted({
+async function moveCounters({
   stores,
 }: Cluster): Promise<{ readonly throttled: number; readonly restarts: number }> {
   const metrics = await Promise.all(stores.map(metricsOf));
@@ -65,21 +65,21 @@ await withCluster(async (db, cluster) => {
     [];
   let lost = 0;
   for (let at = 0; at < Number(options.moves); at++) {
-    const before = await counted(cluster);
+    const before = await moveCounters(cluster);
     const { tookMs, pauseMs } = await moveShard(db);
     const { latenciesMs, gapMs, errors, skipped } = load.take();
     lost += errors + skipped;
-    const after = await counted(cluster);
-    const told = after.throttled - before.throttled;
+    const after = await moveCounters(cluster);
+    const throttledWrites = after.throttled - before.throttled;
     const row = {
       tookMs: Math.round(tookMs),
       pauseMs,
       gapMs: Math.round(gapMs),
       p99Ms: Math.round(percentile(latenciesMs, 0.99)),
-      throttledShare: Math.round((told / (told + latenciesMs.length)) * 1_000) / 1_000,
+      throttledShare: Math.round((throttledWrites / (throttledWrites + latenciesMs.length)) * 1_000) / 1_000,
     };
     rows.push(row);
-    say(
+    printLine(
       `move ${at + 1}: ${row.tookMs} ms, pause ${pauseMs} ms, gap ${row.gapMs} ms, p99 of its writes ${row.p99Ms} ms, ` +
         `told to wait ${(row.throttledShare * 100).toFixed(1)} %, ${after.restarts - before.restarts} restarts, ${errors + skipped} writes failed`,
     );
@@ -89,5 +89,7 @@ await withCluster(async (db, cluster) => {
   await load.stop();
   const tookMs = spreadOf(rows.map((row) => row.tookMs));
   const pauseMs = spreadOf(rows.map((row) => row.pauseMs));
-  say(JSON.stringify({ bench: 'move-hot', rate: Number(options.rate), moves: rows, tookMs, pauseMs, lost }));
+  printLine(
+    JSON.stringify({ bench: 'move-hot', rate: Number(options.rate), moves: rows, tookMs, pauseMs, lost }),
+  );
 });

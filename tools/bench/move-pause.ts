@@ -15,7 +15,7 @@ import { pause } from '../../test/process/harness/waits.ts';
 import {
   empty,
   fill,
-  type Moved,
+  type MoveResult,
   moveShard,
   noise,
   type Observed,
@@ -26,7 +26,7 @@ import {
   spreadOf,
   withCluster,
 } from './move-bench.ts';
-import { bytesOf, readOptions, say } from './program.ts';
+import { bytesOf, printLine, readOptions } from './program.ts';
 
 const options = readOptions(
   'Moves a shard back and forth under open-loop writes, for several sizes, and prints gaps, pauses and the latency of other shards.',
@@ -134,7 +134,7 @@ async function measure(db: Db, load: Load, size: string, count: number) {
   const [quiet, during, after, later] = [new Phase(), new Phase(), new Phase(), new Phase()];
   const shortestRemovalMs = removalMs(records + HOT_KEYS, storageTuning.releaseKeysMax);
   const longestRemovalMs = removalMs(records + HOT_KEYS, storageTuning.releaseKeysMin);
-  const moves: Moved[] = [];
+  const moves: MoveResult[] = [];
   for (let at = 0; at < count; at++) {
     // Sample the baseline between moves, because disk and machine speed vary over time.
     await quiet.watch(load, () => pause(quietMs));
@@ -174,7 +174,7 @@ await withCluster(async (db) => {
     load.others.take();
     const { tookMs, pauseMs } = await moveShard(db);
     const others = percentile(load.others.take().latenciesMs, 0.99);
-    say(
+    printLine(
       `first moves, ${at + 1}: ${Math.round(tookMs)} ms, pause ${pauseMs} ms, p99 of other shards ${Math.round(others)} ms`,
     );
   }
@@ -184,14 +184,14 @@ await withCluster(async (db) => {
     const found = await measure(db, load, size, Number(count));
     results.push(found);
     const { gapMs, quietGapMs, pauseMs, tookMs, othersP99 } = found;
-    say(
+    printLine(
       `${size}, ${count} moves of ${tookMs.median} ms: gap median ${gapMs.median} p99 ${gapMs.p99} max ${gapMs.max} ms ` +
         `(without a move ${quietGapMs}); pause median ${pauseMs.median} p99 ${pauseMs.p99} max ${pauseMs.max} ms; ` +
         `p99 of other shards ${othersP99.quietMs} -> ${othersP99.movingMs} ms (x ${othersP99.ratio}), ` +
         `then ${othersP99.afterMs} ms (x ${times(othersP99.afterMs, othersP99.quietMs)}), ` +
         `later ${othersP99.laterMs} ms (x ${times(othersP99.laterMs, othersP99.quietMs)}); ${found.lost} writes failed`,
     );
-    say(`  pauses: ${found.pausesMs.join(' ')} ms; longest gap ${found.longestGap}`);
+    printLine(`  pauses: ${found.pausesMs.join(' ')} ms; longest gap ${found.longestGap}`);
   }
   await Promise.all([load.moving.stop(), load.others.stop()]);
   const ratioOf = (of: 'gapMs' | 'pauseMs', part: 'median' | 'p99'): number => {
@@ -204,7 +204,7 @@ await withCluster(async (db) => {
   });
   const ratios = { median: ratiosOf('median'), p99: ratiosOf('p99') };
   for (const [part, { gap, pause }] of Object.entries(ratios)) {
-    say(`${part} of the sizes, the largest as a multiple of the smallest: gap ${gap}; pause ${pause}`);
+    printLine(`${part} of the sizes, the largest as a multiple of the smallest: gap ${gap}; pause ${pause}`);
   }
-  say(JSON.stringify({ bench: 'move-pause', rate: Number(options.rate), results, ratios }));
+  printLine(JSON.stringify({ bench: 'move-pause', rate: Number(options.rate), results, ratios }));
 });

@@ -2,7 +2,7 @@
 //
 //   node tools/bootstrap.mjs tools/bench/move-rate.ts [--values 4KiB,128] [--bytes 200MB] [--moves 5]
 import { empty, fill, moveShard, spreadOf, withCluster } from './move-bench.ts';
-import { bytesOf, readOptions, say } from './program.ts';
+import { bytesOf, printLine, readOptions } from './program.ts';
 
 const options = readOptions(
   'Copies a shard between two groups without pacing and prints bytes and records a second.',
@@ -26,10 +26,10 @@ await withCluster(async (db) => {
     const megabytesPerSecond = Math.round(bytes / took.median / 100) / 10;
     const recordsPerSecond = Math.round((records / took.median) * 1_000);
     results.push({ values, bytes, records, tookMs: took, megabytesPerSecond, recordsPerSecond });
-    say(
+    printLine(
       `values of ${values}: ${records} records in ${took.median} ms (max ${took.max}): ` +
         `${megabytesPerSecond} MB/s, ${recordsPerSecond} records/s`,
     );
   }
-  say(JSON.stringify({ bench: 'move-rate', results }));
+  printLine(JSON.stringify({ bench: 'move-rate', results }));
 });

@@ -30,17 +30,17 @@ function place(shards: readonly PlanShard[], groupCount: number): { owners: Plan
   const groups = Array.from({ length: groupCount }, (_, at) => at + 1);
   const moves = plan({ shards, groups });
   const owners = [...shards];
-  for (const { shard, to } of moves) owners[shard] = resting(to);
+  for (const { shard, to } of moves) owners[shard] = settledShard(to);
   return { owners, moved: moves.length / shards.length };
 }
 
-function resting(owner: number): PlanShard {
+function settledShard(owner: number): PlanShard {
   return { owner, home: owner, isMoving: false, isPinned: false };
 }
 
 function fixedShards(shardCount: number, groupCount: number): Outcome {
-  const blank = Array.from({ length: shardCount }, () => resting(0));
-  const { owners } = place(blank, groupCount);
+  const unassigned = Array.from({ length: shardCount }, () => settledShard(0));
+  const { owners } = place(unassigned, groupCount);
   const sizes = new Map<number, number>();
   for (const { owner } of owners) sizes.set(owner, (sizes.get(owner) ?? 0) + 1);
   return {

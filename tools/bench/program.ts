@@ -25,12 +25,12 @@ export interface Option {
   readonly help: string;
 }
 
-type Chosen<O extends Record<string, Option>> = {
+type OptionValues<O extends Record<string, Option>> = {
   readonly [N in keyof O]: O[N]['fallback'] extends string ? string : boolean;
 };
 
 /** Parses the command line. Prints usage and exits on `--help` (status 0) or an invalid option (status 1). */
-export function readOptions<O extends Record<string, Option>>(about: string, options: O): Chosen<O> {
+export function readOptions<O extends Record<string, Option>>(about: string, options: O): OptionValues<O> {
   const entries = Object.entries(options);
   const lines = entries.map(
     ([name, { fallback, help }]) =>
@@ -43,12 +43,12 @@ export function readOptions<O extends Record<string, Option>>(about: string, opt
   ]);
   try {
     const { values } = parseArgs({ options: { help: { type: 'boolean' }, ...Object.fromEntries(known) } });
-    if (!('help' in values)) return values as Chosen<O>;
+    if (!('help' in values)) return values as OptionValues<O>;
   } catch (cause) {
     process.stderr.write(`${(cause as Error).message}\n\n${usage}\n`);
     process.exit(1);
   }
-  say(usage);
+  printLine(usage);
   process.exit(0);
 }
 
@@ -57,6 +57,6 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error;
 });
 
-export function say(line: string): void {
+export function printLine(line: string): void {
   process.stdout.write(`${line}\n`);
 }

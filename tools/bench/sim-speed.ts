@@ -102,7 +102,7 @@ function profiled(work: () => void): readonly Profiler.ProfileNode[] {
   return nodes;
 }
 
-function tellShares(nodes: readonly Profiler.ProfileNode[]): void {
+function printProfile(nodes: readonly Profiler.ProfileNode[]): void {
   const byId = new Map(nodes.map((node) => [node.id, node]));
   const parts = new Map<string, number>();
   const functions = new Map<string, number>();
@@ -140,4 +140,4 @@ measure();
 const nodes = profiled(() => {
   for (let seed = first; seed < first + Math.ceil(seeds / 2); seed++) run(seed);
 });
-tellShares(nodes);
+printProfile(nodes);

@@ -13,7 +13,7 @@ import { Cluster, type DevStore } from '../../test/process/harness/cluster.ts';
 import { removeDirectories } from '../../test/process/harness/resources.ts';
 import { endAll } from '../../test/process/harness/running.ts';
 import { targetOf } from './db-target.ts';
-import { readOptions, say } from './program.ts';
+import { printLine, readOptions } from './program.ts';
 import { leaseShareText, memoryMiB, metricsOf } from './vitals.ts';
 
 const options = readOptions(
@@ -26,13 +26,13 @@ const options = readOptions(
   },
 );
 
-interface Vitals {
+interface StoreStats {
   readonly memoryMiB: number;
   /** Maximum timer delay since the last sample, including time spent waiting for a CPU. */
   readonly stallMs: number;
 }
 
-async function vitalsOf(store: DevStore): Promise<Vitals> {
+async function statsOf(store: DevStore): Promise<StoreStats> {
   const sum = await metricsOf(store);
   return {
     memoryMiB: memoryMiB(store),
@@ -48,17 +48,17 @@ async function soak({ stores }: Cluster, target: BenchTarget, operations: Operat
     warmupSeconds: 0,
   };
   await operations.preload(target, seededRandom(7));
-  let vitals = await Promise.all(stores.map(vitalsOf));
-  const each = (field: keyof Vitals): number[] => vitals.map((store) => store[field]);
+  let stats = await Promise.all(stores.map(statsOf));
+  const each = (field: keyof StoreStats): number[] => stats.map((store) => store[field]);
   for (let second = plan.seconds; second <= Number(options.seconds); second += plan.seconds) {
     const load = await runLoad(plan, operations, [target]);
-    vitals = await Promise.all(stores.map(vitalsOf));
-    say(
+    stats = await Promise.all(stores.map(statsOf));
+    printLine(
       `${second} s: ${Math.round(load.operations / load.seconds)}/s, p99 ${load.latencies.percentileMs(99)} ms, ` +
         `${load.errors} errors; memory ${each('memoryMiB').join(', ')} MiB; longest stalls ${each('stallMs').join(', ')} ms`,
     );
   }
-  say(await leaseShareText(stores));
+  printLine(await leaseShareText(stores));
 }
 
 const workload = Object.entries(workloads).find(([name]) => name === options.workload)?.[1];

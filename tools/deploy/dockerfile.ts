@@ -5,11 +5,11 @@ import { join } from 'node:path';
 
 const text = readFileSync(join(import.meta.dirname, '..', '..', 'deploy', 'Dockerfile'), 'utf8');
 
-function wordsAfter(instruction: string): readonly string[] {
+function argumentsOf(instruction: string): readonly string[] {
   const words = new RegExp(`^${instruction} (\\[.*\\])$`, 'm').exec(text)?.[1];
   if (words === undefined) throw new Error(`deploy/Dockerfile has no ${instruction} as a list of words`);
   return JSON.parse(words) as readonly string[];
 }
 
-export const entrypoint: readonly string[] = wordsAfter('ENTRYPOINT');
-export const healthcheck: readonly string[] = wordsAfter('HEALTHCHECK .*CMD');
+export const entrypoint: readonly string[] = argumentsOf('ENTRYPOINT');
+export const healthcheck: readonly string[] = argumentsOf('HEALTHCHECK .*CMD');

@@ -1,9 +1,9 @@
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Running } from '../../test/process/harness/running.ts';
-import { HASTE, type Home, Pod, startContainer } from './pod.ts';
+import { Pod, type PodLocation, startContainer, TIME_SPEEDUP } from './pod.ts';
 import type { Names } from './pod-names.ts';
-import { ANSWER_SECONDS } from './policies.ts';
+import { DNS_TTL_SECONDS } from './policies.ts';
 import { type Job, type Labels, ofKind, type Resource, type StatefulSet } from './resources.ts';
 
 /**
@@ -22,7 +22,7 @@ export class PodCluster {
   readonly #secrets: Readonly<Record<string, string>>;
   readonly #pods: Pod[] = [];
   /** Published addresses by pod name. A record remains stale for a while after a restart. */
-  readonly #found = new Map<string, string>();
+  readonly #podAddresses = new Map<string, string>();
   /** A random loopback subnet, so that pod addresses rarely collide between clusters. */
   readonly #network = `127.${1 + Math.floor(Math.random() * 254)}.${Math.floor(Math.random() * 256)}`;
   #lastHost = 0;
@@ -106,15 +106,15 @@ export class PodCluster {
     this.#pods[ordinal] = pod;
     const find = (): void => {
       if (this.#pods[ordinal] !== pod) return;
-      this.#found.set(name, pod.address);
+      this.#podAddresses.set(name, pod.address);
       this.#publish();
     };
-    if (this.#found.has(name)) setTimeout(find, (ANSWER_SECONDS * 1_000) / HASTE);
+    if (this.#podAddresses.has(name)) setTimeout(find, (DNS_TTL_SECONDS * 1_000) / TIME_SPEEDUP);
     else find();
   }
 
   /** Maps a pod's mount paths to the directories of its volume claims and the shared secrets. */
-  #volumesOf(pod: string): Home['volumes'] {
+  #volumesOf(pod: string): PodLocation['volumes'] {
     const { template, volumeClaimTemplates } = this.#set.spec;
     const directories = new Map<string, string>();
     for (const { metadata } of volumeClaimTemplates) {
@@ -135,7 +135,7 @@ export class PodCluster {
     return { name, namespace: NAMESPACE, labels };
   }
 
-  #home(volumes: Home['volumes'] = {}): Home {
+  #home(volumes: PodLocation['volumes'] = {}): PodLocation {
     this.#lastHost++;
     return { address: `${this.#network}.${this.#lastHost}`, volumes, names: this.names };
   }
@@ -144,7 +144,7 @@ export class PodCluster {
   #publish(): void {
     const found = ofKind(this.#resources, 'Service').flatMap(({ metadata, spec }): [string, string[]][] => {
       if (spec.clusterIP === 'None') {
-        return [...this.#found].map(([name, address]) => [`${name}.${metadata.name}`, [address]]);
+        return [...this.#podAddresses].map(([name, address]) => [`${name}.${metadata.name}`, [address]]);
       }
       const pods = this.#pods.filter(({ isReady }) => isReady || spec.publishNotReadyAddresses === true);
       return [[metadata.name as string, pods.map(({ address }) => address)]];

@@ -13,27 +13,31 @@ export type Names = Readonly<Record<string, readonly string[]>>;
 /** Environment variable that holds the path of the records file. */
 export const NAMES_VARIABLE = 'POD_NAMES';
 
-type Answer = (error: Error | null, address?: unknown, family?: number) => void;
+type LookupCallback = (error: Error | null, address?: unknown, family?: number) => void;
 
 /** Patches `dns.lookup` to resolve the names in the file. Other names use the original resolver. */
 export function resolveFrom(file: string): void {
-  const lookup = dns.lookup as (host: string, options: object, answer: Answer) => void;
-  const ours = (host: string, options: { readonly all?: boolean }, answer: Answer): void => {
+  const lookup = dns.lookup as (host: string, options: object, callback: LookupCallback) => void;
+  const lookupInFile = (
+    host: string,
+    options: { readonly all?: boolean },
+    callback: LookupCallback,
+  ): void => {
     const addresses = (JSON.parse(readFileSync(file, 'utf8')) as Names)[host];
     if (addresses === undefined) {
-      lookup(host, options, answer);
+      lookup(host, options, callback);
       return;
     }
     // Pick a random backend, as a service does.
     const address = addresses[Math.floor(Math.random() * addresses.length)];
     const error = Object.assign(new Error(`nobody is behind ${host}`), { code: 'ENOTFOUND' });
     setImmediate(() => {
-      if (address === undefined) answer(error);
-      else if (options.all === true) answer(null, [{ address, family: 4 }]);
-      else answer(null, address, 4);
+      if (address === undefined) callback(error);
+      else if (options.all === true) callback(null, [{ address, family: 4 }]);
+      else callback(null, address, 4);
     });
   };
-  Object.assign(dns, { lookup: ours });
+  Object.assign(dns, { lookup: lookupInFile });
 }
 
 const file = process.env[NAMES_VARIABLE];

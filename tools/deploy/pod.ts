@@ -12,16 +12,16 @@ import type { Container, PodSpec, Probe } from './resources.ts';
 
 /**
  * Runs a pod as a local process with the command, arguments, environment, probes and grace period of its
- * manifest. Only paths and addresses differ; see {@link placesOf}.
+ * manifest. Only paths and addresses differ; see {@link substitutionsOf}.
  */
 
 const root = join(import.meta.dirname, '..', '..');
 
 /** Factor by which the DNS TTL and initial probe delays are shortened. */
-export const HASTE = 7;
+export const TIME_SPEEDUP = 7;
 
 /** The local address and paths of a pod. */
-export interface Home {
+export interface PodLocation {
   /** A unique loopback address. */
   readonly address: string;
   /** Local directories by mount path. */
@@ -31,7 +31,7 @@ export interface Home {
 }
 
 /** Maps paths and addresses in the image and manifest to their local equivalents. */
-function placesOf({ address, volumes }: Home): readonly (readonly [string, string])[] {
+function substitutionsOf({ address, volumes }: PodLocation): readonly (readonly [string, string])[] {
   return [
     ['/usr/local/bin/node', process.execPath],
     ['/app/', `${join(root, 'packages', 'cli')}/`],
@@ -42,8 +42,8 @@ function placesOf({ address, volumes }: Home): readonly (readonly [string, strin
 }
 
 /** Starts the container's command, or the image's entrypoint, with the container's arguments. */
-export function startContainer(container: Container, pod: PodIdentity, home: Home): Running {
-  const places = placesOf(home);
+export function startContainer(container: Container, pod: PodIdentity, home: PodLocation): Running {
+  const places = substitutionsOf(home);
   const here = (text: string): string => places.reduce((all, [from, to]) => all.replace(from, to), text);
   const environment = environmentOf(container, pod);
   const args = (container.args ?? []).map((text) => expand(text, environment));
@@ -62,7 +62,7 @@ export class Pod {
   readonly name: string;
   readonly address: string;
   readonly #identity: PodIdentity;
-  readonly #home: Home;
+  readonly #home: PodLocation;
   readonly #container: Container;
   readonly #graceMs: number;
   readonly #running: Running;
@@ -70,9 +70,9 @@ export class Pod {
   readonly #stopped = new AbortController();
   readonly #startedMs = performance.now();
   #isReady = false;
-  #trouble: string | undefined;
+  #failure: string | undefined;
 
-  constructor(identity: PodIdentity, spec: PodSpec, home: Home, changed: () => void) {
+  constructor(identity: PodIdentity, spec: PodSpec, home: PodLocation, changed: () => void) {
     const [container] = spec.containers as readonly [Container];
     this.#identity = identity;
     this.#home = home;
@@ -84,7 +84,7 @@ export class Pod {
     this.#running = startContainer(container, identity, home);
     void this.#running.exit.then(({ code, signal }) => {
       if (this.#stopped.signal.aborted) return;
-      this.#trouble = `it ended by itself (${code ?? signal})`;
+      this.#failure = `it ended by itself (${code ?? signal})`;
       this.#stopped.abort();
       this.#setReady(false);
     });
@@ -113,9 +113,9 @@ export class Pod {
 
   /** Throws if Kubernetes would have restarted the container. */
   check(): void {
-    if (this.#trouble === undefined) return;
+    if (this.#failure === undefined) return;
     const words = this.#running.err.slice(-10).join('\n');
-    throw new Error(`pod ${this.name}: ${this.#trouble}. It said\n${words}`);
+    throw new Error(`pod ${this.name}: ${this.#failure}. It said\n${words}`);
   }
 
   /** Sends SIGTERM. Throws unless the process exits cleanly within the grace period. */
@@ -124,44 +124,44 @@ export class Pod {
     this.#stopped.abort();
     this.#setReady(false);
     const late = setTimeout(() => {
-      this.#trouble = `it did not end within ${this.#graceMs} ms`;
+      this.#failure = `it did not end within ${this.#graceMs} ms`;
       this.#running.signal('SIGKILL');
     }, this.#graceMs);
     const { code } = await this.#running.stop();
     clearTimeout(late);
-    if (code !== 0) this.#trouble ??= `it ended with exit code ${code}`;
+    if (code !== 0) this.#failure ??= `it ended with exit code ${code}`;
     this.check();
   }
 
   async #watch(): Promise<void> {
     const { startupProbe, readinessProbe, livenessProbe } = this.#container as Required<Container>;
-    for (let failures = 0; !(await this.#ask(startupProbe)); ) {
+    for (let failures = 0; !(await this.#runProbe(startupProbe)); ) {
       failures++;
-      if (failures === startupProbe.failureThreshold) this.#trouble ??= 'it did not start in time';
+      if (failures === startupProbe.failureThreshold) this.#failure ??= 'it did not start in time';
       if (!(await this.#pause(startupProbe))) return;
     }
-    void this.#follow(readinessProbe, false, (isWell) => this.#setReady(isWell));
-    void this.#follow(livenessProbe, true, () => {
-      this.#trouble ??= 'its liveness probe failed';
+    void this.#watchProbe(readinessProbe, false, (isHealthy) => this.#setReady(isHealthy));
+    void this.#watchProbe(livenessProbe, true, () => {
+      this.#failure ??= 'its liveness probe failed';
     });
   }
 
   /** Reports each health transition, applying the failure threshold as a kubelet does. */
-  async #follow(probe: Probe, wasWell: boolean, changed: (isWell: boolean) => void): Promise<void> {
-    let isWell = wasWell;
+  async #watchProbe(probe: Probe, wasHealthy: boolean, changed: (isHealthy: boolean) => void): Promise<void> {
+    let isHealthy = wasHealthy;
     let failures = 0;
-    const firstMs = this.#startedMs + ((probe.initialDelaySeconds ?? 0) * 1_000) / HASTE;
+    const firstMs = this.#startedMs + ((probe.initialDelaySeconds ?? 0) * 1_000) / TIME_SPEEDUP;
     do {
       if (performance.now() < firstMs) continue;
-      failures = (await this.#ask(probe)) ? 0 : failures + 1;
-      const before = isWell;
-      isWell = failures === 0 || (isWell && failures < (probe.failureThreshold ?? 3));
-      if (isWell !== before && !this.#stopped.signal.aborted) changed(isWell);
+      failures = (await this.#runProbe(probe)) ? 0 : failures + 1;
+      const before = isHealthy;
+      isHealthy = failures === 0 || (isHealthy && failures < (probe.failureThreshold ?? 3));
+      if (isHealthy !== before && !this.#stopped.signal.aborted) changed(isHealthy);
     } while (await this.#pause(probe));
   }
 
   /** Like a kubelet, skips certificate verification. */
-  #ask({ httpGet, timeoutSeconds = 1 }: Probe): Promise<boolean> {
+  #runProbe({ httpGet, timeoutSeconds = 1 }: Probe): Promise<boolean> {
     const { scheme, path } = httpGet;
     const port = portOf(this.#container, httpGet.port);
     const signal = AbortSignal.timeout(timeoutSeconds * 1_000);

@@ -14,7 +14,7 @@ import {
  */
 
 /** The usual TTL of cluster DNS records. */
-export const ANSWER_SECONDS = 30;
+export const DNS_TTL_SECONDS = 30;
 
 /** A store under load, checkpoint pages, and client buffers. See "Memory" in docs/reference/limits.md. */
 const STORE_MEBIBYTES = 330 + 448 + 384;
@@ -23,12 +23,12 @@ const STORE_MEBIBYTES = 330 + 448 + 384;
 export function checkManifests(resources: readonly Resource[]): string[] {
   const owners = [...ofKind(resources, 'StatefulSet'), ...ofKind(resources, 'Job')];
   const pods = owners.map(({ spec }) => spec.template);
-  const tell = (resource: Resource, problems: Iterable<string>): string[] =>
+  const prefixed = (resource: Resource, problems: Iterable<string>): string[] =>
     [...problems].map((problem) => `${nameOf(resource)}: ${problem}`);
   return [
-    ...owners.flatMap((owner) => tell(owner, podProblems(owner.spec.template))),
-    ...ofKind(resources, 'StatefulSet').flatMap((set) => tell(set, storeProblems(set, resources))),
-    ...resources.flatMap((resource) => tell(resource, selectorProblems(resource, pods))),
+    ...owners.flatMap((owner) => prefixed(owner, podProblems(owner.spec.template))),
+    ...ofKind(resources, 'StatefulSet').flatMap((set) => prefixed(set, storeProblems(set, resources))),
+    ...resources.flatMap((resource) => prefixed(resource, selectorProblems(resource, pods))),
   ];
 }
 
@@ -39,7 +39,7 @@ function has(actual: unknown, wanted: Readonly<Record<string, unknown>>): boolea
   );
 }
 
-function fits({ metadata }: PodTemplate, selector: Labels | undefined): boolean {
+function matchesSelector({ metadata }: PodTemplate, selector: Labels | undefined): boolean {
   return selector !== undefined && Object.keys(selector).length > 0 && has(metadata.labels, selector);
 }
 
@@ -81,16 +81,16 @@ function* containerProblems({ name, image, resources, securityContext }: Contain
 
 function* storeProblems({ spec }: StatefulSet, resources: readonly Resource[]): Generator<string> {
   const { template, selector, serviceName, volumeClaimTemplates } = spec;
-  if (!fits(template, selector.matchLabels)) yield 'its selector does not fit its own pods';
+  if (!matchesSelector(template, selector.matchLabels)) yield 'its selector does not fit its own pods';
   for (const { labelSelector } of template.spec.topologySpreadConstraints ?? []) {
-    if (!fits(template, labelSelector.matchLabels)) yield 'it spreads the pods of somebody else';
+    if (!matchesSelector(template, labelSelector.matchLabels)) yield 'it spreads the pods of somebody else';
   }
   const peers = ofKind(resources, 'Service').find(({ metadata }) => metadata.name === serviceName);
   if (!has(peers?.spec, { clusterIP: 'None', publishNotReadyAddresses: true })) {
     yield `the service ${serviceName} gives no names to pods that are not ready yet`;
   }
   const budget = ofKind(resources, 'PodDisruptionBudget').find((each) =>
-    fits(template, each.spec.selector.matchLabels),
+    matchesSelector(template, each.spec.selector.matchLabels),
   );
   if (!has(budget?.spec, { maxUnavailable: 1, unhealthyPodEvictionPolicy: 'IfHealthyBudget' })) {
     yield 'nodes may be emptied of two of its pods at once';
@@ -123,7 +123,7 @@ function* probeProblems(container: Container): Generator<string> {
       yield `${name}: its ${kind} asks a port that it does not open`;
     }
   }
-  if ((readinessProbe?.initialDelaySeconds ?? 0) <= ANSWER_SECONDS) {
+  if ((readinessProbe?.initialDelaySeconds ?? 0) <= DNS_TTL_SECONDS) {
     yield `${name}: lets the next pod be stopped while its own name may lead to its old address`;
   }
   // A store without a quorum is not ready, but restarting it would not restore the quorum.
@@ -137,7 +137,8 @@ export function portOf({ ports = [] }: Container, wanted: string | number): numb
 
 /** Checks that services and network policies select the intended pods. */
 function* selectorProblems(resource: Resource, pods: readonly PodTemplate[]): Generator<string> {
-  const chosenBy = (selector: Labels): readonly PodTemplate[] => pods.filter((pod) => fits(pod, selector));
+  const chosenBy = (selector: Labels): readonly PodTemplate[] =>
+    pods.filter((pod) => matchesSelector(pod, selector));
   const [service] = ofKind([resource], 'Service');
   const [policy] = ofKind([resource], 'NetworkPolicy');
   if (service !== undefined) {
@@ -151,10 +152,12 @@ function* selectorProblems(resource: Resource, pods: readonly PodTemplate[]): Ge
   }
   if (policy !== undefined) {
     if (chosenBy(policy.spec.podSelector.matchLabels).length === 0) yield 'it protects no pod';
-    const doors = policy.spec.ingress.flatMap(({ from }) =>
+    const allowedSelectors = policy.spec.ingress.flatMap(({ from }) =>
       from.map((each) => each.podSelector?.matchLabels),
     );
-    const shut = pods.filter((pod) => !doors.some((door) => fits(pod, door)));
-    for (const { metadata } of shut) yield `it keeps out pods with ${JSON.stringify(metadata.labels)}`;
+    const blocked = pods.filter(
+      (pod) => !allowedSelectors.some((allowedSelector) => matchesSelector(pod, allowedSelector)),
+    );
+    for (const { metadata } of blocked) yield `it keeps out pods with ${JSON.stringify(metadata.labels)}`;
   }
 }

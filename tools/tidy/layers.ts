@@ -17,7 +17,7 @@ function pure(...packages: string[]): LayerRow {
   return { pure: true, packages, externals: [] };
 }
 
-function worldly(packages: readonly string[], externals: readonly string[]): LayerRow {
+function impure(packages: readonly string[], externals: readonly string[]): LayerRow {
   return { pure: false, packages, externals };
 }
 
@@ -28,19 +28,19 @@ export const layers: Readonly<Record<string, LayerRow>> = {
   wire: pure('base', 'ports'),
   kv: pure('base', 'ports', 'wire'),
   controller: pure('base', 'ports', 'wire'),
-  storage: worldly(['base', 'ports'], ['lmdb', 'sorted-btree']),
-  transport: worldly(['base', 'ports', 'wire'], ['ws', 'msgpackr', 'xxhash-wasm']),
+  storage: impure(['base', 'ports'], ['lmdb', 'sorted-btree']),
+  transport: impure(['base', 'ports', 'wire'], ['ws', 'msgpackr', 'xxhash-wasm']),
   host: pure('base', 'ports', 'raft', 'wire'),
   store: pure(...core, 'host'),
   // The client core has a stricter row below: only the promise facade may import a transport.
-  client: worldly(['base', 'ports', 'wire', 'transport'], []),
-  server: worldly(stores, ['pino', 'prom-client', 'zod', 'yaml']),
-  console: worldly(['wire'], []),
-  cli: worldly(
+  client: impure(['base', 'ports', 'wire', 'transport'], []),
+  server: impure(stores, ['pino', 'prom-client', 'zod', 'yaml']),
+  console: impure(['wire'], []),
+  cli: impure(
     ['base', 'client', 'server', 'console', 'testkit'],
     ['commander', 'hdr-histogram-js', 'p-queue'],
   ),
-  testkit: worldly(stores, ['js-tokens']),
+  testkit: impure(stores, ['js-tokens']),
 };
 
 /** Folders inside a package with a stricter row than the package. */

@@ -135,7 +135,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
     disk,
     spares: options.spares,
     links,
-    registry: registry,
+    registry,
     failover,
     tuning,
     rounds,
@@ -192,7 +192,7 @@ export function assembleHost(ports: HostPorts, options: HostOptions, tuning: Hos
   const dispatcher = new FrameDispatcher({
     bytesMax: tuning.inboxBytesMax,
     log,
-    inbound: inbound,
+    inbound,
     receiver,
     sender,
     onFrame: options.onFrame,

@@ -41,14 +41,14 @@ export function httpHandlers(options: HttpHandlerOptions): HttpHandlers {
 
 function metricsOf({ node, disk, fabric, clock, certificateEndsAtMs }: HttpHandlerOptions): string {
   const { ready } = node.readiness();
-  const figures = node.figures();
+  const stats = node.figures();
   // Exclude stores that have not joined yet, whose absence must not raise alerts.
   const peers = fabric.peers().filter(({ wanted }) => wanted);
   const endsAtMs = certificateEndsAtMs();
   const certificateLeftMs = endsAtMs === undefined ? undefined : endsAtMs - clock.wallMs();
   return expose(storeMetrics, {
     ready,
-    stats: figures,
+    stats,
     disk,
     peers,
     traffic: fabric.traffic,

@@ -50,7 +50,7 @@ const SPARE_STORES = 3;
 const LOGS_BYTES = [1_024, 4_096, 32_768, 16_777_216] as const;
 const SHARD_COUNTS = [16, 24, 32] as const;
 /** Chunk sizes, from about one item up to the limit. */
-const PIECES_BYTES = [64, 512, 4_096, 32_768, limits.importPieceBytes] as const;
+const CHUNK_SIZES_BYTES = [64, 512, 4_096, 32_768, limits.importPieceBytes] as const;
 /** Low thresholds make sources discard changes that targets have not fetched, so copies restart. */
 const MOVE_TUNINGS: readonly Partial<MoveTuning>[] = [
   {},
@@ -91,7 +91,7 @@ export function shapeOf(options: SimulationOptions): Shape {
     replicas,
     shards: isMoving ? pick(SHARD_COUNTS) : 16,
     logKeepBytes: LOGS_BYTES[seed % LOGS_BYTES.length] as number,
-    pieceBytes: pick(PIECES_BYTES),
+    pieceBytes: pick(CHUNK_SIZES_BYTES),
     moveTuning: pick(MOVE_TUNINGS),
     checkpointMs: checkpointMs === 'off' ? undefined : checkpointMs,
     finalizeAtMs: drawFinalizeAtMs(options),
@@ -106,7 +106,7 @@ export function shapeOf(options: SimulationOptions): Shape {
 }
 
 /** Returns the keys for sequential callers. The set is small because races need contention. */
-export function keysOfSingles({ registers, lists, counters, bursts }: Shape): KeySpace {
+export function sequentialKeySpace({ registers, lists, counters, bursts }: Shape): KeySpace {
   const few = (count: number): number => Math.ceil(count / meanOf(bursts));
   return keySpace(few(registers), few(lists), few(counters));
 }

@@ -97,11 +97,7 @@ test('the same seed produces the same events', () => {
 describe('the checkers detect sabotage', () => {
   const sabotages = [
     ['a disk that acknowledges commits before they are durable', 'disk-lies', ['durable before sent']],
-    [
-      'a disk that is wiped without a new incarnation',
-      'disk-blank',
-      ['durability', 'replica identity'],
-    ],
+    ['a disk that is wiped without a new incarnation', 'disk-blank', ['durability', 'replica identity']],
     [
       'a client that retries an indeterminate write as a new write',
       'blind-retry',

@@ -15,7 +15,7 @@ const NETWORK_LATER_MS = 40;
 const delayedKinds: readonly string[] = ['move-step', 'old-disk', 'cloned-disks'];
 
 /** Applies scheduled faults to a cluster. */
-export class FaultHand {
+export class FaultInjector {
   readonly #cluster: SimCluster;
   readonly #copies: CopyFaults;
   /** Undo functions, by fault name, for faults whose target was chosen at injection time. */
@@ -28,7 +28,7 @@ export class FaultHand {
   readonly struck: Map<string, number> = new Map();
   /** Faults whose first action has been applied. */
   readonly #begun = new Set<string>();
-  #isResting = false;
+  #isStopped = false;
 
   constructor(cluster: SimCluster) {
     this.#cluster = cluster;
@@ -37,7 +37,7 @@ export class FaultHand {
 
   /** Cancels pending faults and pending recoveries. The caller must heal the cluster. */
   rest(): void {
-    this.#isResting = true;
+    this.#isStopped = true;
     this.#armed = [];
     this.#undo.clear();
     this.#copies.end();
@@ -55,7 +55,7 @@ export class FaultHand {
     this.#armed = this.#armed.filter((each) => each !== action);
     const { time } = this.#cluster.world;
     time.set(action.delayMs, () => {
-      if (this.#isResting || !store.isRunning || store.isPaused) return;
+      if (this.#isStopped || !store.isRunning || store.isPaused) return;
       this.strikes++;
       this.#count(action.kind);
       this.#harm(store, action.name, action.harm);
@@ -69,7 +69,7 @@ export class FaultHand {
     const isFirst = !this.#begun.has(action.strike);
     this.#begun.add(action.strike);
     if (isFirst && didHit && !delayedKinds.includes(action.kind)) this.#count(kindOf(action.strike));
-    if (didHit) this.#tellWhomItHits(action);
+    if (didHit) this.#recordAffectedStores(action);
     return didHit;
   }
 
@@ -232,7 +232,7 @@ export class FaultHand {
     };
     part(`${name} candidate`, candidate);
     const timer = world.time.set(afterMs, () => {
-      if (this.#isResting || !voter.crash()) return;
+      if (this.#isStopped || !voter.crash()) return;
       part(`${name} voter`, voter);
       voter.start();
     });
@@ -254,12 +254,12 @@ export class FaultHand {
 
   #harm(store: SimStore, name: string, harm: LeaderHarm): void {
     this.#cluster.world.events.tell(`${name} is ${store.id}`);
-    this.#undo.set(name, this.#do(store, name, harm));
+    this.#undo.set(name, this.#inject(store, name, harm));
     this.#cluster.storesHit([store.id]);
   }
 
   /** Injects the fault and returns its undo function. */
-  #do(store: SimStore, name: string, harm: LeaderHarm): () => void {
+  #inject(store: SimStore, name: string, harm: LeaderHarm): () => void {
     const { world, stores } = this.#cluster;
     switch (harm) {
       case 'crash':
@@ -305,7 +305,7 @@ export class FaultHand {
    * Records the affected stores for the move stats. Faults that choose a target at injection time record it
    * themselves.
    */
-  #tellWhomItHits(action: FaultAction): void {
+  #recordAffectedStores(action: FaultAction): void {
     const { stores } = this.#cluster;
     switch (action.kind) {
       case 'crash':

@@ -1,7 +1,7 @@
 import { must } from '@flotilla/base';
 import type { AdminMethod } from '@flotilla/wire';
 import { expect, test, vi } from 'vitest';
-import { Finale } from './final-checks.ts';
+import { FinalChecks } from './final-checks.ts';
 import { SimCluster } from './sim-cluster.ts';
 import { openMoves } from './workload/admin-requests.ts';
 import { keySpace } from './workload/keys.ts';
@@ -10,7 +10,7 @@ import { Recorder } from './workload/recorder.ts';
 // An operator request with an unknown outcome may be applied at any time, even right after the final checks
 // revert it. That is correct behaviour and must not be reported as a liveness failure.
 
-function scene() {
+function setUp() {
   const cluster = new SimCluster(1, { stores: 4, groups: 2, shards: 16, tuning: {}, pieceBytes: 4_096 });
   cluster.found();
   const { world } = cluster;
@@ -18,7 +18,7 @@ function scene() {
   const operator = cluster.addClient('op');
   const ask = cluster.ask.bind(cluster);
   return {
-    finale: new Finale({ cluster, recorder, keys: keySpace(1, 1, 1) }),
+    finale: new FinalChecks({ cluster, recorder, keys: keySpace(1, 1, 1) }),
     config: () => must(cluster.newestConfig(), 'a config'),
     order<M extends AdminMethod>(method: M, params: Parameters<typeof ask<M>>[2]): void {
       expect(ask(operator, method, params, 5_000)).toBeUndefined();
@@ -37,7 +37,7 @@ function scene() {
 }
 
 test('a move rate limit that is applied late is removed again', () => {
-  const { finale, config, order, after } = scene();
+  const { finale, config, order, after } = setUp();
   // Every shard gets something to copy.
   finale.answer([]);
   after('policy', () => {
@@ -51,7 +51,7 @@ test('a move rate limit that is applied late is removed again', () => {
 });
 
 test('a drain that is applied right after an undrain is reverted, and the last group joins', () => {
-  const { finale, config, order, after } = scene();
+  const { finale, config, order, after } = setUp();
   const draining = (): string[] => config().stores.flatMap((store) => (store.draining ? store.storeId : []));
   const store = must(config().stores[0], 'a store').storeId;
   after('undrain', () => {

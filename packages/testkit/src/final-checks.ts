@@ -18,7 +18,7 @@ import { findLeftovers } from './orphaned-state.ts';
 import type { SimCluster } from './sim-cluster.ts';
 import { openMoves } from './workload/admin-requests.ts';
 import { SimRead, SimWrite } from './workload/calls.ts';
-import { allKeys, type KeySpace, PASSING_PREFIX } from './workload/keys.ts';
+import { allKeys, EXPIRING_PREFIX, type KeySpace } from './workload/keys.ts';
 import type { Recorder } from './workload/recorder.ts';
 import type { SimClient } from './world/sim-client.ts';
 
@@ -26,20 +26,20 @@ import type { SimClient } from './world/sim-client.ts';
 const LIVENESS_MS = 30_000;
 assert(LIVENESS_MS >= 10_000, 'elections need their time');
 /** Polling interval. It is long because each poll scans all stored state. */
-const LEFTOVERS_LOOK_MS = 500;
+const POLL_INTERVAL_MS = 500;
 /** A rejected resume request is retried, so this limit keeps it from using up the whole phase. */
 const RESUME_MS = 2_000;
 /** A group that joins at the end, so that manually placed shards are rebalanced too. */
 const LAST_GID = 9_999;
 
-export interface FinaleParts {
+export interface FinalChecksOptions {
   readonly cluster: SimCluster;
   readonly recorder: Recorder;
   readonly keys: KeySpace;
 }
 
 /** Checks that after the last fault the cluster converges in bounded time and leaves no orphaned state. */
-export class Finale {
+export class FinalChecks {
   readonly #cluster: SimCluster;
   readonly #recorder: Recorder;
   readonly #keys: KeySpace;
@@ -47,7 +47,7 @@ export class Finale {
   #writes = 0;
   #dueMs = 0;
 
-  constructor({ cluster, recorder, keys }: FinaleParts) {
+  constructor({ cluster, recorder, keys }: FinalChecksOptions) {
     this.#cluster = cluster;
     this.#recorder = recorder;
     this.#keys = keys;
@@ -63,21 +63,21 @@ export class Finale {
       () => `${busy()} calls had no answer`,
     );
     const unwritten = new Set(this.#config.shards.keys());
-    for (const shard of unwritten) this.#writeAtLast(shard, () => unwritten.delete(shard));
+    for (const shard of unwritten) this.#finalWrite(shard, () => unwritten.delete(shard));
     this.#within(
       () => unwritten.size === 0,
       () => `shards ${[...unwritten].join(', ')} took no write`,
     );
     const keys = allKeys(this.#keys);
     let left = keys.length;
-    for (const key of keys) this.#readAtLast(key, () => left--);
+    for (const key of keys) this.#finalRead(key, () => left--);
     this.#within(
       () => left === 0,
       () => `${left} of ${keys.length} keys could not be read`,
     );
   }
 
-  #writeAtLast(shard: number, done: () => void): void {
+  #finalWrite(shard: number, done: () => void): void {
     const { core } = this.#client;
     const key = this.#keyIn(shard);
     const call = { kind: 'put', value: `last:${++this.#writes};` } as const;
@@ -99,7 +99,7 @@ export class Finale {
     }
   }
 
-  #readAtLast(key: string, done: () => void): void {
+  #finalRead(key: string, done: () => void): void {
     const { core } = this.#client;
     const open = this.#recorder.invoke('last', key, { kind: 'get' });
     const deadlineMs = core.deadlineMs(this.#leftMs);
@@ -119,7 +119,7 @@ export class Finale {
   }
 
   #letMovesRun(): void {
-    this.#ask('policy', { auto: false, moveBytesPerSecond: 0, movesPerStore: 4 });
+    this.#request('policy', { auto: false, moveBytesPerSecond: 0, movesPerStore: 4 });
     for (const { moveId, shard, paused } of openMoves(this.#config)) {
       // Rejected if an earlier cancellation ends the move first. A move that stays paused is resumed again.
       if (paused)
@@ -130,7 +130,7 @@ export class Finale {
   /** Finalization succeeds, and every store and replica reaches the newest format. */
   endUpgrade(): void {
     this.#begin();
-    if (clusterFormat(this.#config) < entryFormats.max) this.#ask('finalizeUpgrade', {});
+    if (clusterFormat(this.#config) < entryFormats.max) this.#request('finalizeUpgrade', {});
     const behind = (): string[] =>
       this.#cluster.stores.flatMap(({ id, node, storageFormat }) => {
         if (storageFormat < entryFormats.max) return [id];
@@ -152,12 +152,14 @@ export class Finale {
     this.#begin();
     // Undrain all stores, repeatedly: a drain request with an unknown outcome may still be applied.
     do {
-      for (const { storeId } of this.#config.stores) this.#ask('undrain', { store: storeId });
+      for (const { storeId } of this.#config.stores) this.#request('undrain', { store: storeId });
     } while (this.#config.stores.some(({ draining }) => draining));
     const open = (): string[] =>
       [this.#config.controller, ...this.#config.groups].flatMap(({ gid, replicas, founders, change }) => {
         const isWhole = change === undefined && replicas.length === founders.length;
-        return isWhole && replicas.every((place) => this.#isHome(place)) ? [] : [`group ${gid}`];
+        return isWhole && replicas.every((place) => this.#isCurrentIncarnation(place))
+          ? []
+          : [`group ${gid}`];
       });
     this.#within(
       () => open().length === 0,
@@ -181,7 +183,7 @@ export class Finale {
     throw new CheckFailure('membership', `group ${replica.name} has ${words}, the config names ${named}`);
   }
 
-  #isHome({ storeId, storeIncarnation }: ReplicaPlace): boolean {
+  #isCurrentIncarnation({ storeId, storeIncarnation }: ReplicaPlace): boolean {
     return this.#cluster.store(storeId).incarnation === storeIncarnation;
   }
 
@@ -189,10 +191,10 @@ export class Finale {
   balance(): void {
     this.#begin();
     const stores = this.#cluster.stores.map((store) => store.id).slice(0, 3);
-    this.#ask('join', { plan: false, groups: [{ gid: LAST_GID, stores }] });
+    this.#request('join', { plan: false, groups: [{ gid: LAST_GID, stores }] });
     this.#movesEnd();
     this.#begin();
-    this.#ask('rebalance', { plan: false });
+    this.#request('rebalance', { plan: false });
     this.#movesEnd();
     this.#checkBalance();
     this.#cluster.world.events.tell('all groups are balanced');
@@ -202,14 +204,14 @@ export class Finale {
     const open = (): string[] =>
       openMoves(this.#config).map(({ moveId, shard }) => `${moveId} of shard ${shard}`);
     // An operator request with an unknown outcome may be applied after ours. The deadline is not extended.
-    const isHeldBack = (): boolean =>
+    const isThrottled = (): boolean =>
       this.#config.policy.moveBytesPerSecond !== 0 || openMoves(this.#config).some(({ paused }) => paused);
     while (open().length > 0) {
       this.#within(
-        () => open().length === 0 || isHeldBack(),
+        () => open().length === 0 || isThrottled(),
         () => `moves are still open: ${open().join(', ')}`,
       );
-      if (open().length > 0 && isHeldBack()) this.#letMovesRun();
+      if (open().length > 0 && isThrottled()) this.#letMovesRun();
     }
   }
 
@@ -227,7 +229,7 @@ export class Finale {
     return config;
   }
 
-  #ask<M extends AdminMethod>(method: M, params: Omit<AdminParams[M], 'requestId'>): void {
+  #request<M extends AdminMethod>(method: M, params: Omit<AdminParams[M], 'requestId'>): void {
     const trouble = this.#cluster.ask(this.#client, method, params, this.#leftMs);
     if (trouble !== undefined) this.#fail(`${method} was not granted (${trouble})`);
   }
@@ -278,7 +280,7 @@ export class Finale {
         return found === '';
       },
       () => found,
-      LEFTOVERS_LOOK_MS,
+      POLL_INTERVAL_MS,
     );
   }
 
@@ -286,7 +288,7 @@ export class Finale {
   expire(): void {
     this.#begin();
     const { core, timers } = this.#client;
-    const range = prefixRange(utf8Encode(PASSING_PREFIX));
+    const range = prefixRange(utf8Encode(EXPIRING_PREFIX));
     let isOver = false;
     const look = (): void => {
       const level = ReadLevel.linearizable;
@@ -301,7 +303,7 @@ export class Finale {
         const isEmpty = cursor.take() === undefined;
         if (isEmpty && !cursor.isDone) cursor.fill(step);
         else if (isEmpty && cursor.failure === undefined) isOver = true;
-        else timers.set(LEFTOVERS_LOOK_MS, look);
+        else timers.set(POLL_INTERVAL_MS, look);
       };
       step();
     };
@@ -318,15 +320,15 @@ export class Finale {
    */
   checkBudgets(): void {
     const { stores, world } = this.#cluster;
-    const givenBack = new Set<string>();
+    const released = new Set<string>();
     let taken: string[] = [];
     const look = (): boolean => {
       taken = [];
       for (const { id, node } of stores) {
         for (const [name, amount] of Object.entries(node?.budgetsTaken() ?? {})) {
           const budget = `${name} of ${id}`;
-          if (amount === 0) givenBack.add(budget);
-          if (!givenBack.has(budget)) taken.push(`${budget} is ${amount}`);
+          if (amount === 0) released.add(budget);
+          if (!released.has(budget)) taken.push(`${budget} is ${amount}`);
         }
       }
       return taken.length === 0;

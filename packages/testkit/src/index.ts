@@ -1,7 +1,7 @@
 export { checkHistory } from './checkers/check-history.ts';
 export { CheckFailure } from './checkers/failure.ts';
 export type { Call, Condition, Operation, Outcome, ScanObservation } from './checkers/history.ts';
-export { operationWords } from './checkers/history.ts';
+export { formatOperation } from './checkers/history.ts';
 export { HistoryReader, operationLine, type RecordedHistory } from './checkers/history-lines.ts';
 export { parseHistory } from './checkers/history-text.ts';
 export { checkLinearizability, type LinearizabilityOptions } from './checkers/linearizability.ts';
@@ -17,3 +17,10 @@ export {
   testCluster,
 } from './user/test-cluster.ts';
 export { type FaultKind, faultKinds } from './world/faults.ts';
+
+// Former names, kept for compatibility.
+
+export {
+  /** @deprecated Use `formatOperation`. */
+  formatOperation as operationWords,
+} from './checkers/history.ts';

@@ -22,9 +22,10 @@ export function fieldsOf(value: unknown, place: string, known?: readonly string[
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
     throw new InputError(place, `an object is wanted, ${show(value)} stands there`);
   }
-  const strange = known === undefined ? undefined : Object.keys(value).find((name) => !known.includes(name));
-  if (strange !== undefined)
-    throw new InputError(place, `there is no field "${strange}": use ${known?.join(', ')}`);
+  const unknownField =
+    known === undefined ? undefined : Object.keys(value).find((name) => !known.includes(name));
+  if (unknownField !== undefined)
+    throw new InputError(place, `there is no field "${unknownField}": use ${known?.join(', ')}`);
   return value as Fields;
 }
 
@@ -44,7 +45,7 @@ export function numberOf(value: unknown, place: string, least: number = Number.N
   throw new InputError(place, `a number${from} is wanted, ${show(value)} stands there`);
 }
 
-export function wholeOf(
+export function integerOf(
   value: unknown,
   place: string,
   least: number,
@@ -56,7 +57,7 @@ export function wholeOf(
   throw new InputError(place, `a whole number ${range} is wanted, ${show(value)} stands there`);
 }
 
-export function partOf(value: unknown, place: string): number {
+export function probabilityOf(value: unknown, place: string): number {
   if (typeof value === 'number' && value >= 0 && value <= 1) return value;
   throw new InputError(place, `a probability from 0 to 1 is wanted, ${show(value)} stands there`);
 }

@@ -1,11 +1,11 @@
 import { must } from '@flotilla/base';
 import { expect, test, vi } from 'vitest';
-import { HealedCore } from './quorum-liveness.ts';
+import { QuorumHealer } from './quorum-liveness.ts';
 import { SimCluster } from './sim-cluster.ts';
 
 const stores = ['s1', 's2', 's3', 's4', 's5'];
 
-function founded(pieceBytes = 4_096): SimCluster {
+function bootstrapped(pieceBytes = 4_096): SimCluster {
   const shape = { stores: stores.length, groups: 3, shards: 16, tuning: {}, pieceBytes };
   const cluster = new SimCluster(3, shape);
   cluster.found();
@@ -13,8 +13,8 @@ function founded(pieceBytes = 4_096): SimCluster {
 }
 
 test('stores that no quorum needs stay down, and the cluster makes progress', () => {
-  const cluster = founded();
-  const core = new HealedCore(cluster);
+  const cluster = bootstrapped();
+  const core = new QuorumHealer(cluster);
   core.begin(stores.map((store) => ({ store, harm: 'crash' })));
   expect(core.frozen.size).toBeGreaterThanOrEqual(1);
   const config = must(cluster.newestConfig(), 'a config');
@@ -31,8 +31,8 @@ test('stores that no quorum needs stay down, and the cluster makes progress', ()
 });
 
 test('a faulty store is healed when a new group needs it for a quorum', () => {
-  const cluster = founded();
-  const core = new HealedCore(cluster);
+  const cluster = bootstrapped();
+  const core = new QuorumHealer(cluster);
   core.begin([{ store: 's5', harm: 'crash' }]);
   expect([...core.frozen]).toEqual(['s5']);
   const client = cluster.addClient('c1');
@@ -45,20 +45,20 @@ test('a faulty store is healed when a new group needs it for a quorum', () => {
 
 test('the latency of a slow store scales with the move chunk size', () => {
   const delayMs = (pieceBytes: number): number | undefined => {
-    const cluster = founded(pieceBytes);
+    const cluster = bootstrapped(pieceBytes);
     const slow = vi.spyOn(cluster.world.links, 'slow');
-    new HealedCore(cluster).begin([{ store: 's5', harm: 'slow' }]);
+    new QuorumHealer(cluster).begin([{ store: 's5', harm: 'slow' }]);
     return slow.mock.lastCall?.[3];
   };
   expect([64, 512, 4_096].map(delayMs)).toEqual([2, 16, 40]);
 });
 
 test('a replica lost with its disk does not count towards a quorum', () => {
-  const cluster = founded();
+  const cluster = bootstrapped();
   const config = must(cluster.newestConfig(), 'a config');
   const [lost, other] = must(config.groups[0], 'a group').replicas;
   cluster.store(must(lost, 'a replica').storeId).replaceDisk();
-  const core = new HealedCore(cluster);
+  const core = new QuorumHealer(cluster);
   core.begin([{ store: must(other, 'a replica').storeId, harm: 'pause' }]);
   expect(core.frozen.size).toBe(0);
 });

@@ -24,7 +24,7 @@ const WATCH_MS = 10;
  * cluster tolerates a failed minority. If a later config places a group on faulty stores, enough of them are
  * healed to give it a quorum.
  */
-export class HealedCore {
+export class QuorumHealer {
   readonly #cluster: SimCluster;
   readonly #frozen = new Set<string>();
   #watched: ClusterConfig | undefined;
@@ -40,12 +40,12 @@ export class HealedCore {
   }
 
   /** Heals everything except those of the given stores, taken in order, that no group needs for a quorum. */
-  begin(wishes: readonly FrozenStore[]): void {
+  begin(candidates: readonly FrozenStore[]): void {
     const chosen: FrozenStore[] = [];
-    for (const wish of wishes) {
-      this.#frozen.add(wish.store);
-      if (this.#lacking().length === 0) chosen.push(wish);
-      else this.#frozen.delete(wish.store);
+    for (const candidate of candidates) {
+      this.#frozen.add(candidate.store);
+      if (this.#neededForQuorum().length === 0) chosen.push(candidate);
+      else this.#frozen.delete(candidate.store);
     }
     const left = chosen.filter(({ harm }) => harm === 'as-it-is').map(({ store }) => store);
     this.#cluster.heal(new Set(left));
@@ -63,7 +63,7 @@ export class HealedCore {
   }
 
   /** Returns the faulty stores that must be healed for every group to have a quorum. */
-  #lacking(): string[] {
+  #neededForQuorum(): string[] {
     const config = this.#cluster.newestConfig();
     if (config === undefined) return [];
     return [config.controller, ...config.groups].flatMap((group) => {
@@ -85,7 +85,7 @@ export class HealedCore {
     const config = this.#cluster.newestConfig();
     if (config !== this.#watched) {
       this.#watched = config;
-      for (const store of new Set(this.#lacking())) this.#mend(store);
+      for (const store of new Set(this.#neededForQuorum())) this.#heal(store);
     }
     this.#cluster.world.time.set(WATCH_MS, () => this.#watch());
   }
@@ -118,7 +118,7 @@ export class HealedCore {
     }
   }
 
-  #mend(id: string): void {
+  #heal(id: string): void {
     const { world, stores, clients } = this.#cluster;
     world.events.tell(`${id} is needed and mended`);
     this.#frozen.delete(id);

@@ -1,5 +1,5 @@
 import type { SimulationOptions, SimulationResult } from './simulation.ts';
-import { timeWords } from './world/event-log.ts';
+import { formatSimTime } from './world/event-log.ts';
 
 /** The simulator command, which differs between a source checkout and an installation. */
 export const simCommand: string = import.meta.url.endsWith('.ts') ? 'npm run sim --' : 'flotilla sim';
@@ -14,8 +14,8 @@ export function report(
   const story = result.story.map((event) => `  ${event}`).join('\n');
   const moment =
     failure?.atMs === undefined
-      ? `${timeWords(virtualMs).trim()}, after event ${events}`
-      : timeWords(failure.atMs).trim();
+      ? `${formatSimTime(virtualMs).trim()}, after event ${events}`
+      : formatSimTime(failure.atMs).trim();
   return [
     `seed ${result.seed} failed`,
     failure?.report() ?? 'no check failed',

@@ -2,7 +2,7 @@ import { Prng } from '@flotilla/base';
 import { CLIENTS, REPLICAS, type Shape, shapeOf } from './cluster-shape.ts';
 import { type FrozenHarm, type FrozenStore, frozenHarms } from './quorum-liveness.ts';
 import type { SimulationOptions } from './simulation.ts';
-import { drawOpenPoints, type OpenPoints } from './world/failpoints.ts';
+import { drawFailpoints, type EnabledFailpoints } from './world/failpoints.ts';
 import {
   type FaultKind,
   faultKinds,
@@ -24,13 +24,13 @@ export interface Schedule {
   /** Times are relative to half a second after the cluster becomes ready. */
   readonly faults: readonly ScheduledFault[];
   /** Enabled failpoints and their probabilities. */
-  readonly rare: OpenPoints;
+  readonly rare: EnabledFailpoints;
   /** Stores that may stay faulty after the fault phase, in order of preference. Empty in half of all runs. */
   readonly frozen: readonly FrozenStore[];
 }
 
 /** The kinds and duration of faults during bootstrap. */
-const FOUNDING_FAULTS: readonly FaultKind[] = [
+const BOOTSTRAP_FAULTS: readonly FaultKind[] = [
   'crash',
   'power-cut',
   'black-out',
@@ -39,8 +39,8 @@ const FOUNDING_FAULTS: readonly FaultKind[] = [
   'slow',
   'disk',
 ];
-export const FOUNDING_STORM_MS = 3_000;
-const FOUNDING_STORM_CHANCE = 0.2;
+export const BOOTSTRAP_FAULTS_MS = 3_000;
+const BOOTSTRAP_FAULTS_CHANCE = 0.2;
 const FROZEN_CHANCE = 0.5;
 
 /** Generates the schedule for the given seed and options. */
@@ -62,17 +62,17 @@ export function drawSchedule(options: SimulationOptions): Schedule {
       durationMs,
       kinds,
     }).filter((action) => action.atMs < durationMs);
-  const isStormy = random.fork('founding').chance(FOUNDING_STORM_CHANCE);
-  const early = (options.faults ?? FOUNDING_FAULTS).filter((kind) => FOUNDING_FAULTS.includes(kind));
+  const hasBootstrapFaults = random.fork('founding').chance(BOOTSTRAP_FAULTS_CHANCE);
+  const early = (options.faults ?? BOOTSTRAP_FAULTS).filter((kind) => BOOTSTRAP_FAULTS.includes(kind));
   const fitting = faultKinds.filter((kind) => movesMs !== undefined || !moveFaultKinds.includes(kind));
-  const isBearable = (kind: FaultKind): boolean =>
+  const isTolerated = (kind: FaultKind): boolean =>
     (shape.replicas ?? REPLICAS) >= REPLICAS || !lossKinds.includes(kind);
   const callers = Array.from({ length: clients }, (_, at) => `c${at + 1}`);
   return {
     shape,
-    founding: isStormy ? draw('founding faults', FOUNDING_STORM_MS, early, []) : [],
-    faults: draw('faults', seconds * 1_000, (options.faults ?? fitting).filter(isBearable), callers),
-    rare: drawOpenPoints(random.fork('rare points')),
+    founding: hasBootstrapFaults ? draw('founding faults', BOOTSTRAP_FAULTS_MS, early, []) : [],
+    faults: draw('faults', seconds * 1_000, (options.faults ?? fitting).filter(isTolerated), callers),
+    rare: drawFailpoints(random.fork('rare points')),
     frozen: random.fork('frozen?').chance(FROZEN_CHANCE) ? drawFrozen(random.fork('frozen'), stores) : [],
   };
 }

@@ -49,38 +49,38 @@ class Shrinker {
   runs = 1;
   readonly #checker: string;
   /** Candidates that did not reproduce the failure, so that none is run twice. */
-  readonly #sound = new Set<string>();
-  readonly #how: ShrinkOptions;
+  readonly #rejected = new Set<string>();
+  readonly #settings: ShrinkOptions;
   readonly #untilMs: number;
   /** True once the time budget is spent. */
-  #isLate = false;
+  #isTimedOut = false;
 
   constructor(options: SimulationOptions, result: SimulationResult, how: ShrinkOptions) {
     this.options = { ...options, schedule: result.schedule };
     this.result = result;
     this.#checker = result.failure?.checker ?? '';
-    this.#how = how;
+    this.#settings = how;
     this.#untilMs = how.nowMs() + how.budgetMs;
   }
 
   /** Returns true if nothing more can be removed. */
   run(): boolean {
-    this.#tell();
-    for (let before = Number.POSITIVE_INFINITY; this.#size() < before && !this.#isLate; ) {
+    this.#reportProgress();
+    for (let before = Number.POSITIVE_INFINITY; this.#size() < before && !this.#isTimedOut; ) {
       before = this.#size();
-      this.#calm();
+      this.#reduceLoad();
       this.#shorten();
       this.#faults(kindOfAction);
       this.#prefix();
       this.#faults(strikeOf);
       this.#faults(pairOf);
-      this.#founding();
-      this.#rare();
+      this.#bootstrapFaults();
+      this.#failpoints();
       this.#frozen();
       this.#moves();
       this.#callers();
     }
-    return !this.#isLate;
+    return !this.#isTimedOut;
   }
 
   #size(): number {
@@ -91,18 +91,18 @@ class Shrinker {
   }
 
   #fails(options: Case): boolean {
-    this.#isLate ||= this.#how.nowMs() >= this.#untilMs;
+    this.#isTimedOut ||= this.#settings.nowMs() >= this.#untilMs;
     const words = JSON.stringify(options);
-    if (this.#isLate || this.#sound.has(words)) return false;
-    const result = this.#how.run(options);
+    if (this.#isTimedOut || this.#rejected.has(words)) return false;
+    const result = this.#settings.run(options);
     this.runs++;
     if (result.failure?.checker !== this.#checker) {
-      this.#sound.add(words);
+      this.#rejected.add(words);
       return false;
     }
     this.options = options;
     this.result = result;
-    this.#tell();
+    this.#reportProgress();
     return true;
   }
 
@@ -111,7 +111,7 @@ class Shrinker {
   }
 
   /** Tries minimal load first: permanent failures rarely need load, and such runs are much faster. */
-  #calm(): void {
+  #reduceLoad(): void {
     const { clients = CLIENTS, workersPerClient = CALLERS, schedule } = this.options;
     if (clients * workersPerClient > 1) this.#fails({ ...this.options, clients: 1, workersPerClient: 1 });
     if (schedule.shape.bursts.some((burst) => burst > 1)) {
@@ -182,7 +182,7 @@ class Shrinker {
     );
   }
 
-  #founding(): void {
+  #bootstrapFaults(): void {
     const units = [...Map.groupBy(this.options.schedule.founding, strikeOf).keys()];
     this.#leaveOut(units, (gone) =>
       this.#failsWith({
@@ -191,7 +191,7 @@ class Shrinker {
     );
   }
 
-  #rare(): void {
+  #failpoints(): void {
     this.#leaveOut(Object.keys(this.options.schedule.rare), (gone) => {
       const left = Object.entries(this.options.schedule.rare).filter(([point]) => !gone.includes(point));
       return this.#failsWith({ rare: Object.fromEntries(left) });
@@ -222,10 +222,10 @@ class Shrinker {
     }
   }
 
-  #tell(): void {
+  #reportProgress(): void {
     const { seconds, movesMs, clients = CLIENTS, workersPerClient = CALLERS, schedule } = this.options;
     const founding = schedule.founding.length === 0 ? '' : ` and ${schedule.founding.length} at the founding`;
-    this.#how.tell?.(
+    this.#settings.tell?.(
       `run ${this.runs}: fails with ${schedule.faults.length} fault actions${founding}, ${Object.keys(schedule.rare).length} rare points, ${seconds} s, ` +
         `${clients} clients of ${workersPerClient} callers, ` +
         `${movesMs === undefined ? 'no moves' : `a move every ${movesMs} ms`}`,

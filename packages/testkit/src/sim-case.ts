@@ -2,11 +2,11 @@ import { failpointDescriptions } from '@flotilla/ports';
 import { moveTuning } from '@flotilla/store';
 import { limits } from '@flotilla/wire';
 import { CHECKPOINT_MS_MAX, type Shape, STORES_MAX } from './cluster-shape.ts';
-import { fieldsOf, InputError, listOf, numberOf, oneOf, partOf, textOf, wholeOf } from './input.ts';
+import { fieldsOf, InputError, integerOf, listOf, numberOf, oneOf, probabilityOf, textOf } from './input.ts';
 import { type FrozenStore, frozenHarms } from './quorum-liveness.ts';
 import type { Schedule } from './schedule.ts';
 import type { SimulationOptions } from './simulation.ts';
-import type { OpenPoints } from './world/failpoints.ts';
+import type { EnabledFailpoints } from './world/failpoints.ts';
 import { readFaults } from './world/fault-fields.ts';
 
 /** A saved run: all of its inputs, and the failure that it originally found. */
@@ -33,30 +33,30 @@ type ShapeRow = { readonly [F in keyof Shape]-?: (value: unknown, place: string)
 const whole =
   (least: number, most?: number) =>
   (value: unknown, place: string): number =>
-    wholeOf(value, place, least, most);
+    integerOf(value, place, least, most);
 const pause = (value: unknown, place: string): number => numberOf(value, place, 0);
 
 const shapeRow: ShapeRow = {
   stores: whole(1, STORES_MAX),
   groups: whole(1, 64),
   replicas: (value, place) =>
-    value === undefined ? undefined : wholeOf(value, place, 1, limits.replicasPerGroup),
+    value === undefined ? undefined : integerOf(value, place, 1, limits.replicasPerGroup),
   shards: whole(1, 4_096),
   logKeepBytes: whole(0),
   pieceBytes: whole(1),
   moveTuning: (value, place) => {
     const names = Object.keys(moveTuning);
     const fields = Object.entries(fieldsOf(value, place, names));
-    return Object.fromEntries(fields.map(([name, each]) => [name, wholeOf(each, `${place}.${name}`, 1)]));
+    return Object.fromEntries(fields.map(([name, each]) => [name, integerOf(each, `${place}.${name}`, 1)]));
   },
   checkpointMs: (value, place) =>
-    value === undefined ? undefined : wholeOf(value, place, 0, CHECKPOINT_MS_MAX),
-  finalizeAtMs: (value, place) => (value === undefined ? undefined : wholeOf(value, place, 0)),
+    value === undefined ? undefined : integerOf(value, place, 0, CHECKPOINT_MS_MAX),
+  finalizeAtMs: (value, place) => (value === undefined ? undefined : integerOf(value, place, 0)),
   thinkMs: pause,
   bursts: (value, place) => {
     const bursts = listOf(value, place);
     if (bursts.length === 0) throw new InputError(place, 'a list of at least one number is wanted');
-    return bursts.map((each, at) => wholeOf(each, `${place}[${at}]`, 1, 1_000));
+    return bursts.map((each, at) => integerOf(each, `${place}[${at}]`, 1, 1_000));
   },
   // With no pause, an idle operator would loop forever.
   operatorPauseMs: (value, place) => numberOf(value, place, 1),
@@ -96,13 +96,13 @@ function readOptions(value: unknown): SimCase['options'] {
   const names = ['seed', 'seconds', 'movesMs', 'clients', 'workersPerClient'];
   const { seed, seconds, movesMs, clients, workersPerClient } = fieldsOf(value, 'options', names);
   return {
-    seed: wholeOf(seed, 'options.seed', 0, 0xffff_ffff),
-    seconds: wholeOf(seconds, 'options.seconds', 1, SECONDS_MAX),
-    ...(movesMs === undefined ? {} : { movesMs: wholeOf(movesMs, 'options.movesMs', 1) }),
-    ...(clients === undefined ? {} : { clients: wholeOf(clients, 'options.clients', 0, 64) }),
+    seed: integerOf(seed, 'options.seed', 0, 0xffff_ffff),
+    seconds: integerOf(seconds, 'options.seconds', 1, SECONDS_MAX),
+    ...(movesMs === undefined ? {} : { movesMs: integerOf(movesMs, 'options.movesMs', 1) }),
+    ...(clients === undefined ? {} : { clients: integerOf(clients, 'options.clients', 0, 64) }),
     ...(workersPerClient === undefined
       ? {}
-      : { workersPerClient: wholeOf(workersPerClient, 'options.workersPerClient', 0, 64) }),
+      : { workersPerClient: integerOf(workersPerClient, 'options.workersPerClient', 0, 64) }),
   };
 }
 
@@ -133,14 +133,14 @@ function readFrozen(value: unknown, place: string, stores: readonly string[]): r
   });
 }
 
-function readPoints(value: unknown, place: string): OpenPoints {
+function readPoints(value: unknown, place: string): EnabledFailpoints {
   const fields = Object.entries(fieldsOf(value, place, Object.keys(failpointDescriptions)));
   return Object.fromEntries(fields.map(([name, each]) => [name, chanceOf(each, `${place}.${name}`)]));
 }
 
 /** The probability is capped because work that a failpoint always defers would never run. */
 function chanceOf(value: unknown, place: string): number {
-  if (partOf(value, place) <= CHANCE_MAX) return value as number;
+  if (probabilityOf(value, place) <= CHANCE_MAX) return value as number;
   throw new InputError(place, `a rare branch has a chance of ${CHANCE_MAX} at most, not ${value}`);
 }
 

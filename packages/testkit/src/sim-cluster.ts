@@ -5,7 +5,7 @@ import type { AdminMethod, AdminParams, ClusterConfig, ReplicaPlace } from '@flo
 import { CheckFailure } from './checkers/failure.ts';
 import { REPLICAS } from './cluster-shape.ts';
 import { EntryWatch } from './entry-watch.ts';
-import { SimClient, type SimClientParts } from './world/sim-client.ts';
+import { SimClient, type SimClientOverrides } from './world/sim-client.ts';
 import { type DiskQuality, type DiskSabotage, SimStore } from './world/sim-store.ts';
 import { SimWorld } from './world/sim-world.ts';
 
@@ -27,10 +27,10 @@ export const WALL_SPREAD_MS = 500;
 export const CLOCK_RATE_SPREAD = 0.01;
 
 const CONFIG_WATCH_MS = 25;
-const ANSWER_MS = 5_000;
+const REQUEST_TIMEOUT_MS = 5_000;
 /** Timeout for each bootstrap step. A lost request costs five seconds, and several may be lost. */
-export const FOUNDING_MS = 30_000;
-const ASK_AGAIN_MS = 200;
+export const BOOTSTRAP_TIMEOUT_MS = 30_000;
+const RETRY_INTERVAL_MS = 200;
 
 /** A whole cluster in one process: real stores and clients on a simulated world. */
 export class SimCluster {
@@ -88,7 +88,7 @@ export class SimCluster {
     );
   }
 
-  addClient(id: string, timeoutMs = 5_000, parts: SimClientParts = {}): SimClient {
+  addClient(id: string, timeoutMs = 5_000, parts: SimClientOverrides = {}): SimClient {
     const endpoints = this.stores.map((store) => store.address);
     const client = new SimClient(this.world, id, { endpoints, timeoutMs }, parts);
     this.clients.push(client);
@@ -104,13 +104,16 @@ export class SimCluster {
       gid: at + 1,
       stores: this.#placesOf(at),
     }));
-    if (!this.world.waitFor(() => this.#knownStores() === this.stores.length, FOUNDING_MS)) {
-      this.#fail(`the cluster was not founded within ${FOUNDING_MS} ms`);
+    if (!this.world.waitFor(() => this.#knownStores() === this.stores.length, BOOTSTRAP_TIMEOUT_MS)) {
+      this.#fail(`the cluster was not founded within ${BOOTSTRAP_TIMEOUT_MS} ms`);
     }
-    const trouble = this.ask(admin, 'join', { plan: false, groups }, FOUNDING_MS);
-    if (trouble !== undefined) this.#fail(`the groups did not join within ${FOUNDING_MS} ms: ${trouble}`);
-    if (!this.world.waitFor(() => this.#unserved() === 0, FOUNDING_MS)) {
-      this.#fail(`${this.#unserved()} shards are not served ${FOUNDING_MS} ms after their groups joined`);
+    const trouble = this.ask(admin, 'join', { plan: false, groups }, BOOTSTRAP_TIMEOUT_MS);
+    if (trouble !== undefined)
+      this.#fail(`the groups did not join within ${BOOTSTRAP_TIMEOUT_MS} ms: ${trouble}`);
+    if (!this.world.waitFor(() => this.#unserved() === 0, BOOTSTRAP_TIMEOUT_MS)) {
+      this.#fail(
+        `${this.#unserved()} shards are not served ${BOOTSTRAP_TIMEOUT_MS} ms after their groups joined`,
+      );
     }
     for (const store of this.stores) store.isSupervised = false;
     this.#watchConfigs();
@@ -130,10 +133,10 @@ export class SimCluster {
     let trouble = 'no answer';
     const full = { requestId: core.requestId(), ...params } as AdminParams[M];
     const attempt = (): void => {
-      core.admin(method, full, core.deadlineMs(ANSWER_MS), (call) => {
+      core.admin(method, full, core.deadlineMs(REQUEST_TIMEOUT_MS), (call) => {
         isGranted = call.failure === undefined;
         trouble = call.failure?.message ?? '';
-        if (!isGranted) timers.set(ASK_AGAIN_MS, attempt);
+        if (!isGranted) timers.set(RETRY_INTERVAL_MS, attempt);
       });
     };
     attempt();

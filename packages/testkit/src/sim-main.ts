@@ -5,7 +5,7 @@ import { simCommand } from './report.ts';
 import { caseOptions } from './sim-case.ts';
 import { caseFiles, loadCase, shrinkAndKeep } from './sim-cases.ts';
 import { type SimOptions, simOptions } from './sim-options.ts';
-import { runAndTell, runSeed, type SeedRun, seedOptions } from './sim-seeds.ts';
+import { runAndReport, runSeed, type SeedRun, seedOptions } from './sim-seeds.ts';
 import { Totals } from './totals.ts';
 
 /**
@@ -32,17 +32,17 @@ function runSeeds(options: SimOptions): void {
   const totals = new Totals();
   const begunMs = performance.now();
   let isOver = false;
-  const tellTotals = (): void => {
+  const printTotals = (): void => {
     const words = totals.words(performance.now() - begunMs);
     if (options.json) console.error(words);
     else console.log(words);
   };
   const finish = (): never => {
     isOver = true;
-    if (options.seeds > 1) tellTotals();
+    if (options.seeds > 1) printTotals();
     process.exit(totals.failed > 0 ? 1 : 0);
   };
-  const tell = (at: number, run: SeedRun): void => {
+  const onResult = (at: number, run: SeedRun): void => {
     if (isOver) return;
     print(run, options);
     totals.add(run);
@@ -53,12 +53,12 @@ function runSeeds(options: SimOptions): void {
     if (!options.goOn) finish();
   };
   if (options.workers === 1) {
-    for (let at = 0; at < options.seeds; at++) tell(at, runSeed(at, options));
+    for (let at = 0; at < options.seeds; at++) onResult(at, runSeed(at, options));
     finish();
   }
   // Print the totals even if the run is interrupted.
   process.once('SIGINT', () => {
-    tellTotals();
+    printTotals();
     process.exit(INTERRUPTED);
   });
   let next = 0;
@@ -74,7 +74,7 @@ function runSeeds(options: SimOptions): void {
     let at = -1;
     worker.on('message', (run: SeedRun) => {
       open--;
-      tell(at, run);
+      onResult(at, run);
       at = giveNext(worker);
       if (open === 0) finish();
     });
@@ -91,11 +91,11 @@ function replay(path: string, options: SimOptions): never {
   for (const file of caseFiles(path)) {
     const run = caseOptions(loadCase(file));
     const command = `${simCommand} --replay ${file}`;
-    const told = runAndTell(run, { command, twice: options.twice, trace: options.trace });
-    print(told, options, file);
-    if (told.passed) continue;
+    const outcome = runAndReport(run, { command, twice: options.twice, trace: options.trace });
+    print(outcome, options, file);
+    if (outcome.passed) continue;
     failed++;
-    if (options.shrink && told.checker !== '') shrinkAndKeep(run, options);
+    if (options.shrink && outcome.checker !== '') shrinkAndKeep(run, options);
     if (!options.goOn) break;
   }
   process.exit(failed > 0 ? 1 : 0);
@@ -106,8 +106,8 @@ function main(options: SimOptions): void {
     if (options.replay === undefined) runSeeds(options);
     else replay(options.replay, options);
   } catch (error) {
-    const isTold = error instanceof InputError || (error instanceof Error && 'code' in error);
-    console.error(isTold ? error.message : error);
+    const isExpected = error instanceof InputError || (error instanceof Error && 'code' in error);
+    console.error(isExpected ? error.message : error);
     process.exit(1);
   }
 }

@@ -56,7 +56,7 @@ export interface SimOptions {
   readonly run: Omit<SimulationOptions, 'seed' | 'trace'>;
 }
 
-function complain(message: string): never {
+function exitWithUsage(message: string): never {
   console.error(`${message}\n${usage}`);
   process.exit(1);
 }
@@ -95,14 +95,16 @@ function parse(args: readonly string[]): ReturnType<typeof parseArgs>['values'] 
       },
     }).values;
   } catch (error) {
-    return complain((error as Error).message);
+    return exitWithUsage((error as Error).message);
   }
 }
 
 function faultsOf(text: string): readonly FaultKind[] {
   const kinds = text.split(',').filter((kind) => kind !== '');
   const unknown = kinds.find((kind) => !(faultKinds as readonly string[]).includes(kind));
-  return unknown === undefined ? (kinds as FaultKind[]) : complain(`--faults: there is no fault ${unknown}`);
+  return unknown === undefined
+    ? (kinds as FaultKind[])
+    : exitWithUsage(`--faults: there is no fault ${unknown}`);
 }
 
 /** Returns undefined after printing help. */
@@ -117,7 +119,7 @@ export function simOptions(args: readonly string[]): SimOptions | undefined {
     if (text === undefined) return undefined;
     const value = Number(text);
     if (/^\d{1,10}$/.test(text) && value >= least && value <= most) return value;
-    return complain(`--${name} ${text} is not a whole number from ${least} to ${most}`);
+    return exitWithUsage(`--${name} ${text} is not a whole number from ${least} to ${most}`);
   };
   const movesMs = count('moves', 0, 3_600_000) ?? DEFAULT_MOVES_MS;
   const stores = count('stores', 1, STORES_MAX);
@@ -131,12 +133,12 @@ export function simOptions(args: readonly string[]): SimOptions | undefined {
   const faults = values.faults === undefined ? undefined : faultsOf(values.faults as string);
   const seeds = count('seeds', 1, 1_000_000) ?? 1;
   if (values.json === true && (values.trace === true || values.shrink === true)) {
-    complain('--json goes without --trace and --shrink, whose lines are for people');
+    exitWithUsage('--json goes without --trace and --shrink, whose lines are for people');
   }
   return {
     first: count('seed', 0, 0xffff_ffff) ?? Date.now() % 0x1_0000_0000,
     seeds,
-    workers: Math.min(count('workers', 1, 64) ?? usualWorkers(seeds), seeds),
+    workers: Math.min(count('workers', 1, 64) ?? defaultWorkers(seeds), seeds),
     goOn: values.all === true,
     twice: values.twice === true,
     trace: values.trace === true && seeds === 1,
@@ -165,8 +167,8 @@ export function simOptions(args: readonly string[]): SimOptions | undefined {
  * Each thread compiles the code separately and uses up to a gigabyte, so it needs this many seeds to pay off.
  */
 const SEEDS_PER_WORKER = 50;
-const USUAL_WORKERS_MAX = 8;
+const DEFAULT_WORKERS_MAX = 8;
 
-function usualWorkers(seeds: number): number {
-  return Math.min(Math.ceil(seeds / SEEDS_PER_WORKER), availableParallelism(), USUAL_WORKERS_MAX);
+function defaultWorkers(seeds: number): number {
+  return Math.min(Math.ceil(seeds / SEEDS_PER_WORKER), availableParallelism(), DEFAULT_WORKERS_MAX);
 }

@@ -1,7 +1,7 @@
 import { replayCommand, report, summary } from './report.ts';
 import type { SimOptions } from './sim-options.ts';
 import { type SimulationOptions, type SimulationResult, simulate } from './simulation.ts';
-import { timeWords } from './world/event-log.ts';
+import { formatSimTime } from './world/event-log.ts';
 
 /** The result of one run. Plain data, so that a worker thread can post it. */
 export interface SeedRun {
@@ -22,22 +22,22 @@ const TWICE_EVERY = 100;
 export function runSeed(at: number, options: SimOptions): SeedRun {
   const run = seedOptions(at, options);
   const twice = options.twice || run.seed % TWICE_EVERY === 0;
-  return runAndTell(run, { command: replayCommand(run), twice, trace: options.trace });
+  return runAndReport(run, { command: replayCommand(run), twice, trace: options.trace });
 }
 
 export function seedOptions(at: number, { first, run }: SimOptions): SimulationOptions {
   return { ...run, seed: (first + at) % 0x1_0000_0000 };
 }
 
-export interface Telling {
+export interface ReportOptions {
   /** The command that replays the run. */
   readonly command: string;
   readonly twice: boolean;
   readonly trace: boolean;
 }
 
-export function runAndTell(run: SimulationOptions, { command, twice, trace }: Telling): SeedRun {
-  const print = (ms: number, words: string): void => console.log(`${timeWords(ms)} ${words}`);
+export function runAndReport(run: SimulationOptions, { command, twice, trace }: ReportOptions): SeedRun {
+  const print = (ms: number, words: string): void => console.log(`${formatSimTime(ms)} ${words}`);
   const options = { ...run, ...(trace ? { trace: print } : {}) };
   const begunMs = performance.now();
   const whole = simulate(options);

@@ -1,6 +1,6 @@
 import { limits } from '@flotilla/wire';
 import { CHECKPOINT_MS_MAX, STORES_MAX } from './cluster-shape.ts';
-import { InputError, listOf, numberOf, show, wholeOf } from './input.ts';
+import { InputError, integerOf, listOf, numberOf, show } from './input.ts';
 import type { SimulationOptions } from './simulation.ts';
 import { faultKinds } from './world/faults.ts';
 
@@ -8,18 +8,18 @@ import { faultKinds } from './world/faults.ts';
 export function checkSimulationOptions(options: SimulationOptions): void {
   const { seed, seconds, stores, groups, clients, workersPerClient, thinkMs, burst, movesMs, faults } =
     options;
-  wholeOf(seed, 'seed', 0, 0xffff_ffff);
-  wholeOf(seconds, 'seconds', 1, 3_600);
-  if (stores !== undefined) wholeOf(stores, 'stores', 1, STORES_MAX);
-  if (options.replicas !== undefined) wholeOf(options.replicas, 'replicas', 1, limits.replicasPerGroup);
-  if (groups !== undefined) wholeOf(groups, 'groups', 1, 64);
-  if (clients !== undefined) wholeOf(clients, 'clients', 0, 1_000);
-  if (workersPerClient !== undefined) wholeOf(workersPerClient, 'workersPerClient', 1, 1_000);
+  integerOf(seed, 'seed', 0, 0xffff_ffff);
+  integerOf(seconds, 'seconds', 1, 3_600);
+  if (stores !== undefined) integerOf(stores, 'stores', 1, STORES_MAX);
+  if (options.replicas !== undefined) integerOf(options.replicas, 'replicas', 1, limits.replicasPerGroup);
+  if (groups !== undefined) integerOf(groups, 'groups', 1, 64);
+  if (clients !== undefined) integerOf(clients, 'clients', 0, 1_000);
+  if (workersPerClient !== undefined) integerOf(workersPerClient, 'workersPerClient', 1, 1_000);
   if (thinkMs !== undefined) numberOf(thinkMs, 'thinkMs', 0);
   if (options.checkpointMs !== undefined && options.checkpointMs !== 'off') {
-    wholeOf(options.checkpointMs, 'checkpointMs', 0, CHECKPOINT_MS_MAX);
+    integerOf(options.checkpointMs, 'checkpointMs', 0, CHECKPOINT_MS_MAX);
   }
-  if (burst !== undefined) wholeOf(burst, 'burst', 1, 1_000);
+  if (burst !== undefined) integerOf(burst, 'burst', 1, 1_000);
   if (movesMs !== undefined) numberOf(movesMs, 'movesMs', 1);
   if (faults === undefined) return;
   for (const [at, kind] of listOf(faults, 'faults').entries()) {

@@ -7,29 +7,29 @@ import { checkLinearizability } from './checkers/linearizability.ts';
 import type { MoveCounts } from './checkers/moves/move-tally.ts';
 import { checkScans } from './checkers/scans.ts';
 import { checkStaleReads } from './checkers/stale-reads.ts';
-import { CALLERS, CLIENTS, keysOfSingles, REPLICAS } from './cluster-shape.ts';
-import { FaultHand } from './fault-injector.ts';
-import { Finale } from './final-checks.ts';
-import { HealedCore } from './quorum-liveness.ts';
-import { drawSchedule, FOUNDING_STORM_MS, type Schedule } from './schedule.ts';
-import { CLOCK_RATE_SPREAD, FOUNDING_MS, SimCluster, WALL_SPREAD_MS } from './sim-cluster.ts';
+import { CALLERS, CLIENTS, REPLICAS, sequentialKeySpace } from './cluster-shape.ts';
+import { FaultInjector } from './fault-injector.ts';
+import { FinalChecks } from './final-checks.ts';
+import { QuorumHealer } from './quorum-liveness.ts';
+import { BOOTSTRAP_FAULTS_MS, drawSchedule, type Schedule } from './schedule.ts';
+import { BOOTSTRAP_TIMEOUT_MS, CLOCK_RATE_SPREAD, SimCluster, WALL_SPREAD_MS } from './sim-cluster.ts';
 import { checkSimulationOptions } from './simulation-input.ts';
 import {
   cancelSome,
-  caretaker,
   finalizer,
   moveShard,
   replacer,
+  routineMaintenance,
   shuffler,
 } from './workload/admin-requests.ts';
-import { Echo } from './workload/command-replay.ts';
+import { CommandReplay } from './workload/command-replay.ts';
 import { type KeySpace, keySpace } from './workload/keys.ts';
 import { type Decision, Operator } from './workload/operator.ts';
 import { Recorder } from './workload/recorder.ts';
-import { StepEcho } from './workload/step-replay.ts';
+import { StepReplay } from './workload/step-replay.ts';
 import { Worker, type WorkerSabotage } from './workload/worker.ts';
-import { EventKind, timeWords } from './world/event-log.ts';
-import { actionWords } from './world/fault-text.ts';
+import { EventKind, formatSimTime } from './world/event-log.ts';
+import { describeFault } from './world/fault-text.ts';
 import type { FaultKind, ScheduledFault } from './world/faults.ts';
 import { clockKinds, lossKinds } from './world/machine-faults.ts';
 import type { DiskSabotage, SimStore } from './world/sim-store.ts';
@@ -118,20 +118,20 @@ export interface SimulationResult {
   readonly story: readonly string[];
 }
 
-const STORY_EVENTS = 30;
+const TRACE_EVENTS = 30;
 /** Interval between operations that start, end or pause moves, as a multiple of `movesMs`. */
-const SHUFFLES_RARER = 1.5;
+const SHUFFLE_INTERVAL_FACTOR = 1.5;
 /**
  * Membership changes are more frequent than moves, because each has several steps that faults can interrupt.
  */
-const REPLACEMENTS_OFTENER = 0.6;
+const REPLACEMENT_INTERVAL_FACTOR = 0.6;
 /** Bounds on the group count, so that there is always a group to move shards to. */
 const MOVING_GROUPS_MIN = 2;
 const MOVING_GROUPS_MAX = 7;
 /** Groups that the operator adds in runs without explicit moves. */
 const EXTRA_GROUPS = 2;
 /** Initial assignments take no longer than an election, so attempts to cancel them must be frequent. */
-const DOUBTS_MS = 40;
+const CANCEL_INTERVAL_MS = 40;
 /** Pause between the restarts of a rolling upgrade, and between attempts to finalize it. */
 const UPGRADE_STEP_MS = 200;
 
@@ -143,7 +143,7 @@ export function simulate(options: SimulationOptions): SimulationResult {
   const result = runOnce(options);
   const { failure } = result;
   if (failure?.atMs === undefined || options.trace !== undefined) return result;
-  return { ...result, story: storyUntil(options, failure.atMs) };
+  return { ...result, story: traceUntil(options, failure.atMs) };
 }
 
 /** Like {@link simulate}, but without the second run that traces a failure detected only at the end. */
@@ -158,12 +158,12 @@ export function runOnce(options: SimulationOptions): SimulationResult {
 }
 
 /** Repeats the run to collect the events leading up to a violation that was detected afterwards. */
-function storyUntil(options: SimulationOptions, untilMs: number): string[] {
+function traceUntil(options: SimulationOptions, untilMs: number): string[] {
   const story: string[] = [];
   const trace = (ms: number, words: string): void => {
     if (ms > untilMs) return;
-    story.push(`${timeWords(ms)} ${words}`);
-    if (story.length > STORY_EVENTS) story.shift();
+    story.push(`${formatSimTime(ms)} ${words}`);
+    if (story.length > TRACE_EVENTS) story.shift();
   };
   runOnce({ ...options, trace });
   return story;
@@ -172,14 +172,14 @@ function storyUntil(options: SimulationOptions, untilMs: number): string[] {
 class Simulation {
   readonly #options: SimulationOptions;
   readonly #cluster: SimCluster;
-  readonly #hand: FaultHand;
+  readonly #injector: FaultInjector;
   readonly #recorder: Recorder;
   readonly #random: Prng;
   readonly #keys: KeySpace;
   readonly #workers: Worker[] = [];
   readonly #operators: Operator[] = [];
-  #echo: Echo | undefined;
-  #stepEcho: StepEcho | undefined;
+  #echo: CommandReplay | undefined;
+  #stepEcho: StepReplay | undefined;
   readonly #schedule: Schedule;
   #faults = 0;
   #recoveryMs = 0;
@@ -197,8 +197,9 @@ class Simulation {
     const { world } = this.#cluster;
     world.events.listener = options.trace;
     world.rare.open(this.#schedule.rare);
-    this.#hand = new FaultHand(this.#cluster);
-    this.#cluster.entries.onStep = (store, step, asLeader) => this.#hand.stepApplied(store, step, asLeader);
+    this.#injector = new FaultInjector(this.#cluster);
+    this.#cluster.entries.onStep = (store, step, asLeader) =>
+      this.#injector.stepApplied(store, step, asLeader);
     if (options.movesMs !== undefined) this.#startStepEcho();
     this.#recorder = new Recorder(world.events, () => world.time.monoMs());
     this.#random = world.random.fork('simulation');
@@ -211,7 +212,7 @@ class Simulation {
     if (finalizeAtMs !== undefined) {
       for (const store of this.#cluster.stores) store.formatMax = entryFormats.min;
     }
-    if (this.#schedule.founding.length > 0) this.#troubleFounding();
+    if (this.#schedule.founding.length > 0) this.#injectBootstrapFaults();
     this.#cluster.found();
     if (this.#options.movesMs !== undefined) {
       this.#setPolicy();
@@ -226,23 +227,23 @@ class Simulation {
     world.time.advance(this.#options.seconds * 1_000);
     const healedMs = world.time.monoMs();
     const core = this.#recover();
-    const finale = new Finale({ cluster: this.#cluster, recorder: this.#recorder, keys: this.#keys });
-    finale.answer([...this.#workers, ...this.#operators]);
+    const checks = new FinalChecks({ cluster: this.#cluster, recorder: this.#recorder, keys: this.#keys });
+    checks.answer([...this.#workers, ...this.#operators]);
     const isMoving = this.#options.movesMs !== undefined;
-    if (isMoving) finale.endMoves();
+    if (isMoving) checks.endMoves();
     if (core.frozen.size > 0) {
       core.end();
       world.events.tell('everything is mended');
-      finale.answer([]);
+      checks.answer([]);
     }
-    finale.endReplacements();
-    finale.endUpgrade();
-    if (isMoving) finale.balance();
-    finale.converge();
-    finale.checkLeftovers();
+    checks.endReplacements();
+    checks.endUpgrade();
+    if (isMoving) checks.balance();
+    checks.converge();
+    checks.checkLeftovers();
     this.#recoveryMs = world.time.monoMs() - healedMs;
-    finale.expire();
-    finale.checkBudgets();
+    checks.expire();
+    checks.checkBudgets();
     // Wait for the state of the last entries to be committed, which triggers its comparison.
     world.time.advance(200);
     this.#check();
@@ -251,7 +252,7 @@ class Simulation {
   /** Starts before bootstrap, because initial assignments are also move steps. */
   #startStepEcho(): void {
     const { world, stores, entries } = this.#cluster;
-    this.#stepEcho = new StepEcho({
+    this.#stepEcho = new StepReplay({
       world,
       random: world.random.fork('step echo'),
       leaderOf: (group) => {
@@ -268,7 +269,7 @@ class Simulation {
   #startEcho(): void {
     const { world, stores } = this.#cluster;
     const leads = (store: SimStore, gid: number): boolean => store.node?.host.replica(gid)?.isLeader === true;
-    const echo = new Echo({
+    const echo = new CommandReplay({
       world,
       random: this.#random.fork('echo'),
       config: () => this.#cluster.newestConfig(),
@@ -282,14 +283,14 @@ class Simulation {
     const { moveBytesPerSecond } = this.#schedule.shape;
     const params = { auto: undefined, moveBytesPerSecond, movesPerStore: undefined };
     const client = this.#cluster.addClient('policy');
-    const trouble = this.#cluster.ask(client, 'policy', params, FOUNDING_MS);
+    const trouble = this.#cluster.ask(client, 'policy', params, BOOTSTRAP_TIMEOUT_MS);
     if (trouble !== undefined) throw new CheckFailure('liveness', `no policy could be set: ${trouble}`);
   }
 
   #startLoad(): void {
     const { clients = CLIENTS, workersPerClient = CALLERS, sabotage } = this.#options;
     const { thinkMs, bursts } = this.#schedule.shape;
-    const few = keysOfSingles(this.#schedule.shape);
+    const few = sequentialKeySpace(this.#schedule.shape);
     for (let number = 1; number <= clients; number++) {
       const client = this.#cluster.addClient(`c${number}`);
       const burst = bursts[(number - 1) % bursts.length] as number;
@@ -344,13 +345,17 @@ class Simulation {
     const { groups, operatorPauseMs } = this.#schedule.shape;
     const { movesMs } = this.#options;
     if (movesMs === undefined) {
-      this.#startOperator('op', operatorPauseMs, caretaker(groups + EXTRA_GROUPS));
+      this.#startOperator('op', operatorPauseMs, routineMaintenance(groups + EXTRA_GROUPS));
       return;
     }
-    this.#startOperator('op', operatorPauseMs, caretaker(0));
+    this.#startOperator('op', operatorPauseMs, routineMaintenance(0));
     this.#startOperator('mover', movesMs, moveShard);
-    this.#startOperator('replacer', REPLACEMENTS_OFTENER * movesMs, replacer);
-    this.#startOperator('shuffler', SHUFFLES_RARER * movesMs, shuffler(MOVING_GROUPS_MIN, MOVING_GROUPS_MAX));
+    this.#startOperator('replacer', REPLACEMENT_INTERVAL_FACTOR * movesMs, replacer);
+    this.#startOperator(
+      'shuffler',
+      SHUFFLE_INTERVAL_FACTOR * movesMs,
+      shuffler(MOVING_GROUPS_MIN, MOVING_GROUPS_MAX),
+    );
   }
 
   #startOperator(name: string, meanPauseMs: number, decide: Decision): Operator {
@@ -373,13 +378,13 @@ class Simulation {
   }
 
   /** Injects faults and cancels initial assignments during bootstrap. */
-  #troubleFounding(): void {
+  #injectBootstrapFaults(): void {
     this.#plan(this.#schedule.founding);
     const isMoving = this.#options.movesMs !== undefined;
-    const doubter = isMoving ? this.#startOperator('doubter', DOUBTS_MS, cancelSome) : undefined;
-    this.#cluster.world.time.set(FOUNDING_STORM_MS, () => {
+    const canceller = isMoving ? this.#startOperator('doubter', CANCEL_INTERVAL_MS, cancelSome) : undefined;
+    this.#cluster.world.time.set(BOOTSTRAP_FAULTS_MS, () => {
       this.#cluster.heal();
-      doubter?.stop();
+      canceller?.stop();
     });
   }
 
@@ -390,19 +395,19 @@ class Simulation {
   #act(action: ScheduledFault): void {
     const { world } = this.#cluster;
     world.events.mixText(EventKind.fault, action.kind);
-    if (!this.#hand.apply(action)) return;
+    if (!this.#injector.apply(action)) return;
     this.#faults++;
-    world.events.tell(`fault: ${actionWords(action)}`);
+    world.events.tell(`fault: ${describeFault(action)}`);
   }
 
   /** Stops fault injection and heals enough stores for every group to make progress. */
-  #recover(): HealedCore {
+  #recover(): QuorumHealer {
     this.#cluster.world.events.tell('all faults end');
-    this.#hand.rest();
+    this.#injector.rest();
     this.#cluster.world.rare.rest();
     this.#echo?.stop();
     this.#stepEcho?.stop();
-    const core = new HealedCore(this.#cluster);
+    const core = new QuorumHealer(this.#cluster);
     core.begin(this.#schedule.frozen);
     for (const caller of [...this.#workers, ...this.#operators]) caller.stop();
     return core;
@@ -443,15 +448,15 @@ class Simulation {
       crashes: stores.reduce((sum, store) => sum + store.crashes, 0),
       powerCuts: stores.reduce((sum, store) => sum + store.powerCuts, 0),
       faults: this.#faults,
-      faultCounts: Object.fromEntries(this.#hand.struck),
-      strikes: this.#hand.strikes,
+      faultCounts: Object.fromEntries(this.#injector.struck),
+      strikes: this.#injector.strikes,
       echoes: this.#echo?.count ?? 0,
       moves: world.tally.counts,
       rare: Object.fromEntries(world.rare.taken),
       recoveryMs: this.#recoveryMs,
       schedule: this.#schedule,
       failure,
-      story: failure === undefined ? [] : world.events.story(STORY_EVENTS),
+      story: failure === undefined ? [] : world.events.story(TRACE_EVENTS),
     };
   }
 }

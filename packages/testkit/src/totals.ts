@@ -25,7 +25,7 @@ export class Totals {
   #twice = 0;
   readonly #sums = new Map<string, number>();
   readonly #faults = new Map<string, number>();
-  readonly #rare = new Map<string, number>();
+  readonly #failpoints = new Map<string, number>();
 
   add({ passed, twice, result, checker }: SeedRun): void {
     this.#seeds++;
@@ -36,7 +36,7 @@ export class Totals {
     for (const name of names) this.#add(name, result[name]);
     for (const [name, count] of Object.entries(result.moves)) this.#add(name, count);
     for (const [kind, count] of Object.entries(result.faultCounts)) add(this.#faults, kind, count);
-    for (const [point, count] of Object.entries(result.rare)) add(this.#rare, point, count);
+    for (const [point, count] of Object.entries(result.rare)) add(this.#failpoints, point, count);
   }
 
   words(realMs: number): string {
@@ -50,7 +50,7 @@ export class Totals {
       `faults: ${of('faults')}, and ${of('strikes')} right after a step of a move; ${of('echoes')} writes were heard twice`,
       `${this.#twice} seeds were run twice to compare the event hashes`,
       this.#faultTable(),
-      this.#rareWords(),
+      this.#describeFailpoints(),
       `${Math.round(this.#virtualMs / 1000)} s in ${(realMs / 1000).toFixed(1)} s ` +
         `(${Math.round(this.#virtualMs / realMs)} x)`,
     ].join('\n');
@@ -67,11 +67,11 @@ export class Totals {
     return rows.join('\n');
   }
 
-  #rareWords(): string {
+  #describeFailpoints(): string {
     const points = Object.keys(failpointDescriptions);
-    const missing = points.filter((point) => !this.#rare.has(point));
+    const missing = points.filter((point) => !this.#failpoints.has(point));
     const never = missing.length === 0 ? '' : `; never ${missing.join(', ')}`;
-    return `rare branches: ${this.#rare.size} of ${points.length} points were taken${never}`;
+    return `rare branches: ${this.#failpoints.size} of ${points.length} points were taken${never}`;
   }
 
   #add(name: string, count: number): void {

@@ -10,7 +10,7 @@ const quorum = changeOf('raft/tracker/quorum.ts');
 const roles = changeOf('raft/election/roles.ts');
 const tracker = changeOf('raft/tracker/tracker.ts');
 
-const ANSWER_OF_REQUEST = 'const granted = mayVote && core.log.isUpToDate(index, logTerm);';
+const VOTE_DECISION = 'const granted = mayVote && core.log.isUpToDate(index, logTerm);';
 
 /** Voting, campaigning and term changes. */
 export const elections: readonly Mutant[] = mutantsOf('raft', [
@@ -177,13 +177,13 @@ export const elections: readonly Mutant[] = mutantsOf('raft', [
     'learner-refuses-to-vote',
     'a node votes even if it is not a voter in its own configuration',
     'thesis 4.1',
-    election(ANSWER_OF_REQUEST, `${ANSWER_OF_REQUEST.slice(0, -1)} && core.tracker.isVoter(core.id);`),
+    election(VOTE_DECISION, `${VOTE_DECISION.slice(0, -1)} && core.tracker.isVoter(core.id);`),
   ],
   [
     'unknown-candidate-is-refused',
     'a node votes even if the candidate is not a voter in its configuration',
     'thesis 4.1',
-    election(ANSWER_OF_REQUEST, `${ANSWER_OF_REQUEST.slice(0, -1)} && core.tracker.isVoter(from);`),
+    election(VOTE_DECISION, `${VOTE_DECISION.slice(0, -1)} && core.tracker.isVoter(from);`),
   ],
   [
     'refusal-names-no-commit',
@@ -329,7 +329,7 @@ export const preVotes: readonly Mutant[] = mutantsOf('raft', [
     'a candidate behind on its log gets no pre-vote',
     'thesis 9.6',
     election(
-      ANSWER_OF_REQUEST,
+      VOTE_DECISION,
       'const granted = mayVote && (kind === MessageKind.preVote || core.log.isUpToDate(index, logTerm));',
     ),
   ],

@@ -1,8 +1,8 @@
 import { changeOf, type Mutant, mutantsOf } from './mutant.ts';
 
-const arrivals = changeOf('host/messaging/inbound.ts');
-const beats = changeOf('host/replication/heartbeats.ts');
-const departures = changeOf('host/messaging/outbound.ts');
+const inbound = changeOf('host/messaging/inbound.ts');
+const heartbeats = changeOf('host/replication/heartbeats.ts');
+const outbound = changeOf('host/messaging/outbound.ts');
 const failover = changeOf('host/leadership/failover.ts');
 const ticker = changeOf('host/loop/ticker.ts');
 const lifecycle = changeOf('host/replica/lifecycle.ts');
@@ -23,7 +23,7 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
     'lease-counted-from-receipt',
     'a lease is counted from before the round was sent',
     LEASE,
-    beats(
+    heartbeats(
       'replica.lease.answered(ack.from, ack.term, stamp)',
       'replica.lease.answered(ack.from, ack.term, this.#now())',
     ),
@@ -32,7 +32,7 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
     'vote-inside-the-promise',
     'a follower grants no vote to another node during its promise',
     'thesis 4.2.3',
-    arrivals(
+    inbound(
       'case MessageKind.vote:\n        if (this.#isPromised(replica, message, storeId)) return;\n',
       'case MessageKind.vote:\n',
     ),
@@ -41,7 +41,7 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
     'pre-vote-inside-the-promise',
     'a follower grants no pre-vote to another node during its promise',
     'thesis 4.2.3',
-    arrivals(
+    inbound(
       'case MessageKind.preVote: {\n        if (this.#isPromised(replica, message, storeId)) return;\n',
       'case MessageKind.preVote: {\n',
     ),
@@ -68,7 +68,7 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
     'promise-never-given',
     'a follower renews its promise when it accepts a message from its leader',
     LEASE,
-    arrivals('    replica.promise.give(message.from, this.#clock.monoMs() + this.#tuning.promiseMs);\n', ''),
+    inbound('    replica.promise.give(message.from, this.#clock.monoMs() + this.#tuning.promiseMs);\n', ''),
   ],
   [
     'promise-ends-with-an-older-one',
@@ -101,7 +101,7 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
     'lease-after-timeout-now',
     'a leader that sent TimeoutNow has no lease for the rest of its term',
     LEASE,
-    departures('        replica.lease.forfeit();\n', ''),
+    outbound('        replica.lease.forfeit();\n', ''),
   ],
   [
     'lease-back-after-a-failed-transfer',
@@ -116,20 +116,20 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
     'timeout-now-of-an-older-term',
     'TimeoutNow counts in the term in which it was sent',
     LEASE,
-    arrivals('        if (message.term !== replica.raft.term) return;\n', ''),
+    inbound('        if (message.term !== replica.raft.term) return;\n', ''),
   ],
   [
     'promise-stops-a-transfer',
     'a leadership transfer bypasses promises to the old leader',
     'thesis 4.2.3',
-    arrivals('    if (equalBytes(message.context, CAMPAIGN_TRANSFER)) return false;\n', ''),
+    inbound('    if (equalBytes(message.context, CAMPAIGN_TRANSFER)) return false;\n', ''),
   ],
   [
     'answer-of-an-older-term-extends-a-lease',
     'only responses from the current term extend a lease',
     LEASE,
     lease('    if (term !== this.#term) return;\n', ''),
-    beats(' && ack.term === replica.raft.term) {', ') {'),
+    heartbeats(' && ack.term === replica.raft.term) {', ') {'),
   ],
   [
     'lease-of-an-earlier-leadership',
@@ -162,13 +162,13 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
     'echo-without-a-promise',
     'a response echoes a round only if the replica made the promise',
     LEASE,
-    beats('      if (!replica.isFromLeader(message)) continue;\n', ''),
+    heartbeats('      if (!replica.isFromLeader(message)) continue;\n', ''),
   ],
   [
     'echo-to-another-leader',
     'a round is echoed to the leader and the term that it came from',
     LEASE,
-    departures('round: isSame ? echo.round : 0', 'round: echo.round'),
+    outbound('round: isSame ? echo.round : 0', 'round: echo.round'),
   ],
   [
     'round-long-gone',
@@ -231,6 +231,6 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
     'other-incarnation-is-heard',
     'a store that lost its data cannot act as its former replicas',
     'this project',
-    arrivals(' && place.storeIncarnation === this.#incarnationOf(storeId);', ';'),
+    inbound(' && place.storeIncarnation === this.#incarnationOf(storeId);', ';'),
   ],
 ]);

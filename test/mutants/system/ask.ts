@@ -10,7 +10,7 @@ const ERROR_LENGTH_MAX = 2_000;
  * Runs a sabotage in a child process. The verdict is `broken` if the child times out or exits without a
  * result.
  */
-export function ask(task: Task, millisecondsMax: number): Promise<Verdict> {
+export function runSabotage(task: Task, millisecondsMax: number): Promise<Verdict> {
   const child = fork(join(import.meta.dirname, 'child.ts'), {
     cwd: root,
     execArgv: ['--conditions=flotilla-source', `--max-old-space-size=${HEAP_MIB_MAX}`],

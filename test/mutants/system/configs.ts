@@ -4,13 +4,13 @@ import { moving, movingLong } from './worlds.ts';
 
 const cancels = changeOf('store/moves/cancellation.ts');
 const delta = changeOf('wire/config-delta.ts');
-const dismantle = changeOf('controller/commands/remove-group.ts');
+const removeGroup = changeOf('controller/commands/remove-group.ts');
 const holder = changeOf('store/config/holder.ts');
 const join = changeOf('controller/commands/join.ts');
-const keeper = changeOf('store/placement/replica-reconciler.ts');
-const orders = changeOf('controller/commands/move-control.ts');
+const reconciler = changeOf('store/placement/replica-reconciler.ts');
+const moveControl = changeOf('controller/commands/move-control.ts');
 const settle = changeOf('controller/commands/settle.ts');
-const shelf = changeOf('host/replica/registry.ts');
+const registry = changeOf('host/replica/registry.ts');
 const driver = changeOf('store/moves/target/move-driver.ts');
 
 const rows: readonly Row[] = [
@@ -19,7 +19,7 @@ const rows: readonly Row[] = [
     'the intent of a cancelled move stays until its source has answered',
     ['configs'],
     moving,
-    orders(
+    moveControl(
       'return { ...record, pinned: false, intent: { ...intent, phase: MovePhase.cancelling, next: 0 } };',
       'return { ...record, pinned: false, intent: undefined };',
     ),
@@ -56,7 +56,7 @@ const rows: readonly Row[] = [
     'a leaving group is removed only when it owns no shard and no intent references it',
     ['configs'],
     movingLong,
-    dismantle('    referenced.add(intent.target);\n', ''),
+    removeGroup('    referenced.add(intent.target);\n', ''),
   ],
   [
     'config-left-out',
@@ -87,7 +87,7 @@ const rows: readonly Row[] = [
     'a removed replica is never recreated',
     ['replica identity'],
     moving,
-    keeper(
+    reconciler(
       '      this.#settled(gid);\n    };',
       `      const { groups, controller } = config();
       const record = [controller, ...groups].find((each) => each.gid === gid);
@@ -95,14 +95,14 @@ const rows: readonly Row[] = [
       else host.create(group, lastRaftId, record.founders, () => this.#settled(gid));
     };`,
     ),
-    shelf('former.raftId >= raftId', 'former.raftId < 0'),
+    registry('former.raftId >= raftId', 'former.raftId < 0'),
   ],
   [
     'wiped-store-keeps-its-raft-ids',
     'a store whose disk was replaced gets none of its old replicas back',
     ['replica identity'],
     { seconds: 6, thinkMs: 150, faults: ['blank-disk'] },
-    keeper(' && place.storeIncarnation === incarnation);', " && incarnation !== '');"),
+    reconciler(' && place.storeIncarnation === incarnation);', " && incarnation !== '');"),
   ],
 ];
 

@@ -9,7 +9,7 @@ const ready = changeOf('host/loop/ready-processor.ts');
 const quorum = changeOf('raft/tracker/quorum.ts');
 const replication = changeOf('raft/replication/replication.ts');
 const receiver = changeOf('host/snapshot/receiver.ts');
-const burials = changeOf('host/replica/removal.ts');
+const removal = changeOf('host/replica/removal.ts');
 const table = changeOf('storage/memtable/memtable.ts');
 const tables = changeOf('storage/memtable/table-state-store.ts');
 
@@ -163,7 +163,7 @@ const rows: readonly Row[] = [
     'the state of a removed replica is deleted only after its tombstone is durable',
     ['no error', 'durability'],
     { seconds: 12, movesMs: 400, groups: 3, faults: ['crash', 'power-cut', 'disk', 'stall'] },
-    burials(
+    removal(
       '    this.#ports.logStore.commit([{ group, replica: tombstone }], (failure) => {',
       `    this.releaseState(group, generation);
     this.#ports.stateStore.commit(() => {});

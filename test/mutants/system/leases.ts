@@ -2,7 +2,7 @@ import { changeOf } from '../named/mutant.ts';
 import { type Row, sabotagesOf } from './sabotage.ts';
 import { still } from './worlds.ts';
 
-const departures = changeOf('host/messaging/outbound.ts');
+const outbound = changeOf('host/messaging/outbound.ts');
 const queue = changeOf('host/read/read-queue.ts');
 const reads = changeOf('host/read/lease-reader.ts');
 const tuning = changeOf('host/tuning.ts');
@@ -32,7 +32,7 @@ const rows: readonly Row[] = [
     'TimeoutNow ends the lease for the rest of the term',
     ['leases'],
     { ...still, thinkMs: 200, faults: ['slow'] },
-    departures('        replica.lease.forfeit();\n', ''),
+    outbound('        replica.lease.forfeit();\n', ''),
   ],
   [
     'lease-kept-over-a-pause',

@@ -2,8 +2,8 @@ import { changeOf } from '../named/mutant.ts';
 import { type Row, type Sabotage, sabotagesOf } from './sabotage.ts';
 import { moving, wiped } from './worlds.ts';
 
-const keeper = changeOf('store/placement/replica-reconciler.ts');
-const line = changeOf('host/replica/membership.ts');
+const reconciler = changeOf('store/placement/replica-reconciler.ts');
+const membership = changeOf('host/replica/membership.ts');
 const replacements = changeOf('controller/membership/replacements.ts');
 const step = changeOf('store/placement/member-step.ts');
 
@@ -40,7 +40,7 @@ const rows: readonly Row[] = [
     'a joining replica is kept although it is not yet a member',
     ['liveness'],
     moving,
-    keeper(
+    reconciler(
       '  return change === undefined ? replicas : [...replicas, change.add];',
       '  return change === undefined ? replicas : replicas;',
     ),
@@ -57,7 +57,7 @@ const rows: readonly Row[] = [
     'the location of a new member is part of the replicated state',
     ['no error', 'liveness'],
     moving,
-    line('[...this.#state.members, ...places].map', '[...this.#state.members].map'),
+    membership('[...this.#state.members, ...places].map', '[...this.#state.members].map'),
   ],
 ];
 

@@ -8,7 +8,7 @@ const dataGroup = changeOf('kv/data-group.ts');
 const applier = changeOf('kv/moves/applier.ts');
 const sessions = changeOf('kv/sessions/session-table.ts');
 const driver = changeOf('store/moves/target/move-driver.ts');
-const duties = changeOf('store/moves/cleanup.ts');
+const cleanup = changeOf('store/moves/cleanup.ts');
 const shard = changeOf('kv/shards/shard.ts');
 const source = changeOf('kv/moves/source.ts');
 const target = changeOf('kv/moves/target.ts');
@@ -16,7 +16,7 @@ const target = changeOf('kv/moves/target.ts');
 const notServing = 'if (shard?.state !== ShardState.serving || shard.epoch !== command.epoch) {';
 const readNotHere = '} else if (shard?.state !== ShardState.serving || shard.epoch !== read.epoch) {';
 const pageOfRows = 'if (next === undefined && kind <= ItemKind.row) {';
-const comparesNothing = target(
+const skipDigestCheck = target(
   'if (!shard.records.equals(digests.records) || !shard.rows.equals(digests.rows)) {',
   'if (false) {',
 );
@@ -77,7 +77,7 @@ const rows: readonly Row[] = [
     ['shard content'],
     moving,
     copyReader(pageOfRows, 'if (false) {'),
-    comparesNothing,
+    skipDigestCheck,
   ],
   [
     'rows-and-records-of-different-revisions',
@@ -125,7 +125,7 @@ const rows: readonly Row[] = [
       '      if (isRecord) this.#applyRecord(shard, item);\n      else this.#applyRow(shard, item);\n',
       '',
     ),
-    comparesNothing,
+    skipDigestCheck,
   ],
   [
     'old-item-in-place-of-a-new-one',
@@ -224,21 +224,21 @@ const rows: readonly Row[] = [
     'a source keeps its frozen copy until a config shows that the move has ended',
     ['content is kept'],
     moving,
-    duties('if (shard.state === ShardState.frozen && isOver)', 'if (shard.state === ShardState.frozen)'),
+    cleanup('if (shard.state === ShardState.frozen && isOver)', 'if (shard.state === ShardState.frozen)'),
   ],
   [
     'never-forgotten',
     'a source forgets its frozen copy when the move has ended',
     ['liveness'],
     { ...moving, seconds: 2 },
-    duties('if (shard.state === ShardState.frozen && isOver)', 'if (false)'),
+    cleanup('if (shard.state === ShardState.frozen && isOver)', 'if (false)'),
   ],
   [
     'staging-given-up-at-once',
     'a target discards its copy only after the move has ended at the source',
     ['liveness'],
     { ...moving, seconds: 2 },
-    duties(
+    cleanup(
       'if (shard.state === ShardState.importing && isOver)',
       'if (shard.state === ShardState.importing)',
     ),

@@ -3,7 +3,7 @@ import { type Row, sabotagesOf } from './sabotage.ts';
 import { moving, outrun, still } from './worlds.ts';
 
 const batch = changeOf('kv/commands/batch.ts');
-const clientAnswers = changeOf('client/core/batching/reply-handler.ts');
+const replyHandler = changeOf('client/core/batching/reply-handler.ts');
 const clientBatch = changeOf('client/core/batching/batch.ts');
 const dataGroup = changeOf('kv/data-group.ts');
 const executor = changeOf('kv/commands/executor.ts');
@@ -98,7 +98,7 @@ const rows: readonly Row[] = [
     'a write with an unknown outcome is retried with the same session and sequence number',
     ['linearizability', 'exactly once'],
     still,
-    clientAnswers(
+    replyHandler(
       'if (operation instanceof WriteOperation) operation.doubtful = true;',
       'if (operation instanceof WriteOperation) operation.session = undefined;',
     ),
@@ -108,7 +108,7 @@ const rows: readonly Row[] = [
     'the outcome of a lost write remains unknown until its session row resolves it',
     ['linearizability', 'exactly once', 'scans'],
     still,
-    clientAnswers(
+    replyHandler(
       'if (operation instanceof WriteOperation) operation.doubtful = true;',
       'if (operation instanceof WriteOperation) operation.doubtful = false;',
     ),

@@ -26,7 +26,7 @@ export class Appenders {
   /** The highest latency of an acknowledged append. */
   slowestMs = 0;
   #acknowledged = 0;
-  #doubtful = 0;
+  #unknownOutcomes = 0;
   #stopping = false;
   #watchers: { readonly atLeast: number; readonly resolve: () => void }[] = [];
 
@@ -41,7 +41,7 @@ export class Appenders {
   }
 
   get doubtful(): number {
-    return this.#doubtful;
+    return this.#unknownOutcomes;
   }
 
   /** Resolves after `count` more appends are acknowledged. */
@@ -88,11 +88,11 @@ export class Appenders {
         this.#record(`w${writer}`, key, call, invokedMs, { kind: 'ok', version });
         this.slowestMs = Math.max(this.slowestMs, performance.now() - invokedMs);
         this.#acknowledged += 1;
-        this.#tell();
+        this.#notifyWatchers();
       } catch (error) {
         const { code, outcome } = error as { code?: string; outcome?: string };
         if (outcome !== 'unknown' && outcome !== 'not-applied') throw error;
-        if (outcome === 'unknown') this.#doubtful += 1;
+        if (outcome === 'unknown') this.#unknownOutcomes += 1;
         this.#record(`w${writer}`, key, call, invokedMs, { kind: outcome });
         this.refusals.set(`${code} ${outcome}`, (this.refusals.get(`${code} ${outcome}`) ?? 0) + 1);
         // A failing test closes its client. Calls then fail immediately, so looping would starve all timers.
@@ -101,7 +101,7 @@ export class Appenders {
     }
   }
 
-  #tell(): void {
+  #notifyWatchers(): void {
     const due = this.#watchers.filter(({ atLeast }) => this.#acknowledged >= atLeast);
     if (due.length === 0) return;
     this.#watchers = this.#watchers.filter((watcher) => !due.includes(watcher));

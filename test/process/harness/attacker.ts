@@ -23,7 +23,7 @@ const MIB = 1024 * 1024;
 const BUSY = 24;
 const IDLE = 600;
 const VARIANTS = 8;
-const PIECE_BYTES = 256 * 1024;
+const CHUNK_BYTES = 256 * 1024;
 
 const noise = Buffer.alloc(limits.clientFrameBytes + MIB);
 for (let at = 0; at + 4 <= noise.length; at += 4) noise.writeUInt32LE(random.u32(), at);
@@ -41,7 +41,7 @@ function upgrade(path: string): string {
 }
 
 /** Builds the header of a client WebSocket frame with an all-zero mask. */
-function messageHead(bytes: number, opcode = 2, isLast = true): Buffer {
+function messageHeader(bytes: number, opcode = 2, isLast = true): Buffer {
   const head = Buffer.alloc(14);
   head[0] = (isLast ? 0x80 : 0) | opcode;
   head[1] = 0x80 | 127;
@@ -50,7 +50,7 @@ function messageHead(bytes: number, opcode = 2, isLast = true): Buffer {
 }
 
 function message(bytes: Uint8Array): Buffer {
-  return Buffer.concat([messageHead(bytes.length), bytes]);
+  return Buffer.concat([messageHeader(bytes.length), bytes]);
 }
 
 function frame(kind: number, write: (out: Writer) => void): Uint8Array {
@@ -82,16 +82,18 @@ const hello = frame(FrameKind.hello, (out) =>
 /**
  * Precomputes a few checksummed messages, because this program shares CPU cores with the stores under test.
  */
-function soundMessages(kind: number, bytes: number): () => Buffer {
+function checksummedMessages(kind: number, bytes: number): () => Buffer {
   const made = Array.from({ length: VARIANTS }, () => message(frame(kind, (out) => out.raw(noiseOf(bytes)))));
   return () => made[random.below(VARIANTS)] as Buffer;
 }
 
-const senseless = [FrameKind.write, FrameKind.read, FrameKind.admin].map((kind) => soundMessages(kind, MIB));
-const ping = soundMessages(FrameKind.ping, limits.pingBytes);
+const invalidBodies = [FrameKind.write, FrameKind.read, FrameKind.admin].map((kind) =>
+  checksummedMessages(kind, MIB),
+);
+const ping = checksummedMessages(FrameKind.ping, limits.pingBytes);
 
 /** Traffic patterns: what one connection sends before it waits to be closed. */
-const means: Readonly<Record<string, () => readonly (Uint8Array | string)[]>> = {
+const patterns: Readonly<Record<string, () => readonly (Uint8Array | string)[]>> = {
   'noise instead of HTTP': () => [noiseOf(MIB)],
   'an endless header': () => ['GET / HTTP/1.1\r\nX: ', Buffer.alloc(MIB, 'y')],
   'a body that nobody wants': () => [
@@ -101,21 +103,21 @@ const means: Readonly<Record<string, () => readonly (Uint8Array | string)[]>> = 
   'noise instead of messages': () => [upgrade('/peer'), noiseOf(MIB)],
   'the largest message, of noise': () => [
     upgrade('/client'),
-    messageHead(limits.clientFrameBytes),
+    messageHeader(limits.clientFrameBytes),
     noiseOf(limits.clientFrameBytes),
   ],
-  'a message beyond the limit': () => [upgrade('/client'), messageHead(2 ** 40), noiseOf(MIB)],
-  text: () => [upgrade('/client'), messageHead(MIB, 1), noiseOf(MIB)],
+  'a message beyond the limit': () => [upgrade('/client'), messageHeader(2 ** 40), noiseOf(MIB)],
+  text: () => [upgrade('/client'), messageHeader(MIB, 1), noiseOf(MIB)],
   'a message in a thousand pieces': () => [
     upgrade('/peer'),
     ...Array.from({ length: 1000 }, (_, at) =>
-      Buffer.concat([messageHead(9, at === 0 ? 2 : 0, false), noiseOf(9)]),
+      Buffer.concat([messageHeader(9, at === 0 ? 2 : 0, false), noiseOf(9)]),
     ),
   ],
   'sound frames without sense': () => [
     upgrade('/client'),
     message(hello),
-    ...senseless.map((pick) => pick()),
+    ...invalidBodies.map((pick) => pick()),
   ],
   'questions whose answers it does not read': () => [
     upgrade('/client'),
@@ -152,7 +154,7 @@ function holdIdle(): void {
 }
 
 /** Waits until the rate limit allows sending `bytes`. */
-async function lineIsFree(bytes: number): Promise<void> {
+async function throttle(bytes: number): Promise<void> {
   const atMs = begunAt + (begunBytes / MIB / Number(perSecond)) * 1000;
   begunBytes += bytes;
   await new Promise((resolve) => setTimeout(resolve, Math.max(0, atMs - performance.now())));
@@ -164,21 +166,21 @@ async function lineIsFree(bytes: number): Promise<void> {
 async function send(socket: Socket, parts: readonly (Uint8Array | string)[]): Promise<void> {
   for (const part of parts) {
     const bytes = typeof part === 'string' ? Buffer.from(part) : part;
-    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
-      const piece = bytes.subarray(at, at + PIECE_BYTES);
-      const failure = await new Promise((resolve) => socket.write(piece, resolve));
+    for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
+      const chunk = bytes.subarray(at, at + CHUNK_BYTES);
+      const failure = await new Promise((resolve) => socket.write(chunk, resolve));
       if (failure instanceof Error || socket.destroyed) return;
-      sentBytes += piece.length;
+      sentBytes += chunk.length;
     }
   }
 }
 
 async function attack(): Promise<void> {
-  const names = Object.keys(means);
+  const names = Object.keys(patterns);
   while (sentBytes < bytesWanted) {
     const name = names[random.below(names.length)] as string;
-    const parts = (means[name] as () => readonly (Uint8Array | string)[])();
-    await lineIsFree(parts.reduce((sum, part) => sum + part.length, 0));
+    const parts = (patterns[name] as () => readonly (Uint8Array | string)[])();
+    await throttle(parts.reduce((sum, part) => sum + part.length, 0));
     connections.set(name, (connections.get(name) ?? 0) + 1);
     const socket = dial();
     if (name.startsWith('questions')) socket.pause();
@@ -186,9 +188,9 @@ async function attack(): Promise<void> {
     void send(socket, parts);
     await new Promise<void>((resolve) => {
       // The store leaves some of these connections open. It closes the others within 500 ms.
-      const patience = setTimeout(() => socket.destroy(), 500);
+      const timeout = setTimeout(() => socket.destroy(), 500);
       socket.on('close', () => {
-        clearTimeout(patience);
+        clearTimeout(timeout);
         resolve();
       });
     });

@@ -9,7 +9,7 @@ import { pause, until } from './waits.ts';
  * read is observable only if one client stays with a deposed leader while another has found the new leader.
  */
 
-interface Habit {
+interface ClientProfile {
   readonly name: string;
   readonly callers: number;
   /** Fraction of calls that are writes. */
@@ -20,7 +20,7 @@ interface Habit {
   readonly visitCalls?: number;
 }
 
-const habits: readonly Habit[] = [
+const profiles: readonly ClientProfile[] = [
   // Retries its writes until the fault is over.
   { name: 'patient', callers: 4, writes: 0.7, read: 'linearizable', timeoutMs: 30_000 },
   // Times out on writes that may still be applied.
@@ -32,9 +32,9 @@ const habits: readonly Habit[] = [
 ];
 
 const kinds = ['put', 'append', 'increment'] as const;
-const REST_MS_MAX = 20;
+const THINK_MS_MAX = 20;
 /** Error codes expected during faults. Any other error fails the test. */
-const excuses: readonly string[] = ['FLOTILLA_DEADLINE', 'FLOTILLA_UNAVAILABLE'];
+const expectedErrorCodes: readonly string[] = ['FLOTILLA_DEADLINE', 'FLOTILLA_UNAVAILABLE'];
 
 export class Callers {
   /** The history so far, one operation a line. */
@@ -55,7 +55,7 @@ export class Callers {
   constructor(endpoints: readonly string[], shardCount: number, random: Prng) {
     this.#endpoints = endpoints;
     this.#tags = Array.from({ length: shardCount }, (_, shard) => tagOf(shard, shardCount));
-    this.#clients = habits.map((habit) => this.#client(habit, random.fork(habit.name)));
+    this.#clients = profiles.map((profile) => this.#client(profile, random.fork(profile.name)));
   }
 
   /**
@@ -69,7 +69,7 @@ export class Callers {
   /** Resolves once every shard has answered a call that each client started after this point. */
   async served(): Promise<void> {
     const sinceMs = performance.now();
-    for (const pair of habits.flatMap(({ name }) => this.#tags.map((tag) => `${name} at ${tag}`))) {
+    for (const pair of profiles.flatMap(({ name }) => this.#tags.map((tag) => `${name} at ${tag}`))) {
       await until(`an answer for ${pair}`, () => (this.#servedAtMs.get(pair) ?? 0) > sinceMs || undefined);
     }
   }
@@ -89,8 +89,8 @@ export class Callers {
     }
   }
 
-  async #client(habit: Habit, random: Prng): Promise<void> {
-    const { callers, timeoutMs, visitCalls = Number.POSITIVE_INFINITY } = habit;
+  async #client(profile: ClientProfile, random: Prng): Promise<void> {
+    const { callers, timeoutMs, visitCalls = Number.POSITIVE_INFINITY } = profile;
     while (!this.#isStopping) {
       try {
         const first = random.below(this.#endpoints.length);
@@ -98,18 +98,18 @@ export class Callers {
         await using db = await connect({ endpoints, timeoutMs });
         const caller = async (): Promise<void> => {
           for (let calls = 0; calls < visitCalls && !this.#isStopping; calls++)
-            await this.#call(db, habit, random);
+            await this.#call(db, profile, random);
         };
         await Promise.all(Array.from({ length: callers }, caller));
       } catch (error) {
         this.#failed(error);
-        await pause(REST_MS_MAX);
+        await pause(THINK_MS_MAX);
       }
     }
   }
 
-  async #call(db: Db, { name, writes, read }: Habit, random: Prng): Promise<void> {
-    await pause(random.below(REST_MS_MAX));
+  async #call(db: Db, { name, writes, read }: ClientProfile, random: Prng): Promise<void> {
+    await pause(random.below(THINK_MS_MAX));
     const tag = this.#tags[random.below(this.#tags.length)] as string;
     const kind = kinds[random.below(kinds.length)] as (typeof kinds)[number];
     const key = `${tag}${kind}/${this.#generation}`;
@@ -143,9 +143,9 @@ export class Callers {
   }
 
   #failed(error: unknown): Outcome {
-    const isOurs = error instanceof FlotillaError;
-    if (!isOurs || !excuses.includes(error.code)) this.surprises.push(String(error));
-    return { kind: isOurs ? error.outcome : 'unknown' };
+    const isFlotillaError = error instanceof FlotillaError;
+    if (!isFlotillaError || !expectedErrorCodes.includes(error.code)) this.surprises.push(String(error));
+    return { kind: isFlotillaError ? error.outcome : 'unknown' };
   }
 }
 

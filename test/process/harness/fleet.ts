@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { Cluster, type ClusterOptions } from './cluster.ts';
 import { call } from './in-process.ts';
-import { ends } from './processes.ts';
-import type { Doors } from './proxies.ts';
+import { waitForExit } from './processes.ts';
+import type { Proxies } from './proxies.ts';
 import { freePorts, temporaryDirectory } from './resources.ts';
 import { commandLine, type Result, type Running, runShell } from './running.ts';
 
@@ -11,15 +11,15 @@ import { commandLine, type Result, type Running, runShell } from './running.ts';
  * standalone (started with `flotilla store`).
  */
 
-export interface FoundOptions {
+export interface BootstrapOptions {
   /** The first three stores bootstrap the cluster; the others join. */
   readonly stores: number;
   readonly shards: number;
   /** Proxies for traffic between stores. */
-  readonly doors?: Doors;
+  readonly doors?: Proxies;
 }
 
-interface Seat {
+interface StoreEntry {
   readonly address: string;
   readonly data: string;
   /** Undefined while `dev` manages the process. */
@@ -30,38 +30,38 @@ interface Seat {
 }
 
 /** One process run of a standalone store. */
-export interface Life {
+export interface ProcessRun {
   readonly id: string;
   readonly running: Running;
 }
 
 const HOST = '127.0.0.1';
-const FOUNDERS = 3;
+const BOOTSTRAP_STORES = 3;
 
 export class Fleet {
   /** The underlying `dev` cluster, if any. */
   readonly #cluster: Cluster | undefined;
-  readonly #seats = new Map<string, Seat>();
-  readonly #lives: Life[] = [];
+  readonly #stores = new Map<string, StoreEntry>();
+  readonly #runs: ProcessRun[] = [];
 
   private constructor(cluster: Cluster | undefined) {
     this.#cluster = cluster;
   }
 
   /** Bootstraps a cluster of standalone stores s1, s2, … with no data groups. */
-  static async found({ stores, shards, doors }: FoundOptions): Promise<Fleet> {
+  static async found({ stores, shards, doors }: BootstrapOptions): Promise<Fleet> {
     const fleet = new Fleet(undefined);
     const ids = idsFrom(1, stores);
-    const founders = ids.slice(0, FOUNDERS);
-    const bootstrap = ['--bootstrap', founders.join(','), '--shards', String(shards)];
+    const bootstrapIds = ids.slice(0, BOOTSTRAP_STORES);
+    const bootstrap = ['--bootstrap', bootstrapIds.join(','), '--shards', String(shards)];
     const port = await freePorts(stores);
     const endpoints = ids.map((_, at) => `${HOST}:${port + at}`);
     const directory = temporaryDirectory();
     const dialled = doors ? await Promise.all(ids.map((id, at) => doors.open(id, port + at))) : endpoints;
     ids.forEach((id, at) => {
-      const others = dialled.slice(0, FOUNDERS).filter((address) => address !== dialled[at]);
+      const others = dialled.slice(0, BOOTSTRAP_STORES).filter((address) => address !== dialled[at]);
       const advertise = doors ? ['--advertise', dialled[at] as string] : [];
-      const more = [...advertise, ...(founders.includes(id) ? bootstrap : [])];
+      const more = [...advertise, ...(bootstrapIds.includes(id) ? bootstrap : [])];
       fleet.#seat(id, endpoints[at] as string, join(directory, id), others, more);
     });
     await fleet.revive(...ids);
@@ -88,30 +88,30 @@ export class Fleet {
   }
 
   get ids(): string[] {
-    return [...this.#seats.keys()];
+    return [...this.#stores.keys()];
   }
 
   /** Addresses of the running stores. */
   get endpoints(): string[] {
-    return [...this.#seats.values()].filter(({ isDown }) => !isDown).map(({ address }) => address);
+    return [...this.#stores.values()].filter(({ isDown }) => !isDown).map(({ address }) => address);
   }
 
   get down(): string[] {
-    return [...this.#seats].flatMap(([id, { isDown }]) => (isDown ? [id] : []));
+    return [...this.#stores].flatMap(([id, { isDown }]) => (isDown ? [id] : []));
   }
 
   /** All process runs of standalone stores, oldest first. */
-  get lives(): readonly Life[] {
-    return this.#lives;
+  get lives(): readonly ProcessRun[] {
+    return this.#runs;
   }
 
   address(id: string): string {
-    return this.#of(id).address;
+    return this.#entry(id).address;
   }
 
   /** Data directory of a store. */
   data(id: string): string {
-    return this.#of(id).data;
+    return this.#entry(id).data;
   }
 
   /** Waits for a matching line in the output of a standalone store's current process. */
@@ -146,52 +146,60 @@ export class Fleet {
 
   /** Stops all running stores and keeps their data. */
   async end(): Promise<void> {
-    await this.stop(...this.ids.filter((id) => this.#of(id).running !== undefined && !this.#of(id).isDown));
+    await this.stop(
+      ...this.ids.filter((id) => this.#entry(id).running !== undefined && !this.#entry(id).isDown),
+    );
     await this.#cluster?.stop();
-    for (const seat of this.#seats.values()) seat.isDown = true;
+    for (const entry of this.#stores.values()) entry.isDown = true;
   }
 
-  #seat(id: string, address: string, data: string, others: readonly string[], more: readonly string[]): void {
+  #addStore(
+    id: string,
+    address: string,
+    data: string,
+    others: readonly string[],
+    more: readonly string[],
+  ): void {
     const args = ['store', '--id', id, '--listen', address, '--data', data, '--join', others.join(',')];
     const command = commandLine([...args, ...more]);
-    this.#seats.set(id, { address, data, running: undefined, command, isDown: true });
+    this.#stores.set(id, { address, data, running: undefined, command, isDown: true });
   }
 
-  #of(id: string): Seat {
-    const seat = this.#seats.get(id);
-    if (seat === undefined) throw new Error(`no store ${id}`);
-    return seat;
+  #entry(id: string): StoreEntry {
+    const entry = this.#stores.get(id);
+    if (entry === undefined) throw new Error(`no store ${id}`);
+    return entry;
   }
 
   #running(id: string): Running {
-    const { running } = this.#of(id);
+    const { running } = this.#entry(id);
     if (running === undefined) throw new Error(`store ${id} was started by dev, which keeps it and its log`);
     return running;
   }
 
   async #end(id: string, signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
-    const seat = this.#of(id);
-    if (seat.isDown) throw new Error(`store ${id} is down already`);
-    seat.isDown = true;
-    if (seat.running !== undefined) {
-      await seat.running.stop(signal);
+    const entry = this.#entry(id);
+    if (entry.isDown) throw new Error(`store ${id} is down already`);
+    entry.isDown = true;
+    if (entry.running !== undefined) {
+      await entry.running.stop(signal);
       return;
     }
     const { dev } = this.#cluster as Cluster;
     const { pid } = (this.#cluster as Cluster).store(id);
     process.kill(pid, signal);
     const { command } = await dev.event('store-ended', { id });
-    seat.command = command as string;
-    await ends(pid);
+    entry.command = command as string;
+    await waitForExit(pid);
   }
 
   async #start(id: string): Promise<void> {
-    const seat = this.#of(id);
-    if (!seat.isDown || seat.command === undefined) throw new Error(`store ${id} is up already`);
-    seat.running = runShell(seat.command);
-    this.#lives.push({ id, running: seat.running });
-    seat.isDown = false;
-    await seat.running.line(new RegExp(`^store ${id} is ready`));
+    const entry = this.#entry(id);
+    if (!entry.isDown || entry.command === undefined) throw new Error(`store ${id} is up already`);
+    entry.running = runShell(entry.command);
+    this.#runs.push({ id, running: entry.running });
+    entry.isDown = false;
+    await entry.running.line(new RegExp(`^store ${id} is ready`));
   }
 }
 

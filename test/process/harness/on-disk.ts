@@ -19,10 +19,14 @@ export interface Pages {
 }
 
 /** Opens one LMDB environment of a data directory for the duration of a callback. */
-async function look<T>(data: string, name: EnvironmentName, see: (environment: LmdbReader) => T): Promise<T> {
+async function withEnvironment<T>(
+  data: string,
+  name: EnvironmentName,
+  read: (environment: LmdbReader) => T,
+): Promise<T> {
   const environment = new LmdbReader(join(data, name));
   try {
-    return see(environment);
+    return read(environment);
   } finally {
     await environment.close();
   }
@@ -56,8 +60,8 @@ export interface GroupOnDisk {
 export async function groupOnDisk(data: string, gid: number): Promise<GroupOnDisk> {
   const count = (environment: LmdbReader, table: string): number =>
     tableOf(environment, table).getKeysCount(gidRange(gid));
-  const state = await look(data, 'state', (environment) => count(environment, 'records'));
-  return look(data, 'log', (environment) => ({
+  const state = await withEnvironment(data, 'state', (environment) => count(environment, 'records'));
+  return withEnvironment(data, 'log', (environment) => ({
     state,
     logRuns: count(environment, 'runs'),
     hardStates: count(environment, 'hard'),
@@ -67,7 +71,7 @@ export async function groupOnDisk(data: string, gid: number): Promise<GroupOnDis
 
 /** Returns the first index of the group's newest log on disk, or 0 if there is no log. */
 export function firstLogIndex(data: string, gid: number): Promise<number> {
-  return look(data, 'log', (environment) => {
+  return withEnvironment(data, 'log', (environment) => {
     const keys = [...tableOf(environment, 'runs').getKeys(gidRange(gid))].map((key) =>
       Buffer.from(key as unknown as Uint8Array),
     );
@@ -80,7 +84,7 @@ export function firstLogIndex(data: string, gid: number): Promise<number> {
 
 /** Counts, for each substring, the group's state keys that contain it. */
 export function keysWith(data: string, gid: number, texts: readonly string[]): Promise<number[]> {
-  return look(data, 'state', (environment) => {
+  return withEnvironment(data, 'state', (environment) => {
     const counts = texts.map(() => 0);
     for (const key of tableOf(environment, 'records').getKeys(gidRange(gid))) {
       const text = Buffer.from(key as unknown as Uint8Array).toString('latin1');
@@ -99,7 +103,7 @@ interface TableStats {
 }
 
 export function statePages(data: string): Promise<Pages> {
-  return look(data, 'state', (environment) => {
+  return withEnvironment(data, 'state', (environment) => {
     const live = ['records', 'tails']
       .map((name) => tableOf(environment, name).getStats() as TableStats)
       .reduce((sum, each) => sum + each.treeBranchPageCount + each.treeLeafPageCount + each.overflowPages, 0);

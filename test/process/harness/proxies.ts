@@ -10,9 +10,9 @@ import { FrameKind, limits, openFrame, readHello } from '@flotilla/wire';
 const HOST = '127.0.0.1';
 const hasher = new Xxh64();
 
-export class Doors {
-  readonly #held = new Set<string>();
-  readonly #ways = new Set<Way>();
+export class Proxies {
+  readonly #blocked = new Set<string>();
+  readonly #pipes = new Set<Pipe>();
   readonly #servers: Server[] = [];
 
   /** Starts a proxy for the store on local `port`. Returns the address for its peers to dial. */
@@ -26,34 +26,34 @@ export class Doors {
 
   /** Blocks traffic from `from` to `to`, regardless of which store opened the connection. */
   hold(from: string, to: string): void {
-    this.#held.add(`${from}>${to}`);
+    this.#blocked.add(`${from}>${to}`);
   }
 
   /** Closes the connections between the stores on the `to` side. `from` notices only after `release`. */
   reset(from: string, to: string): void {
-    for (const way of this.#ways) if (way.name() === `${from}>${to}`) way.reset();
+    for (const pipe of this.#pipes) if (pipe.name() === `${from}>${to}`) pipe.reset();
   }
 
   /** Unblocks all traffic and delivers the buffered data. */
   release(): void {
-    this.#held.clear();
-    for (const way of this.#ways) {
-      if (way.isReset) way.from.destroy();
-      else way.flush();
+    this.#blocked.clear();
+    for (const pipe of this.#pipes) {
+      if (pipe.isReset) pipe.from.destroy();
+      else pipe.flush();
     }
   }
 
   close(): void {
     for (const server of this.#servers) server.close();
-    for (const way of this.#ways) way.to.destroy();
+    for (const pipe of this.#pipes) pipe.to.destroy();
   }
 
   #join(outside: Socket, store: string, port: number): void {
     const inside = connect({ port, host: HOST, noDelay: true });
     let dialler: string | undefined;
     let begin: Buffer | undefined = Buffer.alloc(0);
-    const inward = new Way(outside, inside, () => `${dialler}>${store}`, this.#held);
-    const outward = new Way(inside, outside, () => `${store}>${dialler}`, this.#held);
+    const inward = new Pipe(outside, inside, () => `${dialler}>${store}`, this.#blocked);
+    const outward = new Pipe(inside, outside, () => `${store}>${dialler}`, this.#blocked);
     outside.on('data', (chunk) => {
       if (begin !== undefined) {
         begin = Buffer.concat([begin, chunk]);
@@ -63,36 +63,36 @@ export class Doors {
       inward.write(chunk);
     });
     inside.on('data', (chunk) => outward.write(chunk));
-    for (const way of [inward, outward]) this.#ways.add(way);
+    for (const pipe of [inward, outward]) this.#pipes.add(pipe);
     const end = (): void => {
-      for (const way of [inward, outward]) {
-        this.#ways.delete(way);
-        way.to.destroy();
+      for (const pipe of [inward, outward]) {
+        this.#pipes.delete(pipe);
+        pipe.to.destroy();
       }
     };
-    for (const way of [inward, outward]) {
-      way.to.on('error', end).on('close', () => {
-        if (!way.isReset) end();
+    for (const pipe of [inward, outward]) {
+      pipe.to.on('error', end).on('close', () => {
+        if (!pipe.isReset) end();
       });
     }
   }
 }
 
 /** One direction of one connection. */
-class Way {
+class Pipe {
   readonly from: Socket;
   readonly to: Socket;
   /** For example `s1>s2`, once the dialler has identified itself. */
   readonly name: () => string;
   isReset = false;
-  readonly #held: ReadonlySet<string>;
+  readonly #blocked: ReadonlySet<string>;
   #waiting: Buffer[] = [];
 
   constructor(from: Socket, to: Socket, name: () => string, held: ReadonlySet<string>) {
     this.from = from;
     this.to = to;
     this.name = name;
-    this.#held = held;
+    this.#blocked = held;
   }
 
   reset(): void {
@@ -102,7 +102,7 @@ class Way {
 
   write(chunk: Buffer): void {
     this.#waiting.push(chunk);
-    if (!this.isReset && !this.#held.has(this.name())) this.flush();
+    if (!this.isReset && !this.#blocked.has(this.name())) this.flush();
   }
 
   flush(): void {

@@ -129,7 +129,7 @@ export class Running {
           if (found === undefined && !this.#closed) return;
           this.#waiting = this.#waiting.filter((each) => each !== entry);
           if (found !== undefined) resolve(found);
-          else reject(new Error(`${this.#story()} ended before ${what}`));
+          else reject(new Error(`${this.#describeExit()} ended before ${what}`));
         },
       };
       this.#waiting.push(entry);
@@ -137,7 +137,7 @@ export class Running {
     });
   }
 
-  #story(): string {
+  #describeExit(): string {
     const { code, signal } = this.#exited ?? {};
     const words = [...this.out, ...this.err].slice(-20).join('\n');
     return `the process (exit code ${code}, signal ${signal}), which said\n${words}\n,`;
@@ -180,11 +180,11 @@ export async function flotilla(args: readonly string[], options: StartOptions = 
 export async function endAll(): Promise<void> {
   const left = [...alive];
   for (const running of left) running.signal('SIGTERM');
-  const patience = setTimeout(() => {
+  const killTimer = setTimeout(() => {
     for (const running of left) if (running.running) running.signal('SIGKILL');
   }, 20_000);
   await Promise.all(left.map((running) => running.exit));
-  clearTimeout(patience);
+  clearTimeout(killTimer);
 }
 
 /** True while a process with that id exists. */

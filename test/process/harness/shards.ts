@@ -34,15 +34,15 @@ export function openMoves(config: ClusterConfig): number {
 }
 
 /** Waits for a config with no open moves, unowned shards or leaving groups. */
-export function settled(db: Db, patienceMs = 30_000): Promise<ClusterConfig> {
+export function settled(db: Db, timeoutMs = 30_000): Promise<ClusterConfig> {
   return until(
     'the end of all moves',
     async () => {
       const config = await db.admin.config();
-      const isAtRest = openMoves(config) === 0 && config.shards.every(({ owner }) => owner !== 0);
-      return isAtRest && config.groups.every(({ leaving }) => !leaving) ? config : undefined;
+      const isStable = openMoves(config) === 0 && config.shards.every(({ owner }) => owner !== 0);
+      return isStable && config.groups.every(({ leaving }) => !leaving) ? config : undefined;
     },
-    patienceMs,
+    timeoutMs,
   );
 }
 

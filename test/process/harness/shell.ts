@@ -4,12 +4,12 @@ import { temporaryDirectory } from './resources.ts';
 import { commandLine, Running, root } from './running.ts';
 
 /** A working directory and an environment with `flotilla` on PATH and the cluster's endpoints set. */
-export interface Desk {
+export interface ShellContext {
   readonly cwd: string;
   readonly env: Readonly<Record<string, string>>;
 }
 
-export function makeDesk(endpoints: readonly string[]): Desk {
+export function makeShellContext(endpoints: readonly string[]): ShellContext {
   const cwd = temporaryDirectory();
   const bin = join(cwd, 'bin');
   mkdirSync(bin);
@@ -20,7 +20,7 @@ export function makeDesk(endpoints: readonly string[]): Desk {
 }
 
 /** Runs a documentation example that imports `@flotilla/client`. Returns its output lines. */
-export async function runProgram({ cwd }: Desk, text: string): Promise<readonly string[]> {
+export async function runProgram({ cwd }: ShellContext, text: string): Promise<readonly string[]> {
   const client = join(root, 'packages', 'client', 'src', 'index.ts');
   writeFileSync(join(cwd, 'program.ts'), text.replaceAll("'@flotilla/client'", `'${client}'`));
   const running = new Running(['--conditions=flotilla-source', 'program.ts'], {

@@ -2,7 +2,7 @@ import type { Result } from './running.ts';
 
 /** Polling with a timeout, for conditions that raise no event. */
 
-export const lookMs = 20;
+export const pollIntervalMs = 20;
 
 export function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
@@ -11,15 +11,15 @@ export function pause(ms: number): Promise<void> {
 /** Polls until the callback returns a value other than undefined. */
 export async function until<T>(
   what: string,
-  look: () => T | undefined | Promise<T | undefined>,
-  patienceMs = 30_000,
+  poll: () => T | undefined | Promise<T | undefined>,
+  timeoutMs = 30_000,
 ): Promise<T> {
-  const deadline = performance.now() + patienceMs;
+  const deadline = performance.now() + timeoutMs;
   for (;;) {
-    const found = await look();
+    const found = await poll();
     if (found !== undefined) return found;
-    if (performance.now() > deadline) throw new Error(`waited ${patienceMs} ms in vain for ${what}`);
-    await pause(lookMs);
+    if (performance.now() > deadline) throw new Error(`waited ${timeoutMs} ms in vain for ${what}`);
+    await pause(pollIntervalMs);
   }
 }
 

@@ -3,7 +3,7 @@ import type { AdminParams } from '@flotilla/wire';
 
 const DEADLINE_MS = 5_000;
 
-export type Wish = {
+export type GroupChange = {
   readonly [M in 'join' | 'leave']: {
     readonly method: M;
     readonly params: Omit<AdminParams[M], 'requestId'>;
@@ -15,10 +15,10 @@ export class Administrator {
   granted = 0;
   isBusy = false;
   readonly #client: SimClient;
-  readonly #next: () => Wish;
+  readonly #next: () => GroupChange;
   #isStopped = false;
 
-  constructor(client: SimClient, next: () => Wish) {
+  constructor(client: SimClient, next: () => GroupChange) {
     this.#client = client;
     this.#next = next;
   }

@@ -3,7 +3,7 @@ import { type SimStore, SimWrite } from '@flotilla/testkit/internal';
 import { MoveStep } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import type { Lab } from './lab.ts';
-import { play, scenario } from './scenario.ts';
+import { runScenario, scenario } from './scenario.ts';
 
 // Edge cases of shard moves: retries, degraded leaders, loss of the controller quorum and large shards.
 
@@ -26,12 +26,12 @@ function fill(lab: Lab, shard: number, keys: number, valueBytes: number): readon
   return filled;
 }
 
-const detours = [
+const finalOwners = [
   ['a third group', 3],
   ['the first owner again', 1],
 ] as const;
 
-for (const [where, last] of detours) {
+for (const [where, last] of finalOwners) {
   scenario(
     `a retry that meets the shard at ${where} after two moves has the first answer, and is not executed again`,
     { groups: [1, 2, 3] },
@@ -92,7 +92,7 @@ for (const [where, last] of detours) {
   );
 }
 
-interface Trouble {
+interface LeaderFault {
   readonly words: string;
   readonly begin: (store: SimStore, lab: Lab) => void;
   readonly end: (store: SimStore, lab: Lab) => void;
@@ -101,7 +101,7 @@ interface Trouble {
 
 const others = (store: SimStore, lab: Lab): SimStore[] => lab.cluster.stores.filter((each) => each !== store);
 
-const troubles: readonly Trouble[] = [
+const leaderFaults: readonly LeaderFault[] = [
   {
     words: 'the disk of the leader stands still, for less than hands leadership away and for more',
     begin: (store) => store.stall(true),
@@ -128,7 +128,7 @@ const troubles: readonly Trouble[] = [
   },
 ];
 
-for (const { words, begin, end, forMs } of troubles) {
+for (const { words, begin, end, forMs } of leaderFaults) {
   scenario(`a shard moves there and back while ${words}`, { groups: [1, 2] }, (lab) => {
     const shard = must(lab.shardsOf(1)[0], 'a shard of group 1');
     fill(lab, shard, 20, 500);
@@ -228,7 +228,7 @@ scenario(
 
 test('the same title produces the same sequence of events', () => {
   const run = (title: string): string =>
-    play(title, { places: { 1: ['s1', 's2', 's3'], 2: ['s4', 's5', 's6'] } }, 'unreliable', (lab) => {
+    runScenario(title, { places: { 1: ['s1', 's2', 's3'], 2: ['s4', 's5', 's6'] } }, 'unreliable', (lab) => {
       lab.workers(2, 50, 4);
       lab.leave(2);
       lab.settled(1);

@@ -3,7 +3,7 @@ import { type Recorder, type SimClient, SimRead, SimWrite } from '@flotilla/test
 /** Longer than any injected fault, so that every call gets a response. */
 const DEADLINE_MS = 60_000;
 
-export interface CallerParts {
+export interface CallerOptions {
   readonly client: SimClient;
   readonly recorder: Recorder;
   readonly key: string;
@@ -16,17 +16,17 @@ export class Caller {
   readonly key: string;
   isBusy = false;
   answered = 0;
-  readonly #parts: CallerParts;
+  readonly #options: CallerOptions;
   #number = 0;
   #isStopped = false;
 
-  constructor(parts: CallerParts) {
-    this.#parts = parts;
-    this.key = parts.key;
+  constructor(options: CallerOptions) {
+    this.#options = options;
+    this.key = options.key;
   }
 
   start(): void {
-    const { client, thinkMs } = this.#parts;
+    const { client, thinkMs } = this.#options;
     client.timers.set(thinkMs, () => {
       if (!this.#isStopped) this.#next();
     });
@@ -37,7 +37,7 @@ export class Caller {
   }
 
   #next(): void {
-    const { client, recorder, kind } = this.#parts;
+    const { client, recorder, kind } = this.#options;
     const { id, core } = client;
     const deadlineMs = core.deadlineMs(DEADLINE_MS);
     this.isBusy = true;
@@ -55,7 +55,7 @@ export class Caller {
     this.isBusy = false;
     const { kind } = outcome;
     if (kind === 'ok' || kind === 'found' || kind === 'absent') this.answered++;
-    this.#parts.recorder.respond(open, outcome);
+    this.#options.recorder.respond(open, outcome);
     this.start();
   }
 }

@@ -1,7 +1,7 @@
 import { must } from '@flotilla/base';
 import { type ClusterConfig, readConfig } from '@flotilla/wire';
 import { expect } from 'vitest';
-import { Administrator, type Wish } from './administrator.ts';
+import { Administrator, type GroupChange } from './administrator.ts';
 import type { Lab } from './lab.ts';
 import { scenario } from './scenario.ts';
 import { stateBytes } from './sizes.ts';
@@ -23,14 +23,14 @@ const EIGHT = [2, 3, 4, 5, 6, 7, 8, 9];
 /**
  * Time allowed for a restarted group to recover after its election, which takes up to two election timeouts.
  */
-const RETURN_MS = 2_000;
+const RECOVERY_MS = 2_000;
 const ELECTION_MS_MAX = 2_000;
 
 scenario('all keys are read when the leader of the only group is gone', { ...SIX, groups: [2] }, (lab) => {
   const keys = lab.keys(4);
   lab.append(keys, 'a;');
   must(lab.leaderOf(2), 'a leader').crash();
-  expect(lab.answering(keys, ELECTION_MS_MAX + RETURN_MS)).toEqual(keys);
+  expect(lab.answering(keys, ELECTION_MS_MAX + RECOVERY_MS)).toEqual(keys);
 });
 
 scenario('a join and five rounds of reads: what both groups store does not grow', SIX, (lab) => {
@@ -103,9 +103,9 @@ scenario(
     });
     expect(staying.length).toBeGreaterThanOrEqual(3);
     // Require half of the maximum closed-loop rate, which is more than 100 reads.
-    const fewest = forMs / (2 * thinkMs);
-    expect(fewest).toBeGreaterThan(100);
-    for (const reader of staying) expect(reader.answered).toBeGreaterThan(fewest);
+    const minimumReads = forMs / (2 * thinkMs);
+    expect(minimumReads).toBeGreaterThan(100);
+    for (const reader of staying) expect(reader.answered).toBeGreaterThan(minimumReads);
   },
 );
 
@@ -120,8 +120,8 @@ scenario(
     lab.throughout(5_000, 'nothing moves', () => lab.openMoves === lab.shards / 2);
     lab.start(2);
     lab.until('the group leads again', () => lab.leaderOf(2) !== undefined, ELECTION_MS_MAX);
-    expect(lab.settled(1, 2)).toBeLessThan(RETURN_MS);
-    expect(lab.answering(keys, RETURN_MS)).toEqual(keys);
+    expect(lab.settled(1, 2)).toBeLessThan(RECOVERY_MS);
+    expect(lab.answering(keys, RECOVERY_MS)).toEqual(keys);
   },
 );
 
@@ -138,8 +138,8 @@ scenario(
     lab.append(keys, 'b;', 500);
     lab.start(3);
     lab.until('the group leads again', () => lab.leaderOf(3) !== undefined, ELECTION_MS_MAX);
-    expect(lab.settled(3)).toBeLessThan(RETURN_MS);
-    expect(lab.answering(keys, RETURN_MS)).toEqual(keys);
+    expect(lab.settled(3)).toBeLessThan(RECOVERY_MS);
+    expect(lab.answering(keys, RECOVERY_MS)).toEqual(keys);
   },
 );
 
@@ -167,9 +167,9 @@ scenario(
 );
 
 /** Creates an administrator that alternately joins and removes groups 2 and 3. */
-function fighter(lab: Lab, at: number): Administrator {
+function competingAdmin(lab: Lab, at: number): Administrator {
   let turn = at;
-  return new Administrator(lab.cluster.addClient(`fighter${at}`), (): Wish => {
+  return new Administrator(lab.cluster.addClient(`fighter${at}`), (): GroupChange => {
     const gid = 2 + (turn % 2);
     const isJoin = (turn++ >> 1) % 2 === 0;
     if (!isJoin) return { method: 'leave', params: { plan: false, gids: [gid] } };
@@ -183,14 +183,14 @@ scenario(
   (lab) => {
     const keys = lab.keys(2);
     lab.append(keys, 'a;');
-    const fighters = [0, 1, 2, 3].map((at) => fighter(lab, at));
-    for (const each of fighters) each.start();
+    const admins = [0, 1, 2, 3].map((at) => competingAdmin(lab, at));
+    for (const each of admins) each.start();
     lab.run(1_000);
     lab.append(keys, 'b;');
     lab.run(1_000);
-    for (const each of fighters) each.stop();
-    lab.until('all have their answers', () => fighters.every((each) => !each.isBusy));
-    const granted = fighters.reduce((sum, each) => sum + each.granted, 0);
+    for (const each of admins) each.stop();
+    lab.until('all have their answers', () => admins.every((each) => !each.isBusy));
+    const granted = admins.reduce((sum, each) => sum + each.granted, 0);
     expect(granted).toBeGreaterThan(4);
     lab.settled();
     lab.append(keys, 'c;');
@@ -198,7 +198,7 @@ scenario(
 );
 
 /** Partitions a store from all other stores. Clients can still reach it. */
-function cutOff(lab: Lab, id: string): void {
+function isolate(lab: Lab, id: string): void {
   const others = lab.cluster.stores.map((store) => store.id).filter((other) => other !== id);
   lab.cluster.world.links.cut(
     `cut off ${id}`,
@@ -220,7 +220,7 @@ scenario(
     lab.stop(3);
     lab.join(3);
     const former = must(lab.leaderOf(0), 'the controller leads');
-    cutOff(lab, former.id);
+    isolate(lab, former.id);
     const isReplaced = (): boolean =>
       lab.replicasOf(0).some(({ store, replica }) => store !== former && replica.isServing);
     lab.until('another one leads', isReplaced, ELECTION_MS_MAX);
@@ -249,7 +249,7 @@ for (const clients of [0, 5]) {
         if (round % 2 === 0) lab.join(3);
         else lab.leave(3);
         const former = must(lab.leaderOf(0), 'the controller leads');
-        cutOff(lab, former.id);
+        isolate(lab, former.id);
         lab.settled();
         expect(lab.config.number).toBeGreaterThan(number);
         reconnect(lab, former.id);
@@ -264,12 +264,12 @@ for (const clients of [0, 5]) {
 function savedConfigs(lab: Lab, newest: number): readonly ClusterConfig[] {
   const { core } = lab.cluster.addClient(`historian${lab.cluster.clients.length}`);
   return Array.from({ length: newest }, (_, at) => {
-    let told: Uint8Array | undefined;
+    let encoded: Uint8Array | undefined;
     core.admin('config', { number: at + 1 }, core.deadlineMs(10_000), ({ result }) => {
-      told = result?.config;
+      encoded = result?.config;
     });
-    lab.until(`config ${at + 1} is told`, () => told !== undefined);
-    return readConfig(must(told, 'a config'));
+    lab.until(`config ${at + 1} is told`, () => encoded !== undefined);
+    return readConfig(must(encoded, 'a config'));
   });
 }
 

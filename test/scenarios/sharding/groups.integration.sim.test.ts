@@ -9,7 +9,7 @@ import { logBytes, stateBytes } from './sizes.ts';
 /** Log retention so short that any lagging replica needs a snapshot. */
 const SHORT_LOG = { logKeepBytes: 1_024 };
 const SIX = { places: { 1: ['s1', 's2', 's3'], 2: ['s4', 's5', 's6'] } } as const;
-const BAD = ['unreliable', 'reordering'] as const;
+const FAULTY_NETWORKS = ['unreliable', 'reordering'] as const;
 
 scenario(
   'a stopped group takes exactly its own shards away for as long as it is down',
@@ -138,7 +138,7 @@ scenario(
 
 scenario(
   'each key is checked and appended to while groups join and leave',
-  { groups: [1], networks: BAD },
+  { groups: [1], networks: FAULTY_NETWORKS },
   (lab) => {
     const keys = lab.keys(1);
     lab.append(keys, 'a;');
@@ -166,7 +166,7 @@ scenario(
 );
 
 /** Issues joins and leaves 500 ms apart, without waiting for their moves. */
-function halfSeconds(lab: Lab): void {
+function changeGroupsPeriodically(lab: Lab): void {
   const changes = [
     () => lab.join(2),
     () => lab.join(3),
@@ -186,16 +186,16 @@ scenario(
   { groups: [1], networks: ['unreliable'], tuning: SHORT_LOG },
   (lab) => {
     lab.appenders(10, 30);
-    halfSeconds(lab);
+    changeGroupsPeriodically(lab);
   },
 );
 
 scenario(
   'what ten clients append, put and get through joins and leaves half a second apart is linearizable',
-  { groups: [1], networks: BAD },
+  { groups: [1], networks: FAULTY_NETWORKS },
   (lab) => {
     lab.workers(10, 60, 10);
-    halfSeconds(lab);
+    changeGroupsPeriodically(lab);
   },
 );
 

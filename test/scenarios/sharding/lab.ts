@@ -6,7 +6,7 @@ import { checkLinearizability, type Operation } from '@flotilla/testkit';
 import {
   checkAppends,
   checkScans,
-  Finale,
+  FinalChecks,
   keySpace,
   Recorder,
   type SimClient,
@@ -19,8 +19,8 @@ import {
 import { type AdminMethod, type AdminParams, type ClusterConfig, shardOf } from '@flotilla/wire';
 import { expect } from 'vitest';
 import { Caller } from './caller.ts';
-import { fewest } from './minimum-moves.ts';
-import { clear, type NetworkKind, spoil } from './network-faults.ts';
+import { minimumMoves } from './minimum-moves.ts';
+import { clearNetworkFaults, injectNetworkFaults, type NetworkKind } from './network-faults.ts';
 
 export interface LabOptions {
   /** The stores of each group. Group 1 shares its stores with the controller. */
@@ -34,12 +34,16 @@ export interface LabOptions {
 }
 
 /** Three groups that share no store. */
-const PLACES: LabOptions['places'] = { 1: ['s1', 's2', 's3'], 2: ['s4', 's5', 's6'], 3: ['s7', 's8', 's9'] };
+const DEFAULT_PLACEMENT: LabOptions['places'] = {
+  1: ['s1', 's2', 's3'],
+  2: ['s4', 's5', 's6'],
+  3: ['s7', 's8', 's9'],
+};
 
 export const SHARDS = 16;
-const PIECE_BYTES = 4_096;
+const CHUNK_BYTES = 4_096;
 /** Time limit for any request, and for moves that are not blocked. */
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 
 /**
  * A simulated cluster for one scenario. Controls groups, faults and clients, and runs all checks at the end.
@@ -49,7 +53,7 @@ export class Lab {
   readonly recorder: Recorder;
   readonly admin: SimClient;
   readonly shards: number;
-  readonly #places: Readonly<Record<number, readonly string[]>>;
+  readonly #placement: Readonly<Record<number, readonly string[]>>;
   readonly #caller: SimClient;
   readonly #lists = new Set<string>();
   readonly #registers = new Set<string>();
@@ -57,8 +61,8 @@ export class Lab {
   readonly #workers: Worker[] = [];
 
   constructor(seed: number, options: LabOptions) {
-    const { places = must(PLACES, 'places'), groups = [1, 2] } = options;
-    this.#places = places;
+    const { places = must(DEFAULT_PLACEMENT, 'places'), groups = [1, 2] } = options;
+    this.#placement = places;
     this.shards = options.shards ?? SHARDS;
     const stores = options.stores ?? new Set(Object.values(places).flat()).size;
     this.cluster = new SimCluster(seed, {
@@ -66,7 +70,7 @@ export class Lab {
       groups: 1,
       shards: this.shards,
       tuning: options.tuning ?? {},
-      pieceBytes: options.pieceBytes ?? PIECE_BYTES,
+      pieceBytes: options.pieceBytes ?? CHUNK_BYTES,
     });
     const { world } = this.cluster;
     this.recorder = new Recorder(world.events, () => world.time.monoMs());
@@ -85,7 +89,7 @@ export class Lab {
   }
 
   spoil(network: NetworkKind): void {
-    spoil(this.cluster, network);
+    injectNetworkFaults(this.cluster, network);
   }
 
   // ---------- time ----------
@@ -95,7 +99,7 @@ export class Lab {
   }
 
   /** Runs until the condition holds. Returns the elapsed time in ms. */
-  until(what: string, condition: () => boolean, atMostMs: number = PATIENCE_MS): number {
+  until(what: string, condition: () => boolean, atMostMs: number = TIMEOUT_MS): number {
     const { world } = this.cluster;
     const begin = world.time.monoMs();
     if (!world.waitFor(condition, atMostMs)) {
@@ -127,8 +131,8 @@ export class Lab {
   }
 
   ask<M extends AdminMethod>(method: M, params: Omit<AdminParams[M], 'requestId'>): void {
-    const trouble = this.cluster.ask(this.admin, method, params, PATIENCE_MS);
-    if (trouble !== undefined) throw new Error(`${method} was not granted: ${trouble}`);
+    const failure = this.cluster.ask(this.admin, method, params, TIMEOUT_MS);
+    if (failure !== undefined) throw new Error(`${method} was not granted: ${failure}`);
   }
 
   /**
@@ -141,7 +145,7 @@ export class Lab {
     const after = shards.map(homeOf);
     const live = groups.filter((group) => !group.leaving).map((group) => group.gid);
     const moved = after.filter((gid, shard) => gid !== before[shard]).length;
-    expect(moved, `shards that the ${method} moves`).toBe(fewest(before, live));
+    expect(moved, `shards that the ${method} moves`).toBe(minimumMoves(before, live));
   }
 
   /**
@@ -171,7 +175,7 @@ export class Lab {
   }
 
   storesOf(gid: number): readonly string[] {
-    return must(this.#places[gid], `places of group ${gid}`);
+    return must(this.#placement[gid], `places of group ${gid}`);
   }
 
   replicasOf(gid: number): readonly { readonly store: SimStore; readonly replica: Replica }[] {
@@ -230,7 +234,7 @@ export class Lab {
   }
 
   /** Appends `id` to each key and waits for all acknowledgements. */
-  append(keys: readonly string[], id: string, atMostMs: number = PATIENCE_MS): void {
+  append(keys: readonly string[], id: string, atMostMs: number = TIMEOUT_MS): void {
     let done = 0;
     for (const key of keys) {
       this.#lists.add(key);
@@ -272,7 +276,7 @@ export class Lab {
     let value: string | undefined;
     let isRead = false;
     core.submit(
-      new SimRead(key, core.deadlineMs(PATIENCE_MS), (outcome) => {
+      new SimRead(key, core.deadlineMs(TIMEOUT_MS), (outcome) => {
         if (outcome.kind === 'found') value = outcome.value;
         isRead = outcome.kind === 'found' || outcome.kind === 'absent';
       }),
@@ -337,12 +341,12 @@ export class Lab {
    * history.
    */
   finish(): void {
-    clear(this.cluster);
+    clearNetworkFaults(this.cluster);
     this.cluster.heal();
     const callers = [...this.#callers, ...this.#workers];
     for (const caller of callers) caller.stop();
     const keys = { registers: [...this.#registers], lists: [...this.#lists], counters: [] };
-    const finale = new Finale({ cluster: this.cluster, recorder: this.recorder, keys });
+    const finale = new FinalChecks({ cluster: this.cluster, recorder: this.recorder, keys });
     finale.answer(callers);
     this.until('all moves have ended', () => this.openMoves === 0);
     finale.converge();

@@ -3,7 +3,7 @@
  * independent of the planner: the most shards stay in place when the larger shares go to the groups that
  * already own the most.
  */
-export function fewest(homes: readonly number[], live: readonly number[]): number {
+export function minimumMoves(homes: readonly number[], live: readonly number[]): number {
   if (live.length === 0) return 0;
   const held = live
     .map((gid) => homes.filter((home) => home === gid).length)

@@ -5,8 +5,8 @@ import { Lab, type LabOptions } from './lab.ts';
 import type { NetworkKind } from './network-faults.ts';
 
 /** Offset added to all seeds, so that nightly runs can cover new schedules. */
-const SHIFT = Number(process.env.FLOTILLA_SEED ?? 0);
-const STORY_EVENTS = 30;
+const SEED_OFFSET = Number(process.env.FLOTILLA_SEED ?? 0);
+const REPORTED_EVENTS = 30;
 
 export interface ScenarioOptions extends LabOptions {
   /** Defines one test per network. Defaults to the reliable network only. */
@@ -22,19 +22,19 @@ export function scenario(
   for (const network of options.networks ?? ['reliable']) {
     const full = network === 'reliable' ? title : `${title} (${network} network)`;
     test(full, () => {
-      play(full, options, network, body);
+      runScenario(full, options, network, body);
     });
   }
 }
 
 /** Runs a scenario and returns the hash of its events, which is deterministic for a given title. */
-export function play(
+export function runScenario(
   title: string,
   options: LabOptions,
   network: NetworkKind,
   body: (lab: Lab, network: NetworkKind) => void,
 ): string {
-  const seed = (new Xxh64().hash(utf8Encode(title)) % 1_000_000) + SHIFT;
+  const seed = (new Xxh64().hash(utf8Encode(title)) % 1_000_000) + SEED_OFFSET;
   let lab: Lab | undefined;
   try {
     lab = new Lab(seed, options);
@@ -43,10 +43,10 @@ export function play(
     lab.finish();
     return lab.cluster.world.events.hash;
   } catch (error) {
-    const story = lab?.cluster.world.events.story(STORY_EVENTS).map((event) => `  ${event}`) ?? [];
+    const lastEvents = lab?.cluster.world.events.story(REPORTED_EVENTS).map((event) => `  ${event}`) ?? [];
     const what = error instanceof CheckFailure ? error.report() : String(error);
-    const replay = `FLOTILLA_SEED=${SHIFT} npm run test:integration -- test/scenarios/sharding -t "${title}"`;
-    const text = [what, '', 'last events:', ...story, '', `seed ${seed}; replay: ${replay}`].join('\n');
+    const replay = `FLOTILLA_SEED=${SEED_OFFSET} npm run test:integration -- test/scenarios/sharding -t "${title}"`;
+    const text = [what, '', 'last events:', ...lastEvents, '', `seed ${seed}; replay: ${replay}`].join('\n');
     throw new Error(text, { cause: error });
   }
 }

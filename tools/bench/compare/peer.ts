@@ -48,7 +48,7 @@ const TRIES = 200;
 const TRY_MS = 50;
 
 /** Retries while a cluster bootstraps. Throws the last error when the attempts are exhausted. */
-export async function untilItWorks(attempt: () => Promise<unknown>): Promise<void> {
+export async function retryUntilReady(attempt: () => Promise<unknown>): Promise<void> {
   for (let left = TRIES; ; left--) {
     try {
       await attempt();

@@ -9,7 +9,7 @@ import { freePorts, temporaryDirectory } from '../../../test/process/harness/res
 import { Running } from '../../../test/process/harness/running.ts';
 import { leaseShareText } from '../vitals.ts';
 import { bare } from './bare/peer.ts';
-import { type Peer, type RunningPeer, stopAll, untilItWorks } from './peer.ts';
+import { type Peer, type RunningPeer, retryUntilReady, stopAll } from './peer.ts';
 
 const REPLICAS = 3;
 const replicas = Array.from({ length: REPLICAS }, (_, at) => at);
@@ -52,7 +52,7 @@ const etcd: Peer = {
       return new Running([...place, ...urls, ...peers, '--initial-cluster', members], { file: 'etcd' });
     });
     const etcd3 = new Etcd3({ hosts: replicas.map(client) });
-    await untilItWorks(() => etcd3.put('ready').value('yes').exec());
+    await retryUntilReady(() => etcd3.put('ready').value('yes').exec());
     const buffer = (bytes: Uint8Array): Buffer =>
       Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     return {
@@ -110,7 +110,7 @@ const nats: Peer = {
     await Promise.all(servers.map((server) => server.line(/Server is ready/)));
     const connection = await connectNats({ servers: replicas.map((at) => `127.0.0.1:${port + at}`) });
     const made = Promise.withResolvers<Awaited<ReturnType<Kvm['create']>>>();
-    await untilItWorks(async () => {
+    await retryUntilReady(async () => {
       made.resolve(await new Kvm(connection).create('bench', { replicas: REPLICAS, history: 1 }));
     });
     const bucket = await made.promise;

@@ -34,8 +34,8 @@ function setup() {
 }
 
 test('a lost request or response is retransmitted after a second and executed once', () => {
-  const { request: ask, lose, deliver, advance, asked, outcomes } = setup();
-  ask();
+  const { request, lose, deliver, advance, asked, outcomes } = setup();
+  request();
   expect(lose()).toBe(1);
   advance(1_000);
   deliver();
@@ -51,8 +51,8 @@ test('a lost request or response is retransmitted after a second and executed on
 });
 
 test('a request in progress is not executed again, and times out', () => {
-  const { request: ask, deliver, advance, asked, outcomes } = setup();
-  ask();
+  const { request, deliver, advance, asked, outcomes } = setup();
+  request();
   advance(2_499);
   deliver();
   expect(asked).toMatchObject([{ cold: REQUEST, hops: 1 }]);
@@ -62,8 +62,8 @@ test('a request in progress is not executed again, and times out', () => {
 });
 
 test('caches the last 1,024 responses of up to 8 KiB and never re-executes other requests', () => {
-  const { request: ask, lose, deliver, advance, asked } = setup();
-  for (let count = 0; count < 1_030; count++) ask();
+  const { request, lose, deliver, advance, asked } = setup();
+  for (let count = 0; count < 1_030; count++) request();
   deliver();
   for (const each of asked) each.answer(new Uint8Array(each === asked.at(-1) ? 8_193 : 8_192));
   lose();
@@ -77,13 +77,13 @@ test.each([
   [limits.storesMax - 1, 0],
   [limits.storesMax, 1],
 ])('tracks evicted requests for at most the maximum number of stores: %i other stores', (others, again) => {
-  const { request: ask, deliver, advance, asked } = setup();
-  ask();
+  const { request, deliver, advance, asked } = setup();
+  request();
   deliver();
   // Only the first request is old enough to be retransmitted.
   advance(500);
   for (let other = 0; other < others + 1_024; other++) {
-    ask();
+    request();
     deliver(`other${other}`);
   }
   const before = asked.length;
@@ -93,27 +93,27 @@ test.each([
 });
 
 test('a request takes at most three hops', () => {
-  const { request: ask, lose, outcomes } = setup();
-  ask(2);
-  ask(3);
+  const { request, lose, outcomes } = setup();
+  request(2);
+  request(3);
   expect(lose()).toBe(1);
   expect(outcomes).toEqual([{ kind: 'not-sent' }]);
 });
 
 test('at most 4,096 requests are pending', () => {
-  const { request: ask, lose, outcomes } = setup();
-  for (let count = 0; count <= 4_096; count++) ask();
+  const { request, lose, outcomes } = setup();
+  for (let count = 0; count <= 4_096; count++) request();
   expect(lose()).toBe(4_096);
   expect(outcomes).toEqual([{ kind: 'not-sent' }]);
 });
 
 test('pending requests hold at most 32 MiB and release it when they end', () => {
-  const { request: ask, lose, advance, outcomes } = setup();
+  const { request, lose, advance, outcomes } = setup();
   const large = new Uint8Array(1_048_576);
-  for (let count = 0; count <= 32; count++) ask(0, large);
+  for (let count = 0; count <= 32; count++) request(0, large);
   expect(outcomes).toEqual([{ kind: 'not-sent' }]);
   advance(2_500);
   lose();
-  ask(0, large);
+  request(0, large);
   expect(lose()).toBe(1);
 });

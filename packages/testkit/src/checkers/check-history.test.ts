@@ -71,7 +71,11 @@ describe('a recorded line', () => {
       JSON.stringify({ ...whole, responded: undefined }),
       'responded: a number',
     ],
-    ['a response before the invocation', JSON.stringify({ ...whole, responded: 0 }), 'responded: a number from 1'],
+    [
+      'a response before the invocation',
+      JSON.stringify({ ...whole, responded: 0 }),
+      'responded: a number from 1',
+    ],
     ['no value', JSON.stringify({ ...whole, value: undefined }), 'value: a text is wanted'],
     ['a negative version', JSON.stringify({ ...whole, version: -1 }), 'version: a whole number from 0'],
     [

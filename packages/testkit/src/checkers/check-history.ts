@@ -24,7 +24,7 @@ export function checkHistory({ operations, scans }: RecordedHistory): void {
 }
 
 /** Cost limit of the quadratic uniqueness test. Above it, values are treated as not unique. */
-const UNIQUE_LOOK_MAX = 1e9;
+const UNIQUENESS_COST_MAX = 1e9;
 
 /** Returns the kind of the writes if they are all of one kind and unconditional. */
 function onlyKind(list: readonly Operation[]): Operation['call']['kind'] | undefined {
@@ -77,6 +77,6 @@ function hasUniqueValues(list: readonly Operation[]): boolean {
   if (has('increment') && values.length > 0) return false;
   if (has('append') && !values.every(isEnd)) return false;
   const joined = values.join('\0');
-  if (values.length * joined.length > UNIQUE_LOOK_MAX) return false;
+  if (values.length * joined.length > UNIQUENESS_COST_MAX) return false;
   return values.every((value) => value !== '' && joined.indexOf(value) === joined.lastIndexOf(value));
 }

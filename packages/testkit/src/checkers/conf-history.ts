@@ -1,6 +1,6 @@
 import type { ConfState } from '@flotilla/base';
 
-interface Held {
+interface ConfRecord {
   /** Index of the entry that created the configuration. It applies to later entries. */
   readonly from: number;
   readonly conf: ConfState;
@@ -10,16 +10,16 @@ interface Held {
 /**
  * The configurations of one group in log order. All replicas must report the same configuration at an index.
  */
-export class ConfLine {
-  readonly #line: Held[] = [];
+export class ConfHistory {
+  readonly #records: ConfRecord[] = [];
 
   /** Records a configuration. Returns the replica that reported a conflicting one, if any. */
   learn(from: number, conf: ConfState, by: string): string | undefined {
-    const at = this.#line.findLastIndex((held) => held.from <= from);
-    const known = this.#line[at];
+    const at = this.#records.findLastIndex((held) => held.from <= from);
+    const known = this.#records[at];
     if (known !== undefined && isSame(known.conf, conf)) return undefined;
     if (known?.from === from) return known.by;
-    this.#line.splice(at + 1, 0, { from, conf, by });
+    this.#records.splice(at + 1, 0, { from, conf, by });
     return undefined;
   }
 
@@ -28,8 +28,8 @@ export class ConfLine {
    * applied the latest preceding change, but it must have applied the one before in order to propose it.
    */
   before(index: number): readonly ConfState[] {
-    const end = this.#line.findLastIndex((held) => held.from < index) + 1;
-    return this.#line.slice(Math.max(0, end - 2), end).map((held) => held.conf);
+    const end = this.#records.findLastIndex((held) => held.from < index) + 1;
+    return this.#records.slice(Math.max(0, end - 2), end).map((held) => held.conf);
   }
 }
 

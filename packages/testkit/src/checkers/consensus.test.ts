@@ -568,11 +568,7 @@ describe('detects Raft safety violations', () => {
         b.writes({ group, replica: { group, raftId: 2, generation: 1, start, removed: false } }, 9);
       },
     ],
-    [
-      'a durable replica is missing',
-      'was durable and is not there any more',
-      ({ b }) => b.isGone(),
-    ],
+    ['a durable replica is missing', 'was durable and is not there any more', ({ b }) => b.isGone()],
     [
       'two stores use the same Raft ID',
       'lives on s2 and on s9',

@@ -1,5 +1,5 @@
 import { CheckFailure } from './failure.ts';
-import { isUnknown, type Operation, operationWords } from './history.ts';
+import { formatOperation, isUnknown, type Operation } from './history.ts';
 
 /**
  * Appends with unique IDs reveal the effect of each write. An acknowledged append must appear exactly once,
@@ -41,18 +41,18 @@ export function checkAppends(
   const ids = split(final ?? '');
   if (ids === undefined)
     throw new CheckFailure('exactly once', `key ${key} ends in a torn id: …${final?.slice(-60)}`);
-  const places = placesOf(key, ids, sent);
+  const places = positionsOf(key, ids, sent);
   for (const [id, operation] of sent) {
     const { outcome } = operation;
     if (outcome.kind === 'ok' && !places.has(id)) {
       throw new CheckFailure('exactly once', `key ${key}: the acknowledged append ${id} is lost`, [
-        operationWords(operation),
+        formatOperation(operation),
         around(ids, ids.length - 1),
       ]);
     }
     if (outcome.kind === 'not-applied' && places.has(id)) {
       throw new CheckFailure('exactly once', `key ${key}: the append ${id} was refused and yet happened`, [
-        operationWords(operation),
+        formatOperation(operation),
         around(ids, places.get(id) as number),
       ]);
     }
@@ -60,7 +60,7 @@ export function checkAppends(
   checkOrder(key, ids, sent);
 }
 
-function placesOf(
+function positionsOf(
   key: string,
   ids: readonly string[],
   sent: ReadonlyMap<string, Operation>,
@@ -76,7 +76,7 @@ function placesOf(
     const before = places.get(id);
     if (before !== undefined) {
       throw new CheckFailure('exactly once', `key ${key}: the append ${id} happened twice`, [
-        operationWords(operation),
+        formatOperation(operation),
         around(ids, before),
         around(ids, at),
       ]);
@@ -99,7 +99,7 @@ function checkOrder(key: string, ids: readonly string[], sent: ReadonlyMap<strin
       throw new CheckFailure(
         'exactly once',
         `key ${key}: the append ${id} stands after one that began later`,
-        [operationWords(operation), operationWords(youngest), around(ids, at)],
+        [formatOperation(operation), formatOperation(youngest), around(ids, at)],
       );
     }
     if (youngest === undefined || operation.invokedAt > youngest.invokedAt) youngest = operation;

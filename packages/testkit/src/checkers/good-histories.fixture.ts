@@ -326,7 +326,13 @@ export const goodHistories: readonly WrittenHistory[] = [
     'c> get k',
     'c< = 2 @2',
   ),
-  history('an increment adds to a number written by put', 'a> put k 40', 'a< ok @1', 'b> incr k 2', 'b< ok =42 @2'),
+  history(
+    'an increment adds to a number written by put',
+    'a> put k 40',
+    'a< ok @1',
+    'b> incr k 2',
+    'b< ok =42 @2',
+  ),
   history(
     'a read invoked just before a write returns need not see it',
     'a> put k 1',

@@ -1,6 +1,6 @@
 import { type ConfState, type Entry, type GroupName, groupNameText } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import { ConfLine } from './conf-history.ts';
+import { ConfHistory } from './conf-history.ts';
 import { CheckFailure } from './failure.ts';
 import type { ReplicaWatch } from './replica-watch.ts';
 
@@ -42,7 +42,7 @@ export class GroupWatch {
   readonly #seen: (Seen[] | undefined)[] = [];
   readonly #applied: (Applied | undefined)[] = [];
   readonly #digests = new Map<number, Digest>();
-  readonly #confs = new ConfLine();
+  readonly #confs = new ConfHistory();
   /** Highest index applied anywhere, and the highest term in which that was known. */
   committed = 0;
   #committedTerm = 0;

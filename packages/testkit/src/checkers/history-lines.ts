@@ -1,4 +1,4 @@
-import { fieldsOf, flagOf, InputError, listOf, numberOf, oneOf, textOf, wholeOf } from '../input.ts';
+import { fieldsOf, flagOf, InputError, integerOf, listOf, numberOf, oneOf, textOf } from '../input.ts';
 import type { Call, Condition, Operation, Outcome, ScanObservation } from './history.ts';
 
 /**
@@ -103,7 +103,7 @@ function callOf(verb: Call['kind'], fields: Readonly<Record<string, unknown>>): 
     case 'append':
       return { kind: verb, value: textOf(fields.value, 'value'), ...guarded };
     case 'increment':
-      return { kind: verb, delta: wholeOf(fields.delta, 'delta', Number.MIN_SAFE_INTEGER), ...guarded };
+      return { kind: verb, delta: integerOf(fields.delta, 'delta', Number.MIN_SAFE_INTEGER), ...guarded };
     case 'delete':
       return { kind: verb, ...guarded };
   }
@@ -127,7 +127,7 @@ function conditionOf(fields: Readonly<Record<string, unknown>>): Condition | und
       isTrue(name);
       return { kind: 'present' };
     case 'ifVersion':
-      return { kind: 'version', version: wholeOf(fields.ifVersion, name, 0) };
+      return { kind: 'version', version: integerOf(fields.ifVersion, name, 0) };
     default:
       return { kind: 'value', value: textOf(fields.ifValue, 'ifValue') };
   }
@@ -138,7 +138,7 @@ function outcomeOf(
   call: Call,
   fields: Readonly<Record<string, unknown>>,
 ): Outcome {
-  const version = fields.version === undefined ? {} : { version: wholeOf(fields.version, 'version', 0) };
+  const version = fields.version === undefined ? {} : { version: integerOf(fields.version, 'version', 0) };
   if (kind === 'conflict') {
     if (call.kind === 'get' || call.condition === undefined)
       throw new InputError('outcome', 'only an operation with a condition can end in a conflict');
@@ -152,7 +152,7 @@ function outcomeOf(
     return { kind: 'found', value: textOf(fields.result, 'result'), ...version };
   }
   if (fields.result === undefined) return { kind, ...version };
-  return { kind, ...version, value: String(wholeOf(fields.result, 'result', Number.MIN_SAFE_INTEGER)) };
+  return { kind, ...version, value: String(integerOf(fields.result, 'result', Number.MIN_SAFE_INTEGER)) };
 }
 
 function scanOf(
@@ -164,7 +164,7 @@ function scanOf(
     return {
       key: textOf(key, `${place}.key`),
       value: textOf(value, `${place}.value`),
-      ...(version === undefined ? {} : { version: wholeOf(version, `${place}.version`, 0) }),
+      ...(version === undefined ? {} : { version: integerOf(version, `${place}.version`, 0) }),
     };
   });
   return {

@@ -82,7 +82,7 @@ function short(text: string): string {
   return text.length <= 48 ? `"${text}"` : `"${text.slice(0, 12)}…${text.slice(-30)}" (${text.length} long)`;
 }
 
-function conditionWords(condition: Condition | undefined): string {
+function formatCondition(condition: Condition | undefined): string {
   switch (condition?.kind) {
     case undefined:
       return '';
@@ -97,20 +97,20 @@ function conditionWords(condition: Condition | undefined): string {
   }
 }
 
-export function callWords(call: Call): string {
+export function formatCall(call: Call): string {
   switch (call.kind) {
     case 'get':
       return 'get';
     case 'increment':
-      return `increment by ${call.delta}${conditionWords(call.condition)}`;
+      return `increment by ${call.delta}${formatCondition(call.condition)}`;
     case 'delete':
-      return `delete${conditionWords(call.condition)}`;
+      return `delete${formatCondition(call.condition)}`;
     default:
-      return `${call.kind} ${short(call.value)}${conditionWords(call.condition)}`;
+      return `${call.kind} ${short(call.value)}${formatCondition(call.condition)}`;
   }
 }
 
-export function outcomeWords(outcome: Outcome): string {
+export function formatOutcome(outcome: Outcome): string {
   const at = 'version' in outcome && outcome.version !== undefined ? `, version ${outcome.version}` : '';
   switch (outcome.kind) {
     case 'ok':
@@ -128,19 +128,19 @@ export function outcomeWords(outcome: Outcome): string {
   }
 }
 
-function moment(position: number | undefined, ms: number | undefined): string {
+function formatTime(position: number | undefined, ms: number | undefined): string {
   if (position === undefined) return '…';
   return ms === undefined ? `#${position}` : `${(ms / 1000).toFixed(4)} s`;
 }
 
 /** `c3 [1.2000 s, 1.2410 s] put "a" to k: ok, version 7` */
-export function operationWords(operation: Operation): string {
+export function formatOperation(operation: Operation): string {
   const { client, key, call, outcome } = operation;
-  const span = `[${moment(operation.invokedAt, operation.invokedMs)}, ${moment(
+  const span = `[${formatTime(operation.invokedAt, operation.invokedMs)}, ${formatTime(
     isUnknown(operation) ? undefined : operation.respondedAt,
     operation.respondedMs,
   )}]`;
-  return `${client} ${span} ${callWords(call)} on ${key}: ${outcomeWords(outcome)}`;
+  return `${client} ${span} ${formatCall(call)} on ${key}: ${formatOutcome(outcome)}`;
 }
 
 /** The operations of each key, in order of invocation; scans count as reads of every key in their range. */

@@ -3,10 +3,10 @@ import { describe, expect, test } from 'vitest';
 import { badHistories } from './bad-histories.fixture.ts';
 import { CheckFailure } from './failure.ts';
 import { goodHistories } from './good-histories.fixture.ts';
-import { isUnknown, mayChange, type Operation, operationWords } from './history.ts';
+import { formatOperation, isUnknown, mayChange, type Operation } from './history.ts';
 import { parseHistory } from './history-text.ts';
 import { checkKey, checkLinearizability } from './linearizability.ts';
-import { BLANK, type RegisterState, step } from './register-model.ts';
+import { EMPTY_REGISTER, type RegisterState, step } from './register-model.ts';
 
 function failureOf(run: () => void): CheckFailure | undefined {
   try {
@@ -68,7 +68,7 @@ function bruteForce(operations: readonly Operation[]): boolean {
       );
     });
   };
-  return place(BLANK, open);
+  return place(EMPTY_REGISTER, open);
 }
 
 /** Generates a valid history by running random clients against a register. */
@@ -119,7 +119,7 @@ function randomHistory(random: Prng): Operation[] {
   return parseHistory(lines.join('\n'));
 }
 
-function lie(operations: readonly Operation[], random: Prng): readonly Operation[] {
+function corruptRead(operations: readonly Operation[], random: Prng): readonly Operation[] {
   const at = random.below(operations.length);
   const other = operations[random.below(operations.length)] as Operation;
   return operations.map((operation, index) => {
@@ -134,12 +134,12 @@ test('agrees with brute force on 10,000 short valid and corrupted histories', ()
   let bad = 0;
   for (let round = 0; round < 10_000; round++) {
     const honest = randomHistory(random);
-    const operations = round % 2 === 0 ? honest : lie(honest, random);
+    const operations = round % 2 === 0 ? honest : corruptRead(honest, random);
     const truth = bruteForce(operations);
-    if (round % 2 === 0 && !truth) expect(operations.map(operationWords)).toEqual('linearizable');
+    if (round % 2 === 0 && !truth) expect(operations.map(formatOperation)).toEqual('linearizable');
     if (!truth) bad++;
     for (const uniqueValues of [true, false]) {
-      if (verdict(operations, uniqueValues) !== truth) expect(operations.map(operationWords)).toBe(truth);
+      if (verdict(operations, uniqueValues) !== truth) expect(operations.map(formatOperation)).toBe(truth);
     }
   }
   expect(bad).toBeGreaterThan(200);

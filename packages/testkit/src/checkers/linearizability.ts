@@ -1,14 +1,14 @@
 import { CheckFailure } from './failure.ts';
 import {
   byKey,
+  formatOperation,
   isUnknown,
   mayChange,
   type Operation,
-  operationWords,
   type ScanObservation,
 } from './history.ts';
 import { type Item, longestSeen, prepare } from './items.ts';
-import { BLANK, type RegisterState, stateKey, stateWords, step } from './register-model.ts';
+import { EMPTY_REGISTER, formatRegister, type RegisterState, stateKey, step } from './register-model.ts';
 
 /**
  * Checks linearizability (Herlihy and Wing): whether each operation can take effect between its invocation
@@ -32,18 +32,18 @@ export interface LinearizabilityOptions {
   readonly situationsMax?: number;
 }
 
-const SITUATIONS_MAX = 20_000;
+const SEARCH_NODES_MAX = 20_000;
 const SLOTS_MAX = 31;
 
-interface Situation {
+interface SearchNode {
   readonly state: RegisterState;
   /** One bit per pending operation, set once it is linearized. */
   readonly placed: number;
 }
 
-type Situations = Map<string, Situation>;
+type SearchNodes = Map<string, SearchNode>;
 
-interface Trouble {
+interface SearchFailure {
   readonly kind: 'contradiction' | 'too large';
   readonly item: Item;
   /** Possible states just before the response that cannot be linearized. */
@@ -74,19 +74,22 @@ export function checkKey(
     throw new CheckFailure(
       'linearizability',
       `key ${key}: the history is too large to decide around position ${trouble.windowFrom}`,
-      tell(trouble, operations),
+      describeFailure(trouble, operations),
     );
   }
   const { history, trouble: smallest } = shrink(operations, trouble, options);
   throw new CheckFailure(
     'linearizability',
-    `key ${key}: no order of the operations explains "${operationWords(smallest.item.operation)}"`,
-    tell(smallest, history),
+    `key ${key}: no order of the operations explains "${formatOperation(smallest.item.operation)}"`,
+    describeFailure(smallest, history),
     smallest.item.operation.respondedMs,
   );
 }
 
-function search(operations: readonly Operation[], options: LinearizabilityOptions): Trouble | undefined {
+function search(
+  operations: readonly Operation[],
+  options: LinearizabilityOptions,
+): SearchFailure | undefined {
   const items = prepare(operations, options.uniqueValues);
   const longest = longestSeen(items);
   const calls = items.toSorted((left, right) => left.operation.invokedAt - right.operation.invokedAt);
@@ -95,7 +98,7 @@ function search(operations: readonly Operation[], options: LinearizabilityOption
     .sort((left, right) => left.until - right.until);
   const open: Item[] = [];
   let used = 0;
-  let situations: Situations = new Map([[stateKey(BLANK), { state: BLANK, placed: 0 }]]);
+  let situations: SearchNodes = new Map([[stateKey(EMPTY_REGISTER), { state: EMPTY_REGISTER, placed: 0 }]]);
   let outstanding = 0;
   let windowFrom = 0;
   let window = situations;
@@ -116,7 +119,7 @@ function search(operations: readonly Operation[], options: LinearizabilityOption
       situations = enter(situations, open, item);
     }
     const before = situations;
-    const after = explain(situations, open, answer, longest, options.situationsMax ?? SITUATIONS_MAX);
+    const after = explain(situations, open, answer, longest, options.situationsMax ?? SEARCH_NODES_MAX);
     if (after === undefined || after.size === 0) {
       const kind = after === undefined ? 'too large' : 'contradiction';
       return trouble(kind, answer, before, windowFrom, window);
@@ -130,16 +133,16 @@ function search(operations: readonly Operation[], options: LinearizabilityOption
 }
 
 function trouble(
-  kind: Trouble['kind'],
+  kind: SearchFailure['kind'],
   item: Item,
-  before: Situations,
+  before: SearchNodes,
   windowFrom: number,
-  window: Situations,
-): Trouble {
+  window: SearchNodes,
+): SearchFailure {
   return { kind, item, states: statesOf(before), windowFrom, windowStates: statesOf(window) };
 }
 
-function keyOf(situation: Situation): string {
+function keyOf(situation: SearchNode): string {
   return `${situation.placed}|${stateKey(situation.state)}`;
 }
 
@@ -155,7 +158,7 @@ function isReadHere(state: RegisterState, item: Item): boolean {
   return step(state, call, outcome) === state;
 }
 
-function settle(situation: Situation, open: readonly Item[]): Situation {
+function settle(situation: SearchNode, open: readonly Item[]): SearchNode {
   let { placed } = situation;
   for (const item of open) {
     if ((placed & bit(item.slot)) !== 0) continue;
@@ -168,7 +171,7 @@ function settle(situation: Situation, open: readonly Item[]): Situation {
  * Versions only increase, so a state is a dead end once it has passed the version of an operation that must
  * still be linearized. Without this test, concurrent appends would be tried in every order.
  */
-function isDoomed(state: RegisterState, placed: number, open: readonly Item[]): boolean {
+function isDeadEnd(state: RegisterState, placed: number, open: readonly Item[]): boolean {
   for (const item of open) {
     const { outcome } = item;
     if ((placed & bit(item.slot)) !== 0 || item.until === Number.POSITIVE_INFINITY) continue;
@@ -182,10 +185,10 @@ function isDoomed(state: RegisterState, placed: number, open: readonly Item[]): 
   return false;
 }
 
-function enter(situations: Situations, open: readonly Item[], item: Item): Situations {
+function enter(situations: SearchNodes, open: readonly Item[], item: Item): SearchNodes {
   const { call, outcome } = item.operation;
   if (call.kind !== 'get' && outcome.kind !== 'conflict') return situations;
-  let next: Situations | undefined;
+  let next: SearchNodes | undefined;
   for (const situation of situations.values()) {
     if (!isReadHere(situation.state, item)) continue;
     next = new Map();
@@ -201,13 +204,13 @@ function enter(situations: Situations, open: readonly Item[], item: Item): Situa
 
 /** Returns all nodes in which the response is linearized, or undefined if there are too many. */
 function explain(
-  situations: Situations,
+  situations: SearchNodes,
   open: readonly Item[],
   answer: Item,
   longest: string | undefined,
   situationsMax: number,
-): Situations | undefined {
-  const after: Situations = new Map();
+): SearchNodes | undefined {
+  const after: SearchNodes = new Map();
   const seen = new Set<string>(situations.keys());
   const stack = [...situations.values()];
   const own = bit(answer.slot);
@@ -219,10 +222,10 @@ function explain(
     }
     for (const item of open) {
       if ((situation.placed & bit(item.slot)) !== 0) continue;
-      if (isTwinAhead(item, open, situation.placed)) continue;
+      if (hasEarlierDuplicate(item, open, situation.placed)) continue;
       const state = step(situation.state, item.operation.call, item.outcome);
-      if (state === undefined || isDoomed(state, situation.placed | bit(item.slot), open)) continue;
-      if (longest !== undefined && !goesTogether(state.value ?? '', longest)) continue;
+      if (state === undefined || isDeadEnd(state, situation.placed | bit(item.slot), open)) continue;
+      if (longest !== undefined && !isPrefixCompatible(state.value ?? '', longest)) continue;
       const next = settle({ state, placed: situation.placed | bit(item.slot) }, open);
       const key = keyOf(next);
       if (seen.has(key)) continue;
@@ -235,7 +238,7 @@ function explain(
 }
 
 /** Identical writes with unknown outcomes are interchangeable, so the lowest slot is tried first. */
-function isTwinAhead(item: Item, open: readonly Item[], placed: number): boolean {
+function hasEarlierDuplicate(item: Item, open: readonly Item[], placed: number): boolean {
   if (item.until !== Number.POSITIVE_INFINITY) return false;
   for (const other of open) {
     if (other.slot >= item.slot) continue;
@@ -254,18 +257,18 @@ function sameCall(left: Item, right: Item): boolean {
   return a.delta === b.delta && a.condition === undefined && b.condition === undefined;
 }
 
-function goesTogether(value: string, longest: string): boolean {
+function isPrefixCompatible(value: string, longest: string): boolean {
   return value.length <= longest.length ? longest.startsWith(value) : value.startsWith(longest);
 }
 
 /** Drops nodes dominated by another node with the same state that used fewer optional writes. */
-function prune(situations: Situations, open: readonly Item[]): Situations {
+function prune(situations: SearchNodes, open: readonly Item[]): SearchNodes {
   let optional = 0;
   for (const item of open) {
     if (item.until === Number.POSITIVE_INFINITY) optional |= bit(item.slot);
   }
   if (optional === 0 || situations.size < 2) return situations;
-  const byState = new Map<string, Situation[]>();
+  const byState = new Map<string, SearchNode[]>();
   for (const situation of situations.values()) {
     const { value, exact, version } = situation.state;
     const key = `${situation.placed & ~optional}|${exact ? version : ''}|${value === undefined ? '' : `'${value}`}`;
@@ -273,7 +276,7 @@ function prune(situations: Situations, open: readonly Item[]): Situations {
     if (same === undefined) byState.set(key, [situation]);
     else same.push(situation);
   }
-  const kept: Situations = new Map();
+  const kept: SearchNodes = new Map();
   for (const same of byState.values()) {
     for (const situation of same) {
       const used = situation.placed & optional;
@@ -289,7 +292,7 @@ function prune(situations: Situations, open: readonly Item[]): Situations {
   return kept;
 }
 
-function statesOf(situations: Situations): readonly RegisterState[] {
+function statesOf(situations: SearchNodes): readonly RegisterState[] {
   const states = new Map<string, RegisterState>();
   for (const { state } of situations.values()) states.set(stateKey(state), state);
   return [...states.values()];
@@ -301,9 +304,9 @@ function statesOf(situations: Situations): readonly RegisterState[] {
  */
 function shrink(
   operations: readonly Operation[],
-  first: Trouble,
+  first: SearchFailure,
   options: LinearizabilityOptions,
-): { readonly history: readonly Operation[]; readonly trouble: Trouble } {
+): { readonly history: readonly Operation[]; readonly trouble: SearchFailure } {
   let history = operations.filter((operation) => operation.invokedAt <= first.item.until);
   let trouble = first;
   for (const operation of history.toReversed()) {
@@ -331,11 +334,11 @@ function writerOf(
   });
 }
 
-function tell(trouble: Trouble, operations: readonly Operation[]): string[] {
+function describeFailure(trouble: SearchFailure, operations: readonly Operation[]): string[] {
   const someStates = (states: readonly RegisterState[]): string[] => {
     const words = states.slice(0, 5).map((state) => {
       const writer = writerOf(state, operations);
-      return `  ${stateWords(state)}${writer === undefined ? '' : `, by ${operationWords(writer)}`}`;
+      return `  ${formatRegister(state)}${writer === undefined ? '' : `, by ${formatOperation(writer)}`}`;
     });
     return states.length > 5 ? [...words, `  and ${states.length - 5} more`] : words;
   };
@@ -345,11 +348,11 @@ function tell(trouble: Trouble, operations: readonly Operation[]): string[] {
   return [
     'at the last moment with no answer outstanding the key may have been:',
     ...someStates(trouble.windowStates),
-    ...operations.filter(open).map((operation) => `still open: ${operationWords(operation)}`),
+    ...operations.filter(open).map((operation) => `still open: ${formatOperation(operation)}`),
     'then:',
     ...operations
       .filter((operation) => operation.invokedAt >= trouble.windowFrom && operation.invokedAt <= until)
-      .map((operation) => `  ${operationWords(operation)}`),
+      .map((operation) => `  ${formatOperation(operation)}`),
     'just before the answer that nothing explains, the key may have been:',
     ...someStates(trouble.states),
   ];

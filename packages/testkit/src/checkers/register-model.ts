@@ -12,13 +12,13 @@ export interface RegisterState {
   readonly exact: boolean;
 }
 
-export const BLANK: RegisterState = { value: undefined, version: 0, exact: true };
+export const EMPTY_REGISTER: RegisterState = { value: undefined, version: 0, exact: true };
 
 export function stateKey(state: RegisterState): string {
   return `${state.exact ? '=' : '>'}${state.version}:${state.value === undefined ? '' : `'${state.value}`}`;
 }
 
-export function stateWords(state: RegisterState): string {
+export function formatRegister(state: RegisterState): string {
   const version = state.exact ? `version ${state.version}` : `a version above ${state.version}`;
   if (state.value === undefined) return 'absent';
   const value = state.value.length <= 60 ? state.value : `…${state.value.slice(-50)}`;

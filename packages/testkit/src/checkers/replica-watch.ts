@@ -41,7 +41,7 @@ export class ReplicaWatch {
   readonly #unsynced: Unsynced[] = [];
   #isDurable = false;
   /** The durable log when the replica was removed or lost. It still counts toward earlier commits. */
-  #buried: LogMirror | undefined;
+  #finalLog: LogMirror | undefined;
 
   constructor(group: GroupWatch, store: string, raftId: number) {
     this.group = group;
@@ -52,7 +52,7 @@ export class ReplicaWatch {
 
   /** Whether the replica was removed or lost with its disk, so that another may replace it. */
   get isBuried(): boolean {
-    return this.#buried !== undefined;
+    return this.#finalLog !== undefined;
   }
 
   words(): string {
@@ -84,7 +84,7 @@ export class ReplicaWatch {
   synced(commit: number): void {
     while (this.#unsynced[0] !== undefined && this.#unsynced[0].commit <= commit) {
       const { write } = this.#unsynced.shift() as Unsynced;
-      if (write.replica?.removed === true) this.#isBuried();
+      if (write.replica?.removed === true) this.#markRemoved();
       mirror(this.durable, write);
       // A snapshot: its state was made durable before the log may point at it.
       if (write.replica !== undefined) {
@@ -95,8 +95,8 @@ export class ReplicaWatch {
   }
 
   /** Called once the tombstone is durable: the log and state may now be deleted. */
-  #isBuried(): void {
-    this.#buried = this.durable.copy();
+  #markRemoved(): void {
+    this.#finalLog = this.durable.copy();
     this.applied = 0;
     this.durableApplied = 0;
   }
@@ -115,9 +115,9 @@ export class ReplicaWatch {
     found.term = log.hardState?.term ?? 0;
     found.vote = log.hardState?.vote ?? 0;
     found.commit = log.hardState?.commit ?? 0;
-    this.#checkSurvivor(found);
+    this.#checkRecovered(found);
     // The store crashed after writing the tombstone but before the sync was reported.
-    if (log.removed && this.#buried === undefined) this.#isBuried();
+    if (log.removed && this.#finalLog === undefined) this.#markRemoved();
     this.#isDurable = true;
     this.#unsynced.length = 0;
     this.written = found;
@@ -140,7 +140,7 @@ export class ReplicaWatch {
 
   stateSynced(applied: number): void {
     // A state commit that was in flight when the tombstone became durable is discarded too.
-    if (this.#buried !== undefined) return;
+    if (this.#finalLog !== undefined) return;
     this.durableApplied = Math.max(this.durableApplied, applied);
   }
 
@@ -158,7 +158,7 @@ export class ReplicaWatch {
   /** Records that the disk was lost or corrupted. Its log still counts toward earlier commits. */
   isLost(): void {
     // A replica whose creation was not durable has acknowledged nothing and may be created again.
-    if (this.#isDurable) this.#buried ??= this.durable.copy();
+    if (this.#isDurable) this.#finalLog ??= this.durable.copy();
     this.#isDurable = false;
     this.isGone();
   }
@@ -168,7 +168,7 @@ export class ReplicaWatch {
     this.durableApplied = 0;
   }
 
-  #checkSurvivor(found: LogMirror): void {
+  #checkRecovered(found: LogMirror): void {
     const expected = this.durable.copy();
     let isKnown = found.equals(expected);
     this.#unsynced.forEach(({ write, commit }, at) => {
@@ -186,7 +186,7 @@ export class ReplicaWatch {
   }
 
   hasDurable(index: number, term: number): boolean {
-    const log = this.#buried ?? this.durable;
+    const log = this.#finalLog ?? this.durable;
     return index < log.startIndex || log.termAt(index) === term;
   }
 
@@ -285,7 +285,7 @@ export class ReplicaWatch {
         group.fail('monotone', `${this.name} falls from commit index ${written.commit} to ${commit}`);
       }
     }
-    if (this.#buried !== undefined && write.replica?.removed === false) {
+    if (this.#finalLog !== undefined && write.replica?.removed === false) {
       group.fail(
         'replica identity',
         `${this.name} is made again after it was removed, or lost with its disk`,

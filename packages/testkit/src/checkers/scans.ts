@@ -1,10 +1,10 @@
 import { CheckFailure } from './failure.ts';
 import {
+  formatOperation,
   isAfter,
   isUnknown,
   mayChange,
   type Operation,
-  operationWords,
   type ScanObservation,
 } from './history.ts';
 
@@ -53,11 +53,11 @@ function checkScan(scan: ScanObservation, writes: ReadonlyMap<string, Writes>): 
     if (scan.limited && (last === undefined || isAfter(key, last))) continue;
     if (listed.has(key)) {
       if (surelyAbsent(ofKey, scan))
-        fail(`${key} was absent all the while`, ofKey.removals.slice(-6).map(operationWords));
+        fail(`${key} was absent all the while`, ofKey.removals.slice(-6).map(formatOperation));
       continue;
     }
     const write = surelyPresent(ofKey, scan);
-    if (write !== undefined) fail(`${key} is missing`, [`it was there since ${operationWords(write)}`]);
+    if (write !== undefined) fail(`${key} is missing`, [`it was there since ${formatOperation(write)}`]);
   }
 }
 

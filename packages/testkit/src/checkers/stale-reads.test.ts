@@ -19,15 +19,15 @@ function read(value: string, version: number, since: number): Operation {
 }
 
 const writes = [put('a', 1, 10), put('b', 2, 20)];
-const crowd = Array.from({ length: 100 }, () => read('a', 1, 15));
+const validReads = Array.from({ length: 100 }, () => read('a', 1, 15));
 
 test('many concurrent stale reads may return a value overwritten within their maximum age', () => {
-  expect(() => checkStaleReads(writes, [], crowd)).not.toThrow();
+  expect(() => checkStaleReads(writes, [], validReads)).not.toThrow();
 });
 
 test.each([
   ['is too old', read('a', 1, 22)],
   ['was never written', read('c', 3, 15)],
 ])('detects one read among many whose value %s', (_title, bad) => {
-  expect(() => checkStaleReads(writes, [], [...crowd, bad])).toThrow(/no order of the operations/);
+  expect(() => checkStaleReads(writes, [], [...validReads, bad])).toThrow(/no order of the operations/);
 });

@@ -85,18 +85,18 @@ export class Walks {
   }
 
   #livenessFault(): Fault | undefined {
-    const { liveness: home } = this.#world;
-    if (home === undefined) return undefined;
+    const { liveness } = this.#world;
+    if (liveness === undefined) return undefined;
     const row = this.#next.slice();
     for (let step = 0; step < GOAL_STEPS_MAX; step++) {
-      const { progress, event } = home.advance(row);
+      const { progress, event } = liveness.advance(row);
       if (event.fault !== undefined) return event.fault;
-      if (progress === 'stuck') return home.deadEnd(row);
+      if (progress === 'stuck') return liveness.deadEnd(row);
       if (progress === 'went') continue;
       this.#longestGoalPath = Math.max(this.#longestGoalPath, step);
       return undefined;
     }
-    return home.deadEnd(row);
+    return liveness.deadEnd(row);
   }
 
   /** Replays the walk to build its trace. */

@@ -3,7 +3,7 @@ import { Flag, Op, type Result, Status } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { CheckFailure } from '../checkers/failure.ts';
 import type { Call } from '../checkers/history.ts';
-import { PassingWrite, SimRead, SimWrite } from '../workload/calls.ts';
+import { ExpiringWrite, SimRead, SimWrite } from '../workload/calls.ts';
 import { EventLog } from '../world/event-log.ts';
 import { CallHistory } from './call-history.ts';
 
@@ -90,7 +90,7 @@ describe('a history of calls', () => {
 
   test('excludes only keys that the register model cannot represent', () => {
     const history = historyOf();
-    const passing = new PassingWrite('passing', 'v', 10, 0, () => {});
+    const passing = new ExpiringWrite('passing', 'v', 10, 0, () => {});
     history.watch('c1', passing);
     read(history, 'passing', { status: Status.absent });
     answer(

@@ -25,13 +25,13 @@ const CALLS_MAX = 200_000;
 const conditionFlags = Flag.ifAbsent | Flag.ifPresent | Flag.ifVersion | Flag.ifValue;
 
 /** Maps each byte to one character, which preserves equality and concatenation and keeps ASCII readable. */
-function lettersOf(bytes: Uint8Array): string {
+function toLatin1(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('latin1');
 }
 
 export class CallHistory {
   readonly #recorder: Recorder;
-  readonly #leftOut = new Set<string>();
+  readonly #excluded = new Set<string>();
   /** Deleted ranges, keyed by `from\nto` because many commands carry the same range. */
   readonly #deleted = new Map<string, { readonly from: string; readonly to: string }>();
   #calls = 0;
@@ -44,7 +44,7 @@ export class CallHistory {
   watch(client: string, operation: WriteOperation | ReadOperation): void {
     const call = operation instanceof WriteOperation ? this.#writeCall(operation) : readCall(operation);
     if (call === undefined || ++this.#calls > CALLS_MAX) return;
-    const open = this.#recorder.invoke(client, lettersOf(operation.key), call);
+    const open = this.#recorder.invoke(client, toLatin1(operation.key), call);
     const settled = operation.settled.bind(operation);
     operation.settled = () => {
       this.#recorder.respond(open, outcomeOf(operation));
@@ -65,20 +65,20 @@ export class CallHistory {
       ranges.some(({ from, to }) => key >= from && (to === '' || key < to));
     const operations = this.#recorder
       .history()
-      .filter(({ key }) => !this.#leftOut.has(key) && !isDeleted(key))
+      .filter(({ key }) => !this.#excluded.has(key) && !isDeleted(key))
       .sort((left, right) => left.invokedAt - right.invokedAt);
     checkLinearizability(operations, [], { uniqueValues: false });
   }
 
   #writeCall(write: WriteOperation): Call | undefined {
-    const key = lettersOf(write.key);
+    const key = toLatin1(write.key);
     if (write.op === Op.deleteRange) {
-      const to = lettersOf(write.value);
+      const to = toLatin1(write.value);
       this.#deleted.set(`${key}\n${to}`, { from: key, to });
       return undefined;
     }
     const call = callOf(write);
-    if (call === undefined) this.#leftOut.add(key);
+    if (call === undefined) this.#excluded.add(key);
     return call;
   }
 }
@@ -91,13 +91,13 @@ function callOf(write: WriteOperation): Call | undefined {
   const more = condition === undefined ? {} : { condition };
   switch (write.op) {
     case Op.put:
-      return { kind: 'put', value: lettersOf(write.value), ...more };
+      return { kind: 'put', value: toLatin1(write.value), ...more };
     case Op.append:
-      return { kind: 'append', value: lettersOf(write.value), ...more };
+      return { kind: 'append', value: toLatin1(write.value), ...more };
     case Op.delete:
       return { kind: 'delete', ...more };
     case Op.increment: {
-      const delta = Number(lettersOf(write.value));
+      const delta = Number(toLatin1(write.value));
       return Number.isSafeInteger(delta) ? { kind: 'increment', delta, ...more } : undefined;
     }
     default:
@@ -114,7 +114,7 @@ function conditionOf(write: WriteOperation, flag: number): Condition | undefined
     case Flag.ifVersion:
       return { kind: 'version', version: write.version };
     case Flag.ifValue:
-      return { kind: 'value', value: lettersOf(write.expected) };
+      return { kind: 'value', value: toLatin1(write.expected) };
     default:
       return undefined;
   }
@@ -131,14 +131,14 @@ function outcomeOf(operation: WriteOperation | ReadOperation): Outcome {
   switch (result?.status) {
     case Status.ok: {
       const isNumber = operation instanceof WriteOperation && operation.op === Op.increment;
-      return { kind: 'ok', version: result.version, ...(isNumber ? { value: lettersOf(result.value) } : {}) };
+      return { kind: 'ok', version: result.version, ...(isNumber ? { value: toLatin1(result.value) } : {}) };
     }
     case Status.conflict:
       return { kind: 'conflict', version: result.version };
     case Status.absent:
       return { kind: 'absent' };
     case Status.record:
-      return { kind: 'found', value: lettersOf(result.value), version: result.version };
+      return { kind: 'found', value: toLatin1(result.value), version: result.version };
     default:
       // Rejected without effect, such as an increment of a non-numeric value.
       return { kind: 'not-applied' };

@@ -1,7 +1,7 @@
-import { FaultHand } from '../fault-injector.ts';
+import { FaultInjector } from '../fault-injector.ts';
 import type { SimCluster } from '../sim-cluster.ts';
 import { EventKind } from '../world/event-log.ts';
-import { actionWords } from '../world/fault-text.ts';
+import { describeFault } from '../world/fault-text.ts';
 import { makeSchedule } from '../world/faults.ts';
 
 /** Faults that applications must tolerate. Loss of durable data is covered by the store tests instead. */
@@ -34,7 +34,7 @@ export function planStorm(
   kinds: readonly StormKind[],
 ): void {
   const { world, stores, clients, options } = cluster;
-  const hand = new FaultHand(cluster);
+  const hand = new FaultInjector(cluster);
   const schedule = makeSchedule(world.random.fork(`storm ${number}`), {
     stores: stores.map((store) => store.id),
     clients: clients.map((client) => client.id),
@@ -47,7 +47,7 @@ export function planStorm(
     if (action.atMs >= durationMs) continue;
     world.time.set(action.atMs, () => {
       world.events.mixText(EventKind.fault, action.kind);
-      if (hand.apply(action)) world.events.tell(`fault: ${actionWords(action)}`);
+      if (hand.apply(action)) world.events.tell(`fault: ${describeFault(action)}`);
     });
   }
 }

@@ -43,7 +43,7 @@ const CLIENT_TIMEOUT_MS = 10_000;
 const GROUPS_MAX = 64;
 const STORY_EVENTS = 30;
 /** Real time after which a call pending outside `run` triggers a warning. */
-const UNRUN_CALL_MS = 1_000;
+const STALLED_CALL_MS = 1_000;
 
 /** Wakes the programs after each event in a client process, since it may have settled a promise. */
 class WakingGate extends ProcessGate {
@@ -83,7 +83,7 @@ export class TestCluster implements Disposable {
   /** The first check failure. The cluster is unusable afterward. */
   #broken: CheckFailure | undefined;
   #isClosed = false;
-  #unrunTimer: NodeJS.Timeout | undefined;
+  #stallTimer: NodeJS.Timeout | undefined;
 
   constructor(options: TestClusterOptions) {
     const { seed = 1, stores = 3, groups = 2, shards = 16 } = options;
@@ -124,7 +124,7 @@ export class TestCluster implements Disposable {
       makeCore: (ports, settings) => {
         return new WatchedCore(ports, settings, (operation) => {
           this.#history?.watch(name, operation);
-          this.#watchUnrun();
+          this.#warnIfStalled();
         });
       },
     });
@@ -330,7 +330,7 @@ export class TestCluster implements Disposable {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    clearTimeout(this.#unrunTimer);
+    clearTimeout(this.#stallTimer);
     this.#programs.end(closed());
     for (const client of this.#cluster.clients) client.close();
   }
@@ -409,14 +409,14 @@ export class TestCluster implements Disposable {
   }
 
   /** Warns about a call awaited outside `run`, which would otherwise hang silently. */
-  #watchUnrun(): void {
-    if (this.#programs.isDriving || this.#unrunTimer !== undefined) return;
-    this.#unrunTimer = setTimeout(() => {
-      this.#unrunTimer = undefined;
+  #warnIfStalled(): void {
+    if (this.#programs.isDriving || this.#stallTimer !== undefined) return;
+    this.#stallTimer = setTimeout(() => {
+      this.#stallTimer = undefined;
       if (this.#programs.isDriving || this.#isClosed || this.#openCount === 0) return;
       process.emitWarning('a call to a test cluster waits, but no time passes: use it within cluster.run');
-    }, UNRUN_CALL_MS);
-    this.#unrunTimer.unref();
+    }, STALLED_CALL_MS);
+    this.#stallTimer.unref();
   }
 }
 

@@ -17,9 +17,9 @@ function oneOf(...choices: readonly (readonly [weight: number, decide: Decision]
   };
 }
 
-const lookAround: Decision = () => ({ method: 'status', params: { after: '' }, words: 'status' });
+const requestStatus: Decision = () => ({ method: 'status', params: { after: '' }, words: 'status' });
 
-const askForMoves: Decision = ({ random }) => ({
+const listMoves: Decision = ({ random }) => ({
   method: 'moves',
   params: { all: random.chance(0.5), after: '' },
   words: 'moves',
@@ -179,8 +179,8 @@ export const replacer: Decision = oneOf(
 );
 
 /** Requests status, transfers leadership and adds groups up to `groupsMax`. */
-export function caretaker(groupsMax: number): Decision {
-  return oneOf([70, transferLeader], [15, lookAround], [15, joinOf(groupsMax)]);
+export function routineMaintenance(groupsMax: number): Decision {
+  return oneOf([70, transferLeader], [15, requestStatus], [15, joinOf(groupsMax)]);
 }
 
 /** Issues every request that starts, cancels or delays moves, except single-shard moves. */
@@ -193,7 +193,7 @@ export function shuffler(groupsMin: number, groupsMax: number): Decision {
     [26, resumeSome],
     [10, rebalance],
     [10, changePolicy],
-    [6, askForMoves],
+    [6, listMoves],
   );
 }
 

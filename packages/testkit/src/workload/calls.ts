@@ -41,7 +41,7 @@ export class SimWrite extends WriteOperation {
 }
 
 /** Writes a record with a TTL. It is not part of the history. */
-export class PassingWrite extends WriteOperation {
+export class ExpiringWrite extends WriteOperation {
   readonly #done: (isWritten: boolean) => void;
 
   constructor(
@@ -95,17 +95,17 @@ export function failureOutcome(failure: ClientFailure): Outcome {
 
 function writeOutcome(result: Result | undefined): Outcome {
   if (result?.status === Status.conflict) return { kind: 'conflict', version: result.version };
-  if (result?.status !== Status.ok) return unfit('write', result);
+  if (result?.status !== Status.ok) return failUnexpected('write', result);
   if (result.value.length === 0) return { kind: 'ok', version: result.version };
   return { kind: 'ok', version: result.version, value: utf8Decode(result.value) };
 }
 
 function readOutcome(result: Result | undefined): Outcome {
   if (result?.status === Status.absent) return { kind: 'absent' };
-  if (result?.status !== Status.record) return unfit('read', result);
+  if (result?.status !== Status.record) return failUnexpected('read', result);
   return { kind: 'found', value: utf8Decode(result.value), version: result.version };
 }
 
-function unfit(what: string, result: Result | undefined): never {
+function failUnexpected(what: string, result: Result | undefined): never {
   throw new CheckFailure('client', `a ${what} of the workload was answered with ${JSON.stringify(result)}`);
 }

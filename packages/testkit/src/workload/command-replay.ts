@@ -21,7 +21,7 @@ import {
 } from '@flotilla/wire';
 import type { SimWorld } from '../world/sim-world.ts';
 
-export interface EchoParts {
+export interface CommandReplayOptions {
   readonly world: SimWorld;
   readonly random: Prng;
   readonly config: () => ClusterConfig | undefined;
@@ -32,7 +32,7 @@ export interface EchoParts {
 /** Fraction of executed entries that are replayed. */
 const CHANCE = 0.05;
 /** Fraction of replays sent with a stale epoch. */
-const SLEEPER_CHANCE = 0.2;
+const STALE_EPOCH_CHANCE = 0.2;
 const DELAY_MS_MAX = 12_000;
 const TIME_LEFT_MS = 5_000;
 
@@ -43,8 +43,8 @@ const TIME_LEFT_MS = 5_000;
  * Some replays imitate a client that missed a move, with an unknown session and the previous epoch. Only the
  * epoch check prevents their execution.
  */
-export class Echo {
-  readonly #parts: EchoParts;
+export class CommandReplay {
+  readonly #options: CommandReplayOptions;
   readonly #network: Network;
   readonly #sockets = new Map<string, { readonly socket: Socket; isOpen: boolean }>();
   #request = 0;
@@ -52,8 +52,8 @@ export class Echo {
   /** Number of replays sent. */
   count = 0;
 
-  constructor(parts: EchoParts) {
-    this.#parts = parts;
+  constructor(parts: CommandReplayOptions) {
+    this.#options = parts;
     this.#network = parts.world.hub.network('echo');
   }
 
@@ -63,7 +63,7 @@ export class Echo {
 
   /** Called for each client batch whose commands were all executed. */
   executed(entry: Uint8Array): void {
-    const { random, world } = this.#parts;
+    const { random, world } = this.#options;
     if (this.#stopped || !random.chance(CHANCE)) return;
     const copy = entry.slice();
     world.time.set(random.unit() ** 2 * DELAY_MS_MAX, () => {
@@ -77,18 +77,18 @@ export class Echo {
     const { session, floor } = readBatchHead(from);
     const command = emptyCommand();
     readCommand(from, command);
-    const shard = this.#parts.config()?.shards[command.shard];
-    const address = shard && this.#parts.leaderOf(shard.owner);
+    const shard = this.#options.config()?.shards[command.shard];
+    const address = shard && this.#options.leaderOf(shard.owner);
     if (shard === undefined || address === undefined) return;
-    const isSleeper = shard.epoch > 1 && this.#parts.random.chance(SLEEPER_CHANCE);
-    if (isSleeper) session[session.length - 1] = ~(session.at(-1) as number);
+    const useStaleEpoch = shard.epoch > 1 && this.#options.random.chance(STALE_EPOCH_CHANCE);
+    if (useStaleEpoch) session[session.length - 1] = ~(session.at(-1) as number);
     const out = new Writer(256);
     beginFrame(out);
     writeWriteHead(out, { request: ++this.#request, gid: shard.owner, timeLeftMs: TIME_LEFT_MS });
     beginEntry(out, EntryBody.clientBatch, 1);
     writeBatchHead(out, { session, floor });
-    writeCommand(out, { ...command, epoch: isSleeper ? shard.epoch - 1 : shard.epoch });
-    const frame = sealFrame(out, FrameKind.write, this.#parts.world.hasher);
+    writeCommand(out, { ...command, epoch: useStaleEpoch ? shard.epoch - 1 : shard.epoch });
+    const frame = sealFrame(out, FrameKind.write, this.#options.world.hasher);
     const link = this.#link(address);
     if (!link.isOpen) return;
     this.count++;
@@ -130,6 +130,6 @@ export class Echo {
       meantFor: '',
       addressBook: [],
     });
-    return sealFrame(out, FrameKind.hello, this.#parts.world.hasher);
+    return sealFrame(out, FrameKind.hello, this.#options.world.hasher);
   }
 }

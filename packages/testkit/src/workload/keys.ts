@@ -1,11 +1,11 @@
 /** Workload keys, grouped by the operations they receive. Each kind has its own checks. */
 
 /** Records with a TTL. They sort after all history keys, so scans list them last. */
-export const PASSING_PREFIX = 'tmp/';
+export const EXPIRING_PREFIX = 'tmp/';
 /** Expiring records that any worker may overwrite or delete. */
-export const SHARED_PASSING_PREFIX = 'tmp/any/';
+export const SHARED_EXPIRING_PREFIX = 'tmp/any/';
 /** Expiring records private to one worker, which must exist until they expire. */
-export const OWN_PASSING_PREFIX = 'tmp/own/';
+export const OWN_EXPIRING_PREFIX = 'tmp/own/';
 
 export interface KeySpace {
   /** Receive mixed operations and are checked for linearizability. */

@@ -4,7 +4,7 @@ import type { EventLog } from '../world/event-log.ts';
 import type { SimClient } from '../world/sim-client.ts';
 
 /** A request of an operator. */
-export type Wish = {
+export type OperatorRequest = {
   readonly [M in AdminMethod]: {
     readonly method: M;
     readonly params: Omit<AdminParams[M], 'requestId'>;
@@ -17,10 +17,10 @@ export type Wish = {
 }[AdminMethod];
 
 /** Chooses the next request, or returns undefined to skip a round. */
-export type Decision = (situation: Situation) => Wish | undefined;
+export type Decision = (situation: DecisionContext) => OperatorRequest | undefined;
 
 /** The inputs of a decision. */
-export interface Situation {
+export interface DecisionContext {
   readonly random: Prng;
   readonly stores: readonly string[];
   /** The latest config. Using older ones would not produce additional kinds of request. */
@@ -30,7 +30,7 @@ export interface Situation {
   readonly replicasMax: number;
 }
 
-export interface OperatorParts {
+export interface OperatorOptions {
   readonly name: string;
   readonly client: SimClient;
   readonly random: Prng;
@@ -50,16 +50,16 @@ const SOON_MS_MAX = 400;
  * A simulated operator that repeatedly chooses an admin request, sends it, awaits the response and pauses.
  */
 export class Operator {
-  readonly #parts: OperatorParts;
+  readonly #options: OperatorOptions;
   #stopped = false;
   isBusy = false;
 
-  constructor(parts: OperatorParts) {
-    this.#parts = parts;
+  constructor(parts: OperatorOptions) {
+    this.#options = parts;
   }
 
   start(): void {
-    const { random, meanPauseMs, decide } = this.#parts;
+    const { random, meanPauseMs, decide } = this.#options;
     this.#later((0.3 + 1.4 * random.unit()) * meanPauseMs, decide);
   }
 
@@ -68,31 +68,31 @@ export class Operator {
   }
 
   #later(pauseMs: number, decide: Decision): void {
-    this.#parts.client.timers.set(pauseMs, () => {
+    this.#options.client.timers.set(pauseMs, () => {
       if (!this.#stopped) this.#next(decide);
     });
   }
 
   #next(decide: Decision): void {
-    const { client, random, stores, replicasMin, replicasMax } = this.#parts;
-    const config = this.#parts.config();
-    const wish = config && decide({ random, stores, config, replicasMin, replicasMax });
-    if (wish === undefined) {
+    const { client, random, stores, replicasMin, replicasMax } = this.#options;
+    const config = this.#options.config();
+    const request = config && decide({ random, stores, config, replicasMin, replicasMax });
+    if (request === undefined) {
       this.start();
       return;
     }
     this.isBusy = true;
     const { core } = client;
     // Read-only requests ignore the request ID.
-    const params = { requestId: core.requestId(), ...wish.params } as AdminParams[AdminMethod];
-    core.admin(wish.method, params, core.deadlineMs(DEADLINE_MS), (call) => {
-      this.#done(wish, call.failure?.message);
+    const params = { requestId: core.requestId(), ...request.params } as AdminParams[AdminMethod];
+    core.admin(request.method, params, core.deadlineMs(DEADLINE_MS), (call) => {
+      this.#done(request, call.failure?.message);
     });
   }
 
-  #done({ words, soonThen }: Wish, failure: string | undefined): void {
+  #done({ words, soonThen }: OperatorRequest, failure: string | undefined): void {
     this.isBusy = false;
-    const { name, events, random } = this.#parts;
+    const { name, events, random } = this.#options;
     events.tell(() => `${name}: ${words}: ${failure ?? 'done'}`);
     if (this.#stopped) return;
     if (soonThen === undefined) this.start();

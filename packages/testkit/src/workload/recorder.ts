@@ -1,8 +1,8 @@
 import {
   type Call,
+  formatOperation,
   type Operation,
   type Outcome,
-  operationWords,
   type ScanObservation,
 } from '../checkers/history.ts';
 import { EventKind, type EventLog } from '../world/event-log.ts';
@@ -59,7 +59,7 @@ export class Recorder {
     this.operations.push(operation);
     const version = 'version' in outcome ? (outcome.version ?? 0) : 0;
     this.#events.mix(EventKind.answer, outcome.kind.length, version);
-    this.#events.tell(() => `client ${operationWords(operation)}`);
+    this.#events.tell(() => `client ${formatOperation(operation)}`);
     return operation;
   }
 
@@ -67,13 +67,18 @@ export class Recorder {
   readStale(client: string, key: string, sinceMs: number, outcome: Outcome): void {
     const before = this.#marksMs.findLastIndex((ms) => ms < sinceMs) + 1;
     const read: Operation = {
-      ...{ client, key, call: { kind: 'get' }, outcome },
-      ...{ invokedAt: before + 0.5, invokedMs: sinceMs },
-      ...{ respondedAt: this.mark(), respondedMs: this.#nowMs() },
+      client,
+      key,
+      call: { kind: 'get' },
+      outcome,
+      invokedAt: before + 0.5,
+      invokedMs: sinceMs,
+      respondedAt: this.mark(),
+      respondedMs: this.#nowMs(),
     };
     this.staleReads.push(read);
     this.#events.mix(EventKind.answer, outcome.kind.length, before);
-    this.#events.tell(() => `client ${operationWords(read)}`);
+    this.#events.tell(() => `client ${formatOperation(read)}`);
   }
 
   scanned(scan: ScanObservation): void {

@@ -2,7 +2,7 @@ import type { GroupName, Prng } from '@flotilla/base';
 import type { Host, Proposal } from '@flotilla/host';
 import type { SimWorld } from '../world/sim-world.ts';
 
-export interface StepEchoParts {
+export interface StepReplayOptions {
   readonly world: SimWorld;
   readonly random: Prng;
   /** Returns the host that leads this incarnation of the group, if any. */
@@ -17,12 +17,12 @@ const DELAY_MS_MAX = 12_000;
  * Proposes applied move steps again later, as a delayed driver with stale state would. A step whose
  * precondition no longer holds must be a no-op.
  */
-export class StepEcho {
-  readonly #parts: StepEchoParts;
+export class StepReplay {
+  readonly #options: StepReplayOptions;
   #stopped = false;
 
-  constructor(parts: StepEchoParts) {
-    this.#parts = parts;
+  constructor(parts: StepReplayOptions) {
+    this.#options = parts;
   }
 
   stop(): void {
@@ -31,7 +31,7 @@ export class StepEcho {
 
   /** Called when a step is first applied. */
   applied(group: GroupName, entry: Uint8Array): void {
-    const { random, world } = this.#parts;
+    const { random, world } = this.#options;
     if (this.#stopped || !random.chance(CHANCE)) return;
     const copy = entry.slice();
     world.time.set(random.unit() ** 2 * DELAY_MS_MAX, () => this.#propose(group, copy));
@@ -39,7 +39,7 @@ export class StepEcho {
 
   #propose(group: GroupName, data: Uint8Array): void {
     if (this.#stopped) return;
-    const host = this.#parts.leaderOf(group);
+    const host = this.#options.leaderOf(group);
     const replica = host?.replica(group.gid);
     if (host !== undefined && replica !== undefined) host.propose(replica, new LateStep(data));
   }

@@ -6,11 +6,11 @@ import { CheckFailure } from '../checkers/failure.ts';
 import type { Call, Condition, Outcome, ScanObservation } from '../checkers/history.ts';
 import { CLOCK_RATE_SPREAD } from '../sim-cluster.ts';
 import { DRIFT_MAX } from '../world/machine-faults.ts';
-import { failureOutcome, PassingWrite, SimRead, SimWrite } from './calls.ts';
-import { type KeySpace, OWN_PASSING_PREFIX, PASSING_PREFIX, SHARED_PASSING_PREFIX } from './keys.ts';
+import { ExpiringWrite, failureOutcome, SimRead, SimWrite } from './calls.ts';
+import { EXPIRING_PREFIX, type KeySpace, OWN_EXPIRING_PREFIX, SHARED_EXPIRING_PREFIX } from './keys.ts';
 import type { Recorder } from './recorder.ts';
 
-export interface WorkerParts {
+export interface WorkerOptions {
   readonly name: string;
   readonly core: ClientCore;
   readonly timers: Timers;
@@ -35,7 +35,7 @@ export interface WorkerParts {
  */
 export type WorkerSabotage = 'blind-retry' | 'stale-reads';
 
-const PASSING_KEYS = 40;
+const EXPIRING_KEYS = 40;
 
 const SCANNED_KEYS_MAX = 100;
 const RANGE_KEYS_MAX = 10;
@@ -54,26 +54,26 @@ const CLOCK_RATE_MIN = (1 - CLOCK_RATE_SPREAD / 2) * (1 - DRIFT_MAX);
  */
 export class Worker {
   readonly name: string;
-  readonly #parts: WorkerParts;
+  readonly #options: WorkerOptions;
   /** Versions and values that it saw, for conditional writes. */
   readonly #seen = new Map<string, { readonly version: number; readonly value: string }>();
   #number = 0;
   #stopped = false;
   #unanswered = 0;
   /** Pending reads that check that a record has not expired early. */
-  #looks = 0;
+  #expiryChecks = 0;
 
-  constructor(parts: WorkerParts) {
+  constructor(parts: WorkerOptions) {
     this.name = parts.name;
-    this.#parts = parts;
+    this.#options = parts;
   }
 
   get isBusy(): boolean {
-    return this.#unanswered + this.#looks > 0;
+    return this.#unanswered + this.#expiryChecks > 0;
   }
 
   start(): void {
-    const { random, thinkMs, burst } = this.#parts;
+    const { random, thinkMs, burst } = this.#options;
     this.#later(random.unit() * thinkMs * burst);
   }
 
@@ -83,25 +83,25 @@ export class Worker {
   }
 
   #later(ms: number): void {
-    this.#parts.timers.set(ms, () => {
+    this.#options.timers.set(ms, () => {
       if (this.#stopped) return;
-      const { burst } = this.#parts;
+      const { burst } = this.#options;
       this.#unanswered += burst;
       for (let call = 0; call < burst; call++) this.#next();
     });
   }
 
   #done(): void {
-    const { random, thinkMs, burst } = this.#parts;
+    const { random, thinkMs, burst } = this.#options;
     if (--this.#unanswered !== burst >> 1 || this.#stopped) return;
     this.#later(-Math.log(1 - random.unit()) * thinkMs * burst);
   }
 
   #next(): void {
-    const { random, keys } = this.#parts;
+    const { random, keys } = this.#options;
     const dice = random.below(100);
     if (dice < 3) this.#scan(this.#prefix(), random.chance(0.3) ? 1 + random.below(12) : undefined);
-    else if (dice < 7) this.#passingRecord();
+    else if (dice < 7) this.#expiringRecord();
     else if (dice < 22) this.#call(pickKey(random, keys.lists), { kind: 'append', value: this.#id() });
     else if (dice < 30) this.#read(pickKey(random, keys.lists));
     else if (dice < 42)
@@ -113,51 +113,51 @@ export class Worker {
   /**
    * Writes or deletes expiring records. The revision and end-of-run checks cover them; the history does not.
    */
-  #passingRecord(): void {
-    const { core, random, nowMs, clockSpreadMs } = this.#parts;
+  #expiringRecord(): void {
+    const { core, random, nowMs, clockSpreadMs } = this.#options;
     const deadlineMs = nowMs() + pick(random, TIMEOUTS_MS);
     if (clockSpreadMs !== undefined && random.chance(0.3)) {
-      this.#ownPassingRecord(deadlineMs, clockSpreadMs);
+      this.#ownExpiringRecord(deadlineMs, clockSpreadMs);
       return;
     }
     if (random.chance(0.03)) {
-      const range = prefixRange(utf8Encode(SHARED_PASSING_PREFIX));
+      const range = prefixRange(utf8Encode(SHARED_EXPIRING_PREFIX));
       new DeleteRange(core, range, pick(random, TIMEOUTS_MS), () => this.#done()).start();
       return;
     }
-    const name = `${SHARED_PASSING_PREFIX}${random.below(PASSING_KEYS)}`;
+    const name = `${SHARED_EXPIRING_PREFIX}${random.below(EXPIRING_KEYS)}`;
     core.submit(
-      new PassingWrite(name, this.#value(), 100 + random.below(5_000), deadlineMs, () => this.#done()),
+      new ExpiringWrite(name, this.#value(), 100 + random.below(5_000), deadlineMs, () => this.#done()),
     );
   }
 
   /** Writes a private record and checks that it does not expire early, allowing for clock skew. */
-  #ownPassingRecord(deadlineMs: number, clockSpreadMs: () => number): void {
-    const { core, random, recorder, timers, nowMs } = this.#parts;
-    const key = OWN_PASSING_PREFIX + this.#id();
+  #ownExpiringRecord(deadlineMs: number, clockSpreadMs: () => number): void {
+    const { core, random, recorder, timers, nowMs } = this.#options;
+    const key = OWN_EXPIRING_PREFIX + this.#id();
     const ttlMs = 1_000 + random.below(9_000);
     const writtenMs = recorder.nowMs;
     const isEarly = (): boolean => recorder.nowMs + clockSpreadMs() < writtenMs + ttlMs;
-    const look = (): void => {
+    const checkNotExpired = (): void => {
       if (this.#stopped || !isEarly()) return;
-      this.#looks++;
+      this.#expiryChecks++;
       const read = new SimRead(key, nowMs() + 2_500, ({ kind }) => {
-        this.#looks--;
+        this.#expiryChecks--;
         if (kind !== 'absent' || !isEarly()) return;
         const age = Math.round(recorder.nowMs - writtenMs);
         throw new CheckFailure('expiry', `${key} was to live for ${ttlMs} ms and is gone after ${age} ms`);
       });
       core.submit(read);
     };
-    const write = new PassingWrite(key, this.#value(), ttlMs, deadlineMs, (isWritten) => {
-      if (isWritten) timers.set(random.unit() * ttlMs, look);
+    const write = new ExpiringWrite(key, this.#value(), ttlMs, deadlineMs, (isWritten) => {
+      if (isWritten) timers.set(random.unit() * ttlMs, checkNotExpired);
       this.#done();
     });
     core.submit(write);
   }
 
   #register(key: string): void {
-    const { random } = this.#parts;
+    const { random } = this.#options;
     const dice = random.below(100);
     if (dice < 40) this.#read(key);
     else if (dice < 62) this.#call(key, { kind: 'put', value: this.#value() });
@@ -169,7 +169,7 @@ export class Worker {
 
   /** Deletes a range of registers. It is not atomic, so each key is recorded as a separate deletion. */
   #deleteFrom(first: string): void {
-    const { core, random, recorder, keys } = this.#parts;
+    const { core, random, recorder, keys } = this.#options;
     const at = keys.registers.indexOf(first);
     const names = keys.registers.slice(at, at + 1 + random.below(RANGE_KEYS_MAX));
     const open = names.map((key) => recorder.invoke(this.name, key, { kind: 'delete' }));
@@ -183,13 +183,13 @@ export class Worker {
 
   /** Picks a scan prefix: the registers or all keys, or about ten keys in a large key space. */
   #prefix(): string {
-    const { random, keys } = this.#parts;
+    const { random, keys } = this.#options;
     if (keys.registers.length > SCANNED_KEYS_MAX) return pickKey(random, keys.registers).slice(0, -1);
     return random.chance(0.5) ? 'reg/0' : '';
   }
 
   #condition(key: string): Condition {
-    const { random } = this.#parts;
+    const { random } = this.#options;
     const seen = this.#seen.get(key);
     if (seen === undefined || random.chance(0.2)) return { kind: 'absent' };
     return random.chance(0.5)
@@ -203,18 +203,18 @@ export class Worker {
 
   /** Mostly short; some long enough to fill logs and snapshots. */
   #value(): string {
-    const { random } = this.#parts;
+    const { random } = this.#options;
     const id = this.#id();
     return random.chance(0.03) ? id + 'x'.repeat(random.below(16_384)) : id;
   }
 
   #read(key: string): void {
-    if (this.#parts.random.chance(0.2)) this.#readStale(key);
+    if (this.#options.random.chance(0.2)) this.#readStale(key);
     else this.#call(key, { kind: 'get' });
   }
 
   #readStale(key: string): void {
-    const { core, random, recorder, nowMs } = this.#parts;
+    const { core, random, recorder, nowMs } = this.#options;
     const maxAgeMs = pick(random, MAX_AGES_MS);
     const sinceMs = recorder.nowMs - maxAgeMs / CLOCK_RATE_MIN;
     const read = new SimRead(key, nowMs() + pick(random, TIMEOUTS_MS), (outcome) => {
@@ -228,10 +228,10 @@ export class Worker {
   }
 
   #call(key: string, call: Call): void {
-    const { core, random, recorder, nowMs } = this.#parts;
+    const { core, random, recorder, nowMs } = this.#options;
     const deadlineMs = nowMs() + pick(random, TIMEOUTS_MS);
     const open = recorder.invoke(this.name, key, call);
-    const { sabotage } = this.#parts;
+    const { sabotage } = this.#options;
     const done = (outcome: Outcome): void => {
       if (sabotage === 'blind-retry' && call.kind === 'append' && outcome.kind === 'unknown') {
         core.submit(new SimWrite(key, call, nowMs() + 10_000, () => {}));
@@ -256,7 +256,7 @@ export class Worker {
   }
 
   #scan(prefix: string, limit: number | undefined): void {
-    const { core, random, recorder } = this.#parts;
+    const { core, random, recorder } = this.#options;
     const invokedAt = recorder.mark();
     const invokedMs = recorder.nowMs;
     const records: { key: string; value: string; version: number }[] = [];
@@ -272,7 +272,7 @@ export class Worker {
       for (let record = cursor.take(); record !== undefined; record = cursor.take()) {
         count++;
         const key = utf8Decode(record.key);
-        if (key.startsWith(PASSING_PREFIX)) continue;
+        if (key.startsWith(EXPIRING_PREFIX)) continue;
         records.push({
           key,
           value: utf8Decode(record.value),

@@ -1,7 +1,7 @@
 import { must } from '@flotilla/base';
 import { type DataGroup, ShardState } from '@flotilla/kv';
 import type { AppliedState } from '../checkers/moves/move-checker.ts';
-import { NOTHING_KNOWN, type ShardFacts } from '../checkers/moves/shard-facts.ts';
+import { INITIAL_FACTS, type ShardFacts } from '../checkers/moves/shard-facts.ts';
 
 const states: Readonly<Record<ShardState, ShardFacts['state']>> = {
   [ShardState.absent]: 'absent',
@@ -20,7 +20,7 @@ export function stateOf(machine: DataGroup): AppliedState {
 
 function factsOf(machine: DataGroup, number: number): ShardFacts {
   const shard = machine.shard(number);
-  if (shard === undefined) return NOTHING_KNOWN;
+  if (shard === undefined) return INITIAL_FACTS;
   return {
     state: states[shard.state],
     fence: shard.fence,

@@ -5,7 +5,7 @@
 export class EventLog {
   readonly #nowMs: () => number;
   readonly #kept: number;
-  readonly #stories: { readonly ms: number; readonly words: string | (() => string) }[] = [];
+  readonly #trace: { readonly ms: number; readonly words: string | (() => string) }[] = [];
   #next = 0;
   #high = 0x243f6a88;
   #low = 0x85a308d3;
@@ -61,8 +61,8 @@ export class EventLog {
   tell(words: string | (() => string)): void {
     const ms = this.#nowMs();
     const story = { ms, words };
-    if (this.#stories.length < this.#kept) this.#stories.push(story);
-    else this.#stories[this.#next % this.#kept] = story;
+    if (this.#trace.length < this.#kept) this.#trace.push(story);
+    else this.#trace[this.#next % this.#kept] = story;
     this.#next++;
     this.listener?.(ms, typeof words === 'string' ? words : words());
   }
@@ -70,10 +70,10 @@ export class EventLog {
   /** Returns the most recent trace events, oldest first. */
   story(count: number): string[] {
     const from = this.#next <= this.#kept ? 0 : this.#next % this.#kept;
-    const ordered = [...this.#stories.slice(from), ...this.#stories.slice(0, from)];
+    const ordered = [...this.#trace.slice(from), ...this.#trace.slice(0, from)];
     return ordered
       .slice(-count)
-      .map(({ ms, words }) => `${timeWords(ms)} ${typeof words === 'string' ? words : words()}`);
+      .map(({ ms, words }) => `${formatSimTime(ms)} ${typeof words === 'string' ? words : words()}`);
   }
 
   /** 64 bits as 16 hexadecimal digits. */
@@ -83,7 +83,7 @@ export class EventLog {
   }
 }
 
-export function timeWords(ms: number): string {
+export function formatSimTime(ms: number): string {
   return `${(ms / 1000).toFixed(4).padStart(9)} s`;
 }
 

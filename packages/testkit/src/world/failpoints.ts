@@ -2,7 +2,7 @@ import type { Prng } from '@flotilla/base';
 import { type Failpoint, type Failpoints, failpointDescriptions } from '@flotilla/ports';
 
 /** The failpoints enabled in a run, with their probabilities. */
-export type OpenPoints = { readonly [point in Failpoint]?: number };
+export type EnabledFailpoints = { readonly [point in Failpoint]?: number };
 
 const allPoints: readonly Failpoint[] = Object.keys(failpointDescriptions) as Failpoint[];
 
@@ -13,7 +13,7 @@ const [TAKE_CHANCE_MIN, TAKE_CHANCE_MAX] = [0.01, 0.1];
  * Enables about a quarter of the failpoints, each with its own probability. Enabling all would crowd out
  * normal paths.
  */
-export function drawOpenPoints(random: Prng): OpenPoints {
+export function drawFailpoints(random: Prng): EnabledFailpoints {
   const open: { [point in Failpoint]?: number } = {};
   for (const point of allPoints) {
     const stream = random.fork(point);
@@ -25,7 +25,7 @@ export function drawOpenPoints(random: Prng): OpenPoints {
 }
 
 /** Drives the failpoints of all processes in a simulation. All are initially disabled. */
-export class RareDice {
+export class SimFailpoints {
   /** Number of times that each failpoint fired. */
   readonly taken: Map<Failpoint, number> = new Map();
   readonly #random: Prng;
@@ -35,7 +35,7 @@ export class RareDice {
     this.#random = random;
   }
 
-  open(points: OpenPoints): void {
+  open(points: EnabledFailpoints): void {
     this.#open = new Map(Object.entries(points) as [Failpoint, number][]);
   }
 

@@ -1,5 +1,15 @@
 import { MoveStep } from '@flotilla/wire';
-import { fieldsOf, flagOf, InputError, listOf, numberOf, oneOf, partOf, textOf, wholeOf } from '../input.ts';
+import {
+  fieldsOf,
+  flagOf,
+  InputError,
+  integerOf,
+  listOf,
+  numberOf,
+  oneOf,
+  probabilityOf,
+  textOf,
+} from '../input.ts';
 import { type FaultAction, harms, moveEnds, type ScheduledFault } from './faults.ts';
 
 /** Parses one field of an action. An action without a row in the table is a compile error. */
@@ -8,17 +18,17 @@ type Read = (value: unknown, place: string, stores: readonly string[]) => unknow
 type FieldsOf<A> = { readonly [F in Exclude<keyof A, 'kind' | 'atMs'>]: Read };
 type Table = { readonly [K in FaultAction['kind']]: FieldsOf<Extract<FaultAction, { readonly kind: K }>> };
 
-const PACES = [0.6, 1.8] as const;
+const CLOCK_RATES = [0.6, 1.8] as const;
 
 const text: Read = textOf;
 const flag: Read = flagOf;
 const number: Read = (value, place) => numberOf(value, place);
 const duration: Read = (value, place) => numberOf(value, place, 0);
-const whole: Read = (value, place) => wholeOf(value, place, 0);
+const whole: Read = (value, place) => integerOf(value, place, 0);
 const texts: Read = (value, place) => {
   return listOf(value, place).map((each, at) => textOf(each, `${place}[${at}]`));
 };
-const part: Read = partOf;
+const part: Read = probabilityOf;
 const store: Read = (value, place, stores) => {
   if (stores.includes(textOf(value, place))) return value;
   throw new InputError(place, `there is no store "${value}" among ${stores.join(', ')}`);
@@ -27,9 +37,12 @@ const store: Read = (value, place, stores) => {
  * The range is far wider than leases tolerate, but excludes a stopped clock, with which a run would never
  * end.
  */
-const pace: Read = (value, place) => {
-  if (numberOf(value, place, PACES[0]) <= PACES[1]) return value;
-  throw new InputError(place, `a clock goes at ${PACES[0]} to ${PACES[1]} of its speed, not at ${value}`);
+const clockRate: Read = (value, place) => {
+  if (numberOf(value, place, CLOCK_RATES[0]) <= CLOCK_RATES[1]) return value;
+  throw new InputError(
+    place,
+    `a clock goes at ${CLOCK_RATES[0]} to ${CLOCK_RATES[1]} of its speed, not at ${value}`,
+  );
 };
 const oneOfThese =
   (choices: readonly unknown[]): Read =>
@@ -79,7 +92,7 @@ const table: Table = {
   },
   bandwidth: { name: text, left: text, right: text, bytesPerMs: duration },
   'torn-frame': { left: text, right: text },
-  drift: { store, factor: pace },
+  drift: { store, factor: clockRate },
   'full-disk': { store, freeBytes: whole },
   room: onStore,
   'fail-state-commit': onStore,

@@ -1,9 +1,9 @@
 import { MoveStep } from '@flotilla/wire';
 import type { FaultAction } from './faults.ts';
-import { machineWords } from './machine-faults.ts';
+import { describeMachineFault } from './machine-faults.ts';
 
 /** Returns a human-readable description of an action. */
-export function actionWords(action: FaultAction): string {
+export function describeFault(action: FaultAction): string {
   switch (action.kind) {
     case 'crash':
       return `${action.store} crashes`;
@@ -26,7 +26,7 @@ export function actionWords(action: FaultAction): string {
     case 'reset':
       return `connections of ${action.left} and ${action.right} break (told: ${action.told.join(', ')})`;
     case 'lossy':
-      return `frames: ${lossWords(action)}`;
+      return `frames: ${describeLosses(action)}`;
     case 'damage':
       return action.probability === 0 ? 'no more damaged bytes' : 'bytes are damaged';
     case 'disk':
@@ -56,7 +56,7 @@ export function actionWords(action: FaultAction): string {
     case 'hearing':
       return `${action.name} is over`;
     case 'move-frames':
-      return `frames of moves: ${lossWords(action)}`;
+      return `frames of moves: ${describeLosses(action)}`;
     case 'move-leader':
       return `${action.name}: ${action.harm} of the leader at the ${action.end} of a move`;
     case 'move-step': {
@@ -64,7 +64,7 @@ export function actionWords(action: FaultAction): string {
       return `${action.name}: ${action.harm} awaits the next ${role} that applies ${stepName(action.step)}`;
     }
     default:
-      return machineWords(action);
+      return describeMachineFault(action);
   }
 }
 
@@ -74,7 +74,7 @@ interface Losses {
   readonly late: number;
 }
 
-function lossWords({ loss, doubles, late }: Losses): string {
+function describeLosses({ loss, doubles, late }: Losses): string {
   const percent = (part: number): string => `${Math.round(part * 100)} %`;
   return `${percent(loss)} lost, ${percent(doubles)} doubled, ${percent(late)} late`;
 }

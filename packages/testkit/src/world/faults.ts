@@ -1,6 +1,6 @@
 import type { Prng } from '@flotilla/base';
 import { MoveStep } from '@flotilla/wire';
-import { lossKinds, type MachineAction, machinePausesMs, machineStrike } from './machine-faults.ts';
+import { lossKinds, type MachineAction, machineFaultActions, machinePausesMs } from './machine-faults.ts';
 
 /**
  * Faults are plain data generated before the run, so they can be printed, shrunk and replayed. Times are
@@ -377,7 +377,7 @@ function strike(
       ];
     default: {
       const right = pick(random, [other, other, ...clients]);
-      return machineStrike(kind, { atMs, name, store, victim, right, random, later });
+      return machineFaultActions(kind, { atMs, name, store, victim, right, random, later });
     }
   }
 }

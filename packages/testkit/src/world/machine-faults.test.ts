@@ -26,9 +26,9 @@ describe('a clock whose rate changes', () => {
     const time = new VirtualTime();
     const clock = new NodeClock(time);
     const timers = new NodeTimers(clock, new ProcessGate());
-    let rangAt = 0;
+    let firedAt = 0;
     timers.set(100, () => {
-      rangAt = clock.monoMs();
+      firedAt = clock.monoMs();
     });
     const silent = timers.set(100, () => expect.unreachable('it was cleared'));
     time.advance(50);
@@ -37,23 +37,23 @@ describe('a clock whose rate changes', () => {
     clock.drift(0.9);
     timers.clear(silent);
     time.advance(500);
-    expect(rangAt).toBeGreaterThanOrEqual(100 - 1e-6);
-    expect(rangAt).toBeLessThan(120);
+    expect(firedAt).toBeGreaterThanOrEqual(100 - 1e-6);
+    expect(firedAt).toBeLessThan(120);
   });
 
   test('never fires a timer early after a temporary slowdown', () => {
     const time = new VirtualTime();
     const clock = new NodeClock(time);
     const timers = new NodeTimers(clock, new ProcessGate());
-    let rangAt = 0;
+    let firedAt = 0;
     timers.set(100, () => {
-      rangAt = clock.monoMs();
+      firedAt = clock.monoMs();
     });
     clock.drift(0.6);
     time.advance(50);
     clock.drift(1);
     time.advance(500);
-    expect(rangAt).toBeGreaterThanOrEqual(100 - 1e-6);
+    expect(firedAt).toBeGreaterThanOrEqual(100 - 1e-6);
   });
 });
 
@@ -77,8 +77,8 @@ describe('a suspended clock', () => {
     const clock = new NodeClock(time);
     const gate = new ProcessGate();
     const timers = new NodeTimers(clock, gate);
-    const rang: string[] = [];
-    timers.set(50, () => rang.push(`first at ${time.monoMs().toFixed(1)}`));
+    const fired: string[] = [];
+    timers.set(50, () => fired.push(`first at ${time.monoMs().toFixed(1)}`));
     const second = timers.set(60, () => expect.unreachable('it was cleared'));
     gate.pause();
     clock.standStill();
@@ -86,9 +86,9 @@ describe('a suspended clock', () => {
     clock.goOn();
     gate.enter(() => timers.clear(second));
     gate.resume();
-    expect(rang).toEqual([]);
+    expect(fired).toEqual([]);
     time.advance(1_000);
-    expect(rang).toEqual(['first at 1050.0']);
+    expect(fired).toEqual(['first at 1050.0']);
   });
 });
 
@@ -131,14 +131,14 @@ describe('links', () => {
 
 test('a read failure terminates the process, and other errors propagate', () => {
   const gate = new ProcessGate();
-  const heard: string[] = [];
+  const received: string[] = [];
   const fail = (cause: Error) => (): void => {
     throw cause;
   };
   expect(() => gate.enter(fail(new ReadFailure('unheard')))).toThrow('unheard');
-  gate.unreadable = (cause) => heard.push(cause.message);
+  gate.unreadable = (cause) => received.push(cause.message);
   gate.enter(fail(new ReadFailure('no data')));
-  expect(heard).toEqual(['no data']);
+  expect(received).toEqual(['no data']);
   expect(() => gate.enter(fail(new Error('a mistake')))).toThrow('a mistake');
 });
 

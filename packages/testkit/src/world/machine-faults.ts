@@ -67,7 +67,7 @@ const BYTES_PER_MS = [2, 20, 200, 2_000] as const;
 /** Completely full, and below the production threshold for accepting writes. */
 const FREE_BYTES = [0, 200_000_000] as const;
 
-export interface Aim {
+export interface FaultTarget {
   readonly atMs: number;
   readonly name: string;
   readonly store: string;
@@ -79,8 +79,8 @@ export interface Aim {
   readonly later: (shortest: number, longest: number) => number;
 }
 
-export function machineStrike(kind: MachineFaultKind, aim: Aim): FaultAction[] {
-  const { atMs, name, store, victim, right, random, later } = aim;
+export function machineFaultActions(kind: MachineFaultKind, target: FaultTarget): FaultAction[] {
+  const { atMs, name, store, victim, right, random, later } = target;
   switch (kind) {
     case 'bandwidth':
       return [
@@ -128,7 +128,7 @@ export function machineStrike(kind: MachineFaultKind, aim: Aim): FaultAction[] {
 }
 
 /** Returns a human-readable description of an action. */
-export function machineWords(action: MachineAction): string {
+export function describeMachineFault(action: MachineAction): string {
   switch (action.kind) {
     case 'bandwidth':
       return `${action.name}: ${action.left} and ${action.right} exchange ${action.bytesPerMs} bytes a ms at most`;

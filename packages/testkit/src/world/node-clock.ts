@@ -15,7 +15,7 @@ export class NodeClock implements Clock {
   #origin: number;
   #wallOffset: number;
   /** The clock's reading while suspended. */
-  #stoodMs: number | undefined;
+  #suspendedAtMs: number | undefined;
   /** The clock's reading when it last resumed. Earlier timestamps are older than they appear. */
   wokeMs: number = Number.NEGATIVE_INFINITY;
 
@@ -37,28 +37,28 @@ export class NodeClock implements Clock {
   }
 
   monoMs(): number {
-    return this.#stoodMs ?? this.#origin + this.time.monoMs() * this.#rate;
+    return this.#suspendedAtMs ?? this.#origin + this.time.monoMs() * this.#rate;
   }
 
   get standsStill(): boolean {
-    return this.#stoodMs !== undefined;
+    return this.#suspendedAtMs !== undefined;
   }
 
   /** Stops the clock, as when the machine is suspended. */
   standStill(): void {
     this.changes++;
-    this.#stoodMs = this.monoMs();
+    this.#suspendedAtMs = this.monoMs();
   }
 
   /** Resumes the monotonic clock where it stopped. The wall clock catches up. */
   goOn(): void {
-    const stoodMs = this.#stoodMs;
-    if (stoodMs === undefined) return;
-    this.#stoodMs = undefined;
-    const missedMs = this.monoMs() - stoodMs;
+    const suspendedAtMs = this.#suspendedAtMs;
+    if (suspendedAtMs === undefined) return;
+    this.#suspendedAtMs = undefined;
+    const missedMs = this.monoMs() - suspendedAtMs;
     this.#origin -= missedMs;
     this.#wallOffset += missedMs;
-    this.wokeMs = stoodMs;
+    this.wokeMs = suspendedAtMs;
   }
 
   /** Scales the clock's base rate without making it jump. */
@@ -87,7 +87,7 @@ export class NodeTimers implements Timers {
   readonly #clock: NodeClock;
   readonly #gate: ProcessGate;
   /** Timers rescheduled because the clock slowed down, keyed by their original ID. */
-  readonly #again = new Map<TimerId, TimerId>();
+  readonly #rescheduled = new Map<TimerId, TimerId>();
   /** Timers that became due during a pause. An earlier callback may still clear them on resume. */
   readonly #held = new Set<TimerId>();
 
@@ -115,11 +115,11 @@ export class NodeTimers implements Timers {
     }
     const leftMs = dueMs - this.#clock.monoMs();
     if (leftMs <= ROUNDING_MS) {
-      this.#again.delete(id);
+      this.#rescheduled.delete(id);
       this.#enter(id, callback);
       return;
     }
-    this.#again.set(
+    this.#rescheduled.set(
       id,
       this.#clock.time.set(this.#trueMs(leftMs), () => this.#due(id, dueMs, callback)),
     );
@@ -142,8 +142,8 @@ export class NodeTimers implements Timers {
   }
 
   clear(id: TimerId): void {
-    const again = this.#again.get(id);
-    this.#again.delete(id);
+    const again = this.#rescheduled.get(id);
+    this.#rescheduled.delete(id);
     this.#held.delete(id);
     this.#clock.time.clear(again ?? id);
   }

@@ -36,7 +36,7 @@ const LATE_MS_MAX = 60;
 const AGED_CHANCE = 0.3;
 const AGED_MS_MAX = 6_000;
 
-export interface ObservedLinksParts {
+export interface ObservedLinksOptions {
   readonly inner: PeerLinks;
   readonly watch: StoreWatch;
   readonly faults: FrameFaults;
@@ -51,14 +51,14 @@ export interface ObservedLinksParts {
  * Wraps a store's peer links to report outgoing frames to the checker and to drop, duplicate or delay them.
  */
 export class ObservedLinks implements PeerLinks {
-  readonly #parts: ObservedLinksParts;
+  readonly #options: ObservedLinksOptions;
 
-  constructor(parts: ObservedLinksParts) {
-    this.#parts = parts;
+  constructor(options: ObservedLinksOptions) {
+    this.#options = options;
   }
 
   send(storeId: StoreId, lane: Lane, kind: number, body: Uint8Array, urgency: Urgency): boolean {
-    const { inner, random, timers, deaf } = this.#parts;
+    const { inner, random, timers, deaf } = this.#options;
     if (deaf.size > 0 && ofConfigs.has(kind) && [...deaf.values()].includes(storeId)) return true;
     const faults = this.#faultsOf(kind);
     if (consensus.has(kind)) this.#observe(kind, body);
@@ -67,7 +67,7 @@ export class ObservedLinks implements PeerLinks {
     }
     const again = (): void => {
       const kept = body.slice();
-      const isAged = faults === this.#parts.moveFaults && random.chance(AGED_CHANCE);
+      const isAged = faults === this.#options.moveFaults && random.chance(AGED_CHANCE);
       const delayMs = random.unit() * (isAged ? AGED_MS_MAX : LATE_MS_MAX);
       timers.set(delayMs, () => inner.send(storeId, lane, kind, kept, urgency));
     };
@@ -79,12 +79,12 @@ export class ObservedLinks implements PeerLinks {
   }
 
   #faultsOf(kind: number): FrameFaults | undefined {
-    if (consensus.has(kind)) return this.#parts.faults;
-    return ofMoves.has(kind) ? this.#parts.moveFaults : undefined;
+    if (consensus.has(kind)) return this.#options.faults;
+    return ofMoves.has(kind) ? this.#options.moveFaults : undefined;
   }
 
   #observe(kind: number, body: Uint8Array): void {
-    const { watch } = this.#parts;
+    const { watch } = this.#options;
     if (kind === FrameKind.raft) {
       const from = new Reader(body);
       while (from.remaining > 0) {
@@ -97,46 +97,46 @@ export class ObservedLinks implements PeerLinks {
   }
 
   bind(handler: PeerHandler): void {
-    this.#parts.inner.bind(handler);
+    this.#options.inner.bind(handler);
   }
 
   isUp(storeId: StoreId): boolean {
-    return this.#parts.inner.isUp(storeId);
+    return this.#options.inner.isUp(storeId);
   }
 
   clusterOf(storeId: StoreId): string | undefined {
-    return this.#parts.inner.clusterOf(storeId);
+    return this.#options.inner.clusterOf(storeId);
   }
 
   expectsCluster(): boolean {
-    return this.#parts.inner.expectsCluster();
+    return this.#options.inner.expectsCluster();
   }
 
   queuedBytes(storeId: StoreId, lane: Lane): number {
-    return this.#parts.inner.queuedBytes(storeId, lane);
+    return this.#options.inner.queuedBytes(storeId, lane);
   }
 
   want(storeIds: readonly StoreId[], all?: boolean): void {
-    this.#parts.inner.want(storeIds, all);
+    this.#options.inner.want(storeIds, all);
   }
 
   learn(storeId: StoreId, address: string, version: number): void {
-    this.#parts.inner.learn(storeId, address, version);
+    this.#options.inner.learn(storeId, address, version);
   }
 
   addressOf(storeId: StoreId): string | undefined {
-    return this.#parts.inner.addressOf(storeId);
+    return this.#options.inner.addressOf(storeId);
   }
 
   knownStores(): readonly StoreId[] {
-    return this.#parts.inner.knownStores();
+    return this.#options.inner.knownStores();
   }
 
   clockOffsetMs(storeId: StoreId): number | undefined {
-    return this.#parts.inner.clockOffsetMs(storeId);
+    return this.#options.inner.clockOffsetMs(storeId);
   }
 
   peers(): readonly PeerStatus[] {
-    return this.#parts.inner.peers();
+    return this.#options.inner.peers();
   }
 }

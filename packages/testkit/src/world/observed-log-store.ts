@@ -8,16 +8,16 @@ export class ObservedLogStore implements LogStore {
   readonly #inner: LogStore;
   readonly #watch: StoreWatch;
   readonly #gate: ProcessGate;
-  readonly #liar: Timers | undefined;
+  readonly #earlyAckTimers: Timers | undefined;
   #commits = 0;
   #failsNextRead = false;
 
   /** Passing timers enables the sabotage that acknowledges commits before they are durable. */
-  constructor(inner: LogStore, watch: StoreWatch, gate: ProcessGate, liar?: Timers) {
+  constructor(inner: LogStore, watch: StoreWatch, gate: ProcessGate, earlyAckTimers?: Timers) {
     this.#inner = inner;
     this.#watch = watch;
     this.#gate = gate;
-    this.#liar = liar;
+    this.#earlyAckTimers = earlyAckTimers;
   }
 
   commit(writes: readonly LogWrite[], done: (failure: Error | undefined) => void): void {
@@ -25,9 +25,9 @@ export class ObservedLogStore implements LogStore {
     this.#watch.logWrites(writes, commit);
     this.#inner.commit(writes, (failure) => {
       if (failure === undefined) this.#watch.logSynced(commit);
-      if (this.#liar === undefined) this.#gate.enter(() => done(failure));
+      if (this.#earlyAckTimers === undefined) this.#gate.enter(() => done(failure));
     });
-    this.#liar?.soon(() => done(undefined));
+    this.#earlyAckTimers?.soon(() => done(undefined));
   }
 
   replicas(): readonly ReplicaRecord[] {

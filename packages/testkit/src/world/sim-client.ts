@@ -7,7 +7,7 @@ import { ProcessGate } from './process-gate.ts';
 import type { SimWorld } from './sim-world.ts';
 
 /** Overrides for instrumenting a client process. */
-export interface SimClientParts {
+export interface SimClientOverrides {
   readonly gate?: ProcessGate;
   readonly makeCore?: (ports: ClientPorts, options: ClientOptions) => ClientCore;
 }
@@ -21,9 +21,9 @@ export class SimClient {
   readonly gate: ProcessGate;
   readonly #network: MemoryNetwork;
 
-  constructor(world: SimWorld, id: string, options: ClientOptions, parts: SimClientParts = {}) {
+  constructor(world: SimWorld, id: string, options: ClientOptions, overrides: SimClientOverrides = {}) {
     this.id = id;
-    this.gate = parts.gate ?? new ProcessGate();
+    this.gate = overrides.gate ?? new ProcessGate();
     const random = world.random.fork(`client ${id}`);
     this.clock = new NodeClock(world.time, {
       rate: 1 + (random.unit() - 0.5) * 0.002,
@@ -44,7 +44,7 @@ export class SimClient {
       coldCodec: new MsgpackControlCodec(),
       rare: world.rare.of(id),
     };
-    this.core = parts.makeCore?.(ports, options) ?? new ClientCore(ports, options);
+    this.core = overrides.makeCore?.(ports, options) ?? new ClientCore(ports, options);
   }
 
   /** Retries until a store responds. */

@@ -29,7 +29,7 @@ export const quietLinks: LinkQuality = {
 };
 
 /** A bandwidth-limited link with a longer backlog than this is blocked. */
-const CLOGGED_MS = 1_500;
+const BACKLOG_MS_MAX = 1_500;
 
 /**
  * All simulated links. A cut buffers bytes as TCP does: they arrive after it heals, unless an endpoint closed
@@ -42,7 +42,7 @@ export class SimLinks implements LinkPolicy {
   readonly #random: Prng;
   readonly #cuts = new Map<string, ReadonlySet<string>>();
   readonly #nowMs: () => number;
-  readonly #narrow = new Map<string, { readonly link: string; readonly bytesPerMs: number }>();
+  readonly #bandwidthLimits = new Map<string, { readonly link: string; readonly bytesPerMs: number }>();
   /** The time at which each direction of a bandwidth-limited link clears its backlog. */
   readonly #carriedMs = new Map<string, number>();
   readonly #torn = new Set<string>();
@@ -71,7 +71,7 @@ export class SimLinks implements LinkPolicy {
 
   /** Limits the bandwidth between two nodes in both directions. */
   narrow(name: string, left: string, right: string, bytesPerMs: number): void {
-    this.#narrow.set(name, { link: linkName(left, right), bytesPerMs });
+    this.#bandwidthLimits.set(name, { link: linkName(left, right), bytesPerMs });
   }
 
   /** Breaks the connection between two nodes in the middle of the next message. */
@@ -83,15 +83,15 @@ export class SimLinks implements LinkPolicy {
   heal(name: string): boolean {
     const was = this.#cuts.delete(name);
     this.#update();
-    const wasNarrow = this.#narrow.delete(name);
-    if (this.#narrow.size === 0) this.#carriedMs.clear();
+    const wasNarrow = this.#bandwidthLimits.delete(name);
+    if (this.#bandwidthLimits.size === 0) this.#carriedMs.clear();
     return this.#slow.delete(name) || wasNarrow || was;
   }
 
   healAll(): void {
     this.#cuts.clear();
     this.#slow.clear();
-    this.#narrow.clear();
+    this.#bandwidthLimits.clear();
     this.#carriedMs.clear();
     this.#torn.clear();
     this.#update();
@@ -103,8 +103,8 @@ export class SimLinks implements LinkPolicy {
 
   route(from: string, to: string, bytes: number): number | undefined {
     if (this.isCut(from, to)) return Number.POSITIVE_INFINITY;
-    const weatherMs = this.weather(machineOf(from), machineOf(to), bytes);
-    if (weatherMs === undefined) {
+    const extraMs = this.weather(machineOf(from), machineOf(to), bytes);
+    if (extraMs === undefined) {
       this.resets++;
       return undefined;
     }
@@ -118,13 +118,15 @@ export class SimLinks implements LinkPolicy {
       return undefined;
     }
     const usualMs = quality.delayMs + this.#random.unit() * quality.jitterMs;
-    let delay = weatherMs + usualMs * this.#factorOf(machineOf(from), machineOf(to));
+    let delay = extraMs + usualMs * this.#factorOf(machineOf(from), machineOf(to));
     if (this.#random.chance(quality.tailProbability)) delay += this.#random.unit() * quality.tailMs;
     if (this.#slow.size > 0) {
       const link = linkName(machineOf(from), machineOf(to));
       for (const slow of this.#slow.values()) if (slow.link === link) delay += slow.ms;
     }
-    return this.#narrow.size === 0 ? delay : delay + this.#queuedMs(machineOf(from), machineOf(to), bytes);
+    return this.#bandwidthLimits.size === 0
+      ? delay
+      : delay + this.#queuedMs(machineOf(from), machineOf(to), bytes);
   }
 
   #factorOf(from: string, to: string): number {
@@ -142,14 +144,14 @@ export class SimLinks implements LinkPolicy {
   #queuedMs(from: string, to: string, bytes: number): number {
     const link = linkName(from, to);
     let bytesPerMs = Number.POSITIVE_INFINITY;
-    for (const narrow of this.#narrow.values()) {
+    for (const narrow of this.#bandwidthLimits.values()) {
       if (narrow.link === link) bytesPerMs = Math.min(bytesPerMs, narrow.bytesPerMs);
     }
     if (bytesPerMs === Number.POSITIVE_INFINITY) return 0;
     const direction = `${from}>${to}`;
     const nowMs = this.#nowMs();
     const carriedMs = Math.max(nowMs, this.#carriedMs.get(direction) ?? 0) + bytes / bytesPerMs;
-    if (carriedMs - nowMs > CLOGGED_MS) return Number.POSITIVE_INFINITY;
+    if (carriedMs - nowMs > BACKLOG_MS_MAX) return Number.POSITIVE_INFINITY;
     this.#carriedMs.set(direction, carriedMs);
     return carriedMs - nowMs;
   }

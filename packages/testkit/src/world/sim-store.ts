@@ -55,7 +55,7 @@ export interface SimStoreOptions {
 }
 
 /** One run of the store process. */
-interface Life {
+interface ProcessRun {
   readonly gate: ProcessGate;
   readonly network: MemoryNetwork;
   readonly fabric: PeerMesh;
@@ -65,7 +65,7 @@ interface Life {
   readonly failNextRead: () => void;
 }
 
-const PLENTY = 1e12;
+const DEFAULT_FREE_BYTES = 1e12;
 const SUPERVISOR_MS = 200;
 
 /**
@@ -78,7 +78,7 @@ export class SimStore {
   /** Added to every sync while it is set. */
   diskDelayMs = 0;
   /** Free disk space. At 0, every commit fails. */
-  freeBytes: number = PLENTY;
+  freeBytes: number = DEFAULT_FREE_BYTES;
   /** If true, the process is restarted after it exits on its own. */
   isSupervised = false;
   /** The newest format that the installed binary supports; read at each start. */
@@ -101,8 +101,8 @@ export class SimStore {
   #clusterId: string | undefined;
   #addressBook: readonly AddressEntry[] = [];
   #lineageFile = new SimLineageFile();
-  #life: Life | undefined;
-  #lives = 0;
+  #process: ProcessRun | undefined;
+  #starts = 0;
   #stalled = false;
   #copy: StateCopy | undefined;
 
@@ -127,11 +127,11 @@ export class SimStore {
   }
 
   get isRunning(): boolean {
-    return this.#life !== undefined;
+    return this.#process !== undefined;
   }
 
   get isPaused(): boolean {
-    return this.#life?.gate.isPaused === true;
+    return this.#process?.gate.isPaused === true;
   }
 
   get clock(): NodeClock {
@@ -140,7 +140,7 @@ export class SimStore {
 
   /** The currently applied state, ignoring injected corruption. */
   get state(): StateView {
-    return this.#life?.state ?? this.#state.raw;
+    return this.#process?.state ?? this.#state.raw;
   }
 
   get incarnation(): string {
@@ -159,25 +159,25 @@ export class SimStore {
 
   /** Undefined while the process does not run. */
   get node(): StoreNode | undefined {
-    return this.#life?.node;
+    return this.#process?.node;
   }
 
   start(): void {
-    if (this.#life !== undefined) return;
+    if (this.#process !== undefined) return;
     const world = this.#world;
-    const life = ++this.#lives;
-    const random = this.#random.fork(`life ${life}`);
+    const run = ++this.#starts;
+    const random = this.#random.fork(`life ${run}`);
     const gate = new ProcessGate();
     const timers = new NodeTimers(this.#clock, gate);
     const network = world.hub.network(this.id);
     const gated = new GatedNetwork(network, gate, (bytes) => {
-      world.events.mixFrame(this.#lives, bytes);
+      world.events.mixFrame(this.#starts, bytes);
     });
     const log = this.losses.tolerant(world.log(this.id), this.#log);
-    const rare = world.rare.of(`${this.id} ${life}`);
+    const rare = world.rare.of(`${this.id} ${run}`);
     const watch = new StoreWatch(world.checker, world.contents, this.id, this.losses);
     watch.opens(this.#log);
-    const fabric = new PeerMesh({
+    const mesh = new PeerMesh({
       identity: { storeId: this.id, incarnation: this.#incarnation },
       address: this.address,
       clusterId: this.#clusterId ?? '',
@@ -202,7 +202,7 @@ export class SimStore {
       rare,
     });
     const links = new ObservedLinks({
-      inner: fabric,
+      inner: mesh,
       watch,
       faults: world.frames,
       moveFaults: world.moveFrames,
@@ -232,7 +232,7 @@ export class SimStore {
         disk: {
           freeBytes: () => this.freeBytes,
           vacantBytes: () => this.freeBytes,
-          totalBytes: () => 2 * PLENTY,
+          totalBytes: () => 2 * DEFAULT_FREE_BYTES,
         },
         log,
         rare,
@@ -242,7 +242,7 @@ export class SimStore {
         storeId: this.id,
         incarnation: this.#incarnation,
         address: this.address,
-        addressVersion: fabric.addressBook().find((entry) => entry.storeId === this.id)?.version ?? life,
+        addressVersion: mesh.addressBook().find((entry) => entry.storeId === this.id)?.version ?? run,
         zone: '',
         version: '1.0.0',
         clusterId: this.#clusterId,
@@ -260,7 +260,7 @@ export class SimStore {
         },
         onClusterId: (clusterId, done) => {
           this.#clusterId = clusterId;
-          fabric.setClusterId(clusterId);
+          mesh.setClusterId(clusterId);
           done();
         },
         formatMax: this.formatMax,
@@ -269,7 +269,7 @@ export class SimStore {
           raise: (format, done) => {
             timers.set(this.#syncMs(), () => {
               this.storageFormat = format;
-              fabric.requireFormat(format);
+              mesh.requireFormat(format);
               done();
             });
           },
@@ -283,25 +283,25 @@ export class SimStore {
       logStore.failNextRead();
       stateStore.failNextRead();
     };
-    this.#life = { gate, network, fabric, node, state: state.raw, failNextRead };
-    this.#begin(gated, node, fabric);
+    this.#process = { gate, network, fabric: mesh, node, state: state.raw, failNextRead };
+    this.#begin(gated, node, mesh);
   }
 
-  #begin(network: GatedNetwork, node: StoreNode, fabric: PeerMesh): void {
+  #begin(network: GatedNetwork, node: StoreNode, mesh: PeerMesh): void {
     node.start();
     network.listen(
       this.address,
-      (socket, path) => (path === '/peer' ? fabric.acceptPeer(socket) : node.acceptClient(socket)),
+      (socket, path) => (path === '/peer' ? mesh.acceptPeer(socket) : node.acceptClient(socket)),
       (result) => {
         if ('failure' in result) throw result.failure;
-        fabric.start();
+        mesh.start();
       },
     );
   }
 
   /** Kills the process. The machine stays up, so its writes survive and its connections are closed. */
   crash(): boolean {
-    if (this.#life === undefined) return false;
+    if (this.#process === undefined) return false;
     this.crashes++;
     this.#end(false);
     this.#log = this.#log.crash();
@@ -314,7 +314,7 @@ export class SimStore {
 
   /** Stops the machine without closing connections. A random prefix of the unsynced commits survives. */
   powerCut(): boolean {
-    if (this.#life === undefined) return false;
+    if (this.#process === undefined) return false;
     this.powerCuts++;
     this.#end(true);
     const keep = (pending: number): number => this.#diskRandom.below(pending + 1);
@@ -372,15 +372,15 @@ export class SimStore {
   }
 
   pause(): boolean {
-    if (this.#life === undefined || this.isPaused) return false;
-    this.#life.gate.pause();
+    if (this.#process === undefined || this.isPaused) return false;
+    this.#process.gate.pause();
     return true;
   }
 
   resume(): boolean {
     if (!this.isPaused) return false;
     this.#clock.goOn();
-    this.#life?.gate.resume();
+    this.#process?.gate.resume();
     return true;
   }
 
@@ -401,20 +401,20 @@ export class SimStore {
   }
 
   failNextCommit(of: 'log' | 'state'): boolean {
-    if (this.#life === undefined) return false;
+    if (this.#process === undefined) return false;
     (of === 'log' ? this.#log : this.#state).failNextCommit();
     return true;
   }
 
   failNextRead(): boolean {
-    this.#life?.failNextRead();
-    return this.#life !== undefined;
+    this.#process?.failNextRead();
+    return this.#process !== undefined;
   }
 
   hasRoom(): boolean {
     const was = this.freeBytes;
-    this.freeBytes = PLENTY;
-    return was < PLENTY;
+    this.freeBytes = DEFAULT_FREE_BYTES;
+    return was < DEFAULT_FREE_BYTES;
   }
 
   stall(isStalled: boolean): void {
@@ -447,11 +447,11 @@ export class SimStore {
   }
 
   #end(silently: boolean): void {
-    const life = this.#life as Life;
-    this.#life = undefined;
+    const run = this.#process as ProcessRun;
+    this.#process = undefined;
     this.#clock.goOn();
-    life.gate.die();
-    life.network.stop({ silently });
+    run.gate.die();
+    run.network.stop({ silently });
   }
 
   /**
@@ -463,7 +463,7 @@ export class SimStore {
     if (code !== 70) throw new CheckFailure('no error', `${this.id} exits with code ${code}: ${reason}`);
     gate.die();
     this.#world.time.soon(() => {
-      if (this.#life?.gate === gate) this.crash();
+      if (this.#process?.gate === gate) this.crash();
       if (this.isSupervised) this.#world.time.set(SUPERVISOR_MS, () => this.start());
     });
   }

@@ -8,7 +8,7 @@ import { ConfigChecker } from '../checkers/moves/config-checker.ts';
 import { MoveChecker } from '../checkers/moves/move-checker.ts';
 import { MoveTally } from '../checkers/moves/move-tally.ts';
 import { EventKind, EventLog } from './event-log.ts';
-import { RareDice } from './failpoints.ts';
+import { SimFailpoints } from './failpoints.ts';
 import type { FrameFaults } from './observed-links.ts';
 import { type LinkQuality, quietLinks, SimLinks } from './sim-links.ts';
 import { WatchedTime } from './watched-time.ts';
@@ -33,14 +33,14 @@ export class SimWorld {
   readonly deaf: Map<string, string> = new Map();
   /** Link quality when no fault is active. */
   readonly quality: LinkQuality;
-  readonly rare: RareDice;
+  readonly rare: SimFailpoints;
   /** How often each event was logged, by any node. */
   readonly logged: Map<string, number> = new Map();
 
   constructor(seed: number) {
     this.seed = seed;
     this.random = new Prng(seed);
-    this.rare = new RareDice(this.random.fork('rare'));
+    this.rare = new SimFailpoints(this.random.fork('rare'));
     this.events = new EventLog(() => this.time.monoMs());
     const character = this.random.fork('links');
     const delayMs = [0.05, 0.2, 0.5, 2][character.below(4)] as number;
@@ -72,16 +72,16 @@ export class SimWorld {
         if (level === 'debug') return;
         this.events.mixText(EventKind.log, event);
         this.logged.set(event, (this.logged.get(event) ?? 0) + 1);
-        this.events.tell(() => `${node} ${event} ${fieldWords(fields)}`);
+        this.events.tell(() => `${node} ${event} ${formatFields(fields)}`);
         if (level !== 'error') return;
         const checker = event === 'move-digest-mismatch' ? 'digest' : 'no error';
-        throw new CheckFailure(checker, `${node} logged ${event} ${fieldWords(fields)}`);
+        throw new CheckFailure(checker, `${node} logged ${event} ${formatFields(fields)}`);
       },
     };
   }
 }
 
-function fieldWords(fields: LogFields): string {
+function formatFields(fields: LogFields): string {
   return Object.entries(fields)
     .filter(([, value]) => value !== undefined)
     .map(([name, value]) => `${name}=${typeof value === 'object' ? JSON.stringify(value) : String(value)}`)

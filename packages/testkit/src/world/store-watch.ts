@@ -53,7 +53,9 @@ export class StoreWatch {
       // A replica with a corrupt log no longer participates.
       if (damaged.some((group) => sameGroup(group, record.group))) continue;
       const { group, raftId, start, generation, removed } = record;
-      const watch = removed ? this.#buried(group, raftId) : this.#checker.replica(this.#store, group, raftId);
+      const watch = removed
+        ? this.#findTombstoned(group, raftId)
+        : this.#checker.replica(this.#store, group, raftId);
       if (watch === undefined) continue;
       const { first, last } = logStore.span(group);
       const entries = last < first ? [] : logStore.entries(group, first, last + 1, Number.MAX_SAFE_INTEGER);
@@ -159,7 +161,7 @@ export class StoreWatch {
    * Finds the replica that a tombstone belongs to. The tombstone's ID may be higher if the replica's was
    * unreadable.
    */
-  #buried(group: GroupName, raftId: number): ReplicaWatch | undefined {
+  #findTombstoned(group: GroupName, raftId: number): ReplicaWatch | undefined {
     const own = this.#checker.replicasOn(this.#store).filter((watch) => sameGroup(watch.group.group, group));
     const below = own.filter((watch) => watch.raftId <= raftId);
     return below.sort((left, right) => left.raftId - right.raftId).at(-1);

@@ -3,7 +3,7 @@ import { clockContract, randomContract, type TimeHarness, timersContract } from 
 import { MemoryNetworkHub } from '@flotilla/transport';
 import { describe, expect, test } from 'vitest';
 import { EventLog } from './event-log.ts';
-import { actionWords } from './fault-text.ts';
+import { describeFault } from './fault-text.ts';
 import { type FaultAction, faultKinds, makeSchedule } from './faults.ts';
 import { GatedNetwork } from './gated-network.ts';
 import { NodeClock, NodeTimers } from './node-clock.ts';
@@ -11,7 +11,7 @@ import { ProcessGate } from './process-gate.ts';
 import { quietLinks, SimLinks } from './sim-links.ts';
 import { WatchedTime } from './watched-time.ts';
 
-function labOf(rate: number): () => TimeHarness {
+function harnessOf(rate: number): () => TimeHarness {
   return () => {
     const time = new VirtualTime();
     const clock = new NodeClock(time, { rate, originMs: 1234.5 });
@@ -26,8 +26,8 @@ function labOf(rate: number): () => TimeHarness {
 }
 
 for (const rate of [1, 1.0004, 0.93]) {
-  clockContract(`a node's clock of rate ${rate}`, labOf(rate));
-  timersContract(`timers of a node with clock rate ${rate}`, labOf(rate));
+  clockContract(`a node's clock of rate ${rate}`, harnessOf(rate));
+  timersContract(`timers of a node with clock rate ${rate}`, harnessOf(rate));
 }
 randomContract('a stream of the world', () => new Prng(9).fork('store s1'));
 
@@ -58,17 +58,17 @@ describe('a process', () => {
     const time = new VirtualTime();
     const gate = new ProcessGate();
     const timers = new NodeTimers(new NodeClock(time), gate);
-    const heard: string[] = [];
-    for (const at of [3, 1, 2]) timers.set(at, () => heard.push(`t${at}`));
+    const received: string[] = [];
+    for (const at of [3, 1, 2]) timers.set(at, () => received.push(`t${at}`));
     gate.pause();
     time.advance(10);
-    expect(heard).toEqual([]);
+    expect(received).toEqual([]);
     gate.resume();
-    expect(heard).toEqual(['t1', 't2', 't3']);
-    timers.set(1, () => heard.push('late'));
+    expect(received).toEqual(['t1', 't2', 't3']);
+    timers.set(1, () => received.push('late'));
     gate.die();
     time.advance(10);
-    expect(heard).toHaveLength(3);
+    expect(received).toHaveLength(3);
   });
 
   test('receives pending connections and messages when it resumes', () => {
@@ -76,11 +76,11 @@ describe('a process', () => {
     const hub = new MemoryNetworkHub({ timers: time });
     const gate = new ProcessGate();
     const server = new GatedNetwork(hub.network('server'), gate, () => {});
-    const heard: string[] = [];
+    const received: string[] = [];
     const handler = {
-      onOpen: () => heard.push('open'),
-      onMessage: (bytes: Uint8Array) => heard.push(`message ${bytes[0]}`),
-      onClose: () => heard.push('close'),
+      onOpen: () => received.push('open'),
+      onMessage: (bytes: Uint8Array) => received.push(`message ${bytes[0]}`),
+      onClose: () => received.push('close'),
     };
     server.listen(
       'server:1',
@@ -95,9 +95,9 @@ describe('a process', () => {
       onClose: () => {},
     });
     time.advance(10);
-    expect(heard).toEqual([]);
+    expect(received).toEqual([]);
     gate.resume();
-    expect(heard).toEqual(['open', 'message 7']);
+    expect(received).toEqual(['open', 'message 7']);
   });
 });
 
@@ -204,7 +204,7 @@ describe('the schedule of faults', () => {
       const actions = makeSchedule(new Prng(seed), options);
       for (const [at, action] of actions.entries()) {
         kinds.add(action.kind);
-        expect(actionWords(action)).not.toBe('');
+        expect(describeFault(action)).not.toBe('');
         if (at > 0) expect(action.atMs).toBeGreaterThanOrEqual((actions[at - 1] as FaultAction).atMs);
       }
       const count = (...wanted: readonly string[]): number =>

@@ -380,14 +380,9 @@ export class Dispatcher implements DispatchContext {
       for (const queue of [lane.retries, lane.fresh]) queue.each(endFallback);
       this.#reroute(lane);
     }
-    const { marked, retryAfterMs: againMs } = chooseFallbacks(
-      lane.group,
-      this.routes,
-      this.ports.random,
-      now,
-    );
+    const { marked, retryAfterMs } = chooseFallbacks(lane.group, this.routes, this.ports.random, now);
     if (marked > 0) for (const other of lane.group.lanes.values()) this.#reroute(other);
-    return againMs;
+    return retryAfterMs;
   }
 
   /** Reroutes the operations that no longer belong to the lane. */

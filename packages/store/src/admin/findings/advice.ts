@@ -23,7 +23,7 @@ export function findAdvice(context: FindingContext): void {
   draining(context);
 }
 
-function versions({ reports, addProblem: say }: FindingContext): void {
+function versions({ reports, addProblem }: FindingContext): void {
   const stores = new Map<string, string[]>();
   for (const [storeId, { vitals }] of reports) {
     stores.set(vitals.version, [...(stores.get(vitals.version) ?? []), storeId]);
@@ -32,7 +32,7 @@ function versions({ reports, addProblem: say }: FindingContext): void {
   const parts = [...stores].map(
     ([version, ids]) => `${formatList(ids)} ${ids.length === 1 ? 'runs' : 'run'} ${version}`,
   );
-  say({
+  addProblem({
     severity: 'warning',
     what: `the stores run ${stores.size} versions`,
     evidence: parts.join('; '),
@@ -41,12 +41,12 @@ function versions({ reports, addProblem: say }: FindingContext): void {
   });
 }
 
-function clocks({ reports, addProblem: say }: FindingContext): void {
+function clocks({ reports, addProblem }: FindingContext): void {
   for (const [storeId, { vitals }] of reports) {
     const offMs = Math.abs(vitals.aheadMs);
     // Skew above two seconds is reported as a warning instead.
     if (offMs < CLOCK_AHEAD_MS || offMs > 2_000) continue;
-    say({
+    addProblem({
       severity: 'advice',
       what: `the clock of store ${storeId} is ${formatRoundedDuration(offMs)} ${vitals.aheadMs > 0 ? 'ahead' : 'behind'}`,
       evidence: 'compared with the median of the clocks of all stores',
@@ -56,12 +56,12 @@ function clocks({ reports, addProblem: say }: FindingContext): void {
   }
 }
 
-function roundTrips({ reports, addProblem: say }: FindingContext): void {
+function roundTrips({ reports, addProblem }: FindingContext): void {
   for (const [from, { vitals }] of reports) {
     for (const { storeId, isUp, rttMs } of vitals.links) {
       const isDuplicate = from > storeId && reports.has(storeId);
       if (!isUp || rttMs < ROUND_TRIP_MS || isDuplicate) continue;
-      say({
+      addProblem({
         severity: 'advice',
         what: `a round trip between stores ${from} and ${storeId} takes ${formatRoundedDuration(rttMs)}`,
         evidence: 'writes across this link wait for it, and each read needs a quorum round trip',
@@ -73,13 +73,13 @@ function roundTrips({ reports, addProblem: say }: FindingContext): void {
 }
 
 /** A draining store receives no new replicas, which is easy to forget. */
-function draining({ config, groups, reports, addProblem: say }: FindingContext): void {
+function draining({ config, groups, reports, addProblem }: FindingContext): void {
   for (const { storeId } of config.stores.filter((store) => store.draining)) {
     const held = groups.filter(({ replicas, incoming }) =>
       [...replicas, incoming].some((replica) => replica?.storeId === storeId),
     );
     if (held.length > 0) {
-      say({
+      addProblem({
         severity: 'advice',
         what: `store ${storeId} is draining`,
         evidence: `remaining replicas: ${formatGroups(held.map(({ gid }) => gid))}`,
@@ -88,7 +88,7 @@ function draining({ config, groups, reports, addProblem: say }: FindingContext):
       });
     } else {
       const isUp = reports.has(storeId);
-      say({
+      addProblem({
         severity: 'advice',
         what: `store ${storeId} is drained${isUp ? '' : ' and down'}`,
         evidence: `it has no replicas and receives none until you run flotilla drain ${storeId} --undo`,
@@ -99,10 +99,10 @@ function draining({ config, groups, reports, addProblem: say }: FindingContext):
   }
 }
 
-function slowDisks({ reports, addProblem: say }: FindingContext): void {
+function slowDisks({ reports, addProblem }: FindingContext): void {
   for (const [storeId, { vitals }] of reports) {
     if (vitals.syncMs < SYNC_MS) continue;
-    say({
+    addProblem({
       severity: 'advice',
       what: `the disk of store ${storeId} is slow`,
       evidence: `a log commit took ${formatRoundedDuration(vitals.syncMs)} on average over the last few seconds`,
@@ -112,10 +112,10 @@ function slowDisks({ reports, addProblem: say }: FindingContext): void {
   }
 }
 
-function slowStates({ reports, addProblem: say }: FindingContext): void {
+function slowStates({ reports, addProblem }: FindingContext): void {
   for (const [storeId, { vitals }] of reports) {
     if (!vitals.isStateSlow) continue;
-    say({
+    addProblem({
       severity: 'advice',
       what: `store ${storeId} cannot keep up with writes`,
       evidence:
@@ -128,11 +128,11 @@ function slowStates({ reports, addProblem: say }: FindingContext): void {
 }
 
 /** An early warning, at the same threshold as the alert. Nothing is rejected yet. */
-function lowDiskSpace({ reports, addProblem: say }: FindingContext): void {
+function lowDiskSpace({ reports, addProblem }: FindingContext): void {
   for (const [storeId, { vitals }] of reports) {
     const { diskFreeBytes, diskRoom } = vitals;
     if (diskRoom !== 'enough' || diskFreeBytes >= LOW_SPACE_BYTES) continue;
-    say({
+    addProblem({
       severity: 'advice',
       what: `the disk of store ${storeId} has ${formatBytes(diskFreeBytes)} left`,
       evidence:
@@ -143,11 +143,11 @@ function lowDiskSpace({ reports, addProblem: say }: FindingContext): void {
   }
 }
 
-function laggingReplicas({ groups, addProblem: say }: FindingContext): void {
+function laggingReplicas({ groups, addProblem }: FindingContext): void {
   for (const { gid, replicas, commitIndex } of groups) {
     for (const { storeId, role, match } of replicas) {
       if (role === 'unknown' || role === 'leader' || commitIndex - match < LAG_ENTRIES) continue;
-      say({
+      addProblem({
         severity: 'advice',
         what: `the replica of ${formatGroup(gid)} on ${storeId} is ${commitIndex - match} entries behind`,
         evidence: `the leader has committed index ${commitIndex}; the replica has acknowledged ${match}`,

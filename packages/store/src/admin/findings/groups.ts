@@ -5,11 +5,11 @@ import { leaderlessProblem, storesWithLostData, toleratedFailures } from './quor
 
 /** Finds problems with groups and the shards that they own. */
 export function findInGroups(context: FindingContext): void {
-  const { groups, reports, addProblem: say } = context;
+  const { groups, reports, addProblem } = context;
   for (const group of groups) {
-    if (group.leader === '') say(leaderlessProblem(group, context));
+    if (group.leader === '') addProblem(leaderlessProblem(group, context));
     else if (group.shardsNotServing.length > 0) {
-      say({
+      addProblem({
         severity: 'critical',
         what: `group ${group.gid} does not serve ${group.shardsNotServing.length} of its ${group.shards} shards`,
         evidence: `its leader ${group.leader} holds no serving copy of ${formatList(group.shardsNotServing)}`,
@@ -21,7 +21,7 @@ export function findInGroups(context: FindingContext): void {
   for (const { gid, leader, shards } of groups) {
     const stuck = reports.get(leader)?.replicas.find((each) => each.gid === gid)?.stuck ?? '';
     if (stuck === '') continue;
-    say({
+    addProblem({
       severity: gid === 0 || shards > 0 ? 'critical' : 'warning',
       what: `${formatGroup(gid)} is making no progress`,
       evidence: `its leader on ${leader} is ${stuck}`,
@@ -33,7 +33,7 @@ export function findInGroups(context: FindingContext): void {
     for (const { gid, broken } of replicas) {
       if (broken === '') continue;
       if (isWaitingForUpgrade(broken)) {
-        say({
+        addProblem({
           severity: 'warning',
           what: `the replica of ${formatGroup(gid)} on ${storeId} is waiting for a newer binary`,
           evidence: broken,
@@ -43,7 +43,7 @@ export function findInGroups(context: FindingContext): void {
         continue;
       }
       const hasLeader = groups.some((group) => group.gid === gid && group.leader !== '');
-      say({
+      addProblem({
         severity: 'warning',
         what: `the replica of ${formatGroup(gid)} on ${storeId} stopped`,
         evidence: broken,
@@ -57,7 +57,7 @@ export function findInGroups(context: FindingContext): void {
   lostReplicas(context);
   for (const { gid, incoming } of groups) {
     if (incoming === undefined || reports.has(incoming.storeId)) continue;
-    say({
+    addProblem({
       severity: 'warning',
       what: `${formatGroup(gid)} is waiting for its new replica on ${incoming.storeId}`,
       evidence: `store ${incoming.storeId} does not answer`,
@@ -73,14 +73,14 @@ export function findInGroups(context: FindingContext): void {
  * fewer.
  */
 function lostReplicas(context: FindingContext): void {
-  const { config, addProblem: say } = context;
+  const { config, addProblem } = context;
   const recoverable = [config.controller, ...config.groups]
     .map((record) => ({ record, lost: storesWithLostData(record, context) }))
     .filter(({ record, lost }) => lost.length <= toleratedFailures(record));
   for (const { storeId } of config.stores) {
     const gids = recoverable.filter(({ lost }) => lost.includes(storeId)).map(({ record }) => record.gid);
     if (gids.length === 0) continue;
-    say({
+    addProblem({
       severity: 'warning',
       what: `${storeId} has lost its replicas of ${formatGroups(gids)}`,
       evidence: 'it restarted with an empty data directory or a missing replica',
@@ -91,14 +91,14 @@ function lostReplicas(context: FindingContext): void {
 }
 
 /** A shard that has never had an owner indicates incomplete setup, not an outage. */
-function unassignedShards({ config, addProblem: say }: FindingContext): void {
+function unassignedShards({ config, addProblem }: FindingContext): void {
   const { shards, stores, groups } = config;
   const unowned = shards.filter(({ owner }) => owner === 0);
   if (unowned.length === 0 || config.number === 0) return;
   const what = `${unowned.length} of ${shards.length} shards belong to no group yet`;
   if (unowned.every(({ intent }) => intent !== undefined)) {
     const evidence = 'each is being assigned to its first group';
-    say({
+    addProblem({
       severity: 'warning',
       what,
       evidence,
@@ -109,7 +109,7 @@ function unassignedShards({ config, addProblem: say }: FindingContext): void {
   }
   const gid = 1 + Math.max(0, ...groups.map((group) => group.gid));
   const ids = stores.slice(0, 3).map(({ storeId }) => storeId);
-  say({
+  addProblem({
     severity: 'warning',
     what,
     evidence: groups.length === 0 ? 'there is no data group' : '',

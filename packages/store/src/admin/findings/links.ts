@@ -36,9 +36,9 @@ function isUnacknowledged({ isUp, silentMs, unansweredMs }: LinkReport): boolean
 }
 
 /** Messages arrive in both directions, so this is not a partition. */
-function slow({ from, to, link }: LinkEnd, back: LinkReport, { addProblem: say }: FindingContext): void {
+function slow({ from, to, link }: LinkEnd, back: LinkReport, { addProblem }: FindingContext): void {
   const seconds = Math.round(Math.min(link.unansweredMs, back.unansweredMs) / 1_000);
-  say({
+  addProblem({
     severity: 'warning',
     what: `the network between stores ${from} and ${to} is very slow`,
     evidence: `both receive messages, but neither has had a response for ${seconds} s`,
@@ -47,8 +47,8 @@ function slow({ from, to, link }: LinkEnd, back: LinkReport, { addProblem: say }
   });
 }
 
-function oneWay({ from, to, link }: LinkEnd, { addProblem: say }: FindingContext): void {
-  say({
+function oneWay({ from, to, link }: LinkEnd, { addProblem }: FindingContext): void {
+  addProblem({
     severity: 'warning',
     what: `the network from store ${from} to store ${to} is cut in this direction only`,
     evidence: `${from} receives messages from ${to}, but has had no response for ${Math.round(link.unansweredMs / 1_000)} s`,
@@ -57,14 +57,14 @@ function oneWay({ from, to, link }: LinkEnd, { addProblem: say }: FindingContext
   });
 }
 
-function partition(forward: LinkEnd, back: LinkEnd, { config, addProblem: say }: FindingContext): void {
+function partition(forward: LinkEnd, back: LinkEnd, { config, addProblem }: FindingContext): void {
   const isDown = ({ link }: LinkEnd): boolean => !link.isUp && link.silentMs >= SILENT_MS;
   // Require silence at both ends, because a store that has just started may still be connecting.
   if (!isDown(forward) || !isDown(back)) return;
   const address = config.stores.find(({ storeId }) => storeId === forward.to)?.address ?? '';
   const [host = '', port = ''] = address.split(/:(?=\d+$)/);
   const withErrors = [forward, back].filter(({ link }) => link.trouble !== '');
-  say({
+  addProblem({
     severity: 'warning',
     what: `stores ${forward.from} and ${forward.to} are running but cannot reach each other`,
     evidence: withErrors.map(({ from, link }) => `${from} says: ${link.trouble}`).join('; '),

@@ -23,10 +23,10 @@ export function findInMoves(context: FindingContext): void {
   }
 }
 
-function reportStalled(move: StuckMove, { config, addProblem: say }: FindingContext): void {
+function reportStalled(move: StuckMove, { config, addProblem }: FindingContext): void {
   const { moveId, shard, source, target, stillMs, problem } = move;
   const from = source === 0 ? '' : ` from group ${source}`;
-  say({
+  addProblem({
     severity: 'warning',
     what: `move ${moveId} of shard ${shard}${from} to group ${target} has made no progress for ${formatRoundedDuration(stillMs)}`,
     evidence: problem,

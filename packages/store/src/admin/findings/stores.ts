@@ -21,13 +21,13 @@ export function findInStores(context: FindingContext): void {
 }
 
 /** A condition of the whole cluster is shown once, however many stores report it. */
-function conditions({ reports, addProblem: say }: FindingContext): void {
+function conditions({ reports, addProblem }: FindingContext): void {
   const shown = new Set<string>();
   for (const { vitals } of reports.values()) {
     for (const condition of vitals.conditions) {
       if (shown.has(condition.what)) continue;
       shown.add(condition.what);
-      say(condition);
+      addProblem(condition);
     }
   }
 }
@@ -41,7 +41,7 @@ function hasLineageConflict(storeId: StoreId, { reports }: FindingContext): bool
 
 /** Reports an unresponsive store, unless it has no replicas. */
 function unresponsive(storeId: StoreId, context: FindingContext): void {
-  const { config, groups, addProblem: say } = context;
+  const { config, groups, addProblem } = context;
   const used = groups.filter(({ replicas }) => replicas.some((replica) => replica.storeId === storeId));
   if (used.length === 0) return;
   const address = config.stores.find((store) => store.storeId === storeId)?.address ?? '';
@@ -54,7 +54,7 @@ function unresponsive(storeId: StoreId, context: FindingContext): void {
     facts.push(`${formatGroups(atRisk.map(({ gid }) => gid))} cannot tolerate another failure`);
   const { how, next, trouble } = diagnoseSilence(storeId, context);
   if (trouble !== '') facts.push(trouble);
-  say({
+  addProblem({
     severity: 'warning',
     what: `store ${storeId} (${address}) ${how}`,
     evidence: facts.join('; '),
@@ -93,11 +93,11 @@ function diagnoseSilence(
 function diskSpace(
   storeId: StoreId,
   { diskRoom, diskFreeBytes, diskTotalBytes }: Vitals,
-  { addProblem: say }: FindingContext,
+  { addProblem }: FindingContext,
 ): void {
   if (diskRoom === 'enough') return;
   const isFull = diskRoom === 'none';
-  say({
+  addProblem({
     severity: 'warning',
     what: isFull
       ? `the disk of store ${storeId} is full: groups that it leads refuse writes`
@@ -108,9 +108,9 @@ function diskSpace(
   });
 }
 
-function clock(storeId: StoreId, { aheadMs }: Vitals, { addProblem: say }: FindingContext): void {
+function clock(storeId: StoreId, { aheadMs }: Vitals, { addProblem }: FindingContext): void {
   if (Math.abs(aheadMs) <= CLOCK_AHEAD_MAX_MS) return;
-  say({
+  addProblem({
     severity: 'warning',
     what: `the clock of store ${storeId} is ${formatRoundedDuration(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead' : 'behind'}`,
     evidence: 'compared with the median of the clocks of all stores',

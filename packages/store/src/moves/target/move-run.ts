@@ -204,11 +204,11 @@ export class MoveRun {
     const { rounds } = this.#copier;
     // A backlog that grows during a pause does not mean that writers are too fast.
     if (this.#inputs.isHeldBack) rounds.restart();
-    const { writeLimit: writersMax } = rounds;
-    if (writersMax === undefined || this.#inputs.isHeldBack || this.isPastFreeze) return;
+    const { writeLimit } = rounds;
+    if (writeLimit === undefined || this.#inputs.isHeldBack || this.isPastFreeze) return;
     const isFirst = !this.#throttle.isOn;
-    this.#throttle.renew(this.#inputs.source, this.order, writersMax, this.#now);
-    if (isFirst) this.log.throttled(writersMax);
+    this.#throttle.renew(this.#inputs.source, this.order, writeLimit, this.#now);
+    if (isFirst) this.log.throttled(writeLimit);
   }
 
   // Steps in the source

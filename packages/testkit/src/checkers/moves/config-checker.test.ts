@@ -9,7 +9,7 @@ import {
 } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { ConfigChecker } from './config-checker.ts';
-import { A, B, PaperGroups, SHARD } from './fake-groups.fixture.ts';
+import { A, B, FakeGroups, SHARD } from './fake-groups.fixture.ts';
 import { MoveTally } from './move-tally.ts';
 
 const group = ({ gid, incarnation }: typeof A): ClusterConfig['controller'] =>
@@ -41,7 +41,7 @@ const intent = (moveId: number, target: number): ShardRecord['intent'] => ({
 });
 
 /** Returns a checker that has seen the first assignment to group 1 and the intent to move to group 2. */
-function ordered(groups: PaperGroups): ConfigChecker {
+function ordered(groups: FakeGroups): ConfigChecker {
   const checker = new ConfigChecker(groups.checker, new Xxh64());
   for (let number = 1; number < 10; number++) checker.decided(configOf(number, {}));
   checker.decided(configOf(10, { intent: intent(10, 1) }));
@@ -51,7 +51,7 @@ function ordered(groups: PaperGroups): ConfigChecker {
 }
 
 test('a config follows what the groups decided', () => {
-  const groups = new PaperGroups().moved();
+  const groups = new FakeGroups().moved();
   const early = new ConfigChecker(groups.checker, new Xxh64());
   // Group 1 no longer serves the shard, so these configs contradict the logs.
   for (let number = 1; number < 10; number++) early.decided(configOf(number, {}));
@@ -62,7 +62,7 @@ test('a config follows what the groups decided', () => {
 });
 
 test('an owner changes only once the target serves', () => {
-  const groups = new PaperGroups().copied();
+  const groups = new FakeGroups().copied();
   const checker = ordered(groups);
   expect(() => checker.decided(configOf(21, { owner: 2, epoch: 2 }))).toThrow(
     'group 2 owns it at epoch 2, and',
@@ -70,7 +70,7 @@ test('an owner changes only once the target serves', () => {
 });
 
 test('a completed move is accepted and counted', () => {
-  const groups = new PaperGroups().copied();
+  const groups = new FakeGroups().copied();
   const checker = ordered(groups);
   const tally = new MoveTally();
   tally.changed(
@@ -94,12 +94,12 @@ test('a completed move is accepted and counted', () => {
 });
 
 test('an intent is removed only after its source has closed the move', () => {
-  const groups = new PaperGroups().copied();
+  const groups = new FakeGroups().copied();
   const checker = ordered(groups);
   expect(() => checker.decided(configOf(21, { owner: 1, epoch: 1 }))).toThrow(
     'move 20 is withdrawn while group 1 is serving, fence 10',
   );
-  const cancelled = new PaperGroups().copied();
+  const cancelled = new FakeGroups().copied();
   const calm = ordered(cancelled);
   const cancel = { step: MoveStep.cancel, shard: SHARD, moveId: 20 } as const;
   cancelled.step(A, cancel, { fence: 20, opened: undefined });
@@ -107,7 +107,7 @@ test('an intent is removed only after its source has closed the move', () => {
 });
 
 test('rejects skipped numbers, epoch jumps and removal of a group that holds data', () => {
-  const groups = new PaperGroups().copied();
+  const groups = new FakeGroups().copied();
   expect(() => ordered(groups).decided(configOf(22, {}))).toThrow('it follows config 20');
   expect(() => ordered(groups).decided(configOf(21, { owner: 1, epoch: 2, intent: intent(20, 2) }))).toThrow(
     'epoch 1 becomes 2, owner 1 becomes 1',
@@ -117,7 +117,7 @@ test('rejects skipped numbers, epoch jumps and removal of a group that holds dat
 });
 
 test('configs with the same number must be identical', () => {
-  const groups = new PaperGroups().copied();
+  const groups = new FakeGroups().copied();
   const checker = ordered(groups);
   checker.held('s1', configOf(19, { owner: 1, epoch: 1 }));
   expect(() => checker.held('s1', configOf(19, { owner: 2, epoch: 1 }))).toThrow('s1 has another one');
@@ -125,7 +125,7 @@ test('configs with the same number must be identical', () => {
 });
 
 test('a store must not revert to an older config', () => {
-  const checker = ordered(new PaperGroups().copied());
+  const checker = ordered(new FakeGroups().copied());
   const [older, newer] = [18, 19].map((number) => configOf(number, { owner: 1, epoch: 1 }));
   checker.held('s1', newer as ClusterConfig, older);
   expect(() => checker.held('s1', older as ClusterConfig, newer)).toThrow(

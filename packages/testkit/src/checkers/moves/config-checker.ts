@@ -3,7 +3,7 @@ import type { Hasher } from '@flotilla/ports';
 import { type ClusterConfig, type ShardRecord, writeConfig } from '@flotilla/wire';
 import { CheckFailure } from '../failure.ts';
 import type { MoveChecker } from './move-checker.ts';
-import { factsWords, type ShardFacts } from './shard-facts.ts';
+import { formatFacts, type ShardFacts } from './shard-facts.ts';
 
 /**
  * Checks that each config number identifies one config, and that configs follow the decisions in the groups'
@@ -90,7 +90,7 @@ export class ConfigChecker {
       const facts =
         holder === undefined
           ? 'nobody has it'
-          : `group ${groupNameText(holder.group)}: ${factsWords(holder.facts)}`;
+          : `group ${groupNameText(holder.group)}: ${formatFacts(holder.facts)}`;
       fail(`group ${owner} owns it at epoch ${epoch}, and ${facts}`);
     }
   }
@@ -100,7 +100,7 @@ export class ConfigChecker {
     const decides = before.owner === 0 ? before.intent?.target : before.owner;
     const facts = this.#factsIn(config, decides ?? 0, shard);
     if (facts !== undefined && facts.fence >= moveId) return;
-    const state = facts === undefined ? 'does not exist' : `is ${factsWords(facts)}`;
+    const state = facts === undefined ? 'does not exist' : `is ${formatFacts(facts)}`;
     this.#fail(config, `shard ${shard}: move ${moveId} is withdrawn while group ${decides} ${state}`);
   }
 

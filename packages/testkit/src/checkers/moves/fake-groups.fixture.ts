@@ -14,7 +14,7 @@ import {
   writeCommand,
 } from '@flotilla/wire';
 import { MoveChecker } from './move-checker.ts';
-import { NOTHING_KNOWN, type ShardFacts } from './shard-facts.ts';
+import { INITIAL_FACTS, type ShardFacts } from './shard-facts.ts';
 
 /** Fake groups: a test supplies the state after each entry, valid or not, and the checker verifies it. */
 
@@ -42,13 +42,13 @@ export function batch(epoch: number, floor: number, ...seqs: readonly number[]):
   return entry;
 }
 
-export class PaperGroups {
+export class FakeGroups {
   readonly checker: MoveChecker = new MoveChecker();
   readonly #index = new Map<number, number>();
   readonly #facts = new Map<number, ShardFacts>();
 
   factsOf({ gid }: typeof A): ShardFacts {
-    return this.#facts.get(gid) ?? NOTHING_KNOWN;
+    return this.#facts.get(gid) ?? INITIAL_FACTS;
   }
 
   /** An entry of the group's log; `leaves` are the facts that change. */

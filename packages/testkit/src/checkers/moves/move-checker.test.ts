@@ -1,7 +1,7 @@
 import { MoveStep } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
 import { CheckFailure } from '../failure.ts';
-import { A, B, batch, PaperGroups, SHARD } from './fake-groups.fixture.ts';
+import { A, B, batch, FakeGroups, SHARD } from './fake-groups.fixture.ts';
 
 function failureOf(act: () => void): CheckFailure {
   try {
@@ -17,13 +17,13 @@ const ofMove = { shard: SHARD, moveId: 20 };
 
 describe('a valid move', () => {
   test('is accepted from the first copy through cleanup', () => {
-    const groups = new PaperGroups().moved();
+    const groups = new FakeGroups().moved();
     groups.step(A, { step: MoveStep.forget, ...ofMove }, { state: 'absent', opened: undefined });
     expect(groups.checker.holder(SHARD)?.group).toEqual(B);
   });
 
   test('may be reported repeatedly by any replica', () => {
-    const groups = new PaperGroups().moved();
+    const groups = new FakeGroups().moved();
     const old = {
       facts: () => expect.unreachable('nobody looks'),
       digests: () => expect.unreachable('nobody looks'),
@@ -32,7 +32,7 @@ describe('a valid move', () => {
   });
 
   test('may include no-op steps whose preconditions fail', () => {
-    const groups = new PaperGroups().frozen();
+    const groups = new FakeGroups().frozen();
     groups.step(A, { step: MoveStep.cancel, ...ofMove }, {});
     groups.step(A, { step: MoveStep.freeze, shard: SHARD, moveId: 19, epoch: 2, pos: 0, target: 2 }, {});
     groups.step(B, { step: MoveStep.abort, ...ofMove, moveId: 19 }, { fence: 19 });
@@ -42,14 +42,14 @@ describe('a valid move', () => {
 
 describe('two groups that serve one shard', () => {
   test('are detected when the target activates before the source freezes', () => {
-    const groups = new PaperGroups().copied();
+    const groups = new FakeGroups().copied();
     const failure = failureOf(() => groups.activate());
     expect(failure.report()).toContain('one owner: shard 3: activate of move 20');
     expect(failure.report()).toContain('serves while group 1.5 serves it');
   });
 
   test('are detected when a late first assignment activates an empty copy', () => {
-    const groups = new PaperGroups().moved();
+    const groups = new FakeGroups().moved();
     groups.step(A, { step: MoveStep.forget, ...ofMove }, { state: 'absent', opened: undefined });
     const late = { step: MoveStep.activateEmpty, shard: SHARD, moveId: 30, epoch: 3 } as const;
     const leaves = { state: 'serving', fence: 30, moveId: 30, epoch: 3, revision: 0, timeFloor: 0 } as const;
@@ -58,7 +58,7 @@ describe('two groups that serve one shard', () => {
   });
 
   test('are detected when the source executes after freezing', () => {
-    const groups = new PaperGroups().frozen();
+    const groups = new FakeGroups().frozen();
     const failure = failureOf(() => groups.entry(A, batch(1, 0, 0), { revision: 1 }));
     expect(failure.report()).toContain('one owner: shard 3: group 1.5 executed 1 commands of entry 4');
   });
@@ -66,47 +66,47 @@ describe('two groups that serve one shard', () => {
 
 describe('content', () => {
   test('is reported lost when the only copy is dropped', () => {
-    const groups = new PaperGroups().frozen();
+    const groups = new FakeGroups().frozen();
     const forget = { step: MoveStep.forget, ...ofMove } as const;
     const failure = failureOf(() => groups.step(A, forget, { state: 'absent', opened: undefined }));
     expect(failure.checker).toBe('content is kept');
   });
 
   test('must be activated with the expected digest, revision and epoch', () => {
-    expect(failureOf(() => new PaperGroups().frozen().activate({}, 2)).checker).toBe('shard content');
+    expect(failureOf(() => new FakeGroups().frozen().activate({}, 2)).checker).toBe('shard content');
     const wrong = [{ revision: 1 }, { epoch: 3 }, { fence: 0 }, { timeFloor: 1_000 }, { generation: 9 }];
     for (const leaves of wrong) {
-      expect(failureOf(() => new PaperGroups().frozen().activate(leaves)).checker).toBe('move steps');
+      expect(failureOf(() => new FakeGroups().frozen().activate(leaves)).checker).toBe('move steps');
     }
   });
 
   test('is reported as a digest mismatch when the target drops its staged copy', () => {
-    const failure = failureOf(() => new PaperGroups().frozen().activate({ state: 'absent', fence: 0 }));
+    const failure = failureOf(() => new FakeGroups().frozen().activate({ state: 'absent', fence: 0 }));
     expect(failure.checker).toBe('digest');
   });
 });
 
 describe('steps', () => {
   test('may not lower a fence, nor raise it without a reason', () => {
-    const groups = new PaperGroups().copied();
+    const groups = new FakeGroups().copied();
     const cancel = { step: MoveStep.cancel, ...ofMove } as const;
     expect(failureOf(() => groups.step(A, cancel, { fence: 9, opened: undefined })).checker).toBe(
       'move steps',
     );
-    const quiet = new PaperGroups().copied();
+    const quiet = new FakeGroups().copied();
     expect(failureOf(() => quiet.entry(A, batch(1, 0, 0), { revision: 1, fence: 11 })).report()).toContain(
       'fence',
     );
   });
 
   test('must take effect when their preconditions hold', () => {
-    const groups = new PaperGroups().copied();
+    const groups = new FakeGroups().copied();
     const cancel = { step: MoveStep.cancel, ...ofMove } as const;
     expect(failureOf(() => groups.step(A, cancel, {})).report()).toContain('it fits and changed nothing');
   });
 
   test('may not move a cursor or a position back', () => {
-    const groups = new PaperGroups().copied();
+    const groups = new FakeGroups().copied();
     const staged = { cursor: new Uint8Array(0), isComplete: true, pos: 0 };
     const delta = { step: MoveStep.importDelta, ...ofMove, delta: new Uint8Array(0) } as const;
     groups.step(B, delta, { staged: { ...staged, pos: 4 } });
@@ -117,7 +117,7 @@ describe('steps', () => {
 
 describe('a command of a session', () => {
   test('is executed once, and not again after its shard has moved', () => {
-    const groups = new PaperGroups().copied();
+    const groups = new FakeGroups().copied();
     groups.entry(A, batch(1, 0, 0, 1), { revision: 2 });
     groups.entry(A, batch(1, 0, 1, 2), { revision: 3 });
     const delta = { step: MoveStep.importDelta, ...ofMove, delta: new Uint8Array(0) } as const;
@@ -135,7 +135,7 @@ describe('a command of a session', () => {
   });
 
   test('is rejected at the wrong epoch', () => {
-    const groups = new PaperGroups().moved();
+    const groups = new FakeGroups().moved();
     groups.entry(B, batch(1, 0, 0), {});
     expect(failureOf(() => groups.entry(B, batch(1, 0, 0), { revision: 1 })).checker).toBe('exactly once');
   });

@@ -12,8 +12,8 @@ import {
 import { stepName } from '../../world/fault-text.ts';
 import { CheckFailure } from '../failure.ts';
 import { SessionModel } from './session-model.ts';
-import { differences, factsWords, NOTHING_KNOWN, type ShardFacts } from './shard-facts.ts';
-import { judgeStep } from './step-rules.ts';
+import { differences, formatFacts, INITIAL_FACTS, type ShardFacts } from './shard-facts.ts';
+import { checkStep } from './step-rules.ts';
 
 /** The state machine of a replica right after it applied an entry. */
 export interface AppliedState {
@@ -40,7 +40,7 @@ interface Frozen {
 }
 
 /** The ownership of one shard across all groups. */
-interface Life {
+interface Ownership {
   /** The group with the current data: it serves the shard, or froze it and no target serves yet. */
   readonly holder: Group;
   readonly frozen: Frozen | undefined;
@@ -57,7 +57,7 @@ interface Life {
  */
 export class MoveChecker {
   readonly #groups = new Map<string, Group>();
-  readonly #lives = new Map<number, Life>();
+  readonly #ownership = new Map<number, Ownership>();
   readonly #sessions = new SessionModel();
   /** Called for each step that changed the shard's state. */
   onStep: (step: MoveEntry, before: ShardFacts, after: ShardFacts) => void = () => {};
@@ -81,14 +81,14 @@ export class MoveChecker {
 
   /** Returns the shard's state on the group's most advanced replica. */
   facts(name: GroupName, shard: number): ShardFacts {
-    return this.#groups.get(groupNameText(name))?.shards.get(shard) ?? NOTHING_KNOWN;
+    return this.#groups.get(groupNameText(name))?.shards.get(shard) ?? INITIAL_FACTS;
   }
 
   /** Returns the group with the current data and its shard state; undefined before the first assignment. */
   holder(shard: number): { readonly group: GroupName; readonly facts: ShardFacts } | undefined {
-    const life = this.#lives.get(shard);
+    const life = this.#ownership.get(shard);
     if (life === undefined) return undefined;
-    const facts = life.holder.shards.get(shard) ?? NOTHING_KNOWN;
+    const facts = life.holder.shards.get(shard) ?? INITIAL_FACTS;
     return { group: life.holder.group, facts };
   }
 
@@ -104,13 +104,13 @@ export class MoveChecker {
 
   #batch(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {
     const executed = this.#sessions.apply(entry, head, group.stamp, (shard) => {
-      const { state, epoch, timeFloor } = group.shards.get(shard) ?? NOTHING_KNOWN;
+      const { state, epoch, timeFloor } = group.shards.get(shard) ?? INITIAL_FACTS;
       return { epoch: state === 'serving' ? epoch : undefined, timeFloor };
     });
     let total = 0;
     for (const [shard, count] of executed) {
       total += count;
-      const before = group.shards.get(shard) ?? NOTHING_KNOWN;
+      const before = group.shards.get(shard) ?? INITIAL_FACTS;
       const after = state.facts(shard);
       const expected = { ...before, revision: before.revision + count };
       this.#expectOnly(group, shard, expected, after, () => {
@@ -124,7 +124,7 @@ export class MoveChecker {
 
   #time(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {
     for (const { shard } of readTimeBody(new Reader(entry, head.bodyAt))) {
-      const before = group.shards.get(shard) ?? NOTHING_KNOWN;
+      const before = group.shards.get(shard) ?? INITIAL_FACTS;
       const after = state.facts(shard);
       const took = before.state === 'serving' && after.revision === before.revision + 1;
       const expected = took ? { ...before, revision: after.revision } : before;
@@ -155,25 +155,25 @@ export class MoveChecker {
   #step(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {
     const step = readMoveEntry(new Reader(entry, head.bodyAt));
     const { shard } = step;
-    const before = group.shards.get(shard) ?? NOTHING_KNOWN;
+    const before = group.shards.get(shard) ?? INITIAL_FACTS;
     const after = state.facts(shard);
     const words = `${stepName(step.step)} of move ${step.moveId} in group ${group.name}, entry ${group.index}`;
     if (step.step === MoveStep.activate && before.state === 'importing' && after.state === 'absent') {
       this.#fail('digest', shard, `${words}: what was copied is not what the source froze`);
     }
-    const wrong = judgeStep(before, after, step, group.index);
+    const wrong = checkStep(before, after, step, group.index);
     if (wrong !== undefined) {
-      const states = `it was ${factsWords(before)} and is ${factsWords(after)}`;
+      const states = `it was ${formatFacts(before)} and is ${formatFacts(after)}`;
       this.#fail('move steps', shard, `${words}: ${wrong}; ${states}`);
     }
     if (differences(before, after).length === 0) return;
     group.shards.set(shard, after);
-    this.#follow(group, step, words, before, after, state);
+    this.#trackOwnership(group, step, words, before, after, state);
     this.onStep(step, before, after);
   }
 
   /** Updates the shard's ownership after a step that changed its state. */
-  #follow(
+  #trackOwnership(
     group: Group,
     step: MoveEntry,
     words: string,
@@ -182,17 +182,17 @@ export class MoveChecker {
     state: AppliedState,
   ): void {
     const { shard } = step;
-    const life = this.#lives.get(shard);
+    const life = this.#ownership.get(shard);
     switch (step.step) {
       case MoveStep.activateEmpty:
         if (life !== undefined) {
           this.#fail('one owner', shard, `${words} serves an empty copy beside group ${life.holder.name}`);
         }
-        this.#lives.set(shard, { holder: group, frozen: undefined });
+        this.#ownership.set(shard, { holder: group, frozen: undefined });
         return;
       case MoveStep.freeze:
         if (life?.holder !== group) this.#fail('one owner', shard, `${words} froze what is not its own`);
-        this.#lives.set(shard, {
+        this.#ownership.set(shard, {
           holder: group,
           frozen: {
             by: step.moveId,
@@ -216,7 +216,7 @@ export class MoveChecker {
   }
 
   #activated(group: Group, moveId: number, words: string, shard: number, state: AppliedState): void {
-    const life = this.#lives.get(shard);
+    const life = this.#ownership.get(shard);
     const source = life?.holder.shards.get(shard);
     const frozen = life?.frozen;
     if (life === undefined || source?.state !== 'frozen' || frozen === undefined) {
@@ -235,16 +235,16 @@ export class MoveChecker {
       this.#fail(
         'shard content',
         shard,
-        `${words} serves something else than group ${life.holder.name} froze: ${factsWords(after)}`,
+        `${words} serves something else than group ${life.holder.name} froze: ${formatFacts(after)}`,
       );
     }
-    this.#lives.set(shard, { holder: group, frozen: undefined });
+    this.#ownership.set(shard, { holder: group, frozen: undefined });
   }
 
   #fail(rule: string, shard: number, message: string): never {
     const story = [...this.#groups.values()].flatMap((group) => {
       const facts = group.shards.get(shard);
-      return facts === undefined ? [] : [`group ${group.name}: ${factsWords(facts)}`];
+      return facts === undefined ? [] : [`group ${group.name}: ${formatFacts(facts)}`];
     });
     throw new CheckFailure(rule, `shard ${shard}: ${message}`, story);
   }

@@ -24,7 +24,7 @@ export interface Staged {
 }
 
 /** The state of a shard that the group has never held. */
-export const NOTHING_KNOWN: ShardFacts = {
+export const INITIAL_FACTS: ShardFacts = {
   state: 'absent',
   fence: 0,
   moveId: 0,
@@ -36,7 +36,7 @@ export const NOTHING_KNOWN: ShardFacts = {
   staged: undefined,
 };
 
-export function factsWords(facts: ShardFacts): string {
+export function formatFacts(facts: ShardFacts): string {
   const { state, fence, moveId, epoch, generation, revision, opened, staged } = facts;
   const parts = [state, `fence ${fence}`];
   if (state !== 'absent') {

@@ -146,7 +146,7 @@ function keptAbove(before: ShardFacts, moveId: number): ShardFacts['opened'] {
 }
 
 /** Checks the effect of a step. Returns a description of the violation, if any. */
-export function judgeStep<S extends MoveStep>(
+export function checkStep<S extends MoveStep>(
   before: ShardFacts,
   after: ShardFacts,
   step: Of<S>,
@@ -159,14 +159,14 @@ export function judgeStep<S extends MoveStep>(
   if (fits === false) return `it does not fit and changed ${changed.join(', ')}`;
   const expected: ShardFacts = { ...before, ...rule.leaves(before, step, index) };
   const wrong = differences(expected, after).filter(
-    (name) => rule.also === undefined || !judged(step.step, name),
+    (name) => rule.also === undefined || !hasCustomCheck(step.step, name),
   );
   if (wrong.length > 0) return `it leaves another ${wrong.join(', ')} than it must`;
   return rule.also?.(before, after, step);
 }
 
 /** Whether the field is checked by `also` instead of `leaves`. */
-function judged(step: MoveStep, name: string): boolean {
+function hasCustomCheck(step: MoveStep, name: string): boolean {
   if (step === MoveStep.freeze) return name === 'timeFloor';
   return name === 'staging';
 }

@@ -50,7 +50,7 @@ export function startCopy(
     image.log.stall();
     image.state.stall();
   };
-  const fabric = new PeerMesh({
+  const mesh = new PeerMesh({
     identity: { storeId, incarnation },
     address,
     clusterId,
@@ -75,7 +75,7 @@ export function startCopy(
       hasher,
       logStore: image.log,
       stateStore: new MemoryTableStore(image.state, timers, CHECKPOINT_MS),
-      links: fabric,
+      links: mesh,
       disk: { freeBytes: () => DISK_BYTES, vacantBytes: () => DISK_BYTES, totalBytes: () => DISK_BYTES },
       log,
       codec: new MsgpackControlCodec(),
@@ -83,12 +83,12 @@ export function startCopy(
     {
       ...image.settings,
       address,
-      addressVersion: fabric.addressBook().find((entry) => entry.storeId === storeId)?.version ?? 0,
+      addressVersion: mesh.addressBook().find((entry) => entry.storeId === storeId)?.version ?? 0,
       zone: '',
       version: '1.0.0',
       bootstrap: undefined,
       onClusterId: (joined, done) => {
-        fabric.setClusterId(joined);
+        mesh.setClusterId(joined);
         done();
       },
       onFatal: kill,
@@ -97,10 +97,10 @@ export function startCopy(
   node.start();
   network.listen(
     address,
-    (socket, path) => (path === '/peer' ? fabric.acceptPeer(socket) : node.acceptClient(socket)),
+    (socket, path) => (path === '/peer' ? mesh.acceptPeer(socket) : node.acceptClient(socket)),
     (result) => {
       if ('failure' in result) throw result.failure;
-      fabric.start();
+      mesh.start();
     },
   );
   return kill;
