@@ -62,7 +62,7 @@ export class Fleet {
       const others = dialled.slice(0, BOOTSTRAP_STORES).filter((address) => address !== dialled[at]);
       const advertise = doors ? ['--advertise', dialled[at] as string] : [];
       const more = [...advertise, ...(bootstrapIds.includes(id) ? bootstrap : [])];
-      fleet.#seat(id, endpoints[at] as string, join(directory, id), others, more);
+      fleet.#addStore(id, endpoints[at] as string, join(directory, id), others, more);
     });
     await fleet.revive(...ids);
     return fleet;
@@ -76,12 +76,12 @@ export class Fleet {
     const fleet = new Fleet(cluster);
     for (const { id, address } of cluster.stores) {
       const data = join(cluster.directory, id);
-      fleet.#seats.set(id, { address, data, running: undefined, command: undefined, isDown: false });
+      fleet.#stores.set(id, { address, data, running: undefined, command: undefined, isDown: false });
     }
     const directory = temporaryDirectory();
     const added = idsFrom(count + 1, options.more);
     added.forEach((id, at) => {
-      fleet.#seat(id, `${HOST}:${port + count + at}`, join(directory, id), cluster.endpoints, []);
+      fleet.#addStore(id, `${HOST}:${port + count + at}`, join(directory, id), cluster.endpoints, []);
     });
     await fleet.revive(...added);
     return fleet;
