@@ -113,7 +113,7 @@ async function runRound(
       id = pick(random, others);
     }
   } finally {
-    log('mend');
+    log('heal');
     doors.release();
     for (const each of fleet.ids) fleet.signal(each, 'SIGCONT');
   }

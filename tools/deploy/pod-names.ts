@@ -30,7 +30,7 @@ export function resolveFrom(file: string): void {
     }
     // Pick a random backend, as a service does.
     const address = addresses[Math.floor(Math.random() * addresses.length)];
-    const error = Object.assign(new Error(`nobody is behind ${host}`), { code: 'ENOTFOUND' });
+    const error = Object.assign(new Error(`no pod is named ${host}`), { code: 'ENOTFOUND' });
     setImmediate(() => {
       if (address === undefined) callback(error);
       else if (options.all === true) callback(null, [{ address, family: 4 }]);

@@ -43,7 +43,7 @@ test.each([
   [`${container}.livenessProbe.httpGet.path`, '/readyz', /because others are down/],
   [`${container}.volumeMounts.0.name`, 'disk', /there is no volume disk/],
   ['spec.selector.matchLabels', { app: 'flotilla' }, /does not fit its own pods/],
-  [`${pod}.topologySpreadConstraints.0.labelSelector.matchLabels`, { app: 'x' }, /pods of somebody else/],
+  [`${pod}.topologySpreadConstraints.0.labelSelector.matchLabels`, { app: 'x' }, /pods of another workload/],
   ['spec.serviceName', 'flotilla', /flotilla gives no names to pods that are not ready/],
 ])('a StatefulSet whose %s is %s is refused', (path, value, problem) => {
   expect(problemsWith('StatefulSet', 'flotilla', path, value)).toEqual([expect.stringMatching(problem)]);

@@ -46,7 +46,7 @@ export const reads: readonly Mutant[] = mutantsOf('raft', [
     'an acknowledgement of a round that was never sent is ignored',
     'this project',
     queue(
-      '    if (round > this.#round) return; // Not ours: nobody can answer a round that was never asked.\n',
+      '    if (round > this.#round) return;\n',
       '',
     ),
   ],

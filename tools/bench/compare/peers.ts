@@ -71,7 +71,7 @@ const redis: Peer = {
   name: 'redis',
   program: 'redis-server',
   how: 'one server with `appendfsync always`, npm package @redis/client',
-  lacks: 'one copy only: what the machine loses is lost, and nobody takes over',
+  lacks: 'no replication and no failover',
   async start(): Promise<RunningPeer> {
     const port = await freePorts(1);
     const durable = ['--appendonly', 'yes', '--appendfsync', 'always', '--save', ''];

@@ -37,7 +37,7 @@ export const bare: Peer = {
   program: undefined,
   how: 'the bare write path: three processes, ws, msgpackr, a synced log in LMDB, a map that is written out every 6 s',
   lacks:
-    'no elections, sessions, shards, checksums or recovery, and reads ask nobody: a yardstick, not a store',
+    'no elections, sessions, shards, checksums or recovery, and reads are local: a baseline, not a store',
   async start(): Promise<RunningPeer> {
     const port = await freePorts(3);
     const followers = await Promise.all([startNode(port + 1), startNode(port + 2)]);
