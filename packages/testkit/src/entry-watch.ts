@@ -73,7 +73,7 @@ export class EntryWatch {
       if (other.clock.standsStill || stamp <= other.clock.wokeMs) continue;
       throw new CheckFailure(
         'leases',
-        `group ${replica.name}: ${other.id} leads on a lease and knows entries to ${rival.raft.commitIndex}, ` +
+        `group ${replica.name}: ${other.id} holds a leader lease at commit index ${rival.raft.commitIndex}, ` +
           `while ${store.id} has applied entry ${index}`,
       );
     }

@@ -24,7 +24,7 @@ import type { SimClient } from './world/sim-client.ts';
 
 /** Time limit for calls and moves to finish after the last fault, and for each later phase. */
 const LIVENESS_MS = 30_000;
-assert(LIVENESS_MS >= 10_000, 'elections need their time');
+assert(LIVENESS_MS >= 10_000, 'the liveness timeout allows for elections');
 /** Polling interval. It is long because each poll scans all stored state. */
 const POLL_INTERVAL_MS = 500;
 /** A rejected resume request is retried, so this limit keeps it from using up the whole phase. */
@@ -60,13 +60,13 @@ export class FinalChecks {
     const busy = (): number => callers.filter((caller) => caller.isBusy).length;
     this.#within(
       () => busy() === 0,
-      () => `${busy()} calls had no answer`,
+      () => `${busy()} calls received no response`,
     );
     const unwritten = new Set(this.#config.shards.keys());
     for (const shard of unwritten) this.#finalWrite(shard, () => unwritten.delete(shard));
     this.#within(
       () => unwritten.size === 0,
-      () => `shards ${[...unwritten].join(', ')} took no write`,
+      () => `shards ${[...unwritten].join(', ')} accepted no write`,
     );
     const keys = allKeys(this.#keys);
     let left = keys.length;
@@ -220,18 +220,18 @@ export class FinalChecks {
     const counts = groups.map(({ gid }) => shards.filter((shard) => shard.owner === gid).length);
     if (Math.max(...counts) - Math.min(...counts) <= 1) return;
     const words = groups.map(({ gid }, at) => `group ${gid} has ${counts[at]}`).join(', ');
-    throw new CheckFailure('balance', `after a rebalance that is done ${words}`);
+    throw new CheckFailure('balance', `after a completed rebalance, ${words}`);
   }
 
   get #config(): ClusterConfig {
     const config = this.#cluster.newestConfig();
-    assert(config !== undefined, 'the cluster was founded');
+    assert(config !== undefined, 'the cluster was bootstrapped');
     return config;
   }
 
   #request<M extends AdminMethod>(method: M, params: Omit<AdminParams[M], 'requestId'>): void {
     const trouble = this.#cluster.ask(this.#client, method, params, this.#leftMs);
-    if (trouble !== undefined) this.#fail(`${method} was not granted (${trouble})`);
+    if (trouble !== undefined) this.#fail(`${method} did not succeed (${trouble})`);
   }
 
   /**
@@ -242,7 +242,7 @@ export class FinalChecks {
     this.#begin();
     this.#within(
       () => this.#isEqual(),
-      () => 'the stores do not come to one state',
+      () => 'the stores did not converge',
     );
   }
 
@@ -310,7 +310,7 @@ export class FinalChecks {
     look();
     this.#within(
       () => isOver,
-      () => 'records that were to expire are there',
+      () => 'expired records were not deleted',
     );
   }
 
@@ -334,7 +334,7 @@ export class FinalChecks {
       return taken.length === 0;
     };
     if (world.waitFor(look, LIVENESS_MS, 20)) return;
-    const words = `${taken.join(', ')} after ${LIVENESS_MS / 1000} s of quiet`;
+    const words = `${taken.join(', ')} after ${LIVENESS_MS / 1000} s of inactivity`;
     throw new CheckFailure('budgets', words, this.#cluster.describe());
   }
 

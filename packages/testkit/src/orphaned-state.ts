@@ -61,7 +61,7 @@ function* storedLeftovers({ state, log, node, losses }: SimStore, config: Cluste
     for (const copy of copies) named.add(`copy ${copy} of shard ${recorded} in ${name}`);
     return true;
   });
-  for (const [what, keys] of stored) if (!named.has(what)) yield `${keys} keys are left of ${what}`;
+  for (const [what, keys] of stored) if (!named.has(what)) yield `${keys} orphaned keys remain in ${what}`;
 }
 
 function count(counts: Map<string, number>, name: string): void {

@@ -120,7 +120,7 @@ export class QuorumHealer {
 
   #heal(id: string): void {
     const { world, stores, clients } = this.#cluster;
-    world.events.tell(`${id} is needed and mended`);
+    world.events.tell(`${id} is repaired because a quorum needs it`);
     this.#frozen.delete(id);
     world.links.heal(nameOf(id));
     for (const other of [...stores, ...clients]) world.links.heal(`${nameOf(id)} from ${other.id}`);

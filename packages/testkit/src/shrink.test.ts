@@ -123,7 +123,7 @@ describe('shrinking a failing run', () => {
       /^run 1: fails with \d+ fault actions, .*20 s, 5 clients of 3 callers, a move every 500 ms$/,
     );
     expect(lines.at(-1)).toMatch(
-      /: fails with 0 fault actions, 0 rare points, 1 s, 1 clients of 1 callers, no moves$/,
+      /: fails with 0 fault actions, 0 failpoints, 1 s, 1 clients of 1 callers, no moves$/,
     );
   });
 });

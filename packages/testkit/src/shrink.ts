@@ -224,9 +224,10 @@ class Shrinker {
 
   #reportProgress(): void {
     const { seconds, movesMs, clients = CLIENTS, workersPerClient = CALLERS, schedule } = this.options;
-    const founding = schedule.founding.length === 0 ? '' : ` and ${schedule.founding.length} at the founding`;
+    const founding =
+      schedule.founding.length === 0 ? '' : ` and ${schedule.founding.length} during bootstrap`;
     this.#settings.tell?.(
-      `run ${this.runs}: fails with ${schedule.faults.length} fault actions${founding}, ${Object.keys(schedule.rare).length} rare points, ${seconds} s, ` +
+      `run ${this.runs}: fails with ${schedule.faults.length} fault actions${founding}, ${Object.keys(schedule.rare).length} failpoints, ${seconds} s, ` +
         `${clients} clients of ${workersPerClient} callers, ` +
         `${movesMs === undefined ? 'no moves' : `a move every ${movesMs} ms`}`,
     );

@@ -37,7 +37,7 @@ describe('an invalid case is rejected with the path of the invalid value', () =>
   const shape = (fields: Json): string => change('schedule', { shape: { ...schedule.shape, ...fields } });
 
   const wrong: [string, string, string][] = [
-    ['invalid JSON', '{', 'this is no JSON'],
+    ['invalid JSON', '{', 'invalid JSON'],
     ['not an object', '7', 'an object is wanted, 7 stands there'],
     ['an unknown field', change('options', { sed: 1 }), 'options: there is no field "sed"'],
     ['a negative seed', change('options', { seed: -1 }), 'options.seed: a whole number from 0'],
@@ -84,7 +84,7 @@ describe('an invalid case is rejected with the path of the invalid value', () =>
     [
       'an excessive clock rate',
       faults({ atMs: 1, strike: 'x', kind: 'drift', store: 's1', factor: 3 }),
-      'schedule.faults[0].factor: a clock goes at 0.6 to 1.8 of its speed, not at 3',
+      'schedule.faults[0].factor: a clock rate must be from 0.6 to 1.8, not 3',
     ],
     [
       'a non-string direction',
@@ -99,7 +99,7 @@ describe('an invalid case is rejected with the path of the invalid value', () =>
     [
       'a failpoint that always fires',
       change('schedule', { rare: { 'apply-later': 1 } }),
-      'schedule.rare.apply-later: a rare branch has a chance of 0.5 at most, not 1',
+      'schedule.rare.apply-later: a failpoint probability must be at most 0.5, not 1',
     ],
     [
       'an unknown failpoint name',

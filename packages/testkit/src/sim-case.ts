@@ -72,7 +72,7 @@ export function readCase(text: string): SimCase {
   try {
     value = JSON.parse(text);
   } catch (error) {
-    throw new InputError('', `this is no JSON: ${(error as Error).message}`);
+    throw new InputError('', `invalid JSON: ${(error as Error).message}`);
   }
   const fields = fieldsOf(value, '', ['found', 'options', 'schedule']);
   return {
@@ -141,7 +141,7 @@ function readPoints(value: unknown, place: string): EnabledFailpoints {
 /** The probability is capped because work that a failpoint always defers would never run. */
 function chanceOf(value: unknown, place: string): number {
   if (probabilityOf(value, place) <= CHANCE_MAX) return value as number;
-  throw new InputError(place, `a rare branch has a chance of ${CHANCE_MAX} at most, not ${value}`);
+  throw new InputError(place, `a failpoint probability must be at most ${CHANCE_MAX}, not ${value}`);
 }
 
 /** Serializes a case with one action per line, for readability. */

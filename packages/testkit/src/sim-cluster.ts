@@ -105,7 +105,7 @@ export class SimCluster {
       stores: this.#placesOf(at),
     }));
     if (!this.world.waitFor(() => this.#knownStores() === this.stores.length, BOOTSTRAP_TIMEOUT_MS)) {
-      this.#fail(`the cluster was not founded within ${BOOTSTRAP_TIMEOUT_MS} ms`);
+      this.#fail(`the cluster was not bootstrapped within ${BOOTSTRAP_TIMEOUT_MS} ms`);
     }
     const trouble = this.ask(admin, 'join', { plan: false, groups }, BOOTSTRAP_TIMEOUT_MS);
     if (trouble !== undefined)
@@ -215,7 +215,7 @@ export class SimCluster {
         );
       });
       return [
-        `${store.id}${store.isPaused ? ' (stands still)' : ''} knows config ${node.config.number}`,
+        `${store.id}${store.isPaused ? ' (paused)' : ''} knows config ${node.config.number}`,
         ...replicas,
       ];
     });

@@ -133,7 +133,7 @@ export function simOptions(args: readonly string[]): SimOptions | undefined {
   const faults = values.faults === undefined ? undefined : faultsOf(values.faults as string);
   const seeds = count('seeds', 1, 1_000_000) ?? 1;
   if (values.json === true && (values.trace === true || values.shrink === true)) {
-    exitWithUsage('--json goes without --trace and --shrink, whose lines are for people');
+    exitWithUsage('--json cannot be combined with --trace or --shrink');
   }
   return {
     first: count('seed', 0, 0xffff_ffff) ?? Date.now() % 0x1_0000_0000,

@@ -233,7 +233,7 @@ class Simulation {
     if (isMoving) checks.endMoves();
     if (core.frozen.size > 0) {
       core.end();
-      world.events.tell('everything is mended');
+      world.events.tell('all faults are repaired');
       checks.answer([]);
     }
     checks.endReplacements();

@@ -46,8 +46,8 @@ export class Totals {
       `${this.#seeds} seeds${passed}: ${of('operations')} operations, ${of('elections')} elections, ` +
         `${of('snapshots')} snapshots, ${of('crashes')} crashes, ${of('powerCuts')} power cuts`,
       `moves: ${of('begun')} begun, ${of('done')} done, ${of('cancelled')} cancelled, ${of('hit')} with faults in them, ` +
-        `${of('restarted')} copies begun anew, ${this.#digests} digests that differ`,
-      `faults: ${of('faults')}, and ${of('strikes')} right after a step of a move; ${of('echoes')} writes were heard twice`,
+        `${of('restarted')} copies restarted, ${this.#digests} digests that differ`,
+      `faults: ${of('faults')}, and ${of('strikes')} right after a step of a move; ${of('echoes')} writes were delivered twice`,
       `${this.#twice} seeds were run twice to compare the event hashes`,
       this.#faultTable(),
       this.#describeFailpoints(),
@@ -71,7 +71,7 @@ export class Totals {
     const points = Object.keys(failpointDescriptions);
     const missing = points.filter((point) => !this.#failpoints.has(point));
     const never = missing.length === 0 ? '' : `; never ${missing.join(', ')}`;
-    return `rare branches: ${this.#failpoints.size} of ${points.length} points were taken${never}`;
+    return `failpoints: ${this.#failpoints.size} of ${points.length} triggered${never}`;
   }
 
   #add(name: string, count: number): void {

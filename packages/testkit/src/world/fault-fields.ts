@@ -41,7 +41,7 @@ const clockRate: Read = (value, place) => {
   if (numberOf(value, place, CLOCK_RATES[0]) <= CLOCK_RATES[1]) return value;
   throw new InputError(
     place,
-    `a clock goes at ${CLOCK_RATES[0]} to ${CLOCK_RATES[1]} of its speed, not at ${value}`,
+    `a clock rate must be from ${CLOCK_RATES[0]} to ${CLOCK_RATES[1]}, not ${value}`,
   );
 };
 const oneOfThese =

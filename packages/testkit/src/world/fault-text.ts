@@ -14,41 +14,41 @@ export function describeFault(action: FaultAction): string {
     case 'restart':
       return `${action.store} is started`;
     case 'pause':
-      return `${action.store} stands still`;
+      return `${action.store} is paused`;
     case 'resume':
-      return `${action.store} goes on`;
+      return `${action.store} resumes`;
     case 'cut':
       return `${action.name}: cut ${action.directions.join(' ')}`;
     case 'slow':
-      return `${action.name}: ${action.left} and ${action.right} are ${action.ms} ms further apart`;
+      return `${action.name}: ${action.left} and ${action.right} have ${action.ms} ms of added latency`;
     case 'heal':
       return `${action.name} is over`;
     case 'reset':
-      return `connections of ${action.left} and ${action.right} break (told: ${action.told.join(', ')})`;
+      return `connections of ${action.left} and ${action.right} break (notified: ${action.told.join(', ')})`;
     case 'lossy':
       return `frames: ${describeLosses(action)}`;
     case 'damage':
-      return action.probability === 0 ? 'no more damaged bytes' : 'bytes are damaged';
+      return action.probability === 0 ? 'network corruption ends' : 'network corruption begins';
     case 'disk':
       return `the disk of ${action.store} takes ${action.delayMs} ms longer`;
     case 'stall':
       return `the disk of ${action.store} stalls`;
     case 'unstall':
-      return `the disk of ${action.store} goes on`;
+      return `the disk of ${action.store} resumes`;
     case 'clock-step':
       return `the wall clock of ${action.store} steps by ${action.ms} ms`;
     case 'leader-crash':
       return `${action.name}: the leader of group ${action.gid} crashes`;
     case 'leader-pause':
-      return `${action.name}: the leader of group ${action.gid} stands still`;
+      return `${action.name}: the leader of group ${action.gid} is paused`;
     case 'leader-cut':
       return `${action.name}: the leader of group ${action.gid} is cut off from the other stores`;
     case 'leader-drop':
       return `${action.name}: the leader of group ${action.gid} loses its connections to the other stores`;
     case 'leader-suspend':
-      return `${action.name}: the machine of the leader of group ${action.gid} stands still, and its clock with it`;
+      return `${action.name}: the machine of the leader of group ${action.gid} is suspended with its clock stopped`;
     case 'voter-restart':
-      return `${action.name}: a follower in group ${action.gid} loses the leader, and the other one starts anew ${action.afterMs} ms later`;
+      return `${action.name}: a follower in group ${action.gid} loses the leader, and the other one restarts ${action.afterMs} ms later`;
     case 'leader-back':
       return `${action.name} is over`;
     case 'deaf':

@@ -131,25 +131,25 @@ export function machineFaultActions(kind: MachineFaultKind, target: FaultTarget)
 export function describeMachineFault(action: MachineAction): string {
   switch (action.kind) {
     case 'bandwidth':
-      return `${action.name}: ${action.left} and ${action.right} exchange ${action.bytesPerMs} bytes a ms at most`;
+      return `${action.name}: ${action.left} and ${action.right} exchange ${action.bytesPerMs} bytes/ms at most`;
     case 'torn-frame':
-      return `the next message between ${action.left} and ${action.right} breaks off`;
+      return `the next message between ${action.left} and ${action.right} is truncated`;
     case 'drift':
-      return `the clocks of ${action.store} go at ${action.factor.toFixed(3)} of their speed`;
+      return `the clocks of ${action.store} run at ${action.factor.toFixed(3)} times normal speed`;
     case 'full-disk':
       return `the disk of ${action.store} has ${action.freeBytes} bytes left`;
     case 'room':
-      return `the disk of ${action.store} has room again`;
+      return `the disk of ${action.store} has free space again`;
     case 'fail-state-commit':
       return `the next state commit of ${action.store} fails`;
     case 'fail-read':
       return `the next read of ${action.store} fails`;
     case 'blank-disk':
-      return `the disk of ${action.store} is replaced by a blank one`;
+      return `the disk of ${action.store} is replaced by an empty one`;
     case 'copy-state':
       return `the state of ${action.store} is copied`;
     case 'old-state':
-      return `the state of ${action.store} is as it was at its copy`;
+      return `the state of ${action.store} is rolled back to its copy`;
     case 'old-disk':
       return `the disk of ${action.store} is copied for a rollback of ${action.forMs} ms`;
     case 'cloned-disks':

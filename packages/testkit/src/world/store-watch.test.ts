@@ -37,7 +37,7 @@ function releases(watch: StoreWatch, first: number, end: number = first + 1): ()
 describe('releasing the state of a replica', () => {
   test('fails while the durable log points at it, even if a new pointer is pending', () => {
     const watch = watched();
-    expect(releases(watch, 1)).toThrow('gives up its state of generation 1, which its log needs');
+    expect(releases(watch, 1)).toThrow('discards its state of generation 1, which its log needs');
     watch.logWrites([pointsAt(2)], 2);
     expect(releases(watch, 1)).toThrow('generation 1');
     watch.logSynced(2);

@@ -123,7 +123,7 @@ export class StoreWatch {
       if (compareBytes(record, from) < 0 || compareBytes(record, to) >= 0) continue;
       this.#checker
         .group(group)
-        .fail('durability', `${watch.name} gives up its state of generation ${durable}, which its log needs`);
+        .fail('durability', `${watch.name} discards its state of generation ${durable}, which its log needs`);
     }
   }
 

@@ -16,10 +16,7 @@ export class WatchedTime extends VirtualTime {
     else this.#events = 0;
     this.#nowMs = nowMs;
     if (this.#events > EVENTS_AT_ONCE_MAX) {
-      throw new CheckFailure(
-        'liveness',
-        `${EVENTS_AT_ONCE_MAX} things happen at one moment, and no end of it`,
-      );
+      throw new CheckFailure('liveness', `${EVENTS_AT_ONCE_MAX} events ran without simulated time advancing`);
     }
     return didRun;
   }

@@ -105,7 +105,7 @@ test('a busy loop at a single instant fails the run', () => {
   const time = new WatchedTime();
   const again = (): void => time.soon(again);
   again();
-  expect(() => time.advance(1)).toThrow('things happen at one moment, and no end of it');
+  expect(() => time.advance(1)).toThrow('events ran without simulated time advancing');
   const busy = new WatchedTime();
   let rounds = 0;
   const later = (): void => {
