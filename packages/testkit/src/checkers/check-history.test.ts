@@ -81,9 +81,9 @@ describe('a recorded line', () => {
     [
       'two conditions',
       JSON.stringify({ ...whole, ifAbsent: true, ifVersion: 3 }),
-      'ifVersion: an operation has one',
+      'ifVersion: only one condition is allowed',
     ],
-    ['a condition set to false', JSON.stringify({ ...whole, ifAbsent: false }), 'ifAbsent: leave it out'],
+    ['a condition set to false', JSON.stringify({ ...whole, ifAbsent: false }), 'ifAbsent: must be true'],
     [
       'a conflict without condition',
       JSON.stringify({ ...whole, outcome: 'conflict' }),
@@ -92,7 +92,7 @@ describe('a recorded line', () => {
     [
       'a read without result',
       JSON.stringify({ ...whole, call: 'get', value: undefined }),
-      'result: what the read found is missing',
+      'result: required for a read',
     ],
     [
       'a record without key',

@@ -99,7 +99,7 @@ test('a replica that was not durable when its disk was lost may be recreated', (
   watch.writes({ group, replica }, 2);
   watch.synced(2);
   watch.isLost();
-  expect(() => watch.writes({ group, replica }, 3)).toThrow('is made again after it was removed, or lost');
+  expect(() => watch.writes({ group, replica }, 3)).toThrow('was recreated after it was removed, or lost');
 });
 
 describe('accepts valid Raft behaviour', () => {
@@ -324,7 +324,7 @@ describe('detects Raft safety violations', () => {
     ],
     [
       'an entry follows one that no replica ever had',
-      'that nobody ever had',
+      'that no replica ever held',
       (rig) => {
         const start = { index: 7, term: 5, confState: { voters: [1, 2, 3], ...conf } };
         rig.c.writes({ group, replica: { group, raftId: 3, generation: 2, start, removed: false } }, 9);
@@ -362,7 +362,7 @@ describe('detects Raft safety violations', () => {
     ],
     [
       'a leader commits an entry that is durable on a minority',
-      'entry 3 of term 1 was called committed by 1.2/1@s1 while durable on 1 of 3',
+      'entry 3 of term 1 was reported as committed by 1.2/1@s1 while durable on 1 of 3',
       (rig) => {
         rig.write(rig.a, [entry(3, 1)]);
         rig.write(rig.b, [entry(3, 1)], false);
@@ -371,7 +371,7 @@ describe('detects Raft safety violations', () => {
     ],
     [
       'a leader commits an entry without a quorum before writing it locally',
-      'entry 3 of term 1 was called committed by 1.2/1@s1 while durable on 1 of 3',
+      'entry 3 of term 1 was reported as committed by 1.2/1@s1 while durable on 1 of 3',
       (rig) => {
         rig.a.sends(message(MessageKind.heartbeat, { term: 1, to: 3, commit: 3 }));
         rig.write(rig.a, [entry(3, 1)]);
@@ -478,10 +478,10 @@ describe('detects Raft safety violations', () => {
         rig.b.sends(message(MessageKind.app, { term: 2, to: 1 }));
       },
     ],
-    ['the term decreases', 'falls from term 1 to 0', (rig) => rig.vote(rig.b, 0, 0)],
+    ['the term decreases', 'regressed from term 1 to 0', (rig) => rig.vote(rig.b, 0, 0)],
     [
       'the commit index decreases',
-      'falls from commit index 2 to 1',
+      'regressed from commit index 2 to 1',
       (rig) => {
         rig.vote(rig.b, 1, 1, 2);
         rig.vote(rig.b, 1, 1, 1);
@@ -505,7 +505,7 @@ describe('detects Raft safety violations', () => {
     ],
     [
       'durable entries are lost in a crash',
-      'came back with entries to 1',
+      'restarted with last index 1',
       ({ b }) => {
         const state = { term: 1, vote: 1, commit: 0 };
         b.reopened({
@@ -518,7 +518,7 @@ describe('detects Raft safety violations', () => {
     ],
     [
       'the durable term is lost in a crash',
-      'came back with entries to 2, term 0',
+      'restarted with last index 2, term 0',
       ({ b }) => {
         const entries = [entry(1, 1), entry(2, 1)];
         b.reopened({ start: { index: 0, term: 0 }, hardState: undefined, entries, removed: false });
@@ -526,7 +526,7 @@ describe('detects Raft safety violations', () => {
     ],
     [
       'the durable state is lost in a crash',
-      'lost its state after 1, durable was 2',
+      'lost its state after 1, but the durable applied index was 2',
       ({ b }) => {
         b.appliesTo(2);
         b.stateSynced(2);
@@ -542,7 +542,7 @@ describe('detects Raft safety violations', () => {
     ],
     [
       'a removed replica is recreated',
-      'is made again after it was removed',
+      'was recreated after it was removed',
       (rig) => {
         const start = { index: 0, term: 0, confState: { voters: [1, 2, 3], ...conf } };
         rig.c.writes({ group, replica: { group, raftId: 3, generation: 0, start, removed: true } }, 99);
@@ -552,7 +552,7 @@ describe('detects Raft safety violations', () => {
     ],
     [
       'a replica lost with its disk is recreated',
-      'is made again after it was removed, or lost',
+      'was recreated after it was removed, or lost',
       (rig) => {
         const start = { index: 0, term: 0, confState: { voters: [1, 2, 3], ...conf } };
         rig.c.isLost();
@@ -561,14 +561,14 @@ describe('detects Raft safety violations', () => {
     ],
     [
       'a replica is reset below its applied index',
-      'begins anew at 0, after it has applied 2',
+      'was reinitialized at index 0, after it has applied 2',
       ({ b }) => {
         b.appliesTo(2);
         const start = { index: 0, term: 0, confState: { voters: [1, 2, 3], ...conf } };
         b.writes({ group, replica: { group, raftId: 2, generation: 1, start, removed: false } }, 9);
       },
     ],
-    ['a durable replica is missing', 'was durable and is not there any more', ({ b }) => b.isGone()],
+    ['a durable replica is missing', 'was durable but is now missing', ({ b }) => b.isGone()],
     [
       'two stores use the same Raft ID',
       'lives on s2 and on s9',

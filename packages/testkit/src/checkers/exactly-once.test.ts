@@ -22,21 +22,21 @@ describe('appends', () => {
     ['everything is lost', three, undefined, 'a1; is lost'],
     ['an acknowledged append happened twice', three, 'a1;a2;a1;', 'a1; happened twice'],
     ['an unknown append happened twice', three, 'a1;b1;b1;a2;', 'b1; happened twice'],
-    ['a foreign id', three, 'a1;a2;z9;', 'z9;, which nobody appended'],
+    ['a foreign id', three, 'a1;a2;z9;', 'z9;, which no client appended'],
     ['a torn id', three, 'a1;a2;b', 'torn'],
-    ['a refused append happened', 'a> append k a1;\na!', 'a1;', 'refused and yet happened'],
-    ['appends of one writer are reordered', three, 'a2;a1;', 'a1; stands after one that began later'],
+    ['a refused append happened', 'a> append k a1;\na!', 'a1;', 'refused but took effect'],
+    ['appends of one writer are reordered', three, 'a2;a1;', 'a1; appears after one that began later'],
     [
       'appends of two clients violate real-time order',
       'a> append k a1;\na< ok\nb> append k b1;\nb< ok',
       'b1;a1;',
-      'a1; stands after',
+      'a1; appears after',
     ],
     [
       'an unknown append precedes one that completed before it began',
       'a> append k a1;\na< ok\nb> append k b1;\nb?',
       'b1;a1;',
-      'a1; stands after',
+      'a1; appears after',
     ],
   ];
   test.each(bad)('%s', (_title, text, final, message) => {

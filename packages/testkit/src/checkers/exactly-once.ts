@@ -51,7 +51,7 @@ export function checkAppends(
       ]);
     }
     if (outcome.kind === 'not-applied' && places.has(id)) {
-      throw new CheckFailure('exactly once', `key ${key}: the append ${id} was refused and yet happened`, [
+      throw new CheckFailure('exactly once', `key ${key}: the append ${id} was refused but took effect`, [
         formatOperation(operation),
         around(ids, places.get(id) as number),
       ]);
@@ -69,7 +69,7 @@ function positionsOf(
   ids.forEach((id, at) => {
     const operation = sent.get(id);
     if (operation === undefined) {
-      throw new CheckFailure('exactly once', `key ${key} holds ${id}, which nobody appended`, [
+      throw new CheckFailure('exactly once', `key ${key} holds ${id}, which no client appended`, [
         around(ids, at),
       ]);
     }
@@ -98,7 +98,7 @@ function checkOrder(key: string, ids: readonly string[], sent: ReadonlyMap<strin
     ) {
       throw new CheckFailure(
         'exactly once',
-        `key ${key}: the append ${id} stands after one that began later`,
+        `key ${key}: the append ${id} appears after one that began later`,
         [formatOperation(operation), formatOperation(youngest), around(ids, at)],
       );
     }

@@ -89,7 +89,7 @@ export class GroupWatch {
     if (before === undefined && first.index > 1) {
       this.fail(
         'log matching',
-        `${replica.name} holds entry ${first.index} after one of term ${previousTerm} that nobody ever had`,
+        `${replica.name} holds entry ${first.index} after one of term ${previousTerm} that no replica ever held`,
       );
     }
     for (const entry of entries) {
@@ -139,7 +139,7 @@ export class GroupWatch {
     const term = written.termAt(index);
     // Entries covered by a snapshot have already been applied by some replica.
     if (term !== undefined && index > written.startIndex && !this.isApplied(index, term)) {
-      this.#mustBeDurable(replica, index, term, 'was called committed');
+      this.#mustBeDurable(replica, index, term, 'was reported as committed');
     }
     this.#announced = index;
   }
@@ -162,7 +162,7 @@ export class GroupWatch {
   isConfigured(replica: ReplicaWatch, index: number, conf: ConfState): void {
     const other = this.#confs.learn(index, conf, replica.name);
     if (other === undefined) return;
-    this.fail('membership', `after entry ${index} ${other} and ${replica.name} have other members`);
+    this.fail('membership', `after entry ${index} ${other} and ${replica.name} disagree on the membership`);
   }
 
   /** Returns the observed leader of `term`. */

@@ -47,7 +47,7 @@ export class HistoryReader {
     if (this.#operations.length + this.#scans.length >= LINES_MAX)
       throw new InputError(
         '',
-        `a history has at most ${LINES_MAX} operations: cut it where nothing was open`,
+        `a history has at most ${LINES_MAX} operations: split it at a point with no pending operations`,
       );
     let value: unknown;
     try {
@@ -113,9 +113,9 @@ function conditionOf(fields: Readonly<Record<string, unknown>>): Condition | und
   const given = conditions.filter((name) => fields[name] !== undefined);
   const [name, other] = given;
   if (other !== undefined)
-    throw new InputError(other, `an operation has one condition, and this one has ${name}`);
+    throw new InputError(other, `only one condition is allowed, and this operation already has ${name}`);
   const isTrue = (at: string): void => {
-    if (!flagOf(fields[at], at)) throw new InputError(at, 'leave it out where it is not demanded');
+    if (!flagOf(fields[at], at)) throw new InputError(at, 'must be true or omitted');
   };
   switch (name) {
     case undefined:
@@ -148,7 +148,7 @@ function outcomeOf(
   if (call.kind === 'get') {
     if (fields.result === null) return { kind: 'absent' };
     if (fields.result === undefined)
-      throw new InputError('result', 'what the read found is missing; null stands for nothing');
+      throw new InputError('result', 'required for a read; use null for an absent key');
     return { kind: 'found', value: textOf(fields.result, 'result'), ...version };
   }
   if (fields.result === undefined) return { kind, ...version };

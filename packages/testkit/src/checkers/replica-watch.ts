@@ -131,7 +131,7 @@ export class ReplicaWatch {
     if (applied < this.durableApplied) {
       this.group.fail(
         'durability',
-        `${this.name} lost its state after ${applied}, durable was ${this.durableApplied}`,
+        `${this.name} lost its state after ${applied}, but the durable applied index was ${this.durableApplied}`,
       );
     }
     this.applied = applied;
@@ -148,7 +148,7 @@ export class ReplicaWatch {
    * Records that the replica is missing after a restart, which is valid only if its creation was not durable.
    */
   isGone(): void {
-    if (this.#isDurable) this.group.fail('durability', `${this.name} was durable and is not there any more`);
+    if (this.#isDurable) this.group.fail('durability', `${this.name} was durable but is now missing`);
     this.#unsynced.length = 0;
     this.written = new LogMirror();
     this.durable = new LogMirror();
@@ -179,9 +179,9 @@ export class ReplicaWatch {
     if (isKnown) return;
     this.group.fail(
       'durability',
-      `${this.name} came back with entries to ${found.last}, term ${found.term} and vote ${found.vote}, which is ` +
-        `neither what was durable (${this.durable.last}, ${this.durable.term}, ${this.durable.vote}) nor that and ` +
-        `a part of the ${this.#unsynced.length} writes that followed`,
+      `${this.name} restarted with last index ${found.last}, term ${found.term} and vote ${found.vote}, which is ` +
+        `neither the durable state (${this.durable.last}, ${this.durable.term}, ${this.durable.vote}) nor that state plus ` +
+        `some of the ${this.#unsynced.length} writes that followed`,
     );
   }
 
@@ -224,7 +224,7 @@ export class ReplicaWatch {
           return;
         this.group.fail(
           'durable before sent',
-          `${this.name} granted its vote of term ${message.term} to ${message.to}, durable are term ${durable.term} and vote ${durable.vote}`,
+          `${this.name} granted its vote of term ${message.term} to ${message.to}, but its durable state has term ${durable.term} and vote ${durable.vote}`,
         );
         return;
       case MessageKind.appResp:
@@ -233,7 +233,7 @@ export class ReplicaWatch {
         if (durable.term >= message.term && durable.last >= message.index && !this.#isOld(message)) return;
         this.group.fail(
           'durable before sent',
-          `${this.name} acknowledged entry ${message.index} in term ${message.term}, durable are ${durable.last} entries and term ${durable.term}`,
+          `${this.name} acknowledged entry ${message.index} in term ${message.term}, but its durable state has ${durable.last} entries and term ${durable.term}`,
         );
         return;
       default:
@@ -274,7 +274,7 @@ export class ReplicaWatch {
     if (write.hardState !== undefined && write.replica === undefined) {
       const { term, vote, commit } = write.hardState;
       if (term < written.term)
-        group.fail('monotone', `${this.name} falls from term ${written.term} to ${term}`);
+        group.fail('monotone', `${this.name} regressed from term ${written.term} to ${term}`);
       if (term === written.term && written.vote !== 0 && vote !== written.vote) {
         group.fail(
           'monotone',
@@ -282,20 +282,20 @@ export class ReplicaWatch {
         );
       }
       if (commit < written.commit) {
-        group.fail('monotone', `${this.name} falls from commit index ${written.commit} to ${commit}`);
+        group.fail('monotone', `${this.name} regressed from commit index ${written.commit} to ${commit}`);
       }
     }
     if (this.#finalLog !== undefined && write.replica?.removed === false) {
       group.fail(
         'replica identity',
-        `${this.name} is made again after it was removed, or lost with its disk`,
+        `${this.name} was recreated after it was removed, or lost with its disk`,
       );
     }
     if (write.replica !== undefined && !write.replica.removed && write.replica.start.index < this.applied) {
       const { index } = write.replica.start;
       group.fail(
         'replica identity',
-        `${this.name} begins anew at ${index}, after it has applied ${this.applied}`,
+        `${this.name} was reinitialized at index ${index}, after it has applied ${this.applied}`,
       );
     }
     if (write.compactTo !== undefined && write.compactTo > this.durableApplied) {

@@ -47,7 +47,7 @@ describe('scans', () => {
   const bad: [string, ScanObservation, string][] = [
     ['a key is missing', scan('x2 x4'), 'x1 is missing'],
     ['a key is missing below the limit', scan('x2', { limited: true }), 'x1 is missing'],
-    ['a deleted key is listed', scan('x1 x2 x3'), 'x3 was absent all the while'],
+    ['a deleted key is listed', scan('x1 x2 x3'), 'x3 was absent throughout the scan'],
     ['a key twice', scan('x1 x1 x2'), 'x1 is listed twice'],
     ['out of order', scan('x2 x1'), 'x1 comes after x2'],
     ['a key out of its range', scan('x1 x2 y1'), 'y1 is not in its range'],
@@ -55,7 +55,7 @@ describe('scans', () => {
     [
       'a key listed before it was written',
       scan('x1 x2', { invokedAt: -2, respondedAt: -1 }),
-      'x1 was absent all the while',
+      'x1 was absent throughout the scan',
     ],
   ];
   test.each(bad)('%s', (_title, observation, message) => {

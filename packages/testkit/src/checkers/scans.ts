@@ -53,11 +53,11 @@ function checkScan(scan: ScanObservation, writes: ReadonlyMap<string, Writes>): 
     if (scan.limited && (last === undefined || isAfter(key, last))) continue;
     if (listed.has(key)) {
       if (surelyAbsent(ofKey, scan))
-        fail(`${key} was absent all the while`, ofKey.removals.slice(-6).map(formatOperation));
+        fail(`${key} was absent throughout the scan`, ofKey.removals.slice(-6).map(formatOperation));
       continue;
     }
     const write = surelyPresent(ofKey, scan);
-    if (write !== undefined) fail(`${key} is missing`, [`it was there since ${formatOperation(write)}`]);
+    if (write !== undefined) fail(`${key} is missing`, [`present since ${formatOperation(write)}`]);
   }
 }
 

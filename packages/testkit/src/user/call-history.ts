@@ -56,8 +56,8 @@ export class CallHistory {
   check(): void {
     if (this.#calls > CALLS_MAX) {
       throw new UsageError(
-        `${this.#calls} calls are too many for a history, which may have ${CALLS_MAX}: ` +
-          'make the run shorter, or keep none with record: false',
+        `${this.#calls} calls exceed the history limit of ${CALLS_MAX}: ` +
+          'shorten the run, or disable recording with record: false',
       );
     }
     const ranges = [...this.#deleted.values()];

@@ -122,7 +122,7 @@ export class Programs {
     return new UsageError(
       `the program has not ended within ${withinMs} ms of virtual time; ` +
         `it waits for ${waits}${this.#describeOpen()}: ` +
-        'look at story(), give it more time with withinMs, or let it wait for nothing but this cluster',
+        'inspect story(), increase withinMs, or make sure that the program waits only on this cluster',
     );
   }
 }

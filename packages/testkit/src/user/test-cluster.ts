@@ -114,7 +114,7 @@ export class TestCluster implements Disposable {
     this.#checkOpen();
     const { name = this.#freeName(), timeout = CLIENT_TIMEOUT_MS } = options;
     if (!/^[\w-]{1,40}$/.test(name)) {
-      throw new UsageError(`"${name}" cannot name a client: take up to 40 letters, digits, - and _`);
+      throw new UsageError(`"${name}" cannot name a client: use up to 40 letters, digits, - and _`);
     }
     if ([...this.#cluster.clients, ...this.#cluster.stores].some(({ id }) => id === name)) {
       throw new UsageError(`${name} is taken: give the client another name`);
@@ -149,7 +149,7 @@ export class TestCluster implements Disposable {
   advance(ms: number): Promise<void> {
     if (this.#isClosed) return Promise.reject(closed());
     if (!(ms >= 0 && ms <= 1e9)) {
-      return Promise.reject(new UsageError(`time advances by 0 to 10^9 ms, not by ${ms}`));
+      return Promise.reject(new UsageError(`time can advance by 0 to 10^9 ms, not by ${ms}`));
     }
     return this.#programs.run(() => this.#programs.sleep(ms), ms + 1);
   }
@@ -174,7 +174,7 @@ export class TestCluster implements Disposable {
 
   /** Cuts power to the stores simultaneously. Unsynced writes may be lost, and peers are not notified. */
   powerCut(...stores: readonly string[]): void {
-    const victims = stores.map((store) => this.#runningStore(store, 'cut from power'));
+    const victims = stores.map((store) => this.#runningStore(store, 'powered off'));
     this.#act(
       () => {
         for (const victim of victims) victim.powerCut();
@@ -297,7 +297,7 @@ export class TestCluster implements Disposable {
 
   /** The group that owns the shard of a key, in the newest config. */
   groupOf(key: string): number {
-    const { shards } = must(this.#cluster.newestConfig(), 'the cluster was founded');
+    const { shards } = must(this.#cluster.newestConfig(), 'the cluster was bootstrapped');
     const shard = shardOf(utf8Encode(key), shards.length, this.#cluster.world.hasher);
     return must(shards[shard], 'a shard of the config').owner;
   }
@@ -414,7 +414,9 @@ export class TestCluster implements Disposable {
     this.#stallTimer = setTimeout(() => {
       this.#stallTimer = undefined;
       if (this.#programs.isDriving || this.#isClosed || this.#openCount === 0) return;
-      process.emitWarning('a call to a test cluster waits, but no time passes: use it within cluster.run');
+      process.emitWarning(
+        'a call to a test cluster is pending while virtual time is stopped: use it within cluster.run',
+      );
     }, STALLED_CALL_MS);
     this.#stallTimer.unref();
   }

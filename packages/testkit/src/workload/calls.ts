@@ -107,5 +107,8 @@ function readOutcome(result: Result | undefined): Outcome {
 }
 
 function failUnexpected(what: string, result: Result | undefined): never {
-  throw new CheckFailure('client', `a ${what} of the workload was answered with ${JSON.stringify(result)}`);
+  throw new CheckFailure(
+    'client',
+    `a workload ${what} returned the unexpected result ${JSON.stringify(result)}`,
+  );
 }

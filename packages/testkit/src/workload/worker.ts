@@ -145,7 +145,7 @@ export class Worker {
         this.#expiryChecks--;
         if (kind !== 'absent' || !isEarly()) return;
         const age = Math.round(recorder.nowMs - writtenMs);
-        throw new CheckFailure('expiry', `${key} was to live for ${ttlMs} ms and is gone after ${age} ms`);
+        throw new CheckFailure('expiry', `${key} has a TTL of ${ttlMs} ms but was missing after ${age} ms`);
       });
       core.submit(read);
     };

@@ -113,14 +113,14 @@ test('rejects skipped numbers, epoch jumps and removal of a group that holds dat
     'epoch 1 becomes 2, owner 1 becomes 1',
   );
   const gone = configOf(21, { owner: 1, epoch: 1, intent: intent(20, 2) }, [B]);
-  expect(() => ordered(groups).decided(gone)).toThrow('group 1.5 is gone, and shard 3 names it');
+  expect(() => ordered(groups).decided(gone)).toThrow('group 1.5 was removed, but shard 3 refers to it');
 });
 
 test('configs with the same number must be identical', () => {
   const groups = new FakeGroups().copied();
   const checker = ordered(groups);
   checker.held('s1', configOf(19, { owner: 1, epoch: 1 }));
-  expect(() => checker.held('s1', configOf(19, { owner: 2, epoch: 1 }))).toThrow('s1 has another one');
+  expect(() => checker.held('s1', configOf(19, { owner: 2, epoch: 1 }))).toThrow('s1 has a different config');
   expect(() => checker.held('s1', configOf(21, {}))).toThrow('s1 has it, and the controller group does not');
 });
 
@@ -128,7 +128,5 @@ test('a store must not revert to an older config', () => {
   const checker = ordered(new FakeGroups().copied());
   const [older, newer] = [18, 19].map((number) => configOf(number, { owner: 1, epoch: 1 }));
   checker.held('s1', newer as ClusterConfig, older);
-  expect(() => checker.held('s1', older as ClusterConfig, newer)).toThrow(
-    's1 goes back to it from config 19',
-  );
+  expect(() => checker.held('s1', older as ClusterConfig, newer)).toThrow('s1 reverted to it from config 19');
 });

@@ -51,12 +51,13 @@ export class ConfigChecker {
   /** Records that `by` replaced the config `before` with `config`. */
   held(by: string, config: ClusterConfig, before?: ClusterConfig): void {
     if (before !== undefined && config.number < before.number) {
-      this.#fail(config, `${by} goes back to it from config ${before.number}`);
+      this.#fail(config, `${by} reverted to it from config ${before.number}`);
     }
     if (config.number === 0) return;
     const known = this.#known.get(config.number);
     if (known === undefined) this.#fail(config, `${by} has it, and the controller group does not`);
-    if (known !== this.#digest(config)) this.#fail(config, `${by} has another one of that number`);
+    if (known !== this.#digest(config))
+      this.#fail(config, `${by} has a different config with the same number`);
   }
 
   #shard(config: ClusterConfig, shard: number, before: ShardRecord | undefined, now: ShardRecord): void {
@@ -72,9 +73,9 @@ export class ConfigChecker {
     }
     const isNew = intent !== undefined && intent.moveId !== before?.intent?.moveId;
     if (isNew && intent.moveId !== config.number) fail(`a new intent has the number ${intent.moveId}`);
-    if (isNew && intent.target === owner) fail('an intent leads to the owner');
+    if (isNew && intent.target === owner) fail('an intent targets the current owner');
     if (intent !== undefined && !config.groups.some((group) => group.gid === intent.target)) {
-      fail(`an intent leads to group ${intent.target}, which does not exist`);
+      fail(`an intent targets group ${intent.target}, which does not exist`);
     }
     if (before?.intent !== undefined && before.intent.moveId !== intent?.moveId && !flips) {
       this.#withdrawn(config, shard, before, before.intent.moveId);
@@ -89,7 +90,7 @@ export class ConfigChecker {
     if (!isOwner || holder?.facts.state !== 'serving' || holder.facts.epoch !== epoch) {
       const facts =
         holder === undefined
-          ? 'nobody has it'
+          ? 'no group holds it'
           : `group ${groupNameText(holder.group)}: ${formatFacts(holder.facts)}`;
       fail(`group ${owner} owns it at epoch ${epoch}, and ${facts}`);
     }
@@ -115,11 +116,11 @@ export class ConfigChecker {
       const name = groupNameText(group);
       config.shards.forEach((record, shard) => {
         if (record.owner === group.gid || record.intent?.target === group.gid) {
-          this.#fail(config, `group ${name} is gone, and shard ${shard} names it`);
+          this.#fail(config, `group ${name} was removed, but shard ${shard} refers to it`);
         }
         const holder = this.#moves.holder(shard);
         if (holder !== undefined && sameGroup(holder.group, group)) {
-          this.#fail(config, `group ${name} is gone with the only copy of shard ${shard}`);
+          this.#fail(config, `group ${name} was removed while holding the only copy of shard ${shard}`);
         }
       });
     }

@@ -102,7 +102,9 @@ describe('steps', () => {
   test('must take effect when their preconditions hold', () => {
     const groups = new FakeGroups().copied();
     const cancel = { step: MoveStep.cancel, ...ofMove } as const;
-    expect(failureOf(() => groups.step(A, cancel, {})).report()).toContain('it fits and changed nothing');
+    expect(failureOf(() => groups.step(A, cancel, {})).report()).toContain(
+      'its precondition holds, but it changed nothing',
+    );
   });
 
   test('may not move a cursor or a position back', () => {

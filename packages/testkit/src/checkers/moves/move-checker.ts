@@ -159,7 +159,7 @@ export class MoveChecker {
     const after = state.facts(shard);
     const words = `${stepName(step.step)} of move ${step.moveId} in group ${group.name}, entry ${group.index}`;
     if (step.step === MoveStep.activate && before.state === 'importing' && after.state === 'absent') {
-      this.#fail('digest', shard, `${words}: what was copied is not what the source froze`);
+      this.#fail('digest', shard, `${words}: the copy differs from the frozen source`);
     }
     const wrong = checkStep(before, after, step, group.index);
     if (wrong !== undefined) {
@@ -186,12 +186,17 @@ export class MoveChecker {
     switch (step.step) {
       case MoveStep.activateEmpty:
         if (life !== undefined) {
-          this.#fail('one owner', shard, `${words} serves an empty copy beside group ${life.holder.name}`);
+          this.#fail(
+            'one owner',
+            shard,
+            `${words} serves an empty copy of a shard held by group ${life.holder.name}`,
+          );
         }
         this.#ownership.set(shard, { holder: group, frozen: undefined });
         return;
       case MoveStep.freeze:
-        if (life?.holder !== group) this.#fail('one owner', shard, `${words} froze what is not its own`);
+        if (life?.holder !== group)
+          this.#fail('one owner', shard, `${words} froze a shard that it does not own`);
         this.#ownership.set(shard, {
           holder: group,
           frozen: {
@@ -220,7 +225,8 @@ export class MoveChecker {
     const source = life?.holder.shards.get(shard);
     const frozen = life?.frozen;
     if (life === undefined || source?.state !== 'frozen' || frozen === undefined) {
-      const owner = life === undefined ? 'nobody ever served it' : `group ${life.holder.name} serves it`;
+      const owner =
+        life === undefined ? 'no group has ever served it' : `group ${life.holder.name} serves it`;
       this.#fail('one owner', shard, `${words} serves while ${owner}`);
     }
     const after = state.facts(shard);
@@ -235,7 +241,7 @@ export class MoveChecker {
       this.#fail(
         'shard content',
         shard,
-        `${words} serves something else than group ${life.holder.name} froze: ${formatFacts(after)}`,
+        `${words} serves a state that differs from what group ${life.holder.name} froze: ${formatFacts(after)}`,
       );
     }
     this.#ownership.set(shard, { holder: group, frozen: undefined });

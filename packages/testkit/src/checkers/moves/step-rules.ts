@@ -59,7 +59,7 @@ const rules: { readonly [S in MoveStep]: Rule<S> } = {
       'maybe',
     leaves: (_before, { moveId }) => ({ state: 'frozen', fence: moveId, moveId }),
     also: (before, after) =>
-      after.timeFloor < before.timeFloor ? 'the time of the shard goes back' : undefined,
+      after.timeFloor < before.timeFloor ? 'the time floor of the shard decreased' : undefined,
   },
   [MoveStep.cancel]: {
     fits: (before, { moveId }) => before.state === 'serving' && moveId > before.fence,
@@ -95,10 +95,10 @@ const rules: { readonly [S in MoveStep]: Rule<S> } = {
     leaves: (_before, _step) => ({}),
     also: (before, after) => {
       const [was, is] = [before.staged, after.staged];
-      if (was === undefined || is === undefined) return 'the staging is gone';
+      if (was === undefined || is === undefined) return 'the staged import is missing';
       if (was.pos !== is.pos) return `pos goes from ${was.pos} to ${is.pos} with a page`;
       const goesOn = is.isComplete || compareBytes(was.cursor, is.cursor) < 0;
-      return goesOn ? undefined : 'the cursor goes back';
+      return goesOn ? undefined : 'the cursor did not advance';
     },
   },
   [MoveStep.importDelta]: {
@@ -106,10 +106,10 @@ const rules: { readonly [S in MoveStep]: Rule<S> } = {
     leaves: () => ({}),
     also: (before, after) => {
       const [was, is] = [before.staged, after.staged];
-      if (was === undefined || is === undefined) return 'the staging is gone';
+      if (was === undefined || is === undefined) return 'the staged import is missing';
       if (is.pos <= was.pos) return `pos goes back from ${was.pos} to ${is.pos}`;
       const sameCursor = compareBytes(was.cursor, is.cursor) === 0 && was.isComplete === is.isComplete;
-      return sameCursor ? undefined : 'the cursor moves with changes';
+      return sameCursor ? undefined : 'a delta moved the cursor';
     },
   },
   [MoveStep.activate]: {
@@ -155,13 +155,14 @@ export function checkStep<S extends MoveStep>(
   const rule = rules[step.step as S] as Rule<S>;
   const fits = rule.fits(before, step);
   const changed = differences(before, after);
-  if (changed.length === 0) return fits === true ? 'it fits and changed nothing' : undefined;
-  if (fits === false) return `it does not fit and changed ${changed.join(', ')}`;
+  if (changed.length === 0)
+    return fits === true ? 'its precondition holds, but it changed nothing' : undefined;
+  if (fits === false) return `its precondition does not hold, but it changed ${changed.join(', ')}`;
   const expected: ShardFacts = { ...before, ...rule.leaves(before, step, index) };
   const wrong = differences(expected, after).filter(
     (name) => rule.also === undefined || !hasCustomCheck(step.step, name),
   );
-  if (wrong.length > 0) return `it leaves another ${wrong.join(', ')} than it must`;
+  if (wrong.length > 0) return `it left unexpected values in ${wrong.join(', ')}`;
   return rule.also?.(before, after, step);
 }
 
