@@ -40,7 +40,7 @@ test('a non-linearizable history exits 1 and prints the offending operations', a
     '    "1" with version 3, by a [0.0010 s, 0.0020 s] put "1" on k: ok, version 3',
     '  then:',
     '    b [0.0030 s, 0.0040 s] get on k: absent',
-    '  just before the answer that nothing explains, the key may have been:',
+    '  just before the inconsistent response, the key may have been:',
     '    "1" with version 3, by a [0.0010 s, 0.0020 s] put "1" on k: ok, version 3',
   ]);
   const json = await check(bad, '--json');
@@ -51,7 +51,7 @@ test('a non-linearizable history exits 1 and prints the offending operations', a
 test('malformed input exits 1 with the line number and no verdict', async () => {
   const { code, out, err } = await check([write, '', { ...read, result: 7 }]);
   expect({ code, out }).toEqual({ code: 1, out: '' });
-  expect(err).toBe('error: standard input, line 3: result: a text is wanted, 7 stands there');
+  expect(err).toBe('error: standard input, line 3: result: a string is required, got 7');
   const missing = await flotilla(['check', 'no-such-file.jsonl']);
   const why = 'error: no-such-file.jsonl: it cannot be read (ENOENT)';
   expect(missing).toMatchObject({ code: 1, out: '', err: why });

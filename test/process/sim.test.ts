@@ -45,7 +45,7 @@ test('an invalid replay file is rejected with the location of the error', async 
   writeFileSync(file, '{"found":{},"options":{},"schedule":{}}');
   const { code, out, err } = await flotilla(['sim', '--replay', file]);
   expect({ code, out }).toEqual({ code: 1, out: '' });
-  expect(err).toBe(`${file}: found.story: a text is wanted, nothing stands there`);
+  expect(err).toBe(`${file}: found.story: a string is required, got nothing`);
 });
 
 test('an unknown option prints the usage', async () => {

@@ -83,7 +83,8 @@ function* storeProblems({ spec }: StatefulSet, resources: readonly Resource[]): 
   const { template, selector, serviceName, volumeClaimTemplates } = spec;
   if (!matchesSelector(template, selector.matchLabels)) yield 'its selector does not fit its own pods';
   for (const { labelSelector } of template.spec.topologySpreadConstraints ?? []) {
-    if (!matchesSelector(template, labelSelector.matchLabels)) yield 'it spreads the pods of another workload';
+    if (!matchesSelector(template, labelSelector.matchLabels))
+      yield 'it spreads the pods of another workload';
   }
   const peers = ofKind(resources, 'Service').find(({ metadata }) => metadata.name === serviceName);
   if (!has(peers?.spec, { clusterIP: 'None', publishNotReadyAddresses: true })) {

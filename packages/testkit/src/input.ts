@@ -20,7 +20,7 @@ export type Fields = Readonly<Record<string, unknown>>;
 /** Validates an object. If `known` is given, other fields are rejected. */
 export function fieldsOf(value: unknown, place: string, known?: readonly string[]): Fields {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw new InputError(place, `an object is wanted, ${show(value)} stands there`);
+    throw new InputError(place, `an object is required, got ${show(value)}`);
   }
   const unknownField =
     known === undefined ? undefined : Object.keys(value).find((name) => !known.includes(name));
@@ -31,18 +31,18 @@ export function fieldsOf(value: unknown, place: string, known?: readonly string[
 
 export function listOf(value: unknown, place: string): readonly unknown[] {
   if (Array.isArray(value)) return value;
-  throw new InputError(place, `a list is wanted, ${show(value)} stands there`);
+  throw new InputError(place, `a list is required, got ${show(value)}`);
 }
 
 export function textOf(value: unknown, place: string): string {
   if (typeof value === 'string') return value;
-  throw new InputError(place, `a text is wanted, ${show(value)} stands there`);
+  throw new InputError(place, `a string is required, got ${show(value)}`);
 }
 
 export function numberOf(value: unknown, place: string, least: number = Number.NEGATIVE_INFINITY): number {
   if (typeof value === 'number' && Number.isFinite(value) && value >= least) return value;
   const from = least === Number.NEGATIVE_INFINITY ? '' : ` from ${least}`;
-  throw new InputError(place, `a number${from} is wanted, ${show(value)} stands there`);
+  throw new InputError(place, `a number${from} is required, got ${show(value)}`);
 }
 
 export function integerOf(
@@ -54,17 +54,17 @@ export function integerOf(
   if (Number.isSafeInteger(value) && (value as number) >= least && (value as number) <= most)
     return value as number;
   const range = most === Number.MAX_SAFE_INTEGER ? `from ${least}` : `from ${least} to ${most}`;
-  throw new InputError(place, `a whole number ${range} is wanted, ${show(value)} stands there`);
+  throw new InputError(place, `a whole number ${range} is required, got ${show(value)}`);
 }
 
 export function probabilityOf(value: unknown, place: string): number {
   if (typeof value === 'number' && value >= 0 && value <= 1) return value;
-  throw new InputError(place, `a probability from 0 to 1 is wanted, ${show(value)} stands there`);
+  throw new InputError(place, `a probability from 0 to 1 is required, got ${show(value)}`);
 }
 
 export function flagOf(value: unknown, place: string): boolean {
   if (typeof value === 'boolean') return value;
-  throw new InputError(place, `true or false is wanted, ${show(value)} stands there`);
+  throw new InputError(place, `true or false is required, got ${show(value)}`);
 }
 
 export function oneOf<T>(value: unknown, place: string, choices: readonly T[]): T {

@@ -38,18 +38,18 @@ describe('an invalid case is rejected with the path of the invalid value', () =>
 
   const wrong: [string, string, string][] = [
     ['invalid JSON', '{', 'invalid JSON'],
-    ['not an object', '7', 'an object is wanted, 7 stands there'],
+    ['not an object', '7', 'an object is required, got 7'],
     ['an unknown field', change('options', { sed: 1 }), 'options: there is no field "sed"'],
     ['a negative seed', change('options', { seed: -1 }), 'options.seed: a whole number from 0'],
     ['no seconds', change('options', { seconds: undefined }), 'options.seconds: a whole number from 1'],
-    ['a non-string story', change('found', { story: 3 }), 'found.story: a text is wanted, 3 stands there'],
+    ['a non-string story', change('found', { story: 3 }), 'found.story: a string is required, got 3'],
     ['too many stores', shape({ stores: 99 }), 'schedule.shape.stores: a whole number from 1 to 9'],
     ['a negative pause', shape({ thinkMs: -4 }), 'schedule.shape.thinkMs: a number from 0'],
     ['a burst of zero', shape({ bursts: [4, 0] }), 'schedule.shape.bursts[1]: a whole number from 1'],
     ['no bursts', shape({ bursts: [] }), 'schedule.shape.bursts: a list of at least one number'],
     ['a pause of zero', shape({ operatorPauseMs: 0 }), 'schedule.shape.operatorPauseMs: a number from 1'],
     ['unknown tuning', shape({ moveTuning: { x: 1 } }), 'schedule.shape.moveTuning: there is no field "x"'],
-    ['non-array faults', change('schedule', { faults: {} }), 'schedule.faults: a list is wanted'],
+    ['non-array faults', change('schedule', { faults: {} }), 'schedule.faults: a list is required'],
     [
       'an unknown kind',
       faults({ ...fault, kind: 'flood' }),
@@ -63,7 +63,7 @@ describe('an invalid case is rejected with the path of the invalid value', () =>
     [
       'a missing field',
       faults(fault, { ...fault, store: undefined }),
-      'schedule.faults[1].store: a text is wanted',
+      'schedule.faults[1].store: a string is required',
     ],
     ['a field of another kind', faults({ ...fault, gid: 4 }), 'schedule.faults[0]: there is no field "gid"'],
     [
@@ -79,7 +79,7 @@ describe('an invalid case is rejected with the path of the invalid value', () =>
     [
       'a clock rate of zero',
       faults({ atMs: 1, strike: 'x', kind: 'drift', store: 's1', factor: 0 }),
-      'schedule.faults[0].factor: a number from 0.6 is wanted, 0 stands there',
+      'schedule.faults[0].factor: a number from 0.6 is required, got 0',
     ],
     [
       'an excessive clock rate',
@@ -89,7 +89,7 @@ describe('an invalid case is rejected with the path of the invalid value', () =>
     [
       'a non-string direction',
       faults({ atMs: 1, strike: 'x', kind: 'cut', name: 'x', directions: ['s1>s2', 4] }),
-      'schedule.faults[0].directions[1]: a text is wanted, 4 stands there',
+      'schedule.faults[0].directions[1]: a string is required, got 4',
     ],
     [
       'an unknown store in the frozen list',

@@ -55,7 +55,7 @@ const shapeRow: ShapeRow = {
   thinkMs: pause,
   bursts: (value, place) => {
     const bursts = listOf(value, place);
-    if (bursts.length === 0) throw new InputError(place, 'a list of at least one number is wanted');
+    if (bursts.length === 0) throw new InputError(place, 'a list of at least one number is required');
     return bursts.map((each, at) => integerOf(each, `${place}[${at}]`, 1, 1_000));
   },
   // With no pause, an idle operator would loop forever.

@@ -45,10 +45,7 @@ export const reads: readonly Mutant[] = mutantsOf('raft', [
     'round-that-was-never-asked',
     'an acknowledgement of a round that was never sent is ignored',
     'this project',
-    queue(
-      '    if (round > this.#round) return;\n',
-      '',
-    ),
+    queue('    if (round > this.#round) return;\n', ''),
   ],
   [
     'read-at-what-is-applied',

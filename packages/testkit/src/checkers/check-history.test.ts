@@ -56,7 +56,7 @@ describe('a recorded line', () => {
   const whole = { client: 'a', call: 'put', key: 'k', value: '1', invoked: 1, responded: 2, outcome: 'ok' };
   const wrong: [string, string, string][] = [
     ['no JSON', '{', 'not JSON'],
-    ['no object', '[]', 'an object is wanted'],
+    ['no object', '[]', 'an object is required'],
     ['an unknown call', JSON.stringify({ ...whole, call: 'push' }), 'call: "push" is none of get, put'],
     ['an unknown outcome', JSON.stringify({ ...whole, outcome: 'fine' }), 'outcome: "fine" is none of ok'],
     [
@@ -64,8 +64,8 @@ describe('a recorded line', () => {
       JSON.stringify({ ...whole, delta: 1 }),
       'there is no field "delta": use client',
     ],
-    ['no client', JSON.stringify({ ...whole, client: undefined }), 'client: a text is wanted'],
-    ['no time', JSON.stringify({ ...whole, invoked: undefined }), 'invoked: a number is wanted'],
+    ['no client', JSON.stringify({ ...whole, client: undefined }), 'client: a string is required'],
+    ['no time', JSON.stringify({ ...whole, invoked: undefined }), 'invoked: a number is required'],
     [
       'a known outcome without a response time',
       JSON.stringify({ ...whole, responded: undefined }),
@@ -76,7 +76,7 @@ describe('a recorded line', () => {
       JSON.stringify({ ...whole, responded: 0 }),
       'responded: a number from 1',
     ],
-    ['no value', JSON.stringify({ ...whole, value: undefined }), 'value: a text is wanted'],
+    ['no value', JSON.stringify({ ...whole, value: undefined }), 'value: a string is required'],
     ['a negative version', JSON.stringify({ ...whole, version: -1 }), 'version: a whole number from 0'],
     [
       'two conditions',
@@ -105,7 +105,7 @@ describe('a recorded line', () => {
         outcome: 'ok',
         records: [{ value: '1' }],
       }),
-      'records[0].key: a text is wanted',
+      'records[0].key: a string is required',
     ],
   ];
   test.each(wrong)('is rejected if invalid: %s', (_title, line, message) => {

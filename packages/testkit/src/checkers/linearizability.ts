@@ -353,7 +353,7 @@ function describeFailure(trouble: SearchFailure, operations: readonly Operation[
     ...operations
       .filter((operation) => operation.invokedAt >= trouble.windowFrom && operation.invokedAt <= until)
       .map((operation) => `  ${formatOperation(operation)}`),
-    'just before the answer that nothing explains, the key may have been:',
+    'just before the inconsistent response, the key may have been:',
     ...someStates(trouble.states),
   ];
 }

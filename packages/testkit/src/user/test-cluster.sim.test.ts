@@ -112,7 +112,7 @@ describe('time', () => {
     const subject = cluster();
     const before = subject.now();
     await expect(subject.run(() => new Promise(() => {}))).rejects.toThrow(
-      'the program has not ended within 60000 ms of virtual time; it waits for no call of a client',
+      'the program has not ended within 60000 ms of virtual time; it waits for no client call',
     );
     expect(subject.now() - before).toBeCloseTo(60_000, 3);
     subject.powerCut(...subject.stores);

@@ -396,7 +396,7 @@ export class TestCluster implements Disposable {
 
   #openCalls(): string {
     const open = this.#openCount;
-    return open === 0 ? 'no call of a client' : `${open} calls of clients`;
+    return open === 0 ? 'no client call' : `${open} calls of clients`;
   }
 
   /** The whole report is the message, since that is what test runners print. */
