@@ -48,7 +48,7 @@ describe('help', () => {
     expect(head).toBe('Examples:');
     for (const example of [first, second]) expect(example?.startsWith(`  flotilla ${command}`)).toBe(true);
     expect(blank).toBe('');
-    expect(codes).toMatch(/^Exit codes: 0 done/);
+    expect(codes).toMatch(/^Exit codes: 0 success/);
   });
 });
 
