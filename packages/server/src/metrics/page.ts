@@ -44,7 +44,13 @@ export function metricsPage(): string {
   return [intro, ...sections, process].join('\n');
 }
 
+/** Pads the columns as the formatter does. */
 function table(rows: readonly (readonly string[])[]): string {
-  const all = [['Metric', 'Type', 'Description'], ['---', '---', '---'], ...rows];
-  return all.map((row) => `| ${row.join(' | ')} |\n`).join('');
+  const all = [['Metric', 'Type', 'Description'], ...rows];
+  const widths = [0, 1, 2].map((column) => Math.max(...all.map((row) => row[column]?.length ?? 0)));
+  const [head = '', ...lines] = all.map((row) => {
+    return `| ${row.map((cell, column) => cell.padEnd(widths[column] as number)).join(' | ')} |\n`;
+  });
+  const rule = `| ${widths.map((width) => '-'.repeat(width)).join(' | ')} |\n`;
+  return head + rule + lines.join('');
 }
