@@ -4,8 +4,8 @@
 //
 // A simulated three-store cluster runs the production code deterministically on a fixed series of calls. The
 // program counts frames, wire bytes, log commits and allocated heap bytes per call, for stores, client and
-// simulator combined. V8 runs in predictable mode and does not collect garbage during a measurement, so
-// allocations are repeatable too.
+// simulator combined, averaged over five seeds. V8 runs in predictable mode and does not collect garbage
+// during a measurement, so allocations are repeatable too.
 //
 // Exits with 1 if a count exceeds the baseline in tools/bench/guard.json by more than 3 %. `--update`
 // rewrites the baseline; explain the change in the commit.
@@ -21,7 +21,8 @@ import { readOptions } from './program.ts';
 
 const BASELINE = fileURLToPath(new URL('guard.json', import.meta.url));
 const GROWTH_MAX = 0.03;
-const SEED = 1;
+/** A seed selects disk and network latencies. One extra frame changes a single run's batching by up to 6 %. */
+const SEEDS = [1, 2, 3, 4, 5];
 const KEYS = 10_000;
 const VALUE = new Uint8Array(128).fill(7);
 const TIMEOUT_MS = 60_000;
@@ -63,9 +64,9 @@ class MeasuredCluster {
   readonly #keys = Array.from({ length: KEYS }, (_, at) => utf8Encode(`key-${String(at).padStart(12, '0')}`));
   #called = 0;
 
-  constructor() {
+  constructor(seed: number) {
     const pieceBytes = limits.importPieceBytes;
-    this.#cluster = new SimCluster(SEED, {
+    this.#cluster = new SimCluster(seed, {
       stores: 3,
       groups: 2,
       shards: 16,
@@ -113,17 +114,23 @@ class MeasuredCluster {
   }
 }
 
+/** Returns the mean cost per call over all seeds. */
 function measure(): Costs {
-  const guarded = new MeasuredCluster();
   const costs: Costs = {};
-  for (const [name, workload] of Object.entries(WORKLOADS)) {
-    guarded.run(workload);
-    globalThis.gc?.();
-    const before = guarded.counts();
-    guarded.run(workload);
-    const after = guarded.counts();
-    const perCall = (of: keyof Cost): number => (after[of] - before[of]) / workload.calls;
-    costs[name] = Object.fromEntries(measures.map((of) => [of, Number(perCall(of).toPrecision(4))])) as Cost;
+  for (const seed of SEEDS) {
+    const guarded = new MeasuredCluster(seed);
+    for (const [name, workload] of Object.entries(WORKLOADS)) {
+      guarded.run(workload);
+      globalThis.gc?.();
+      const before = guarded.counts();
+      guarded.run(workload);
+      const after = guarded.counts();
+      const mean = (of: keyof Cost): number => {
+        const share = (after[of] - before[of]) / workload.calls / SEEDS.length;
+        return Number(((costs[name]?.[of] ?? 0) + share).toPrecision(5));
+      };
+      costs[name] = Object.fromEntries(measures.map((of) => [of, mean(of)])) as Cost;
+    }
   }
   return costs;
 }
