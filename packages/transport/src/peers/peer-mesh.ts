@@ -9,7 +9,6 @@ import {
   type PeerStatus,
   type Socket,
   type SocketHandler,
-  type Timers,
   type Urgency,
 } from '@flotilla/ports';
 import {
@@ -24,9 +23,8 @@ import {
 } from '@flotilla/wire';
 import { LineageGuard } from '../lineage/guard.ts';
 import { Backoff } from './backoff.ts';
-import { AddressBook } from './discovery/address-book.ts';
-import { ChangeNotifier } from './discovery/change-notifier.ts';
-import { Discovery, type SeedResponse } from './discovery/discovery.ts';
+import { Dialler, FATAL_PREFIX } from './dialler.ts';
+import { PeerDirectory } from './discovery/directory.ts';
 import { DuplicateStoreDetector, duplicateStoreReason } from './handshake/duplicate-store.ts';
 import { Handshaker } from './handshake/handshaker.ts';
 import {
@@ -54,9 +52,6 @@ import { RateLimitedLog } from './rate-limited-log.ts';
 import { Traffic } from './traffic.ts';
 import { type PeerMeshTuning, peerMeshTuning } from './tuning.ts';
 
-/** Marks a close reason that explains an outage better than the failed dials that follow it. */
-const FATAL_PREFIX = 'it stopped: ';
-
 /**
  * The peer mesh: all connections from one store to other stores. It is synchronous and uses only ports, so
  * the simulator runs the same code.
@@ -76,15 +71,13 @@ export class PeerMesh implements PeerLinks {
   readonly traffic: Traffic = new Traffic();
   readonly #options: PeerMeshOptions;
   readonly #tuning: PeerMeshTuning;
-  readonly #timers: Timers;
   readonly #clock: Clock;
   readonly #owner: LinkOwner;
   readonly #storeId: StoreId;
   readonly #run: number;
   readonly #log: RateLimitedLog;
-  readonly #book: AddressBook;
-  readonly #notifier: ChangeNotifier;
-  readonly #discovery: Discovery;
+  readonly #directory: PeerDirectory;
+  readonly #dialler: Dialler;
   readonly #handshaker: Handshaker;
   readonly #keepalive: Keepalive;
   readonly #peers: PeerMap;
@@ -92,13 +85,8 @@ export class PeerMesh implements PeerLinks {
   readonly #guard: LineageGuard | undefined;
   /** Accepted connections that have not become peer links. */
   readonly #unauthenticated = new Set<Link>();
-  readonly #slotOf = new Map<Link, Slot>();
-  #wanted: ReadonlySet<StoreId> = new Set();
-  /** Whether the wanted stores are the complete cluster membership. */
-  #wantsAll = false;
   #clusterId: string;
   #formats: readonly [number, number];
-  readonly #createdAtMs: number;
   #handler: PeerHandler | undefined;
   #state: 'new' | 'running' | 'stopped' = 'new';
 
@@ -107,8 +95,6 @@ export class PeerMesh implements PeerLinks {
     this.#storeId = options.identity.storeId;
     this.#run = options.random.fork('run').u32();
     this.#clock = options.clock;
-    this.#createdAtMs = options.clock.monoMs();
-    this.#timers = options.timers;
     this.#tuning = peerMeshTuning(options.tuning);
     this.#owner = {
       clock: options.clock,
@@ -126,16 +112,22 @@ export class PeerMesh implements PeerLinks {
     this.#log = new RateLimitedLog(options.log, options.clock);
     this.#clusterId = options.clusterId;
     this.#formats = options.formats;
-    this.#book = new AddressBook(options.identity, options.address, options.addressBook ?? [], options.clock);
-    this.#notifier = new ChangeNotifier(this.#book, options.timers, options.onAddressBook);
+    this.#directory = new PeerDirectory(options, this.#tuning, {
+      isRunning: () => this.#state === 'running',
+      clusterId: () => this.#clusterId,
+      clusterOf: (storeId) => this.clusterOf(storeId),
+      hasLinks: (storeId) => (this.#peers.get(storeId)?.links.length ?? 0) > 0,
+      dialSeed: (address) => this.#dialler.dialSeed(address),
+      addressChanged: (storeId) => this.#dialler.addressChanged(storeId),
+    });
     this.#handshaker = new Handshaker(
       () => this.#self(),
       () => this.#guard?.lineage,
-      this.#book,
+      this.#directory.book,
       this.#log,
       this.traffic,
     );
-    const { backoffMinMs, backoffMaxMs, seedsRestMinMs, seedsRestMaxMs } = this.#tuning;
+    const { backoffMinMs, backoffMaxMs } = this.#tuning;
     const makeBackoff = (): Backoff => new Backoff(backoffMinMs, backoffMaxMs, options.random);
     this.#peers = new PeerMap(makeBackoff, () => options.clock.monoMs());
     this.#guard =
@@ -148,14 +140,18 @@ export class PeerMesh implements PeerLinks {
         random: options.random.fork('lineage'),
         log: this.#log,
       });
-    this.#keepalive = new Keepalive({ ...this.#owner, book: this.#book, clusterId: () => this.#clusterId });
-    this.#discovery = new Discovery({
-      seeds: options.seeds ?? [],
-      timers: options.timers,
-      makeBackoff,
-      pollBackoff: new Backoff(seedsRestMinMs, seedsRestMaxMs, options.random),
-      isNeeded: () => this.#needsDiscovery(),
-      dial: (address) => this.#dialSeed(address),
+    this.#keepalive = new Keepalive({
+      ...this.#owner,
+      book: this.#directory.book,
+      clusterId: () => this.#clusterId,
+    });
+    this.#dialler = new Dialler({
+      owner: this.#owner,
+      network: options.network,
+      peers: this.#peers,
+      directory: this.#directory,
+      log: this.#log,
+      isRunning: () => this.#state === 'running',
     });
   }
 
@@ -170,21 +166,21 @@ export class PeerMesh implements PeerLinks {
   start(): void {
     assert(this.#state === 'new', 'the peer mesh was started twice');
     assert(this.#handler !== undefined, 'bind the peer mesh before it is started');
-    assert(this.#book.own.address !== '', 'the peer mesh needs an advertised address before it is started');
+    assert(
+      this.#directory.book.own.address !== '',
+      'the peer mesh needs an advertised address before it is started',
+    );
     this.#state = 'running';
-    this.#notifier.changed();
+    this.#directory.notifier.changed();
     this.#keepalive.start(
       () => this.#peers.links(),
       () => {
         this.#guard?.tick();
-        if (this.#book.keep((storeId) => this.#isTracked(storeId))) this.#notifier.changed();
-        this.#discovery.advance();
-        const isAnyPeerDown = [...this.#wanted].some((storeId) => !this.isUp(storeId));
-        this.#discovery.poll(this.#clock.monoMs(), isAnyPeerDown);
+        this.#directory.tick();
       },
     );
-    this.#discovery.advance();
-    for (const storeId of this.#wanted) this.#advancePeer(storeId);
+    this.#directory.discovery.advance();
+    for (const storeId of this.#directory.wanted) this.#dialler.advancePeer(storeId);
   }
 
   /**
@@ -196,14 +192,13 @@ export class PeerMesh implements PeerLinks {
     if (how === 'in-order') this.#guard?.flush();
     this.#state = 'stopped';
     this.#keepalive.stop();
-    this.#notifier.stop();
-    this.#discovery.stop();
-    for (const link of [...this.#unauthenticated, ...this.#slotOf.keys()]) {
+    this.#directory.stop();
+    for (const link of [...this.#unauthenticated, ...this.#dialler.links()]) {
       if (fatalError !== undefined && link.phase === 'up') link.abortWithNotice(FATAL_PREFIX + fatalError);
       else if (how === 'at-once') link.abort('the store must stop');
       else link.close('the store is stopping');
     }
-    for (const slot of this.#peers.slots()) this.#clearTimer(slot);
+    for (const slot of this.#peers.slots()) this.#dialler.clearTimer(slot);
   }
 
   /**
@@ -253,44 +248,38 @@ export class PeerMesh implements PeerLinks {
   }
 
   expectsCluster(): boolean {
-    const answers = this.#seedResponses();
-    // At the first start of a cluster some seeds are not up yet, and some never will be.
-    const isEarly = this.#clock.monoMs() - this.#createdAtMs < this.#tuning.seedsWaitMs;
-    return answers.includes('taken') || (isEarly && answers.includes('none'));
+    return this.#directory.expectsCluster();
   }
 
   /** Sets the advertised address, for example after `listen` has chosen a port. */
   setAddress(address: string): void {
-    if (this.#book.setOwnAddress(address)) this.#notifier.changed();
+    if (this.#directory.book.setOwnAddress(address)) this.#directory.notifier.changed();
   }
 
   addressBook(): readonly AddressEntry[] {
-    return this.#book.entries();
+    return this.#directory.book.entries();
   }
 
   /** Every store in the address book but this one. */
   knownStores(): readonly StoreId[] {
-    return this.#book.entries().flatMap(({ storeId }) => (storeId === this.#storeId ? [] : [storeId]));
+    return this.#directory.knownStores();
   }
 
   learn(storeId: StoreId, address: string, version: number): void {
-    this.#mergeBook([{ storeId, incarnation: '', address, version }], storeId);
+    this.#directory.merge([{ storeId, incarnation: '', address, version }], storeId);
   }
 
   addressOf(storeId: StoreId): string | undefined {
-    return this.#book.get(storeId)?.address;
+    return this.#directory.book.get(storeId)?.address;
   }
 
   // Peers
 
   want(storeIds: readonly StoreId[], all = false): void {
-    const before = this.#wanted;
-    this.#wanted = new Set(storeIds.filter((storeId) => storeId !== this.#storeId));
-    this.#wantsAll = all;
-    for (const storeId of before) if (!this.#wanted.has(storeId)) this.#releasePeer(storeId);
+    for (const storeId of this.#directory.want(storeIds, all)) this.#dialler.releasePeer(storeId);
     if (this.#state !== 'running') return;
-    for (const storeId of this.#wanted) this.#advancePeer(storeId);
-    this.#discovery.advance();
+    for (const storeId of this.#directory.wanted) this.#dialler.advancePeer(storeId);
+    this.#directory.discovery.advance();
   }
 
   send(storeId: StoreId, lane: Lane, kind: number, body: Uint8Array, urgency: Urgency): boolean {
@@ -310,17 +299,15 @@ export class PeerMesh implements PeerLinks {
   }
 
   peers(): readonly PeerStatus[] {
-    const ids = new Set([...this.knownStores(), ...this.#wanted]);
+    const ids = new Set([...this.knownStores(), ...this.#directory.wanted]);
     return [...ids].sort().map((storeId) => ({
       storeId,
       address: this.addressOf(storeId),
-      wanted: this.#wanted.has(storeId),
+      wanted: this.#directory.wanted.has(storeId),
       clockOffsetMs: this.clockOffsetMs(storeId),
       ...laneStatus(this.#peers.get(storeId), this.#clock.monoMs()),
     }));
   }
-
-  // Dialling
 
   #self(): LocalIdentity {
     const { identity } = this.#options;
@@ -333,102 +320,22 @@ export class PeerMesh implements PeerLinks {
     };
   }
 
-  #advancePeer(storeId: StoreId): void {
-    for (const slot of this.#peers.getOrCreate(storeId).slots) this.#advance(slot);
-  }
-
-  /** Schedules a dial if the lane needs one. */
-  #advance(slot: Slot): void {
-    const { storeId } = slot.peer;
-    if (this.#state !== 'running' || !this.#wanted.has(storeId)) return;
-    if (slot.link !== undefined || slot.dial !== undefined || slot.timer !== undefined) return;
-    if (this.addressOf(storeId) === undefined) return;
-    // An outdated store waits to be dialled. Otherwise a clone would keep calling the addresses of the originals, and
-    // capture the first of them that restarts with an empty directory and therefore without records.
-    const conflict = slot.peer.lineageConflict;
-    if (conflict?.outdated === 'self' && conflict.address === this.addressOf(storeId)) return;
-    const delayMs = this.#owner.rare.take('peer-dialled-at-once') ? 0 : slot.backoff.delayMs();
-    slot.timer = this.#timers.set(delayMs, () => {
-      slot.timer = undefined;
-      const address = this.addressOf(storeId);
-      if (slot.link !== undefined || slot.dial !== undefined || address === undefined) return;
-      slot.dial = this.#dial(address, slot.lane, slot);
-    });
-  }
-
-  #dial(address: string, lane: number, slot: Slot | undefined): Link {
-    const link = new Link(this.#owner, lane, true);
-    if (slot !== undefined) this.#slotOf.set(link, slot);
-    this.traffic.dials++;
-    link.attach(this.#options.network.dial(address, '/peer', link));
-    return link;
-  }
-
-  #dialSeed(address: string): Link {
-    return this.#dial(address, DISCOVERY, undefined);
-  }
-
-  /**
-   * Omits seeds at whose address an uninitialized peer is already linked, which saves waiting for another
-   * backoff.
-   */
-  #seedResponses(): readonly SeedResponse[] {
-    const blank = this.knownStores().filter((storeId) => this.clusterOf(storeId) === '');
-    return this.#discovery.responsesExcept(blank.map((storeId) => this.addressOf(storeId)));
-  }
-
-  /**
-   * Discovery is needed if this store knows no peer, lacks a peer's address, or reaches no peer. An
-   * uninitialized store also needs it while any seed may lead to a cluster.
-   */
-  #needsDiscovery(): boolean {
-    if (this.#state !== 'running') return false;
-    if (this.knownStores().length === 0 || this.#owner.rare.take('seeds-asked')) return true;
-    if (this.#clusterId === '' && this.#seedResponses().some((answer) => answer !== 'blank')) return true;
-    let reached = this.#wanted.size === 0;
-    for (const storeId of this.#wanted) {
-      if (this.addressOf(storeId) === undefined) return true;
-      reached ||= this.isUp(storeId);
-    }
-    return !reached;
-  }
-
-  #releasePeer(storeId: StoreId): void {
-    for (const slot of this.#peers.get(storeId)?.slots ?? []) {
-      this.#clearTimer(slot);
-      this.#dropDial(slot, 'no longer needed');
-      // An accepted link stays open, because the peer may still need it.
-      if (slot.link?.dialled) slot.link.close('no longer needed');
-    }
-  }
-
-  #dropDial(slot: Slot, reason: string): void {
-    const { dial } = slot;
-    slot.dial = undefined;
-    dial?.close(reason);
-  }
-
-  #clearTimer(slot: Slot): void {
-    if (slot.timer !== undefined) this.#timers.clear(slot.timer);
-    slot.timer = undefined;
-  }
-
   // Incoming frames
 
   #opened(link: Link): void {
     link.startHandshake();
-    this.#handshaker.sendHello(link, this.#slotOf.get(link)?.peer.storeId ?? '');
+    this.#handshaker.sendHello(link, this.#dialler.slotOf(link)?.peer.storeId ?? '');
   }
 
   #received(link: Link, kind: number, body: Uint8Array): void {
-    const peer = this.#slotOf.get(link)?.peer;
+    const peer = this.#dialler.slotOf(link)?.peer;
     if (link.phase !== 'up' || peer === undefined) {
       this.#onHandshakeFrame(link, kind, body);
     } else if (kind === FrameKind.ping) {
       const ping = readPing(body);
       const { sentMonoMs } = ping;
       link.sendNow(FrameKind.pong, (out) => writePong(out, { sentMonoMs, wallMs: this.#clock.wallMs() }));
-      this.#mergeBook(ping.addressBook, peer.storeId);
+      this.#directory.merge(ping.addressBook, peer.storeId);
       this.#checkCluster(link, ping.clusterId);
     } else if (kind === FrameKind.pong) {
       link.lastPongAtMs = this.#clock.monoMs();
@@ -453,14 +360,14 @@ export class PeerMesh implements PeerLinks {
   /** A refusal on a socket that we dialled. */
   #refused(link: Link, refusal: Refusal): void {
     const { code } = refusal;
-    this.#discovery.recordResponse(link, code === 'self-connection' ? 'blank' : 'taken');
-    this.#handshaker.refused(link, refusal, this.#slotOf.get(link)?.peer.storeId);
+    this.#directory.discovery.recordResponse(link, code === 'self-connection' ? 'blank' : 'taken');
+    this.#handshaker.refused(link, refusal, this.#dialler.slotOf(link)?.peer.storeId);
     const reason = duplicateStoreReason(this.#self(), code);
     if (reason !== undefined && this.#duplicateDetector.refused()) this.#options.onTwin?.(reason);
   }
 
   #refusedForLineage(link: Link, theirs: Hello): void {
-    this.#discovery.recordResponse(link, 'taken');
+    this.#directory.discovery.recordResponse(link, 'taken');
     const rejection = this.#validate(link, theirs, undefined);
     if (rejection === undefined) link.close(`refused: ${LINEAGE_CONFLICT}`);
     else this.#handshaker.disconnect(link, theirs, rejection);
@@ -483,7 +390,7 @@ export class PeerMesh implements PeerLinks {
     const peer = this.#peers.getOrCreate(hello.storeId);
     const slot = peer.slots[hello.lane as Lane];
     slot.link?.close('replaced by a newer connection');
-    this.#dropDial(slot, 'the other side dialled');
+    this.#dialler.dropDial(slot, 'the other side dialled');
     this.#handshaker.sendWelcome(link);
     this.#establish(link, slot, hello);
   }
@@ -507,7 +414,7 @@ export class PeerMesh implements PeerLinks {
 
   /** Merges the address book of a validated peer. Rejects the peer if its address is still unknown. */
   #learnAddresses(theirs: Hello): Rejection | undefined {
-    this.#mergeBook(theirs.addressBook, theirs.storeId);
+    this.#directory.merge(theirs.addressBook, theirs.storeId);
     if (this.addressOf(theirs.storeId) !== undefined) return undefined;
     const message = `${theirs.storeId} did not advertise an address, or the address book is full`;
     return { code: 'bad-store-id', message };
@@ -515,8 +422,8 @@ export class PeerMesh implements PeerLinks {
 
   /** A welcome on a socket that we dialled. */
   #onWelcome(link: Link, welcome: Hello): void {
-    this.#discovery.recordResponse(link, welcome.clusterId === '' ? 'blank' : 'taken');
-    const slot = this.#slotOf.get(link);
+    this.#directory.discovery.recordResponse(link, welcome.clusterId === '' ? 'blank' : 'taken');
+    const slot = this.#dialler.slotOf(link);
     let rejection = this.#validate(link, welcome, link.lane) ?? this.#learnAddresses(welcome);
     if (slot !== undefined) {
       rejection ??=
@@ -541,10 +448,7 @@ export class PeerMesh implements PeerLinks {
       return;
     }
     this.#unauthenticated.delete(link);
-    this.#clearTimer(slot);
-    slot.dial = undefined;
-    slot.link = link;
-    this.#slotOf.set(link, slot);
+    this.#dialler.assign(link, slot);
     if (peer.incarnation !== hello.incarnation) {
       peer.incarnation = hello.incarnation;
       peer.clock = new ClockEstimate();
@@ -573,34 +477,12 @@ export class PeerMesh implements PeerLinks {
 
   #closed(link: Link, reason: string): void {
     this.#unauthenticated.delete(link);
-    if (this.#discovery.closed(link)) return;
-    const slot = this.#slotOf.get(link);
+    if (this.#directory.discovery.closed(link)) return;
+    const slot = this.#dialler.closed(link, reason);
     if (slot === undefined) return;
-    this.#slotOf.delete(link);
-    if (slot.dial === link) this.#dialFailed(slot, link, reason);
     if (slot.link === link) this.#linkLost(slot, link, reason);
-    this.#advance(slot);
-    this.#discovery.advance();
-  }
-
-  #dialFailed(slot: Slot, link: Link, reason: string): void {
-    slot.dial = undefined;
-    if (slot.link !== undefined || this.#state === 'stopped') return;
-    slot.backoff.failed();
-    if (link.quiet) return;
-    const { peer } = slot;
-    const { storeId } = peer;
-    // Log at info level once per outage, and for the bulk lane only if the consensus lane is up.
-    const isFirstFailure =
-      slot.lane === Lane.bulk ? !peer.bulkFailureLogged && this.isUp(storeId) : slot.backoff.failures === 1;
-    if (slot.lane === Lane.bulk) peer.bulkFailureLogged ||= isFirstFailure;
-    else if (link.wasOpen || !peer.trouble.startsWith(FATAL_PREFIX)) peer.trouble = reason;
-    this.#log.log(isFirstFailure ? 'info' : 'debug', 'peer-unreachable', {
-      storeId,
-      lane: laneName(link.lane),
-      address: link.remoteAddress,
-      reason,
-    });
+    this.#dialler.advance(slot);
+    this.#directory.discovery.advance();
   }
 
   #linkLost(slot: Slot, link: Link, reason: string): void {
@@ -636,35 +518,5 @@ export class PeerMesh implements PeerLinks {
     const theirs = { ...link.hello, clusterId };
     const rejection = validateHello(this.#self(), theirs, link.lane);
     if (rejection !== undefined) this.#handshaker.disconnect(link, theirs, rejection);
-  }
-
-  // Address book
-
-  /** Returns whether the address book should keep an entry for the store. */
-  #isTracked(storeId: StoreId): boolean {
-    if (!this.#wantsAll || this.#wanted.has(storeId) || storeId === this.#storeId) return true;
-    return (this.#peers.get(storeId)?.links.length ?? 0) > 0;
-  }
-
-  /**
-   * Always accepts the entry for the source store, which comes from that store or from a config. Ignores
-   * second-hand entries for untracked stores, because gossip would otherwise keep restoring removed stores.
-   */
-  #mergeBook(entries: readonly AddressEntry[], source: StoreId): void {
-    const relevant = entries.filter(({ storeId }) => storeId === source || this.#isTracked(storeId));
-    const changed = this.#book.merge(relevant);
-    if (changed.length === 0) return;
-    this.#notifier.changed();
-    for (const storeId of changed) {
-      if (!this.#wanted.has(storeId)) continue;
-      for (const slot of this.#peers.getOrCreate(storeId).slots) {
-        // Failures at the old address do not apply to the new one. A dial that has already connected
-        // continues, and its handshake verifies the store.
-        if (slot.dial?.phase === 'connecting') this.#dropDial(slot, 'the address changed');
-        slot.backoff.reset();
-        this.#clearTimer(slot);
-        this.#advance(slot);
-      }
-    }
   }
 }
