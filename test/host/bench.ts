@@ -236,7 +236,7 @@ export class Bench {
   }
 
   /** Creates a group on all its stores. */
-  found(gid = 1, places: readonly ReplicaPlace[] = this.places(), incarnation = 1): void {
+  createGroup(gid = 1, places: readonly ReplicaPlace[] = this.places(), incarnation = 1): void {
     const group: GroupName = { gid, incarnation };
     for (const place of places) {
       this.store(place.storeId).host.create(group, place.raftId, places, (refused) => {
@@ -247,7 +247,7 @@ export class Bench {
 
   /** Starts the stores, creates group 1 and waits for a serving leader. */
   withLeader(): this {
-    this.start().found();
+    this.start().createGroup();
     this.until(() => this.leaderOf() !== undefined);
     return this;
   }

@@ -6,7 +6,7 @@ import { Bench, type BenchStore } from './bench.ts';
 /** Creates three stores, with every group led by s1. */
 function ledByOne(groups: number): { readonly bench: Bench; readonly leader: BenchStore } {
   const bench = new Bench().start();
-  for (let gid = 1; gid <= groups; gid++) bench.found(gid);
+  for (let gid = 1; gid <= groups; gid++) bench.createGroup(gid);
   for (let gid = 1; gid <= groups; gid++) bench.until(() => bench.leaderOf(gid) !== undefined);
   const leader = bench.store('s1');
   for (let gid = 1; gid <= groups; gid++) {

@@ -275,7 +275,7 @@ describe('storage failures', () => {
   test('when a state commit blocks entries for a second, writes are rejected until they are applied', () => {
     const bench = new Bench(3, { replayBytesMax: 10 }).withLeader();
     const leader = bench.leader();
-    bench.found(2, bench.places([leader.id]));
+    bench.createGroup(2, bench.places([leader.id]));
     bench.until(() => bench.leaderOf(2) !== undefined);
     leader.state.stall();
     bench.write('more than there is room for');

@@ -6,7 +6,7 @@ const THREE_SEEDS = [1, 2, 3];
 describe('elections', () => {
   test.each(THREE_SEEDS)('a new group has a serving leader within 300 ms (seed %i)', (seed) => {
     const bench = new Bench(3, {}, seed).start();
-    bench.found();
+    bench.createGroup();
     expect(bench.until(() => bench.leaderOf() !== undefined)).toBeLessThan(300);
   });
 
@@ -132,7 +132,7 @@ describe('elections', () => {
 
   test('200 groups on three stores all elect a leader and send few frames per tick', () => {
     const bench = new Bench().start();
-    for (let gid = 1; gid <= 200; gid++) bench.found(gid);
+    for (let gid = 1; gid <= 200; gid++) bench.createGroup(gid);
     const gids = Array.from({ length: 200 }, (_, at) => at + 1);
     expect(bench.until(() => gids.every((gid) => bench.leaderOf(gid) !== undefined))).toBeLessThan(500);
     bench.run(500);

@@ -15,8 +15,8 @@ function plainMessage(kind: MessageKind, from: RaftId, to: RaftId, term: number)
 
 function twoGroups(): Bench {
   const bench = new Bench().start();
-  bench.found(1);
-  bench.found(2);
+  bench.createGroup(1);
+  bench.createGroup(2);
   bench.until(() => bench.leaderOf(1) !== undefined && bench.leaderOf(2) !== undefined);
   for (const gid of [1, 2]) for (const text of ['a', 'b', 'c']) bench.write(text, gid);
   bench.settle(1);
@@ -178,8 +178,8 @@ describe('corruption quarantines only the affected replica', () => {
 
   test('when apply detects it with the replay budget exhausted; other groups get the budget', () => {
     const bench = new Bench(3, { replayBytesMax: 100 }).start();
-    bench.found(1);
-    bench.found(2);
+    bench.createGroup(1);
+    bench.createGroup(2);
     bench.until(() => bench.leaderOf(1) !== undefined && bench.leaderOf(2) !== undefined);
     bench.run(100);
     const faulty = bench.leader(1);

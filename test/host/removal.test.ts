@@ -16,8 +16,8 @@ const REMOVED_GROUP = { gid: 1, incarnation: 1 };
 /** Creates groups 1 and 2 on all stores and writes to both. */
 function twoGroups(bench = new Bench()): Bench {
   bench.start();
-  bench.found(1);
-  bench.found(2);
+  bench.createGroup(1);
+  bench.createGroup(2);
   bench.until(() => bench.leaderOf(1) !== undefined && bench.leaderOf(2) !== undefined);
   for (const gid of [1, 2]) {
     for (const text of ['a', 'b', 'c']) bench.write(text, gid);
@@ -134,7 +134,7 @@ describe('a removed replica', () => {
     const bench = twoGroups();
     const ends = bench.stores.map(destroy);
     bench.until(() => ends.every((end) => end.isDone));
-    bench.found(1, bench.places(), 7);
+    bench.createGroup(1, bench.places(), 7);
     bench.until(() => bench.leaderOf(1) !== undefined);
     bench.write('new', 1);
     expect(bench.settle(1)).toEqual(['new']);
@@ -315,7 +315,7 @@ describe('a removed replica', () => {
     const bench = new Bench().start();
     const store = bench.store('s1');
     expect(destroy(store)).toEqual({ refused: undefined, isDone: true });
-    bench.found(1);
+    bench.createGroup(1);
     expect(destroy(store).refused).toMatch(/being created: retry later/);
     bench.until(() => bench.leaderOf(1) !== undefined);
     const [one, two] = [destroy(store), destroy(store)];

@@ -27,8 +27,8 @@ function fleet(count: number) {
   const [s1, s3] = [bench.store('s1'), bench.store('s3')];
   const gids = range(count);
   const pair = count + 1;
-  for (const gid of gids) bench.found(gid);
-  bench.found(pair, bench.places(['s1', 's3']));
+  for (const gid of gids) bench.createGroup(gid);
+  bench.createGroup(pair, bench.places(['s1', 's3']));
   for (const gid of [...gids, pair]) {
     bench.until(() => bench.leaderOf(gid) !== undefined);
     bench.leader(gid).host.transferLeader(bench.leader(gid).replica(gid), 1);
@@ -112,7 +112,7 @@ function behindSlowLog(count: number) {
   const made = behind(count, 100 * LINK_BYTES_PER_SECOND);
   const { bench, s1, pair, neededBytes } = made;
   // A busy leader runs turns continuously and fills the link in each.
-  bench.found(pair + 1, bench.places(['s1']));
+  bench.createGroup(pair + 1, bench.places(['s1']));
   const work = (): void => {
     s1.propose('other', pair + 1);
     bench.time.set(4, work);

@@ -346,7 +346,7 @@ describe('a snapshot', () => {
   ])('is one of at most two that are %s, and all groups catch up', (_who, snapshotsInMax, limit) => {
     const bench = new Bench(3, { ...SMALL_LOG, snapshotsInMax }).start();
     const gids = [1, 2, 3, 4, 5, 6];
-    for (const gid of gids) bench.found(gid);
+    for (const gid of gids) bench.createGroup(gid);
     bench.until(() => gids.every((gid) => bench.leaderOf(gid) !== undefined));
     for (const gid of gids) bench.write('first', gid);
     const away = bench.store('s3');

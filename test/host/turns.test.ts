@@ -32,7 +32,7 @@ test('apply pauses at the replay limit and resumes once the state is durable', (
 test('every group makes progress under a small per-turn apply budget', () => {
   const bench = new Bench(1, { applyBytesPerTurn: 1_000 }).start();
   const gids = Array.from({ length: 20 }, (_, at) => at + 1);
-  for (const gid of gids) bench.found(gid);
+  for (const gid of gids) bench.createGroup(gid);
   bench.until(() => gids.every((gid) => bench.leaderOf(gid) !== undefined));
   const lines = gids.map((gid) => bench.leader(gid).propose('y'.repeat(900), gid));
   bench.run(20);
@@ -41,8 +41,8 @@ test('every group makes progress under a small per-turn apply budget', () => {
 
 test('the uncommitted bytes limit of a store covers all its groups, even within one turn', () => {
   const bench = new Bench(1, { storeUncommittedBytesMax: 1_000 }).start();
-  bench.found(1);
-  bench.found(2);
+  bench.createGroup(1);
+  bench.createGroup(2);
   bench.until(() => bench.leaderOf(1) !== undefined && bench.leaderOf(2) !== undefined);
   const store = bench.leader(1);
   const first = store.propose('x'.repeat(600), 1);

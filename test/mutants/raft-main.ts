@@ -142,7 +142,7 @@ function report({ name, about, excuse }: Job, verdict: Verdict, took: number): v
 }
 
 const begun = performance.now();
-console.log("etcd's data files are left out: our own tests have to notice");
+console.log("running without etcd's data files");
 const limit = await baseline(new Set([...named, ...mechanical].map(({ suite }) => suite)));
 const jobs = Math.max(1, count(values.jobs, 'jobs', Math.min(JOBS_MAX, availableParallelism())));
 const runners = Array.from({ length: jobs }, () => new Runner(limit, 'ignore'));
@@ -172,6 +172,6 @@ for (const runner of runners) runner.stop();
 const { killed, survived, excused, stale, broken } = totals;
 console.log(
   `\nmutants: ${named.length} named, ${mechanical.length} mechanical, in ${seconds(performance.now() - begun)}; ` +
-    `${killed} killed, ${excused} the same as the core, ${survived} survived, ${broken} broken, ${stale} listed in vain`,
+    `${killed} killed, ${excused} equivalent, ${survived} survived, ${broken} broken, ${stale} wrongly listed as equivalent`,
 );
 if (survived + stale + broken > 0) process.exitCode = 1;

@@ -151,7 +151,7 @@ test(`calls are linearizable during moves, pauses, partitions and crashes (${rou
 }, async () => {
   const random = new Prng(seed);
   const schedule = plan(random.fork('plan'));
-  const fleet = await Fleet.found({ stores: 4, shards: SHARDS, doors });
+  const fleet = await Fleet.bootstrap({ stores: 4, shards: SHARDS, doors });
   await using db = await connect({ endpoints: fleet.endpoints, timeoutMs: 60_000 });
   await db.admin.join({ 1: ['s1', 's2', 's3'], 2: ['s2', 's3', 's4'] });
   await settled(db);

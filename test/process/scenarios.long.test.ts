@@ -25,7 +25,7 @@ let fleet: Fleet;
 let db: Db;
 
 beforeAll(async () => {
-  fleet = await Fleet.found({ stores: 12, shards: SHARDS });
+  fleet = await Fleet.bootstrap({ stores: 12, shards: SHARDS });
   db = await connect({ endpoints: fleet.endpoints, timeoutMs: 30_000 });
 });
 

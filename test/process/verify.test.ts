@@ -10,7 +10,7 @@ const NUMBERS = Array.from({ length: 2_000 }, (_, at) => String(at).padStart(4, 
 let fleet: Fleet;
 
 beforeAll(async () => {
-  fleet = await Fleet.found({ stores: 3, shards: 4 });
+  fleet = await Fleet.bootstrap({ stores: 3, shards: 4 });
   expect((await fleet.run(['join', '1', '--stores', 's1,s2,s3'])).code).toBe(0);
   const db = await connect({ endpoints: fleet.endpoints });
   await Promise.all(NUMBERS.map((number) => db.put(`key-${number}`, `value-${number}`)));

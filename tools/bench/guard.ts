@@ -74,7 +74,7 @@ class MeasuredCluster {
       pieceBytes,
       checkpointMs: checkpointLimits.paceMs,
     });
-    this.#cluster.found();
+    this.#cluster.bootstrap();
     this.#client = this.#cluster.addClient('c1');
   }
 

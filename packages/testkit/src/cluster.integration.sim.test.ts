@@ -141,7 +141,7 @@ test('five stores with three groups tolerate faults', () => {
 test.each([2, 5])('data groups and a controller with %i voters tolerate faults and moves', (replicas) => {
   const options = { seed: FIRST + replicas, ...MOVING, seconds: 8, replicas };
   const cluster = new SimCluster(options.seed, { ...shapeOf(options), tuning: {} });
-  cluster.found();
+  cluster.bootstrap();
   const { controller, groups } = must(cluster.newestConfig(), 'a config');
   for (const group of [controller, ...groups]) expect(group.replicas).toHaveLength(replicas);
   run(options);

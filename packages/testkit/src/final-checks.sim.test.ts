@@ -12,7 +12,7 @@ import { Recorder } from './workload/recorder.ts';
 
 function setUp() {
   const cluster = new SimCluster(1, { stores: 4, groups: 2, shards: 16, tuning: {}, pieceBytes: 4_096 });
-  cluster.found();
+  cluster.bootstrap();
   const { world } = cluster;
   const recorder = new Recorder(world.events, () => world.time.monoMs());
   const operator = cluster.addClient('op');

@@ -351,7 +351,7 @@ export class FinalChecks {
   }
 
   #fail(what: string): never {
-    const after = `${LIVENESS_MS / 1000} s after nothing was in the way any more`;
+    const after = `${LIVENESS_MS / 1000} s after the last fault ended`;
     throw new CheckFailure('liveness', `${what} ${after}`, this.#cluster.describe());
   }
 }

@@ -8,7 +8,7 @@ const stores = ['s1', 's2', 's3', 's4', 's5'];
 function bootstrapped(pieceBytes = 4_096): SimCluster {
   const shape = { stores: stores.length, groups: 3, shards: 16, tuning: {}, pieceBytes };
   const cluster = new SimCluster(3, shape);
-  cluster.found();
+  cluster.bootstrap();
   return cluster;
 }
 

@@ -124,7 +124,7 @@ export class QuorumHealer {
     this.#frozen.delete(id);
     world.links.heal(nameOf(id));
     for (const other of [...stores, ...clients]) world.links.heal(`${nameOf(id)} from ${other.id}`);
-    this.#cluster.mend(this.#cluster.store(id));
+    this.#cluster.repair(this.#cluster.store(id));
     world.hub.release();
   }
 }

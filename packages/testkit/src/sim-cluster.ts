@@ -48,7 +48,7 @@ export class SimCluster {
     this.world = new SimWorld(seed);
     this.entries = new EntryWatch(this.world, () => this.stores);
     const ids = Array.from({ length: options.stores }, (_, at) => `s${at + 1}`);
-    const founders = ids.slice(0, this.replicas);
+    const initialStores = ids.slice(0, this.replicas);
     const random = this.world.random.fork('machines');
     const syncMs = [0.02, 0.3, 2][random.below(3)] as number;
     const jitterMs = 0.05 + random.unit() * 2;
@@ -60,8 +60,8 @@ export class SimCluster {
     });
     this.stores = ids.map((id) => {
       return new SimStore(this.world, id, {
-        bootstrap: founders.includes(id) ? founders : undefined,
-        seeds: founders.map((founder) => `${founder}:7400`),
+        bootstrap: initialStores.includes(id) ? initialStores : undefined,
+        seeds: initialStores.map((id) => `${id}:7400`),
         shardCount: options.shards,
         tuning: options.tuning,
         pieceBytes: options.pieceBytes,
@@ -97,7 +97,7 @@ export class SimCluster {
   }
 
   /** Starts all stores, bootstraps the cluster and joins the groups. Returns when all shards are served. */
-  found(): void {
+  bootstrap(): void {
     for (const store of this.stores) store.start();
     const admin = this.addClient('admin');
     const groups = Array.from({ length: this.options.groups }, (_, at) => ({
@@ -182,12 +182,12 @@ export class SimCluster {
     world.links.quality = world.quality;
     for (const frames of [world.frames, world.moveFrames])
       Object.assign(frames, { loss: 0, doubles: 0, late: 0 });
-    for (const store of this.stores) if (!except.has(store.id)) this.mend(store);
+    for (const store of this.stores) if (!except.has(store.id)) this.repair(store);
     world.hub.release();
   }
 
   /** Clears the machine's faults and starts the store. */
-  mend(store: SimStore): void {
+  repair(store: SimStore): void {
     // An injected commit failure may still be pending.
     store.isSupervised = true;
     store.diskDelayMs = 0;
@@ -242,5 +242,15 @@ export class SimCluster {
 
   #fail(message: string): never {
     throw new CheckFailure('liveness', message, this.describe());
+  }
+
+  /** @deprecated Use `bootstrap`. */
+  found(): void {
+    this.bootstrap();
+  }
+
+  /** @deprecated Use `repair`. */
+  mend(store: SimStore): void {
+    this.repair(store);
   }
 }

@@ -213,7 +213,7 @@ class Simulation {
       for (const store of this.#cluster.stores) store.formatMax = entryFormats.min;
     }
     if (this.#schedule.founding.length > 0) this.#injectBootstrapFaults();
-    this.#cluster.found();
+    this.#cluster.bootstrap();
     if (this.#options.movesMs !== undefined) {
       this.#setPolicy();
       this.#startEcho();

@@ -156,7 +156,7 @@ export const elections: readonly Mutant[] = mutantsOf('raft', [
     core('self !== undefined && !self.isLearner && ', 'self !== undefined && '),
   ],
   [
-    'stranger-campaigns',
+    'non-member-campaigns',
     'a non-member does not campaign',
     'thesis 4.2.2',
     core('self !== undefined && !self.isLearner', 'self?.isLearner !== true'),

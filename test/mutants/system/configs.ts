@@ -52,7 +52,7 @@ const rows: readonly Row[] = [
     settle('owner: intent.target, epoch: record.epoch + 1,', 'owner: intent.target, epoch: record.epoch,'),
   ],
   [
-    'dismantled-while-named',
+    'removed-while-named',
     'a leaving group is removed only when it owns no shard and no intent references it',
     ['configs'],
     movingLong,

@@ -36,7 +36,7 @@ const rows: readonly Row[] = [
     ),
   ],
   [
-    'newcomer-removed',
+    'new-replica-removed',
     'a joining replica is kept although it is not yet a member',
     ['liveness'],
     moving,

@@ -220,7 +220,7 @@ const rows: readonly Row[] = [
     ),
   ],
   [
-    'forgotten-before-anybody-serves',
+    'forgotten-before-activation',
     'a source keeps its frozen copy until a config shows that the move has ended',
     ['content is kept'],
     moving,

@@ -96,7 +96,7 @@ const ping = checksummedMessages(FrameKind.ping, limits.pingBytes);
 const patterns: Readonly<Record<string, () => readonly (Uint8Array | string)[]>> = {
   'noise instead of HTTP': () => [noiseOf(MIB)],
   'an endless header': () => ['GET / HTTP/1.1\r\nX: ', Buffer.alloc(MIB, 'y')],
-  'a body that nobody wants': () => [
+  'an unexpected body': () => [
     `POST /livez HTTP/1.1\r\nHost: x\r\nContent-Length: ${4 * MIB}\r\n\r\n`,
     noiseOf(4 * MIB),
   ],

@@ -18,7 +18,7 @@ export async function until<T>(
   for (;;) {
     const found = await poll();
     if (found !== undefined) return found;
-    if (performance.now() > deadline) throw new Error(`waited ${timeoutMs} ms in vain for ${what}`);
+    if (performance.now() > deadline) throw new Error(`timed out after ${timeoutMs} ms waiting for ${what}`);
     await pause(pollIntervalMs);
   }
 }

@@ -33,7 +33,7 @@ const finalOwners = [
 
 for (const [where, last] of finalOwners) {
   scenario(
-    `a retry that meets the shard at ${where} after two moves has the first answer, and is not executed again`,
+    `a retry at ${where} after two moves returns the first result without executing again`,
     { groups: [1, 2, 3] },
     (lab) => {
       const { world, stores } = lab.cluster;
@@ -150,7 +150,7 @@ for (const { words, begin, end, forMs } of leaderFaults) {
 }
 
 scenario(
-  'twenty groups on the same three stores take shards from each other while one of the stores starts anew',
+  'twenty groups on the same three stores exchange shards while one store restarts',
   {
     places: Object.fromEntries(Array.from({ length: 20 }, (_, at) => [at + 1, ['s1', 's2', 's3']])),
     groups: [1],
@@ -205,7 +205,7 @@ scenario(
 );
 
 scenario(
-  'a big shard moves under writers that never rest: they wait only for the hand-over',
+  'a large shard moves under continuous writes, which wait only for the cutover',
   { groups: [1, 2], pieceBytes: 32_768 },
   (lab) => {
     const shard = must(lab.shardsOf(1)[0], 'a shard of group 1');

@@ -33,7 +33,7 @@ scenario('all keys are read when the leader of the only group is gone', { ...SIX
   expect(lab.answering(keys, ELECTION_MS_MAX + RECOVERY_MS)).toEqual(keys);
 });
 
-scenario('a join and five rounds of reads: what both groups store does not grow', SIX, (lab) => {
+scenario('a join and five rounds of reads: the stored size of both groups does not grow', SIX, (lab) => {
   lab.leave(2);
   lab.settled(1);
   const keys = lab.keys(4);
@@ -79,7 +79,7 @@ for (const clients of [1, 10]) {
 }
 
 scenario(
-  'shards that stay are read at their usual pace while a group joins and leaves',
+  'shards that stay are read at their usual latency while a group joins and leaves',
   { places: { ...SIX.places, 3: ['s2', 's4', 's6'] }, groups: [1, 2] },
   (lab) => {
     const keys = lab.keys(1, lab.shardsOf(1));
@@ -178,7 +178,7 @@ function competingAdmin(lab: Lab, at: number): Administrator {
 }
 
 scenario(
-  'four administrators fight with joins and leaves, and all keys are right',
+  'four administrators run conflicting joins and leaves, and all keys stay correct',
   { groups: [1], networks: ['reliable', 'unreliable'] },
   (lab) => {
     const keys = lab.keys(2);
@@ -212,7 +212,7 @@ function reconnect(lab: Lab, id: string): void {
 }
 
 scenario(
-  'a controller that is cut off in a join is replaced; the next one ends it, and the first does nothing more',
+  'the controller leader is partitioned during a join; its successor completes the join alone',
   { groups: [2] },
   (lab) => {
     const keys = lab.keys(1);
@@ -238,7 +238,7 @@ scenario(
 
 for (const clients of [0, 5]) {
   scenario(
-    `the controller is cut off and comes back, over and over, ${clients === 0 ? 'without clients' : 'with five on one key'}`,
+    `the controller is partitioned and reconnected repeatedly, ${clients === 0 ? 'without clients' : 'with five on one key'}`,
     { groups: [2], networks: ['reliable', 'unreliable'] },
     (lab, network) => {
       const keys = lab.keys(1);
@@ -273,7 +273,7 @@ function savedConfigs(lab: Lab, newest: number): readonly ClusterConfig[] {
   });
 }
 
-scenario('every saved config reads alike, whichever store of the controller is down', SIX, (lab) => {
+scenario('every saved config reads the same, whichever store of the controller is down', SIX, (lab) => {
   const { number } = lab.config;
   const whole = savedConfigs(lab, number);
   expect(whole.map((config) => config.number - 1)).toEqual([...whole.keys()]);

@@ -11,26 +11,22 @@ const SHORT_LOG = { logKeepBytes: 1_024 };
 const SIX = { places: { 1: ['s1', 's2', 's3'], 2: ['s4', 's5', 's6'] } } as const;
 const FAULTY_NETWORKS = ['unreliable', 'reordering'] as const;
 
-scenario(
-  'a stopped group takes exactly its own shards away for as long as it is down',
-  { groups: [1, 2, 3] },
-  (lab) => {
-    const keys = lab.keys(2);
-    lab.append(keys, 'a;');
-    const of = (...gids: number[]): string[] =>
-      keys.filter((key) => gids.some((gid) => lab.shardsOf(gid).includes(lab.shardOf(key))));
-    lab.stop(2);
-    expect(lab.answering(keys, 2_000)).toEqual(of(1, 3));
-    lab.stop(3);
-    expect(lab.answering(keys, 2_000)).toEqual(of(1));
-    lab.start(2, 3);
-    lab.append(keys, 'b;');
-    expect(lab.answering(keys, 2_000)).toEqual(keys);
-  },
-);
+scenario('a stopped group makes only its own shards unavailable', { groups: [1, 2, 3] }, (lab) => {
+  const keys = lab.keys(2);
+  lab.append(keys, 'a;');
+  const of = (...gids: number[]): string[] =>
+    keys.filter((key) => gids.some((gid) => lab.shardsOf(gid).includes(lab.shardOf(key))));
+  lab.stop(2);
+  expect(lab.answering(keys, 2_000)).toEqual(of(1, 3));
+  lab.stop(3);
+  expect(lab.answering(keys, 2_000)).toEqual(of(1));
+  lab.start(2, 3);
+  lab.append(keys, 'b;');
+  expect(lab.answering(keys, 2_000)).toEqual(keys);
+});
 
 scenario(
-  'what a group held is elsewhere once it has left, and it may be stopped and join again',
+  'a group that has left holds no data, and can stop and join again',
   { ...SIX, groups: [1] },
   (lab) => {
     const keys = lab.keys(2);
@@ -97,7 +93,7 @@ scenario(
 );
 
 scenario(
-  'a source that is stopped in the middle of its moves holds up its own shards and no others',
+  'a source that is stopped in the middle of its moves blocks its own shards and no others',
   { groups: [1, 2, 3] },
   (lab) => {
     lab.appenders(10, 50);
@@ -120,7 +116,7 @@ scenario(
 );
 
 scenario(
-  'joins, power cuts everywhere and leaves, over and over',
+  'repeated joins, cluster-wide power failures and leaves',
   { groups: [1], tuning: SHORT_LOG },
   (lab) => {
     lab.appenders(6, 60);
@@ -200,7 +196,7 @@ scenario(
 );
 
 scenario(
-  'after two rounds over three groups nobody stores what it gave away',
+  'after two rounds over three groups no group stores a shard that it no longer owns',
   { groups: [1], tuning: SHORT_LOG },
   (lab) => {
     const keys = lab.keys(2);
@@ -236,7 +232,7 @@ scenario(
 );
 
 scenario(
-  'a group that is down leaves: the shards of the others serve all the time, at their usual pace',
+  'a group that is down leaves: the shards of the others serve all the time, at their usual latency',
   { groups: [1, 2], networks: ['unreliable'] },
   (lab) => {
     const untouched = lab.keys(1, lab.shardsOf(1));
@@ -255,7 +251,7 @@ scenario(
 );
 
 scenario(
-  'a group that is down and a living one leave: the shards of the living one serve at the third',
+  'a stopped and a running group leave: the third group serves the shards of the running one',
   { groups: [1, 2, 3], networks: ['unreliable'] },
   (lab) => {
     const living = lab.keys(1, lab.shardsOf(3));

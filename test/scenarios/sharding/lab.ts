@@ -74,7 +74,7 @@ export class Lab {
     });
     const { world } = this.cluster;
     this.recorder = new Recorder(world.events, () => world.time.monoMs());
-    this.cluster.found();
+    this.cluster.bootstrap();
     this.admin = this.cluster.addClient('operator');
     this.#caller = this.cluster.addClient('caller');
     const others = groups.filter((gid) => gid !== 1);
@@ -88,7 +88,7 @@ export class Lab {
     return must(this.cluster.newestConfig(), 'the cluster was founded');
   }
 
-  spoil(network: NetworkKind): void {
+  degradeNetwork(network: NetworkKind): void {
     injectNetworkFaults(this.cluster, network);
   }
 

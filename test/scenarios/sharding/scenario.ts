@@ -38,7 +38,7 @@ export function runScenario(
   let lab: Lab | undefined;
   try {
     lab = new Lab(seed, options);
-    lab.spoil(network);
+    lab.degradeNetwork(network);
     body(lab, network);
     lab.finish();
     return lab.cluster.world.events.hash;

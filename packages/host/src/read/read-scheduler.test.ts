@@ -44,13 +44,13 @@ function schedulerWith(replicaParts: object = {}, batchMs = 10) {
     refused: () => outcomes.push('refused'),
     expired: () => false,
   });
-  return { desk: new ReadScheduler(reader, hostTuning), replica, read, ends: outcomes, asked };
+  return { scheduler: new ReadScheduler(reader, hostTuning), replica, read, ends: outcomes, asked };
 }
 
 const FOLLOWER = { isServing: false, isLeader: false };
 
 test('reads left over by a turn request another turn', () => {
-  const { desk: scheduler, replica, read, ends: outcomes } = schedulerWith();
+  const { scheduler, replica, read, ends: outcomes } = schedulerWith();
   for (let count = 0; count < 2; count++) scheduler.add(replica, read());
   scheduler.serve();
   expect([outcomes, scheduler.hasMore]).toEqual([['told'], true]);
@@ -59,7 +59,7 @@ test('reads left over by a turn request another turn', () => {
 });
 
 test('all groups share one time budget and are served round robin', () => {
-  const { desk: scheduler, replica, read } = schedulerWith();
+  const { scheduler, replica, read } = schedulerWith();
   const delivered: string[] = [];
   for (const name of ['a', 'b']) {
     const own = { ...replica, reads: new ReadQueue(1, new Prng(1)) } as unknown as Replica;
@@ -75,7 +75,7 @@ test('all groups share one time budget and are served round robin', () => {
 });
 
 test('leftover reads of a stopped replica request no further turn', () => {
-  const { desk: scheduler, replica, read, ends: outcomes } = schedulerWith();
+  const { scheduler, replica, read, ends: outcomes } = schedulerWith();
   for (let count = 0; count < 2; count++) scheduler.add(replica, read());
   scheduler.serve();
   scheduler.drop(replica);
@@ -84,7 +84,7 @@ test('leftover reads of a stopped replica request no further turn', () => {
 });
 
 test('confirmed reads are subject to the time budget too', () => {
-  const { desk: scheduler, replica, read, ends: outcomes, asked } = schedulerWith(FOLLOWER);
+  const { scheduler, replica, read, ends: outcomes, asked } = schedulerWith(FOLLOWER);
   for (let count = 0; count < 3; count++) scheduler.add(replica, read());
   scheduler.serve();
   replica.reads.confirm(asked[0] as Uint8Array, 5);
@@ -100,7 +100,7 @@ describe('at most 65,536 read batches may wait in a replica', () => {
     ['for a read index', FOLLOWER],
     ['for apply', { applied: { index: 4, term: 1 } }],
   ])('%s', (_why, parts) => {
-    const { desk: scheduler, replica, read, ends: outcomes } = schedulerWith(parts, 0);
+    const { scheduler, replica, read, ends: outcomes } = schedulerWith(parts, 0);
     for (let count = 1; count <= 65_536; count++) {
       scheduler.add(replica, read());
       if (count % 20_000 === 0) scheduler.serve();

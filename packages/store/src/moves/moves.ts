@@ -38,8 +38,8 @@ export class Moves {
     this.throttle = new WriteThrottle(now);
     this.#copyHandler = new CopyHandler({ host, links, timers, throttle: this.throttle, rare });
     this.#stepHandler = new StepHandler({ host, links, stampFor, rare });
-    const desks = { copyHandler: this.#copyHandler, stepHandler: this.#stepHandler };
-    this.#calls = new MoveCalls({ storeId, host, links, timers, random, ...desks });
+    const handlers = { copyHandler: this.#copyHandler, stepHandler: this.#stepHandler };
+    this.#calls = new MoveCalls({ storeId, host, links, timers, random, ...handlers });
     this.#driver = new MoveDriver(context, this.#calls, this.stats, () => this.#wake());
     this.#cleanup = new MoveCleanup(context);
     this.#cancels = new CancellationDriver(context, this.#calls, () => this.changed());

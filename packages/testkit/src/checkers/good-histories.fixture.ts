@@ -144,7 +144,7 @@ export const goodHistories: readonly WrittenHistory[] = [
     'c< = 2 @9',
   ),
   history(
-    'presence may come from an unknown write that nobody read',
+    'presence may come from an unknown write that no operation read',
     'a> put k 1',
     'a?',
     'b> cas k some 2',

@@ -63,7 +63,7 @@ async function raftSearch(): Promise<(name: string, limits: SearchLimits) => Sea
   };
 }
 
-const isLivenessVariant = variant?.harm === 'nobody serves' || variant?.harm === 'never cleaned up';
+const isLivenessVariant = variant?.harm === 'shard unavailable' || variant?.harm === 'never cleaned up';
 const end = performance.now() + job.seconds * 1000;
 for (const [at, { name }] of chosen.entries()) {
   const shares = model.sharesTime ? chosen.length - at : 1;

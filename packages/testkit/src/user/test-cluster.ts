@@ -106,7 +106,7 @@ export class TestCluster implements Disposable {
       (error) => this.#break(error),
     );
     if (options.record !== false) this.#history = new CallHistory(world.events, () => world.time.monoMs());
-    this.#act(() => this.#cluster.found());
+    this.#act(() => this.#cluster.bootstrap());
   }
 
   /** Returns a ready client, of the same class as `connect` returns, in its own simulated process. */

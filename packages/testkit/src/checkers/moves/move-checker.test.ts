@@ -25,8 +25,8 @@ describe('a valid move', () => {
   test('may be reported repeatedly by any replica', () => {
     const groups = new FakeGroups().moved();
     const old = {
-      facts: () => expect.unreachable('nobody looks'),
-      digests: () => expect.unreachable('nobody looks'),
+      facts: () => expect.unreachable('unexpected call'),
+      digests: () => expect.unreachable('unexpected call'),
     };
     expect(groups.checker.applied(B, 1, batch(2, 0, 0), old)).toBe(false);
   });

@@ -46,7 +46,7 @@ export class Checks {
       if (this.#model.facts(row, place).state !== ShardState.serving || gidOf(place) !== owner) continue;
       return { harm: 'never cleaned up', what: 'a dead end: no driver cleans up the remaining move state' };
     }
-    return { harm: 'nobody serves', what: 'a dead end: no driver gets the shard served by its owner' };
+    return { harm: 'shard unavailable', what: 'a dead end: no driver gets the shard served by its owner' };
   }
 
   /** Some group must hold the written data, and a serving group must hold exactly that data. */
@@ -99,7 +99,7 @@ export class Checks {
     if (server === place && status?.epoch === record.epoch) return undefined;
     const is = status === undefined ? 'Absent' : `${stateNames[status.state]} at epoch ${status.epoch}`;
     const what = `group ${record.owner} should serve at epoch ${record.epoch} according to the config, but is ${is}`;
-    return { harm: 'nobody serves', what };
+    return { harm: 'shard unavailable', what };
   }
 
   /** The staged copy must be consistent with the current source up to its position. */

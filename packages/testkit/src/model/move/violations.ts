@@ -3,7 +3,7 @@ export type ViolationKind =
   | 'two groups serve'
   | 'wrong content'
   | 'content lost'
-  | 'nobody serves'
+  | 'shard unavailable'
   | 'never cleaned up'
   | 'executed twice'
   | 'time goes back';

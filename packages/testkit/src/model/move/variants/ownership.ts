@@ -51,7 +51,7 @@ export const ownership: readonly Variant[] = [
     ],
   },
   {
-    name: 'frozen-for-whoever-asks',
+    name: 'frozen-for-any-move',
     rule: 'a shard that is frozen by one move is not frozen for another',
     harm: 'two groups serve',
     bounds: 'three-groups',
@@ -99,7 +99,7 @@ export const ownership: readonly Variant[] = [
     ],
   },
   {
-    name: 'dismantled-while-it-owns',
+    name: 'removed-while-it-owns',
     rule: 'a leaving group ends only when it owns nothing and no intent names it',
     harm: 'content lost',
     bounds: 'leaves',
@@ -108,7 +108,7 @@ export const ownership: readonly Variant[] = [
   {
     name: 'cancel-drops-the-intent',
     rule: 'the intent of a cancelled move stays until its source has answered',
-    harm: 'nobody serves',
+    harm: 'shard unavailable',
     bounds: 'no-writes',
     patches: [
       patch(
@@ -121,14 +121,14 @@ export const ownership: readonly Variant[] = [
   {
     name: 'cancel-not-remembered',
     rule: 'a source that answers `cancelled` remembers it',
-    harm: 'nobody serves',
+    harm: 'shard unavailable',
     bounds: 'no-writes',
     patches: [patch(source, 'if (moveId > shard.fence) shard.raiseFence(moveId);', '')],
   },
   {
     name: 'freeze-of-a-closed-move',
     rule: 'Freeze needs an export of its move, and a move that is not closed',
-    harm: 'nobody serves',
+    harm: 'shard unavailable',
     bounds: 'no-writes',
     patches: [
       patch(
@@ -146,7 +146,7 @@ export const ownership: readonly Variant[] = [
   {
     name: 'abort-when-a-cancel-is-asked',
     rule: 'the target discards its copy only after the move has ended in the source',
-    harm: 'nobody serves',
+    harm: 'shard unavailable',
     bounds: 'no-writes',
     patches: [
       patch(
@@ -159,14 +159,14 @@ export const ownership: readonly Variant[] = [
   {
     name: 'abort-on-an-old-config',
     rule: 'only a config that is newer than the move shows that the move has ended',
-    harm: 'nobody serves',
+    harm: 'shard unavailable',
     bounds: 'no-writes',
     patches: [patch(duties, 'const isOver = config.number > moveId && config', 'const isOver = config')],
   },
   {
     name: 'done-of-any-move',
     rule: 'only the move that is open can be done',
-    harm: 'nobody serves',
+    harm: 'shard unavailable',
     bounds: 'no-writes',
     patches: [
       patch(
@@ -179,14 +179,14 @@ export const ownership: readonly Variant[] = [
   {
     name: 'no-later-base',
     rule: 'a target lets a copy of the same move begin again from a later base',
-    harm: 'nobody serves',
+    harm: 'shard unavailable',
     bounds: 'trimmed',
     patches: [patch(target, 'return step.base > (shard.staging?.pos ?? 0);', 'return false;')],
   },
   {
     name: 'driver-that-never-begins-again',
     rule: 'a driver restarts a copy when the source has trimmed unread changes',
-    harm: 'nobody serves',
+    harm: 'shard unavailable',
     bounds: 'trimmed',
     patches: [
       patch(
@@ -199,7 +199,7 @@ export const ownership: readonly Variant[] = [
   {
     name: 'staging-kept-when-it-differs',
     rule: 'a copy whose digest differs is dropped',
-    harm: 'nobody serves',
+    harm: 'shard unavailable',
     bounds: 'damage',
     patches: [
       patch(
@@ -212,7 +212,7 @@ export const ownership: readonly Variant[] = [
   {
     name: 'fence-raised-when-it-differs',
     rule: 'a copy whose digest differs may be made again',
-    harm: 'nobody serves',
+    harm: 'shard unavailable',
     bounds: 'damage',
     patches: [
       patch(
