@@ -30,6 +30,7 @@ export interface WriteConditions {
   readonly ifValue?: Uint8Array;
   /** Milliseconds. */
   readonly ttl?: number;
+  readonly keepTtl?: true;
 }
 
 export type PolicyChange = Partial<ClusterPolicy>;
@@ -38,6 +39,8 @@ export interface ScanOptions {
   readonly prefix: Uint8Array;
   readonly limit?: number;
   readonly reverse?: boolean;
+  readonly after?: Uint8Array;
+  readonly withTtl?: boolean;
 }
 
 function readCredentials({ tlsCa, tlsCert, tlsKey, tokenFile }: Access): Partial<ConnectOptions> {
@@ -104,9 +107,29 @@ export class Database {
   }
 
   async *scan(choice: ScanOptions, read?: ReadOptions): AsyncGenerator<RecordLike> {
-    for await (const { keyBytes, value, version, createVersion } of this.#db.scan({ ...choice, ...read })) {
-      yield { key: keyBytes, value, version, createVersion };
+    for await (const { keyBytes, value, version, createVersion, ttl } of this.#db.scan({
+      ...choice,
+      ...read,
+    })) {
+      yield { key: keyBytes, value, version, createVersion, ttl };
     }
+  }
+
+  async *keys(choice: ScanOptions, read?: ReadOptions): AsyncGenerator<Uint8Array> {
+    for await (const { keyBytes } of this.#db.keys({ ...choice, ...read })) yield keyBytes;
+  }
+
+  count(prefix: Uint8Array, read?: ReadOptions): Promise<number> {
+    return this.#db.count({ prefix, ...read });
+  }
+
+  ttl(key: Uint8Array, read?: ReadOptions): Promise<number | undefined> {
+    return this.#db.ttl(key, read);
+  }
+
+  /** An infinite TTL removes the expiry. Returns false if the key is absent. */
+  expire(key: Uint8Array, ttl: number): Promise<boolean> {
+    return Number.isFinite(ttl) ? this.#db.expire(key, ttl) : this.#db.persist(key);
   }
 
   /** Deletes all keys with the prefix. Writes to every shard, even if no key matches. */

@@ -18,6 +18,8 @@ import {
 } from '@flotilla/wire';
 import type { ClientCore } from './core/index.ts';
 import { errorOf, InvalidArgumentError, ProtocolError } from './errors.ts';
+import { checkOptions, typeName } from './options/check.ts';
+import { adminChangeRules, adminPlanRules, adminReadRules, policyRules } from './options/rules.ts';
 import { type CallOptions, checkSignal, timeoutOf, watchSignal } from './promise-operations.ts';
 import { type Bytes, keyOf, textOf, wholeNumber } from './values.ts';
 import { type VerifyOptions, type VerifyReport, verifyGroups } from './verify.ts';
@@ -66,6 +68,10 @@ export class Admin {
     groups: Readonly<Record<number, readonly string[]>>,
     options: PlanOptions = {},
   ): Promise<ChangeResult> {
+    const isValid =
+      typeName(groups) === 'an object' && Object.values(groups).every((stores) => typeof stores === 'object');
+    if (!isValid)
+      return rejectInvalid("join needs a list of stores for each group: use join({ 3: ['s1', 's2', 's3'] })");
     const list = Object.entries(groups).map(([gid, stores]) => ({ gid: Number(gid), stores: [...stores] }));
     for (const { gid, stores } of list) {
       if (!Number.isSafeInteger(gid) || gid < 1)
@@ -78,6 +84,7 @@ export class Admin {
 
   /** Removes groups; their shards move to the remaining groups. */
   leave(gids: number | readonly number[], options: PlanOptions = {}): Promise<ChangeResult> {
+    if (typeof gids === 'string') return rejectInvalid('a group id must be a number, not a string');
     const list = typeof gids === 'number' ? [gids] : [...gids];
     if (list.length === 0) return rejectInvalid('leave needs at least one group');
     return this.#call('leave', { ...this.#plannedChange(options), gids: list }, options);
@@ -108,7 +115,8 @@ export class Admin {
   }
 
   /** Updates the move policy. Omitted fields keep their values. */
-  policy(change: Partial<ClusterPolicy>, options: CallOptions = {}): Promise<ChangeResult> {
+  async policy(change: Partial<ClusterPolicy>, options: CallOptions = {}): Promise<ChangeResult> {
+    checkOptions('admin.policy', change, policyRules);
     const { auto, moveBytesPerSecond, movesPerStore } = change;
     const requestId = this.#core.requestId();
     return this.#call('policy', { requestId, auto, moveBytesPerSecond, movesPerStore }, options);
@@ -291,6 +299,12 @@ export class Admin {
     options: CallOptions,
   ): Promise<AdminResults[M]> {
     return new Promise((resolve, reject) => {
+      const isChange = 'requestId' in params || method === 'finalizeUpgrade';
+      checkOptions(
+        `admin.${method}`,
+        options,
+        'plan' in params ? adminPlanRules : isChange ? adminChangeRules : adminReadRules,
+      );
       checkSignal(options.signal);
       let unwatch: (() => void) | undefined;
       let isDone = false;

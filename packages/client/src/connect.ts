@@ -1,4 +1,4 @@
-import { UsageError, Xxh64 } from '@flotilla/base';
+import { assert, InvariantError, UsageError, Xxh64 } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
 import {
   createWasmHasher,
@@ -10,9 +10,11 @@ import {
   TlsIdentity,
   WsNetwork,
 } from '@flotilla/transport';
-import { ClientCore, type ClientOptions, type ClientPorts } from './core/index.ts';
+import { ClientCore, type ClientOptions, type ClientPorts, settingsOf } from './core/index.ts';
 import { Db } from './db.ts';
 import { errorOf, InvalidArgumentError } from './errors.ts';
+import { checkOptions } from './options/check.ts';
+import { connectRules } from './options/rules.ts';
 import { publishEvent } from './telemetry.ts';
 
 /** PEM-encoded certificates and key. */
@@ -61,6 +63,7 @@ export function parseEndpoints(given: string | readonly string[]): string[] {
 export async function connect(target: string | ConnectOptions): Promise<Db> {
   const isOptions = typeof target === 'object' && target !== null && !Array.isArray(target);
   const options: ConnectOptions = isOptions ? target : { endpoints: target as string };
+  checkOptions('connect', options, connectRules);
   const { tls, token } = options;
   const network = new WsNetwork({
     ...(tls === undefined ? {} : { identity: identityProvider(tls) }),
@@ -123,6 +126,7 @@ function pemText(pem: string | Uint8Array | undefined): string | undefined {
 /** Like {@link connect}, but over the given ports; for in-process clusters. */
 export function connectOver(ports: ClientPorts, options: ClientOptions): Promise<Db> {
   return new Promise((resolve, reject) => {
+    checkSettings(options);
     const core = new ClientCore({ observe: publishEvent, ...ports }, options);
     core.start((failed) => {
       if (failed === undefined) {
@@ -133,4 +137,16 @@ export function connectOver(ports: ClientPorts, options: ClientOptions): Promise
       reject(errorOf(failed));
     });
   });
+}
+
+function checkSettings(options: ClientOptions): void {
+  try {
+    for (const [name, value] of Object.entries(settingsOf(options))) {
+      const isNumeric = name !== 'endpoints' && name !== 'clusterId';
+      assert(!isNumeric || (typeof value === 'number' && value > 0), `${name} must be a positive number`);
+    }
+  } catch (cause) {
+    if (!(cause instanceof InvariantError)) throw cause;
+    throw new InvalidArgumentError(`invalid client options: ${cause.message}`, { cause });
+  }
 }

@@ -87,6 +87,12 @@ export class NotANumberError extends ClientError {
   override readonly retry = 'never';
 }
 
+/** `json()` was called on a value that is not JSON. */
+export class NotJsonError extends ClientError {
+  override readonly code = 'FLOTILLA_NOT_JSON';
+  override readonly retry = 'never';
+}
+
 /** An increment would overflow a 64-bit integer. */
 export class OverflowError extends ClientError {
   override readonly code = 'FLOTILLA_OVERFLOW';

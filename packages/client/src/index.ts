@@ -31,10 +31,12 @@ export {
   type MovesOptions,
   type PlanOptions,
 } from './admin.ts';
+export type { Entries, PutManyOptions } from './calls/many-keys.ts';
+export type { ScanRange } from './calls/ranges.ts';
 export { type ConnectOptions, connect, connectOver, parseEndpoints, type TlsOptions } from './connect.ts';
 export type { ClientEvent } from './core/client-event.ts';
 export type { ClientPorts } from './core/index.ts';
-export { Db, type DeletedRange, type ScanRange, type WriteOptions } from './db.ts';
+export { Db, type DeletedRange, type ExpireOptions } from './db.ts';
 export {
   AbortedError,
   ClosedError,
@@ -44,6 +46,7 @@ export {
   type Expectation,
   InvalidArgumentError,
   NotANumberError,
+  NotJsonError,
   OverflowError,
   OverloadedError,
   ProtocolError,
@@ -53,6 +56,7 @@ export {
   UnsupportedError,
   ValueTooLargeError,
 } from './errors.ts';
+export type { WriteOptions } from './options/write.ts';
 export type {
   CallOptions,
   IncrementResult,
@@ -61,5 +65,5 @@ export type {
   WriteResult,
 } from './promise-operations.ts';
 export { EVENT_CHANNEL, OPERATION_CHANNEL, type OperationMessage } from './telemetry.ts';
-export { type Bytes, KeyRecord, type RangeOptions } from './values.ts';
+export { type Bytes, type KeyInfo, KeyRecord, type RangeOptions } from './values.ts';
 export type { VerifyOptions, VerifyProgress, VerifyReport, VerifyReportProblem } from './verify.ts';

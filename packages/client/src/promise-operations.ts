@@ -17,7 +17,8 @@ import {
   ProtocolError,
   ValueTooLargeError,
 } from './errors.ts';
-import { KeyRecord, textOf, wholeNumber } from './values.ts';
+import type { KeySpace } from './key-space.ts';
+import { type Bytes, KeyRecord, textOf, wholeNumber } from './values.ts';
 
 /** The consistency level of a read. */
 
@@ -88,15 +89,32 @@ export function watchSignal(signal: AbortSignal | undefined, work: Cancellable):
 
 function noop(): void {}
 
+/** Starts work of several operations, and resolves with it unless it fails. */
+export function runToEnd<
+  Work extends Cancellable & { readonly failure: ClientFailure | undefined; start(): void },
+>(signal: AbortSignal | undefined, create: (done: () => void) => Work): Promise<Work> {
+  return new Promise((resolve, reject) => {
+    checkSignal(signal);
+    const work = create(() => {
+      unwatch();
+      if (work.failure === undefined) resolve(work);
+      else reject(errorOf(work.failure));
+    });
+    const unwatch = watchSignal(signal, work);
+    work.start();
+  });
+}
+
 /** `value` is exact up to 2^53; `text` always is. */
-export interface IncrementResult {
-  readonly version: number;
+export interface IncrementResult extends WriteResult {
   readonly value: number;
   readonly text: string;
 }
 
 export interface WriteResult {
   readonly version: number;
+  /** With the option `previous`: the record before the write, or undefined if there was none. */
+  readonly previous?: KeyRecord | undefined;
 }
 
 function unexpectedStatus(result: Result | undefined): ProtocolError {
@@ -112,12 +130,14 @@ export class PromisedWrite extends WriteOperation implements Cancellable {
   expectation: Expectation = 'value';
   unwatch: () => void = noop;
   readonly #core: ClientCore;
+  readonly #keys: KeySpace;
 
-  constructor(core: ClientCore, op: Op, key: Uint8Array) {
+  constructor(core: ClientCore, keys: KeySpace, op: Op, key: Bytes) {
     super();
     this.#core = core;
+    this.#keys = keys;
     this.op = op;
-    this.key = key;
+    this.key = keys.stored(key);
   }
 
   giveUp(code: FailureCode, message: string, cause?: unknown): void {
@@ -143,7 +163,7 @@ export class PromisedWrite extends WriteOperation implements Cancellable {
 
   #error(result: Result | undefined): Error {
     if (this.failure !== undefined) return errorOf(this.failure);
-    const key = textOf(this.key);
+    const key = textOf(this.#keys.visible(this.key));
     switch (result?.status) {
       case Status.conflict:
         return new ConflictError(key, this.expectation, result.version);
@@ -170,12 +190,14 @@ export class PromisedGet extends ReadOperation implements Cancellable {
   /** The original key, if the caller passed a string. */
   readonly #name: string | undefined;
   readonly #core: ClientCore;
+  readonly #keys: KeySpace;
 
-  constructor(core: ClientCore, key: Uint8Array, name: string | undefined) {
+  constructor(core: ClientCore, keys: KeySpace, key: Bytes) {
     super();
     this.#core = core;
-    this.key = key;
-    this.#name = name;
+    this.#keys = keys;
+    this.key = keys.stored(key);
+    this.#name = typeof key === 'string' ? key : undefined;
   }
 
   giveUp(code: FailureCode, message: string, cause?: unknown): void {
@@ -187,7 +209,8 @@ export class PromisedGet extends ReadOperation implements Cancellable {
     const { result } = this;
     if (this.failure !== undefined) this.reject(errorOf(this.failure));
     else if (result?.status === Status.absent) this.resolve(undefined);
-    else if (result?.status === Status.record) this.resolve(recordOf(this.key, this.#name, result));
+    else if (result?.status === Status.record)
+      this.resolve(recordOf(this.#keys.visible(this.key), this.#name, result));
     else this.reject(unexpectedStatus(result));
   }
 }

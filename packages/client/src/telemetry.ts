@@ -8,7 +8,21 @@ export const OPERATION_CHANNEL = 'flotilla:client:operation';
 export const EVENT_CHANNEL = 'flotilla:client:event';
 
 export interface OperationMessage {
-  readonly operation: 'get' | 'getMany' | 'put' | 'append' | 'delete' | 'increment' | 'deleteRange';
+  readonly operation:
+    | 'get'
+    | 'getMany'
+    | 'put'
+    | 'append'
+    | 'delete'
+    | 'increment'
+    | 'deleteRange'
+    | 'putMany'
+    | 'deleteMany'
+    | 'exists'
+    | 'count'
+    | 'ttl'
+    | 'expire'
+    | 'persist';
   /** Includes all retries. */
   readonly durationMs: number;
   /** The error that the caller receives; undefined on success. */

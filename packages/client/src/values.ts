@@ -1,6 +1,6 @@
 import { limits } from '@flotilla/wire';
 import { boundedRange, type KeyRange, prefixRange } from './core/index.ts';
-import { InvalidArgumentError } from './errors.ts';
+import { InvalidArgumentError, NotJsonError } from './errors.ts';
 
 /** Conversion and validation of keys and values. */
 
@@ -82,6 +82,9 @@ const INT64_MAX = 9_223_372_036_854_775_807n;
 
 /** Encodes an increment as decimal text. */
 export function incrementOf(by: number | bigint): Uint8Array {
+  if (typeof by === 'object' || typeof by === 'boolean') {
+    throw new InvalidArgumentError('an increment must be a number: use increment(key, 1, options)');
+  }
   if (typeof by === 'number' && !Number.isSafeInteger(by)) {
     throw new InvalidArgumentError(
       `an increment must be a whole number, not ${by}: pass a bigint beyond 2^53`,
@@ -122,6 +125,16 @@ export function rangeOf(options: RangeOptions): KeyRange {
   return boundedRange(from, to);
 }
 
+/** A record without its value. */
+export interface KeyInfo {
+  readonly key: string;
+  readonly keyBytes: Uint8Array;
+  readonly version: number;
+  readonly createVersion: number;
+  /** With `withTtl`: the remaining time to live in ms, or `Infinity`. */
+  readonly ttl?: number;
+}
+
 /** A record returned by a read. */
 export class KeyRecord {
   /** The key as text. For a key that is not UTF-8 use `keyBytes`. */
@@ -136,6 +149,8 @@ export class KeyRecord {
   readonly version: number;
   /** The version at which the key was created. */
   readonly createVersion: number;
+  /** From a scan with `withTtl`: the remaining time to live in ms, or `Infinity`. */
+  declare readonly ttl?: number;
 
   constructor(key: string, keyBytes: Uint8Array, value: Uint8Array, version: number, createVersion: number) {
     this.key = key;
@@ -148,5 +163,16 @@ export class KeyRecord {
   /** The value as UTF-8 text. */
   text(): string {
     return decoder.decode(this.value);
+  }
+
+  /** The value parsed as JSON. Throws `NotJsonError` if it is not JSON. */
+  json<T = unknown>(): T {
+    try {
+      return JSON.parse(this.text()) as T;
+    } catch (cause) {
+      throw new NotJsonError(`the value of "${this.key}" is not JSON: read it with text() or value`, {
+        cause,
+      });
+    }
   }
 }

@@ -353,8 +353,8 @@ export class DataGroup {
     return this.#records.expiredBytes;
   }
 
-  /** Executes one read on the applied state and writes one result. */
-  read(read: Read, out: Writer): void {
+  /** Executes one read on the applied state and writes one result. `clockMs` is the current log time. */
+  read(read: Read, out: Writer, clockMs = 0): void {
     const shard = this.#shards.get(read.shard);
     if (read.shard >= this.#shards.shardCount) {
       writeRefused(out, noSuchShard(read.shard, this.#shards.shardCount));
@@ -362,7 +362,7 @@ export class DataGroup {
       writeNotServing(out, this.#gid, shard);
     } else {
       const before = out.length;
-      executeRead(this.#store, this.#records, shard, read, this.#now(shard), out);
+      executeRead(this.#store, this.#records, shard, read, this.#now(shard), clockMs, out);
       shard.operations++;
       shard.trafficBytes += read.key.length + out.length - before;
     }

@@ -18,6 +18,8 @@ export const Op = {
   append: 3,
   increment: 4,
   deleteRange: 5,
+  /** Sets the TTL of a record, or removes it if the command has none. */
+  expire: 6,
 } as const;
 export type Op = (typeof Op)[keyof typeof Op];
 
@@ -38,6 +40,7 @@ export const operations: { readonly [O in Op]: OperationSpec } = {
   [Op.append]: { since: 1, isRange: false, valueBytesMax: limits.valueBytes, needsSpace: true },
   [Op.increment]: { since: 1, isRange: false, valueBytesMax: 20, needsSpace: true },
   [Op.deleteRange]: { since: 1, isRange: true, valueBytesMax: limits.keyBytes + 1, needsSpace: false },
+  [Op.expire]: { since: 2, isRange: false, valueBytesMax: 0, needsSpace: true },
 };
 
 export const Flag = {
@@ -47,6 +50,8 @@ export const Flag = {
   ifValue: 8,
   /** A relative time to live; for a range delete, the maximum number of keys. */
   ttl: 16,
+  /** A put keeps the expiry time of the record that it replaces. Since format 2. */
+  keepTtl: 32,
 } as const;
 
 export interface Command {
@@ -66,7 +71,8 @@ export interface Command {
   value: Uint8Array;
 }
 
-const ALL_FLAGS = 31;
+const FORMAT_1_FLAGS = 31;
+const FORMAT_2_FLAGS = 63;
 const COMMAND_BYTES_MIN = 16;
 
 export function emptyCommand(): Command {
@@ -119,11 +125,18 @@ export function readCommand(from: Reader, command: Command): void {
   command.value = from.bytes32(limits.batchBytes);
 }
 
+/** The oldest entry format that can express the command. */
+export function commandFormat({ op, flags }: Command): number {
+  const operation: OperationSpec | undefined = operations[op];
+  return Math.max(operation?.since ?? ENTRY_FORMAT, (flags & Flag.keepTtl) === 0 ? ENTRY_FORMAT : 2);
+}
+
 /** Returns why a decoded command is invalid in an entry of this format, or undefined if it is valid. */
 export function commandFault(command: Command, format: number = ENTRY_FORMAT): string | undefined {
   const operation: OperationSpec | undefined = operations[command.op];
   if (operation === undefined || operation.since > format) return `unknown operation ${command.op}`;
-  if ((command.flags & ~ALL_FLAGS) !== 0) return `unknown flags ${command.flags}`;
+  const flags = format > 1 ? FORMAT_2_FLAGS : FORMAT_1_FLAGS;
+  if ((command.flags & ~flags) !== 0) return `unknown flags ${command.flags}`;
   const { isRange, valueBytesMax: valueMax } = operation;
   if (!isRange && command.key.length === 0) return 'an empty key';
   if (command.key.length > limits.keyBytes)

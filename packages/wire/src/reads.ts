@@ -11,7 +11,14 @@ import { limits } from './limits.ts';
  * of its page: forward from that key + 0x00, reverse up to that key exclusive.
  */
 
-export const ReadKind = { get: 1, scan: 2 } as const;
+export const ReadKind = {
+  get: 1,
+  scan: 2,
+  /** A scan whose records have their TTLs but empty values. Since protocol 2. */
+  scanKeys: 3,
+  /** A scan whose records have their TTLs and values. Since protocol 2. */
+  scanWithTtl: 4,
+} as const;
 export type ReadKind = (typeof ReadKind)[keyof typeof ReadKind];
 
 export const ReadLevel = { linearizable: 0, follower: 1, stale: 2 } as const;
@@ -95,7 +102,8 @@ export function readRead(from: Reader, read: Read): void {
   read.key = from.bytes16(limits.keyBytes + 1);
   if (read.kind === ReadKind.get) return;
   // An unknown kind has an unknown length, so it cannot be skipped.
-  if (read.kind !== ReadKind.scan) throw new DecodeError(`unknown read kind ${read.kind}`);
+  if (read.kind < ReadKind.scan || read.kind > ReadKind.scanWithTtl)
+    throw new DecodeError(`unknown read kind ${read.kind}`);
   read.hasEnd = from.bool();
   read.to = from.bytes16(limits.keyBytes + 1);
   read.reverse = from.bool();

@@ -41,6 +41,8 @@ export const Status = {
   throttled: 17,
   /** Read: no visible record up to this key; resume the scan there: next key bytes16. */
   gap: 18,
+  /** Like `page`, with the remaining ms u53 (0: no expiry) after each value. It is decoded as a `page`. */
+  pageWithTtl: 19,
 } as const;
 export type Status = (typeof Status)[keyof typeof Status];
 
@@ -87,6 +89,8 @@ export interface PageRecord {
   readonly version: number;
   readonly createVersion: number;
   readonly value: Uint8Array;
+  /** Remaining ms, or infinity. Only if the read asked for it. */
+  readonly ttl?: number;
 }
 
 export function writeOk(out: Writer, version: number, value: Uint8Array = EMPTY_BYTES): void {
@@ -156,8 +160,8 @@ export function writeGap(out: Writer, next: Uint8Array): void {
 }
 
 /** Begins a page. Returns the offset to pass to {@link endPage}. */
-export function beginPage(out: Writer): number {
-  out.u8(Status.page);
+export function beginPage(out: Writer, withTtl = false): number {
+  out.u8(withTtl ? Status.pageWithTtl : Status.page);
   return out.reserve(4);
 }
 
@@ -205,18 +209,22 @@ export function readResult(from: Reader): Result {
         createVersion: from.u53(),
         value: from.bytes32(limits.batchBytes),
       };
-    case Status.page: {
+    case Status.page:
+    case Status.pageWithTtl: {
       const count = from.count(limits.scanPageRecords, 22);
       const records: PageRecord[] = [];
       for (let at = 0; at < count; at++) {
-        records.push({
+        const record = {
           key: from.bytes16(limits.keyBytes),
           version: from.u53(),
           createVersion: from.u53(),
           value: from.bytes32(limits.batchBytes),
-        });
+        };
+        records.push(
+          status === Status.page ? record : { ...record, ttl: from.u53() || Number.POSITIVE_INFINITY },
+        );
       }
-      return { status, records, more: from.bool() };
+      return { status: Status.page, records, more: from.bool() };
     }
     case Status.gap:
       return { status, next: from.bytes16(limits.keyBytes) };

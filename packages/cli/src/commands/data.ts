@@ -4,19 +4,12 @@ import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import type { WriteConditions } from '../database.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { readAll } from '../stdin.ts';
-import { bytesOfArgument, hexOf, jsonField, jsonRecord, printable } from '../text/bytes.ts';
+import { hexOf, jsonField, jsonRecord } from '../text/bytes.ts';
+import { bytesOf, hexOption, keyOf, wholeNumberOf } from './data-arguments.ts';
+import { expire, ttl } from './expiry.ts';
+import { count, deletePrefix, scan } from './ranges.ts';
 
 /** Key-value commands. */
-
-function bytesOf(text: string, what: string, options: Options): Uint8Array {
-  return bytesOfArgument(text, what, options.hex === true);
-}
-
-function keyOf(args: readonly string[], options: Options): Uint8Array {
-  const key = bytesOf(args[0] ?? '', 'the key', options);
-  if (key.length === 0) throw new CommandFailure('the key is empty: a key has 1 to 1024 bytes');
-  return key;
-}
 
 async function valueBytes(text: string | undefined, options: Options, context: Context): Promise<Uint8Array> {
   const { file } = options;
@@ -32,10 +25,6 @@ async function valueBytes(text: string | undefined, options: Options, context: C
   return bytesOf(text, 'the value', options);
 }
 
-function hexOption(command: Command): void {
-  command.option('--hex', 'keys and values are hexadecimal');
-}
-
 function fileOption(command: Command): void {
   command.option('--file <file>', 'read the raw value from a file; - is standard input');
 }
@@ -48,18 +37,15 @@ function conditionOptions(command: Command): void {
     .option('--ttl <time>', 'expire the key after this duration, such as 30s');
 }
 
-function count(text: string, what: string): number {
-  const number = Number(text);
-  if (/^\d+$/.test(text) && Number.isSafeInteger(number)) return number;
-  throw new CommandFailure(`${what} "${text}" is not a whole number`);
-}
-
 function conditionsOf(options: Options): WriteConditions {
   return {
     ...(options.ifAbsent === true ? { ifAbsent: true } : {}),
     ...(options.ifPresent === true ? { ifPresent: true } : {}),
-    ...(typeof options.ifVersion === 'string' ? { ifVersion: count(options.ifVersion, '--if-version') } : {}),
+    ...(typeof options.ifVersion === 'string'
+      ? { ifVersion: wholeNumberOf(options.ifVersion, '--if-version') }
+      : {}),
     ...(typeof options.ttl === 'string' ? { ttl: parseDuration(options.ttl) } : {}),
+    ...(options.keepTtl === true ? { keepTtl: true } : {}),
   };
 }
 
@@ -83,6 +69,7 @@ const put: CommandSpec = {
     hexOption(command);
     fileOption(command);
     conditionOptions(command);
+    command.option('--keep-ttl', 'keep the expiry of the existing key');
   },
   async run(context, args, options) {
     const key = keyOf(args, options);
@@ -97,17 +84,22 @@ const get: CommandSpec = {
   usage: 'get <key>',
   summary: 'print the value of a key; exits 1 if the key does not exist',
   examples: ['get greeting', 'get greeting --json --read follower'],
-  options: hexOption,
+  options: (command) => {
+    hexOption(command);
+    command.option('--raw', 'print exactly the bytes of the value, without a newline');
+  },
   async run(context, args, options) {
     const { output, globals } = context;
+    const isRaw = options.raw === true;
+    if (isRaw && output.json) throw new CommandFailure('--raw and --json are mutually exclusive');
     const key = keyOf(args, options);
     const database = await context.database();
     const record = await database.get(key, globals.read);
     const hex = options.hex === true;
     if (output.json) await output.value(record === undefined ? null : jsonRecord(record, hex));
     else if (record !== undefined) {
-      await output.write(hex ? hexOf(record.value) : record.value);
-      await output.write('\n');
+      await output.write(hex && !isRaw ? hexOf(record.value) : record.value);
+      if (!isRaw) await output.write('\n');
     }
     if (record === undefined) throw new QuietExit(ExitCode.refused);
   },
@@ -115,15 +107,22 @@ const get: CommandSpec = {
 
 const del: CommandSpec = {
   usage: 'del <key>',
-  summary: 'delete a key if it exists',
-  examples: ['del greeting', 'del greeting --if-version 7'],
+  summary: 'delete a key if it exists, or all keys with a prefix',
+  examples: ['del greeting', 'del --prefix session: --plan'],
   options: (command) => {
     hexOption(command);
     command
       .option('--if-present', 'fail if the key does not exist')
-      .option('--if-version <version>', 'only if the key has this version');
+      .option('--if-version <version>', 'only if the key has this version')
+      .option('--prefix', 'delete all keys that start with <key>; not atomic')
+      .option('--all', 'with --prefix: allow the empty prefix, which matches every key')
+      .option('--plan', 'with --prefix: only count the keys');
   },
   async run(context, args, options) {
+    if (options.prefix === true) return deletePrefix(context, args, options);
+    if (options.plan === true || options.all === true) {
+      throw new CommandFailure('--plan and --all need --prefix: nothing was deleted');
+    }
     const key = keyOf(args, options);
     const conditions = conditionsOf(options);
     const database = await context.database();
@@ -194,37 +193,15 @@ const cas: CommandSpec = {
   },
 };
 
-const scan: CommandSpec = {
-  usage: 'scan <prefix>',
-  summary: 'list the keys with a prefix and their values, in key order',
-  examples: ['scan user: --limit 10', 'scan "" --json'],
-  options: (command) => {
-    hexOption(command);
-    command
-      .option('--limit <n>', 'maximum number of keys')
-      .option('--reverse', 'use descending key order')
-      .option('--keys', 'print keys only');
-  },
-  async run(context, args, options) {
-    const { output, globals } = context;
-    const prefix = bytesOf(args[0] ?? '', 'the prefix', options);
-    const limit = typeof options.limit === 'string' ? count(options.limit, '--limit') : undefined;
-    const hex = options.hex === true;
-    const database = await context.database();
-    const wanted = {
-      prefix,
-      ...(limit === undefined ? {} : { limit }),
-      ...(options.reverse === true ? { reverse: true } : {}),
-    };
-    for await (const record of database.scan(wanted, globals.read)) {
-      if (output.closed) break;
-      if (options.keys === true) {
-        const { key } = record;
-        await (output.json ? output.value(jsonField('key', key, hex)) : output.line(printable(key, hex)));
-      } else if (output.json) await output.value(jsonRecord(record, hex));
-      else await output.line(`${printable(record.key, hex)}\t${printable(record.value, hex)}`);
-    }
-  },
-};
-
-export const dataCommands: readonly CommandSpec[] = [put, get, del, append, incr, cas, scan];
+export const dataCommands: readonly CommandSpec[] = [
+  put,
+  get,
+  del,
+  append,
+  incr,
+  cas,
+  ttl,
+  expire,
+  scan,
+  count,
+];

@@ -58,6 +58,8 @@ export interface RecordLike {
   readonly value: Uint8Array;
   readonly version: number;
   readonly createVersion: number;
+  /** Remaining ms or infinity, if the scan asked for it. */
+  readonly ttl?: number | undefined;
 }
 
 /** `{"key": …}` or `{"keyHex": …}`. */

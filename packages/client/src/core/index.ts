@@ -7,6 +7,7 @@ export { GetMany, type ReadChoice } from './operations/get-many.ts';
 export { BY_KEY, Operation, Phase, ReadOperation, WriteOperation } from './operations/operation.ts';
 export { boundedRange, isEmptyRange, type KeyRange, prefixRange, shardsOfRange } from './operations/range.ts';
 export { ScanCursor, type ScanOptions } from './operations/scan.ts';
+export { type BulkWrite, WriteMany } from './operations/write-many.ts';
 export { type ClientOptions, type ClientPorts, type Settings, settingsOf } from './options.ts';
 export { Routes } from './routing/routes.ts';
 

@@ -49,8 +49,14 @@ export class Executor {
       return;
     }
     switch (command.op) {
-      case Op.put:
-        this.#write(shard, command, now, 0, EMPTY_BYTES, command.value);
+      case Op.put: {
+        const kept = (command.flags & Flag.keepTtl) === 0 ? 0 : records.expiresAt;
+        this.#write(shard, command, now, kept, EMPTY_BYTES, command.value);
+        return;
+      }
+      case Op.expire:
+        if (records.version === 0) this.#setOutcome(Status.ok, 0);
+        else this.#write(shard, command, now, 0, records.value(), EMPTY_BYTES);
         return;
       case Op.delete:
         this.#delete(shard);

@@ -44,19 +44,20 @@ const scratch: Command = emptyCommand();
  * rejected, and the entry must not be used.
  *
  * An invalid command is rejected individually. An undecodable batch is rejected as a whole, because its
- * command boundaries are unknown.
+ * command boundaries are unknown. `format` is the group's.
  */
 export function prepareBatch(
   entry: Uint8Array,
   stamp: number,
   placement?: Placement,
   gates: Gates = {},
+  format: number = ENTRY_FORMAT,
 ): string | undefined {
   if (entry.length > ENTRY_BYTES_MAX) return `a batch of ${entry.length} bytes (limit ${ENTRY_BYTES_MAX})`;
   try {
     const head = readEntryHead(entry);
-    if (head.format !== ENTRY_FORMAT)
-      return `entry format ${head.format} (this group accepts ${ENTRY_FORMAT})`;
+    if (head.format < ENTRY_FORMAT || head.format > format)
+      return `entry format ${head.format} (this group accepts ${format})`;
     if (head.kind !== EntryBody.clientBatch) return `an entry of kind ${head.kind} from a client`;
     clearLeaderPart(entry, head);
     validateCommands(entry, head, placement, gates);
@@ -83,7 +84,7 @@ function validateCommands(
   for (let at = 0; at < head.count; at++) {
     readCommand(from, scratch);
     const isAdmitted =
-      !isInvalid(scratch, placement) &&
+      !isInvalid(scratch, head.format, placement) &&
       (admits === undefined || admits(scratch.shard, commandBytes(scratch))) &&
       (admitsRange === undefined ||
         scratch.op !== Op.deleteRange ||
@@ -93,8 +94,8 @@ function validateCommands(
   from.expectEnd();
 }
 
-function isInvalid(command: Command, placement: Placement | undefined): boolean {
-  if (commandFault(command) !== undefined) return true;
+function isInvalid(command: Command, format: number, placement: Placement | undefined): boolean {
+  if (commandFault(command, format) !== undefined) return true;
   if (placement === undefined) return false;
   const { shardCount, hasher } = placement;
   if (command.op === Op.deleteRange) return command.shard >= shardCount;

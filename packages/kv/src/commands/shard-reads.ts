@@ -1,4 +1,4 @@
-import { compareBytes, type Writer } from '@flotilla/base';
+import { compareBytes, EMPTY_BYTES, type Writer } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
 import {
   beginPage,
@@ -32,17 +32,22 @@ const EXPIRED_MAX = 4_096;
 /** Maximum bytes of expired records skipped. At least one record is skipped, so that scans make progress. */
 const EXPIRED_BYTES_MAX = 4_194_304;
 
-/** Executes a read on a serving shard at shard time `now`. */
+/**
+ * Executes a read on a serving shard at shard time `now`. Remaining TTLs are counted from `clockMs`, because
+ * the time of an idle shard stands still.
+ */
 export function executeRead(
   store: StateStore,
   records: RecordTable,
   shard: Shard,
   read: Read,
   now: number,
+  clockMs: number,
   out: Writer,
 ): void {
   if (read.kind === ReadKind.get) executeGet(records, shard, read, now, out);
-  else if (read.kind === ReadKind.scan) executeScan(store, shard, read, now, out);
+  else if (read.kind >= ReadKind.scan && read.kind <= ReadKind.scanWithTtl)
+    executeScan(store, shard, read, now, clockMs, out);
   else writeRefused(out, `a read of kind ${read.kind}`);
 }
 
@@ -61,7 +66,14 @@ function executeGet(records: RecordTable, shard: Shard, read: Read, now: number,
  * that finds only a long run of expired records returns the position reached, to avoid blocking the event
  * loop.
  */
-function executeScan(store: StateStore, shard: Shard, read: Read, now: number, out: Writer): void {
+function executeScan(
+  store: StateStore,
+  shard: Shard,
+  read: Read,
+  now: number,
+  clockMs: number,
+  out: Writer,
+): void {
   const head = shard.recordHead;
   const from = keyUnder(head, read.key);
   const to = read.hasEnd ? keyUnder(head, read.to) : kindPrefixEnd(head);
@@ -69,7 +81,8 @@ function executeScan(store: StateStore, shard: Shard, read: Read, now: number, o
   const countMax = read.limit === 0 ? limits.scanPageRecords : Math.min(read.limit, limits.scanPageRecords);
   const bytesMax = read.bytesMax === 0 ? limits.scanPageBytes : Math.min(read.bytesMax, limits.scanPageBytes);
   const begin = out.length;
-  const countAt = beginPage(out);
+  const withTtl = read.kind !== ReadKind.scan;
+  const countAt = beginPage(out, withTtl);
   let expiredLeft = EXPIRED_MAX;
   let expiredBytes = 0;
   let gapEnd: Uint8Array | undefined;
@@ -81,7 +94,8 @@ function executeScan(store: StateStore, shard: Shard, read: Read, now: number, o
       from,
       to,
       (key, record) => {
-        if (isExpired(recordExpiresAt(record), now)) {
+        const expiresAt = recordExpiresAt(record);
+        if (isExpired(expiresAt, now)) {
           if (expiredLeft-- > 0 && expiredBytes < EXPIRED_BYTES_MAX) {
             expiredBytes += record.length;
             return true;
@@ -91,6 +105,7 @@ function executeScan(store: StateStore, shard: Shard, read: Read, now: number, o
           return false;
         }
         const value = recordValue(record);
+        // Omitted values count too: the limit also bounds the bytes read.
         const size = PAGE_RECORD_BYTES + key.length - head.length + value.length;
         if (count === countMax || (count > 0 && bytes + size > bytesMax)) {
           more = true;
@@ -101,8 +116,9 @@ function executeScan(store: StateStore, shard: Shard, read: Read, now: number, o
           key.subarray(head.length),
           recordVersion(record),
           recordCreateVersion(record),
-          value,
+          read.kind === ReadKind.scanKeys ? EMPTY_BYTES : value,
         );
+        if (withTtl) out.u53(expiresAt === 0 ? 0 : Math.max(1, expiresAt - Math.max(now, clockMs)));
         count++;
         bytes += size;
         return true;

@@ -89,9 +89,9 @@ export class ClientReadBatch implements ReadBatch {
           writeWait(out, Status.notReady, 0);
           continue;
         }
-        machine.read(read, out);
+        machine.read(read, out, read.kind > ReadKind.scan ? this.#owner.logTime() : 0);
         // A full batch of ordinary gets finishes within the limit, so they skip the clock read.
-        if (read.kind === ReadKind.scan || machine.expiredBytesRead >= timedFrom)
+        if (read.kind !== ReadKind.get || machine.expiredBytesRead >= timedFrom)
           isLate = this.#owner.now() >= stopAt;
       }
       from.expectEnd();

@@ -7,6 +7,7 @@ import {
   BatchStatus,
   entryCount,
   FrameKind,
+  isSupportedFormat,
   limits,
   ReadLevel,
   readReadHead,
@@ -110,6 +111,10 @@ export class RpcService implements BatchOwner {
     return this.#options.now();
   }
 
+  logTime(): number {
+    return this.#options.stamps.nowMs();
+  }
+
   stampFor(replica: Replica): number {
     const { machine } = replica;
     const applied =
@@ -177,14 +182,27 @@ export class RpcService implements BatchOwner {
       return;
     }
     const entry = body.subarray(WRITE_HEAD_BYTES);
+    const group = replica.machine as DataGroup;
+    if (isSupportedFormat(entry[0]) && entry[0] > group.format) {
+      // The config is ahead of a group until its leader has proposed the upgrade entry.
+      const why = `the group has not switched to format ${entry[0]} yet`;
+      writeBatchWait(connection.replies, request, BatchStatus.notNow, 50, why);
+      connection.replied();
+      return;
+    }
     const placement = { shardCount: this.#options.shardCount(), hasher: this.#options.hasher };
     const ranges = this.#rangeDeletes;
     const keysBefore = ranges.keys;
-    const group = replica.machine as DataGroup;
-    const malformed = prepareBatch(entry, 0, placement, {
-      admits: this.#options.throttle.admitsFor(gid),
-      admitsRange: (shard, keysMax) => ranges.admit(group, shard, keysMax),
-    });
+    const malformed = prepareBatch(
+      entry,
+      0,
+      placement,
+      {
+        admits: this.#options.throttle.admitsFor(gid),
+        admitsRange: (shard, keysMax) => ranges.admit(group, shard, keysMax),
+      },
+      group.format,
+    );
     if (malformed !== undefined) {
       ranges.keys = keysBefore;
       writeMalformed(connection.replies, request, malformed);

@@ -4,6 +4,8 @@ import {
   BatchStatus,
   beginEntry,
   beginFrame,
+  commandFormat,
+  ENTRY_FORMAT,
   EntryBody,
   type Result,
   readResult,
@@ -121,7 +123,9 @@ export function encodeWrites(
   const out = new Writer(bytes);
   beginFrame(out);
   writeWriteHead(out, { request, gid, timeLeftMs: timeLeftMs(list, nowMs) });
-  beginEntry(out, EntryBody.clientBatch, list.length);
+  let format = ENTRY_FORMAT;
+  for (const operation of list) format = Math.max(format, commandFormat(operation));
+  beginEntry(out, EntryBody.clientBatch, list.length, format);
   const floor = session.floor;
   writeBatchHead(out, { session: session.id, floor });
   for (const operation of list) {

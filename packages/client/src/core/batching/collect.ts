@@ -1,3 +1,4 @@
+import { commandFormat, ENTRY_FORMAT, ReadKind } from '@flotilla/wire';
 import type { Link } from '../connection/link.ts';
 import { failure, retryReasons } from '../failure.ts';
 import type { Operation, ReadOperation, WriteOperation } from '../operations/operation.ts';
@@ -13,6 +14,9 @@ const RECORD_BYTES_TYPICAL = 1024;
 
 /** Frame, request and entry headers. */
 const HEAD_BYTES = 96;
+
+const NEEDS_FORMAT_2 =
+  'this cluster cannot change or keep a TTL yet: upgrade all stores, then run `flotilla upgrade finalize`';
 
 /** Returns the next operation that still belongs to the lane, rerouting those that do not. */
 function nextOf(dispatcher: DispatchContext, lane: Lane): Operation | undefined {
@@ -37,12 +41,17 @@ export function collectWrites(
   nowMs: number,
 ): { list: WriteOperation[]; session: Session; bytes: number } | undefined {
   const list: WriteOperation[] = [];
+  const format = dispatcher.routes.config?.format ?? ENTRY_FORMAT;
   let session: Session | undefined;
   let fresh: Session | undefined;
   let bytes = HEAD_BYTES;
   while (list.length < maxOperations) {
     const operation = nextOf(dispatcher, lane) as WriteOperation | undefined;
     if (operation === undefined) break;
+    if (commandFormat(operation) > format) {
+      dispatcher.fail(operation, 'unsupported', NEEDS_FORMAT_2);
+      continue;
+    }
     if (operation.session?.canRetry(nowMs) === false) {
       endSession(dispatcher, operation);
       continue;
@@ -94,6 +103,7 @@ export function failExpired(dispatcher: DispatchContext, operation: WriteOperati
 export function collectReads(
   dispatcher: DispatchContext,
   lane: Lane,
+  link: Link,
   maxOperations: number,
 ): { list: ReadOperation[]; bytes: number } | undefined {
   const list: ReadOperation[] = [];
@@ -103,6 +113,15 @@ export function collectReads(
   while (list.length < countMax) {
     const operation = nextOf(dispatcher, lane) as ReadOperation | undefined;
     if (operation === undefined) break;
+    if (link.protocol < 2 && operation.kind > ReadKind.scan) {
+      if (operation.needsTtl) {
+        const message = `the version of Flotilla on ${link.storeId} does not report TTLs: upgrade the stores first`;
+        dispatcher.fail(operation, 'unsupported', message);
+        continue;
+      }
+      // An older store sends the values too.
+      operation.kind = ReadKind.scan;
+    }
     const pages = Math.min(operation.bytesMax, operation.limit * RECORD_BYTES_TYPICAL);
     const isFull = bytes + operation.bytes > dispatcher.settings.batchBytesMax;
     if (list.length > 0 && (isFull || pageBytes + pages > tuning.readFramePageBytes)) break;

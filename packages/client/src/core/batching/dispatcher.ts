@@ -109,6 +109,11 @@ export class Dispatcher implements DispatchContext {
       this.fail(operation, this.#closed.code, this.#closed.message);
       return;
     }
+    if (operation.bytes > this.settings.operationBytesMax) {
+      const limit = `operationBytesMax (${this.settings.operationBytesMax})`;
+      this.fail(operation, 'invalid', `an operation of ${operation.bytes} bytes exceeds ${limit}: raise it`);
+      return;
+    }
     if (this.#count > this.settings.operationsMax || this.#bytes > this.settings.operationBytesMax) {
       const held = `${this.#count} operations with ${this.#bytes} bytes`;
       const advice = 'wait for some of them before you start more';
@@ -417,7 +422,7 @@ export class Dispatcher implements DispatchContext {
       link.request(out, FrameKind.write, request, batch);
       return true;
     }
-    const reads = collectReads(this, lane, maxOperations);
+    const reads = collectReads(this, lane, link, maxOperations);
     if (reads === undefined) return false;
     const out = encodeReads(reads.list, lane, request, this.routes, reads.bytes, now);
     const batch = new Batch(this.#replyHandler, lane, link, reads.list);

@@ -50,6 +50,8 @@ export class Link implements ChannelEvents {
   /** Addresses to try, in turn. */
   addresses: string[];
   session: Session | undefined;
+  /** Negotiated in the last handshake. */
+  protocol = 0;
   /** Commands and reads in flight. */
   inFlight = 0;
   /** Why the last attempt or connection ended. */
@@ -204,6 +206,7 @@ export class Link implements ChannelEvents {
       return;
     }
     this.storeId = welcome.storeId;
+    this.protocol = welcome.protocol;
     this.#failures = 0;
     this.lastEnd = undefined;
     // Keep a recent session across reconnects: each session costs a row in every shard that it writes to.

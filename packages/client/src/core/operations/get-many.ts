@@ -1,14 +1,17 @@
 import { type ReadLevel, type Result, Status } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
-import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
+import { type ClientFailure, failure } from '../failure.ts';
+import { Bulk } from './bulk.ts';
 import { ReadOperation } from './operation.ts';
 
 /** One key of a `GetMany`. Reads for the same group share frames. The first failure fails them all. */
 
 class Item extends ReadOperation {
+  readonly index: number;
   readonly #owner: GetMany;
-  constructor(owner: GetMany) {
+  constructor(owner: GetMany, index: number) {
     super();
+    this.index = index;
     this.#owner = owner;
   }
   settled(): void {
@@ -21,13 +24,13 @@ export interface ReadChoice {
   readonly maxAgeMs: number;
 }
 
-export class GetMany {
-  failure: ClientFailure | undefined;
-  readonly #core: ClientCore;
-  readonly #items: Item[];
+export class GetMany extends Bulk<Item> {
+  readonly #keys: readonly Uint8Array[];
+  readonly #choice: ReadChoice;
+  readonly #results: (Result | undefined)[];
   readonly #done: (all: GetMany) => void;
-  #open: number;
 
+  /** `deadlineMs` applies to the first window of keys; later ones get the same time. */
   constructor(
     core: ClientCore,
     keys: readonly Uint8Array[],
@@ -35,49 +38,34 @@ export class GetMany {
     deadlineMs: number,
     done: (all: GetMany) => void,
   ) {
-    this.#core = core;
+    super(core, keys.length, deadlineMs - core.ports.clock.monoMs());
+    this.#keys = keys;
+    this.#choice = choice;
+    this.#results = keys.map(() => undefined);
     this.#done = done;
-    this.#open = keys.length;
-    this.#items = keys.map((key) => {
-      const item = new Item(this);
-      item.key = key;
-      item.level = choice.level;
-      item.maxAgeMs = choice.maxAgeMs;
-      item.deadlineMs = deadlineMs;
-      return item;
-    });
   }
 
   /** One result per key, in the order of the keys; complete once `done` was called without a failure. */
   get results(): readonly (Result | undefined)[] {
-    return this.#items.map((item) => item.result);
+    return this.#results;
   }
 
-  start(): void {
-    if (this.#items.length === 0) this.#done(this);
-    for (const item of this.#items) {
-      if (this.failure !== undefined) return;
-      this.#core.submit(item);
-    }
+  protected create(index: number): Item {
+    const item = new Item(this, index);
+    item.key = this.#keys[index] as Uint8Array;
+    item.level = this.#choice.level;
+    item.maxAgeMs = this.#choice.maxAgeMs;
+    return item;
   }
 
-  giveUp(code: FailureCode, message: string, cause?: unknown): void {
-    if (this.#open > 0) this.#fail(failure(code, message, 'not-applied', {}, cause));
+  protected take({ index, result }: Item): ClientFailure | undefined {
+    this.#results[index] = result;
+    if (result === undefined || result.status === Status.record || result.status === Status.absent)
+      return undefined;
+    return unexpectedStatus('get', result.status);
   }
 
-  itemSettled(item: Item): void {
-    if (this.failure !== undefined) return;
-    const status = item.result?.status;
-    if (item.failure !== undefined) this.#fail(item.failure);
-    else if (status !== Status.record && status !== Status.absent)
-      this.#fail(unexpectedStatus('get', status));
-    else if (--this.#open === 0) this.#done(this);
-  }
-
-  #fail(reason: ClientFailure): void {
-    this.failure = reason;
-    for (const item of this.#items)
-      this.#core.giveUp(item, 'aborted', 'another key of the same request failed');
+  protected finished(): void {
     this.#done(this);
   }
 }

@@ -82,6 +82,8 @@ export abstract class ReadOperation extends Operation implements Read {
   bytesMax = 0;
   level: ReadLevel = ReadLevel.linearizable;
   maxAgeMs = 0;
+  /** The read must fail at a store that does not report TTLs. */
+  needsTtl = false;
 
   measure(): void {
     this.bytes = 64 + this.key.length + this.to.length;

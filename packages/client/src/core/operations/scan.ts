@@ -1,5 +1,5 @@
 import { compareBytes, keyAfter, must } from '@flotilla/base';
-import { limits, type PageRecord, ReadKind, Status } from '@flotilla/wire';
+import { limits, type PageRecord, ReadKind, Status, shardOf } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
 import { type ReadChoice, unexpectedStatus } from './get-many.ts';
@@ -26,6 +26,11 @@ export interface ScanOptions extends ReadChoice {
   readonly limit: number;
   /** Applies to each page. */
   readonly timeoutMs: number | undefined;
+  /** The records need no values. */
+  readonly keysOnly?: boolean;
+  readonly withTtl?: boolean;
+  /** The only shard that can hold keys of the range is the one of this key. */
+  readonly shardKey?: Uint8Array;
 }
 
 class Page extends ReadOperation {
@@ -175,7 +180,12 @@ export class ScanCursor {
   #start(): void {
     this.#started = true;
     const core = this.#core;
-    const shards = shardsOfRange(this.#range, core.routes.shardCount, core.ports.hasher);
+    const { shardKey } = this.#options;
+    const { shardCount } = core.routes;
+    const shards =
+      shardKey === undefined
+        ? shardsOfRange(this.#range, shardCount, core.ports.hasher)
+        : [shardOf(shardKey, shardCount, core.ports.hasher)];
     const share = (whole: number): number => Math.floor(whole / shards.length);
     this.#pageRecordsMax = Math.min(
       limits.scanPageRecords,
@@ -201,7 +211,7 @@ export class ScanCursor {
 
   /** Requests the next page of every nearly empty stream. */
   #fetch(): void {
-    const { level, maxAgeMs, reverse, timeoutMs } = this.#options;
+    const { level, maxAgeMs, reverse, timeoutMs, keysOnly = false, withTtl = false } = this.#options;
     const deadlineMs = this.#core.deadlineMs(timeoutMs);
     for (const stream of this.#streams) {
       const held = stream.records.length - stream.at;
@@ -211,7 +221,8 @@ export class ScanCursor {
       // The stream already holds its share of the remaining limit.
       if (held > 0 && held * this.#streams.length >= this.#remaining) continue;
       const page = new Page(this, stream);
-      page.kind = ReadKind.scan;
+      page.kind = keysOnly ? ReadKind.scanKeys : withTtl ? ReadKind.scanWithTtl : ReadKind.scan;
+      page.needsTtl = withTtl;
       page.shard = stream.shard;
       page.key = stream.from;
       page.hasEnd = stream.to !== undefined;

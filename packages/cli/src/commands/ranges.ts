@@ -1,0 +1,81 @@
+import { plural } from '@flotilla/base';
+import type { CommandSpec, Context, Options } from '../command-spec.ts';
+import { CommandFailure } from '../failure.ts';
+import { jsonField, jsonRecord, printable } from '../text/bytes.ts';
+import { bytesOf, hexOption, wholeNumberOf } from './data-arguments.ts';
+
+/** Commands on all keys with a prefix. */
+
+export const scan: CommandSpec = {
+  usage: 'scan <prefix>',
+  summary: 'list the keys with a prefix and their values, in key order',
+  examples: ['scan user: --limit 10', 'scan "" --json'],
+  options: (command) => {
+    hexOption(command);
+    command
+      .option('--limit <n>', 'maximum number of keys')
+      .option('--after <key>', 'resume after this key')
+      .option('--reverse', 'use descending key order')
+      .option('--keys', 'print keys only');
+  },
+  async run(context, args, options) {
+    const { output, globals } = context;
+    const prefix = bytesOf(args[0] ?? '', 'the prefix', options);
+    const limit = typeof options.limit === 'string' ? wholeNumberOf(options.limit, '--limit') : undefined;
+    const hex = options.hex === true;
+    const database = await context.database();
+    const wanted = {
+      prefix,
+      ...(limit === undefined ? {} : { limit }),
+      ...(typeof options.after === 'string' ? { after: bytesOf(options.after, '--after', options) } : {}),
+      ...(options.reverse === true ? { reverse: true } : {}),
+    };
+    if (options.keys === true) {
+      for await (const key of database.keys(wanted, globals.read)) {
+        if (output.closed) break;
+        await (output.json ? output.value(jsonField('key', key, hex)) : output.line(printable(key, hex)));
+      }
+      return;
+    }
+    for await (const record of database.scan(wanted, globals.read)) {
+      if (output.closed) break;
+      if (output.json) await output.value(jsonRecord(record, hex));
+      else await output.line(`${printable(record.key, hex)}\t${printable(record.value, hex)}`);
+    }
+  },
+};
+
+export const count: CommandSpec = {
+  usage: 'count <prefix>',
+  summary: 'count the keys with a prefix',
+  examples: ['count user:', 'count "" --json'],
+  options: hexOption,
+  async run(context, args, options) {
+    const { output, globals } = context;
+    const prefix = bytesOf(args[0] ?? '', 'the prefix', options);
+    const keys = await (await context.database()).count(prefix, globals.read);
+    await (output.json ? output.value({ count: keys }) : output.line(String(keys)));
+  },
+};
+
+/** Runs `del --prefix`. */
+export async function deletePrefix(
+  context: Context,
+  args: readonly string[],
+  options: Options,
+): Promise<void> {
+  const { output } = context;
+  if (options.ifPresent !== undefined || options.ifVersion !== undefined) {
+    throw new CommandFailure('--prefix takes no conditions: nothing was deleted');
+  }
+  const prefix = bytesOf(args[0] ?? '', 'the prefix', options);
+  const plan = options.plan === true;
+  // An unset shell variable yields an empty argument.
+  if (prefix.length === 0 && options.all !== true && !plan) {
+    throw new CommandFailure('the prefix is empty: add --all to delete every key');
+  }
+  const database = await context.database();
+  const keys = await (plan ? database.count(prefix) : database.deletePrefix(prefix));
+  if (output.json) await output.value(plan ? { plan, count: keys } : { deleted: keys });
+  else await output.line(`${plan ? 'would delete' : 'deleted'} ${plural(keys, 'key')}`);
+}

@@ -1,0 +1,113 @@
+import { EMPTY_BYTES, hexEncode } from '@flotilla/base';
+import { Op, Status } from '@flotilla/wire';
+import { type BulkWrite, GetMany, WriteMany } from '../core/index.ts';
+import { InvalidArgumentError } from '../errors.ts';
+import { checkOptions, typeName } from '../options/check.ts';
+import { deleteManyRules, putManyRules, readRules } from '../options/rules.ts';
+import {
+  type CallOptions,
+  levelOf,
+  type ReadOptions,
+  recordOf,
+  runToEnd,
+  timeoutOf,
+} from '../promise-operations.ts';
+import { type Bytes, type KeyRecord, valueBytes, wholeNumber } from '../values.ts';
+import type { Scope } from './scope.ts';
+
+/** Calls that take a list of keys. They validate the whole list before they send anything. */
+
+/** Pairs, such as a `Map`, or an object whose property names are the keys. */
+export type Entries = Iterable<readonly [Bytes, Bytes]> | Readonly<Record<string, Bytes>>;
+
+export interface PutManyOptions extends CallOptions {
+  /** Time to live of every record, ms. */
+  readonly ttl?: number;
+}
+
+function isIterable(given: unknown): boolean {
+  return Array.isArray(given) || (typeName(given) === 'an object' && Symbol.iterator in (given as object));
+}
+
+/** A string is iterable too, but its characters are not the keys that the caller meant. */
+function listOf(call: string, keys: Iterable<Bytes>): Bytes[] {
+  if (isIterable(keys)) return [...keys];
+  throw new InvalidArgumentError(
+    `${call} needs an array of keys, not ${typeName(keys)}: use ${call}([key, ...])`,
+  );
+}
+
+function pairsOf(entries: Entries): (readonly [Bytes, Bytes])[] {
+  const isRecord =
+    typeName(entries) === 'an object' && [Object.prototype, null].includes(Object.getPrototypeOf(entries));
+  const pairs: unknown[] | undefined = isIterable(entries)
+    ? [...(entries as Iterable<unknown>)]
+    : isRecord
+      ? Object.entries(entries)
+      : undefined;
+  if (pairs?.every((pair) => Array.isArray(pair) && pair.length === 2) === true)
+    return pairs as [Bytes, Bytes][];
+  throw new InvalidArgumentError(
+    'putMany needs pairs, a Map or a plain object: use putMany([[key, value], ...])',
+  );
+}
+
+export async function getMany(
+  { core, keys }: Scope,
+  given: Iterable<Bytes>,
+  options: ReadOptions,
+): Promise<(KeyRecord | undefined)[]> {
+  const names = listOf('getMany', given);
+  checkOptions('a read', options, readRules);
+  const stored = names.map((name) => keys.stored(name));
+  const deadlineMs = core.deadlineMs(timeoutOf(options));
+  const { results } = await runToEnd(
+    options.signal,
+    (done) => new GetMany(core, stored, levelOf(options), deadlineMs, done),
+  );
+  return results.map((result, at) => {
+    if (result?.status !== Status.record) return undefined;
+    const name = names[at];
+    return recordOf(
+      keys.visible(stored[at] as Uint8Array),
+      typeof name === 'string' ? name : undefined,
+      result,
+    );
+  });
+}
+
+export async function putMany(scope: Scope, entries: Entries, options: PutManyOptions): Promise<void> {
+  const pairs = pairsOf(entries);
+  checkOptions('putMany', options, putManyRules);
+  const ttl = options.ttl === undefined ? 0 : wholeNumber(options.ttl, 'ttl', 1);
+  const writes = pairs.map(([key, value]) => ({
+    op: Op.put,
+    key: scope.keys.stored(key),
+    value: valueBytes(value),
+    ttl,
+  }));
+  await writeMany(scope, writes, options);
+}
+
+/** Returns the number of keys that existed. */
+export async function deleteMany(
+  scope: Scope,
+  given: Iterable<Bytes>,
+  options: CallOptions,
+): Promise<number> {
+  const names = listOf('deleteMany', given);
+  checkOptions('deleteMany', options, deleteManyRules);
+  const writes = names.map((key) => ({
+    op: Op.delete,
+    key: scope.keys.stored(key),
+    value: EMPTY_BYTES,
+    ttl: 0,
+  }));
+  return (await writeMany(scope, writes, options)).changed;
+}
+
+/** Sends only the last write of each key, because retries can reorder writes. */
+function writeMany({ core }: Scope, writes: readonly BulkWrite[], options: CallOptions): Promise<WriteMany> {
+  const last = [...new Map(writes.map((write) => [hexEncode(write.key), write])).values()];
+  return runToEnd(options.signal, (done) => new WriteMany(core, last, timeoutOf(options), done));
+}

@@ -1,0 +1,143 @@
+import { keyAfter } from '@flotilla/base';
+import type { PageRecord } from '@flotilla/wire';
+import { boundedRange, DeleteRange, ScanCursor, type ScanOptions } from '../core/index.ts';
+import { errorOf, InvalidArgumentError } from '../errors.ts';
+import { checkOptions } from '../options/check.ts';
+import { deleteRangeRules, readRules, scanRules } from '../options/rules.ts';
+import {
+  type CallOptions,
+  checkSignal,
+  levelOf,
+  type ReadOptions,
+  recordOf,
+  runToEnd,
+  timeoutOf,
+  watchSignal,
+} from '../promise-operations.ts';
+import {
+  type Bytes,
+  type KeyInfo,
+  type KeyRecord,
+  type RangeOptions,
+  textOf,
+  wholeNumber,
+} from '../values.ts';
+import type { Scope } from './scope.ts';
+
+/** Calls that read or delete a range of keys. */
+
+export interface ScanRange extends RangeOptions, ReadOptions {
+  readonly reverse?: boolean;
+  readonly limit?: number;
+  /** Resumes a scan: skips all keys up to and including this one, in scan order. */
+  readonly after?: Bytes;
+  /** Sets `ttl` on each result. */
+  readonly withTtl?: boolean;
+}
+
+function scanOptions(options: ScanRange, keysOnly: boolean): ScanOptions {
+  return {
+    ...levelOf(options),
+    reverse: options.reverse === true,
+    limit: options.limit === undefined ? Number.POSITIVE_INFINITY : wholeNumber(options.limit, 'limit', 0),
+    timeoutMs: timeoutOf(options),
+    keysOnly,
+    withTtl: options.withTtl === true,
+  };
+}
+
+function openCursor({ core, keys }: Scope, options: ScanRange, keysOnly: boolean): ScanCursor {
+  checkOptions('a scan', options, scanRules);
+  const whole = keys.range(options);
+  const range =
+    options.after === undefined ? whole : keys.after(whole, options.after, options.reverse === true);
+  return new ScanCursor(core, range, scanOptions(options, keysOnly));
+}
+
+/** `open` runs at the first iteration, so that an invalid argument rejects like any other failure. */
+async function* iterate<T>(
+  open: () => ScanCursor,
+  options: CallOptions,
+  convert: (record: PageRecord) => T,
+): AsyncGenerator<T, void, undefined> {
+  const cursor = open();
+  checkSignal(options.signal);
+  const unwatch = watchSignal(options.signal, cursor);
+  try {
+    for (;;) {
+      const record = cursor.take();
+      if (record !== undefined) {
+        yield convert(record);
+        continue;
+      }
+      if (cursor.failure !== undefined) throw errorOf(cursor.failure);
+      if (cursor.isDone) return;
+      await new Promise<void>((resolve) => cursor.fill(resolve));
+    }
+  } finally {
+    unwatch();
+    cursor.close();
+  }
+}
+
+export function scan(scope: Scope, options: ScanRange): AsyncGenerator<KeyRecord, void, undefined> {
+  return iterate(
+    () => openCursor(scope, options, false),
+    options,
+    (found) => {
+      const record = recordOf(scope.keys.visible(found.key).slice(), undefined, found);
+      return found.ttl === undefined ? record : Object.assign(record, { ttl: found.ttl });
+    },
+  );
+}
+
+export function scanKeys(scope: Scope, options: ScanRange): AsyncGenerator<KeyInfo, void, undefined> {
+  return iterate(
+    () => openCursor(scope, options, true),
+    options,
+    ({ key, version, createVersion, ttl }) => {
+      const keyBytes = scope.keys.visible(key).slice();
+      const info = { key: textOf(keyBytes), keyBytes, version, createVersion };
+      return options.withTtl === true && ttl !== undefined ? { ...info, ttl } : info;
+    },
+  );
+}
+
+export async function count(scope: Scope, options: ScanRange): Promise<number> {
+  let total = 0;
+  for await (const one of iterate(
+    () => openCursor(scope, options, true),
+    options,
+    () => 1,
+  ))
+    total += one;
+  return total;
+}
+
+/** Scans the range of one key, because a get does not report the TTL. */
+export async function ttlOf(
+  { core, keys }: Scope,
+  key: Bytes,
+  options: ReadOptions,
+): Promise<number | undefined> {
+  checkOptions('a read', options, readRules);
+  const shardKey = keys.stored(key);
+  const choice = { ...scanOptions(options, true), withTtl: true, shardKey };
+  const open = (): ScanCursor => new ScanCursor(core, boundedRange(shardKey, keyAfter(shardKey)), choice);
+  for await (const ttl of iterate(open, options, (record) => record.ttl)) return ttl;
+  return undefined;
+}
+
+/** Returns the number of deleted records. */
+export async function deleteRange(
+  { core, keys }: Scope,
+  options: RangeOptions & CallOptions,
+): Promise<number> {
+  checkOptions('deleteRange', options, deleteRangeRules);
+  if (options.prefix === undefined && options.from === undefined && options.to === undefined) {
+    throw new InvalidArgumentError("deleteRange needs a prefix, from or to; prefix: '' deletes everything");
+  }
+  const create = (done: () => void): DeleteRange =>
+    new DeleteRange(core, keys.range(options), timeoutOf(options), done);
+  return (await runToEnd(options.signal, create)).deleted;
+}

@@ -1,0 +1,136 @@
+import { Op } from '@flotilla/wire';
+import { ConflictError, DeadlineError, type Expectation } from '../errors.ts';
+import { checkOptions } from '../options/check.ts';
+import { readRules } from '../options/rules.ts';
+import { applyWriteOptions, checkWriteOptions, type WriteOptions } from '../options/write.ts';
+import {
+  checkSignal,
+  levelOf,
+  PromisedGet,
+  PromisedWrite,
+  type ReadOptions,
+  timeoutOf,
+  type WriteResult,
+  watchSignal,
+} from '../promise-operations.ts';
+import {
+  type Bytes,
+  bytesOf,
+  incrementOf,
+  type KeyRecord,
+  textOf,
+  valueBytes,
+  wholeNumber,
+} from '../values.ts';
+import type { Scope } from './scope.ts';
+
+/** Calls that read or write one key. */
+
+export function get(
+  { core, keys }: Scope,
+  key: Bytes,
+  options: ReadOptions | undefined,
+): Promise<KeyRecord | undefined> {
+  return new Promise((resolve, reject) => {
+    const read = new PromisedGet(core, keys, key);
+    read.resolve = resolve;
+    read.reject = reject;
+    let timeoutMs: number | undefined;
+    if (options !== undefined) {
+      checkOptions('a read', options, readRules);
+      checkSignal(options.signal);
+      const { level, maxAgeMs } = levelOf(options);
+      read.level = level;
+      read.maxAgeMs = maxAgeMs;
+      timeoutMs = timeoutOf(options);
+      read.unwatch = watchSignal(options.signal, read);
+    }
+    read.deadlineMs = core.deadlineMs(timeoutMs);
+    core.submit(read);
+    core.sendEarly();
+  });
+}
+
+type Operand = Bytes | number | bigint;
+
+export function write<R extends WriteResult>(
+  scope: Scope,
+  op: Op,
+  key: Bytes,
+  value: Operand,
+  options: WriteOptions | undefined,
+): Promise<R> {
+  return options?.previous === true
+    ? exchange(scope, op, key, value, options)
+    : submit(scope, op, key, value, options);
+}
+
+function submit<R>(
+  { core, keys }: Scope,
+  op: Op,
+  key: Bytes,
+  value: Operand,
+  options: WriteOptions | undefined,
+): Promise<R> {
+  return new Promise((resolve, reject) => {
+    const operation = new PromisedWrite(core, keys, op, key);
+    operation.resolve = resolve as (result: never) => void;
+    operation.reject = reject;
+    operation.value =
+      op === Op.increment ? incrementOf(value as number | bigint) : valueBytes(value as Bytes);
+    const timeoutMs = options === undefined ? undefined : applyWriteOptions(operation, options);
+    if (options?.signal !== undefined) operation.unwatch = watchSignal(options.signal, operation);
+    operation.deadlineMs = core.deadlineMs(timeoutMs);
+    core.submit(operation);
+  });
+}
+
+/**
+ * Reads the record, then writes only if it is unchanged. The store cannot return the old value itself: it would
+ * have to keep up to 1 MiB per write in the session row, to answer a retry.
+ */
+async function exchange<R extends WriteResult>(
+  scope: Scope,
+  op: Op,
+  key: Bytes,
+  value: Operand,
+  options: WriteOptions,
+): Promise<R> {
+  checkWriteOptions(options);
+  const { core } = scope;
+  const deadlineMs = core.deadlineMs(timeoutOf(options));
+  const timeLeft = (): number => {
+    const leftMs = Math.ceil(deadlineMs - core.ports.clock.monoMs());
+    if (leftMs > 0) return leftMs;
+    throw new DeadlineError(
+      'the deadline passed before the key stayed unchanged for a read and a write: nothing was applied; increase the timeout',
+    );
+  };
+  const signal = options.signal === undefined ? {} : { signal: options.signal };
+  for (;;) {
+    const previous = await get(scope, key, { ...signal, timeout: timeLeft() });
+    const version = previous?.version ?? 0;
+    if (options.ifVersion !== undefined && options.ifVersion !== version) {
+      const name = previous?.key ?? textOf(bytesOf(key, 'a key'));
+      throw new ConflictError(name, wholeNumber(options.ifVersion, 'ifVersion', 0), version);
+    }
+    try {
+      const result = await submit<R>(scope, op, key, value, {
+        ...options,
+        ifVersion: version,
+        timeout: timeLeft(),
+      });
+      return { ...result, previous };
+    } catch (error) {
+      if (!(error instanceof ConflictError)) throw error;
+      // At the version that was read, only a condition of the caller can have failed.
+      if (error.actual === version)
+        throw new ConflictError(error.key, failedCondition(options, version), version);
+    }
+  }
+}
+
+function failedCondition({ ifAbsent, ifPresent }: WriteOptions, version: number): Expectation {
+  if (ifAbsent === true && version !== 0) return 0;
+  return ifPresent === true && version === 0 ? 'present' : 'value';
+}

@@ -1,0 +1,59 @@
+import { compareBytes, concatBytes, EMPTY_BYTES, keyAfter } from '@flotilla/base';
+import { limits } from '@flotilla/wire';
+import type { KeyRange } from './core/index.ts';
+import { InvalidArgumentError } from './errors.ts';
+import { type Bytes, bytesOf, keyOf, type RangeOptions, rangeOf } from './values.ts';
+
+/** Maps the keys of a namespace to stored keys and back. */
+export class KeySpace {
+  static readonly root: KeySpace = new KeySpace(EMPTY_BYTES);
+  readonly #prefix: Uint8Array;
+
+  private constructor(prefix: Uint8Array) {
+    this.#prefix = prefix;
+  }
+
+  nested(prefix: Bytes): KeySpace {
+    const whole = concatBytes(this.#prefix, bytesOf(prefix, 'a namespace'));
+    if (whole.length < limits.keyBytes) return new KeySpace(whole);
+    throw new InvalidArgumentError(
+      `a namespace of ${whole.length} bytes leaves no space for a key of at most ${limits.keyBytes}: use a shorter one`,
+    );
+  }
+
+  stored(key: Bytes): Uint8Array {
+    return this.#prefix.length === 0 ? keyOf(key) : this.#under(keyOf(key));
+  }
+
+  /** Returns the key that the user sees, as a view. */
+  visible(stored: Uint8Array): Uint8Array {
+    return this.#prefix.length === 0 ? stored : stored.subarray(this.#prefix.length);
+  }
+
+  range(options: RangeOptions): KeyRange {
+    const range = rangeOf(options);
+    if (this.#prefix.length === 0) return range;
+    const prefix = this.#under(range.prefix ?? EMPTY_BYTES);
+    const to =
+      range.prefix === undefined && range.to !== undefined ? this.#under(range.to) : rangeOf({ prefix }).to;
+    // The prefix itself is the empty key of the namespace, which no call can name.
+    const from = range.from.length === 0 ? keyAfter(this.#prefix) : this.#under(range.from);
+    return { from, to, prefix };
+  }
+
+  /** The part of a range that follows `key` in scan order. */
+  after(range: KeyRange, key: Bytes, reverse: boolean): KeyRange {
+    const last = this.stored(key);
+    if (reverse)
+      return range.to === undefined || compareBytes(last, range.to) < 0 ? { ...range, to: last } : range;
+    return compareBytes(last, range.from) >= 0 ? { ...range, from: keyAfter(last) } : range;
+  }
+
+  #under(name: Uint8Array): Uint8Array {
+    const key = concatBytes(this.#prefix, name);
+    if (key.length <= limits.keyBytes) return key;
+    throw new InvalidArgumentError(
+      `a key of ${key.length} bytes, including its namespace, is over the limit of ${limits.keyBytes}: use a shorter one`,
+    );
+  }
+}

@@ -1,0 +1,120 @@
+import { adviceByName, type OptionRules } from './check.ts';
+
+/** The options of each call, and the names from other clients that must not be ignored there. */
+
+const call = ['timeout', 'signal'];
+const read = [...call, 'read', 'maxAge'];
+const bounds = ['prefix', 'from', 'to'];
+
+const boundAdvice = {
+  'use "from" for the first key, which is inclusive': 'start begin gte min startKey lower key',
+  'use "to" for the end, which is exclusive': 'end stop until lt lte max endKey upper rangeEnd range_end',
+  'use "prefix"; patterns are not supported': 'match pattern startsWith keyPrefix glob',
+  'select keys with "prefix", or "from" and "to"': 'range keys filter where',
+};
+const CONDITIONS = 'ifVersion ifAbsent ifPresent ifValue';
+const PREVIEWS = 'plan dryRun dry_run preview simulate';
+
+function suggestRange(given: unknown): string {
+  return `use { prefix: ${typeof given === 'string' ? JSON.stringify(given) : '...'} }, or { from, to }`;
+}
+
+export function suggestWrite(given: unknown): string {
+  return typeof given === 'number'
+    ? `use { ttl: ${given} } for a time to live in ms, or { ifVersion: ${given} } for a condition`
+    : 'use, for example, { ttl: 5000 } or { ifAbsent: true }';
+}
+
+export const readRules: OptionRules = { names: read };
+
+export const scanRules: OptionRules = {
+  names: [...bounds, 'after', 'limit', 'reverse', 'withTtl', ...read],
+  booleans: ['reverse', 'withTtl'],
+  essential: [...bounds, 'after', 'limit', 'reverse'],
+  harmful: adviceByName({
+    ...boundAdvice,
+    'use "after" to resume behind a key': 'gt cursor offset skip startAfter',
+    'use "limit"': 'count take',
+    'use reverse: true': 'desc descending order sort direction',
+  }),
+  suggest: suggestRange,
+};
+
+export const deleteRangeRules: OptionRules = {
+  names: [...bounds, ...call],
+  essential: bounds,
+  harmful: adviceByName({
+    ...boundAdvice,
+    'it deletes every key in the range; select keys with keys() and call deleteMany()': `limit count take after gt offset skip cursor except exclude ${CONDITIONS}`,
+    'call count() to see how many keys it would delete': PREVIEWS,
+  }),
+  suggest: suggestRange,
+};
+
+const bulkAdvice = {
+  'write each key with put() or delete()': `${CONDITIONS} keepTtl previous nx xx ${PREVIEWS}`,
+};
+
+export const putManyRules: OptionRules = {
+  names: ['ttl', ...call],
+  essential: ['ttl'],
+  harmful: adviceByName({
+    ...bulkAdvice,
+    'use "ttl", in ms': 'ex px expire expires expiresIn expiresAt lease',
+  }),
+  suggest: () => 'use putMany([[key, value], ...], { ttl })',
+};
+
+export const deleteManyRules: OptionRules = {
+  names: call,
+  harmful: adviceByName(bulkAdvice),
+  suggest: () => 'pass the keys as one array',
+};
+
+export const adminReadRules: OptionRules = {
+  names: [...call, 'all', 'gid', 'onProgress'],
+  booleans: ['all'],
+};
+
+export const adminChangeRules: OptionRules = {
+  names: call,
+  harmful: adviceByName({ 'this change has no dry run, and would be executed': PREVIEWS }),
+  suggest: () => 'pass several values as one array',
+};
+
+export const adminPlanRules: OptionRules = {
+  names: ['plan', ...call],
+  booleans: ['plan'],
+  essential: ['plan'],
+  harmful: adviceByName({ 'use plan: true': PREVIEWS }),
+  suggest: () => 'use { plan: true } for a dry run, and pass several values as one array',
+};
+
+const policy = ['auto', 'moveBytesPerSecond', 'movesPerStore'];
+
+export const policyRules: OptionRules = {
+  names: policy,
+  booleans: ['auto'],
+  essential: policy,
+  harmful: adviceByName({ 'this change has no dry run, and would be executed': PREVIEWS }),
+  suggest: () => 'use, for example, { auto: true }',
+};
+
+export const connectRules: OptionRules = {
+  names: [
+    'endpoints',
+    'tls',
+    'token',
+    'clusterId',
+    'timeoutMs',
+    'connectTimeoutMs',
+    'batchBytesMax',
+    'batchCommandsMax',
+    'batchesInFlightMax',
+    'inFlightMax',
+    'operationsMax',
+    'operationBytesMax',
+  ],
+  essential: ['tls', 'clusterId'],
+  harmful: adviceByName({ 'call db.namespace(prefix)': 'prefix keyPrefix namespace', 'use "tls"': 'ssl' }),
+};
