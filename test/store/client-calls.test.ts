@@ -1,16 +1,16 @@
-import { ConflictError } from '@flotilla/client';
-import { testCluster } from '@flotilla/testkit';
+import { ConflictError, type Db } from '@flotilla/client';
+import { type TestCluster, testCluster } from '@flotilla/testkit';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 
 // The public client against real stores on virtual time.
 
-async function withClient(program) {
+async function withClient(program: (db: Db, cluster: TestCluster) => Promise<void>) {
   using cluster = testCluster({ shards: 4 });
   await cluster.run(() => program(cluster.client(), cluster), { withinMs: 600_000 });
   cluster.check();
 }
 
-async function keysOf(records) {
+async function keysOf(records: AsyncIterable<{ key: string }>) {
   return (await Array.fromAsync(records)).map(({ key }) => key);
 }
 
@@ -26,12 +26,12 @@ describe('expiry', () => {
       expect(await db.expire('k', 60_000)).toBe(true);
       await cluster.advance(20_000);
       // The group is idle, so its own log time has not advanced.
-      expect(Math.round((await db.ttl('k')) / 10_000)).toBe(4);
+      expect(Math.round(Number(await db.ttl('k')) / 10_000)).toBe(4);
       await db.put('k', 'b', { keepTtl: true });
-      expect(Math.round((await db.ttl('k')) / 10_000)).toBe(4);
+      expect(Math.round(Number(await db.ttl('k')) / 10_000)).toBe(4);
       expect(await db.persist('k')).toBe(true);
       await cluster.advance(60_000);
-      expect((await db.get('k')).text()).toBe('b');
+      expect((await db.get('k'))?.text()).toBe('b');
       await db.expire('k', 1_000);
       await cluster.advance(5_000);
       expect(await db.exists('k')).toBe(false);
@@ -42,7 +42,7 @@ describe('expiry', () => {
       await db.put('a', '1', { ttl: 100_000 });
       await db.put('b', '2');
       const records = await Array.fromAsync(db.scan({ withTtl: true }));
-      expect(records.map((record) => [record.text(), Math.round(record.ttl / 10_000)])).toEqual([
+      expect(records.map((record) => [record.text(), Math.round(Number(record.ttl) / 10_000)])).toEqual([
         ['1', 10],
         ['2', Number.POSITIVE_INFINITY],
       ]);
@@ -62,11 +62,12 @@ describe('previous values', () => {
   test('conditions still apply', () =>
     withClient(async (db) => {
       const { version } = await db.put('k', 'a');
-      const failure = (options) => db.put('k', 'b', { ...options, previous: true }).catch((error) => error);
+      const failure = (options: object) =>
+        db.put('k', 'b', { ...options, previous: true }).catch((error) => error);
       expect(await failure({ ifAbsent: true })).toMatchObject({ expected: 0, actual: version });
       expect(await failure({ ifValue: 'x' })).toMatchObject({ expected: 'value', actual: version });
       expect(await failure({ ifVersion: version + 1 })).toBeInstanceOf(ConflictError);
-      expect((await failure({ ifVersion: version })).previous.text()).toBe('a');
+      expect((await failure({ ifVersion: version })).previous?.text()).toBe('a');
     }));
 });
 
@@ -75,7 +76,7 @@ test('bulk calls handle more keys than the client holds at once', async () => {
   const db = cluster.client();
   const keys = Array.from({ length: 70_000 }, (_, at) => `k${at}`);
   await cluster.run(async () => {
-    await db.putMany(keys.slice(0, 9_000).map((key) => [key, key]));
+    await db.putMany(keys.slice(0, 9_000).map((key) => [key, key] as const));
     const records = await db.getMany(keys);
     expect(records.flatMap((record) => record?.text() ?? [])).toEqual(keys.slice(0, 9_000));
     expect(await db.count({ prefix: 'k' })).toBe(9_000);
@@ -91,15 +92,15 @@ test('putMany takes pairs, a Map or an object, and the last value of a key wins'
     ]);
     await db.putMany(new Map([['b', '2']]));
     await db.putMany({ c: '{"n":3}' });
-    expect((await db.getMany(['a', 'b', 'c'])).map((record) => record.json())).toEqual([1, 2, { n: 3 }]);
+    expect((await db.getMany(['a', 'b', 'c'])).map((record) => record?.json())).toEqual([1, 2, { n: 3 }]);
     await db.put('d', 'text');
     const record = await db.get('d');
-    expect(() => record.json()).toThrow('the value of "d" is not JSON');
+    expect(() => record?.json()).toThrow('the value of "d" is not JSON');
   }));
 
 test('a scan resumes after a key in either direction', () =>
   withClient(async (db) => {
-    await db.putMany(['a', 'p1', 'p2', 'p3', 'z'].map((key) => [key, '']));
+    await db.putMany(['a', 'p1', 'p2', 'p3', 'z'].map((key) => [key, ''] as const));
     expect(await keysOf(db.keys({ prefix: 'p', after: 'p1' }))).toEqual(['p2', 'p3']);
     expect(await keysOf(db.scan({ prefix: 'p', after: 'p3', reverse: true }))).toEqual(['p2', 'p1']);
     expect(await keysOf(db.scan({ prefix: 'p', after: 'a' }))).toEqual(['p1', 'p2', 'p3']);
@@ -109,22 +110,23 @@ test('a scan resumes after a key in either direction', () =>
 test('a namespace reads and changes only its own keys', () =>
   withClient(async (db) => {
     const outside = ['app', 'app/', 'app0', 'b'];
-    await db.putMany(outside.map((key) => [key, 'outside']));
+    await db.putMany(outside.map((key) => [key, 'outside'] as const));
     const app = db.namespace('app/');
     await app.putMany({ a: '1', b: '2' });
     await app.namespace('c/').put('d', '3');
-    expect((await db.get('app/c/d')).text()).toBe('3');
+    expect((await db.get('app/c/d'))?.text()).toBe('3');
     expect(await keysOf(app.scan())).toEqual(['a', 'b', 'c/d']);
     expect(await keysOf(app.keys({ from: 'b' }))).toEqual(['b', 'c/d']);
     expect(await keysOf(app.scan({ to: 'b', reverse: true }))).toEqual(['a']);
-    expect([...(await app.get('a')).keyBytes]).toEqual([97]);
+    expect([...((await app.get('a'))?.keyBytes ?? [])]).toEqual([97]);
     await expect(app.put('a', 'x', { ifAbsent: true })).rejects.toMatchObject({ key: 'a' });
     expect(await app.deleteRange({ prefix: '' })).toEqual({ deleted: 3 });
     await app.close();
     expect(await keysOf(db.scan())).toEqual(outside);
   }));
 
-test.each([
+// biome-ignore lint/suspicious/noExplicitAny: these calls come from programs without type checking.
+test.each<[(db: any) => Promise<unknown>, string]>([
   [(db) => db.deleteRange({ from: 'a', end: 'b' }), 'use "to"'],
   [(db) => db.deleteRange({ from: 'a', too: 'b' }), 'did you mean "to"'],
   [(db) => db.deleteRange({ prefix: '', limit: 1 }), 'deleteMany'],
@@ -164,7 +166,7 @@ test.each([
       retry: 'never',
       message,
     });
-    expect((await db.get('k')).version).toBe(version);
+    expect((await db.get('k'))?.version).toBe(version);
   }),
 );
 
@@ -172,6 +174,6 @@ test('a harmless unknown option warns once', () =>
   withClient(async (db) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     await db.put('k', 'v');
-    for (const _ of [1, 2]) expect((await db.get('k', { traceId: 7 })).text()).toBe('v');
+    for (const _ of [1, 2]) expect((await db.get('k', { traceId: 7 } as object))?.text()).toBe('v');
     expect(warn.mock.calls.map(([message]) => message)).toEqual([expect.stringContaining('"traceId"')]);
   }));

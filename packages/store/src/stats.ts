@@ -29,6 +29,8 @@ export interface StoreStats {
   /** How far the clock is ahead of the median of all stores, ms. */
   readonly clockAheadMs: number;
   readonly connections: number;
+  /** Client connections that this store relays to another. */
+  readonly relayedConnections?: number;
   readonly inFlight: number;
   readonly replicas: number;
   readonly leaders: number;
@@ -53,6 +55,7 @@ export interface StatsSources {
   readonly watch: MoveStallDetector;
   readonly moves: Moves;
   readonly service: RpcService;
+  readonly relayedConnections: number;
   readonly integrity: IntegrityStats;
   readonly configNumber: number;
   readonly clockAheadMs: number;
@@ -94,6 +97,7 @@ export function collectStats(sources: StatsSources): StoreStats {
     configNumber,
     clockAheadMs,
     connections: service.connections,
+    relayedConnections: sources.relayedConnections,
     inFlight: service.inFlight,
     replicas,
     leaders,

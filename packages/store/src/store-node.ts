@@ -135,7 +135,7 @@ export class StoreNode {
 
   /** Returns the store's current counters and gauges. */
   figures(): StoreStats {
-    const { health, loads, moveStalls, moves, service, integrity, logClock } = this.#components;
+    const { health, loads, moveStalls, moves, service, relay, integrity, logClock } = this.#components;
     return collectStats({
       host: this.host,
       health,
@@ -143,6 +143,7 @@ export class StoreNode {
       watch: moveStalls,
       moves,
       service,
+      relayedConnections: relay.relayed,
       integrity: integrity.stats,
       configNumber: this.config.number,
       clockAheadMs: logClock.aheadMs,
@@ -151,7 +152,7 @@ export class StoreNode {
 
   /** Returns the usage of the budgets that all groups share. Usage that remains on an idle store is a leak. */
   budgetsTaken(): Readonly<Record<string, number>> {
-    const { service, forwarding, moves } = this.#components;
+    const { service, forwarding, moves, relay } = this.#components;
     const stats = this.host.figures();
     return {
       uncommittedBytes: stats.uncommittedBytes,
@@ -162,6 +163,7 @@ export class StoreNode {
       requests: service.inFlight,
       rangeDeleteKeys: service.rangeDeleteKeys,
       forwardedBytes: forwarding.pendingBytes,
+      relayedBytes: relay.queuedBytes,
       ...moves.budgetsTaken(),
     };
   }

@@ -50,6 +50,9 @@ export const FrameKind = {
   lineageRefusal: 42,
   /** The sender's durable position. Sent on the consensus lane, to stores whose handshake carried a lineage. */
   lineagePosition: 43,
+  /** Bulk lane: a relayed client connection, towards the store that serves it and back. Since protocol 2. */
+  relayRequest: 44,
+  relayReply: 45,
   /** Between client and store. */
   write: 48,
   read: 49,

@@ -33,7 +33,10 @@ export interface Hello {
   readonly address: string;
   /** Lane number; 0 for clients. */
   readonly lane: number;
-  /** The intended recipient. Empty when dialling a seed, for clients, and in a welcome. */
+  /**
+   * The intended recipient. Empty when dialling a seed and in a welcome. A client sets it to have its connection
+   * relayed to that store.
+   */
   readonly meantFor: StoreId;
   readonly addressBook: readonly AddressEntry[];
   /** Absent for clients, and for stores of releases that keep none. */

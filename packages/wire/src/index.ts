@@ -92,6 +92,7 @@ export {
   /** @deprecated Use `emptyRead`. */
   emptyRead as blankRead,
 } from './reads.ts';
+export * from './relay.ts';
 export {
   /** @deprecated Use `writeBatchStatus`. */
   writeBatchStatus as writeBare,

@@ -54,7 +54,7 @@ describe('reads', () => {
   });
 
   test('are rejected if their kind is unknown', () => {
-    expect(() => readBack({ ...scan, kind: 3 as ReadKind })).toThrow(/read kind 3/);
+    expect(() => readBack({ ...scan, kind: 5 as ReadKind })).toThrow(/read kind 5/);
     expect(() => readBack({ ...scan, kind: 0 as ReadKind })).toThrow(DecodeError);
   });
 

@@ -2,6 +2,7 @@ import { assert, DecodeError, hexEncode } from '@flotilla/base';
 import type { TimerId } from '@flotilla/ports';
 import type { AdminMethod, AdminParams, ClientWelcome } from '@flotilla/wire';
 import { Dispatcher } from './batching/dispatcher.ts';
+import type { ChannelEnd } from './connection/channel.ts';
 import { InitialConnection } from './connection/initial-connection.ts';
 import type { Link, LinkOwner } from './connection/link.ts';
 import { Links } from './connection/links.ts';
@@ -175,6 +176,19 @@ export class ClientCore implements LinkOwner {
   onDown(_link: Link): void {
     this.#initialConnection?.onDown();
     this.#dispatcher.wake();
+  }
+
+  onFailure(address: string, end: ChannelEnd): void {
+    this.links.noteFailure(address, end);
+    const permanent = this.links.permanentFailure();
+    if (permanent === undefined) return;
+    this.#dispatcher.failAll(permanent.code, permanent.message);
+    for (const call of [...this.#calls]) call.giveUp(permanent.code, permanent.message);
+    this.#endRouteWaits(failure(permanent.code, permanent.message));
+  }
+
+  findRelay(attempt: number): string | undefined {
+    return this.links.findRelay(attempt, this.ports.clock.monoMs());
   }
 
   onConfig(bytes: Uint8Array): void {

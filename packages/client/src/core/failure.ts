@@ -63,6 +63,7 @@ type RetryReasonName =
   | 'moved'
   | 'unreachable'
   | 'leaderless'
+  | 'leaderUnreachable'
   | 'notReady'
   | 'crowded'
   | 'throttled'
@@ -79,6 +80,7 @@ export const retryReasons: { readonly [name in RetryReasonName]: RetryReason } =
   moved: { kind: 'route', text: 'the shard is not at the group named by the latest known config' },
   unreachable: { kind: 'unreachable', text: 'no store of the group is accepting connections' },
   leaderless: { kind: 'leaderless', text: 'the group has no leader' },
+  leaderUnreachable: { kind: 'unreachable', text: 'the leader of the group is unreachable' },
   notReady: { kind: 'not-ready', text: 'the shard is not yet active at its new group' },
   crowded: {
     kind: 'overload',

@@ -89,6 +89,8 @@ export const tuning = {
   /** Delay before the next parallel dial of a single endpoint; long enough to spare a busy store. */
   singleEndpointRedial: 1_000,
   handshake: 3_000,
+  /** How often a relayed link tries the store's own address again. */
+  directRetry: 10_000,
   /** Silence before a ping, and before closing, while requests are in flight. */
   pingBusy: 1_000,
   deadBusy: 3_000,

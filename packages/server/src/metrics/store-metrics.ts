@@ -164,6 +164,11 @@ export const metricAreas: readonly MetricArea[] = [
   ]),
   area('Clients', [
     ['client_connections', 'Open client connections.', ({ stats }) => stats.connections],
+    [
+      'client_connections_relayed',
+      'Client connections relayed to a store that the client cannot reach.',
+      ({ stats }) => stats.relayedConnections ?? 0,
+    ],
     ['client_requests_in_flight', 'Accepted batches awaiting a response.', ({ stats }) => stats.inFlight],
     [
       'writes_total',

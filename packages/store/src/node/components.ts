@@ -15,6 +15,7 @@ import { Moves } from '../moves/moves.ts';
 import { moveTuning } from '../moves/tuning.ts';
 import { LeaderPlacementDriver } from '../placement/leader-placement-driver.ts';
 import { ReplicaReconciler } from '../placement/replica-reconciler.ts';
+import { ClientRelay } from '../relay/client-relay.ts';
 import { serveAdminFrame } from '../rpc/admin-frame.ts';
 import { RpcService } from '../rpc/service.ts';
 import { sessionIssuer } from '../rpc/session-issuer.ts';
@@ -38,6 +39,7 @@ export class StoreComponents {
   readonly format: StoreFormat;
   readonly moves: Moves;
   readonly service: RpcService;
+  readonly relay: ClientRelay;
   readonly forwarding: Forwarding;
   readonly integrity: Integrity;
 
@@ -72,8 +74,10 @@ export class StoreComponents {
       newSession: sessionIssuer(context, this.logClock),
       config: () => ({ number: holder.config.number, encoded: holder.encoded }),
       shardCount,
+      relay: (storeId, client) => this.relay.open(storeId, client),
       onAdmin: (connection, body) => serveAdminFrame(this.admin, connection, body),
     });
+    this.relay = new ClientRelay(context, (socket) => this.service.accept(socket));
     this.forwarding = new Forwarding(
       ports.links,
       ports.timers,

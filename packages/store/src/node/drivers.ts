@@ -33,6 +33,7 @@ export function createDrivers(context: StoreContext, components: StoreComponents
     new MemberDriver({ ...context, mayRestartRebuild: (gid) => integrity.mayRestartRebuild(gid) }),
     integrity,
     new ExpiryDriver({ ...context, nowStamp: () => logClock.nowMs() }),
+    components.relay,
     components.loads,
     components.moveStalls,
     components.health,

@@ -3,7 +3,10 @@ import { FrameKind } from '@flotilla/wire';
 import type { StoreComponents } from './components.ts';
 import type { StoreContext } from './context.ts';
 
-type Receivers = Pick<StoreComponents, 'bootstrapper' | 'forwarding' | 'moves' | 'peers' | 'subscriber'>;
+type Receivers = Pick<
+  StoreComponents,
+  'bootstrapper' | 'forwarding' | 'moves' | 'peers' | 'relay' | 'subscriber'
+>;
 
 /** Routes link events, and the peer frames that the host does not handle, to the store's components. */
 export class PeerRouter {
@@ -16,7 +19,7 @@ export class PeerRouter {
   }
 
   onFrame(from: StoreId, kind: number, body: Uint8Array): void {
-    const { forwarding, bootstrapper, moves, subscriber } = this.#receivers;
+    const { forwarding, bootstrapper, moves, relay, subscriber } = this.#receivers;
     if (forwarding.onFrame(from, kind, body)) return;
     if (kind === FrameKind.founding) {
       bootstrapper.onFrame(from, body);
@@ -24,7 +27,7 @@ export class PeerRouter {
     }
     const clusterId = this.#context.clusterId();
     // An empty store accepts no cluster data before its cluster ID is durable.
-    if (clusterId === '' || moves.onFrame(from, kind, body)) return;
+    if (clusterId === '' || moves.onFrame(from, kind, body) || relay.onFrame(from, kind, body)) return;
     // A config carries no cluster ID, and one from another cluster would remove this cluster's replicas.
     if (this.#context.links.clusterOf(from) !== clusterId) return;
     if (kind === FrameKind.configAsk) subscriber.onPoll(from, body);
@@ -33,13 +36,14 @@ export class PeerRouter {
   }
 
   onPeer(storeId: StoreId, isUp: boolean): void {
-    const { forwarding, moves, peers, subscriber } = this.#receivers;
+    const { forwarding, moves, peers, relay, subscriber } = this.#receivers;
     if (isUp) {
       peers.select();
       subscriber.poll(storeId);
     } else {
       forwarding.peerDown(storeId);
       moves.peerDown(storeId);
+      relay.peerDown(storeId);
     }
   }
 }

@@ -8,6 +8,7 @@ import {
   type SocketHandler,
   type TimerId,
   type Timers,
+  type TrustLevel,
 } from '@flotilla/ports';
 import {
   beginFrame,
@@ -24,6 +25,7 @@ import {
   writeRefusal,
 } from '@flotilla/wire';
 import type { ConfigChange } from '../config/holder.ts';
+import type { ClientEnd, RelayedClient } from '../relay/tunnel-ends.ts';
 import type { Backlog, BackloggedClient } from './backlog.ts';
 
 const HELLO_MS = 3_000;
@@ -56,6 +58,8 @@ export interface ConnectionOwner {
   /** The connection has replies to send at the end of this turn. */
   readonly onReplies: (connection: ClientConnection) => void;
   readonly backlog: Backlog;
+  /** Opens a tunnel to another store, unless that store is unreachable. */
+  readonly relay: (storeId: string, client: RelayedClient) => ClientEnd | undefined;
   readonly rare?: Failpoints | undefined;
 }
 
@@ -63,12 +67,14 @@ export interface ConnectionOwner {
  * One client's connection. The replies of a turn are batched into one frame. A protocol violation is logged
  * and closes only this connection.
  */
-export class ClientConnection implements SocketHandler, BackloggedClient {
+export class ClientConnection implements SocketHandler, BackloggedClient, RelayedClient {
   readonly #owner: ConnectionOwner;
   readonly #socket: Socket;
   readonly #failpoints: Failpoints;
   readonly #replies: Writer = new Writer(1024);
-  #state: 'greeting' | 'open' | 'closed' = 'greeting';
+  #state: 'greeting' | 'open' | 'relaying' | 'closed' = 'greeting';
+  /** Set if the client asked for another store, which then receives all its frames. */
+  #tunnel: ClientEnd | undefined;
   #helloTimer: TimerId;
   /** The number of the last config sent to this client. */
   #sentConfig = 0;
@@ -114,7 +120,8 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
         limits.clientFrameBytes + FRAME_HEADER_BYTES,
       );
       if (this.#state !== 'open') {
-        this.#onHello(kind, body);
+        if (this.#state === 'greeting') this.#onHello(kind, body);
+        this.#tunnel?.forward(message);
         return;
       }
       // A new client learns the cluster ID from the welcome and echoes it before sending anything large.
@@ -184,6 +191,11 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
     this.#send(frame);
   }
 
+  deliver(frame: Uint8Array, trust: TrustLevel | undefined): void {
+    if (trust !== undefined) this.#socket.vouch(trust);
+    this.#send(frame);
+  }
+
   #send(frame: Uint8Array): void {
     this.#socket.send(frame);
     this.#sentBytes += frame.length;
@@ -245,8 +257,21 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
       // A client that knows the cluster ID is reconnecting. After a restart all do so at once, with full
       // batches.
       if (hello.clusterId === cluster) this.#socket.vouch('guest');
-      this.#welcome(Math.min(hello.protocolMax, protocol.max));
+      if (hello.meantFor === '' || hello.meantFor === this.#owner.storeId)
+        this.#welcome(Math.min(hello.protocolMax, protocol.max));
+      else this.#relayTo(hello.meantFor);
     }
+  }
+
+  #relayTo(storeId: string): void {
+    this.#tunnel = this.#owner.relay(storeId, this);
+    if (this.#tunnel === undefined) {
+      // Every client asks for a store that is down, so this is not worth a log line.
+      this.#refuse('no-route', `store ${this.#owner.storeId} is not connected to that store`, 'debug');
+      return;
+    }
+    this.#owner.timers.clear(this.#helloTimer);
+    this.#state = 'relaying';
   }
 
   #welcome(version: number): void {
@@ -269,12 +294,12 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
     this.#socket.send(sealFrame(out, FrameKind.welcome, owner.hasher, true));
   }
 
-  #refuse(code: string, message: string): void {
+  #refuse(code: string, message: string, level: 'info' | 'debug' = 'info'): void {
     const out = new Writer(256);
     beginFrame(out);
     writeRefusal(out, { code, message });
     this.#socket.send(sealFrame(out, FrameKind.refusal, this.#owner.hasher, true));
-    this.#owner.log.log('info', 'client-refused', { from: this.remoteAddress, code });
+    this.#owner.log.log(level, 'client-refused', { from: this.remoteAddress, code });
     this.#finish();
     this.#socket.close(code);
   }
@@ -289,6 +314,7 @@ export class ClientConnection implements SocketHandler, BackloggedClient {
   #finish(): void {
     this.#owner.timers.clear(this.#helloTimer);
     this.#state = 'closed';
+    this.#tunnel?.shutdown();
     this.#owner.onClosed(this);
   }
 }

@@ -40,6 +40,7 @@ import {
   writeVoteRefusal,
 } from '../raft-frames.ts';
 import { emptyRead, ReadKind, readRead, readReadHead, writeRead, writeReadHead } from '../reads.ts';
+import { decodeRelayFrame, encodeRelayFrame, RelayEvent } from '../relay.ts';
 import { BatchStatus, readBatchReply, readWriteHead, writeBatchWait, writeWriteHead } from '../requests.ts';
 import { beginPage, endPage, readResult, writePageRecord, writeRefused } from '../results.ts';
 import {
@@ -320,6 +321,11 @@ export const decoders: readonly Decoder[] = [
   ...stepReplies.map(
     (reply, at): Decoder => [`fate ${at} of a move step`, decodeMoveStepReply, encodeMoveStepReply(1, reply)],
   ),
+  [
+    'relay frame',
+    decodeRelayFrame,
+    encodeRelayFrame({ tunnel: 1, sequence: 2, event: RelayEvent.progress, note: 3, message: EMPTY_BYTES }),
+  ],
   [
     'sealed page',
     (bytes) => openPage(resealed(bytes), hasher),

@@ -252,14 +252,18 @@ export class Dispatcher implements DispatchContext {
     this.wake();
   }
 
-  /** Fails all pending operations. */
+  failAll(code: FailureCode, message: string): void {
+    this.#endEach(
+      () => true,
+      (operation) => this.fail(operation, code, message),
+    );
+  }
+
+  /** Fails all pending operations and accepts no more. */
   close(message: string): void {
     if (this.#closed !== undefined) return;
     this.#closed = failure('closed', message);
-    this.#endEach(
-      () => true,
-      (operation) => this.fail(operation, 'closed', message),
-    );
+    this.failAll('closed', message);
     for (const timer of [this.#sweepTimer, this.#waitTimer]) {
       if (timer !== undefined) this.ports.timers.clear(timer);
     }
@@ -345,7 +349,9 @@ export class Dispatcher implements DispatchContext {
     const { group } = lane;
     if (lane.length === 0) return false;
     if (now < lane.pausedUntilMs) {
-      if (lane.retryReason === retryReasons.leaderless) this.#fallBack(lane, now);
+      const { retryReason } = lane;
+      if (retryReason === retryReasons.leaderless || retryReason === retryReasons.leaderUnreachable)
+        this.#fallBack(lane, now);
       return false;
     }
     const inFlight = lane.batchesInFlight;
@@ -366,6 +372,8 @@ export class Dispatcher implements DispatchContext {
     group.search.miss(now);
     let { waitMs } = choice;
     if (choice.allDead) {
+      const permanent = this.links.permanentFailure();
+      if (permanent !== undefined) this.failAll(permanent.code, permanent.message);
       lane.retryReason = retryReasons.unreachable;
       // The group's replicas or their addresses may have changed.
       this.needConfig();

@@ -278,13 +278,16 @@ export class ReplyHandler implements BatchOwner {
     if (leader !== '' && leader !== link.storeId) {
       links.learn(leader, address);
       if (isReachable(links, leader, now)) group.leader = leader;
+      if (group.leader === undefined || links.of(leader)?.lastEnd !== undefined)
+        lane.retryReason = retryReasons.leaderUnreachable;
     }
     if (group.leader === undefined) group.replicaCursor++;
     if (group.misses < Math.max(2, group.replicas.length)) return;
     group.misses = 0;
     const delay = seekDelayMs(ports.random, searchMs);
+    const { retryReason } = lane;
     for (const other of group.lanes.values()) {
-      if (other.needsLeader) this.#dispatcher.pauseLane(other, delay, retryReasons.leaderless);
+      if (other.needsLeader) this.#dispatcher.pauseLane(other, delay, retryReason);
     }
   }
 

@@ -38,6 +38,8 @@ export interface ChannelEvents {
 
 export class Channel implements SocketHandler {
   readonly address: string;
+  /** The store to which the one at `address` should relay the connection, or empty. */
+  readonly relayTo: string;
   /** Taken before the hello is sent, so no session of this channel is older. */
   helloMs = 0;
   heardMs = 0;
@@ -50,7 +52,8 @@ export class Channel implements SocketHandler {
   /** Why the channel ended; may be set before the socket reports the close. */
   #end: ChannelEnd | undefined;
 
-  constructor(ports: ClientPorts, address: string, clusterId: string, events: ChannelEvents) {
+  constructor(ports: ClientPorts, address: string, clusterId: string, events: ChannelEvents, relayTo = '') {
+    this.relayTo = relayTo;
     this.#ports = ports;
     this.address = address;
     this.#clusterId = clusterId;
@@ -117,7 +120,7 @@ export class Channel implements SocketHandler {
       run: 0,
       address: '',
       lane: 0,
-      meantFor: '',
+      meantFor: this.relayTo,
       addressBook: [],
     });
     this.#socket.send(sealFrame(out, FrameKind.hello, this.#ports.hasher, true));

@@ -14,10 +14,12 @@ import { type ClientPorts, tuning } from '../options.ts';
 import { fullJitterMs } from '../retry/backoff.ts';
 import { Session } from '../retry/session.ts';
 import { Channel, type ChannelEnd, type ChannelEvents } from './channel.ts';
+import { Standby, type StandbyOwner } from './standby.ts';
 
 /**
  * A link is the client's state for one store: at most one connection (opened on demand, reopened with
- * jittered backoff), its in-flight requests, and the session that the store issued.
+ * jittered backoff), its in-flight requests, and the session that the store issued. If the store's addresses are
+ * unreachable, the connection is relayed by another store.
  */
 
 /** An in-flight request. */
@@ -37,6 +39,10 @@ export interface LinkOwner {
   onWelcome(link: Link, welcome: ClientWelcome): { refusal: string; reason: string } | undefined;
   onUp(link: Link): void;
   onDown(link: Link): void;
+  /** A connection to the address ended, or could not be opened. */
+  onFailure(address: string, end: ChannelEnd): void;
+  /** Returns the address of a store to ask for a relay, which differs from one attempt to the next. */
+  findRelay(attempt: number): string | undefined;
   onConfig(bytes: Uint8Array): void;
   onConfigDelta(bytes: Uint8Array): void;
   /** Replies were handled, which may have freed capacity. */
@@ -45,7 +51,7 @@ export interface LinkOwner {
 
 const makeReader = (bytes: Uint8Array): Reader => new Reader(bytes);
 
-export class Link implements ChannelEvents {
+export class Link implements ChannelEvents, StandbyOwner {
   storeId: StoreId | undefined;
   /** Addresses to try, in turn. */
   addresses: string[];
@@ -69,15 +75,37 @@ export class Link implements ChannelEvents {
   #renewal: Channel | undefined;
   #renewAtMs = 0;
   #closed = false;
+  readonly #standby: Standby;
+  #directRetryAtMs = 0;
 
   constructor(owner: LinkOwner, address: string, storeId?: StoreId) {
     this.#owner = owner;
     this.addresses = [address];
     this.storeId = storeId;
+    this.#standby = new Standby(owner.ports, this, (failed, end) => owner.onFailure(failed, end));
   }
 
   get isOpen(): boolean {
     return this.#channel?.isOpen === true;
+  }
+
+  /** The address of the open connection, unless that is relayed. */
+  get directAddress(): string | undefined {
+    return this.isOpen && this.#channel?.relayTo === '' ? this.#channel.address : undefined;
+  }
+
+  /** Describes the state of the link, for error messages. */
+  describe(): string {
+    const name = this.storeId === undefined ? '' : `${this.storeId} at `;
+    const channel = this.#channel;
+    if (channel?.isOpen === true) {
+      return channel.relayTo === ''
+        ? `${name}${channel.address}: connected`
+        : `${name}${this.addresses[0]}: connected through ${channel.address}`;
+    }
+    const state = this.lastEnd?.reason ?? (channel === undefined ? 'not tried' : 'no response');
+    const { problem } = this.#standby;
+    return `${name}${this.lastAddress || this.addresses[0]}: ${state}${problem === '' ? '' : `, and ${problem}`}`;
   }
 
   /** When a new attempt is allowed. */
@@ -97,10 +125,11 @@ export class Link implements ChannelEvents {
   /** Starts dialling if backoff allows. `soon`: worth waiting for; `dead`: try another store. */
   readiness(nowMs: number): 'open' | 'soon' | 'dead' {
     if (this.isOpen) return 'open';
-    if (this.#channel !== undefined) return nowMs - this.#dialledMs < tuning.slowDial ? 'soon' : 'dead';
-    if (this.#closed || nowMs < this.#retryAtMs) return 'dead';
-    this.#dial(nowMs);
-    return this.isDialling ? 'soon' : 'dead';
+    if (this.#closed) return 'dead';
+    if (this.#channel === undefined && nowMs >= this.#retryAtMs) this.#dial(nowMs);
+    const isNew = this.isDialling && nowMs - this.#dialledMs < tuning.slowDial;
+    if (!isNew || this.#failures > 0) this.#tryRelay(nowMs);
+    return isNew ? 'soon' : 'dead';
   }
 
   /** The address to try first from now on, for example after the config changed. */
@@ -134,6 +163,7 @@ export class Link implements ChannelEvents {
   pulse(nowMs: number): void {
     const channel = this.#channel;
     if (channel === undefined || !channel.isOpen) return;
+    if (channel.relayTo !== '') this.#tryDirect(nowMs);
     const silent = nowMs - channel.heardMs;
     const isBusy = this.pending.size > 0;
     const isDead = silent >= (isBusy ? tuning.deadBusy : tuning.deadIdle);
@@ -169,29 +199,46 @@ export class Link implements ChannelEvents {
     if (this.#closed || this.#renewal !== undefined || !this.isOpen || nowMs < this.#renewAtMs) return;
     this.#renewAtMs = nowMs + 1_000;
     const { ports, clusterId } = this.#owner;
-    const address = (this.#channel as Channel).address;
-    this.#renewal = new Channel(ports, address, clusterId, {
-      onWelcome: (welcome, channel) => {
-        this.#renewal = undefined;
-        channel.close('only a session was needed');
-        if (welcome.storeId !== this.storeId) return;
-        this.#takeSession(welcome, channel.helloMs);
-        this.#owner.onReplies();
+    const { address } = this.#channel as Channel;
+    // Naming the store finds it through a relay or a load balancer too.
+    this.#renewal = new Channel(
+      ports,
+      address,
+      clusterId,
+      {
+        onWelcome: (welcome, channel) => {
+          this.#renewal = undefined;
+          channel.close('only a session was needed');
+          if (welcome.storeId !== this.storeId) return;
+          this.#takeSession(welcome, channel.helloMs);
+          this.#owner.onReplies();
+        },
+        onFrame: () => {},
+        onEnd: () => {
+          this.#renewal = undefined;
+        },
       },
-      onFrame: () => {},
-      onEnd: () => {
-        this.#renewal = undefined;
-      },
-    });
+      this.storeId,
+    );
   }
 
   close(reason: string): void {
     this.#closed = true;
+    this.#standby.reset();
     this.#renewal?.close(reason);
     this.#renewal = undefined;
     this.#channel?.close(reason);
     this.#channel = undefined;
     this.#failPending(reason);
+  }
+
+  adopt(channel: Channel, welcome: ClientWelcome): void {
+    const reason = 'replaced by another route to the store';
+    this.#channel?.close(reason);
+    this.#channel = channel;
+    this.#directRetryAtMs = this.#owner.ports.clock.monoMs() + tuning.directRetry;
+    this.#failPending(reason);
+    this.onWelcome(welcome, channel);
   }
 
   onWelcome(welcome: ClientWelcome, channel: Channel): void {
@@ -209,6 +256,7 @@ export class Link implements ChannelEvents {
     this.protocol = welcome.protocol;
     this.#failures = 0;
     this.lastEnd = undefined;
+    this.#standby.reset();
     // Keep a recent session across reconnects: each session costs a row in every shard that it writes to.
     const age = this.session === undefined ? Number.POSITIVE_INFINITY : channel.helloMs - this.session.bornMs;
     if (age > sessionLimits.use / 2 || this.session?.expired === true || this.session?.isRefused === true)
@@ -245,7 +293,8 @@ export class Link implements ChannelEvents {
     const now = this.#owner.ports.clock.monoMs();
     this.#channel = undefined;
     this.lastEnd = end;
-    this.lastAddress = channel.address;
+    this.lastAddress = channel.relayTo === '' ? channel.address : '';
+    this.#owner.onFailure(channel.address, end);
     this.#addressCursor++;
     const pauseMs = fullJitterMs(this.#owner.ports.random, this.#failures++);
     this.#retryAtMs = this.#failpoint('dial-without-pause') ? now : now + pauseMs;
@@ -256,6 +305,19 @@ export class Link implements ChannelEvents {
 
   #failpoint(point: Failpoint): boolean {
     return this.#owner.ports.rare?.take(point) === true;
+  }
+
+  #tryRelay(nowMs: number): void {
+    if (this.storeId === undefined || !this.#standby.isReady(nowMs)) return;
+    const address = this.#owner.findRelay(this.#standby.failures);
+    if (address !== undefined) this.#standby.dial(address, this.#owner.clusterId, this.storeId);
+  }
+
+  #tryDirect(nowMs: number): void {
+    if (nowMs < this.#directRetryAtMs || !this.#standby.isReady(nowMs)) return;
+    this.#directRetryAtMs = nowMs + tuning.directRetry;
+    const address = this.addresses[this.#standby.failures % this.addresses.length] as string;
+    this.#standby.dial(address, this.#owner.clusterId, '');
   }
 
   #dial(nowMs: number): void {

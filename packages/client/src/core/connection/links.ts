@@ -1,6 +1,13 @@
 import type { StoreId } from '@flotilla/base';
 import type { ClusterConfig } from '@flotilla/wire';
+import type { FailureCode } from '../failure.ts';
+import type { ChannelEnd } from './channel.ts';
 import { Link, type LinkOwner } from './link.ts';
+
+const permanentCodes: Readonly<Record<string, FailureCode>> = {
+  'wrong-cluster': 'cluster-mismatch',
+  'wrong-protocol': 'protocol',
+};
 
 /** The links to all known stores, and to endpoints whose store ID is not known yet. */
 export class Links {
@@ -8,6 +15,10 @@ export class Links {
   readonly #byStore = new Map<StoreId, Link>();
   readonly #endpoints: readonly string[];
   readonly #unidentified: Link[];
+  /** The endpoints whose last answer was that they will never serve this client. */
+  readonly #rejections = new Map<string, ChannelEnd>();
+  /** The addresses in the latest config. */
+  #advertised: ReadonlySet<string> = new Set();
   #cursor: number;
 
   constructor(owner: LinkOwner, endpoints: readonly string[]) {
@@ -26,15 +37,16 @@ export class Links {
   }
 
   /**
-   * Registers a link under the store ID from its handshake. Returns false if the store already has an open
+   * Registers a link under the store ID from its handshake. Returns false if the store already has a direct
    * link, which then keeps the new address as an alternative.
    */
   register(link: Link, storeId: StoreId): boolean {
+    this.#rejections.clear();
     const known = this.#byStore.get(storeId);
     if (known === link) return true;
     const at = this.#unidentified.indexOf(link);
     if (at >= 0) this.#unidentified.splice(at, 1);
-    if (known?.isOpen === true) {
+    if (known?.directAddress !== undefined) {
       known.addresses.push(...link.addresses.filter((address) => !known.addresses.includes(address)));
       return false;
     }
@@ -67,6 +79,7 @@ export class Links {
 
   /** Learns stores and addresses from a config, without opening or closing connections. */
   take(config: ClusterConfig): void {
+    this.#advertised = new Set(config.stores.map((store) => store.address));
     for (const store of config.stores) {
       if (store.address === '') continue;
       const known = this.#byStore.get(store.storeId);
@@ -77,6 +90,7 @@ export class Links {
     for (const [storeId, link] of this.#byStore) {
       if (named.has(storeId) || link.isOpen || link.isDialling) continue;
       this.#byStore.delete(storeId);
+      link.close('the store has left the cluster');
     }
   }
 
@@ -126,15 +140,38 @@ export class Links {
     }
   }
 
+  /**
+   * Returns an address at which to ask for a relay: those of connected stores first, then the endpoints that may be
+   * port forwards or load balancers. Also dials the unidentified endpoints, which may lead to the store directly.
+   */
+  findRelay(attempt: number, nowMs: number): string | undefined {
+    for (const link of [...this.#unidentified]) link.readiness(nowMs);
+    const connected = this.all().flatMap((link) => link.directAddress ?? []);
+    const indirect = this.#endpoints.filter((address) => !this.#advertised.has(address));
+    const addresses = [...new Set([...connected, ...indirect])];
+    return addresses[attempt % Math.max(1, addresses.length)];
+  }
+
+  noteFailure(address: string, end: ChannelEnd): void {
+    if (this.#endpoints.includes(address) && Object.hasOwn(permanentCodes, end.refusal))
+      this.#rejections.set(address, end);
+    else this.#rejections.delete(address);
+  }
+
+  /** Returns a failure if no retry can help: every endpoint belongs to another cluster or version. */
+  permanentFailure(): { readonly code: FailureCode; readonly message: string } | undefined {
+    if (this.#rejections.size < this.#endpoints.length || this.isConnected) return undefined;
+    const [[address, end]] = [...this.#rejections] as [[string, ChannelEnd]];
+    return {
+      code: permanentCodes[end.refusal] as FailureCode,
+      message: `no endpoint can serve this client (${address}: ${end.reason})`,
+    };
+  }
+
   /** Describes the state of each link, for error messages. */
   describe(): string {
     return this.all()
-      .map((link) => {
-        const name = link.storeId === undefined ? '' : `${link.storeId} at `;
-        const address = link.lastAddress || link.addresses[0];
-        const state = link.isOpen ? 'connected' : (link.lastEnd?.reason ?? 'not tried');
-        return `${name}${address}: ${state}`;
-      })
+      .map((link) => link.describe())
       .join('; ');
   }
 }

@@ -12,7 +12,7 @@ import {
 } from '@flotilla/wire';
 import type { Link, Pending } from '../connection/link.ts';
 import type { Links } from '../connection/links.ts';
-import { type ClientFailure, failure } from '../failure.ts';
+import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
 import { type ClientPorts, tuning } from '../options.ts';
 import { fullJitterMs } from '../retry/backoff.ts';
 
@@ -74,6 +74,11 @@ export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
       return;
     }
     const link = this.#links.any(now);
+    const permanent = this.#links.permanentFailure();
+    if (permanent !== undefined && !this.#links.all().some((each) => each.isDialling)) {
+      this.giveUp(permanent.code, permanent.message);
+      return;
+    }
     if (link === undefined) {
       this.#lastError = `no store is accepting connections (${this.#links.describe()})`;
       this.#retryAfter(tuning.slowDial);
@@ -124,7 +129,7 @@ export class AdminCall<M extends AdminMethod = AdminMethod> implements Pending {
     this.#retryAfter(this.#attempts <= 1 ? 0 : fullJitterMs(this.#ports.random, this.#attempts));
   }
 
-  giveUp(code: 'aborted' | 'closed', message: string, cause?: unknown): void {
+  giveUp(code: FailureCode, message: string, cause?: unknown): void {
     if (this.#isDone) return;
     this.failure = failure(code, message, this.#outcome(), {}, cause);
     this.#finish();

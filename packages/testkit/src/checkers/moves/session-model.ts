@@ -51,7 +51,8 @@ export class SessionModel {
       const count = executed.get(shard) ?? 0;
       executed.set(shard, count);
       const { epoch: served, timeFloor } = view(shard);
-      if (served !== epoch || commandFault(command) !== undefined || isRefused(entry, head, at)) continue;
+      if (served !== epoch || commandFault(command, head.format) !== undefined || isRefused(entry, head, at))
+        continue;
       const now = Math.max(stamp, timeFloor);
       if (seqOffset >= sessionLimits.window || openedAt > now + sessionLimits.skewMax) continue;
       if (now >= openedAt + sessionLimits.life) continue;
