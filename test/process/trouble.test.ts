@@ -93,7 +93,9 @@ describe('doctor, status and top', () => {
       /store s3 \S+ does not answer/i,
     );
     expect(code).toBe(2);
-    expect(out).toMatch(/^ {4}flotilla store --id s3 --listen \S+ --data DIRECTORY --join \S+,\S+$/m);
+    expect(out).toMatch(
+      /^ {4}flotilla store --id s3 --listen \S+ --data "\$\{DATA_OF_s3:\?.+\}" --join \S+,\S+$/m,
+    );
     const again = new Running(lines.get('s3') ?? []);
     stores.set('s3', again);
     await again.line(/^store s3 is ready/);

@@ -48,7 +48,7 @@ test('a killed store is reported with the groups at risk and the command that st
   expect(problems[0]).toMatchObject({
     severity: 'warning',
     what: 'store s2 (s2:7400) does not answer',
-    command: 'flotilla store --id s2 --listen s2:7400 --data DIRECTORY --join s1:7400,s3:7400',
+    command: `flotilla store --id s2 --listen s2:7400 --data "\${DATA_OF_s2:?set it to the existing data directory}" --join s1:7400,s3:7400`,
   });
   expect(problems[0]?.evidence).toMatch(
     /^it holds replicas of group 1 and the controller group; group 1 and the controller group cannot tolerate another failure; s\d says: /,

@@ -45,6 +45,7 @@ export { Prng } from './prng.ts';
 export type { ConfState, Entry, HardState, Message, RaftId, SnapshotMeta } from './raft-values.ts';
 export { APPEND_THREAD, APPLY_THREAD, EntryKind, MessageKind } from './raft-values.ts';
 export { Scratch } from './scratch.ts';
+export { shell, shellWord } from './shell.ts';
 export { editDistance, nearest } from './spelling.ts';
 export { TokenBucket } from './token-bucket.ts';
 export { VirtualTime } from './virtual-time.ts';

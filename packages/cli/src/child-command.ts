@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { shellWord } from '@flotilla/base';
 
 /** Child processes run in the same mode as this one: from source (with the export condition) or compiled. */
 
@@ -37,9 +38,5 @@ export function runInForeground({ file, args }: Invocation): Promise<ExitStatus>
 
 /** Formats the invocation as a quoted shell command. */
 export function shellLine({ file, args }: Invocation): string {
-  return [file, ...args].map(quoted).join(' ');
-}
-
-function quoted(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+  return [file, ...args].map(shellWord).join(' ');
 }

@@ -1,4 +1,4 @@
-import type { StoreId } from '@flotilla/base';
+import { type StoreId, shell } from '@flotilla/base';
 import type { LogSink, Timers } from '@flotilla/ports';
 import type { DirectoryHealth } from '@flotilla/storage';
 import type { StatusProblem } from '@flotilla/wire';
@@ -67,7 +67,7 @@ export class DirectoryMonitor {
         what: `store ${storeId} has no valid identity file and cannot be restarted`,
         evidence: identity,
         next: 'put the original file back, or move the replicas to other stores before stopping this one',
-        command: `flotilla drain ${storeId}`,
+        command: shell`flotilla drain ${storeId}`,
       });
     }
     return warnings;

@@ -18,3 +18,11 @@ test('the most severe conditions are kept, and the largest list can be decoded',
   expect(conditions[0]).toEqual({ ...advice, severity: 'critical', evidence: '€'.repeat(500) });
   expect(decodeConditions(encodeConditions(conditions))).toEqual(conditions);
 });
+
+test('a command that is too long is omitted, not truncated', () => {
+  const commands = [500, 501].map((length) => 'c'.repeat(length));
+  const conditions = collectConditions([
+    () => commands.map((command) => ({ severity: 'advice', what: 'a', evidence: '', next: 'b', command })),
+  ]);
+  expect(conditions.map(({ command }) => command)).toEqual([commands[0], '']);
+});

@@ -24,7 +24,8 @@ export function collectConditions(sources: readonly ConditionSource[]): StatusPr
       what: what.slice(0, TEXT_LENGTH_MAX),
       evidence: evidence.slice(0, TEXT_LENGTH_MAX),
       next: next.slice(0, TEXT_LENGTH_MAX),
-      command: command.slice(0, TEXT_LENGTH_MAX),
+      // A truncated command would be a different command.
+      command: command.length <= TEXT_LENGTH_MAX ? command : '',
     }));
 }
 

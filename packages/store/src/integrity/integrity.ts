@@ -1,3 +1,4 @@
+import { shell } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
 import type { AdminReply, DigestRequest, StatusProblem, VerifyParams } from '@flotilla/wire';
 import { formatGroup } from '../admin/findings/context.ts';
@@ -84,7 +85,7 @@ export class Integrity {
       what: `the replica of ${formatGroup(gid)} on ${this.#context.storeId} ${state}`,
       evidence,
       next: 'check the disk and keep the data directory; a replica is rebuilt only when the others form a verified quorum',
-      command: `flotilla verify --group ${gid}`,
+      command: shell`flotilla verify --group ${gid}`,
     });
     const findings = [...this.#checker.findings()].map(([gid, { kind, detail }]) =>
       problem(

@@ -1,4 +1,4 @@
-import { formatBytes, formatList, formatRoundedDuration } from '@flotilla/base';
+import { formatBytes, formatList, formatRoundedDuration, shell } from '@flotilla/base';
 import { type FindingContext, formatGroup, formatGroups } from './context.ts';
 
 /** Clock skew from which advice is given. */
@@ -84,7 +84,7 @@ function draining({ config, groups, reports, addProblem }: FindingContext): void
         what: `store ${storeId} is draining`,
         evidence: `remaining replicas: ${formatGroups(held.map(({ gid }) => gid))}`,
         next: 'watch its progress, or cancel the drain with --undo',
-        command: `flotilla drain ${storeId}`,
+        command: shell`flotilla drain ${storeId}`,
       });
     } else {
       const isUp = reports.has(storeId);
@@ -93,7 +93,7 @@ function draining({ config, groups, reports, addProblem }: FindingContext): void
         what: `store ${storeId} is drained${isUp ? '' : ' and down'}`,
         evidence: `it has no replicas and receives none until you run flotilla drain ${storeId} --undo`,
         next: isUp ? 'stop it permanently, then' : 'if it will not return',
-        command: `flotilla forget ${storeId}`,
+        command: shell`flotilla forget ${storeId}`,
       });
     }
   }

@@ -1,4 +1,4 @@
-import { formatList, type StoreId } from '@flotilla/base';
+import { formatList, type StoreId, shell } from '@flotilla/base';
 import type { ClusterConfig, GroupStatus, StatusProblem } from '@flotilla/wire';
 import type { StoreReport } from '../status/report.ts';
 
@@ -23,14 +23,22 @@ export function formatGroups(gids: readonly number[]): string {
 }
 
 /**
- * Returns the command that restarts a store, with a placeholder for its data directory. Kubernetes restarts
- * pods itself, so for a pod the command shows why it is not starting.
+ * Returns the command that restarts a store. Its data directory is not known here, and any other directory
+ * would start an empty store, so the command takes it from a variable and fails while that is unset.
+ * Kubernetes restarts pods itself, so for a pod the command shows why it is not starting.
  */
 export function startCommand({ stores }: ClusterConfig, storeId: StoreId): string {
-  const address = stores.find((store) => store.storeId === storeId)?.address ?? 'HOST:PORT';
-  const [, pod, namespace] = /^([^.:]+)\.[^.:]+\.([^.:]+)\.svc[.:]/.exec(address) ?? [];
-  if (pod !== undefined) return `kubectl --namespace ${namespace} describe pod ${pod}`;
+  const address = stores.find((store) => store.storeId === storeId)?.address;
+  if (address === undefined) return '';
+  const [, pod, namespace] = /^(\w[\w-]*)\.[^.:]+\.(\w[\w-]*)\.svc[.:]/.exec(address) ?? [];
+  if (pod !== undefined && namespace !== undefined)
+    return shell`kubectl --namespace ${namespace} describe pod ${pod}`;
+  const variable = `DATA_OF_${storeId.replace(/\W/g, '_')}`;
+  const words = [
+    shell`flotilla store --id ${storeId} --listen ${address}`,
+    `--data "\${${variable}:?set it to the existing data directory}"`,
+  ];
   const others = stores.filter((store) => store.storeId !== storeId).slice(0, 3);
-  const join = others.length === 0 ? '' : ` --join ${others.map((store) => store.address).join(',')}`;
-  return `flotilla store --id ${storeId} --listen ${address} --data DIRECTORY${join}`;
+  if (others.length > 0) words.push(shell`--join ${others.map((store) => store.address).join(',')}`);
+  return words.join(' ');
 }

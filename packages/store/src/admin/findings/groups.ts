@@ -1,4 +1,4 @@
-import { formatList } from '@flotilla/base';
+import { formatList, shell } from '@flotilla/base';
 import { isWaitingForUpgrade } from '@flotilla/host';
 import { type FindingContext, formatGroup, formatGroups } from './context.ts';
 import { leaderlessProblem, storesWithLostData, toleratedFailures } from './quorum.ts';
@@ -50,7 +50,9 @@ export function findInGroups(context: FindingContext): void {
         next: hasLeader
           ? 'the group continues without it: replace it, copying its data first if you want to investigate'
           : 'keep its data directory: the group has no leader, and the data may be needed for recovery',
-        command: hasLeader ? `flotilla replace ${gid} --from ${storeId} --to ${storeId}` : 'flotilla doctor',
+        command: hasLeader
+          ? shell`flotilla replace ${gid} --from ${storeId} --to ${storeId}`
+          : 'flotilla doctor',
       });
     }
   }
@@ -62,7 +64,7 @@ export function findInGroups(context: FindingContext): void {
       what: `${formatGroup(gid)} is waiting for its new replica on ${incoming.storeId}`,
       evidence: `store ${incoming.storeId} does not answer`,
       next: 'start that store, or drain it to place the replica elsewhere',
-      command: `flotilla drain ${incoming.storeId}`,
+      command: shell`flotilla drain ${incoming.storeId}`,
     });
   }
   unassignedShards(context);
@@ -114,6 +116,6 @@ function unassignedShards({ config, addProblem }: FindingContext): void {
     what,
     evidence: groups.length === 0 ? 'there is no data group' : '',
     next: 'create a group to own them',
-    command: `flotilla join ${gid} --stores ${ids.join(',')}`,
+    command: shell`flotilla join ${gid} --stores ${ids.join(',')}`,
   });
 }

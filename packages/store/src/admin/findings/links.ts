@@ -1,4 +1,4 @@
-import type { StoreId } from '@flotilla/base';
+import { type StoreId, shell } from '@flotilla/base';
 import type { LinkReport } from '../status/vitals.ts';
 import type { FindingContext } from './context.ts';
 import { SILENT_MS } from './stores.ts';
@@ -69,6 +69,6 @@ function partition(forward: LinkEnd, back: LinkEnd, { config, addProblem }: Find
     what: `stores ${forward.from} and ${forward.to} are running but cannot reach each other`,
     evidence: withErrors.map(({ from, link }) => `${from} says: ${link.trouble}`).join('; '),
     next: `check the network between them; on the machine of ${forward.from}, try`,
-    command: `nc -vz ${host} ${port}`,
+    command: shell`nc -vz ${host.replace(/^\[|\]$/g, '')} ${port}`,
   });
 }

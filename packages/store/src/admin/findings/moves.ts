@@ -1,4 +1,4 @@
-import { formatList, formatRoundedDuration } from '@flotilla/base';
+import { formatList, formatRoundedDuration, shell } from '@flotilla/base';
 import type { ClusterConfig, GroupStatus } from '@flotilla/wire';
 import type { StuckMove } from '../moves/stall-detector.ts';
 import type { FindingContext } from './context.ts';
@@ -51,7 +51,7 @@ function adviceFor(
     };
   }
   // The ID alone would select every move that the same config started.
-  const command = `flotilla cancel ${moveId}/${shard}`;
+  const command = shell`flotilla cancel ${moveId}/${shard}`;
   return { next: 'it resumes once the cause is fixed; or cancel it to leave the shard where it is', command };
 }
 

@@ -1,0 +1,78 @@
+import { spawnSync } from 'node:child_process';
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { shell } from '@flotilla/base';
+import { EMPTY_CONFIG } from '@flotilla/controller';
+import type { ClusterConfig } from '@flotilla/wire';
+import { expect, test } from 'vitest';
+import type { StoreReport } from '../status/report.ts';
+import { startCommand } from './context.ts';
+import { findProblems } from './problems.ts';
+
+// Operators paste the commands that findings suggest.
+
+/** Runs a command in a shell whose programs only print their arguments. Returns undefined if the shell refuses. */
+function argumentsOf(command: string, env: Readonly<Record<string, string>> = {}): string[] | undefined {
+  const programs = ['flotilla', 'nc'].map((name) => `${name}() { printf '%s\\0' "$@"; }`);
+  const { status, stdout } = spawnSync('/bin/sh', ['-c', [...programs, command].join('\n')], {
+    env,
+    encoding: 'utf8',
+  });
+  return status !== 0 && stdout === '' ? undefined : stdout.split('\0').slice(0, -1);
+}
+
+function configOf(addresses: Readonly<Record<string, string>>): ClusterConfig {
+  const stores = Object.entries(addresses).map(([storeId, address]) => ({ storeId, address }));
+  return { ...EMPTY_CONFIG, stores } as unknown as ClusterConfig;
+}
+
+test.each(['', 'a b', "it's", '"', '$HOME', '$(echo)', '`echo`', 'a;b', '*', '~', '#', '[::1]:7401', 'a\nb'])(
+  'the value %j reaches the program as one argument',
+  (value) => {
+    expect(argumentsOf(shell`flotilla drain ${value} --undo`)).toEqual(['drain', value, '--undo']);
+  },
+);
+
+test('the start command does not run until the data directory is supplied', () => {
+  const command = startCommand(configOf({ 'eu-1.a': '[::1]:7401', s2: "a;b'$(c):7402" }), 'eu-1.a');
+  expect(argumentsOf(command)).toBeUndefined();
+  expect(argumentsOf(command, { DATA_OF_eu_1_a: '' })).toBeUndefined();
+  expect(argumentsOf(command, { DATA_OF_eu_1_a: '/my data' })).toEqual([
+    ...['store', '--id', 'eu-1.a', '--listen', '[::1]:7401'],
+    ...['--data', '/my data', '--join', "a;b'$(c):7402"],
+  ]);
+});
+
+test.each([
+  ['[::1]:7402', '::1'],
+  ['a;b:7402', 'a;b'],
+])('the command for a partition probes the host of %s', (address, host) => {
+  const cutOffFrom = (storeId: string): StoreReport => {
+    const links = [{ storeId, isUp: false, rttMs: 0, silentMs: 9_000, unansweredMs: 0, trouble: '' }];
+    return { vitals: { links, conditions: [] }, replicas: [], stuck: [] } as unknown as StoreReport;
+  };
+  const reports = new Map([
+    ['s1', cutOffFrom('s2')],
+    ['s2', cutOffFrom('s1')],
+  ]);
+  const problems = findProblems(configOf({ s1: 'h:7401', s2: address }), [], reports);
+  const partition = problems.find(({ what }) => what.endsWith('cannot reach each other'));
+  expect(argumentsOf(partition?.command ?? '')).toEqual(['-vz', host, '7402']);
+});
+
+test('every finding quotes the values in its command and has no placeholder', () => {
+  const packages = join(import.meta.dirname, '../../../..');
+  const literals = globSync('{store,server}/src/**/*.ts', { cwd: packages })
+    .filter((path) => !path.endsWith('.test.ts'))
+    .map((path) => readFileSync(join(packages, path), 'utf8'))
+    .filter((source) => /\bseverity\b/.test(source))
+    .flatMap((source) => source.match(/\bcommand(?::| =)\s.*(?:\n\s+[?:] .*)*/g) ?? [])
+    .flatMap((property) => property.match(/(?:shell)?`[^`]*`|'[^']*'/g) ?? []);
+  expect(literals.length).toBeGreaterThan(25);
+  for (const literal of literals) {
+    const text = literal.startsWith('shell`') ? literal.slice(5).replace(/\$\{[^}]*\}/g, '1') : literal;
+    expect(text.slice(1, -1), `build ${literal} with shell\`…\`, from real values`).toMatch(
+      /^[a-z\d ,./-]*$/,
+    );
+  }
+});
