@@ -14,8 +14,8 @@ const GROUP = { gid: 1, incarnation: 1 };
  * Returns the reported free space, given the space available in the file system and reusable in the state
  * file.
  */
-function freeBytes(availableMiB: number, idleMiB: number): number {
-  const sample = { bavail: availableMiB, blocks: 10_000, bsize: MIB };
+function freeBytes(availableMiB: number, idleMiB: number, sizes: Partial<fs.StatsFs> = {}): number {
+  const sample = { bavail: availableMiB, blocks: 10_000, bsize: MIB, ...sizes };
   const statfs = vi.spyOn(fs, 'statfsSync').mockReturnValue(sample as fs.StatsFs);
   syncBuiltinESMExports();
   const disk = new SampledDiskSpace('data', () => idleMiB * MIB);
@@ -31,6 +31,10 @@ function availableMiBBelow(bytes: number, idleMiB: number): number {
   while (freeBytes(availableMiB, idleMiB) >= bytes) availableMiB--;
   return availableMiB;
 }
+
+test('free space does not depend on the preferred transfer size', () => {
+  expect(freeBytes(1_000, 0, { frsize: MIB, bsize: 256 * MIB })).toBe(freeBytes(1_000, 0));
+});
 
 test('a follower with a full disk accepts entries and snapshots again once its state is emptied', () => {
   const bench = new Bench(3).withLeader();

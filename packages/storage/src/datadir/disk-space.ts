@@ -44,8 +44,10 @@ export class SampledDiskSpace implements DiskSpace {
     clearInterval(this.#timer);
   }
 
-  #recordSample({ bavail, blocks, bsize }: StatsFs): void {
-    const availableBytes = bavail * bsize;
+  #recordSample({ bavail, blocks, bsize, frsize }: StatsFs): void {
+    // Counts are in units of `frsize`, which older Node.js versions omit. On virtiofs, `bsize` is far larger.
+    const blockBytes = frsize || bsize;
+    const availableBytes = bavail * blockBytes;
     const beyondLogBytes = availableBytes - freeSpaceLimits.logReserveBytes;
     const idleBytes = Math.max(0, this.#idleBytes() - freeSpaceLimits.neededBytes);
     const usableBytes = Math.max(0, beyondLogBytes + idleBytes);
@@ -53,7 +55,7 @@ export class SampledDiskSpace implements DiskSpace {
     const isScarce = availableBytes < freeSpaceLimits.availableBytesMin;
     this.#freeBytes = isScarce ? Math.min(availableBytes, usableBytes) : usableBytes;
     this.#vacantBytes = Math.max(0, beyondLogBytes);
-    this.#totalBytes = blocks * bsize;
+    this.#totalBytes = blocks * blockBytes;
   }
 }
 
