@@ -1,5 +1,4 @@
-import { mkdtempSync, realpathSync, rmSync, statSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { realpathSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { CorruptionError, EMPTY_BYTES, equalBytes, FlotillaError, plainBytes } from '@flotilla/base';
 import * as lmdb from 'lmdb';
@@ -8,6 +7,7 @@ import { type LmdbTable, tableOptions, zeroCopyEncoder } from './environment.ts'
 import { mapFault } from './map-size.ts';
 import { checkMetaPages } from './meta-pages.ts';
 import { storedRange } from './range.ts';
+import { makeScratchDirectory } from './scratch-directory.ts';
 
 /**
  * Reads an LMDB environment without modifying its directory. LMDB writes a lock file even in read-only mode,
@@ -26,7 +26,7 @@ export class LmdbReader {
     const mapBytes = statSync(this.#file).size;
     const fault = mapFault(path, mapBytes);
     if (fault !== undefined) throw fault;
-    const directory = mkdtempSync(join(tmpdir(), 'flotilla-read-'));
+    const directory = makeScratchDirectory();
     try {
       symlinkSync(this.#file, join(directory, 'data.mdb'));
       this.#root = lmdb.open<Uint8Array, Uint8Array>({
