@@ -19,6 +19,8 @@ export {
 export { Reader, Writer } from './codec.ts';
 export type { ErrorDetails, Outcome, Retry } from './errors.ts';
 export { CorruptionError, DecodeError, FlotillaError, NewerFormatError, UsageError } from './errors.ts';
+export type { FailureDomain, PlacementCandidate, StoreLocation } from './failure-domains.ts';
+export { chooseStore, quorumDomain } from './failure-domains.ts';
 export { Fifo } from './fifo.ts';
 export {
   formatBytes,

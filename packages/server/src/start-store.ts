@@ -27,6 +27,7 @@ import { DescriptorBudget } from './health/descriptor-budget.ts';
 import { DirectoryMonitor } from './health/directory-monitor.ts';
 import { type HttpHandlers, type StaticPages, serveHttp } from './http.ts';
 import { httpHandlers } from './http-handlers.ts';
+import { resolveZone } from './kubernetes-zone.ts';
 import { openListener } from './listen.ts';
 import { hostTuningOf } from './tuning.ts';
 
@@ -78,7 +79,8 @@ async function compose(
   timers: NodeTimers,
   hasher: Awaited<ReturnType<typeof createWasmHasher>>,
 ): Promise<RunningStore> {
-  const { id: storeId, zone } = config;
+  const { id: storeId } = config;
+  const zone = await resolveZone(config, log);
   const { incarnation } = directory;
   const clusterId = directory.identity?.clusterId;
   const storageFormat = directory.identity?.formatVersion ?? entryFormats.min;
@@ -173,6 +175,7 @@ async function compose(
       address,
       addressVersion: book.ownVersion,
       zone,
+      node: config.node,
       version,
       clusterId,
       bootstrap: config.bootstrap.includes(storeId) ? config.bootstrap : undefined,

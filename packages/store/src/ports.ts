@@ -20,6 +20,8 @@ export interface StoreOptions {
   /** Increases with every start. */
   readonly addressVersion: number;
   readonly zone: string;
+  /** The machine that the store runs on. Reported in its status, but not part of the config. */
+  readonly node?: string | undefined;
   /** The software version, for display. */
   readonly version: string;
   /** Undefined until the store has bootstrapped or joined a cluster. */

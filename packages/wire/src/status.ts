@@ -29,6 +29,8 @@ export type StoreStatus = {
   readonly incarnation: string;
   readonly address: string;
   readonly zone: string;
+  /** The machine that the store runs on. Absent if it is not configured or the store did not respond. */
+  readonly node?: string | undefined;
   /** The store responded, possibly through another store. Otherwise the fields below are empty or 0. */
   readonly up: boolean;
   readonly replicas: number;
@@ -137,6 +139,7 @@ function storeStatus(value: ControlValue, where: string): StoreStatus {
     incarnation: text(status.incarnation, `${where}.incarnation`),
     address: text(status.address, `${where}.address`),
     zone: text(status.zone, `${where}.zone`),
+    node: optional(status.node, (each) => text(each, `${where}.node`)),
     up: flag(status.up, `${where}.up`),
     replicas: count(status.replicas, `${where}.replicas`),
     leaders: count(status.leaders, `${where}.leaders`),

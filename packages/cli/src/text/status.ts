@@ -23,6 +23,7 @@ export interface StatusInput {
     readonly storeId: string;
     readonly address: string;
     readonly zone: string;
+    readonly node?: string | undefined;
     readonly up: boolean;
     readonly replicas: number;
     readonly leaders: number;
@@ -108,6 +109,7 @@ function storeTable(status: StatusInput): string[] {
       { title: 'DISK FREE', align: 'right' },
       { title: 'VERSION' },
       { title: 'ZONE' },
+      ...(stores.some(({ node }) => node !== undefined) ? [{ title: 'NODE' }] : []),
     ],
     stores.map((store) => [
       store.storeId,
@@ -118,6 +120,7 @@ function storeTable(status: StatusInput): string[] {
       store.up ? formatBytes(store.diskFreeBytes) : '',
       store.version,
       store.zone,
+      store.node ?? '',
     ]),
   );
 }

@@ -29,6 +29,11 @@ export interface StoreConfig {
   readonly bootstrap: readonly string[];
   readonly shards: number;
   readonly zone: string;
+  /** The machine that the store runs on. */
+  readonly node?: string | undefined;
+  /** If set and `zone` is empty, the zone is read from the Kubernetes node named `node`. */
+  readonly kubernetesApi?: string | undefined;
+  readonly kubernetesCredentials?: string;
   readonly logLevel: LogLevelName;
   readonly insecure: boolean;
   /** The three TLS files must be set together. */
@@ -131,6 +136,16 @@ const zone = parsed((text) => {
   throw new UsageError('a zone has at most 64 characters and no control characters');
 });
 
+const node = parsed((text) => {
+  if (text.length <= 253 && !/\p{Cc}/u.test(text)) return text;
+  throw new UsageError('a node name has at most 253 characters and no control characters');
+}, nonEmptyText);
+
+const httpsUrl = parsed((text) => {
+  if (URL.parse(text)?.protocol === 'https:') return text;
+  throw new UsageError(`"${text}" is not an HTTPS URL: use the form https://kubernetes.default.svc`);
+});
+
 const logLevel = z.enum(['debug', 'info', 'warn', 'error'], { error: 'use debug, info, warn or error' });
 
 export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfig[K]> } = {
@@ -144,7 +159,7 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
     schema: address,
     fallback: '127.0.0.1:7401',
     placeholder: 'ADDRESS',
-    help: 'listen address for peers, clients and HTTP',
+    help: 'listen address for peers, clients and HTTP; [::]:PORT is every IPv4 and IPv6 address',
   },
   advertise: {
     schema: address,
@@ -181,6 +196,24 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
     fallback: '',
     placeholder: 'NAME',
     help: 'failure zone of this store, used for replica placement',
+  },
+  node: {
+    schema: node,
+    fallback: undefined,
+    placeholder: 'NAME',
+    help: 'machine that this store runs on, used for replica placement',
+  },
+  kubernetesApi: {
+    schema: httpsUrl,
+    fallback: undefined,
+    placeholder: 'URL',
+    help: 'Kubernetes API server from which to read the zone label of --node, unless --zone is set',
+  },
+  kubernetesCredentials: {
+    schema: nonEmptyText,
+    fallback: '/var/run/secrets/kubernetes.io/serviceaccount',
+    placeholder: 'DIR',
+    help: 'directory with the files token and ca.crt for --kubernetes-api',
   },
   logLevel: {
     schema: logLevel,
@@ -311,6 +344,9 @@ export function crossValidate(config: StoreConfig): readonly SettingError[] {
   if (isWildcard(host) && config.advertise === undefined) {
     const text = `${config.listen} is a wildcard address: set --advertise to a reachable address of this machine`;
     errors.push({ setting: 'advertise', text });
+  }
+  if (config.kubernetesApi !== undefined && config.node === undefined) {
+    errors.push({ setting: 'kubernetesApi', text: 'set --node to the Kubernetes node whose zone to read' });
   }
   const { id, bootstrap } = config;
   if (bootstrap.length > 0 && !bootstrap.includes(id) && config.join.length === 0) {

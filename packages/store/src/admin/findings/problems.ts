@@ -5,6 +5,7 @@ import { findAdvice } from './advice.ts';
 import { findInGroups } from './groups.ts';
 import { findInLinks } from './links.ts';
 import { findInMoves } from './moves.ts';
+import { findInPlacement } from './placement.ts';
 import { findInStores } from './stores.ts';
 
 const TEXT_MAX = 500;
@@ -26,6 +27,7 @@ export function findProblems(
   findInStores(context);
   findInLinks(context);
   findInMoves(context);
+  findInPlacement(context);
   findAdvice(context);
   return problems.sort(
     (left, right) => severities.indexOf(left.severity) - severities.indexOf(right.severity),

@@ -126,6 +126,7 @@ export function reportReply(report: StoreReport): ReplyFields {
     report: encodeReport(report),
     conditions: encodeConditions(report.vitals.conditions),
     incarnation: report.vitals.incarnation,
+    node: report.vitals.node,
   };
 }
 
@@ -176,12 +177,16 @@ export function encodeReport(report: StoreReport): Uint8Array {
   return out.take();
 }
 
-export function decodeReport(bytes: Uint8Array, { conditions, incarnation }: ReplyFields = {}): StoreReport {
+export function decodeReport(
+  bytes: Uint8Array,
+  { conditions, incarnation, node }: ReplyFields = {},
+): StoreReport {
   const from = new Reader(bytes);
   const storeId = utf8Decode(from.bytes16(64));
   const vitals = {
     ...readVitals(from, conditions instanceof Uint8Array ? decodeConditions(conditions) : []),
     ...(typeof incarnation === 'string' ? { incarnation } : {}),
+    ...(typeof node === 'string' ? { node } : {}),
   };
   const count = from.count(limits.groupsMax + 1, 58);
   const replicas: ReplicaReport[] = [];

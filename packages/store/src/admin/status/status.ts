@@ -141,6 +141,7 @@ function storeStatus(
     incarnation,
     address,
     zone,
+    node: vitals?.node,
     up: report !== undefined,
     replicas: groups.filter((group) => group.replicas.some((replica) => replica.storeId === storeId)).length,
     leaders: groups.filter((group) => group.leader === storeId).length,

@@ -39,6 +39,7 @@ export class VitalsCollector {
     const { host, ports, options } = this.#context;
     return makeVitals({
       incarnation: options.incarnation,
+      node: options.node,
       version: options.version,
       aheadMs: this.#sources.logClock.aheadMs,
       isStateSlow: host.figures().isStateSlow,

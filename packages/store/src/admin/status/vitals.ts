@@ -40,10 +40,13 @@ export interface Vitals {
   readonly conditions: readonly StatusProblem[];
   /** Identifies the data directory. Also encoded separately; absent in protocol format 1. */
   readonly incarnation?: string;
+  /** The machine that the store runs on, if known. Also encoded separately. */
+  readonly node?: string | undefined;
 }
 
 export interface VitalsParts {
   readonly incarnation: string;
+  readonly node?: string | undefined;
   readonly version: string;
   readonly aheadMs: number;
   readonly isStateSlow: boolean;

@@ -1,0 +1,66 @@
+import type { StoreId } from './ids.ts';
+
+/** A failure domain is a node (one machine) or a zone. Stores in the same domain can fail together. */
+
+export interface StoreLocation {
+  readonly storeId: StoreId;
+  /** Empty if unknown. */
+  readonly zone: string;
+  /** Empty or absent if unknown. */
+  readonly node?: string | undefined;
+}
+
+export interface FailureDomain {
+  readonly level: Level;
+  /** `node worker-1` or `zone eu-west-1a`. */
+  readonly name: string;
+  readonly stores: readonly StoreId[];
+}
+
+/** Narrowest first. */
+const levels = ['node', 'zone'] as const;
+type Level = (typeof levels)[number];
+
+/** Returns the members in the same domain as `store`. An unknown domain has no members. */
+function sharing<T extends StoreLocation>(level: Level, store: StoreLocation, members: readonly T[]): T[] {
+  return store[level] ? members.filter((member) => member[level] === store[level]) : [];
+}
+
+/**
+ * Returns the narrowest domain whose loss would leave a group on these stores without a quorum. Groups of one
+ * or two replicas are exempt, because no placement lets them tolerate a failure.
+ */
+export function quorumDomain(members: readonly StoreLocation[]): FailureDomain | undefined {
+  if (members.length < 3) return undefined;
+  for (const level of levels) {
+    for (const member of members) {
+      const stores = sharing(level, member, members).map(({ storeId }) => storeId);
+      if (2 * stores.length >= members.length) return { level, name: `${level} ${member[level]}`, stores };
+    }
+  }
+  return undefined;
+}
+
+export interface PlacementCandidate extends StoreLocation {
+  /** The number of replicas that the store holds. */
+  readonly replicas: number;
+}
+
+/**
+ * Chooses the store for a group's next replica: the one that shares a node with the fewest members, then a
+ * zone, then the one with the fewest replicas, then the first. Returns undefined if all are members.
+ */
+export function chooseStore<T extends PlacementCandidate>(
+  candidates: readonly T[],
+  members: readonly StoreLocation[],
+): T | undefined {
+  const shared = (level: Level, store: T): number => sharing(level, store, members).length;
+  return candidates
+    .filter(({ storeId }) => !members.some((member) => member.storeId === storeId))
+    .sort(
+      (left, right) =>
+        shared('node', left) - shared('node', right) ||
+        shared('zone', left) - shared('zone', right) ||
+        left.replicas - right.replicas,
+    )[0];
+}
