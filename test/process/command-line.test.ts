@@ -78,7 +78,6 @@ describe('a usage error', () => {
     [['incr', 'a', '1.5'], /"1.5" is not a 64-bit integer/],
     [['incr', 'a', '9223372036854775808'], /is not a 64-bit integer/],
     [['join', '0', '--stores', 's1'], /0 is reserved for the controller group/],
-    [['join', '1'], /group 1 has no stores: add --stores s1,s2,s3, or write 1=s1,s2,s3 for each group/],
     [['join', '1=s1', '--stores', 's1'], /--stores and 1=s1 are mutually exclusive/],
     [['join', '1', '--stores', 's1,,s2'], /--stores: "" is not a store id/],
     [['join', '1', '--stores', 's1,s1'], /--stores names s1 twice/],

@@ -107,7 +107,7 @@ test('a move is paused, resumed and cancelled by its id', async () => {
 
   const watch = new Running(['moves', '--watch', '--endpoints', cluster.endpoints.join(',')]);
   await watch.line(/copying/);
-  expect(await watch.stop('SIGINT')).toEqual({ code: 0, signal: undefined });
+  expect(await watch.stop('SIGINT')).toEqual({ code: 1, signal: undefined });
 
   await expectSuccess('cancel', `${moveId}/0`);
   await until('no open move', async () => ((await state()) === undefined ? true : undefined));

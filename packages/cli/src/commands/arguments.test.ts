@@ -4,13 +4,13 @@ import { groupsOf, moveOf } from './arguments.ts';
 test('join takes stores from --stores or from gid=stores arguments', () => {
   expect(groupsOf(['3'], 's1,s2, s3')).toEqual({ 3: ['s1', 's2', 's3'] });
   expect(groupsOf(['3=s1,s2,s3', '4=s4'], undefined)).toEqual({ 3: ['s1', 's2', 's3'], 4: ['s4'] });
+  expect(groupsOf(['3', '4=s4'], undefined)).toStrictEqual({ 3: undefined, 4: ['s4'] });
   const seven = ['s1', 's2', 's3', 's4', 's5', 's6', 's7'];
   expect(groupsOf([`9=${seven.join(',')}`], undefined)).toEqual({ 9: seven });
 });
 
 test.each([
-  [['3'], undefined, /group 3 has no stores: add --stores s1,s2,s3, or write 3=s1,s2,s3/],
-  [['3=s1', '4'], undefined, /group 4 has no stores/],
+  [['3', '3'], undefined, /group 3 is named twice/],
   [['3=s1'], 's1', /--stores and 3=s1 are mutually exclusive/],
   [['3', '4'], 's1', /--stores is for one group/],
   [['3=s1', '3=s2'], undefined, /group 3 is named twice/],

@@ -36,22 +36,21 @@ function storesOf(text: string, place: string): string[] {
   return ids;
 }
 
-/** Parses either one group ID with `--stores`, or any number of `3=s1,s2,s3`. */
-export function groupsOf(args: readonly string[], stores: string | undefined): Record<number, string[]> {
-  const groups: Record<number, string[]> = {};
+/** Parses either one group ID with `--stores`, or any number of `3=s1,s2,s3` and `3`, which names no stores. */
+export function groupsOf(
+  args: readonly string[],
+  stores: string | undefined,
+): Record<number, string[] | undefined> {
+  const groups: Record<number, string[] | undefined> = {};
   for (const arg of args) {
     const at = arg.indexOf('=');
     const gid = gidOf(at === -1 ? arg : arg.slice(0, at));
-    if (groups[gid] !== undefined) throw new CommandFailure(`group ${gid} is named twice`);
+    if (gid in groups) throw new CommandFailure(`group ${gid} is named twice`);
     if (at !== -1 && stores !== undefined) {
       throw new CommandFailure(`--stores and ${arg} are mutually exclusive: list a group's stores once`);
     }
-    if (at === -1 && stores === undefined) {
-      throw new CommandFailure(
-        `group ${gid} has no stores: add --stores s1,s2,s3, or write ${gid}=s1,s2,s3 for each group`,
-      );
-    }
-    groups[gid] = at === -1 ? storesOf(stores as string, '--stores') : storesOf(arg.slice(at + 1), arg);
+    if (at !== -1) groups[gid] = storesOf(arg.slice(at + 1), arg);
+    else groups[gid] = stores === undefined ? undefined : storesOf(stores, '--stores');
   }
   if (args.length > 1 && stores !== undefined) {
     throw new CommandFailure('--stores is for one group: write 3=s1,s2,s3 4=s4,s5,s6 for several');

@@ -9,17 +9,23 @@ export function planOption(command: Command): void {
   command.option('--plan', 'dry run: show which shards would move');
 }
 
-export async function printChange(context: Context, result: ChangeResult, onlyPlan: boolean): Promise<void> {
+/** `details` are additional JSON fields. */
+export async function printChange(
+  context: Context,
+  result: ChangeResult,
+  onlyPlan: boolean,
+  details: object = {},
+): Promise<void> {
   const { output } = context;
   const { configNumber, changed, message, plan } = result;
   if (!onlyPlan) {
-    if (output.json) await output.value(result);
+    if (output.json) await output.value({ ...result, ...details });
     else await output.line(message === '' ? `ok, config ${configNumber}` : message);
     return;
   }
   if (output.json) {
     const { moves = [], count = 0, bytes = 0, seconds = 0 } = plan ?? {};
-    await output.value({ configNumber, changed, message, moves, count, bytes, seconds });
+    await output.value({ configNumber, changed, message, moves, count, bytes, seconds, ...details });
     return;
   }
   for (const line of message.split('\n')) if (line !== '') await output.line(`plan: ${line}`);

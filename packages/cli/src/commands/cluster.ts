@@ -1,6 +1,8 @@
 import type { Command } from 'commander';
 import type { CommandSpec } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
+import { placeGroups, placementWarnings } from '../members/placement.ts';
+import { followMoves } from '../moves/follow.ts';
 import { bytesOfArgument, jsonField, printable } from '../text/bytes.ts';
 import { configJson, configLines, summaryLine } from '../text/config.ts';
 import { gidOf, groupsOf, numberOf, storeIdOf } from './arguments.ts';
@@ -8,17 +10,27 @@ import { planOption, printChange } from './change.ts';
 
 /** Commands for groups and the cluster config. */
 
+function planAndWaitOptions(command: Command): void {
+  planOption(command);
+  command.addOption(command.createOption('--wait', 'wait until all shard moves finish').conflicts('plan'));
+}
+
 const join: CommandSpec = {
   usage: 'join <groups...>',
   summary: 'create data groups and move a share of the shards to them',
-  examples: ['join 3 --stores s1,s2,s3', 'join 3=s1,s2,s3 4=s2,s3,s4 --plan'],
+  examples: ['join 3 --plan', 'join 3=s1,s2,s3 4=s2,s3,s4 --wait'],
   options: (command: Command) => {
-    command.option('--stores <ids>', 'comma-separated store IDs, one replica each');
-    planOption(command);
+    command.option(
+      '--stores <ids>',
+      'comma-separated store IDs, one replica each (default: three stores in different zones and nodes)',
+    );
+    planAndWaitOptions(command);
   },
   async run(context, args, options) {
-    const groups = groupsOf(args, options.stores as string | undefined);
-    for (const [gid, { length }] of Object.entries(groups)) {
+    const wanted = groupsOf(args, options.stores as string | undefined);
+    for (const [gid, stores] of Object.entries(wanted)) {
+      if (stores === undefined) continue;
+      const { length } = stores;
       if (length > 5)
         context.output.note(`warning: group ${gid}: more than 5 replicas slow down every write.`);
       else if (length % 2 === 0) {
@@ -29,7 +41,13 @@ const join: CommandSpec = {
     }
     const plan = options.plan === true;
     const database = await context.database();
-    await printChange(context, await database.join(groups, plan), plan);
+    const [status, { stores }] = await Promise.all([database.status(), database.config()]);
+    const draining = stores.filter((store) => store.draining).map(({ storeId }) => storeId);
+    const groups = placeGroups(wanted, status, draining);
+    const result = await database.join(groups, plan);
+    for (const warning of placementWarnings(groups, status)) context.output.note(warning);
+    await printChange(context, result, plan, { groups });
+    if (options.wait === true) await followMoves(context.output, database, false);
   },
 };
 
@@ -37,12 +55,13 @@ const leave: CommandSpec = {
   usage: 'leave <gids...>',
   summary: 'remove data groups after moving their shards to other groups',
   examples: ['leave 2 --plan', 'leave 2 3 --json'],
-  options: planOption,
+  options: planAndWaitOptions,
   async run(context, args, options) {
     const gids = args.map((text) => gidOf(text));
     const plan = options.plan === true;
     const database = await context.database();
     await printChange(context, await database.leave(gids, plan), plan);
+    if (options.wait === true) await followMoves(context.output, database, false);
   },
 };
 

@@ -4,9 +4,10 @@ import type { Command } from 'commander';
 import type { CommandSpec, Context } from '../command-spec.ts';
 import type { Database } from '../database.ts';
 import { CommandFailure } from '../failure.ts';
+import { placementAfter, placementWarnings, type Topology } from '../members/placement.ts';
 import { activeReplacements, type Watched } from '../members/progress.ts';
 import { watchReplicas } from '../members/watch.ts';
-import { untilSignal } from '../moves/until-signal.ts';
+import { interrupted, untilSignal } from '../moves/until-signal.ts';
 import { gidOf, storeIdOf } from './arguments.ts';
 import { printChange } from './change.ts';
 
@@ -16,16 +17,19 @@ function planOption(command: Command): void {
   command.option('--plan', 'dry run: show which replicas would move');
 }
 
-/** Returns whether there is a change to wait for. */
-async function printResult({ output }: Context, result: MembersResult, onlyPlan: boolean): Promise<boolean> {
+async function printResult({ output }: Context, result: MembersResult, onlyPlan: boolean): Promise<void> {
   if (output.json) await output.value(result);
   else for (const line of result.message.split('\n')) await output.line(onlyPlan ? `plan: ${line}` : line);
   await output.flush();
-  return !onlyPlan;
 }
 
-/** Waits for the watched changes to complete. Returns false if interrupted. */
-async function wait({ output }: Context, database: Database, watched: Watched): Promise<boolean> {
+/** Warns if the replacements leave the quorum of a group in one failure domain. */
+function warnAboutPlacement({ output }: Context, { replicas }: MembersResult, before: Topology): void {
+  for (const warning of placementWarnings(placementAfter(replicas, before), before)) output.note(warning);
+}
+
+/** Waits for the watched changes to complete. Throws if a signal ends the wait first. */
+async function wait({ output }: Context, database: Database, watched: Watched): Promise<void> {
   const isOver = await untilSignal((signal) =>
     watchReplicas(
       {
@@ -40,8 +44,7 @@ async function wait({ output }: Context, database: Database, watched: Watched): 
     ),
   );
   if (!isOver)
-    output.note('the change continues in the background; run the command again to see its progress');
-  return isOver;
+    throw interrupted('the change continues in the background: run the command again to follow it');
 }
 
 async function storesOf(database: Database, gid: number): Promise<readonly string[]> {
@@ -77,7 +80,7 @@ const replace: CommandSpec = {
       const database = await context.database();
       const wanted = await storesOf(database, gid);
       await printResult(context, await database.cancelReplace(gid), false);
-      if (!(await wait(context, database, { gid }))) return;
+      await wait(context, database, { gid });
       const stores = await storesOf(database, gid);
       if (stores.join() !== wanted.join()) {
         throw new CommandFailure(`too late to cancel: group ${gid} runs on ${stores.join(', ')}`);
@@ -90,8 +93,12 @@ const replace: CommandSpec = {
     }
     const places = { from: storeIdOf(from, '--from'), to: storeIdOf(to, '--to') };
     const database = await context.database();
+    const before = await database.status();
     const result = await database.replace(gid, places, onlyPlan);
-    if (!(await printResult(context, result, onlyPlan)) || !(await wait(context, database, { gid }))) return;
+    warnAboutPlacement(context, result, before);
+    await printResult(context, result, onlyPlan);
+    if (onlyPlan) return;
+    await wait(context, database, { gid });
     const stores = await storesOf(database, gid);
     if (!stores.includes(places.to)) {
       throw new CommandFailure(`the replacement was cancelled: group ${gid} runs on ${stores.join(', ')}`);
@@ -101,8 +108,8 @@ const replace: CommandSpec = {
 };
 
 const drain: CommandSpec = {
-  usage: 'drain <store>',
-  summary: 'move all replicas off a store so that it can be decommissioned',
+  usage: 'drain <stores...>',
+  summary: 'move all replicas off stores so that they can be decommissioned',
   examples: ['drain s4 --plan', 'drain s4 --undo'],
   options: (command: Command) => {
     command.option('--undo', 'stop draining; the store keeps its remaining replicas');
@@ -110,23 +117,28 @@ const drain: CommandSpec = {
   },
   async run(context, args, options) {
     const { output } = context;
-    const store = storeIdOf(args[0] as string, 'the store');
+    const stores = args.map((text) => storeIdOf(text, 'the store'));
     const onlyPlan = options.plan === true;
     if (options.undo === true && onlyPlan)
       throw new CommandFailure('--undo and --plan are mutually exclusive');
+    if (onlyPlan && stores.length > 1) throw new CommandFailure('--plan previews one store at a time');
     const database = await context.database();
     if (options.undo === true) {
-      await printResult(context, await database.undrain(store), false);
+      for (const store of stores) await printResult(context, await database.undrain(store), false);
       return;
     }
-    const result = await database.drain(store, onlyPlan);
-    if (!(await printResult(context, result, onlyPlan)) || !(await wait(context, database, { store })))
-      return;
-    if (output.json) await output.value({ store, replicas: 0 });
-    else {
-      await output.line(
-        `store ${store} holds no replica any more: shut it down, then run: flotilla forget ${store}`,
-      );
+    const before = await database.status();
+    // Mark all stores before waiting, so that replicas are not copied from one of them to the next.
+    for (const store of stores) {
+      const result = await database.drain(store, onlyPlan);
+      warnAboutPlacement(context, result, before);
+      await printResult(context, result, onlyPlan);
+    }
+    if (onlyPlan) return;
+    for (const store of stores) await wait(context, database, { store });
+    for (const store of stores) {
+      const text = `store ${store} holds no replica any more: shut it down, then run: flotilla forget ${store}`;
+      await (output.json ? output.value({ store, replicas: 0 }) : output.line(text));
     }
   },
 };

@@ -1,12 +1,9 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { parseBytes, sizeText } from '@flotilla/server/texts';
 import type { Command } from 'commander';
 import type { CommandSpec, Options } from '../command-spec.ts';
-import type { Database, PolicyChange } from '../database.ts';
+import type { PolicyChange } from '../database.ts';
 import { CommandFailure } from '../failure.ts';
-import { untilSignal } from '../moves/until-signal.ts';
-import { type WatchSource, watchChanges, watchLive } from '../moves/watch.ts';
-import { type MoveInput, snapshotLines } from '../text/moves.ts';
+import { followMoves, printMoves } from '../moves/follow.ts';
 import { gidOf, moveOf, numberOf } from './arguments.ts';
 import { planOption, printChange } from './change.ts';
 
@@ -38,17 +35,6 @@ const rebalance: CommandSpec = {
   },
 };
 
-function sourceOf(database: Database, all: boolean, signal: AbortSignal): WatchSource {
-  return {
-    signal,
-    all,
-    nowMs: () => performance.now(),
-    poll: () => database.moves(true, signal),
-    // An abort during the pause is a normal exit.
-    pause: (ms) => sleep(ms, undefined, { signal }).catch(() => {}),
-  };
-}
-
 const moves: CommandSpec = {
   usage: 'moves',
   summary: 'list active shard moves; on a terminal, watch them until they finish',
@@ -62,23 +48,8 @@ const moves: CommandSpec = {
     const { output } = context;
     const all = options.all === true;
     const database = await context.database();
-    const print = async (found: readonly MoveInput[]): Promise<void> => {
-      if (output.json) for (const each of found) await output.value(each);
-      else for (const line of snapshotLines(found)) await output.line(line);
-    };
-    const { terminal } = output;
-    if (terminal !== undefined) {
-      await untilSignal((signal) => watchLive(sourceOf(database, all, signal), terminal));
-    } else if (options.watch === true) {
-      await untilSignal((signal) =>
-        watchChanges(sourceOf(database, all, signal), async (changed) => {
-          await print([changed]);
-          await output.flush();
-        }),
-      );
-    } else {
-      await print(await database.moves(all));
-    }
+    if (output.terminal !== undefined || options.watch === true) await followMoves(output, database, all);
+    else await printMoves(output, await database.moves(all));
   },
 };
 

@@ -1,4 +1,5 @@
 import { SAME_SIGNAL_MS } from '@flotilla/server/signals';
+import { CommandFailure, ExitCode } from '../failure.ts';
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
@@ -16,4 +17,17 @@ export async function untilSignal<T>(work: (signal: AbortSignal) => Promise<T>):
   } finally {
     if (!stop.signal.aborted) release();
   }
+}
+
+/** The error of a command whose wait was ended by a signal. A script must not take the work for finished. */
+export function interrupted(advice: string): CommandFailure {
+  return new CommandFailure(
+    `stopped by a signal while waiting; ${advice}`,
+    ExitCode.refused,
+    'FLOTILLA_ABORTED',
+    {
+      retry: 'never',
+      outcome: 'unknown',
+    },
+  );
 }

@@ -28,6 +28,8 @@ interface PollResult {
   readonly elapsedMs: number;
   /** Why the poll failed; empty on success. */
   readonly pollError: string;
+  /** All moves have finished. */
+  readonly isOver: boolean;
 }
 
 async function* pollMoves(source: WatchSource): AsyncGenerator<PollResult, void, undefined> {
@@ -49,28 +51,35 @@ async function* pollMoves(source: WatchSource): AsyncGenerator<PollResult, void,
       if (!isTransient || failures > FAILURES_MAX || tracker.moves.length === 0) throw error;
       pollError = `no response from the cluster: ${(error as Error).message}`;
     }
-    yield { tracker, changed, elapsedMs: source.nowMs() - beginMs, pollError };
-    if (pollError === '' && tracker.isOver) return;
+    const isOver = pollError === '' && tracker.isOver;
+    yield { tracker, changed, elapsedMs: source.nowMs() - beginMs, pollError, isOver };
+    if (isOver) return;
     await source.pause(POLL_MS);
   }
 }
 
-/** Reports each move's initial state and every change. */
+/** Reports each move's initial state and every change. Returns false if interrupted. */
 export async function watchChanges(
   source: WatchSource,
   onChange: (move: MoveInput) => Promise<void>,
-): Promise<void> {
-  for await (const { changed } of pollMoves(source)) for (const move of changed) await onChange(move);
+): Promise<boolean> {
+  for await (const { changed, isOver } of pollMoves(source)) {
+    for (const move of changed) await onChange(move);
+    if (isOver) return true;
+  }
+  return false;
 }
 
-/** Redraws the moves in place, if there are any. The last frame stays on screen. */
-export async function watchLive(source: WatchSource, terminal: Terminal): Promise<void> {
+/** Redraws the moves in place, if there are any. The last frame stays on screen. Returns false if interrupted. */
+export async function watchLive(source: WatchSource, terminal: Terminal): Promise<boolean> {
   const frame = new Frame(terminal);
   try {
-    for await (const { tracker, elapsedMs, pollError } of pollMoves(source)) {
+    for await (const { tracker, elapsedMs, pollError, isOver } of pollMoves(source)) {
       const { moves } = tracker;
       if (moves.length > 0) frame.draw(liveLines(moves, elapsedMs, pollError, terminal));
+      if (isOver) return true;
     }
+    return false;
   } finally {
     frame.end();
   }

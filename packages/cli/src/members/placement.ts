@@ -1,0 +1,84 @@
+import {
+  chooseStore,
+  formatList,
+  type PlacementCandidate,
+  plural,
+  quorumDomain,
+  type StoreLocation,
+} from '@flotilla/base';
+import type { MembersResult } from '@flotilla/client';
+import { CommandFailure } from '../failure.ts';
+
+/** Chooses stores for new groups and warns about placements that one failure would make unavailable. */
+
+const REPLICAS = 3;
+
+/** Store IDs by group ID. */
+export type Placement = Readonly<Record<number, readonly string[]>>;
+
+/** The part of the cluster status that placement needs. */
+export interface Topology {
+  readonly stores: readonly (PlacementCandidate & { readonly up: boolean })[];
+  readonly groups: readonly {
+    readonly gid: number;
+    readonly replicas: readonly { readonly storeId: string }[];
+  }[];
+}
+
+function storesOf({ groups }: Topology, gid: number): string[] | undefined {
+  return groups.find((group) => group.gid === gid)?.replicas.map(({ storeId }) => storeId);
+}
+
+/** Fills in the stores of groups that name none. An existing group keeps its stores, so a join can be repeated. */
+export function placeGroups(
+  wanted: Readonly<Record<number, readonly string[] | undefined>>,
+  topology: Topology,
+  draining: readonly string[],
+): Placement {
+  const candidates = topology.stores
+    .filter(({ storeId, up }) => up && !draining.includes(storeId))
+    .map((store) => ({ ...store }));
+  const placement: Record<number, readonly string[]> = {};
+  for (const [key, named] of Object.entries(wanted)) {
+    const gid = Number(key);
+    const existing = storesOf(topology, gid);
+    const stores = named ?? existing ?? chooseStores(gid, candidates);
+    placement[gid] = stores;
+    if (existing !== undefined) continue;
+    for (const candidate of candidates) if (stores.includes(candidate.storeId)) candidate.replicas++;
+  }
+  return placement;
+}
+
+function chooseStores(gid: number, candidates: readonly PlacementCandidate[]): string[] {
+  const members: StoreLocation[] = [];
+  while (members.length < REPLICAS) {
+    const next = chooseStore(candidates, members);
+    if (next === undefined) {
+      throw new CommandFailure(
+        `group ${gid} needs ${REPLICAS} stores that are up and not draining, but found ` +
+          `${plural(candidates.length, 'store')}: start more, or name the stores with --stores`,
+      );
+    }
+    members.push(next);
+  }
+  return members.map(({ storeId }) => storeId);
+}
+
+/** Returns the stores of the affected groups once these replacements are complete. */
+export function placementAfter(replacements: MembersResult['replicas'], topology: Topology): Placement {
+  const placement: Record<number, readonly string[]> = {};
+  for (const { gid, from, to } of replacements) {
+    const stores = placement[gid] ?? storesOf(topology, gid) ?? [];
+    placement[gid] = stores.map((storeId) => (storeId === from ? to : storeId));
+  }
+  return placement;
+}
+
+export function placementWarnings(placement: Placement, { stores }: Topology): string[] {
+  return Object.entries(placement).flatMap(([gid, members]) => {
+    const domain = quorumDomain(stores.filter(({ storeId }) => members.includes(storeId)));
+    if (domain === undefined) return [];
+    return `warning: group ${gid}: losing ${domain.name} (${formatList(domain.stores)}) would leave it without a quorum.`;
+  });
+}

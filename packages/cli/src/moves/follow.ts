@@ -1,0 +1,31 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Database } from '../database.ts';
+import type { Output } from '../output.ts';
+import { type MoveInput, snapshotLines } from '../text/moves.ts';
+import { interrupted, untilSignal } from './until-signal.ts';
+import { type WatchSource, watchChanges, watchLive } from './watch.ts';
+
+export async function printMoves(output: Output, moves: readonly MoveInput[]): Promise<void> {
+  if (output.json) for (const move of moves) await output.value(move);
+  else for (const line of snapshotLines(moves)) await output.line(line);
+}
+
+/** Shows progress until all moves finish. Throws if a signal ends the wait first. */
+export async function followMoves(output: Output, database: Database, all: boolean): Promise<void> {
+  await output.flush();
+  const isOver = await untilSignal((signal) => {
+    const source: WatchSource = {
+      signal,
+      all,
+      nowMs: () => performance.now(),
+      poll: () => database.moves(true, signal),
+      pause: (ms) => sleep(ms, undefined, { signal }).catch(() => {}),
+    };
+    if (output.terminal !== undefined) return watchLive(source, output.terminal);
+    return watchChanges(source, async (changed) => {
+      await printMoves(output, [changed]);
+      await output.flush();
+    });
+  });
+  if (!isOver) throw interrupted('the moves continue in the background: see flotilla moves');
+}
