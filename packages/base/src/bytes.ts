@@ -167,3 +167,8 @@ export function hexDecode(text: string): Uint8Array | undefined {
 export function plainBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
+
+/** One character per byte, so that the text compares like the bytes. For keys, not for large values. */
+export function binaryText(bytes: Uint8Array): string {
+  return Reflect.apply(String.fromCharCode, undefined, bytes);
+}

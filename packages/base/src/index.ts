@@ -2,6 +2,7 @@ export { assert, InvariantError, isCount, must, unreachable } from './assert.ts'
 export { backoffMs } from './backoff.ts';
 export { BoundedQueue } from './bounded-queue.ts';
 export {
+  binaryText,
   compareBytes,
   concatBytes,
   EMPTY_BYTES,

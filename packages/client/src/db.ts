@@ -10,6 +10,8 @@ import { KeySpace } from './key-space.ts';
 import { checkWriteOptions, type WriteOptions } from './options/write.ts';
 import type { CallOptions, IncrementResult, ReadOptions, WriteResult } from './promise-operations.ts';
 import { traced } from './telemetry.ts';
+import { OpenTransaction, runAtomic, runTransaction } from './transactions/run.ts';
+import type { AtomicRequest, OpenTx, Tx } from './transactions/types.ts';
 import { type Bytes, type KeyInfo, type KeyRecord, type RangeOptions, wholeNumber } from './values.ts';
 
 export interface DeletedRange {
@@ -142,6 +144,24 @@ export class Db implements AsyncDisposable {
       'deleteRange',
       deleteRange(this.#scope, options).then((deleted) => ({ deleted })),
     );
+  }
+
+  /**
+   * Runs `body` as a strictly serializable transaction, again and again until its reads still hold at the commit. A run that
+   * will be repeated may see inconsistent data, so the body must have no side effects. `timeout` covers all runs.
+   */
+  transaction<T>(body: (tx: Tx) => Promise<T>, options: CallOptions = {}): Promise<T> {
+    return traced('transaction', runTransaction(this.#scope, body, options));
+  }
+
+  /** Starts a transaction that the caller commits. It takes no locks before then. */
+  begin(options: CallOptions = {}): OpenTx {
+    return new OpenTransaction(this.#scope, options);
+  }
+
+  /** Applies all writes if all checks hold, and otherwise throws `ConflictError`. */
+  atomic(request: AtomicRequest, options: CallOptions = {}): Promise<void> {
+    return traced('atomic', runAtomic(this.#scope, request, options));
   }
 
   /** Closes all connections. Pending calls fail with `ClosedError`. */

@@ -32,7 +32,7 @@ export class ConflictError extends ClientError {
   readonly expected: Expectation;
   /** The current version; 0 if the key is absent. */
   readonly actual: number;
-  constructor(key: string, expected: Expectation, actual: number) {
+  constructor(key: string, expected: Expectation, actual: number, message?: string) {
     const wanted =
       expected === 0
         ? 'to be absent'
@@ -42,7 +42,7 @@ export class ConflictError extends ClientError {
             ? 'to be present'
             : 'with another value';
     const found = actual === 0 ? 'it is absent' : `it is at version ${actual}`;
-    super(`"${key}" was expected ${wanted}, but ${found}: read it again before you retry`, {
+    super(message ?? `"${key}" was expected ${wanted}, but ${found}: read it again before you retry`, {
       details: { key, expected, actual },
     });
     this.key = key;
@@ -131,6 +131,12 @@ export class UnsupportedError extends ClientError {
 /** The endpoints belong to a different cluster than expected. */
 export class ClusterMismatchError extends ClientError {
   override readonly code = 'FLOTILLA_CLUSTER_MISMATCH';
+  override readonly retry = 'never';
+}
+
+/** The reason of a lease's signal: the lease has ended, or may have. */
+export class LeaseLostError extends ClientError {
+  override readonly code = 'FLOTILLA_LEASE_LOST';
   override readonly retry = 'never';
 }
 

@@ -45,6 +45,7 @@ export {
   DeadlineError,
   type Expectation,
   InvalidArgumentError,
+  LeaseLostError,
   NotANumberError,
   NotJsonError,
   OverflowError,
@@ -65,5 +66,6 @@ export type {
   WriteResult,
 } from './promise-operations.ts';
 export { EVENT_CHANNEL, OPERATION_CHANNEL, type OperationMessage } from './telemetry.ts';
+export type { AtomicRequest, Check, OpenTx, Tx, TxRange, Write } from './transactions/types.ts';
 export { type Bytes, type KeyInfo, KeyRecord, type RangeOptions } from './values.ts';
 export type { VerifyOptions, VerifyProgress, VerifyReport, VerifyReportProblem } from './verify.ts';

@@ -22,7 +22,9 @@ export interface OperationMessage {
     | 'count'
     | 'ttl'
     | 'expire'
-    | 'persist';
+    | 'persist'
+    | 'transaction'
+    | 'atomic';
   /** Includes all retries. */
   readonly durationMs: number;
   /** The error that the caller receives; undefined on success. */

@@ -1,7 +1,6 @@
 import { assert, DecodeError, NewerFormatError, Reader, unreachable, Writer } from '@flotilla/base';
 import type { Hasher, StateStore } from '@flotilla/ports';
 import {
-  beginEntry,
   type CopyRequestBody,
   ENTRY_FORMAT,
   EntryBody,
@@ -10,25 +9,21 @@ import {
   isSupportedFormat,
   limits,
   MoveAnswer,
-  type MoveEntry,
   type MoveReply,
-  MoveStep,
   type Read,
   readEntryHead,
   readMoveEntry,
   readTimeBody,
   type ShardDigests,
-  stampEntry,
   type TimeShare,
-  writeMoveEntry,
   writeMoveOutcome,
   writeRefused,
-  writeTimeBody,
 } from '@flotilla/wire';
 import { BatchApplier, noSuchShard, writeNotServing } from './commands/batch.ts';
 import { isWellFormedBatch } from './commands/batch-validation.ts';
 import { Executor } from './commands/executor.ts';
-import { executeRead } from './commands/shard-reads.ts';
+import { executeRead, type ReadContext } from './commands/shard-reads.ts';
+import { timeEntry } from './entries.ts';
 import { MoveApplier } from './moves/applier.ts';
 import { ChangeIndex } from './moves/change-index.ts';
 import { CopyReader } from './moves/copy-reader.ts';
@@ -44,6 +39,10 @@ import { type Shard, ShardState } from './shards/shard.ts';
 import { readShard, writeShard } from './shards/shard-record.ts';
 import { isKnown, type ShardLoad, type ShardStatus, statusOf } from './shards/shard-status.ts';
 import { ShardTable } from './shards/shard-table.ts';
+import { SystemItems } from './system/system-items.ts';
+import { ReservationGate } from './transactions/admission.ts';
+import { TransactionApplier, type TransactionCounts } from './transactions/applier.ts';
+import { TransactionTable } from './transactions/transaction-table.ts';
 
 /**
  * The deterministic state machine of a data group. Results depend only on the entry, the stored state and the
@@ -69,49 +68,17 @@ export interface DataGroupOptions {
   readonly rowCacheBytes?: number;
   /** Size limit for the items of one page or delta. A single item or revision may exceed it. */
   readonly pieceBytes?: number;
+  /** Counters to increment, shared by the groups of a store. */
+  readonly transactionCounts?: TransactionCounts;
 }
 
 /** The group record: format u8 · last timestamp u53. */
 const GROUP_BYTES = 9;
 const ROW_CACHE_BYTES = 8 * 1024 * 1024;
 
-/** Buffer size for a move entry, excluding its page or delta. */
-const MOVE_HEAD_BYTES = 128;
-
-/** Returns the size of the step's page or delta, so that the entry buffer is allocated only once. */
-function pieceBytes(step: MoveEntry): number {
-  if (step.step === MoveStep.importChunk) return step.page.length;
-  return step.step === MoveStep.importDelta ? step.delta.length : 0;
-}
-
-/** Encodes a log entry for one move step. */
-export function moveEntry(step: MoveEntry, stamp: number): Uint8Array {
-  const out = new Writer(MOVE_HEAD_BYTES + pieceBytes(step));
-  beginEntry(out, EntryBody.move, 0);
-  writeMoveEntry(out, step);
-  const entry = out.take();
-  stampEntry(entry, stamp);
-  return entry;
-}
-
-/** Encodes a log entry that removes expired items from the given shards. */
-export function timeEntry(shares: readonly TimeShare[], stamp: number): Uint8Array {
-  const out = new Writer(64);
-  beginEntry(out, EntryBody.time, 0);
-  writeTimeBody(out, shares);
-  const entry = out.finish();
-  stampEntry(entry, stamp);
-  return entry;
-}
-
-/** Encodes a log entry that switches a group to `format`. */
-export function upgradeEntry(format: number): Uint8Array {
-  const out = new Writer(16);
-  beginEntry(out, EntryBody.upgrade, 0, format);
-  return out.finish();
-}
-
 export class DataGroup {
+  readonly transactions: TransactionTable;
+  readonly reservations: ReservationGate;
   readonly #gid: number;
   readonly #store: StateStore;
   readonly #shards: ShardTable;
@@ -149,10 +116,34 @@ export class DataGroup {
     this.#shardHead = keys.head(GROUP_SHARD, 0, GroupKind.shard);
     this.#shards = new ShardTable(options.shardCount, keys);
     const executor = new Executor(store, this.#records);
-    this.#batches = new BatchApplier(options.gid, this.#shards, this.#sessions, executor, hasher);
+    const systemItems = new SystemItems(store, hasher, this.#changes);
+    this.transactions = new TransactionTable(systemItems);
+    this.reservations = new ReservationGate(this.#shards, this.transactions);
+    const transactions = new TransactionApplier({
+      store,
+      shards: this.#shards,
+      records: this.#records,
+      sessions: this.#sessions,
+      table: this.transactions,
+      counts: options.transactionCounts,
+    });
+    this.#batches = new BatchApplier(
+      options.gid,
+      this.#shards,
+      this.#sessions,
+      executor,
+      transactions,
+      hasher,
+    );
     const pieceBytes = options.pieceBytes ?? limits.importPieceBytes;
     const source = new MoveSource(this.#changes, new CopyReader(store, hasher, this.#changes, pieceBytes));
-    const target = new MoveTarget(store, hasher, this.#records, () => this.#format);
+    const target = new MoveTarget(
+      store,
+      hasher,
+      this.#records,
+      () => this.#format,
+      (shard) => this.#loadServing(shard),
+    );
     this.#moves = new MoveApplier(this.#shards, this.#sessions, this.#purge, source, target);
   }
 
@@ -160,6 +151,7 @@ export class DataGroup {
   load(): void {
     this.#shards.clear();
     this.#sessions.clear();
+    this.transactions.clear();
     this.#lastTimestamp = 0;
     this.#storedTimestamp = 0;
     this.#format = ENTRY_FORMAT;
@@ -189,9 +181,15 @@ export class DataGroup {
       return true;
     });
     for (const shard of this.#shards.known) {
-      if (shard.state === ShardState.serving) findNextDue(this.#store, shard, 0);
+      if (shard.state === ShardState.serving) this.#loadServing(shard);
     }
     this.#purge.sweep(this.#shards);
+  }
+
+  /** Rebuilds the in-memory state of a serving shard from its items, after a load or a move. */
+  #loadServing(shard: Shard): void {
+    findNextDue(this.#store, shard, 0);
+    if (this.#format > 1) this.transactions.load(shard);
   }
 
   /** The format whose rules apply follows. Only an upgrade entry raises it, so all replicas switch at one index. */
@@ -353,8 +351,8 @@ export class DataGroup {
     return this.#records.expiredBytes;
   }
 
-  /** Executes one read on the applied state and writes one result. `clockMs` is the current log time. */
-  read(read: Read, out: Writer, clockMs = 0): void {
+  /** Executes one read on the applied state and writes one result. */
+  read(read: Read, out: Writer, context?: ReadContext): void {
     const shard = this.#shards.get(read.shard);
     if (read.shard >= this.#shards.shardCount) {
       writeRefused(out, noSuchShard(read.shard, this.#shards.shardCount));
@@ -362,7 +360,7 @@ export class DataGroup {
       writeNotServing(out, this.#gid, shard);
     } else {
       const before = out.length;
-      executeRead(this.#store, this.#records, shard, read, this.#now(shard), clockMs, out);
+      executeRead(this.#store, this.#records, shard, read, this.#now(shard), context, out);
       shard.operations++;
       shard.trafficBytes += read.key.length + out.length - before;
     }

@@ -1,8 +1,10 @@
 export { NewerFormatError } from '@flotilla/base';
 export type { Gates, Placement } from './commands/prepare.ts';
 export { prepareBatch } from './commands/prepare.ts';
+export type { ReadContext } from './commands/shard-reads.ts';
 export type { DataGroupOptions } from './data-group.ts';
-export { DataGroup, moveEntry, timeEntry, upgradeEntry } from './data-group.ts';
+export { DataGroup } from './data-group.ts';
+export { moveEntry, recoveryEntry, timeEntry, upgradeEntry } from './entries.ts';
 export { groupMetadataRange, ShardCheck, ShardMismatchError } from './integrity/shard-check.ts';
 export { GROUP_SHARD } from './records/keys.ts';
 export { ShardState } from './shards/shard.ts';
@@ -11,3 +13,5 @@ export { readShardNames } from './shards/shard-record.ts';
 export type { ExportStatus, ShardLoad, ShardStatus, StagingStatus } from './shards/shard-status.ts';
 export type { StoredShard } from './shards/stored-shards.ts';
 export { storedShards } from './shards/stored-shards.ts';
+export type { TransactionCounts } from './transactions/applier.ts';
+export type { Decision, Intent } from './transactions/shard-transactions.ts';

@@ -1,6 +1,6 @@
 import { MoveAnswer, MoveStep, type Op, Status } from '@flotilla/wire';
 import { expect, test } from 'vitest';
-import { moveEntry, upgradeEntry } from './data-group.ts';
+import { moveEntry, upgradeEntry } from './entries.ts';
 import { Move } from './testing/move.ts';
 import { Rig } from './testing/rig.ts';
 

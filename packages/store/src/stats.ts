@@ -1,6 +1,7 @@
 import type { StoreId } from '@flotilla/base';
 import type { Host, HostStats } from '@flotilla/host';
 import { isWaitingForUpgrade } from '@flotilla/host';
+import type { TransactionCounts } from '@flotilla/kv';
 import type { MoveStallDetector } from './admin/moves/stall-detector.ts';
 import type { GroupRate, LoadMeter } from './admin/status/load-meter.ts';
 import type { Health } from './health.ts';
@@ -9,6 +10,7 @@ import type { Moves } from './moves/moves.ts';
 import type { MoveStats } from './moves/stats.ts';
 import type { RpcService } from './rpc/service.ts';
 import type { ServiceStats } from './rpc/service-stats.ts';
+import type { OpenTransactionStats } from './transactions/recovery.ts';
 
 /** Number of busiest groups that are reported individually. */
 const BUSIEST_MAX = 10;
@@ -31,6 +33,7 @@ export interface StoreStats {
   readonly connections: number;
   /** Client connections that this store relays to another. */
   readonly relayedConnections?: number;
+  readonly transactions?: TransactionCounts & OpenTransactionStats;
   readonly inFlight: number;
   readonly replicas: number;
   readonly leaders: number;
@@ -56,6 +59,7 @@ export interface StatsSources {
   readonly moves: Moves;
   readonly service: RpcService;
   readonly relayedConnections: number;
+  readonly transactions: TransactionCounts & OpenTransactionStats;
   readonly integrity: IntegrityStats;
   readonly configNumber: number;
   readonly clockAheadMs: number;
@@ -98,6 +102,7 @@ export function collectStats(sources: StatsSources): StoreStats {
     clockAheadMs,
     connections: service.connections,
     relayedConnections: sources.relayedConnections,
+    transactions: sources.transactions,
     inFlight: service.inFlight,
     replicas,
     leaders,

@@ -1,7 +1,7 @@
 import type { GroupName } from '@flotilla/base';
 import { ControllerGroup } from '@flotilla/controller';
 import { type GroupMachine, Host } from '@flotilla/host';
-import { DataGroup } from '@flotilla/kv';
+import { DataGroup, type TransactionCounts } from '@flotilla/kv';
 import type { Socket, SocketHandler, TimerId } from '@flotilla/ports';
 import {
   type ClusterConfig,
@@ -38,6 +38,7 @@ export class StoreNode {
   readonly #drivers: readonly Driver[];
   readonly #peerRouter: PeerRouter;
   readonly #drain: Drain;
+  readonly #transactionCounts: TransactionCounts = { committed: 0, conflicted: 0, aborted: 0 };
   #clusterId: string;
   #timer: TimerId | undefined;
   #stopped = false;
@@ -144,6 +145,7 @@ export class StoreNode {
       moves,
       service,
       relayedConnections: relay.relayed,
+      transactions: { ...this.#transactionCounts, ...this.#components.transactions.stats() },
       integrity: integrity.stats,
       configNumber: this.config.number,
       clockAheadMs: logClock.aheadMs,
@@ -163,6 +165,7 @@ export class StoreNode {
       requests: service.inFlight,
       rangeDeleteKeys: service.rangeDeleteKeys,
       forwardedBytes: forwarding.pendingBytes,
+      recoveryProposals: this.#components.transactions.openProposals,
       relayedBytes: relay.queuedBytes,
       ...moves.budgetsTaken(),
     };
@@ -179,6 +182,7 @@ export class StoreNode {
       onPeer: (storeId, isUp) => this.#peerRouter.onPeer(storeId, isUp),
       onApplied: (replica, entry) => {
         this.#components.integrity.applied(replica);
+        this.#components.transactions.applied(replica);
         options.onApplied?.(replica, entry);
       },
     });
@@ -221,6 +225,7 @@ export class StoreNode {
           prefix,
           hasher,
           shardCount: this.#shardCount,
+          transactionCounts: this.#transactionCounts,
           ...(this.#options.pieceBytes === undefined ? {} : { pieceBytes: this.#options.pieceBytes }),
         });
   }

@@ -1,6 +1,6 @@
 import { DecodeError, EMPTY_BYTES, type Reader, type Writer } from '@flotilla/base';
 import { ENTRY_FORMAT } from './entry.ts';
-import { limits } from './limits.ts';
+import { limits, transactionLimits } from './limits.ts';
 
 /**
  * Commands of a client batch.
@@ -20,6 +20,13 @@ export const Op = {
   deleteRange: 5,
   /** Sets the TTL of a record, or removes it if the command has none. */
   expire: 6,
+  /** Transactions; `value` is the body (see `transactions.ts`). */
+  prepare: 16,
+  commit: 17,
+  resolve: 18,
+  settle: 19,
+  dropDecision: 20,
+  reserve: 21,
 } as const;
 export type Op = (typeof Op)[keyof typeof Op];
 
@@ -31,16 +38,55 @@ export interface OperationSpec {
   readonly valueBytesMax: number;
   /** Whether it is refused while a disk is nearly full. */
   readonly needsSpace: boolean;
+  /** If false, the command ignores the session of its batch, takes no sequence number and needs no key. */
+  readonly hasSession: boolean;
 }
+
+const transaction = {
+  since: 2,
+  isRange: false,
+  valueBytesMax: transactionLimits.commandBytes,
+  hasSession: false,
+};
 
 /** The opcode table. A new member of {@link Op} does not compile without a row here and a case in the executor. */
 export const operations: { readonly [O in Op]: OperationSpec } = {
-  [Op.put]: { since: 1, isRange: false, valueBytesMax: limits.valueBytes, needsSpace: true },
-  [Op.delete]: { since: 1, isRange: false, valueBytesMax: limits.valueBytes, needsSpace: false },
-  [Op.append]: { since: 1, isRange: false, valueBytesMax: limits.valueBytes, needsSpace: true },
-  [Op.increment]: { since: 1, isRange: false, valueBytesMax: 20, needsSpace: true },
-  [Op.deleteRange]: { since: 1, isRange: true, valueBytesMax: limits.keyBytes + 1, needsSpace: false },
-  [Op.expire]: { since: 2, isRange: false, valueBytesMax: 0, needsSpace: true },
+  [Op.put]: {
+    since: 1,
+    isRange: false,
+    valueBytesMax: limits.valueBytes,
+    needsSpace: true,
+    hasSession: true,
+  },
+  [Op.delete]: {
+    since: 1,
+    isRange: false,
+    valueBytesMax: limits.valueBytes,
+    needsSpace: false,
+    hasSession: true,
+  },
+  [Op.append]: {
+    since: 1,
+    isRange: false,
+    valueBytesMax: limits.valueBytes,
+    needsSpace: true,
+    hasSession: true,
+  },
+  [Op.increment]: { since: 1, isRange: false, valueBytesMax: 20, needsSpace: true, hasSession: true },
+  [Op.deleteRange]: {
+    since: 1,
+    isRange: true,
+    valueBytesMax: limits.keyBytes + 1,
+    needsSpace: false,
+    hasSession: true,
+  },
+  [Op.expire]: { since: 2, isRange: false, valueBytesMax: 0, needsSpace: true, hasSession: true },
+  [Op.prepare]: { ...transaction, needsSpace: true },
+  [Op.commit]: { ...transaction, needsSpace: true },
+  [Op.resolve]: { ...transaction, needsSpace: false },
+  [Op.settle]: { ...transaction, needsSpace: false },
+  [Op.dropDecision]: { ...transaction, needsSpace: false },
+  [Op.reserve]: { ...transaction, needsSpace: false },
 };
 
 export const Flag = {
@@ -125,6 +171,12 @@ export function readCommand(from: Reader, command: Command): void {
   command.value = from.bytes32(limits.batchBytes);
 }
 
+/** An unknown operation counts as having a session; it is refused anyway. */
+export function hasSession(op: Op): boolean {
+  const operation: OperationSpec | undefined = operations[op];
+  return operation?.hasSession !== false;
+}
+
 /** The oldest entry format that can express the command. */
 export function commandFormat({ op, flags }: Command): number {
   const operation: OperationSpec | undefined = operations[op];
@@ -138,7 +190,8 @@ export function commandFault(command: Command, format: number = ENTRY_FORMAT): s
   const flags = format > 1 ? FORMAT_2_FLAGS : FORMAT_1_FLAGS;
   if ((command.flags & ~flags) !== 0) return `unknown flags ${command.flags}`;
   const { isRange, valueBytesMax: valueMax } = operation;
-  if (!isRange && command.key.length === 0) return 'an empty key';
+  if (!operation.hasSession && command.flags !== 0) return `unknown flags ${command.flags}`;
+  if (operation.hasSession && !isRange && command.key.length === 0) return 'an empty key';
   if (command.key.length > limits.keyBytes)
     return `a key of ${command.key.length} bytes (limit ${limits.keyBytes})`;
   if (command.value.length > valueMax) return `a value of ${command.value.length} bytes (limit ${valueMax})`;

@@ -14,6 +14,8 @@ import { limits } from './limits.ts';
 export const ENTRY_FORMAT = 1;
 export const ENTRY_HEAD_BYTES = 12;
 export const SESSION_BYTES = 16;
+/** The session of a batch whose commands need none. */
+export const NO_SESSION: Uint8Array = new Uint8Array(SESSION_BYTES);
 
 export const EntryBody = {
   /** Commands of one client session. */

@@ -59,6 +59,9 @@ export const FrameKind = {
   reply: 50,
   admin: 51,
   adminReply: 52,
+  /** Between stores, consensus lane: commands that finish transactions. Since format 2. */
+  recovery: 56,
+  recoveryReply: 57,
 } as const;
 export type FrameKind = (typeof FrameKind)[keyof typeof FrameKind];
 

@@ -92,6 +92,7 @@ export {
   /** @deprecated Use `emptyRead`. */
   emptyRead as blankRead,
 } from './reads.ts';
+export * from './recovery-messages.ts';
 export * from './relay.ts';
 export {
   /** @deprecated Use `writeBatchStatus`. */
@@ -101,3 +102,4 @@ export {
   /** @deprecated Use `writeRedirect`. */
   writeRedirect as writeElsewhere,
 } from './results.ts';
+export * from './transactions.ts';

@@ -44,6 +44,8 @@ export const limits = {
   /** Entries of a change index that one `TrimExport` drops, and the rest of their last revision. */
   trimEntries: 4096,
   movesPerStoreMax: 64,
+  /** The name of a system item: a type byte and an ID. */
+  systemNameBytes: 1101,
 } as const;
 
 /** Sessions and time: constants of the entry format, not settings. Times in ms. */
@@ -58,6 +60,27 @@ export const sessionLimits = {
   rowsPerShard: 65_536,
   /** Maximum span of pending sequence numbers, from the floor. */
   window: 4096,
+} as const;
+
+/** Transactions: constants of entry format 2. Times in ms. */
+export const transactionLimits = {
+  writes: 1000,
+  checks: 10_000,
+  /** Encoded checks and writes. */
+  bytes: 2_097_152,
+  /** The body of one command, including its head and the list of participants. */
+  commandBytes: 2_162_688,
+  /** Stored records, and their bytes, that one command may examine. */
+  examinedRecords: 10_000,
+  examinedBytes: 16_777_216,
+  intentsPerShard: 1024,
+  intentBytesPerShard: 16_777_216,
+  decisionsPerShard: 4096,
+  /** How long a leader waits for the client before it settles an intent. */
+  patienceMin: 1000,
+  patienceMax: 4000,
+  /** The `notReady` interval of an operation that meets a lock. */
+  lockedRetry: 5,
 } as const;
 
 export const protocol = { min: 1, max: 2 } as const;

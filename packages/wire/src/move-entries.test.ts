@@ -100,7 +100,7 @@ test('a cursor is accepted up to the length limit', () => {
     isComplete: false,
     pos: 0,
   });
-  expect(CURSOR_BYTES_MAX).toBe(1 + limits.keyBytes);
+  expect(CURSOR_BYTES_MAX).toBe(1 + limits.systemNameBytes);
   expect(readMoveOutcome(new Reader(encodedOutcome(staged(CURSOR_BYTES_MAX))))).toEqual(
     staged(CURSOR_BYTES_MAX),
   );

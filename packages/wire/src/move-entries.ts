@@ -272,7 +272,7 @@ export type MoveOutcome =
         | typeof MoveAnswer.aborted;
     };
 
-export const CURSOR_BYTES_MAX: number = 1 + limits.keyBytes;
+export const CURSOR_BYTES_MAX: number = 1 + limits.systemNameBytes;
 
 export function writeFrozenState(out: Writer, facts: FrozenState): void {
   out.u53(facts.revision);

@@ -30,12 +30,16 @@ import {
  *
  *   live:     kind u8 · name length u16 · stored length u32 · name · stored bytes, including the item hash
  *   deleted:  kind u8 · name bytes16 · revision of the deletion u53
+ *
+ * System items, which hold the state of transactions and watches, exist since format 2.
  */
-export const ItemKind = { record: 1, row: 2, recordGone: 3, rowGone: 4 } as const;
+export const ItemKind = { record: 1, row: 2, recordGone: 3, rowGone: 4, system: 5, systemGone: 6 } as const;
 export type ItemKind = (typeof ItemKind)[keyof typeof ItemKind];
+export type LiveItemKind = typeof ItemKind.record | typeof ItemKind.row | typeof ItemKind.system;
+export type DeletedItemKind = Exclude<ItemKind, LiveItemKind>;
 
 /**
- * A cursor names the first item of a page: kind u8 (1 record, 2 row) · name, or empty at the start. The copy
+ * A cursor names the first item of a page: kind u8 (1 record, 2 row, 5 system) · name, or empty at the start. The copy
  * proceeds in the byte order of cursors.
  */
 export interface PageHead {
@@ -85,12 +89,7 @@ function unseal(bytes: Uint8Array, hasher: Hasher): Uint8Array | undefined {
 }
 
 /** Writes a live item. Name and stored bytes are adjacent because they are hashed together. */
-export function writeItem(
-  out: Writer,
-  kind: typeof ItemKind.record | typeof ItemKind.row,
-  name: Uint8Array,
-  stored: Uint8Array,
-): void {
+export function writeItem(out: Writer, kind: LiveItemKind, name: Uint8Array, stored: Uint8Array): void {
   out.u8(kind);
   out.u16(name.length);
   out.u32(stored.length);
@@ -101,7 +100,7 @@ export function writeItem(
 /** Writes the name of a deleted item and the revision of its deletion. */
 export function writeDeletedItem(
   out: Writer,
-  kind: typeof ItemKind.recordGone | typeof ItemKind.rowGone,
+  kind: DeletedItemKind,
   name: Uint8Array,
   revision: number,
 ): void {

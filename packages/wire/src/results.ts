@@ -43,13 +43,41 @@ export const Status = {
   gap: 18,
   /** Like `page`, with the remaining ms u53 (0: no expiry) after each value. It is decoded as a `page`. */
   pageWithTtl: 19,
+  /** A transaction command failed: `TransactionFailure` u8 · shard u16 · index u32 · number u53. Since format 2. */
+  transactionFailed: 64,
 } as const;
 export type Status = (typeof Status)[keyof typeof Status];
+
+/** Unless noted, the session row records the failure, which proves that the attempt never commits. */
+export const TransactionFailure = {
+  /** Check `index` of `shard` does not hold; `number` is the key's version. */
+  check: 1,
+  /** The command would examine too many records. */
+  tooLarge: 2,
+  /** The attempt was settled before its commit. Also the answer of `settle` if there is no decision. */
+  aborted: 3,
+  /** The group does not serve `shard`. */
+  replan: 4,
+  /** Not recorded: an earlier copy of the command may have executed, but no later one can. */
+  sessionExpired: 5,
+  /** Not recorded: the session is ahead of log time, so a later copy of the command may execute. */
+  sessionAhead: 6,
+} as const;
+export type TransactionFailure = (typeof TransactionFailure)[keyof typeof TransactionFailure];
+
+export interface FailedTransaction {
+  readonly status: typeof Status.transactionFailed;
+  readonly reason: TransactionFailure;
+  readonly shard: number;
+  readonly index: number;
+  readonly number: number;
+}
 
 /** The command was not executed, and may be sent again after a while. */
 export type WaitStatus = typeof Status.notReady | typeof Status.tooManySessions | typeof Status.throttled;
 
 export type Result =
+  | FailedTransaction
   | { readonly status: typeof Status.ok; readonly version: number; readonly value: Uint8Array }
   | { readonly status: typeof Status.conflict; readonly version: number }
   | {
@@ -183,6 +211,13 @@ export function endPage(out: Writer, countAt: number, count: number, more: boole
   out.bool(more);
 }
 
+function readFailure(from: Reader): TransactionFailure {
+  const reason = from.u8();
+  if (reason >= TransactionFailure.check && reason <= TransactionFailure.sessionAhead)
+    return reason as TransactionFailure;
+  throw new DecodeError(`transaction failure ${reason} is not known here`, { reason });
+}
+
 /** Reads one result; byte fields are views into the reader's bytes. */
 export function readResult(from: Reader): Result {
   const status = from.u8() as Status;
@@ -226,6 +261,14 @@ export function readResult(from: Reader): Result {
       }
       return { status: Status.page, records, more: from.bool() };
     }
+    case Status.transactionFailed:
+      return {
+        status,
+        reason: readFailure(from),
+        shard: from.u16(),
+        index: from.u32(),
+        number: from.u53(),
+      };
     case Status.gap:
       return { status, next: from.bytes16(limits.keyBytes) };
     case Status.sessionExpired:

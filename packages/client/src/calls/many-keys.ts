@@ -30,7 +30,7 @@ function isIterable(given: unknown): boolean {
 }
 
 /** A string is iterable too, but its characters are not the keys that the caller meant. */
-function listOf(call: string, keys: Iterable<Bytes>): Bytes[] {
+export function listOf(call: string, keys: Iterable<Bytes>): Bytes[] {
   if (isIterable(keys)) return [...keys];
   throw new InvalidArgumentError(
     `${call} needs an array of keys, not ${typeName(keys)}: use ${call}([key, ...])`,

@@ -55,7 +55,7 @@ function openCursor({ core, keys }: Scope, options: ScanRange, keysOnly: boolean
 }
 
 /** `open` runs at the first iteration, so that an invalid argument rejects like any other failure. */
-async function* iterate<T>(
+export async function* iterate<T>(
   open: () => ScanCursor,
   options: CallOptions,
   convert: (record: PageRecord) => T,

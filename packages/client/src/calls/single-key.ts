@@ -1,5 +1,5 @@
 import { Op } from '@flotilla/wire';
-import { ConflictError, DeadlineError, type Expectation } from '../errors.ts';
+import { ConflictError, type Expectation } from '../errors.ts';
 import { checkOptions } from '../options/check.ts';
 import { readRules } from '../options/rules.ts';
 import { applyWriteOptions, checkWriteOptions, type WriteOptions } from '../options/write.ts';
@@ -23,6 +23,7 @@ import {
   wholeNumber,
 } from '../values.ts';
 import type { Scope } from './scope.ts';
+import { TimeLimit } from './time-limit.ts';
 
 /** Calls that read or write one key. */
 
@@ -97,18 +98,14 @@ async function exchange<R extends WriteResult>(
   options: WriteOptions,
 ): Promise<R> {
   checkWriteOptions(options);
-  const { core } = scope;
-  const deadlineMs = core.deadlineMs(timeoutOf(options));
-  const timeLeft = (): number => {
-    const leftMs = Math.ceil(deadlineMs - core.ports.clock.monoMs());
-    if (leftMs > 0) return leftMs;
-    throw new DeadlineError(
+  const limit = new TimeLimit(
+    scope.core,
+    options,
+    () =>
       'the deadline passed before the key stayed unchanged for a read and a write: nothing was applied; increase the timeout',
-    );
-  };
-  const signal = options.signal === undefined ? {} : { signal: options.signal };
+  );
   for (;;) {
-    const previous = await get(scope, key, { ...signal, timeout: timeLeft() });
+    const previous = await get(scope, key, limit.next());
     const version = previous?.version ?? 0;
     if (options.ifVersion !== undefined && options.ifVersion !== version) {
       const name = previous?.key ?? textOf(bytesOf(key, 'a key'));
@@ -118,7 +115,7 @@ async function exchange<R extends WriteResult>(
       const result = await submit<R>(scope, op, key, value, {
         ...options,
         ifVersion: version,
-        timeout: timeLeft(),
+        ...limit.next(),
       });
       return { ...result, previous };
     } catch (error) {

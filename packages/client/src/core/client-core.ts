@@ -11,6 +11,7 @@ import { AdminCall } from './operations/admin-call.ts';
 import type { Operation, ReadOperation, WriteOperation } from './operations/operation.ts';
 import { type ClientOptions, type ClientPorts, type Settings, settingsOf, tuning } from './options.ts';
 import { fullJitterMs } from './retry/backoff.ts';
+import type { Session } from './retry/session.ts';
 import { Routes } from './routing/routes.ts';
 
 interface RouteWait {
@@ -31,6 +32,7 @@ export class ClientCore implements LinkOwner {
   readonly links: Links;
   readonly #dispatcher: Dispatcher;
   readonly #calls = new Set<AdminCall>();
+  readonly #closeListeners = new Set<() => void>();
   readonly #routeWaits = new Set<RouteWait>();
   #clusterId: string;
   #initialConnection: InitialConnection | undefined;
@@ -113,6 +115,27 @@ export class ClientCore implements LinkOwner {
     }
   }
 
+  /** Returns a session that has a free sequence number, or undefined if the caller must try again later. */
+  openSession(): Session | undefined {
+    const nowMs = this.ports.clock.monoMs();
+    const link = this.links.all().find((each) => each.isOpen) ?? this.links.any(nowMs);
+    const session = link && this.#dispatcher.sessionFor(link, nowMs);
+    if (link === undefined || session?.isFull !== true) return session;
+    this.#dispatcher.onWindowFull(link, nowMs);
+    return undefined;
+  }
+
+  /** Releases a number that the caller took from a session of {@link openSession}. */
+  releaseSequence(session: Session, seq: number): void {
+    this.#dispatcher.releaseSequence(session, seq);
+  }
+
+  /** Calls the listener when the client closes. Returns a function that removes it. */
+  onClosed(listener: () => void): () => void {
+    this.#closeListeners.add(listener);
+    return () => this.#closeListeners.delete(listener);
+  }
+
   giveUp(operation: Operation, code: FailureCode, message: string, cause?: unknown): void {
     this.#dispatcher.giveUp(operation, code, message, cause);
   }
@@ -152,6 +175,7 @@ export class ClientCore implements LinkOwner {
     for (const call of [...this.#calls]) call.giveUp('closed', CLOSED);
     this.#endRouteWaits(failure('closed', CLOSED));
     for (const link of this.links.all()) link.close('the client was closed');
+    for (const listener of [...this.#closeListeners]) listener();
   }
 
   onWelcome(link: Link, welcome: ClientWelcome): { refusal: string; reason: string } | undefined {

@@ -65,6 +65,7 @@ type RetryReasonName =
   | 'leaderless'
   | 'leaderUnreachable'
   | 'notReady'
+  | 'locked'
   | 'crowded'
   | 'throttled'
   | 'lost'
@@ -82,13 +83,14 @@ export const retryReasons: { readonly [name in RetryReasonName]: RetryReason } =
   leaderless: { kind: 'leaderless', text: 'the group has no leader' },
   leaderUnreachable: { kind: 'unreachable', text: 'the leader of the group is unreachable' },
   notReady: { kind: 'not-ready', text: 'the shard is not yet active at its new group' },
+  locked: { kind: 'not-ready', text: 'a transaction holds a lock on the key' },
   crowded: {
     kind: 'overload',
     text: 'other reads of this client filled the reply: read less at once, or increase the timeout',
   },
   throttled: {
     kind: 'overload',
-    text: 'writes to the shard are throttled so that its move can catch up: reduce the load, or increase the timeout',
+    text: 'writes to the shard are throttled, so that a move or a starved transaction can finish: reduce the load, or increase the timeout',
   },
   lost: { kind: 'lost', text: 'the connection was lost before the response arrived' },
   unknown: { kind: 'lost', text: 'leadership was lost before the outcome of the write was known' },

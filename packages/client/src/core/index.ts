@@ -6,10 +6,14 @@ export { DeleteRange } from './operations/delete-range.ts';
 export { GetMany, type ReadChoice } from './operations/get-many.ts';
 export { BY_KEY, Operation, Phase, ReadOperation, WriteOperation } from './operations/operation.ts';
 export { boundedRange, isEmptyRange, type KeyRange, prefixRange, shardsOfRange } from './operations/range.ts';
-export { ScanCursor, type ScanOptions } from './operations/scan.ts';
+export { ScanCursor, type ScannedPage, type ScanOptions } from './operations/scan.ts';
 export { type BulkWrite, WriteMany } from './operations/write-many.ts';
 export { type ClientOptions, type ClientPorts, type Settings, settingsOf } from './options.ts';
+export { conflictDelayMs } from './retry/backoff.ts';
 export { Routes } from './routing/routes.ts';
+export { type Conflict, TransactionCommit } from './transactions/commit.ts';
+export { newPriority, type PlacedCheck, pageCheck, type TransactionRequest } from './transactions/parts.ts';
+export { reserveReads } from './transactions/reserve.ts';
 
 // Former names, kept for compatibility.
 

@@ -100,6 +100,8 @@ export const tuning = {
   keepalive: 500,
   backoffMin: 25,
   backoffMax: 2_000,
+  conflictMin: 2,
+  conflictMax: 64,
   /** Maximum backoff while a group has no leader. */
   seekMax: 1_000,
   /** Minimum backoff after a redirect that names no newer route. */

@@ -71,6 +71,39 @@ export const deleteManyRules: OptionRules = {
   suggest: () => 'pass the keys as one array',
 };
 
+export const transactionRules: OptionRules = {
+  names: call,
+  harmful: adviceByName({
+    'pass it in the request or inside the transaction': 'checks writes ttl',
+    'a transaction has no dry run': PREVIEWS,
+  }),
+};
+
+export const txScanRules: OptionRules = {
+  ...scanRules,
+  names: [...bounds, 'limit', 'reverse'],
+  harmful: new Map([
+    ...(scanRules.harmful ?? []),
+    ...adviceByName({ 'use "from" or "to"': 'after gt cursor startAfter' }),
+  ]),
+};
+
+export const txPutRules: OptionRules = {
+  names: ['ttl'],
+  essential: ['ttl'],
+  harmful: adviceByName({
+    'use check() or get()': `${CONDITIONS} nx xx previous`,
+    'use "ttl", in ms': 'keepTtl ex px expire expires expiresIn expiresAt lease',
+  }),
+  suggest: suggestWrite,
+};
+
+export const leaseRules: OptionRules = {
+  names: ['ttl', ...call],
+  essential: ['ttl'],
+  suggest: () => 'use, for example, { ttl: 10_000 }',
+};
+
 export const adminReadRules: OptionRules = {
   names: [...call, 'all', 'gid', 'onProgress'],
   booleans: ['all'],

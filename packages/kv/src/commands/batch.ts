@@ -5,11 +5,15 @@ import {
   commandFault,
   type EntryHead,
   emptyCommand,
+  hasSession,
+  isRecoveryOp,
   isRefused,
+  isTransactionOp,
   limits,
   Op,
   readBatchHead,
   readCommand,
+  readTransactionCommand,
   Status,
   sessionLimits,
   sessionOpenedAt,
@@ -23,8 +27,11 @@ import type { SessionRow } from '../sessions/session-row.ts';
 import { mixSession, type SessionTable } from '../sessions/session-table.ts';
 import { type Shard, ShardState } from '../shards/shard.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
-import type { Executor } from './executor.ts';
+import { commandSpan, isPlaced } from '../transactions/admission.ts';
+import type { TransactionApplier } from '../transactions/applier.ts';
+import type { Executor, SessionCommand } from './executor.ts';
 import { writeOutcome } from './outcome.ts';
+import { writeLocked } from './shard-reads.ts';
 
 const NOT_READY_RETRY_MS = 10;
 const THROTTLED_RETRY_MS = 100;
@@ -68,6 +75,7 @@ export class BatchApplier {
   readonly #shards: ShardTable;
   readonly #sessions: SessionTable;
   readonly #executor: Executor;
+  readonly #transactions: TransactionApplier;
   readonly #hasher: Hasher;
   readonly #command: Command = emptyCommand();
   /** Session fields of the batch being applied. */
@@ -76,7 +84,15 @@ export class BatchApplier {
   #openedAt = 0;
   #floor = 0;
 
-  constructor(gid: number, shards: ShardTable, sessions: SessionTable, executor: Executor, hasher: Hasher) {
+  constructor(
+    gid: number,
+    shards: ShardTable,
+    sessions: SessionTable,
+    executor: Executor,
+    transactions: TransactionApplier,
+    hasher: Hasher,
+  ) {
+    this.#transactions = transactions;
     this.#hasher = hasher;
     this.#gid = gid;
     this.#shards = shards;
@@ -107,6 +123,8 @@ export class BatchApplier {
       return;
     }
     const shard = this.#shards.get(command.shard);
+    // Stores send recovery commands without tracking epochs. Only one group serves a shard, which is enough.
+    if (format > 1 && shard !== undefined && isRecoveryOp(command.op)) command.epoch = shard.epoch;
     if (shard?.state !== ShardState.serving || shard.epoch !== command.epoch) {
       if (out !== undefined) writeNotServing(out, this.#gid, shard);
       return;
@@ -125,6 +143,10 @@ export class BatchApplier {
     shard.operations++;
     const now = Math.max(stamp, shard.timeFloor);
     const { work } = this.#executor;
+    if (!hasSession(command.op)) {
+      this.#applyWithoutSession(shard, stamp, out);
+      return;
+    }
     this.#applyInSession(shard, now, out);
     // Count the work rather than the command size: even a short append rewrites the whole value.
     shard.trafficBytes += command.key.length + this.#executor.work - work;
@@ -138,11 +160,35 @@ export class BatchApplier {
     const { shard, op, key } = this.#command;
     if (fault !== undefined) {
       writeRefused(out, fault);
-    } else if (op === Op.deleteRange || shardOf(key, this.#shards.shardCount, this.#hasher) === shard) {
+    } else if (isTransactionOp(op)) {
+      this.#writeTransactionRefusal(out);
+    } else if (
+      !hasSession(op) ||
+      op === Op.deleteRange ||
+      shardOf(key, this.#shards.shardCount, this.#hasher) === shard
+    ) {
       writeWait(out, Status.throttled, THROTTLED_RETRY_MS);
     } else {
       writeRefused(out, `its key does not belong to shard ${shard}`);
     }
+  }
+
+  #writeTransactionRefusal(out: Writer): void {
+    const { shardCount } = this.#shards;
+    const body = readTransactionCommand(this.#command, shardCount);
+    if (typeof body === 'string') writeRefused(out, body);
+    else if (isRecoveryOp(body.op)) writeRefused(out, 'only stores may send it');
+    else if (isPlaced(body, shardCount, this.#hasher)) writeLocked(out);
+    else writeRefused(out, 'a key does not belong to the shard of its part');
+  }
+
+  /** `stamp` is the group's log time; the shard's own may be ahead of it. */
+  #applyWithoutSession(shard: Shard, stamp: number, out: Writer | undefined): void {
+    const command = this.#command;
+    const body = readTransactionCommand(command, this.#shards.shardCount);
+    if (typeof body !== 'string')
+      this.#executor.work += this.#transactions.apply(shard, body, command.value, stamp, out);
+    else if (out !== undefined) writeRefused(out, body);
   }
 
   /** Runs the session checks, whose order is part of the protocol, and executes the command if they pass. */
@@ -173,11 +219,18 @@ export class BatchApplier {
     } else if (shard.rowCount >= sessionLimits.rowsPerShard) {
       if (out !== undefined) writeWait(out, Status.tooManySessions, TOO_MANY_SESSIONS_RETRY_MS);
       return;
-    } else {
-      row = this.#sessions.create(shard, this.#session, this.#sessionMix);
     }
+    // After the remembered result, which a lock must not hide, and before the row, which a wait must not create.
+    if (
+      shard.transactions?.isUncontended === false &&
+      shard.transactions.blocks(commandSpan(command), true, now)
+    ) {
+      if (out !== undefined) writeLocked(out);
+      return;
+    }
+    row ??= this.#sessions.create(shard, this.#session, this.#sessionMix);
     const executor = this.#executor;
-    executor.run(shard, command, now);
+    executor.run(shard, command as SessionCommand, now);
     row.storeResult(seq, this.#floor, shard.revision, executor.outcome);
     this.#sessions.touch(row);
     if (out !== undefined) writeOutcome(out, executor.outcome);

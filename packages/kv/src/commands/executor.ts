@@ -1,12 +1,15 @@
 import { compareBytes, EMPTY_BYTES, equalBytes, unreachable } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
-import { type Command, Flag, limits, Op, Status } from '@flotilla/wire';
+import { type Command, Flag, limits, Op, Status, type TransactionCommand } from '@flotilla/wire';
 import { setU16, setU32 } from '../records/fields.ts';
 import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
 import { isExpired, type RecordTable, recordExpiresAt } from '../records/record-table.ts';
 import type { Shard } from '../shards/shard.ts';
 import { addDecimals } from './decimal.ts';
 import { emptyOutcome, type Outcome } from './outcome.ts';
+
+/** A command that goes through the session row of its batch. */
+export type SessionCommand = Command & { readonly op: Exclude<Op, TransactionCommand['op']> };
 
 const CONDITIONS = Flag.ifAbsent | Flag.ifPresent | Flag.ifVersion | Flag.ifValue;
 const ZERO_TEXT = new Uint8Array([0x30]);
@@ -34,7 +37,7 @@ export class Executor {
     this.#records = records;
   }
 
-  run(shard: Shard, command: Command, now: number): void {
+  run(shard: Shard, command: SessionCommand, now: number): void {
     shard.revision++;
     shard.dirty = true;
     if (command.op === Op.deleteRange) {

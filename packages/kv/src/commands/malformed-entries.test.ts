@@ -11,7 +11,8 @@ import {
   sealPage,
 } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
-import { DataGroup, moveEntry, timeEntry } from '../data-group.ts';
+import { DataGroup } from '../data-group.ts';
+import { moveEntry, timeEntry } from '../entries.ts';
 import { CorruptStore } from '../testing/memory-store.ts';
 import { batchOf, bytes, command, PREFIX, Rig, sessionOf } from '../testing/rig.ts';
 

@@ -1,10 +1,12 @@
 import type { Writer } from '@flotilla/base';
 import { assert, EMPTY_BYTES, unreachable } from '@flotilla/base';
-import { Status, writeConflict, writeOk, writeStatus } from '@flotilla/wire';
+import { Status, type TransactionFailure, writeConflict, writeOk, writeStatus } from '@flotilla/wire';
+import { setU16, setU32 } from '../records/fields.ts';
 
 /**
  * The results of executed commands, which session rows store. `extra` is the new value for an increment,
- * count u32 · next bytes16 for a range delete, and otherwise empty.
+ * count u32 · next bytes16 for a range delete, reason u8 · shard u16 · index u32 for a failed transaction, and
+ * otherwise empty.
  */
 export type StoredStatus =
   | typeof Status.ok
@@ -12,7 +14,8 @@ export type StoredStatus =
   | typeof Status.notANumber
   | typeof Status.overflow
   | typeof Status.tooLarge
-  | typeof Status.rangeDeleted;
+  | typeof Status.rangeDeleted
+  | typeof Status.transactionFailed;
 
 export interface Outcome {
   status: StoredStatus;
@@ -23,6 +26,14 @@ export interface Outcome {
 
 export function emptyOutcome(): Outcome {
   return { status: Status.ok, version: 0, extra: EMPTY_BYTES };
+}
+
+export function failedTransaction(reason: TransactionFailure, shard = 0, index = 0, number = 0): Outcome {
+  const extra = new Uint8Array(7);
+  extra[0] = reason;
+  setU16(extra, 1, shard);
+  setU32(extra, 3, index);
+  return { status: Status.transactionFailed, version: number, extra };
 }
 
 export function writeOutcome(out: Writer, outcome: Readonly<Outcome>): void {
@@ -37,6 +48,11 @@ export function writeOutcome(out: Writer, outcome: Readonly<Outcome>): void {
       out.u8(Status.rangeDeleted);
       out.u53(outcome.version);
       out.raw(outcome.extra);
+      return;
+    case Status.transactionFailed:
+      out.u8(Status.transactionFailed);
+      out.raw(outcome.extra);
+      out.u53(outcome.version);
       return;
     case Status.notANumber:
     case Status.overflow:
@@ -53,7 +69,8 @@ export function isStoredStatus(status: number): status is StoredStatus {
     status === Status.ok ||
     status === Status.conflict ||
     (status >= Status.notANumber && status <= Status.tooLarge) ||
-    status === Status.rangeDeleted
+    status === Status.rangeDeleted ||
+    status === Status.transactionFailed
   );
 }
 

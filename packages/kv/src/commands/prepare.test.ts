@@ -13,7 +13,7 @@ import {
   shardOf,
 } from '@flotilla/wire';
 import { describe, expect, test } from 'vitest';
-import { moveEntry, timeEntry } from '../data-group.ts';
+import { moveEntry, timeEntry } from '../entries.ts';
 import { batchOf, bytes, command, Rig, sessionOf } from '../testing/rig.ts';
 import { prepareBatch } from './prepare.ts';
 

@@ -11,15 +11,23 @@ import {
   EntryBody,
   type EntryHead,
   emptyCommand,
+  hasSession,
+  isRecoveryOp,
+  isTransactionOp,
+  limits,
   Op,
+  partBytes,
+  partsOf,
   readBatchHead,
   readCommand,
   readEntryHead,
+  readTransactionCommand,
   refuseCommand,
   sessionLimits,
   shardOf,
   stampEntry,
 } from '@flotilla/wire';
+import { isPlaced, type ReservationGate } from '../transactions/admission.ts';
 import { rangeDeleteKeys } from './executor.ts';
 
 /** Lets the leader reject commands whose key does not hash to the shard that they name. */
@@ -34,6 +42,8 @@ export interface Gates {
   readonly admits?: ((shard: number, bytes: number) => boolean) | undefined;
   /** Also called for range deletes, with the maximum number of keys removed. */
   readonly admitsRange?: (shard: number, keysMax: number) => boolean;
+  /** Protects operations that transactions would starve. `now` returns the log time. */
+  readonly reservations?: { readonly gate: ReservationGate; readonly now: () => number };
 }
 
 const scratch: Command = emptyCommand();
@@ -73,8 +83,9 @@ function validateCommands(
   entry: Uint8Array,
   head: EntryHead,
   placement: Placement | undefined,
-  { admits, admitsRange }: Gates,
+  gates: Gates,
 ): void {
+  const { admits, admitsRange, reservations } = gates;
   const from = new Reader(entry, head.bodyAt);
   const batch = readBatchHead(from);
   if (batch.floor > Number.MAX_SAFE_INTEGER - sessionLimits.window) {
@@ -83,8 +94,15 @@ function validateCommands(
   checkCommandCount(head.count, from);
   for (let at = 0; at < head.count; at++) {
     readCommand(from, scratch);
+    if (isTransactionOp(scratch.op)) {
+      if (!admitsTransaction(scratch, head.format, placement, gates)) refuseCommand(entry, head, at);
+      continue;
+    }
     const isAdmitted =
       !isInvalid(scratch, head.format, placement) &&
+      (reservations === undefined ||
+        !hasSession(scratch.op) ||
+        reservations.gate.admitsWrite(scratch, reservations.now)) &&
       (admits === undefined || admits(scratch.shard, commandBytes(scratch))) &&
       (admitsRange === undefined ||
         scratch.op !== Op.deleteRange ||
@@ -98,6 +116,23 @@ function isInvalid(command: Command, format: number, placement: Placement | unde
   if (commandFault(command, format) !== undefined) return true;
   if (placement === undefined) return false;
   const { shardCount, hasher } = placement;
-  if (command.op === Op.deleteRange) return command.shard >= shardCount;
+  if (command.op === Op.deleteRange || !hasSession(command.op)) return command.shard >= shardCount;
   return shardOf(command.key, shardCount, hasher) !== command.shard;
+}
+
+function admitsTransaction(
+  command: Command,
+  format: number,
+  placement: Placement | undefined,
+  { admits, reservations }: Gates,
+): boolean {
+  if (commandFault(command, format) !== undefined) return false;
+  const body = readTransactionCommand(command, placement?.shardCount ?? limits.shardCountMax);
+  if (typeof body === 'string') return false;
+  // A client may only release the locks of an attempt that it has given up.
+  if (isRecoveryOp(body.op)) return body.op === Op.resolve && !body.commits;
+  if (placement !== undefined && !isPlaced(body, placement.shardCount, placement.hasher)) return false;
+  if (admits !== undefined && !partsOf(body).every((part) => admits(part.shard, partBytes(part))))
+    return false;
+  return reservations === undefined || reservations.gate.admitsTransaction(body, reservations.now);
 }

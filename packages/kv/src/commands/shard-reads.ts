@@ -7,11 +7,13 @@ import {
   type Read,
   ReadKind,
   Status,
+  transactionLimits,
   writeGap,
   writePageRecord,
   writeRecord,
   writeRefused,
   writeStatus,
+  writeWait,
 } from '@flotilla/wire';
 import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
 import {
@@ -23,6 +25,8 @@ import {
   recordVersion,
 } from '../records/record-table.ts';
 import type { Shard } from '../shards/shard.ts';
+import type { ShardTransactions } from '../transactions/shard-transactions.ts';
+import { keySpan, rangeSpan, type Span } from '../transactions/spans.ts';
 
 /** Overhead of a record in a page, excluding key and value. */
 const PAGE_RECORD_BYTES = 22;
@@ -32,32 +36,49 @@ const EXPIRED_MAX = 4_096;
 /** Maximum bytes of expired records skipped. At least one record is skipped, so that scans make progress. */
 const EXPIRED_BYTES_MAX = 4_194_304;
 
-/**
- * Executes a read on a serving shard at shard time `now`. Remaining TTLs are counted from `clockMs`, because
- * the time of an idle shard stands still.
- */
+export interface ReadContext {
+  /** The current log time, from which remaining TTLs are counted: the time of an idle shard stands still. */
+  readonly clock: () => number;
+  /** A stale read ignores the locks of transactions. */
+  readonly isStale: boolean;
+}
+
+/** Executes a read on a serving shard at shard time `now`. */
 export function executeRead(
   store: StateStore,
   records: RecordTable,
   shard: Shard,
   read: Read,
   now: number,
-  clockMs: number,
+  context: ReadContext | undefined,
   out: Writer,
 ): void {
-  if (read.kind === ReadKind.get) executeGet(records, shard, read, now, out);
+  const { transactions } = shard;
+  const locks =
+    transactions === undefined || transactions.isUncontended || context?.isStale === true
+      ? undefined
+      : transactions;
+  if (read.kind === ReadKind.get) executeGet(records, shard, read, now, locks, out);
   else if (read.kind >= ReadKind.scan && read.kind <= ReadKind.scanWithTtl)
-    executeScan(store, shard, read, now, clockMs, out);
+    executeScan(store, shard, read, now, context?.clock() ?? 0, locks, out);
   else writeRefused(out, `a read of kind ${read.kind}`);
 }
 
-function executeGet(records: RecordTable, shard: Shard, read: Read, now: number, out: Writer): void {
+function executeGet(
+  records: RecordTable,
+  shard: Shard,
+  read: Read,
+  now: number,
+  locks: ShardTransactions | undefined,
+  out: Writer,
+): void {
   if (read.key.length === 0 || read.key.length > limits.keyBytes) {
     writeRefused(out, `a key of ${read.key.length} bytes (1 to ${limits.keyBytes} are allowed)`);
     return;
   }
   records.find(shard, read.key, now);
-  if (records.version === 0) writeStatus(out, Status.absent);
+  if (locks?.blocks(keySpan(read.key), records.isExpired, now) === true) writeLocked(out);
+  else if (records.version === 0) writeStatus(out, Status.absent);
   else writeRecord(out, records.version, records.createVersion, records.value());
 }
 
@@ -72,6 +93,7 @@ function executeScan(
   read: Read,
   now: number,
   clockMs: number,
+  locks: ShardTransactions | undefined,
   out: Writer,
 ): void {
   const head = shard.recordHead;
@@ -89,13 +111,19 @@ function executeScan(
   let count = 0;
   let bytes = 0;
   let more = false;
+  let isLocked = false;
+  /** The last key visited, while locks exist. */
+  let reached: Uint8Array | undefined;
   if (compareBytes(from, to) < 0) {
     store.scan(
       from,
       to,
       (key, record) => {
         const expiresAt = recordExpiresAt(record);
+        if (locks !== undefined) reached = key.slice(head.length);
         if (isExpired(expiresAt, now)) {
+          isLocked = locks?.holdsExpiry(key.subarray(head.length)) === true;
+          if (isLocked) return false;
           if (expiredLeft-- > 0 && expiredBytes < EXPIRED_BYTES_MAX) {
             expiredBytes += record.length;
             return true;
@@ -126,10 +154,30 @@ function executeScan(
       { reverse: read.reverse },
     );
   }
-  if (gapEnd === undefined) {
+  const stoppedAt = more || gapEnd !== undefined ? reached : undefined;
+  if (
+    isLocked ||
+    (locks !== undefined &&
+      compareBytes(from, to) < 0 &&
+      locks.blocks(scannedSpan(read, stoppedAt), false, now))
+  ) {
+    out.length = begin;
+    writeLocked(out);
+  } else if (gapEnd === undefined) {
     endPage(out, countAt, count, more);
   } else {
     out.length = begin;
     writeGap(out, gapEnd);
   }
+}
+
+/** The keys that a page reports on, including the absent ones, which a transaction may be about to insert. */
+function scannedSpan({ key, to, hasEnd, reverse }: Read, stoppedAt: Uint8Array | undefined): Span {
+  const end = hasEnd ? to : undefined;
+  if (stoppedAt === undefined) return rangeSpan(key, end);
+  return reverse ? rangeSpan(stoppedAt, end) : rangeSpan(key, stoppedAt);
+}
+
+export function writeLocked(out: Writer): void {
+  writeWait(out, Status.notReady, transactionLimits.lockedRetry);
 }

@@ -8,6 +8,7 @@ import { isValidRecord, recordExpiresAt } from '../records/record-table.ts';
 import { isValidRow } from '../sessions/session-row.ts';
 import { Shard } from '../shards/shard.ts';
 import { readShard } from '../shards/shard-record.ts';
+import { isValidSystemItem } from '../system/system-items.ts';
 
 const HASH_BYTES = 8;
 const itemScratch = new Scratch();
@@ -73,6 +74,10 @@ export class ShardCheck implements StateCheck {
         this.#require(isValidRow(value), 'a session row is malformed');
         this.#require(this.#addItem(this.#rows, name, value), 'a session row does not match its hash');
         this.#rowCount++;
+        return;
+      case Kind.system:
+        this.#require(isValidSystemItem(value), 'a system item is malformed');
+        this.#require(this.#addItem(this.#rows, name, value), 'a system item does not match its hash');
         return;
       case Kind.expiry:
         this.#add(this.#storedExpiries, key);

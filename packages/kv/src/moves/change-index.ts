@@ -1,6 +1,6 @@
 import { assert, Scratch } from '@flotilla/base';
 import type { StateStore } from '@flotilla/ports';
-import { type ItemKind, limits } from '@flotilla/wire';
+import { type LiveItemKind, limits } from '@flotilla/wire';
 import { getOrdered, getU32, setOrdered, setU32 } from '../records/fields.ts';
 import { kindPrefixEnd } from '../records/keys.ts';
 import type { OpenExport } from '../shards/shard.ts';
@@ -28,8 +28,8 @@ const TALLY_STEP = 4096;
 
 export interface Change {
   readonly revision: number;
-  /** Record or row, whether or not the item still exists. */
-  readonly kind: ItemKind;
+  /** The live kind, whether or not the item still exists. */
+  readonly kind: LiveItemKind;
   readonly name: Uint8Array;
 }
 
@@ -68,7 +68,7 @@ export class ChangeIndex {
    */
   record(
     open: OpenExport,
-    kind: typeof ItemKind.record | typeof ItemKind.row,
+    kind: LiveItemKind,
     name: Uint8Array,
     former: number,
     formerBytes: number,
@@ -123,7 +123,7 @@ export class ChangeIndex {
         return false;
       }
       sum.add(weight);
-      changes.push({ revision, kind: key[nameAt - 1] as ItemKind, name: key.slice(nameAt) });
+      changes.push({ revision, kind: key[nameAt - 1] as LiveItemKind, name: key.slice(nameAt) });
       return true;
     });
     return { changes, to };

@@ -1,12 +1,19 @@
 import { assert, EMPTY_BYTES, hexEncode, Writer } from '@flotilla/base';
 import type { Hasher, StateStore } from '@flotilla/ports';
-import { ItemKind, limits, sealDelta, writeDeletedItem, writeItem, writePage } from '@flotilla/wire';
+import {
+  ItemKind,
+  type LiveItemKind,
+  limits,
+  sealDelta,
+  writeDeletedItem,
+  writeItem,
+  writePage,
+} from '@flotilla/wire';
 import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
-import { recordVersion } from '../records/record-table.ts';
-import { storedRowRevision } from '../sessions/session-row.ts';
 import type { OpenExport, Shard } from '../shards/shard.ts';
 import type { ChangeIndex, ListLimit } from './change-index.ts';
 import { cursorAt } from './cursor.ts';
+import { deletedKindOf, itemHead, itemRevision } from './item-kinds.ts';
 
 /**
  * Reads pages and deltas of an exported shard from the current state. No read view is held between pages, and
@@ -61,6 +68,10 @@ export class CopyReader {
         const from = kind === ItemKind.row ? name : EMPTY_BYTES;
         next = this.#fill(items, bounds, shard.rowHead, ItemKind.row, from);
       }
+      if (next === undefined && kind <= ItemKind.system) {
+        const from = kind === ItemKind.system ? name : EMPTY_BYTES;
+        next = this.#fill(items, bounds, shard.systemHead, ItemKind.system, from);
+      }
       return { next: next ?? EMPTY_BYTES, isLast: next === undefined };
     };
     return writePage(head, pageBytesMax, write, this.#hasher);
@@ -71,7 +82,7 @@ export class CopyReader {
     items: Writer,
     bounds: { readonly begin: number; readonly end: number },
     head: Uint8Array,
-    kind: typeof ItemKind.record | typeof ItemKind.row,
+    kind: LiveItemKind,
     name: Uint8Array,
   ): Uint8Array | undefined {
     let next: Uint8Array | undefined;
@@ -110,22 +121,21 @@ export class CopyReader {
     const deleted = new Set<string>();
     for (let at = changes.length - 1; at >= 0; at--) {
       const { revision, kind, name } = changes[at] as (typeof changes)[number];
-      const isRecord = kind === ItemKind.record;
-      const stored = this.#store.get(keyUnder(isRecord ? shard.recordHead : shard.rowHead, name));
+      const stored = this.#store.get(keyUnder(itemHead(shard, kind), name));
       if (stored === undefined) {
         const known = `${kind} ${hexEncode(name)}`;
         if (deleted.has(known)) continue;
         deleted.add(known);
-        writeDeletedItem(items, isRecord ? ItemKind.recordGone : ItemKind.rowGone, name, revision);
+        writeDeletedItem(items, deletedKindOf(kind), name, revision);
         continue;
       }
-      const present = isRecord ? recordVersion(stored) : storedRowRevision(stored);
+      const present = itemRevision(kind, stored);
       assert(
         present >= revision,
         () => `item revision ${present} is below its change index entry ${revision}`,
       );
       if (present !== revision) continue;
-      writeItem(items, isRecord ? ItemKind.record : ItemKind.row, name, stored);
+      writeItem(items, kind, name, stored);
     }
     const head = { moveId: open.moveId, shard: shard.number, from, to };
     return { to, delta: sealDelta({ ...head, items: items.take() }, this.#hasher) };

@@ -3,7 +3,7 @@ import { ItemKind } from '@flotilla/wire';
 
 /**
  * A cursor identifies the next item to copy: kind u8 · name. Records come first in key order, then session
- * rows, so cursors sort in copy order. The initial cursor is empty. The end cursor sorts after all kinds.
+ * rows and system items, so cursors sort in copy order. The initial cursor is empty. The end cursor sorts after all kinds.
  *
  * The end cursor is stored, so it depends on the group's format. Format 2 reserves space for more item kinds.
  */

@@ -8,18 +8,20 @@ import {
   type ImportChunk,
   type ImportDelta,
   ItemKind,
+  limits,
   MoveAnswer,
   type MoveOutcome,
   openDelta,
   openPage,
   type Page,
 } from '@flotilla/wire';
-import { findNextDue } from '../records/expiry.ts';
 import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
 import type { RecordTable } from '../records/record-table.ts';
-import { storedRowRevision, subtractStoredRow } from '../sessions/session-row.ts';
+import { subtractStoredRow } from '../sessions/session-row.ts';
 import { type Shard, ShardState, type Staging } from '../shards/shard.ts';
+import { subtractSystemItem } from '../system/system-items.ts';
 import { compareToCursor, cursorEnd } from './cursor.ts';
+import { isLiveKind, itemHead, itemRevision, liveKindOf } from './item-kinds.ts';
 import { type PresentItem, readItems, type StagedItem } from './staged-items.ts';
 
 /**
@@ -36,8 +38,16 @@ export class MoveTarget {
   readonly #hasher: Hasher;
   readonly #records: RecordTable;
   readonly #format: () => number;
+  readonly #activated: (shard: Shard) => void;
 
-  constructor(store: StateStore, hasher: Hasher, records: RecordTable, format: () => number) {
+  constructor(
+    store: StateStore,
+    hasher: Hasher,
+    records: RecordTable,
+    format: () => number,
+    activated: (shard: Shard) => void,
+  ) {
+    this.#activated = activated;
     this.#store = store;
     this.#hasher = hasher;
     this.#records = records;
@@ -71,8 +81,8 @@ export class MoveTarget {
     const page = tryDecode(() => openPage(step.page, this.#hasher));
     if (page === undefined || page.moveId !== step.moveId || page.shard !== step.shard) return;
     if (!equalBytes(page.cursor, staging.cursor) || page.view < staging.pos) return;
-    const items = readItems(page.items, this.#hasher);
-    if (items === undefined || !isOrderedRange(items, page)) return;
+    const items = readItems(page.items, this.#hasher, this.#format());
+    if (items === undefined || !isOrderedRange(items, page) || !isKnownCursor(page, this.#format())) return;
     // Nothing is staged at or beyond the cursor, so no lookup is needed.
     for (const item of items) {
       if (item.kind === ItemKind.record) this.#records.add(shard, item);
@@ -94,11 +104,11 @@ export class MoveTarget {
     const delta = tryDecode(() => openDelta(step.delta, this.#hasher));
     if (delta === undefined || delta.moveId !== step.moveId || delta.shard !== step.shard) return;
     if (delta.from > staging.pos || delta.to <= staging.pos) return;
-    const items = readItems(delta.items, this.#hasher);
+    const items = readItems(delta.items, this.#hasher, this.#format());
     if (items === undefined) return;
     for (const item of items) {
-      const isRecord = item.kind === ItemKind.record || item.kind === ItemKind.recordGone;
-      const kind = isRecord ? ItemKind.record : ItemKind.row;
+      const kind = liveKindOf(item.kind);
+      const isRecord = kind === ItemKind.record;
       // A later page covers this item and will be at least as recent as this delta.
       if (compareToCursor(kind, item.name, staging.cursor) >= 0) continue;
       if (isRecord) this.#applyRecord(shard, item);
@@ -115,14 +125,17 @@ export class MoveTarget {
     else this.#records.remove();
   }
 
+  /** Applies a session row or a system item. */
   #applyRow(shard: Shard, item: StagedItem): void {
-    const key = keyUnder(shard.rowHead, item.name);
+    const kind = liveKindOf(item.kind);
+    const key = keyUnder(itemHead(shard, kind), item.name);
     const stored = this.#store.get(key);
     if (stored !== undefined) {
-      if (storedRowRevision(stored) >= item.revision) return;
-      subtractStoredRow(shard, stored);
+      if (itemRevision(kind, stored) >= item.revision) return;
+      if (kind === ItemKind.row) subtractStoredRow(shard, stored);
+      else subtractSystemItem(shard, stored);
     }
-    if (item.kind === ItemKind.row) this.#addRow(shard, item);
+    if ('stored' in item) this.#addRow(shard, item);
     else if (stored !== undefined) this.#store.delete(key);
   }
 
@@ -138,7 +151,7 @@ export class MoveTarget {
       return { answer: MoveAnswer.digest };
     }
     shard.activate(revision, step.time);
-    findNextDue(this.#store, shard, 0);
+    this.#activated(shard);
     return { answer: MoveAnswer.active };
   }
 
@@ -151,9 +164,9 @@ export class MoveTarget {
   }
 
   #addRow(shard: Shard, row: PresentItem): void {
-    shard.rowCount++;
+    if (row.kind === ItemKind.row) shard.rowCount++;
     shard.rows.add(row.hashHi, row.hashLo);
-    this.#store.put(keyUnder(shard.rowHead, row.name), row.stored);
+    this.#store.put(keyUnder(itemHead(shard, row.kind), row.name), row.stored);
   }
 }
 
@@ -180,12 +193,12 @@ function mayBegin(shard: Shard, step: BeginImport): boolean {
 }
 
 /**
- * Returns whether the items are records and rows in ascending order between the page's cursor and the next.
+ * Returns whether the items are live and in ascending order between the page's cursor and the next.
  */
 function isOrderedRange(items: readonly StagedItem[], page: Page): items is readonly PresentItem[] {
   let last: StagedItem | undefined;
   for (const item of items) {
-    if (item.kind !== ItemKind.record && item.kind !== ItemKind.row) return false;
+    if (!isLiveKind(item.kind)) return false;
     const isNext =
       last === undefined
         ? compareToCursor(item.kind, item.name, page.cursor) >= 0
@@ -194,11 +207,16 @@ function isOrderedRange(items: readonly StagedItem[], page: Page): items is read
     last = item;
   }
   if (page.isLast) return true;
-  // A copy whose cursor has an unknown kind could never complete.
-  if (page.next[0] !== ItemKind.record && page.next[0] !== ItemKind.row) return false;
   return last === undefined
     ? compareBytes(page.next, page.cursor) > 0
     : compareToCursor(last.kind, last.name, page.next) < 0;
+}
+
+/** A copy whose cursor has an unknown kind could never complete. */
+function isKnownCursor({ isLast, next }: Page, format: number): boolean {
+  if (format < 2 && (next.length > 1 + limits.keyBytes || (!isLast && next[0] === ItemKind.system)))
+    return false;
+  return isLast || isLiveKind(next[0]);
 }
 
 function stagingOf(shard: Shard, moveId: number): Staging | undefined {

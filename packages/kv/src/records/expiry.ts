@@ -39,7 +39,10 @@ function collectExpired(
   const { expiryHead, rowHead } = shard;
   store.scan(expiriesFrom(shard, shard.nextDue), kindPrefixEnd(expiryHead), (key) => {
     if (count === itemsMax || getOrdered(key, expiryHead.length) > now) return false;
-    record?.(key.slice(expiryHead.length + EXPIRY_NAME_AT));
+    const name = key.subarray(expiryHead.length + EXPIRY_NAME_AT);
+    // It stays in the expiry index, so `nextDue` does not pass it.
+    if (shard.transactions?.holdsExpiry(name) === true) return true;
+    record?.(name.slice());
     count++;
     return true;
   });

@@ -17,6 +17,8 @@ export const Kind = {
   expiry: 3,
   /** Change index of an export (see `change-index`). The generation is the log index of `BeginExport`. */
   change: 4,
+  /** name = type u8 · ID (see `system-items`). Since format 2. */
+  system: 5,
 } as const;
 export type Kind = (typeof Kind)[keyof typeof Kind];
 

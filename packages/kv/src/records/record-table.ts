@@ -190,6 +190,11 @@ export class RecordTable {
     this.adopt(record);
   }
 
+  /** Whether the found record is stored but has expired. */
+  get isExpired(): boolean {
+    return this.#stored !== undefined && this.version === 0;
+  }
+
   /** Size of the record that is stored, expired or not. */
   get storedBytes(): number {
     return this.#stored === undefined ? 0 : this.#storedBytes;

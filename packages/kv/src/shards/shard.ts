@@ -1,6 +1,7 @@
 import { assert, compareBytes } from '@flotilla/base';
 import { DigestSum } from '../records/digest.ts';
 import { GroupKind, type KeySpace, Kind } from '../records/keys.ts';
+import type { ShardTransactions } from '../transactions/shard-transactions.ts';
 
 /**
  * State of one shard in one group. Unless noted otherwise, fields are replicated: identical on all replicas,
@@ -51,6 +52,7 @@ export class Shard {
   /** Lower bound on the shard's log time, carried across moves. When Frozen, the shard's final time. */
   timeFloor = 0;
   readonly records: DigestSum = new DigestSum();
+  /** Covers the session rows and the system items. */
   readonly rows: DigestSum = new DigestSum();
   recordCount = 0;
   /** Keys and values, without overhead. */
@@ -64,11 +66,14 @@ export class Shard {
   /** Reads and commands of this replica since it was loaded, and the bytes that they touched; not replicated. */
   operations = 0;
   trafficBytes = 0;
+  /** The intents and decisions among the system items of a serving copy. Undefined until the first one. */
+  transactions: ShardTransactions | undefined = undefined;
   /** Whether the stored shard record is out of date. */
   dirty = false;
   recordHead: Uint8Array = new Uint8Array(0);
   rowHead: Uint8Array = new Uint8Array(0);
   expiryHead: Uint8Array = new Uint8Array(0);
+  systemHead: Uint8Array = new Uint8Array(0);
   readonly key: Uint8Array;
   readonly #keys: KeySpace;
 
@@ -124,6 +129,7 @@ export class Shard {
     this.timeFloor = time;
     this.hintGid = target;
     this.hintEpoch = this.epoch + 1;
+    this.transactions = undefined;
     this.nextDue = Number.POSITIVE_INFINITY;
     this.dirty = true;
   }
@@ -227,6 +233,7 @@ export class Shard {
     this.recordHead = this.#keys.head(this.number, generation, Kind.record);
     this.rowHead = this.#keys.head(this.number, generation, Kind.row);
     this.expiryHead = this.#keys.head(this.number, generation, Kind.expiry);
+    this.systemHead = this.#keys.head(this.number, generation, Kind.system);
   }
 
   /** Asserts the invariants. Runs after every move step and whenever the shard record is read or written. */

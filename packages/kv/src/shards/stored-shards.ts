@@ -21,13 +21,13 @@ class Copy {
   recordCount = 0;
   rowCount = 0;
 
-  /** Records and rows end with their item hash, so no rehashing is needed. */
+  /** Records, rows and system items end with their item hash, so no rehashing is needed. */
   add(kind: number, value: Uint8Array): void {
-    if (kind !== Kind.record && kind !== Kind.row) return;
+    if (kind !== Kind.record && kind !== Kind.row && kind !== Kind.system) return;
     const at = value.length - HASH_BYTES;
     (kind === Kind.record ? this.records : this.rows).add(getU32(value, at + 4), getU32(value, at));
     if (kind === Kind.record) this.recordCount++;
-    else this.rowCount++;
+    else if (kind === Kind.row) this.rowCount++;
   }
 
   matches(shard: Shard): boolean {

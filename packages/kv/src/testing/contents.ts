@@ -50,7 +50,7 @@ export function digestsOf(rig: Rig, shard: number): unknown {
   const rows = new DigestSum();
   const hasher = new Xxh64();
   for (const { kind, name, value } of storedUnder(rig, shard, generation)) {
-    if (kind !== Kind.record && kind !== Kind.row) continue;
+    if (kind !== Kind.record && kind !== Kind.row && kind !== Kind.system) continue;
     hasher.hash(concatBytes(name, value.subarray(0, value.length - HASH_BYTES)));
     (kind === Kind.record ? records : rows).add(hasher.high, hasher.low);
   }

@@ -1,6 +1,6 @@
 import { Reader, Writer } from '@flotilla/base';
 import { type MoveEntry, type MoveOutcome, readMoveOutcome } from '@flotilla/wire';
-import { moveEntry } from '../data-group.ts';
+import { moveEntry } from '../entries.ts';
 import { Rig } from './rig.ts';
 
 /** Replicas that apply one log at their own pace. The first replica is always up to date. */

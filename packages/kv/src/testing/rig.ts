@@ -19,7 +19,8 @@ import {
   writeCommand,
 } from '@flotilla/wire';
 import { prepareBatch } from '../commands/prepare.ts';
-import { DataGroup, moveEntry, timeEntry } from '../data-group.ts';
+import { DataGroup } from '../data-group.ts';
+import { moveEntry, timeEntry } from '../entries.ts';
 import { KeySpace } from '../records/keys.ts';
 import { Shard } from '../shards/shard.ts';
 import { readShard, writeShard } from '../shards/shard-record.ts';

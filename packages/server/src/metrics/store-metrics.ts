@@ -162,6 +162,38 @@ export const metricAreas: readonly MetricArea[] = [
       ({ stats }) => stats.service.readMs,
     ],
   ]),
+  area('Transactions', [
+    [
+      'transactions_committed_total',
+      'Transactions committed by groups led by this store.',
+      ({ stats }) => stats.transactions?.committed ?? 0,
+    ],
+    [
+      'transaction_conflicts_total',
+      'Commands of transactions that failed a check or a read validation.',
+      ({ stats }) => stats.transactions?.conflicted ?? 0,
+    ],
+    [
+      'transaction_aborts_total',
+      'Attempts aborted for an older transaction or a missing client.',
+      ({ stats }) => stats.transactions?.aborted ?? 0,
+    ],
+    [
+      'transaction_intents',
+      'Prepared transaction parts that hold locks in led groups.',
+      ({ stats }) => stats.transactions?.intents ?? 0,
+    ],
+    [
+      'transaction_decisions',
+      'Committed transactions whose participants are not all resolved.',
+      ({ stats }) => stats.transactions?.decisions ?? 0,
+    ],
+    [
+      'transaction_oldest_intent_seconds',
+      'Age of the oldest intent in led groups.',
+      ({ stats }) => (stats.transactions?.oldestIntentMs ?? 0) / 1000,
+    ],
+  ]),
   area('Clients', [
     ['client_connections', 'Open client connections.', ({ stats }) => stats.connections],
     [

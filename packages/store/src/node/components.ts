@@ -19,6 +19,7 @@ import { ClientRelay } from '../relay/client-relay.ts';
 import { serveAdminFrame } from '../rpc/admin-frame.ts';
 import { RpcService } from '../rpc/service.ts';
 import { sessionIssuer } from '../rpc/session-issuer.ts';
+import { TransactionRecovery } from '../transactions/recovery.ts';
 import { StoreFormat } from '../upgrade/store-format.ts';
 import { UpgradeDriver } from '../upgrade/upgrade-driver.ts';
 import type { StoreContext } from './context.ts';
@@ -40,6 +41,7 @@ export class StoreComponents {
   readonly moves: Moves;
   readonly service: RpcService;
   readonly relay: ClientRelay;
+  readonly transactions: TransactionRecovery;
   readonly forwarding: Forwarding;
   readonly integrity: Integrity;
 
@@ -78,6 +80,7 @@ export class StoreComponents {
       onAdmin: (connection, body) => serveAdminFrame(this.admin, connection, body),
     });
     this.relay = new ClientRelay(context, (socket) => this.service.accept(socket));
+    this.transactions = new TransactionRecovery(context, () => this.logClock.nowMs());
     this.forwarding = new Forwarding(
       ports.links,
       ports.timers,
@@ -124,6 +127,7 @@ export class StoreComponents {
         () => this.integrity.conditions(),
         () => this.upgrades.conditions(),
         () => this.logTime.conditions(),
+        () => this.transactions.conditions(),
         ...(options.conditionSources ?? []),
         () => lineageConditions(options.storeId, ports.links.peers()),
       ],

@@ -34,6 +34,7 @@ export function createDrivers(context: StoreContext, components: StoreComponents
     integrity,
     new ExpiryDriver({ ...context, nowStamp: () => logClock.nowMs() }),
     components.relay,
+    components.transactions,
     components.loads,
     components.moveStalls,
     components.health,

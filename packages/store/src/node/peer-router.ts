@@ -5,7 +5,7 @@ import type { StoreContext } from './context.ts';
 
 type Receivers = Pick<
   StoreComponents,
-  'bootstrapper' | 'forwarding' | 'moves' | 'peers' | 'relay' | 'subscriber'
+  'bootstrapper' | 'forwarding' | 'moves' | 'peers' | 'relay' | 'subscriber' | 'transactions'
 >;
 
 /** Routes link events, and the peer frames that the host does not handle, to the store's components. */
@@ -19,7 +19,7 @@ export class PeerRouter {
   }
 
   onFrame(from: StoreId, kind: number, body: Uint8Array): void {
-    const { forwarding, bootstrapper, moves, relay, subscriber } = this.#receivers;
+    const { forwarding, bootstrapper, moves, relay, subscriber, transactions } = this.#receivers;
     if (forwarding.onFrame(from, kind, body)) return;
     if (kind === FrameKind.founding) {
       bootstrapper.onFrame(from, body);
@@ -30,13 +30,14 @@ export class PeerRouter {
     if (clusterId === '' || moves.onFrame(from, kind, body) || relay.onFrame(from, kind, body)) return;
     // A config carries no cluster ID, and one from another cluster would remove this cluster's replicas.
     if (this.#context.links.clusterOf(from) !== clusterId) return;
+    if (transactions.onFrame(from, kind, body)) return;
     if (kind === FrameKind.configAsk) subscriber.onPoll(from, body);
     else if (kind === FrameKind.config) subscriber.onConfig(body);
     else if (kind === FrameKind.configDelta) subscriber.onDelta(from, body);
   }
 
   onPeer(storeId: StoreId, isUp: boolean): void {
-    const { forwarding, moves, peers, relay, subscriber } = this.#receivers;
+    const { forwarding, moves, peers, relay, subscriber, transactions } = this.#receivers;
     if (isUp) {
       peers.select();
       subscriber.poll(storeId);
@@ -44,6 +45,7 @@ export class PeerRouter {
       forwarding.peerDown(storeId);
       moves.peerDown(storeId);
       relay.peerDown(storeId);
+      transactions.peerDown(storeId);
     }
   }
 }

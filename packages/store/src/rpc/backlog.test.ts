@@ -82,6 +82,7 @@ describe('client connections', () => {
     wallMs: () => 0,
     newSession: () => EMPTY_BYTES,
     config: () => ({ number: 1, encoded: EMPTY_BYTES }),
+    relay: () => undefined,
     onFrame: () => {},
     onReplies: () => {},
     onClosed: (closed: ClientConnection) => connections.delete(closed),

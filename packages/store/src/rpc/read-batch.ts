@@ -8,6 +8,7 @@ import {
   endResults,
   type ReadHead,
   ReadKind,
+  ReadLevel,
   readRead,
   Status,
   writeBatchWait,
@@ -82,6 +83,7 @@ export class ClientReadBatch implements ReadBatch {
       const read = emptyRead();
       const stopAt = this.#owner.now() + SLICE_MS;
       const timedFrom = machine.expiredBytesRead + EXPIRED_BYTES_UNTIMED;
+      const context = { clock: this.#owner.logTime, isStale: this.#head.level === ReadLevel.stale };
       let isLate = false;
       for (let at = 0; at < this.#head.count; at++) {
         readRead(from, read);
@@ -89,7 +91,7 @@ export class ClientReadBatch implements ReadBatch {
           writeWait(out, Status.notReady, 0);
           continue;
         }
-        machine.read(read, out, read.kind > ReadKind.scan ? this.#owner.logTime() : 0);
+        machine.read(read, out, context);
         // A full batch of ordinary gets finishes within the limit, so they skip the clock read.
         if (read.kind !== ReadKind.get || machine.expiredBytesRead >= timedFrom)
           isLate = this.#owner.now() >= stopAt;

@@ -43,6 +43,7 @@ export interface ServiceOptions
 /** Serves client requests: validates batches, passes them to the host and batches the replies. */
 export class RpcService implements BatchOwner {
   readonly stats: ServiceStats = new ServiceStats();
+  readonly logTime = (): number => this.#options.stamps.nowMs();
   readonly #options: ServiceOptions;
   readonly #connections = new Set<ClientConnection>();
   readonly #withReplies = new Set<ClientConnection>();
@@ -109,10 +110,6 @@ export class RpcService implements BatchOwner {
 
   now(): number {
     return this.#options.now();
-  }
-
-  logTime(): number {
-    return this.#options.stamps.nowMs();
   }
 
   stampFor(replica: Replica): number {
@@ -200,6 +197,7 @@ export class RpcService implements BatchOwner {
       {
         admits: this.#options.throttle.admitsFor(gid),
         admitsRange: (shard, keysMax) => ranges.admit(group, shard, keysMax),
+        reservations: { gate: group.reservations, now: this.logTime },
       },
       group.format,
     );

@@ -14,7 +14,7 @@ import type { ClientConnection } from './client-connection.ts';
 /** What batches need from the service. */
 export interface BatchOwner {
   now(): number;
-  logTime(): number;
+  readonly logTime: () => number;
   stampFor(replica: Replica): number;
   writeNotLeader(out: Writer, request: number, replica: Replica): void;
   writeRefused(refusal: Refusal): void;

@@ -7,7 +7,16 @@ import {
   type ReadOperation,
   WriteOperation,
 } from '@flotilla/client/core';
-import { Flag, Op, ReadKind, ReadLevel, Status } from '@flotilla/wire';
+import {
+  decodeTransactionCommand,
+  Flag,
+  isTransactionOp,
+  Op,
+  partsOf,
+  ReadKind,
+  ReadLevel,
+  Status,
+} from '@flotilla/wire';
 import type { Call, Condition, Outcome } from '../checkers/history.ts';
 import { checkLinearizability } from '../checkers/linearizability.ts';
 import { Recorder } from '../workload/recorder.ts';
@@ -15,8 +24,8 @@ import type { EventLog } from '../world/event-log.ts';
 
 /**
  * Records the calls of user programs for the event log and the final linearizability check. Keys that the
- * register model cannot represent are excluded: those with a TTL, in a deleted range, or written with
- * multiple conditions.
+ * register model cannot represent are excluded: those with a TTL, in a deleted range, or written by a
+ * transaction or with multiple conditions.
  */
 
 /** A history is held in memory, and searched as a whole. */
@@ -72,6 +81,11 @@ export class CallHistory {
 
   #writeCall(write: WriteOperation): Call | undefined {
     const key = toLatin1(write.key);
+    if (isTransactionOp(write.op)) {
+      const parts = partsOf(decodeTransactionCommand(write.op, write.value));
+      for (const written of parts.flatMap(({ writes }) => writes)) this.#excluded.add(toLatin1(written.key));
+      return undefined;
+    }
     if (write.op === Op.deleteRange) {
       const to = toLatin1(write.value);
       this.#deleted.set(`${key}\n${to}`, { from: key, to });

@@ -85,7 +85,7 @@ export class CommandReplay {
     const out = new Writer(256);
     beginFrame(out);
     writeWriteHead(out, { request: ++this.#request, gid: shard.owner, timeLeftMs: TIME_LEFT_MS });
-    beginEntry(out, EntryBody.clientBatch, 1);
+    beginEntry(out, EntryBody.clientBatch, 1, head.format);
     writeBatchHead(out, { session, floor });
     writeCommand(out, { ...command, epoch: useStaleEpoch ? shard.epoch - 1 : shard.epoch });
     const frame = sealFrame(out, FrameKind.write, this.#options.world.hasher);

@@ -1,5 +1,5 @@
 import { EMPTY_BYTES, MessageKind, Reader, utf8Encode, Writer, Xxh64 } from '@flotilla/base';
-import { emptyCommand, readCommand, writeCommand } from '../commands.ts';
+import { emptyCommand, Op, readCommand, writeCommand } from '../commands.ts';
 import { type ClusterConfig, defaultPolicy, newGroupRecord, readConfig, writeConfig } from '../config.ts';
 import { diffConfig, readConfigDelta, writeConfigDelta } from '../config-delta.ts';
 import { beginEntry, EntryBody, readBatchHead, readEntryHead, writeBatchHead } from '../entry.ts';
@@ -40,6 +40,12 @@ import {
   writeVoteRefusal,
 } from '../raft-frames.ts';
 import { emptyRead, ReadKind, readRead, readReadHead, writeRead, writeReadHead } from '../reads.ts';
+import {
+  decodeRecoveryReply,
+  decodeRecoveryRequest,
+  encodeRecoveryReply,
+  encodeRecoveryRequest,
+} from '../recovery-messages.ts';
 import { decodeRelayFrame, encodeRelayFrame, RelayEvent } from '../relay.ts';
 import { BatchStatus, readBatchReply, readWriteHead, writeBatchWait, writeWriteHead } from '../requests.ts';
 import { beginPage, endPage, readResult, writePageRecord, writeRefused } from '../results.ts';
@@ -51,7 +57,9 @@ import {
   writeSnapshotOffer,
 } from '../snapshot-frames.ts';
 import { readTimeBody, writeTimeBody } from '../time-entries.ts';
+import { decodeTransactionCommand, encodeTransactionCommand } from '../transactions.ts';
 import { outcomes, replies, requests, stepReplies, steps } from './move-samples.ts';
+import { transactionSamples } from './transaction-samples.ts';
 
 /** This package's decoders of external input, each with a valid sample, for fuzz tests. */
 
@@ -326,6 +334,23 @@ export const decoders: readonly Decoder[] = [
     decodeRelayFrame,
     encodeRelayFrame({ tunnel: 1, sequence: 2, event: RelayEvent.progress, note: 3, message: EMPTY_BYTES }),
   ],
+  [
+    'recovery request',
+    decodeRecoveryRequest,
+    encodeRecoveryRequest({
+      id: 1,
+      group,
+      commands: [{ op: Op.settle, shard: 2, value: new Uint8Array(26) }],
+    }),
+  ],
+  ['recovery reply', decodeRecoveryReply, encodeRecoveryReply(1, { leader: 's1' })],
+  ...transactionSamples.map(
+    (sample): Decoder => [
+      `transaction command ${sample.op}`,
+      (bytes) => decodeTransactionCommand(sample.op, bytes),
+      encodeTransactionCommand(sample),
+    ],
+  ),
   [
     'sealed page',
     (bytes) => openPage(resealed(bytes), hasher),

@@ -7,6 +7,7 @@ import {
   commandFormat,
   ENTRY_FORMAT,
   EntryBody,
+  NO_SESSION,
   type Result,
   readResult,
   writeBatchHead,
@@ -113,7 +114,7 @@ function timeLeftMs(list: readonly Operation[], nowMs: number): number {
 /** Encodes the commands in final log entry format, reserving space for the leader's header. */
 export function encodeWrites(
   list: readonly WriteOperation[],
-  session: Session,
+  session: Session | undefined,
   gid: number,
   request: number,
   routes: Routes,
@@ -126,11 +127,11 @@ export function encodeWrites(
   let format = ENTRY_FORMAT;
   for (const operation of list) format = Math.max(format, commandFormat(operation));
   beginEntry(out, EntryBody.clientBatch, list.length, format);
-  const floor = session.floor;
-  writeBatchHead(out, { session: session.id, floor });
+  const floor = session?.floor ?? 0;
+  writeBatchHead(out, { session: session?.id ?? NO_SESSION, floor });
   for (const operation of list) {
     operation.epoch = routes.epochFor(operation);
-    operation.seqOffset = operation.seq - floor;
+    operation.seqOffset = operation.session === undefined ? 0 : operation.seq - floor;
     operation.phase = Phase.sent;
     writeCommand(out, operation);
   }

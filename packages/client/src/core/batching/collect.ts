@@ -1,4 +1,4 @@
-import { commandFormat, ENTRY_FORMAT, ReadKind } from '@flotilla/wire';
+import { commandFormat, ENTRY_FORMAT, hasSession, ReadKind } from '@flotilla/wire';
 import type { Link } from '../connection/link.ts';
 import { failure, retryReasons } from '../failure.ts';
 import type { Operation, ReadOperation, WriteOperation } from '../operations/operation.ts';
@@ -16,7 +16,7 @@ const RECORD_BYTES_TYPICAL = 1024;
 const HEAD_BYTES = 96;
 
 const NEEDS_FORMAT_2 =
-  'this cluster cannot change or keep a TTL yet: upgrade all stores, then run `flotilla upgrade finalize`';
+  'this call needs a newer format than the cluster has: upgrade all stores, then run `flotilla upgrade finalize`';
 
 /** Returns the next operation that still belongs to the lane, rerouting those that do not. */
 function nextOf(dispatcher: DispatchContext, lane: Lane): Operation | undefined {
@@ -39,7 +39,7 @@ export function collectWrites(
   link: Link,
   maxOperations: number,
   nowMs: number,
-): { list: WriteOperation[]; session: Session; bytes: number } | undefined {
+): { list: WriteOperation[]; session: Session | undefined; bytes: number } | undefined {
   const list: WriteOperation[] = [];
   const format = dispatcher.routes.config?.format ?? ENTRY_FORMAT;
   let session: Session | undefined;
@@ -57,6 +57,12 @@ export function collectWrites(
       continue;
     }
     if (list.length > 0 && bytes + operation.bytes > dispatcher.settings.batchBytesMax) break;
+    if (!hasSession(operation.op)) {
+      lane.shift();
+      list.push(operation);
+      bytes += operation.bytes;
+      continue;
+    }
     fresh ??= operation.session === undefined ? dispatcher.sessionFor(link, nowMs) : undefined;
     const wanted = operation.session ?? fresh;
     if (wanted === undefined) {
@@ -80,7 +86,7 @@ export function collectWrites(
     list.push(operation);
     bytes += operation.bytes;
   }
-  return session === undefined ? undefined : { list, session, bytes: bytes + (list.length >> 3) };
+  return list.length === 0 ? undefined : { list, session, bytes: bytes + (list.length >> 3) };
 }
 
 /** Detaches a write from its unusable session, or fails it if its outcome is unknown. */

@@ -26,7 +26,9 @@ import { ReplyHandler } from './reply-handler.ts';
 
 export function outcomeOf(operation: Operation): Outcome {
   const isDoubtful =
-    operation instanceof WriteOperation && (operation.doubtful || operation.phase === Phase.sent);
+    operation instanceof WriteOperation &&
+    operation.changesData &&
+    (operation.doubtful || operation.phase === Phase.sent);
   return isDoubtful ? 'unknown' : 'not-applied';
 }
 
@@ -299,7 +301,11 @@ export class Dispatcher implements DispatchContext {
   }
 
   #release(operation: WriteOperation): void {
-    const floorAdvanced = (operation.session as Session).release(operation.seq);
+    this.releaseSequence(operation.session as Session, operation.seq);
+  }
+
+  releaseSequence(session: Session, seq: number): void {
+    const floorAdvanced = session.release(seq);
     if (!floorAdvanced || !this.#windowBlocks) return;
     this.#windowBlocks = false;
     this.wake();

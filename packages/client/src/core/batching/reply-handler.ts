@@ -1,4 +1,4 @@
-import { type BatchReply, BatchStatus, type Result, Status } from '@flotilla/wire';
+import { type BatchReply, BatchStatus, type Result, Status, transactionLimits } from '@flotilla/wire';
 import { type RetryReason, retryReasons } from '../failure.ts';
 import { type Operation, Phase, WriteOperation } from '../operations/operation.ts';
 import { tuning } from '../options.ts';
@@ -183,7 +183,7 @@ export class ReplyHandler implements BatchOwner {
   }
 
   /**
-   * The shard is moving to this group, so the operation retries here (a fallback operation returns to the
+   * A transaction holds a lock, or the shard is moving to this group, so the operation retries here (a fallback operation returns to the
    * source). Writes to the shard are blocked meanwhile, so the first delays are short.
    */
   #notReady(batch: Batch, operation: Operation, retryAfterMs: number): void {
@@ -197,12 +197,13 @@ export class ReplyHandler implements BatchOwner {
     }
     let delayMs = retryAfterMs;
     const now = this.#now();
-    batch.isBehind = true;
+    const isLocked = retryAfterMs === transactionLimits.lockedRetry;
+    batch.isBehind ||= !isLocked;
     if (operation.arrivingSinceMs < 0) operation.arrivingSinceMs = now;
     const elapsedMs = now - operation.arrivingSinceMs;
     if (elapsedMs >= tuning.arrival)
       delayMs = Math.max(delayMs, seekDelayMs(dispatcher.ports.random, elapsedMs));
-    dispatcher.pause(operation, delayMs, retryReasons.notReady);
+    dispatcher.pause(operation, delayMs, isLocked ? retryReasons.locked : retryReasons.notReady);
   }
 
   #redirect(batch: Batch, operation: Operation, gid: number, epoch: number): void {

@@ -67,6 +67,8 @@ export abstract class WriteOperation extends Operation implements Command {
   sessionPauses = 0;
   /** An earlier attempt may have executed. */
   doubtful = false;
+  /** False for a command that only takes or releases locks. Its outcome does not matter to the caller. */
+  changesData = true;
 
   measure(): void {
     this.bytes = commandBytes(this);

@@ -31,6 +31,15 @@ export interface ScanOptions extends ReadChoice {
   readonly withTtl?: boolean;
   /** The only shard that can hold keys of the range is the one of this key. */
   readonly shardKey?: Uint8Array;
+  readonly onPage?: (page: ScannedPage) => void;
+}
+
+/** All the records that one shard had in a range at one instant. */
+export interface ScannedPage {
+  readonly shard: number;
+  readonly from: Uint8Array;
+  readonly to: Uint8Array | undefined;
+  readonly records: readonly PageRecord[];
 }
 
 class Page extends ReadOperation {
@@ -152,6 +161,7 @@ export class ScanCursor {
     if (result?.status === Status.gap) {
       if (this.#options.reverse) stream.to = result.next.slice();
       else stream.from = result.next.slice();
+      this.#report(page, [], true);
       this.#fetch();
       return;
     }
@@ -166,11 +176,21 @@ export class ScanCursor {
     stream.more = result.more;
     const last = result.records.at(-1);
     if (last !== undefined) this.#resumeAfter(stream, last.key);
+    this.#report(page, result.records, result.more);
     if (!hadHead) {
       this.#missing--;
       if (stream.records.length > 0) this.#add(stream);
     }
     if (this.#canContinue()) this.#wake();
+  }
+
+  /** A page ends where the stream now resumes, or at the end of the range. */
+  #report({ stream, key, to, hasEnd }: Page, records: readonly PageRecord[], more: boolean): void {
+    const { reverse, onPage } = this.#options;
+    if (onPage === undefined) return;
+    const end = hasEnd ? to : undefined;
+    const from = more && reverse ? (stream.to as Uint8Array) : key;
+    onPage({ shard: stream.shard, from, to: more && !reverse ? stream.from : end, records });
   }
 
   #canContinue(): boolean {

@@ -7,6 +7,11 @@ export function fullJitterMs(random: Random, failures: number): number {
   return random.below(backoffMs(failures, tuning.backoffMin, tuning.backoffMax));
 }
 
+/** Backoff after a conflict between transactions, which usually ends within one commit. */
+export function conflictDelayMs(random: Random, conflicts: number): number {
+  return random.below(backoffMs(conflicts, tuning.conflictMin, tuning.conflictMax));
+}
+
 /**
  * Backoff while a group has no leader: a third of the elapsed time, jittered. An election takes about 200 ms,
  * by which time an exponential backoff would be as long as the election itself.

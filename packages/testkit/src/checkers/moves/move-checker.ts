@@ -108,10 +108,12 @@ export class MoveChecker {
       return { epoch: state === 'serving' ? epoch : undefined, timeFloor };
     });
     let total = 0;
-    for (const [shard, count] of executed) {
-      total += count;
+    for (const [shard, predicted] of executed) {
       const before = group.shards.get(shard) ?? INITIAL_FACTS;
       const after = state.facts(shard);
+      const count = predicted ?? Math.max(0, after.revision - before.revision);
+      // A lone command that changed its shard has executed.
+      total += predicted ?? (head.count === 1 && count > 0 ? 1 : 0);
       const expected = { ...before, revision: before.revision + count };
       this.#expectOnly(group, shard, expected, after, () => {
         const did = after.revision - before.revision;
@@ -119,7 +121,7 @@ export class MoveChecker {
       });
       group.shards.set(shard, after);
     }
-    if (total === head.count) this.onExecuted(entry);
+    if (total >= head.count) this.onExecuted(entry);
   }
 
   #time(group: Group, entry: Uint8Array, head: EntryHead, state: AppliedState): void {

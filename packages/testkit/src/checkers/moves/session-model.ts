@@ -1,11 +1,17 @@
 import { hexEncode, Reader } from '@flotilla/base';
 import {
+  type Command,
   commandFault,
   type EntryHead,
   emptyCommand,
+  hasSession,
   isRefused,
+  limits,
+  Op,
+  partsOf,
   readBatchHead,
   readCommand,
+  readTransactionCommand,
   sessionLimits,
   sessionOpenedAt,
 } from '@flotilla/wire';
@@ -32,24 +38,32 @@ export class SessionModel {
   readonly #rows = new Map<string, Row>();
   readonly #command = emptyCommand();
 
-  /** Returns the expected number of executed commands for each shard in the batch. */
+  /**
+   * Returns the expected number of executed commands for each shard in the batch. It is undefined for a serving shard that
+   * a command without a session may have changed: the histories of transactions and watches check those.
+   */
   apply(
     entry: Uint8Array,
     head: EntryHead,
     stamp: number,
     view: (shard: number) => ShardView,
-  ): ReadonlyMap<number, number> {
+  ): ReadonlyMap<number, number | undefined> {
     const from = new Reader(entry, head.bodyAt);
     const { session, floor } = readBatchHead(from);
     const name = hexEncode(session);
     const openedAt = sessionOpenedAt(session);
-    const executed = new Map<number, number>();
+    const executed = new Map<number, number | undefined>();
+    const unpredicted: number[] = [];
     for (let at = 0; at < head.count; at++) {
       const command = this.#command;
       readCommand(from, command);
       const { shard, seqOffset, epoch } = command;
       const count = executed.get(shard) ?? 0;
       executed.set(shard, count);
+      if (!hasSession(command.op)) {
+        unpredicted.push(shard, ...partShards(command));
+        continue;
+      }
       const { epoch: served, timeFloor } = view(shard);
       if (served !== epoch || commandFault(command, head.format) !== undefined || isRefused(entry, head, at))
         continue;
@@ -58,6 +72,7 @@ export class SessionModel {
       if (now >= openedAt + sessionLimits.life) continue;
       if (this.#executes(`${shard} ${name}`, floor, floor + seqOffset)) executed.set(shard, count + 1);
     }
+    for (const shard of unpredicted) executed.set(shard, view(shard).epoch === undefined ? 0 : undefined);
     return executed;
   }
 
@@ -75,4 +90,9 @@ export class SessionModel {
     }
     return true;
   }
+}
+
+function partShards(command: Command): number[] {
+  const body = command.op === Op.commit ? readTransactionCommand(command, limits.shardCountMax) : '';
+  return typeof body === 'string' ? [] : partsOf(body).map(({ shard }) => shard);
 }

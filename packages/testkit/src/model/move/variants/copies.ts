@@ -72,8 +72,8 @@ export const copies: readonly Variant[] = [
     patches: [
       patch(
         target,
-        'const items = readItems(delta.items, this.#hasher);\n    if (items === undefined) return;',
-        `const items = readItems(delta.items, this.#hasher);
+        'const items = readItems(delta.items, this.#hasher, this.#format());\n    if (items === undefined) return;',
+        `const items = readItems(delta.items, this.#hasher, this.#format());
     if (items === undefined) return;
     const isRepeat = items.some((item) => {
       const row = item.kind === ItemKind.row ? this.#store.get(keyUnder(shard.rowHead, item.name)) : undefined;

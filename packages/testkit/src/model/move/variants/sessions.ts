@@ -52,8 +52,8 @@ export const sessions: readonly Variant[] = [
     patches: [
       patch(
         copyReader,
-        'const isRecord = kind === ItemKind.record;',
-        'const isRecord = kind === ItemKind.record;\n      if (!isRecord) continue;',
+        'const stored = this.#store.get(keyUnder(itemHead(shard, kind), name));',
+        'if (kind !== ItemKind.record) continue;\n      const stored = this.#store.get(keyUnder(itemHead(shard, kind), name));',
       ),
       noRowDigest,
     ],

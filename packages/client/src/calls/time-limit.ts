@@ -1,0 +1,26 @@
+import type { ClientCore } from '../core/index.ts';
+import { DeadlineError } from '../errors.ts';
+import { type CallOptions, timeoutOf } from '../promise-operations.ts';
+
+/** Spreads the timeout of one call over the calls that it makes in turn. */
+export class TimeLimit {
+  readonly #core: ClientCore;
+  readonly #signal: AbortSignal | undefined;
+  readonly #deadlineMs: number;
+  readonly #describe: () => string;
+
+  /** `describe` returns the message for a timeout between two calls. */
+  constructor(core: ClientCore, options: CallOptions, describe: () => string) {
+    this.#core = core;
+    this.#signal = options.signal;
+    this.#deadlineMs = core.deadlineMs(timeoutOf(options));
+    this.#describe = describe;
+  }
+
+  /** Returns the options for the next call. Throws `DeadlineError` if no time is left. */
+  next(): CallOptions & { readonly timeout: number } {
+    const timeout = Math.ceil(this.#deadlineMs - this.#core.ports.clock.monoMs());
+    if (timeout <= 0) throw new DeadlineError(this.#describe());
+    return this.#signal === undefined ? { timeout } : { timeout, signal: this.#signal };
+  }
+}

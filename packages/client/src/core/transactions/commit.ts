@@ -1,0 +1,268 @@
+import { unreachable } from '@flotilla/base';
+import type { TimerId } from '@flotilla/ports';
+import {
+  type Attempt,
+  type FailedTransaction,
+  Op,
+  type Part,
+  Status,
+  type TransactionCheck,
+  type TransactionCommand,
+  TransactionFailure,
+  transactionLimits,
+} from '@flotilla/wire';
+import type { ClientCore } from '../client-core.ts';
+import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
+import { unexpectedStatus } from '../operations/get-many.ts';
+import { tuning } from '../options.ts';
+import { conflictDelayMs } from '../retry/backoff.ts';
+import type { Session } from '../retry/session.ts';
+import { partsByShard, type TransactionRequest } from './parts.ts';
+import { Step } from './step.ts';
+
+const TOO_LARGE =
+  `the transaction examines more than ${transactionLimits.examinedRecords} records or 16 MiB in one group: ` +
+  'nothing was applied; read and write less in one transaction';
+
+/** A check that did not hold, and the version that its key has. */
+export interface Conflict {
+  readonly check: TransactionCheck;
+  readonly version: number;
+}
+
+interface OpenAttempt {
+  readonly id: Attempt;
+  readonly session: Session;
+  readonly startedAtMs: number;
+  readonly home: number;
+  /** The parts in the home's group, the home's own first. */
+  readonly local: readonly Part[];
+  readonly participants: readonly number[];
+  /** From now on only the home's answer can prove that the attempt did not commit. */
+  mayCommit: boolean;
+}
+
+/**
+ * Commits a transaction: with one command if its shards are in one group, and otherwise after preparing the shards of the
+ * other groups. An attempt that fails without a conflict is followed by a new one. On success, neither `failure` nor
+ * `conflict` is set.
+ */
+export class TransactionCommit {
+  failure: ClientFailure | undefined;
+  conflict: Conflict | undefined;
+  readonly #core: ClientCore;
+  readonly #request: TransactionRequest;
+  readonly #deadlineMs: number;
+  readonly #done: (commit: TransactionCommit) => void;
+  readonly #steps = new Set<Step>();
+  #parts: readonly Part[] = [];
+  #attempt: OpenAttempt | undefined;
+  #timer: TimerId | undefined;
+  #retries = 0;
+  #patienceMs: number = transactionLimits.patienceMin;
+  /** The cached routes were wrong, so every shard but the home is prepared and finds its own group. */
+  #preparesAll = false;
+  #isDone = false;
+
+  constructor(
+    core: ClientCore,
+    request: TransactionRequest,
+    deadlineMs: number,
+    done: (commit: TransactionCommit) => void,
+  ) {
+    this.#core = core;
+    this.#request = request;
+    this.#deadlineMs = deadlineMs;
+    this.#done = done;
+  }
+
+  start(): void {
+    this.#core.whenRouted(this.#deadlineMs, (reason) => {
+      if (this.#isDone) return;
+      if (reason === undefined) this.#begin();
+      else this.#fail(reason);
+    });
+  }
+
+  giveUp(code: FailureCode, message: string, cause?: unknown): void {
+    if (!this.#isDone)
+      this.#fail(
+        failure(code, message, this.#attempt?.mayCommit === true ? 'unknown' : 'not-applied', {}, cause),
+      );
+  }
+
+  #begin(): void {
+    const core = this.#core;
+    const nowMs = core.ports.clock.monoMs();
+    this.#parts = partsByShard(core, this.#request);
+    const home = this.#parts.find(({ writes }) => writes.length > 0) ?? this.#parts[0];
+    if (home === undefined) {
+      this.#finish();
+      return;
+    }
+    if (nowMs >= this.#deadlineMs) {
+      const why = core.links.isConnected
+        ? 'no attempt succeeded in time'
+        : `no store is reachable (${core.links.describe()})`;
+      this.#fail(failure('deadline', `the deadline of the transaction passed: ${why}; nothing was applied`));
+      return;
+    }
+    const session = core.openSession();
+    if (session === undefined) {
+      this.#after(tuning.backoffMin, () => this.start());
+      return;
+    }
+    const { owner } = core.routes;
+    const isLocal = ({ shard }: Part): boolean => !this.#preparesAll && owner[shard] === owner[home.shard];
+    const others = this.#parts.filter((part) => part !== home);
+    const remote = others.filter((part) => !isLocal(part));
+    const attempt: OpenAttempt = {
+      id: { session: session.id, floor: session.floor, seq: session.take() },
+      session,
+      startedAtMs: nowMs,
+      home: home.shard,
+      local: [home, ...others.filter(isLocal)],
+      participants: remote.map(({ shard }) => shard),
+      mayCommit: false,
+    };
+    this.#attempt = attempt;
+    const { priority } = this.#request;
+    for (const part of remote) {
+      // A step can fail at once, which ends the attempt.
+      if (this.#attempt !== attempt) return;
+      this.#send(part.shard, {
+        op: Op.prepare,
+        attempt: attempt.id,
+        priority,
+        home: home.shard,
+        patienceMs: this.#patienceMs,
+        part,
+      });
+    }
+    if (remote.length === 0) this.#commit(attempt, false);
+  }
+
+  #commit(attempt: OpenAttempt, isDoubtful: boolean): void {
+    const { id, home, local: parts, participants } = attempt;
+    attempt.mayCommit = true;
+    this.#send(
+      home,
+      { op: Op.commit, attempt: id, priority: this.#request.priority, participants, parts },
+      isDoubtful,
+    );
+  }
+
+  #send(shard: number, command: TransactionCommand, isDoubtful = false): void {
+    const step = new Step(shard, command, this.#deadlineMs, () => this.#settled(step));
+    step.doubtful = isDoubtful;
+    this.#steps.add(step);
+    this.#core.submit(step);
+  }
+
+  #settled(step: Step): void {
+    const attempt = this.#attempt;
+    if (!this.#steps.delete(step) || attempt === undefined) return;
+    const { result } = step;
+    if (step.failure !== undefined) {
+      this.#fail(step.failure);
+    } else if (result?.status === Status.transactionFailed) {
+      this.#refused(attempt, step, result);
+    } else if (result?.status !== Status.ok) {
+      this.#fail({
+        ...unexpectedStatus('transaction', result?.status),
+        outcome: attempt.mayCommit ? 'unknown' : 'not-applied',
+      });
+    } else if (attempt.mayCommit) {
+      this.#finish();
+    } else if (this.#steps.size === 0) {
+      this.#commit(attempt, false);
+    }
+  }
+
+  #refused(attempt: OpenAttempt, step: Step, { reason, shard, index, number }: FailedTransaction): void {
+    if (reason === TransactionFailure.sessionAhead) attempt.session.isRefused = true;
+    if (reason === TransactionFailure.sessionExpired) attempt.session.expired = true;
+    if (attempt.mayCommit && reason === TransactionFailure.sessionAhead) {
+      // A delayed copy may still commit, so the attempt cannot be replaced.
+      this.#after(tuning.slowDial, () => this.#commit(attempt, true));
+      return;
+    }
+    if (attempt.mayCommit && reason === TransactionFailure.sessionExpired && step.doubtful) {
+      this.#fail(
+        failure(
+          'session-expired',
+          'the session of a transaction expired while its outcome was unknown: read its keys before you retry',
+          'unknown',
+        ),
+      );
+      return;
+    }
+    attempt.mayCommit = false;
+    switch (reason) {
+      case TransactionFailure.check: {
+        const check = this.#parts.find((part) => part.shard === shard)?.checks[index];
+        if (check === undefined) this.failure = unexpectedStatus('transaction', Status.transactionFailed);
+        else this.conflict = { check, version: number };
+        this.#finish();
+        return;
+      }
+      case TransactionFailure.tooLarge:
+        this.#fail(failure('refused', TOO_LARGE, 'not-applied', { reason: 'transaction-too-large' }));
+        return;
+      case TransactionFailure.replan:
+        this.#preparesAll = true;
+        this.#retry(attempt);
+        return;
+      case TransactionFailure.aborted:
+      case TransactionFailure.sessionExpired:
+      case TransactionFailure.sessionAhead:
+        this.#retry(attempt);
+        return;
+      default:
+        unreachable(reason);
+    }
+  }
+
+  #retry({ startedAtMs }: OpenAttempt): void {
+    const { clock, random } = this.#core.ports;
+    if (clock.monoMs() - startedAtMs >= this.#patienceMs)
+      this.#patienceMs = Math.min(2 * this.#patienceMs, transactionLimits.patienceMax);
+    this.#endAttempt();
+    this.#after(conflictDelayMs(random, this.#retries++), () => this.start());
+  }
+
+  /** Releases the locks at once if the attempt cannot have committed. Otherwise the leaders find out. */
+  #endAttempt(): void {
+    const core = this.#core;
+    const attempt = this.#attempt;
+    if (attempt === undefined) return;
+    this.#attempt = undefined;
+    const steps = [...this.#steps];
+    this.#steps.clear();
+    for (const step of steps) core.giveUp(step, 'aborted', 'the attempt has ended');
+    core.releaseSequence(attempt.session, attempt.id.seq);
+    if (attempt.mayCommit) return;
+    const discard = { op: Op.resolve, attempt: attempt.id, commits: false } as const;
+    for (const shard of attempt.participants)
+      core.submit(new Step(shard, discard, core.deadlineMs(this.#patienceMs), () => {}));
+  }
+
+  #after(delayMs: number, next: () => void): void {
+    this.#timer = this.#core.ports.timers.set(delayMs, () => {
+      this.#timer = undefined;
+      next();
+    });
+  }
+
+  #fail(reason: ClientFailure): void {
+    this.failure = reason;
+    this.#finish();
+  }
+
+  #finish(): void {
+    this.#isDone = true;
+    if (this.#timer !== undefined) this.#core.ports.timers.clear(this.#timer);
+    this.#endAttempt();
+    this.#done(this);
+  }
+}

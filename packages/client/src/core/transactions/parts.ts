@@ -1,0 +1,65 @@
+import { compareBytes, EMPTY_BYTES } from '@flotilla/base';
+import { CheckKind, type Part, shardOf, type TransactionCheck, type TransactionWrite } from '@flotilla/wire';
+import type { ClientCore } from '../client-core.ts';
+import type { ScannedPage } from '../operations/scan.ts';
+
+/** A check of a range names its shard; the shard of any other follows from its key. */
+export type PlacedCheck = TransactionCheck & { readonly shard?: number };
+
+export interface TransactionRequest {
+  readonly checks: readonly PlacedCheck[];
+  /** At most one per key. */
+  readonly writes: readonly TransactionWrite[];
+  /** From {@link newPriority}. It stays the same across retries, so that a transaction ages. */
+  readonly priority: number;
+}
+
+export function newPriority({ ports }: ClientCore): number {
+  return Math.max(0, Math.floor(ports.clock.wallMs())) * 1024 + ports.random.below(1024);
+}
+
+/** Divides a transaction by shard, in ascending order. The checks of a part keep their order. */
+export function partsByShard({ routes, ports }: ClientCore, { checks, writes }: TransactionRequest): Part[] {
+  const parts = new Map<number, { shard: number; checks: TransactionCheck[]; writes: TransactionWrite[] }>();
+  const partOf = ({
+    key,
+    shard = shardOf(key, routes.shardCount, ports.hasher),
+  }: {
+    key: Uint8Array;
+    shard?: number;
+  }) => {
+    const part = parts.get(shard) ?? { shard, checks: [], writes: [] };
+    parts.set(shard, part);
+    return part;
+  };
+  for (const check of checks) partOf(check).checks.push(check);
+  for (const write of writes) partOf(write).writes.push(write);
+  return [...parts.values()].sort((left, right) => left.shard - right.shard);
+}
+
+/**
+ * Returns the check that a page still holds within the bounds that its reader consumed, or undefined if it lies outside.
+ * Pages cannot be merged: a version in a later page could hide an overwrite in an earlier one.
+ */
+export function pageCheck(
+  page: ScannedPage,
+  consumed: Pick<ScannedPage, 'from' | 'to'>,
+): PlacedCheck | undefined {
+  const from = compareBytes(page.from, consumed.from) > 0 ? page.from : consumed.from;
+  const endsFirst =
+    consumed.to === undefined || (page.to !== undefined && compareBytes(page.to, consumed.to) < 0);
+  const to = endsFirst ? page.to : consumed.to;
+  if (to !== undefined && compareBytes(from, to) >= 0) return undefined;
+  const inside = page.records.filter(
+    ({ key }) => compareBytes(key, from) >= 0 && (to === undefined || compareBytes(key, to) < 0),
+  );
+  const version = inside.reduce((newest, record) => Math.max(newest, record.version), 0);
+  return {
+    kind: CheckKind.range,
+    shard: page.shard,
+    key: from,
+    to: to ?? EMPTY_BYTES,
+    count: inside.length,
+    version,
+  };
+}

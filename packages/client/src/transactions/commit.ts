@@ -1,0 +1,87 @@
+import { formatBytes } from '@flotilla/base';
+import { CheckKind, partBytes, ReadLevel, Status, transactionLimits } from '@flotilla/wire';
+import type { Scope } from '../calls/scope.ts';
+import { type Conflict, GetMany, TransactionCommit, type TransactionRequest } from '../core/index.ts';
+import { ConflictError, InvalidArgumentError } from '../errors.ts';
+import { type CallOptions, runToEnd } from '../promise-operations.ts';
+import { textOf } from '../values.ts';
+
+function checkLimits({ checks, writes }: TransactionRequest): void {
+  const bytes = partBytes({ shard: 0, checks, writes });
+  let problem: string;
+  if (writes.length > transactionLimits.writes)
+    problem = `${writes.length} writes (limit ${transactionLimits.writes})`;
+  else if (checks.length > transactionLimits.checks)
+    problem = `${checks.length} reads and checks (limit ${transactionLimits.checks})`;
+  else if (bytes > transactionLimits.bytes)
+    problem = `${formatBytes(bytes)} (limit ${formatBytes(transactionLimits.bytes)})`;
+  else return;
+  throw new InvalidArgumentError(
+    `the transaction has ${problem}: nothing was applied; split it into smaller ones`,
+  );
+}
+
+/** Commits a transaction, or returns the check that did not hold. */
+export async function commit(
+  { core }: Scope,
+  request: TransactionRequest,
+  options: CallOptions,
+): Promise<Conflict | undefined> {
+  checkLimits(request);
+  const deadlineMs = core.deadlineMs(options.timeout);
+  return (await runToEnd(options.signal, (done) => new TransactionCommit(core, request, deadlineMs, done)))
+    .conflict;
+}
+
+/**
+ * Validates the reads of a transaction that has no writes. Versions never repeat, so present keys that are unchanged at a
+ * second read all held between the two. An absent key or a range may have changed and changed back, and needs locks.
+ */
+export async function validate(
+  scope: Scope,
+  request: TransactionRequest,
+  options: CallOptions,
+): Promise<Conflict | undefined> {
+  const { core } = scope;
+  const { checks } = request;
+  if (checks.length === 0 || (checks.length === 1 && checks[0]?.kind === CheckKind.version)) return undefined;
+  const present = checks.flatMap((check) =>
+    check.kind === CheckKind.version && check.version > 0 ? [check] : [],
+  );
+  if (present.length < checks.length) return commit(scope, request, options);
+  const keys = present.map(({ key }) => key);
+  const choice = { level: ReadLevel.linearizable, maxAgeMs: 0 };
+  const { results } = await runToEnd(
+    options.signal,
+    (done) => new GetMany(core, keys, choice, core.deadlineMs(options.timeout), done),
+  );
+  const versions = results.map((result) => (result?.status === Status.record ? result.version : 0));
+  const at = present.findIndex(({ version }, index) => version !== versions[index]);
+  const check = present[at];
+  return check && { check, version: versions[at] as number };
+}
+
+export function conflictError({ keys }: Scope, { check, version }: Conflict): ConflictError {
+  const key = textOf(keys.visible(check.key));
+  switch (check.kind) {
+    case CheckKind.version:
+      return new ConflictError(key, check.version, version);
+    case CheckKind.value:
+      return new ConflictError(key, 'value', version);
+    case CheckKind.createVersion:
+      if (check.version === 0) return new ConflictError(key, 0, version);
+      return new ConflictError(
+        key,
+        check.version,
+        version,
+        `"${key}" is no longer the record created at version ${check.version}: if it is a lease, it was lost`,
+      );
+    case CheckKind.range:
+      return new ConflictError(
+        key,
+        'value',
+        0,
+        'a range that the transaction scanned has changed: run the transaction again',
+      );
+  }
+}

@@ -1,0 +1,72 @@
+import { binaryText, compareBytes } from '@flotilla/base';
+import { CheckKind } from '@flotilla/wire';
+import { type PlacedCheck, pageCheck, type ScannedPage } from '../core/index.ts';
+import type { KeyRecord } from '../values.ts';
+
+export type Bounds = Pick<ScannedPage, 'from' | 'to'>;
+
+export function contains({ from, to }: Bounds, key: Uint8Array): boolean {
+  return compareBytes(key, from) >= 0 && (to === undefined || compareBytes(key, to) < 0);
+}
+
+/** A stored key and what the transaction knows about it; `record` is undefined if the key is absent. */
+export interface Known {
+  readonly key: Uint8Array;
+  readonly record: KeyRecord | undefined;
+}
+
+/** The pages of one scan, and the part of its range that the caller has seen. */
+export interface ScanLog {
+  readonly pages: ScannedPage[];
+  consumed: Bounds | undefined;
+}
+
+/** Everything that a transaction has read. It answers repeated reads, and yields the checks that validate them. */
+export class ReadSet {
+  readonly #known = new Map<string, Known>();
+  readonly #keyChecks: PlacedCheck[] = [];
+  readonly #scans: ScanLog[] = [];
+
+  /** Returns undefined if the key has not been read. */
+  find(key: Uint8Array): Known | undefined {
+    const known = this.#known.get(binaryText(key));
+    if (known !== undefined) return known;
+    return this.#scans.some(({ consumed }) => consumed !== undefined && contains(consumed, key))
+      ? { key, record: undefined }
+      : undefined;
+  }
+
+  within(bounds: Bounds): Known[] {
+    return [...this.#known.values()].filter(({ key }) => contains(bounds, key));
+  }
+
+  /** Notes the result of a get, and returns the first result for that key. */
+  addGet(key: Uint8Array, record: KeyRecord | undefined): KeyRecord | undefined {
+    const earlier = this.find(key);
+    if (earlier !== undefined) return earlier.record;
+    this.#known.set(binaryText(key), { key, record });
+    this.#keyChecks.push({ kind: CheckKind.version, key, version: record?.version ?? 0 });
+    return record;
+  }
+
+  /** Like `addGet`, for a record that the check of its page covers. */
+  addScanned(key: Uint8Array, record: KeyRecord): KeyRecord | undefined {
+    const earlier = this.find(key);
+    if (earlier !== undefined) return earlier.record;
+    this.#known.set(binaryText(key), { key, record });
+    return record;
+  }
+
+  beginScan(): ScanLog {
+    const log: ScanLog = { pages: [], consumed: undefined };
+    this.#scans.push(log);
+    return log;
+  }
+
+  checks(): PlacedCheck[] {
+    const ranges = this.#scans.flatMap(({ pages, consumed }) =>
+      consumed === undefined ? [] : pages.flatMap((page) => pageCheck(page, consumed) ?? []),
+    );
+    return [...this.#keyChecks, ...ranges];
+  }
+}

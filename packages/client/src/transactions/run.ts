@@ -1,0 +1,159 @@
+import { FlotillaError, plural } from '@flotilla/base';
+import type { Scope } from '../calls/scope.ts';
+import { TimeLimit } from '../calls/time-limit.ts';
+import { type Conflict, conflictDelayMs, newPriority, reserveReads } from '../core/index.ts';
+import { InvalidArgumentError } from '../errors.ts';
+import { checkOptions, typeName } from '../options/check.ts';
+import { transactionRules } from '../options/rules.ts';
+import { type CallOptions, checkSignal, timeoutOf } from '../promise-operations.ts';
+import { TransactionBuffer } from './buffer.ts';
+import { commit, conflictError, validate } from './commit.ts';
+import type { AtomicRequest, OpenTx, Tx, Write } from './types.ts';
+
+/** The three ways to run a transaction. */
+
+/** After this many conflicts a transaction counts as starved, and reserves its keys. */
+const RESERVE_AFTER = 3;
+
+/** Explicit checks come first, so that a part reports them before a stale read. */
+function finish(
+  scope: Scope,
+  tx: TransactionBuffer,
+  priority: number,
+  options: CallOptions,
+): Promise<Conflict | undefined> {
+  const request = {
+    checks: [...tx.explicit, ...tx.reads.checks()],
+    writes: [...tx.writes.values()],
+    priority,
+  };
+  const isReadOnly = tx.explicit.length === 0 && tx.writes.size === 0;
+  return (isReadOnly ? validate : commit)(scope, request, options);
+}
+
+/** Whether the body saw consistent data. If that stays unknown, the error that says why is thrown. */
+async function readsHold(
+  scope: Scope,
+  tx: TransactionBuffer,
+  priority: number,
+  limit: TimeLimit,
+  thrown: unknown,
+): Promise<boolean> {
+  try {
+    return (
+      (await validate(scope, { checks: tx.reads.checks(), writes: [], priority }, limit.next())) === undefined
+    );
+  } catch (error) {
+    throw thrown instanceof FlotillaError ? thrown : error;
+  }
+}
+
+export async function runTransaction<T>(
+  scope: Scope,
+  body: (tx: Tx) => Promise<T>,
+  options: CallOptions,
+): Promise<T> {
+  if (typeof body !== 'function')
+    throw new InvalidArgumentError(
+      `a transaction needs a function, not ${typeName(body)}: use transaction(async (tx) => ...), or atomic()`,
+    );
+  checkOptions('transaction', options, transactionRules);
+  const { core } = scope;
+  const priority = newPriority(core);
+  let conflicts = 0;
+  const limit = new TimeLimit(
+    core,
+    options,
+    () =>
+      `the deadline of the transaction passed after ${plural(conflicts, 'conflict')}: nothing was applied; increase the timeout`,
+  );
+  for (;;) {
+    checkSignal(options.signal);
+    const tx = new TransactionBuffer(scope, () => limit.next());
+    let end: { readonly value: T } | { readonly thrown: unknown };
+    try {
+      end = { value: await body(tx) };
+    } catch (thrown) {
+      end = { thrown };
+    }
+    tx.isOpen = false;
+    if ('value' in end) {
+      const conflict = await finish(scope, tx, priority, limit.next());
+      if (conflict === undefined) return end.value;
+      if (tx.explicit.includes(conflict.check)) throw conflictError(scope, conflict);
+    } else if (await readsHold(scope, tx, priority, limit, end.thrown)) {
+      throw end.thrown;
+    }
+    const delayMs = conflictDelayMs(core.ports.random, conflicts++);
+    await new Promise<void>((resolve) => {
+      if (conflicts < RESERVE_AFTER) core.ports.timers.set(delayMs, resolve);
+      else reserveReads(core, { checks: tx.reads.checks(), writes: [], priority }, resolve);
+    });
+  }
+}
+
+/** The timeout applies to each read and to the commit. */
+export class OpenTransaction extends TransactionBuffer implements OpenTx {
+  readonly #scope: Scope;
+  readonly #options: CallOptions;
+  readonly #priority: number;
+
+  constructor(scope: Scope, options: CallOptions) {
+    checkOptions('a transaction', options, transactionRules);
+    const timeout = timeoutOf(options) ?? scope.core.settings.timeoutMs;
+    const known = options.signal === undefined ? { timeout } : { timeout, signal: options.signal };
+    super(scope, () => known);
+    this.#scope = scope;
+    this.#options = known;
+    this.#priority = newPriority(scope.core);
+  }
+
+  async commit(): Promise<void> {
+    if (!this.isOpen) throw new InvalidArgumentError('the transaction has already ended: begin a new one');
+    this.isOpen = false;
+    const conflict = await finish(this.#scope, this, this.#priority, this.#options);
+    if (conflict !== undefined) throw conflictError(this.#scope, conflict);
+  }
+
+  /** Nothing is sent before the commit, so there is nothing to undo. */
+  rollback(): Promise<void> {
+    this.isOpen = false;
+    return Promise.resolve();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.rollback();
+  }
+}
+
+function addWrite(tx: Tx, write: Write): void {
+  const { type, key, ...rest } = typeName(write) === 'an object' ? write : ({} as Write);
+  if (type === 'put' && 'value' in rest) {
+    const { value, ...options } = rest;
+    tx.put(key, value, options);
+  } else if (type === 'delete' && Object.keys(rest).length === 0) {
+    tx.delete(key);
+  } else {
+    throw new InvalidArgumentError(
+      "a write must be { type: 'put', key, value, ttl } or { type: 'delete', key }; conditions go in checks",
+    );
+  }
+}
+
+export async function runAtomic(scope: Scope, request: AtomicRequest, options: CallOptions): Promise<void> {
+  const {
+    checks = [],
+    writes,
+    ...rest
+  } = typeName(request) === 'an object' ? request : ({} as AtomicRequest);
+  // A misspelled list of checks must not make the writes unconditional.
+  if (!Array.isArray(checks) || !Array.isArray(writes) || Object.keys(rest).length > 0) {
+    throw new InvalidArgumentError(
+      'atomic needs exactly { checks, writes }, both arrays; checks may be omitted',
+    );
+  }
+  const tx = new OpenTransaction(scope, options);
+  for (const check of checks) tx.check(check);
+  for (const write of writes) addWrite(tx, write);
+  await tx.commit();
+}

@@ -1,0 +1,65 @@
+import { Writer } from '@flotilla/base';
+import {
+  beginEntry,
+  EntryBody,
+  emptyCommand,
+  type MoveEntry,
+  MoveStep,
+  NO_SESSION,
+  Op,
+  operations,
+  type RecoveryCommand,
+  stampEntry,
+  type TimeShare,
+  writeBatchHead,
+  writeCommand,
+  writeMoveEntry,
+  writeTimeBody,
+} from '@flotilla/wire';
+
+/** Encoders of the entries that stores propose themselves. */
+
+/** Buffer size for a move entry, excluding its page or delta. */
+const MOVE_HEAD_BYTES = 128;
+
+/** Returns the size of the step's page or delta, so that the entry buffer is allocated only once. */
+function pieceBytes(step: MoveEntry): number {
+  if (step.step === MoveStep.importChunk) return step.page.length;
+  return step.step === MoveStep.importDelta ? step.delta.length : 0;
+}
+
+/** Encodes a log entry for one move step. */
+export function moveEntry(step: MoveEntry, stamp: number): Uint8Array {
+  const out = new Writer(MOVE_HEAD_BYTES + pieceBytes(step));
+  beginEntry(out, EntryBody.move, 0);
+  writeMoveEntry(out, step);
+  const entry = out.take();
+  stampEntry(entry, stamp);
+  return entry;
+}
+
+/** Encodes a log entry that removes expired items from the given shards. */
+export function timeEntry(shares: readonly TimeShare[], stamp: number): Uint8Array {
+  const out = new Writer(64);
+  beginEntry(out, EntryBody.time, 0);
+  writeTimeBody(out, shares);
+  const entry = out.finish();
+  stampEntry(entry, stamp);
+  return entry;
+}
+
+/** Encodes a log entry that switches a group to `format`. */
+export function upgradeEntry(format: number): Uint8Array {
+  const out = new Writer(16);
+  beginEntry(out, EntryBody.upgrade, 0, format);
+  return out.finish();
+}
+
+/** Encodes a log entry of commands that finish transactions. */
+export function recoveryEntry(commands: readonly RecoveryCommand[]): Uint8Array {
+  const out = new Writer(64 + 48 * commands.length);
+  beginEntry(out, EntryBody.clientBatch, commands.length, operations[Op.resolve].since);
+  writeBatchHead(out, { session: NO_SESSION, floor: 0 });
+  for (const command of commands) writeCommand(out, { ...emptyCommand(), ...command });
+  return out.take();
+}

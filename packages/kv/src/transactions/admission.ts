@@ -1,0 +1,66 @@
+import type { Hasher } from '@flotilla/ports';
+import { CheckKind, type Command, Op, partsOf, shardOf, type TransactionCommand } from '@flotilla/wire';
+import { ShardState } from '../shards/shard.ts';
+import type { ShardTable } from '../shards/shard-table.ts';
+import { checkSpans, keySpan, rangeSpan, type Span, writeSpans } from './spans.ts';
+import type { TransactionTable } from './transaction-table.ts';
+
+/** The keys that a plain command writes. */
+export function commandSpan({ op, key, value }: Command): Span {
+  return op === Op.deleteRange ? rangeSpan(key, value) : keySpan(key);
+}
+
+/** Whether every key belongs to the shard of its part. */
+export function isPlaced(command: TransactionCommand, shardCount: number, hasher: Hasher): boolean {
+  return partsOf(command).every(({ shard, checks, writes }) => {
+    const belongs = (key: Uint8Array): boolean => shardOf(key, shardCount, hasher) === shard;
+    return (
+      writes.every(({ key }) => belongs(key)) &&
+      checks.every(({ kind, key }) => kind === CheckKind.range || belongs(key))
+    );
+  });
+}
+
+/** Decides on the leader which proposals must wait for a starved operation. Times are log times. */
+export class ReservationGate {
+  readonly #shards: ShardTable;
+  readonly #table: TransactionTable;
+
+  constructor(shards: ShardTable, table: TransactionTable) {
+    this.#shards = shards;
+    this.#table = table;
+  }
+
+  admitsWrite(command: Command, now: () => number): boolean {
+    const reservations = this.#shards.get(command.shard)?.transactions?.reservations;
+    return (
+      reservations?.hasReads !== true ||
+      !reservations.delaysWrites([commandSpan(command)], Number.POSITIVE_INFINITY, now())
+    );
+  }
+
+  /** Also notes a reservation, and ends one whose transaction now commits. */
+  admitsTransaction(command: TransactionCommand, now: () => number): boolean {
+    if (command.op === Op.reserve) {
+      const shard = this.#shards.get(command.part.shard);
+      if (shard?.state !== ShardState.serving) return true;
+      this.#table.of(shard).reservations.reserve(command.priority, checkSpans(command.part), now());
+      return true;
+    }
+    if (command.op !== Op.prepare && command.op !== Op.commit) return true;
+    const contended = partsOf(command).flatMap((part) => {
+      const reservations = this.#shards.get(part.shard)?.transactions?.reservations;
+      return reservations !== undefined && (reservations.hasReads || reservations.hasWaiters)
+        ? [{ part, reservations }]
+        : [];
+    });
+    for (const { part, reservations } of contended) {
+      const writes = writeSpans(part);
+      if (reservations.delaysWrites(writes, command.priority, now())) return false;
+      if (command.op === Op.prepare && reservations.delaysLocks(checkSpans(part), writes, now()))
+        return false;
+    }
+    for (const { reservations } of contended) reservations.release(command.priority);
+    return true;
+  }
+}

@@ -1,0 +1,259 @@
+import { EMPTY_BYTES, unreachable, type Writer } from '@flotilla/base';
+import type { StateStore } from '@flotilla/ports';
+import {
+  type Attempt,
+  type Commit,
+  Op,
+  type Part,
+  type Prepare,
+  type Resolve,
+  Status,
+  sessionLimits,
+  sessionOpenedAt,
+  type TransactionCommand,
+  TransactionFailure,
+  transactionLimits,
+  type WaitStatus,
+  writeStatus,
+  writeWait,
+} from '@flotilla/wire';
+import { emptyOutcome, failedTransaction, type Outcome, writeOutcome } from '../commands/outcome.ts';
+import type { RecordTable } from '../records/record-table.ts';
+import { mixSession, type SessionTable } from '../sessions/session-table.ts';
+import { type Shard, ShardState } from '../shards/shard.ts';
+import type { ShardTable } from '../shards/shard-table.ts';
+import { checkSpans, writeSpans } from './spans.ts';
+import type { TransactionTable } from './transaction-table.ts';
+import { Validator } from './validator.ts';
+
+/** An answer that changes nothing and applies to this copy of the command only. */
+interface Wait {
+  readonly status: WaitStatus;
+  readonly retryAfterMs: number;
+}
+
+type Answer = Outcome | Wait | typeof Status.belowFloor;
+
+const OK: Outcome = emptyOutcome();
+const ABORTED = failedTransaction(TransactionFailure.aborted);
+const LOCKED: Wait = { status: Status.notReady, retryAfterMs: transactionLimits.lockedRetry };
+const FULL: Wait = { status: Status.throttled, retryAfterMs: 100 };
+const NO_ROW: Wait = { status: Status.tooManySessions, retryAfterMs: 1000 };
+
+/** Outcomes of the attempts that this store answered as a leader. Repeated commands are not counted. */
+export interface TransactionCounts {
+  committed: number;
+  /** A check or a read did not hold. */
+  conflicted: number;
+  /** Settled before the commit, because the client was slow or an older transaction needed the keys. */
+  aborted: number;
+}
+
+export interface TransactionApplierOptions {
+  readonly store: StateStore;
+  readonly shards: ShardTable;
+  readonly records: RecordTable;
+  readonly sessions: SessionTable;
+  readonly table: TransactionTable;
+  readonly counts: TransactionCounts | undefined;
+}
+
+/**
+ * Applies the commands of two-phase commit to a serving shard. The session row at the home decides each attempt: the
+ * first of `commit` and `settle` takes the sequence number, and the other finds its result.
+ */
+export class TransactionApplier {
+  readonly #shards: ShardTable;
+  readonly #records: RecordTable;
+  readonly #sessions: SessionTable;
+  readonly #table: TransactionTable;
+  readonly #validator: Validator;
+  readonly #sharedCounts: TransactionCounts | undefined;
+  /** Set while a caller awaits the answer. */
+  #counts: TransactionCounts | undefined;
+  #stamp = 0;
+  #work = 0;
+
+  constructor({ store, shards, records, sessions, table, counts }: TransactionApplierOptions) {
+    this.#shards = shards;
+    this.#records = records;
+    this.#sessions = sessions;
+    this.#table = table;
+    this.#validator = new Validator(store, records);
+    this.#sharedCounts = counts;
+  }
+
+  /** `body` is the encoded command. Returns the stored bytes that were read and written. */
+  apply(
+    shard: Shard,
+    command: TransactionCommand,
+    body: Uint8Array,
+    stamp: number,
+    out: Writer | undefined,
+  ): number {
+    this.#stamp = stamp;
+    this.#work = body.length;
+    this.#counts = out && this.#sharedCounts;
+    this.#validator.begin();
+    const answer = this.#answer(shard, command, body);
+    if (out !== undefined) writeAnswer(out, answer);
+    return this.#work + this.#validator.bytes;
+  }
+
+  #answer(shard: Shard, command: TransactionCommand, body: Uint8Array): Answer {
+    switch (command.op) {
+      case Op.prepare:
+        return this.#once(shard, command.attempt, () => this.#prepare(shard, command, body));
+      case Op.commit:
+        return this.#once(shard, command.attempt, () => this.#commit(shard, command));
+      case Op.resolve:
+        return this.#resolve(shard, command);
+      case Op.settle:
+        return this.#settle(shard, command.attempt);
+      case Op.dropDecision:
+        this.#table.dropDecision(shard, command.attempt);
+        return OK;
+      case Op.reserve:
+        // The leader noted the reservation when it proposed the command. Younger intents would block the reads.
+        this.#meetsLocks(command.part, command.priority);
+        return OK;
+      default:
+        return unreachable(command);
+    }
+  }
+
+  #now(shard: Shard): number {
+    return Math.max(this.#stamp, shard.timeFloor);
+  }
+
+  /** Returns the earlier result of the attempt in this shard, or why it cannot execute; otherwise undefined. */
+  #recall(shard: Shard, { session, seq }: Attempt): Outcome | typeof Status.belowFloor | undefined {
+    const openedAt = sessionOpenedAt(session);
+    const now = this.#now(shard);
+    if (openedAt > now + sessionLimits.skewMax) return failedTransaction(TransactionFailure.sessionAhead);
+    if (now >= openedAt + sessionLimits.life) return failedTransaction(TransactionFailure.sessionExpired);
+    const row = this.#sessions.find(shard, session, mixSession(session));
+    return row?.find(seq) ?? (row !== undefined && seq < row.floor ? Status.belowFloor : undefined);
+  }
+
+  #record(shard: Shard, { session, floor, seq }: Attempt, outcome: Outcome): Outcome {
+    const mix = mixSession(session);
+    const row = this.#sessions.find(shard, session, mix) ?? this.#sessions.create(shard, session, mix);
+    shard.revision++;
+    shard.dirty = true;
+    row.storeResult(seq, floor, shard.revision, outcome);
+    this.#sessions.touch(row);
+    return outcome;
+  }
+
+  /** Executes an attempt at most once. The row comes first, so that a retry after a move finds the first result. */
+  #once(shard: Shard, attempt: Attempt, execute: () => Outcome | Wait): Answer {
+    const earlier = this.#recall(shard, attempt);
+    if (earlier !== undefined) return earlier;
+    const { session } = attempt;
+    const isFull = shard.rowCount >= sessionLimits.rowsPerShard;
+    if (isFull && this.#sessions.find(shard, session, mixSession(session)) === undefined) return NO_ROW;
+    const answer = execute();
+    return 'retryAfterMs' in answer ? answer : this.#record(shard, attempt, answer);
+  }
+
+  #prepare(shard: Shard, command: Prepare, body: Uint8Array): Outcome | Wait {
+    const { intents, intentBytes } = this.#table.of(shard);
+    if (intents.size >= transactionLimits.intentsPerShard) return FULL;
+    if (intentBytes + body.length > transactionLimits.intentBytesPerShard) return FULL;
+    const problem = this.#validate([command.part], command.priority);
+    if (problem !== undefined) return problem;
+    this.#table.addIntent(shard, command, body, this.#now(shard));
+    return OK;
+  }
+
+  /** The commit point. The home's group takes no locks: it validates and writes in this one step. */
+  #commit(home: Shard, command: Commit): Outcome | Wait {
+    const { parts, participants, priority } = command;
+    const moved = parts.find((part) => this.#shards.get(part.shard)?.state !== ShardState.serving);
+    if (moved !== undefined) return failedTransaction(TransactionFailure.replan, moved.shard);
+    const isDistributed = participants.length > 0;
+    if (isDistributed && this.#table.of(home).decisions.size >= transactionLimits.decisionsPerShard)
+      return FULL;
+    const problem = this.#validate(parts, priority);
+    if (problem !== undefined) return problem;
+    for (const part of parts) this.#install(this.#shards.get(part.shard) as Shard, part);
+    if (isDistributed) this.#table.addDecision(home, command);
+    if (this.#counts !== undefined) this.#counts.committed++;
+    return OK;
+  }
+
+  /** Returns undefined if no lock conflicts with the parts and all their checks hold. */
+  #validate(parts: readonly Part[], priority: number): Outcome | Wait | undefined {
+    // No short circuit: every younger holder is wounded now.
+    const locked = parts.filter((part) => this.#meetsLocks(part, priority));
+    if (locked.length > 0) return LOCKED;
+    for (const part of parts) {
+      const shard = this.#shards.get(part.shard) as Shard;
+      const verdict = this.#validator.validate(shard, part, this.#now(shard));
+      if (verdict === 'valid') continue;
+      if (verdict === 'locked') return LOCKED;
+      if (this.#counts !== undefined) this.#counts.conflicted++;
+      return verdict;
+    }
+    return undefined;
+  }
+
+  /** Waiting only for older transactions, and aborting the others, rules out deadlocks. */
+  #meetsLocks(part: Part, priority: number): boolean {
+    const table = this.#shards.get(part.shard)?.transactions;
+    if (table === undefined || table.intents.size === 0) return false;
+    const holders = table.holders(checkSpans(part), writeSpans(part));
+    for (const holder of holders) {
+      if (holder.priority < priority || holder.isWounded) continue;
+      holder.isWounded = true;
+      this.#table.hasUrgentWork = true;
+    }
+    return holders.length > 0;
+  }
+
+  #install(shard: Shard, { writes }: Part): void {
+    const records = this.#records;
+    const now = this.#now(shard);
+    for (const { key, value, ttl } of writes) {
+      shard.revision++;
+      shard.dirty = true;
+      records.find(shard, key, now);
+      const bytes = key.length + records.storedBytes + (value?.length ?? 0);
+      this.#work += bytes;
+      shard.trafficBytes += bytes;
+      if (value === undefined) {
+        records.remove();
+        continue;
+      }
+      const createVersion = records.version === 0 ? shard.revision : records.createVersion;
+      const expiresAt = ttl === 0 ? 0 : Math.min(now + ttl, Number.MAX_SAFE_INTEGER);
+      records.write(shard.revision, createVersion, expiresAt, EMPTY_BYTES, value);
+    }
+  }
+
+  #resolve(shard: Shard, { attempt, commits }: Resolve): Outcome {
+    const prepared = this.#table.takeIntent(shard, attempt);
+    if (prepared !== undefined && commits) this.#install(shard, prepared.part);
+    return OK;
+  }
+
+  /**
+   * Answers `ok` if the attempt has committed, and otherwise makes sure that it never will. A commit whose decision
+   * was dropped is reported as aborted too, which is harmless: none of its intents is left.
+   */
+  #settle(home: Shard, attempt: Attempt): Answer {
+    if (this.#table.hasDecision(home, attempt)) return OK;
+    // A commit from such a session is refused now, but may succeed later.
+    if (sessionOpenedAt(attempt.session) > this.#now(home) + sessionLimits.skewMax) return FULL;
+    if (this.#recall(home, attempt) !== undefined) return ABORTED;
+    if (this.#counts !== undefined) this.#counts.aborted++;
+    return this.#record(home, attempt, ABORTED);
+  }
+}
+
+function writeAnswer(out: Writer, answer: Answer): void {
+  if (answer === Status.belowFloor) writeStatus(out, answer);
+  else if ('retryAfterMs' in answer) writeWait(out, answer.status, answer.retryAfterMs);
+  else writeOutcome(out, answer);
+}

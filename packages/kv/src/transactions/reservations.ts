@@ -1,0 +1,83 @@
+import { type Span, SpanSet } from './spans.ts';
+
+/** How long a reservation lasts, and how long a waiter is remembered, in ms of log time. */
+const LIFE_MS = 1_000;
+/** A plain operation that locks have blocked for this long holds off new locks. */
+const STARVED_MS = 100;
+/** Of each kind in one shard. Further ones are ignored. */
+const COUNT_MAX = 64;
+
+interface Reservation {
+  readonly keys: SpanSet;
+  readonly untilMs: number;
+}
+
+interface Waiter extends Reservation {
+  readonly isWrite: boolean;
+  readonly sinceMs: number;
+}
+
+/**
+ * Protects starved operations in one shard. This state is not replicated and does not affect apply: the leader
+ * only consults it to throttle new proposals. Losing it delays an operation, but cannot change a result.
+ */
+export class Reservations {
+  /** The keys that a transaction is about to read again, by its priority. */
+  readonly #reads = new Map<number, Reservation>();
+  /** Plain operations that met a lock, by kind and first key. */
+  readonly #waiters = new Map<string, Waiter>();
+
+  get hasWaiters(): boolean {
+    return this.#waiters.size > 0;
+  }
+
+  get hasReads(): boolean {
+    return this.#reads.size > 0;
+  }
+
+  reserve(priority: number, spans: readonly Span[], nowMs: number): void {
+    this.#expire(nowMs);
+    if (this.#reads.size < COUNT_MAX || this.#reads.has(priority)) {
+      this.#reads.set(priority, { keys: new SpanSet(spans), untilMs: nowMs + LIFE_MS });
+    }
+  }
+
+  release(priority: number): void {
+    this.#reads.delete(priority);
+  }
+
+  /** Records whether a plain operation had to wait. */
+  noteAttempt(span: Span, isWrite: boolean, isBlocked: boolean, nowMs: number): void {
+    const name = `${isWrite ? 'w' : 'r'}${span.from}`;
+    this.#expire(nowMs);
+    const sinceMs = this.#waiters.get(name)?.sinceMs ?? nowMs;
+    this.#waiters.delete(name);
+    if (!isBlocked || this.#waiters.size >= COUNT_MAX) return;
+    this.#waiters.set(name, { keys: new SpanSet([span]), untilMs: nowMs + LIFE_MS, isWrite, sinceMs });
+  }
+
+  /** Whether an older transaction has reserved one of the keys. A plain write has infinite `priority`. */
+  delaysWrites(writes: readonly Span[], priority: number, nowMs: number): boolean {
+    this.#expire(nowMs);
+    for (const [holder, { keys }] of this.#reads) {
+      if (holder < priority && writes.some((span) => keys.overlaps(span))) return true;
+    }
+    return false;
+  }
+
+  /** Whether the locks would block a starved plain operation once more. */
+  delaysLocks(checks: readonly Span[], writes: readonly Span[], nowMs: number): boolean {
+    this.#expire(nowMs);
+    for (const { keys, isWrite, sinceMs } of this.#waiters.values()) {
+      const overlaps = (span: Span): boolean => keys.overlaps(span);
+      if (nowMs - sinceMs >= STARVED_MS && (writes.some(overlaps) || (isWrite && checks.some(overlaps))))
+        return true;
+    }
+    return false;
+  }
+
+  #expire(nowMs: number): void {
+    for (const [priority, { untilMs }] of this.#reads) if (untilMs <= nowMs) this.#reads.delete(priority);
+    for (const [name, { untilMs }] of this.#waiters) if (untilMs <= nowMs) this.#waiters.delete(name);
+  }
+}

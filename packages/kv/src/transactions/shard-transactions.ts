@@ -1,0 +1,74 @@
+import type { Attempt } from '@flotilla/wire';
+import { Reservations } from './reservations.ts';
+import { keySpan, type Span, type SpanSet } from './spans.ts';
+
+/** A prepared part. It locks the keys that it writes exclusively, and those that it checks in shared mode. */
+export interface Intent {
+  readonly attempt: Attempt;
+  readonly shard: number;
+  readonly home: number;
+  readonly priority: number;
+  /** Log times. */
+  readonly preparedAt: number;
+  readonly settleAt: number;
+  readonly bytes: number;
+  readonly exclusive: SpanSet;
+  readonly shared: SpanSet;
+  /** An older transaction waits for it, so the leader settles it at once. Not replicated. */
+  isWounded: boolean;
+}
+
+/** The proof that an attempt has committed, kept at its home until all participants have installed their writes. */
+export interface Decision {
+  readonly attempt: Attempt;
+  readonly shard: number;
+  readonly participants: readonly number[];
+}
+
+function conflicts({ exclusive, shared }: Intent, span: Span, isWrite: boolean): boolean {
+  return exclusive.overlaps(span) || (isWrite && shared.overlaps(span));
+}
+
+/** The open transactions of one shard, by attempt. It is an index of the stored items, rebuilt when they load. */
+export class ShardTransactions {
+  readonly intents: Map<string, Intent> = new Map();
+  readonly decisions: Map<string, Decision> = new Map();
+  readonly reservations: Reservations = new Reservations();
+  intentBytes = 0;
+
+  /** If so, operations can skip all checks. */
+  get isUncontended(): boolean {
+    return this.intents.size === 0 && !this.reservations.hasWaiters;
+  }
+
+  /** A write waits for any lock, a read for exclusive ones. */
+  isLocked(span: Span, isWrite: boolean): boolean {
+    for (const intent of this.intents.values()) if (conflicts(intent, span, isWrite)) return true;
+    return false;
+  }
+
+  /**
+   * Whether the expiry of a record is postponed. Otherwise a reader could see a lease as expired, and a transaction
+   * that checked the lease could commit afterwards.
+   */
+  holdsExpiry(key: Uint8Array): boolean {
+    return this.intents.size > 0 && this.isLocked(keySpan(key), true);
+  }
+
+  /** Like `isLocked`, for a plain operation, which is protected if it has to wait for long. */
+  blocks(span: Span, isWrite: boolean, nowMs: number): boolean {
+    const isBlocked = this.isLocked(span, isWrite);
+    if (isBlocked || this.reservations.hasWaiters)
+      this.reservations.noteAttempt(span, isWrite, isBlocked, nowMs);
+    return isBlocked;
+  }
+
+  /** Returns the intents whose locks conflict with these checks and writes. */
+  holders(checks: readonly Span[], writes: readonly Span[]): Intent[] {
+    return [...this.intents.values()].filter(
+      (intent) =>
+        writes.some((span) => conflicts(intent, span, true)) ||
+        checks.some((span) => conflicts(intent, span, false)),
+    );
+  }
+}

@@ -1,0 +1,186 @@
+import { binaryText, EMPTY_BYTES, must, Reader, Writer } from '@flotilla/base';
+import {
+  type Attempt,
+  type Commit,
+  decodeTransactionCommand,
+  Op,
+  type Prepare,
+  readAttempt,
+  SESSION_BYTES,
+  transactionLimits,
+  writeAttempt,
+} from '@flotilla/wire';
+import { getU53, setOrdered, setU53 } from '../records/fields.ts';
+import { type Shard, ShardState } from '../shards/shard.ts';
+import { type SystemItems, SystemItemType } from '../system/system-items.ts';
+import { type Decision, type Intent, ShardTransactions } from './shard-transactions.ts';
+import { checkSpans, SpanSet, writeSpans } from './spans.ts';
+
+/**
+ * Stored intents and decisions. The ID of both is session · seq u64, big-endian.
+ *
+ *   intent:    prepared at u53 · the body of the prepare command
+ *   decision:  attempt · participant shards u16
+ */
+
+const BODY_AT = 8;
+
+function idOf({ session, seq }: Attempt): Uint8Array {
+  const id = new Uint8Array(SESSION_BYTES + 8);
+  id.set(session);
+  setOrdered(id, SESSION_BYTES, seq);
+  return id;
+}
+
+function nameOf(attempt: Attempt): string {
+  return binaryText(idOf(attempt));
+}
+
+/** A decoded attempt is a view of an entry or of the store. */
+function copyOf(attempt: Attempt): Attempt {
+  return { ...attempt, session: attempt.session.slice() };
+}
+
+function prepareIn(payload: Uint8Array): Prepare {
+  return decodeTransactionCommand(Op.prepare, payload.subarray(BODY_AT)) as Prepare;
+}
+
+/** What a leader has to finish. */
+export interface OpenTransactions {
+  readonly intents: readonly Intent[];
+  readonly decisions: readonly Decision[];
+}
+
+/** Stores the intents and decisions of a group's shards, each at a new revision, and indexes them in memory. */
+export class TransactionTable {
+  /** Set when a decision appears or an intent is wounded. The leader resets it and acts without delay. */
+  hasUrgentWork = false;
+  readonly #items: SystemItems;
+  /** The shards that may have intents or decisions. */
+  readonly #active = new Set<Shard>();
+
+  constructor(items: SystemItems) {
+    this.#items = items;
+  }
+
+  get mayHaveOpen(): boolean {
+    return this.#active.size > 0;
+  }
+
+  clear(): void {
+    this.#active.clear();
+  }
+
+  /** Indexes the items of a shard that starts to serve. */
+  load(shard: Shard): void {
+    shard.transactions = undefined;
+    this.#items.scan(shard, SystemItemType.intent, EMPTY_BYTES, (_, payload) => {
+      this.#indexIntent(shard, prepareIn(payload), getU53(payload, 0), payload.length);
+      return true;
+    });
+    this.#items.scan(shard, SystemItemType.decision, EMPTY_BYTES, (_, payload) => {
+      const from = new Reader(payload);
+      const attempt = readAttempt(from);
+      const participants: number[] = [];
+      while (from.remaining > 0) participants.push(from.u16());
+      this.#indexDecision(shard, attempt, participants);
+      return true;
+    });
+  }
+
+  of(shard: Shard): ShardTransactions {
+    shard.transactions ??= new ShardTransactions();
+    return shard.transactions;
+  }
+
+  open(): OpenTransactions {
+    const intents: Intent[] = [];
+    const decisions: Decision[] = [];
+    for (const shard of this.#active) {
+      const table = shard.state === ShardState.serving ? shard.transactions : undefined;
+      if (table === undefined || table.intents.size + table.decisions.size === 0) {
+        this.#active.delete(shard);
+        continue;
+      }
+      intents.push(...table.intents.values());
+      decisions.push(...table.decisions.values());
+    }
+    return { intents, decisions };
+  }
+
+  addIntent(shard: Shard, prepare: Prepare, body: Uint8Array, now: number): void {
+    const payload = new Uint8Array(BODY_AT + body.length);
+    setU53(payload, 0, now);
+    payload.set(body, BODY_AT);
+    shard.revision++;
+    this.#items.put(shard, SystemItemType.intent, idOf(prepare.attempt), payload);
+    this.#indexIntent(shard, prepare, now, payload.length);
+  }
+
+  /** Removes the attempt's intent, if there is one, and returns its command. */
+  takeIntent(shard: Shard, attempt: Attempt): Prepare | undefined {
+    const id = idOf(attempt);
+    const name = binaryText(id);
+    const table = shard.transactions;
+    const intent = table?.intents.get(name);
+    if (table === undefined || intent === undefined) return undefined;
+    const payload = must(this.#items.get(shard, SystemItemType.intent, id), 'the stored intent').slice();
+    table.intents.delete(name);
+    table.intentBytes -= intent.bytes;
+    shard.revision++;
+    this.#items.delete(shard, SystemItemType.intent, id);
+    return prepareIn(payload);
+  }
+
+  hasDecision(shard: Shard, attempt: Attempt): boolean {
+    return shard.transactions?.decisions.has(nameOf(attempt)) === true;
+  }
+
+  addDecision(shard: Shard, { attempt, participants }: Commit): void {
+    const out = new Writer(32 + 2 * participants.length);
+    writeAttempt(out, attempt);
+    for (const participant of participants) out.u16(participant);
+    shard.revision++;
+    this.#items.put(shard, SystemItemType.decision, idOf(attempt), out.take());
+    this.#indexDecision(shard, attempt, participants);
+  }
+
+  dropDecision(shard: Shard, attempt: Attempt): void {
+    if (shard.transactions?.decisions.delete(nameOf(attempt)) !== true) return;
+    shard.revision++;
+    this.#items.delete(shard, SystemItemType.decision, idOf(attempt));
+  }
+
+  #indexIntent(
+    shard: Shard,
+    { attempt, home, priority, patienceMs, part }: Prepare,
+    preparedAt: number,
+    bytes: number,
+  ): void {
+    const table = this.of(shard);
+    table.intents.set(nameOf(attempt), {
+      attempt: copyOf(attempt),
+      shard: shard.number,
+      home,
+      priority,
+      preparedAt,
+      settleAt: preparedAt + Math.min(patienceMs, transactionLimits.patienceMax),
+      bytes,
+      exclusive: new SpanSet(writeSpans(part)),
+      shared: new SpanSet(checkSpans(part)),
+      isWounded: false,
+    });
+    table.intentBytes += bytes;
+    this.#active.add(shard);
+  }
+
+  #indexDecision(shard: Shard, attempt: Attempt, participants: readonly number[]): void {
+    this.of(shard).decisions.set(nameOf(attempt), {
+      attempt: copyOf(attempt),
+      shard: shard.number,
+      participants,
+    });
+    this.#active.add(shard);
+    this.hasUrgentWork = true;
+  }
+}

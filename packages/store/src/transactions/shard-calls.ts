@@ -1,0 +1,139 @@
+import { DecodeError, Reader, type StoreId } from '@flotilla/base';
+import { Lane } from '@flotilla/ports';
+import {
+  decodeRecoveryReply,
+  encodeRecoveryRequest,
+  FrameKind,
+  type GroupRecord,
+  type RecoveryCommand,
+  type RecoveryReply,
+  type Result,
+  readResult,
+  Status,
+  type TransactionCommand,
+  transactionFields,
+} from '@flotilla/wire';
+import { LeaderSearch } from '../calls/leader-search.ts';
+import { PendingCalls } from '../calls/pending-calls.ts';
+import type { StoreContext } from '../node/context.ts';
+import type { RecoveryHandler } from './recovery-handler.ts';
+
+/** Before another store is tried. A request takes one commit. */
+const TIMEOUT_MS = 1_000;
+const BATCH_COMMANDS_MAX = 1_024;
+
+interface Call {
+  readonly command: RecoveryCommand;
+  readonly done: (result: Result | undefined) => void;
+}
+
+/** Returns undefined unless the bytes hold one result per call. */
+function resultsOf(reply: RecoveryReply | undefined, count: number): Result[] | undefined {
+  if (reply === undefined || !('results' in reply)) return undefined;
+  const from = new Reader(reply.results);
+  try {
+    return Array.from({ length: count }, () => readResult(from));
+  } catch (error) {
+    if (error instanceof DecodeError) return undefined;
+    throw error;
+  }
+}
+
+/** Sends recovery commands to the groups that serve their shards, in one request per group and turn. */
+export class ShardCalls {
+  readonly #context: StoreContext;
+  readonly #handler: RecoveryHandler;
+  readonly #leaders: LeaderSearch;
+  readonly #pending: PendingCalls<RecoveryReply>;
+  /** Redirects by shard. They are newer than the config while the controller is behind a move. */
+  readonly #redirects = new Map<number, { readonly gid: number; readonly epoch: number }>();
+  #queue: Call[] = [];
+
+  constructor(context: StoreContext, handler: RecoveryHandler) {
+    this.#context = context;
+    this.#handler = handler;
+    this.#leaders = new LeaderSearch(context);
+    this.#pending = new PendingCalls(context.timers, context.ports.random.fork('recovery'));
+  }
+
+  /** Calls `done` once, never synchronously. Without a result, the command may still be applied. */
+  call(shard: number, command: TransactionCommand, done: Call['done']): void {
+    if (this.#queue.length === 0) this.#context.timers.soon(() => this.flush());
+    this.#queue.push({ command: transactionFields(shard, command), done });
+  }
+
+  flush(): void {
+    const queue = this.#queue;
+    this.#queue = [];
+    if (this.#context.isStopped()) return;
+    const { groups } = this.#context.config();
+    for (const [gid, calls] of Map.groupBy(queue, ({ command }) => this.#ownerOf(command.shard))) {
+      const group = groups.find((record) => record.gid === gid);
+      for (let at = 0; at < calls.length; at += BATCH_COMMANDS_MAX)
+        this.#send(group, calls.slice(at, at + BATCH_COMMANDS_MAX));
+    }
+  }
+
+  onReply(from: StoreId, body: Uint8Array): void {
+    const { id, reply } = decodeRecoveryReply(body);
+    this.#pending.settle(from, id, reply);
+  }
+
+  peerDown(storeId: StoreId): void {
+    this.#pending.peerDown(storeId);
+  }
+
+  #ownerOf(shard: number): number {
+    const record = this.#context.config().shards[shard];
+    const redirect = this.#redirects.get(shard);
+    return redirect !== undefined && redirect.epoch > (record?.epoch ?? 0)
+      ? redirect.gid
+      : (record?.owner ?? 0);
+  }
+
+  #send(group: GroupRecord | undefined, calls: readonly Call[]): void {
+    const done = (reply: RecoveryReply | undefined): void => {
+      const results = resultsOf(reply, calls.length);
+      for (const [at, call] of calls.entries()) this.#finish(call, results?.[at]);
+    };
+    if (group === undefined) {
+      this.#context.timers.soon(() => done(undefined));
+      return;
+    }
+    const commands = calls.map(({ command }) => command);
+    this.#leaders.call<RecoveryReply>(group, {
+      send: (storeId, settled) => this.#sendTo(storeId, group, commands, settled),
+      redirectOf: (reply) => ('leader' in reply ? reply.leader : undefined),
+      done,
+    });
+  }
+
+  #sendTo(
+    storeId: StoreId,
+    group: GroupRecord,
+    commands: readonly RecoveryCommand[],
+    done: (reply: RecoveryReply | undefined) => void,
+  ): void {
+    const { storeId: own, timers, links } = this.#context;
+    if (storeId === own) {
+      timers.soon(() => this.#handler.handle(group, commands, done));
+      return;
+    }
+    const send = (id: number): boolean =>
+      links.send(
+        storeId,
+        Lane.consensus,
+        FrameKind.recovery,
+        encodeRecoveryRequest({ id, group, commands }),
+        'normal',
+      );
+    this.#pending.open(storeId, TIMEOUT_MS, send, done);
+  }
+
+  #finish({ command, done }: Call, result: Result | undefined): void {
+    const isRedirect = result?.status === Status.moved || result?.status === Status.wrongGroup;
+    if (isRedirect && result.epoch > (this.#redirects.get(command.shard)?.epoch ?? 0))
+      this.#redirects.set(command.shard, result);
+    done(result);
+  }
+}
