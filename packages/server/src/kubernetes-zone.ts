@@ -21,7 +21,11 @@ type ZoneSettings = Pick<StoreConfig, 'zone' | 'node' | 'kubernetesApi' | 'kuber
  * Returns the configured zone, or else the zone label of the store's node. Returns an empty zone if the lookup
  * fails, because a store must be able to restart while the Kubernetes control plane is down.
  */
-export async function resolveZone(config: ZoneSettings, log: LogSink, retryMs: number = RETRY_MS): Promise<string> {
+export async function resolveZone(
+  config: ZoneSettings,
+  log: LogSink,
+  retryMs: number = RETRY_MS,
+): Promise<string> {
   const { zone, node, kubernetesApi, kubernetesCredentials } = config;
   if (zone !== '' || !node || !kubernetesApi || !kubernetesCredentials) return zone;
   const url = new URL(`/api/v1/nodes/${encodeURIComponent(node)}`, kubernetesApi);

@@ -56,6 +56,7 @@ export class StoreNode {
       shardCount: () => this.#shardCount,
       adoptClusterId: (clusterId, done) => this.#adoptClusterId(clusterId, done),
       commitFailed: (cause) => this.#commitFailed(cause),
+      acceptClient: (socket) => this.acceptClient(socket),
     });
     this.#drivers = createDrivers(this.#context, this.#components);
     this.#peerRouter = new PeerRouter(this.#context, this.#components);

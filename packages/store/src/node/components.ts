@@ -1,3 +1,4 @@
+import type { Socket, SocketHandler } from '@flotilla/ports';
 import { Forwarding } from '../admin/forwarding.ts';
 import { MoveStallDetector } from '../admin/moves/stall-detector.ts';
 import { AdminRouter } from '../admin/router.ts';
@@ -32,6 +33,7 @@ export interface ComponentOptions {
   /** Persists the cluster ID of an empty store, then calls back. */
   readonly adoptClusterId: (clusterId: string, done: () => void) => void;
   readonly commitFailed: (cause: Error) => void;
+  readonly acceptClient: (socket: Socket) => SocketHandler | undefined;
 }
 
 /** Creates a store's components and connects them. It has no state or behaviour of its own. */
@@ -59,7 +61,10 @@ export class StoreComponents {
   readonly vitals: VitalsCollector;
   readonly admin: AdminRouter;
 
-  constructor(context: StoreContext, { holder, shardCount, adoptClusterId, commitFailed }: ComponentOptions) {
+  constructor(
+    context: StoreContext,
+    { holder, shardCount, adoptClusterId, commitFailed, acceptClient }: ComponentOptions,
+  ) {
     const { ports, options, host, now } = context;
     this.logClock = new LogClock(ports.clock, ports.links, ports.rare);
     this.format = new StoreFormat(options.storageFormat, options.formatMax);
@@ -79,7 +84,7 @@ export class StoreComponents {
       relay: (storeId, client) => this.relay.open(storeId, client),
       onAdmin: (connection, body) => serveAdminFrame(this.admin, connection, body),
     });
-    this.relay = new ClientRelay(context, (socket) => this.service.accept(socket));
+    this.relay = new ClientRelay(context, acceptClient);
     this.transactions = new TransactionRecovery(context, () => this.logClock.nowMs());
     this.forwarding = new Forwarding(
       ports.links,
