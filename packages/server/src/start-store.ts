@@ -22,6 +22,7 @@ import { AddressBookFile } from './address-book-file.ts';
 import type { StoreConfig } from './config/settings.ts';
 import { electionsSince } from './console/elections.ts';
 import { ConsoleFeed } from './console/feed.ts';
+import { processUsage } from './console/process-usage.ts';
 import { LineageFile } from './datadir/lineage-file.ts';
 import { DescriptorBudget } from './health/descriptor-budget.ts';
 import { DirectoryMonitor } from './health/directory-monitor.ts';
@@ -209,6 +210,7 @@ async function compose(
         },
       },
       onFatal: fatal,
+      processUsage,
       conditionSources: [() => monitor.conditions(), () => descriptors.conditions()],
     },
   );

@@ -2,6 +2,7 @@ import type { StoreId } from '@flotilla/base';
 import type { HostOptions, HostPorts, HostTuning } from '@flotilla/host';
 import type { ControlCodec } from '@flotilla/ports';
 import type { ConditionSource } from './admin/conditions.ts';
+import type { ProcessUsage } from './admin/status/usage.ts';
 import type { IntegrityTuning } from './integrity/tuning.ts';
 import type { MoveTuning } from './moves/tuning.ts';
 import type { StorageFormat } from './upgrade/store-format.ts';
@@ -45,6 +46,8 @@ export interface StoreOptions {
   readonly onFatal: (reason: string, exitCode: number) => void;
   /** Problems detected outside the store node, such as by the server process, for `status` and `doctor`. */
   readonly conditionSources?: readonly ConditionSource[];
+  /** Measures the process, for the console. */
+  readonly processUsage?: () => ProcessUsage;
   /** Notifies observers, such as the simulator, of each applied entry. */
   readonly onApplied?: HostOptions['onApplied'];
 }

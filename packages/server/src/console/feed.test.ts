@@ -2,17 +2,23 @@ import { VirtualTime } from '@flotilla/base';
 import type { Socket } from '@flotilla/ports';
 import type { ClusterOverview, ClusterView } from '@flotilla/wire';
 import { beforeEach, expect, test } from 'vitest';
-import { ConsoleFeed } from './feed.ts';
+import { ConsoleFeed, type FeedOptions } from './feed.ts';
 
 let time: VirtualTime;
 let feed: ConsoleFeed;
 let polls: number;
+let options: FeedOptions;
 
 beforeEach(() => {
   time = new VirtualTime();
   polls = 0;
-  const status = { configNumber: 1, health: 'healthy', groups: [] } as unknown as ClusterOverview['status'];
-  feed = new ConsoleFeed({
+  const status = {
+    configNumber: 1,
+    health: 'healthy',
+    stores: [],
+    groups: [],
+  } as unknown as ClusterOverview['status'];
+  options = {
     storeId: 's1',
     clock: time,
     timers: time,
@@ -23,7 +29,8 @@ beforeEach(() => {
     configs: (from, done) => done([{ number: 1, cause: `from ${from}`, author: 'a', atMs: 7 }]),
     electionsSince: (ms) =>
       ms > 0 ? [] : [{ atMs: 5, kind: 'election', what: 's1 leads group 1 in term 2' }],
-  });
+  };
+  feed = new ConsoleFeed(options);
 });
 
 /** Connects a fake browser that records its views. */
@@ -64,6 +71,14 @@ test('a browser receives the history once, and a slow one catches up with the ne
   time.advance(1_000);
   expect(first.views[1]).toMatchObject({ storeId: 's1', operations: [5], events: [] });
   expect(first.views[1]?.loads).toHaveLength(1);
+});
+
+test('views do not wait for an unavailable controller', () => {
+  let requests = 0;
+  feed = new ConsoleFeed({ ...options, configs: () => void requests++ });
+  const { views } = open();
+  time.advance(3_500);
+  expect([views.length, requests]).toEqual([4, 1]);
 });
 
 test('at most 32 browsers are accepted', () => {

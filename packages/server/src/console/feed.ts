@@ -1,5 +1,6 @@
 import type { Clock, Socket, SocketHandler, TimerId, Timers } from '@flotilla/ports';
 import type { ClusterEvent, ClusterOverview, ClusterView, ConfigSummary, MoveProgress } from '@flotilla/wire';
+import { isOpen, MoveTracker } from './move-tracker.ts';
 import { Timeline } from './timeline.ts';
 
 const PERIOD_MS = 1_000;
@@ -24,7 +25,7 @@ const MOVES_MAX = 200;
 
 /** Returns active moves, running ones first. */
 function activeMoves(moves: readonly MoveProgress[]): readonly MoveProgress[] {
-  const open = moves.filter(({ state }) => state !== 'done' && state !== 'cancelled');
+  const open = moves.filter(isOpen);
   const waits = ({ state }: MoveProgress): number => Number(state === 'waiting');
   return open.sort((one, other) => waits(one) - waits(other)).slice(0, MOVES_MAX);
 }
@@ -44,10 +45,12 @@ interface Subscriber {
 export class ConsoleFeed {
   readonly #options: FeedOptions;
   readonly #timeline = new Timeline();
+  readonly #moves = new MoveTracker();
   readonly #subscribers = new Set<Subscriber>();
   readonly #text = new TextEncoder();
   #timer: TimerId | undefined;
   #isPolling = false;
+  #isFetchingConfigs = false;
 
   constructor(options: FeedOptions) {
     this.#options = options;
@@ -76,7 +79,7 @@ export class ConsoleFeed {
   }
 
   #poll(): void {
-    const { timers, overview, configs } = this.#options;
+    const { timers, overview } = this.#options;
     this.#timer = timers.set(PERIOD_MS, () => {
       this.#timer = undefined;
       if (this.#subscribers.size > 0) this.#poll();
@@ -85,20 +88,20 @@ export class ConsoleFeed {
     if (this.#isPolling) return;
     this.#isPolling = true;
     overview((next) => {
-      const show = (): void => {
-        this.#isPolling = false;
-        this.#broadcast(next);
-      };
-      const { configNumber: newest } = next.status;
-      const { configNumber: known } = this.#timeline;
-      if (newest <= known) {
-        show();
-        return;
-      }
-      configs(Math.max(known + 1, newest - CONFIGS_MAX), (summaries) => {
-        this.#timeline.recordConfigs(summaries);
-        show();
-      });
+      this.#isPolling = false;
+      this.#fetchConfigs(next.status.configNumber);
+      this.#broadcast(next);
+    });
+  }
+
+  /** Views do not wait for this: without a controller it takes so long that the page would report this store. */
+  #fetchConfigs(newest: number): void {
+    const { configNumber: known } = this.#timeline;
+    if (newest <= known || this.#isFetchingConfigs) return;
+    this.#isFetchingConfigs = true;
+    this.#options.configs(Math.max(known + 1, newest - CONFIGS_MAX), (summaries) => {
+      this.#isFetchingConfigs = false;
+      this.#timeline.recordConfigs(summaries);
     });
   }
 
@@ -107,7 +110,8 @@ export class ConsoleFeed {
     const atMs = clock.wallMs();
     this.#timeline.record(atMs, overview);
     const { events, loads } = this.#timeline;
-    const common = { ...overview, moves: activeMoves(overview.moves), atMs, storeId };
+    const progress = this.#moves.update(clock.monoMs(), overview);
+    const common = { ...overview, moves: activeMoves(overview.moves), progress, atMs, storeId };
     for (const subscriber of this.#subscribers) {
       if (subscriber.socket.bufferedBytes > BUFFERED_MAX) continue;
       const view: ClusterView = {

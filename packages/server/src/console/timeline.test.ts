@@ -14,7 +14,12 @@ function overviewOf(change: {
 }): ClusterOverview {
   const { health = 'healthy', leader = 's1', term = 2, moves = [], operations = [1, 2] } = change;
   const group = { gid: 1, leader, term } as Group;
-  const status = { health, headline: `${health}.`, groups: [group] } as unknown as ClusterOverview['status'];
+  const status = {
+    health,
+    headline: `${health}.`,
+    stores: [],
+    groups: [group],
+  } as unknown as ClusterOverview['status'];
   return { status, owners: [], operations, bytes: [], moves };
 }
 

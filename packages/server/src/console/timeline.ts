@@ -1,8 +1,10 @@
 import type { ClusterEvent, ClusterOverview, ConfigSummary, LoadColumn, MoveProgress } from '@flotilla/wire';
 import { electionText } from './elections.ts';
+import { isOpen } from './move-tracker.ts';
 import { Recent } from './recent.ts';
+import { trafficBetween } from './traffic.ts';
 
-/** Derives events and shard load history from successive cluster overviews. */
+/** Derives events and load history from successive cluster overviews. */
 
 const EVENTS_MAX = 200;
 /** Limits backfilled elections so that they do not evict config events. */
@@ -18,6 +20,8 @@ export class Timeline {
   readonly events: Recent<ClusterEvent> = new Recent(EVENTS_MAX);
   readonly loads: Recent<LoadColumn> = new Recent(COLUMNS_MAX);
   #last: ClusterOverview | undefined;
+  /** The overview from which the last load column was made. */
+  #sampled: ClusterOverview | undefined;
   /** Finished moves that were already reported. */
   #ended: ReadonlySet<string> = new Set();
 
@@ -38,7 +42,7 @@ export class Timeline {
     this.seenMs = atMs;
     const last = this.#last;
     this.#last = next;
-    const endedNow = next.moves.filter(({ state }) => state === 'done' || state === 'cancelled');
+    const endedNow = next.moves.filter((move) => !isOpen(move));
     if (last !== undefined) {
       this.#health(atMs, last, next);
       this.#elections(atMs, last, next);
@@ -47,7 +51,7 @@ export class Timeline {
       }
     }
     this.#ended = new Set(endedNow.map(nameOf));
-    this.#load(atMs, next.operations);
+    this.#load(atMs, next);
   }
 
   /**
@@ -82,7 +86,8 @@ export class Timeline {
     }
   }
 
-  #load(atMs: number, operations: readonly number[]): void {
+  #load(atMs: number, overview: ClusterOverview): void {
+    const { operations } = overview;
     const sinceMs = atMs - (this.loads.last?.atMs ?? 0);
     // Negative if the clock was set back.
     if (sinceMs >= 0 && sinceMs < COLUMN_MS - EARLY_MS) return;
@@ -92,7 +97,8 @@ export class Timeline {
       const band = Math.floor((shard * count) / operations.length);
       bands[band] = (bands[band] as number) + load;
     });
-    this.loads.push({ atMs, bands });
+    this.loads.push({ atMs, bands, traffic: trafficBetween(this.#sampled, overview) });
+    this.#sampled = overview;
   }
 }
 

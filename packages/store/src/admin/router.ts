@@ -40,6 +40,7 @@ import { makeOverview } from './status/overview.ts';
 import { decodeReport, makeReport, reportReply, type StoreReport } from './status/report.ts';
 import { makeStatus, wholeStatus } from './status/status.ts';
 import { transitionsPage } from './status/transitions.ts';
+import type { Usage } from './status/usage.ts';
 import type { Vitals } from './status/vitals.ts';
 import { Survey } from './survey.ts';
 import { transferLeader } from './transfer-leader.ts';
@@ -61,6 +62,7 @@ export interface AdminRouterOptions {
   readonly config: () => ClusterConfig;
   readonly clusterId: () => string;
   readonly vitals: () => Vitals;
+  readonly usage: () => Usage;
   /** Open and recently ended moves into groups that this store leads. */
   readonly moves: () => readonly MoveProgress[];
   readonly loads: LoadMeter;
@@ -136,7 +138,7 @@ export class AdminRouter {
           else answer(payload);
         });
       } else if (value.internal === 'report') {
-        reply(success(reportReply(this.#ownReport())));
+        reply(success(reportReply(this.#ownReport(value))));
       } else if (value.internal === 'moves') {
         reply(success({ report: encodeMovesReport(this.#ownMoves(value.all === true)) }));
       } else if (value.internal === 'formats') {
@@ -174,7 +176,8 @@ export class AdminRouter {
   /** Builds the console's cluster overview from one survey of groups and one of moves. */
   overview(done: (overview: ClusterOverview) => void): void {
     const { clusterId, config } = this.#options;
-    this.#reports((reports) => {
+    const request = { internal: 'report', usage: true };
+    this.#survey.ask(request, this.#ownReport(request), decodeReport, (reports) => {
       this.#allMoves(true, (moveReports) => {
         const survey = { config: config(), reports };
         const status = wholeStatus({ ...survey, clusterId: clusterId() });
@@ -289,9 +292,10 @@ export class AdminRouter {
 
   // Surveys
 
-  #ownReport(): StoreReport {
-    const { storeId, host, vitals, loads, watch, health } = this.#options;
-    return makeReport({ storeId, host, vitals: vitals(), loads, health, stuck: watch.stuck() });
+  #ownReport(request: { readonly usage?: ControlValue } = {}): StoreReport {
+    const { storeId, host, vitals, usage, loads, watch, health } = this.#options;
+    const report = makeReport({ storeId, host, vitals: vitals(), loads, health, stuck: watch.stuck() });
+    return request.usage === true ? { ...report, usage: usage() } : report;
   }
 
   #reports(done: (reports: ReadonlyMap<StoreId, StoreReport>) => void): void {

@@ -3,6 +3,7 @@ import { Forwarding } from '../admin/forwarding.ts';
 import { MoveStallDetector } from '../admin/moves/stall-detector.ts';
 import { AdminRouter } from '../admin/router.ts';
 import { LoadMeter } from '../admin/status/load-meter.ts';
+import { collectUsage } from '../admin/status/usage.ts';
 import { VitalsCollector } from '../admin/status/vitals-collector.ts';
 import { Bootstrapper } from '../bootstrap/bootstrapper.ts';
 import type { ConfigHolder } from '../config/holder.ts';
@@ -147,6 +148,8 @@ export class StoreComponents {
       watch: this.moveStalls,
       moves: () => this.moves.progress(),
       vitals: () => this.vitals.collect(),
+      usage: () =>
+        collectUsage({ host, stats: this.service.stats, nowMs: now(), process: options.processUsage?.() }),
     });
   }
 }

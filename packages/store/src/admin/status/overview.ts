@@ -9,17 +9,30 @@ interface OverviewInputs {
   readonly moves: readonly MoveProgress[];
 }
 
-/** Extends the status with each shard's size and load, as reported by its leader. */
+/** Extends the status with each store's counters, and each shard's size and load as reported by its leader. */
 export function makeOverview({ config, reports, status, moves }: OverviewInputs): ClusterOverview {
   const owners = config.shards.map(({ owner }) => owner);
   const operations = owners.map(() => 0);
   const bytes = owners.map(() => 0);
-  for (const { gid, leader } of status.groups) {
+  const keys = owners.map((owner): number | null => (owner === 0 ? 0 : null));
+  const leaders = new Map(status.groups.map(({ gid, leader }) => [gid, leader]));
+  for (const [gid, leader] of leaders) {
     const replica = reports.get(leader)?.replicas.find((each) => each.gid === gid);
     for (const { shard, bytes: size, rate } of replica?.serving ?? []) {
       operations[shard] = Math.round(rate?.operations ?? 0);
       bytes[shard] = size;
     }
   }
-  return { status, owners, operations, bytes, moves };
+  for (const [storeId, { usage }] of reports) {
+    for (const size of usage?.shards ?? []) {
+      // A former owner or a deposed leader has an old size.
+      if (leaders.get(owners[size.shard] ?? 0) !== storeId) continue;
+      keys[size.shard] = size.keys;
+      bytes[size.shard] = size.bytes;
+    }
+  }
+  const counters = [...reports].flatMap(([storeId, { usage }]) =>
+    usage === undefined ? [] : [{ storeId, ...usage.counters }],
+  );
+  return { status, owners, operations, bytes, keys, counters, moves };
 }

@@ -1,6 +1,6 @@
 import { DecodeError } from '@flotilla/base';
 import { expect, test } from 'vitest';
-import { decodeReport, encodeReport, type StoreReport } from './report.ts';
+import { decodeReport, encodeReport, reportReply, type StoreReport } from './report.ts';
 
 const report: StoreReport = {
   storeId: 's1',
@@ -61,6 +61,17 @@ const report: StoreReport = {
 
 test('a store report survives a round trip', () => {
   expect(decodeReport(encodeReport(report))).toEqual(report);
+});
+
+test('usage travels in a field of its own, which an older store neither reads nor sends', () => {
+  const rejected = { notLeader: 3, overloaded: 4, expired: 5 };
+  const counters = { atMs: 0.5, reads: 1, writes: 2, ...rejected, cpuMs: 6.5, memoryBytes: 2 ** 33 };
+  const usage = { counters, shards: [{ shard: 4095, keys: 7, bytes: 8 }] };
+  const reply = reportReply({ ...report, usage });
+  const bytes = encodeReport(report);
+  expect(reply.report).toEqual(bytes);
+  expect(decodeReport(bytes, reply).usage).toEqual(usage);
+  expect(decodeReport(bytes, reportReply(report))).not.toHaveProperty('usage');
 });
 
 test('a truncated or corrupted report throws only DecodeError', () => {

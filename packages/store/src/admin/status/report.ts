@@ -8,6 +8,7 @@ import { decodeConditions, encodeConditions } from '../conditions.ts';
 import type { StuckMove } from '../moves/stall-detector.ts';
 import type { ReplyFields } from '../survey.ts';
 import type { LoadMeter, ShardRate } from './load-meter.ts';
+import { decodeUsage, encodeUsage, type Usage } from './usage.ts';
 import { readVitals, type Vitals, writeVitals } from './vitals.ts';
 
 /** The size and load of a shard, as reported by its leader. */
@@ -46,6 +47,8 @@ export interface StoreReport {
   readonly replicas: readonly ReplicaReport[];
   /** Stalled moves that this store drives. */
   readonly stuck: readonly StuckMove[];
+  /** Present only on request, and never in protocol format 1. Encoded separately: see `reportReply`. */
+  readonly usage?: Usage;
 }
 
 const roles: readonly ReplicaRole[] = ['leader', 'follower', 'candidate', 'learner', 'unknown'];
@@ -127,6 +130,7 @@ export function reportReply(report: StoreReport): ReplyFields {
     conditions: encodeConditions(report.vitals.conditions),
     incarnation: report.vitals.incarnation,
     node: report.vitals.node,
+    ...(report.usage === undefined ? {} : { usage: encodeUsage(report.usage) }),
   };
 }
 
@@ -179,7 +183,7 @@ export function encodeReport(report: StoreReport): Uint8Array {
 
 export function decodeReport(
   bytes: Uint8Array,
-  { conditions, incarnation, node }: ReplyFields = {},
+  { conditions, incarnation, node, usage }: ReplyFields = {},
 ): StoreReport {
   const from = new Reader(bytes);
   const storeId = utf8Decode(from.bytes16(64));
@@ -232,5 +236,11 @@ export function decodeReport(
     });
   }
   from.expectEnd();
-  return { storeId, vitals, replicas, stuck };
+  return {
+    storeId,
+    vitals,
+    replicas,
+    stuck,
+    ...(usage instanceof Uint8Array ? { usage: decodeUsage(usage) } : {}),
+  };
 }

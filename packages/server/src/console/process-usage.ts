@@ -1,0 +1,5 @@
+/** Returns the CPU time and resident memory of this process. */
+export function processUsage(): { readonly cpuMs: number; readonly memoryBytes: number } {
+  const { user, system } = process.cpuUsage();
+  return { cpuMs: (user + system) / 1_000, memoryBytes: process.memoryUsage.rss() };
+}
