@@ -1,45 +1,41 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Browser, chromium, type Page } from 'playwright-core';
+import type { ClusterView } from '@flotilla/wire';
+import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { findChromium } from './harness/browser.ts';
+import { findChromium, launchChromium } from './harness/browser.ts';
 import { Cluster } from './harness/cluster.ts';
 import { removeDirectories } from './harness/resources.ts';
 import { endAll } from './harness/running.ts';
 
-// Tests the console in a real browser against a real cluster: healthy, during moves, and with a store down.
-// Set FLOTILLA_PICTURES=DIRECTORY to save screenshots of all three states for visual review.
+// Tests the console in a real browser against a real cluster: healthy, during moves, and with stores down.
+// Set FLOTILLA_PICTURES=DIRECTORY to save screenshots of these states for visual review.
 
 const executablePath = findChromium();
 if (executablePath === undefined) {
   process.stdout.write('skipped: the console needs Chromium on PATH or in FLOTILLA_CHROMIUM\n');
 }
-const LOOPBACK_ONLY = [
-  '--disable-background-networking',
-  '--disable-component-update',
-  '--disable-quic',
-  '--disable-sync',
-  '--no-proxy-server',
-  '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
-];
 const TIMEOUT_MS = 60_000;
 
 describe.skipIf(executablePath === undefined)('the console', () => {
   let cluster: Cluster;
   let browser: Browser;
   let page: Page;
+  let lastView: ClusterView;
   const browserMessages: string[] = [];
 
   beforeAll(async () => {
     cluster = await Cluster.start();
-    const args = [...LOOPBACK_ONLY];
-    // Chromium's sandbox does not work as root.
-    if (process.getuid?.() === 0) args.push('--no-sandbox');
-    browser = await chromium.launch({ executablePath: executablePath as string, args });
+    browser = await launchChromium(executablePath as string);
     page = await browser.newPage({ viewport: { width: 1_280, height: 900 } });
     page.setDefaultTimeout(TIMEOUT_MS);
     page.on('console', (message) => browserMessages.push(message.text()));
     page.on('pageerror', (error) => browserMessages.push(error.message));
+    page.on('websocket', (socket) =>
+      socket.on('framereceived', ({ payload }) => {
+        lastView = JSON.parse(payload.toString());
+      }),
+    );
     await page.goto(`http://${cluster.endpoints[0]}/console`);
   });
 
@@ -97,21 +93,103 @@ describe.skipIf(executablePath === undefined)('the console', () => {
     expect((await cluster.run(['join', '3', '--stores', 's1,s2,s3'])).code).toBe(0);
     await page.locator('.shard[data-moving="yes"]').first().waitFor();
     await page.locator('#moves li', { hasText: 'copying' }).first().waitFor();
+    await page.locator('#progress-text', { hasText: /^\d+ % · \d+ of 21 shards · .* left$/ }).waitFor();
+    await page.locator('#totals', { hasText: /^3,000 keys · 2\.9 MiB$/ }).waitFor();
     await screenshot('moving');
     expect((await cluster.run(['policy', '--move-rate', 'unlimited'])).code).toBe(0);
     await page.locator('.shard[data-owner="3"]').nth(20).waitFor();
     await page.locator('#events li', { hasText: 'moved from group' }).first().waitFor();
+    await page.locator('#progress').waitFor({ state: 'hidden' });
+  });
+
+  test('charts the traffic and shows the resources of each store', async () => {
+    const rate = page.locator('#throughput .legend', { hasText: /^reads 0\/swrites (?!0\/s)\d/ });
+    const latency = page.locator('#latency .legend', { hasText: /writes \d/ });
+    while ((await rate.count()) + (await latency.count()) < 2) {
+      expect((await cluster.run(['put', 'k0', 'x'])).code).toBe(0);
+    }
+    for (const line of ['#throughput .series-1', '#latency .series-1', '#errors .series-0']) {
+      expect(await page.locator(`${line}[d]`).getAttribute('d')).toMatch(/^M\d/);
+    }
+    await page.locator('#fleet tr', { hasText: /^CPU(\d+ %){3}$/ }).waitFor();
+    await page.locator('#fleet tr', { hasText: /^Memory([\d.]+ [MG]iB){3}$/ }).waitFor();
+    expect(await page.locator('#ramp-labels').textContent()).toMatch(/^0\/s([\d,.]+\/s){2}$/);
+    expect(await page.locator('#older').isHidden()).toBe(true);
+  });
+
+  /** Opens a second page that receives only this view. */
+  async function pageShowing(view: ClusterView): Promise<Page> {
+    const other = await browser.newPage({ viewport: { width: 360, height: 740 } });
+    other.on('pageerror', (error) => browserMessages.push(error.message));
+    await other.routeWebSocket('**/console/live', (socket) => socket.send(Buffer.from(JSON.stringify(view))));
+    await other.goto(page.url());
+    await other.locator('.shard').first().waitFor();
+    return other;
+  }
+
+  test('names the stores that are too old to report the figures', async () => {
+    const keys = lastView.owners.map((_, shard) => (shard === 0 ? 1_234 : null));
+    const counters = lastView.counters?.filter(({ storeId }) => storeId === 's1') ?? [];
+    await using other = await pageShowing({ ...lastView, keys, counters });
+    expect(await other.locator('#older').textContent()).toMatch(/older version.*: s2, s3\.$/);
+    expect(await other.locator('#totals').textContent()).toMatch(/^at least 1,234 keys/);
+    expect(await other.locator('#fleet tr', { hasText: 'Memory' }).textContent()).toMatch(/iB––$/);
+  });
+
+  test('shows markup as text, and fits long text into a narrow window', async () => {
+    const text = `<u>${'x'.repeat(200)}</u>`;
+    const { status, atMs } = lastView;
+    const problems = [
+      { severity: 'warning', what: text, evidence: text, next: text, command: text },
+    ] as const;
+    const stores = status.stores.map((store) => ({ ...store, zone: text, address: text }));
+    const events = [{ atMs, kind: 'config', what: text }] as const;
+    await using other = await pageShowing({ ...lastView, status: { ...status, problems, stores }, events });
+    expect(await other.locator('.problem code').textContent()).toBe(text);
+    expect(await other.locator('#events').textContent()).toContain(text);
+    expect(await other.locator('u').count()).toBe(0);
+    expect(await other.evaluate('document.documentElement.scrollWidth')).toBe(360);
   });
 
   test('shows a store that is down and the command to restart it', async () => {
     process.kill(cluster.store('s3').pid, 'SIGKILL');
     await page.locator('#state[data-health="degraded"]').waitFor();
-    const problem = page.locator('.problem', { hasText: 'Store s3' });
+    const problem = page.locator('.problem', { hasText: /^Store s3 \S+ does not answer/ });
     expect(await problem.locator('code').textContent()).toContain('flotilla store --id s3');
     await screenshot('lost');
   });
 
   test('logs no browser messages or page errors', () => {
     expect(browserMessages).toEqual([]);
+  });
+
+  // These tests come last, because the browser logs each failed attempt to reconnect.
+
+  async function expectOffline(title: RegExp): Promise<void> {
+    await page.locator('#offline-title:visible', { hasText: title }).waitFor();
+    expect(await page.locator('#state').isHidden()).toBe(true);
+    expect(await page.locator('#live').getAttribute('data-live')).toBe('no');
+    expect(await page.title()).toBe('disconnected: Flotilla');
+    const link = page.locator('#offline a').first();
+    expect(await link.getAttribute('href')).toBe(`http://${cluster.store('s2').address}/console`);
+  }
+
+  test('warns while its own store hangs, and recovers', async () => {
+    const { pid } = cluster.store('s1');
+    process.kill(pid, 'SIGSTOP');
+    try {
+      await expectOffline(/^No response from store s1/);
+      await page.locator('#offline-age', { hasText: /is ([6-9]|\d\d) s old/ }).waitFor();
+      await screenshot('hung');
+    } finally {
+      process.kill(pid, 'SIGCONT');
+    }
+    await page.locator('#state[data-health="degraded"]').waitFor();
+    expect(await page.locator('#offline').isHidden()).toBe(true);
+  });
+
+  test('warns when its own store dies', async () => {
+    process.kill(cluster.store('s1').pid, 'SIGKILL');
+    await expectOffline(/^No connection to store s1/);
   });
 });

@@ -28,6 +28,20 @@ test('the document has no inline script or style, as its CSP requires', () => {
   expect(document).not.toMatch(/<style|\sstyle=|\son[a-z]+=|<script(?![^>]*\ssrc=)/);
 });
 
+test('no script turns text into markup', () => {
+  for (const [path, text] of texts) expect(text, path).not.toMatch(/HTML\b(?!\w)|document\.write|DOMParser/);
+});
+
+test('durations are rounded before the unit is chosen', async () => {
+  const { durationText } = await import(new URL('../static/text.js', import.meta.url).href);
+  expect([59_400, 59_600, 61_000, 3_599_600].map(durationText)).toEqual([
+    '59 s',
+    '1 min',
+    '1 min 1 s',
+    '1 h 0 min',
+  ]);
+});
+
 test('sizes and rates are rounded before the unit and precision are chosen', async () => {
   const { rateText, sizeText } = await import(new URL('../static/text.js', import.meta.url).href);
   expect([1023, 10_239, 2 ** 20 - 1].map(sizeText)).toEqual(['1023 B', '10 KiB', '1.0 MiB']);

@@ -43,6 +43,15 @@ export function setAttributes(element, { data = {}, style = {} }) {
 }
 
 /**
+ * Skips unchanged text, which screen readers would announce again and which would lose its selection.
+ * @param {Element} element
+ * @param {string} text
+ */
+export function setText(element, text) {
+  if (element.textContent !== text) element.textContent = text;
+}
+
+/**
  * Re-renders a list only if its inputs changed, which preserves scroll position and text selection. Restores
  * button focus.
  * @param {HTMLElement} list

@@ -1,7 +1,7 @@
-/** @import { ClusterView, GroupStatus, ReplicaStatus, StoreStatus } from '@flotilla/wire' */
+/** @import { ClusterView, GroupStatus, ReplicaStatus, StoreStatus, Traffic } from '@flotilla/wire' */
 import { byId, make, renderIfChanged } from './dom.js';
 import { groupAttributes } from './palette.js';
-import { rateText, sizeText } from './text.js';
+import { NO_VALUE, pluralText, rateText, sizeText } from './text.js';
 
 /** The replica matrix: one column per store and one row per group. */
 
@@ -10,35 +10,50 @@ const LAG_ENTRIES_MAX = 1_000;
 
 /**
  * @param {ClusterView} view
+ * @param {Traffic | undefined} traffic the latest
  * @param {{ chosen: number | undefined, choose: (gid: number) => void }} choice
  */
-export function showFleet({ status }, { chosen, choose }) {
-  const { stores, groups } = status;
-  const inputs = [
-    stores.map(({ storeId, address, up, zone, diskFreeBytes }) => [
-      storeId,
-      address,
-      up,
-      zone,
-      diskFreeBytes >> 28,
-    ]),
-    groups.map((group) => [
-      group.gid,
-      group.leader,
-      group.shards,
-      Math.round(group.operations),
-      marksOf(group),
-    ]),
-    chosen,
-  ];
-  renderIfChanged(byId('fleet'), inputs, () => [
+export function showFleet(view, traffic, { chosen, choose }) {
+  const { stores, groups } = view.status;
+  const heads = stores.map(({ storeId, address, up, zone }) => [storeId, address, up, zone]);
+  renderIfChanged(byId('fleet-stores'), heads, () => [
     make(
-      'thead',
+      'tr',
       {},
-      make('tr', {}, make('th', {}, 'Group'), ...stores.map(storeHead), make('th', {}, 'Load')),
+      make('th', {}, 'Group'),
+      ...stores.map(storeHead),
+      make('th', { class: 'number' }, 'Load'),
     ),
-    make('tbody', {}, ...groups.map((group) => groupRow(group, stores, group.gid === chosen, choose))),
   ]);
+  const rows = groups.map((group) => [group.gid, group.shards, rateText(group.operations), marksOf(group)]);
+  renderIfChanged(byId('fleet-groups'), [heads, rows, chosen], () =>
+    groups.map((group) => groupRow(group, stores, group.gid === chosen, choose)),
+  );
+  const resources = resourcesOf(view, traffic);
+  renderIfChanged(byId('fleet-resources'), resources, () =>
+    Object.entries(resources).map(([name, values]) => {
+      const head = make('th', {}, name);
+      head.scope = 'row';
+      return make('tr', {}, head, ...values.map((value) => make('td', {}, value)), make('td'));
+    }),
+  );
+}
+
+/**
+ * Returns one text per store for each resource.
+ * @param {ClusterView} view
+ * @param {Traffic | undefined} traffic
+ */
+function resourcesOf({ status: { stores }, counters = [] }, traffic) {
+  const cpu = new Map(traffic?.cpu.map(({ storeId, percent }) => [storeId, `${percent} %`]));
+  const memory = new Map(counters.map(({ storeId, memoryBytes }) => [storeId, sizeText(memoryBytes)]));
+  /** @param {(store: StoreStatus) => string | undefined} textOf */
+  const row = (textOf) => stores.map((store) => (store.up ? textOf(store) : undefined) ?? NO_VALUE);
+  return {
+    CPU: row(({ storeId }) => cpu.get(storeId)),
+    Memory: row(({ storeId }) => memory.get(storeId)),
+    'Free disk': row(({ diskFreeBytes }) => sizeText(diskFreeBytes)),
+  };
 }
 
 /** @param {GroupStatus} group */
@@ -55,16 +70,9 @@ function markOf({ role, match }, commitIndex) {
 }
 
 /** @param {StoreStatus} store */
-function storeHead({ storeId, up, address, zone, diskFreeBytes }) {
-  const where = zone === '' ? address : `${address}, ${zone}`;
-  const state = up ? `${sizeText(diskFreeBytes)} free` : 'down';
-  const head = make(
-    'th',
-    { class: up ? '' : 'down' },
-    storeId,
-    make('small', {}, where),
-    make('small', {}, state),
-  );
+function storeHead({ storeId, up, address, zone }) {
+  const head = make('th', { class: up ? '' : 'down' }, up ? storeId : `${storeId} (down)`);
+  head.append(make('small', {}, address), make('small', {}, zone));
   head.scope = 'col';
   return head;
 }
@@ -85,7 +93,7 @@ function groupRow(group, stores, isChosen, choose) {
     name,
   );
   if (gid === 0) button.disabled = true;
-  else button.append(make('span', { class: 'quiet' }, `${shards} ${shards === 1 ? 'shard' : 'shards'}`));
+  else button.append(make('span', { class: 'quiet' }, pluralText(shards, 'shard')));
   button.type = 'button';
   button.ariaPressed = `${isChosen}`;
   button.onclick = () => choose(gid);

@@ -37,23 +37,19 @@ const ramps = {
 };
 
 /**
- * Returns 256 RGB triples for the theme.
+ * Returns 256 CSS colours for the theme.
  * @param {boolean} isDark
- * @returns {Uint8Array}
+ * @returns {string[]}
  */
 export function heatRamp(isDark) {
   const stops = (isDark ? ramps.dark : ramps.light).map((hex) =>
     [1, 3, 5].map((at) => Number.parseInt(hex.slice(at, at + 2), 16)),
   );
-  const ramp = new Uint8Array(256 * 3);
-  for (let step = 0; step < 256; step++) {
+  return Array.from({ length: 256 }, (_, step) => {
     const place = (step / 255) * (stops.length - 1);
     const from = stops[Math.floor(place)] ?? [];
     const to = stops[Math.ceil(place)] ?? [];
-    for (let part = 0; part < 3; part++) {
-      const begin = from[part] ?? 0;
-      ramp[step * 3 + part] = begin + ((to[part] ?? 0) - begin) * (place % 1);
-    }
-  }
-  return ramp;
+    const parts = from.map((begin, part) => Math.round(begin + ((to[part] ?? 0) - begin) * (place % 1)));
+    return `rgb(${parts.join(' ')})`;
+  });
 }

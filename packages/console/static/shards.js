@@ -1,7 +1,7 @@
 /** @import { ClusterView, MoveProgress } from '@flotilla/wire' */
-import { byId, make, setAttributes } from './dom.js';
+import { byId, make, setAttributes, setText } from './dom.js';
 import { colourOf, groupAttributes } from './palette.js';
-import { rateText, sizeText } from './text.js';
+import { pluralText, rateText, sizeText } from './text.js';
 
 /** One cell per shard, coloured by group. A moving shard fills with its target's colour. */
 
@@ -38,7 +38,21 @@ export function showShards(next, chosen) {
       style: { ...style, '--to': colourOf(move?.target ?? owner).hue, '--copied': `${shareOf(move)}%` },
     });
   });
+  setText(byId('totals'), totalsText(view));
   describe();
+}
+
+/**
+ * Sizes come from group leaders, so a total is a lower bound while one is missing or does not count keys.
+ * @param {ClusterView} view
+ */
+function totalsText({ status, bytes, keys = [] }) {
+  const isLed = status.groups.every(({ leader, shards }) => leader !== '' || shards === 0);
+  const size = `${isLed ? '' : 'at least '}${sizeText(bytes.reduce((sum, each) => sum + each, 0))}`;
+  const counted = keys.filter((count) => count !== null);
+  if (counted.length === 0) return size;
+  const total = counted.reduce((sum, count) => sum + count, 0);
+  return `${counted.length < keys.length ? 'at least ' : ''}${pluralText(total, 'key')} · ${size}`;
 }
 
 /** @param {MoveProgress | undefined} move */
@@ -83,12 +97,14 @@ function describe() {
     line.textContent = 'Hover over a shard, or select one with the arrow keys.';
     return;
   }
-  const { owners, operations, bytes, moves } = view;
+  const { owners, operations, bytes, keys, moves } = view;
+  const count = keys?.[selected] ?? null;
   const owner = owners[selected] ?? 0;
   const move = moves.find(({ shard }) => shard === selected);
   const details = [
     `shard ${selected}`,
     owner === 0 ? 'unassigned' : `group ${owner}`,
+    ...(count === null ? [] : [pluralText(count, 'key')]),
     sizeText(bytes[selected] ?? 0),
     rateText(operations[selected] ?? 0),
   ];

@@ -1,18 +1,16 @@
-/** @import { ClusterView, StatusProblem } from '@flotilla/wire' */
-import { byId, make, renderIfChanged } from './dom.js';
+/** @import { ClusterView, OverallProgress, StatusProblem } from '@flotilla/wire' */
+import { byId, make, renderIfChanged, setText } from './dom.js';
 import { groupAttributes } from './palette.js';
 import { shareOf } from './shards.js';
-import { sentence, sizeText } from './text.js';
+import { durationText, pluralText, sentence, sizeText } from './text.js';
 
 /** Renders the health summary, problems and active moves. */
 
 /** @param {ClusterView} view */
-export function showState({ status, storeId, moves }) {
+export function showState({ status, storeId, moves, progress }) {
   const { health, headline, clusterId, configNumber, problems } = status;
   byId('state').dataset.health = health;
-  const title = byId('headline');
-  // Screen readers announce every update, so skip unchanged text.
-  if (title.textContent !== headline) title.textContent = headline;
+  setText(byId('headline'), headline);
   document.title = `${health === 'healthy' ? '' : `${health}: `}Flotilla`;
   byId('cluster').textContent =
     `cluster ${clusterId.slice(0, 8)} · config ${configNumber} · seen from ${storeId}`;
@@ -20,6 +18,23 @@ export function showState({ status, storeId, moves }) {
   renderIfChanged(byId('moves'), moves, () =>
     moves.length === 0 ? [make('li', { class: 'empty' }, 'No moves in progress.')] : moves.map(moveLine),
   );
+  showProgress(progress);
+}
+
+/** @param {OverallProgress | undefined} progress */
+function showProgress(progress) {
+  byId('progress').hidden = progress === undefined;
+  if (progress === undefined) return;
+  const { shards, totalShards, bytes, totalBytes, percent, isPaused, etaMs } = progress;
+  const estimate = etaMs === undefined ? 'no estimate' : `about ${durationText(Math.max(1_000, etaMs))} left`;
+  const parts = [
+    `${percent} %`,
+    `${shards} of ${pluralText(totalShards, 'shard')}`,
+    `${sizeText(bytes)} of ${sizeText(totalBytes)}`,
+    isPaused ? 'paused' : estimate,
+  ];
+  setText(byId('progress-text'), parts.join(' · '));
+  byId('progress-bar').setAttribute('value', `${percent}`);
 }
 
 /** @param {StatusProblem} problem */
@@ -27,13 +42,20 @@ function problemCard({ severity, what, evidence, next, command }) {
   const card = make('article', { class: 'problem', data: { severity } }, make('strong', {}, sentence(what)));
   card.append(make('p', { class: 'quiet' }, sentence(evidence)), make('p', {}, sentence(next)));
   if (command === '') return card;
+  const code = make('code', {}, command);
   const copy = make('button', {}, 'Copy');
   copy.type = 'button';
   copy.onclick = async () => {
-    await navigator.clipboard.writeText(command);
-    copy.textContent = 'Copied';
+    try {
+      await navigator.clipboard.writeText(command);
+      copy.textContent = 'Copied';
+    } catch {
+      // Browsers offer the clipboard only over HTTPS and on loopback.
+      getSelection()?.selectAllChildren(code);
+      copy.textContent = 'Selected';
+    }
   };
-  card.append(make('div', { class: 'command' }, make('code', {}, command), copy));
+  card.append(make('div', { class: 'command' }, code, copy));
   return card;
 }
 
@@ -48,11 +70,6 @@ function moveLine(move) {
   const to = make('i', { class: 'swatch', ...groupAttributes(target) });
   const way = make('span', { class: 'group' }, `${shard}`, from, '→', to);
   const rate = state === 'copying' ? `, ${sizeText(bytesPerSecond)}/s` : '';
-  return make(
-    'li',
-    {},
-    way,
-    bar,
-    make('span', { class: 'quiet' }, problem === '' ? `${state}${rate}` : problem),
-  );
+  const text = make('span', { class: 'quiet' }, problem === '' ? `${state}${rate}` : problem);
+  return make('li', {}, way, ...(state === 'waiting' ? [] : [bar]), text);
 }

@@ -1,11 +1,14 @@
 /** Formatters for the browser, which cannot import the workspace packages. */
 
+/** Shown in place of a figure that was not measured. */
+export const NO_VALUE = '–';
+
 const whole = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 const clock = new Intl.DateTimeFormat('en', {
   hour: '2-digit',
   minute: '2-digit',
   second: '2-digit',
-  hour12: false,
+  hourCycle: 'h23',
 });
 
 /** @param {number} value */
@@ -24,6 +27,28 @@ export function sizeText(bytes) {
   let unit = 0;
   for (; Math.round(value) >= 1024 && unit < 5; unit++) value /= 1024;
   return `${unit > 0 && Number(value.toFixed(1)) < 10 ? value.toFixed(1) : Math.round(value)} ${['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'][unit]}`;
+}
+
+/**
+ * @param {number} count
+ * @param {string} noun
+ */
+export function pluralText(count, noun) {
+  return `${countText(count)} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+/** @param {number} ms */
+export function latencyText(ms) {
+  return ms < 1_000 ? `${ms} ms` : `${ms / 1_000} s`;
+}
+
+/** @param {number} ms */
+export function durationText(ms) {
+  const seconds = Math.round(ms / 1_000);
+  if (seconds < 60) return `${seconds} s`;
+  const minutes = Math.floor(seconds / 60);
+  if (minutes < 60) return seconds % 60 === 0 ? `${minutes} min` : `${minutes} min ${seconds % 60} s`;
+  return `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
 }
 
 /** @param {number} ms */

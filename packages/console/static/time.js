@@ -1,93 +1,93 @@
-/** @import { ClusterEvent, ClusterView, LoadColumn } from '@flotilla/wire' */
-import { byId, make, renderIfChanged } from './dom.js';
+/** @import { History } from './history.js' */
+import { byId, make, renderIfChanged, setText } from './dom.js';
+import { columnAt, pointedMs, shareOf, startOf } from './history.js';
 import { heatRamp } from './palette.js';
 import { rateText, timeText } from './text.js';
 
 /** The load heat map and the event timeline, on a shared time axis. */
 
-const COLUMN_MS = 5_000;
-const MINUTE_MS = 60_000;
-/** The axis grows with the available history, up to the store's retention. */
-const spans = [1, 2, 5, 10].map((minutes) => minutes * MINUTE_MS);
-const SPAN_MS_MAX = 10 * MINUTE_MS;
-const LISTED_MAX = 100;
+/** In pixels. CSS scales the canvas. */
+const WIDTH = 600;
+const HEIGHT_MIN = 180;
 
 const canvas = /** @type {HTMLCanvasElement} */ (byId('heat'));
+const rampCanvas = /** @type {HTMLCanvasElement} */ (byId('ramp'));
 const cursor = byId('cursor');
 const dark = matchMedia('(prefers-color-scheme: dark)');
-let ramp = heatRamp(dark.matches);
 
-/** @type {LoadColumn[]} */
-let columns = [];
-/** @type {ClusterEvent[]} */
-let events = [];
-let nowMs = 0;
-let spanMs = SPAN_MS_MAX;
+/** @type {History | undefined} */
+let shown;
 
 /**
- * @param {ClusterView} view
- * @param {boolean} isFirst whether the view replaces the history
+ * @param {History} history
+ * @param {number} shardCount
  */
-export function showTime(view, isFirst) {
-  nowMs = view.atMs;
-  columns = [...(isFirst ? [] : columns), ...view.loads].filter(({ atMs }) => atMs > nowMs - SPAN_MS_MAX);
-  spanMs = spans.find((span) => span > nowMs - (columns[0]?.atMs ?? nowMs)) ?? SPAN_MS_MAX;
-  events = [...(isFirst ? [] : events), ...view.events]
-    .sort((one, other) => one.atMs - other.atMs)
-    .slice(-LISTED_MAX);
-  draw();
-  showAxis();
-  showEvents();
+export function showTime(history, shardCount) {
+  shown = history;
+  const perRow = Math.round(shardCount / (history.columns.at(-1)?.bands.length || 1));
+  const rows = perRow > 1 ? `about ${perRow} shards per row` : 'one shard per row';
+  setText(byId('load-rows'), `operations per second, ${rows}, shard 0 at the top`);
+  draw(history);
+  showAxis(history);
+  showEvents(history);
 }
 
-/** Draws one pixel per column and band. CSS scales the canvas. */
-function draw() {
-  const bands = columns.reduce((sum, { bands }) => Math.max(sum, bands.length), 1);
-  const width = spanMs / COLUMN_MS;
-  const most = columns.reduce((top, column) => Math.max(top, ...column.bands), 0);
-  canvas.width = width;
-  canvas.height = bands;
-  const image = new ImageData(width, bands);
-  for (const { atMs, bands: loads } of columns) {
-    const x = width - 1 - Math.floor((nowMs - atMs) / COLUMN_MS);
-    loads.forEach((load, y) => {
+/** @param {History} history */
+function draw(history) {
+  const { columns } = history;
+  const ramp = heatRamp(dark.matches);
+  const most = columns.reduce((top, column) => Math.max(top, ...column.bands), 1);
+  canvas.width = WIDTH;
+  canvas.height = columns.reduce((top, { bands }) => Math.max(top, bands.length), 1);
+  // Whole pixels per row, so that scaling never drops a busy shard.
+  canvas.style.height = `${canvas.height * Math.ceil(HEIGHT_MIN / canvas.height)}px`;
+  const context = canvas.getContext('2d');
+  if (context === null) return;
+  columns.forEach((column, at) => {
+    const left = Math.round(WIDTH * shareOf(history, startOf(columns, at)));
+    // The newest column lasts until the next one arrives.
+    const right = at === columns.length - 1 ? WIDTH : Math.round(WIDTH * shareOf(history, column.atMs));
+    column.bands.forEach((load, y) => {
       // A square-root scale keeps light load visible next to heavy load.
-      const step = most === 0 ? 0 : Math.round(255 * Math.sqrt(load / most));
-      const at = 4 * (y * width + x);
-      image.data.set(ramp.subarray(3 * step, 3 * step + 3), at);
-      image.data[at + 3] = 255;
+      context.fillStyle = ramp[Math.round(255 * Math.sqrt(load / most))] ?? '';
+      context.fillRect(left, y, right - left, 1);
     });
-  }
-  canvas.getContext('2d')?.putImageData(image, 0, 0);
-  byId('load-scale').textContent =
-    most === 0 ? 'no load yet' : `shards from top to bottom, up to ${rateText(most)}`;
+  });
+  drawScale(ramp, most);
 }
 
-/** @param {number} atMs */
-function shareOf(atMs) {
-  return 100 * (1 - (nowMs - atMs) / spanMs);
+/**
+ * @param {readonly string[]} ramp
+ * @param {number} most the load of the last colour
+ */
+function drawScale(ramp, most) {
+  const context = rampCanvas.getContext('2d');
+  if (context === null) return;
+  ramp.forEach((colour, x) => {
+    context.fillStyle = colour;
+    context.fillRect(x, 0, 1, 1);
+  });
+  const labels = [0, 0.5, 1].map((share) => rateText(most * share ** 2));
+  renderIfChanged(byId('ramp-labels'), labels, () => labels.map((label) => make('span', {}, label)));
 }
 
-/** @param {number} ms */
-function agoText(ms) {
-  return ms < MINUTE_MS ? `${ms / 1_000} s ago` : `${ms / MINUTE_MS} min ago`;
-}
-
-function showAxis() {
-  const [begin, middle] = byId('axis').children;
-  if (begin) begin.textContent = agoText(spanMs);
-  if (middle) middle.textContent = agoText(spanMs / 2);
+/** @param {History} history */
+function showAxis(history) {
+  const { nowMs, spanMs, events } = history;
+  for (const [at, label] of [...byId('axis').children].entries())
+    setText(label, timeText(nowMs - spanMs * (1 - at / 2)));
   const seen = events.filter(({ atMs }) => atMs > nowMs - spanMs);
   byId('lanes').replaceChildren(
     ...seen.map(({ atMs, kind, what }) => {
-      const mark = make('i', { class: kind, style: { left: `${shareOf(atMs)}%` } });
+      const mark = make('i', { class: kind, style: { left: `${100 * shareOf(history, atMs)}%` } });
       mark.title = `${timeText(atMs)} ${what}`;
       return mark;
     }),
   );
 }
 
-function showEvents() {
+/** @param {History} history */
+function showEvents({ events }) {
   renderIfChanged(byId('events'), events, () =>
     events.length === 0
       ? [make('li', { class: 'empty' }, 'Elections, moves and config changes appear here.')]
@@ -100,21 +100,18 @@ function showEvents() {
 }
 
 dark.addEventListener('change', () => {
-  ramp = heatRamp(dark.matches);
-  draw();
+  if (shown !== undefined) draw(shown);
 });
 
 byId('time').addEventListener('pointermove', ({ clientX }) => {
-  const { left, width } = canvas.getBoundingClientRect();
-  const share = Math.max(0, Math.min(1, (clientX - left) / width));
-  const atMs = nowMs - spanMs * (1 - share);
-  const column = columns.findLast((each) => each.atMs <= atMs);
-  const total = column?.bands.reduce((sum, load) => sum + load, 0);
-  const isKnown = column !== undefined && atMs - column.atMs < 3 * COLUMN_MS;
+  if (shown === undefined) return;
+  const atMs = pointedMs(shown, canvas, clientX);
+  const share = shareOf(shown, atMs);
+  const total = columnAt(shown, atMs)?.bands.reduce((sum, load) => sum + load, 0);
   cursor.hidden = false;
   cursor.style.left = `${100 * share}%`;
   cursor.dataset.side = share > 0.5 ? 'left' : 'right';
-  cursor.textContent = `${timeText(atMs)}  ${isKnown ? rateText(total ?? 0) : ''}`;
+  cursor.textContent = `${timeText(atMs)}  ${total === undefined ? '' : rateText(total)}`;
 });
 
 byId('time').addEventListener('pointerleave', () => {

@@ -1,0 +1,57 @@
+/** @import { ClusterView, StoreStatus } from '@flotilla/wire' */
+import { byId, make, renderIfChanged, setText } from './dom.js';
+import { durationText } from './text.js';
+
+/** The warning that replaces the health summary when the store that serves this page stops sending views. */
+
+/** @type {{ view: ClusterView, receivedMs: number } | undefined} */
+let last;
+/** @type {number | undefined} */
+let ageTimer;
+
+/** @param {ClusterView} view */
+export function showOnline(view) {
+  last = { view, receivedMs: Date.now() };
+  clearInterval(ageTimer);
+  ageTimer = undefined;
+  showLive(true);
+}
+
+/** @param {'closed' | 'silent'} cause */
+export function showOffline(cause) {
+  showLive(false);
+  byId('state').dataset.health = 'unknown';
+  document.title = 'disconnected: Flotilla';
+  const store = `store ${last?.view.storeId ?? location.host}`;
+  const what = cause === 'closed' ? `No connection to ${store}` : `No response from ${store}`;
+  setText(byId('offline-title'), `${what}: the state of the cluster is unknown.`);
+  showAge();
+  ageTimer ??= setInterval(showAge, 1_000);
+  const others = (last?.view.status.stores ?? [])
+    .filter(({ storeId }) => storeId !== last?.view.storeId)
+    .sort((one, other) => Number(other.up) - Number(one.up));
+  byId('offline-others').hidden = others.length === 0;
+  renderIfChanged(byId('offline-links'), others, () => others.map(consoleLink));
+}
+
+/** @param {boolean} isLive */
+function showLive(isLive) {
+  byId('offline').hidden = isLive;
+  byId('live').dataset.live = isLive ? 'yes' : 'no';
+  setText(byId('live'), isLive ? 'live' : 'disconnected');
+}
+
+function showAge() {
+  const age =
+    last === undefined
+      ? 'No data has been received.'
+      : `The data below is ${durationText(Math.max(0, Date.now() - last.receivedMs))} old.`;
+  setText(byId('offline-age'), `${age} This page reconnects automatically.`);
+}
+
+/** @param {StoreStatus} store */
+function consoleLink({ storeId, address, up }) {
+  const link = make('a', {}, `${storeId} (${address}${up ? '' : ', was down'})`);
+  link.href = `${location.protocol}//${address}/console`;
+  return link;
+}
