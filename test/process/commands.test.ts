@@ -356,3 +356,20 @@ describe('without a quorum', () => {
     expect([code, JSON.parse(out)]).toMatchObject([3, { operations: 0, maxMs: 0 }]);
   });
 });
+
+test('watch prints changes as they happen, and resumes from a cursor', async () => {
+  const endpoints = ['--endpoints', cluster.endpoints.join(',')];
+  const running = new Running(['watch', 'watched/', ...endpoints]);
+  await running.line(/^watching/);
+  const [ready] = await cluster.json(['watch', 'watched/', '--limit', '0']);
+  await cluster.run(['put', 'watched/a', 'one\ttwo']);
+  await cluster.run(['del', 'watched/a']);
+  await running.line(/^delete/);
+  expect((await running.stop('SIGINT')).code).toBe(0);
+  expect(running.out).toEqual(['put\twatched/a\t"one\\ttwo"', 'delete\twatched/a']);
+  const resume = (cursor: unknown) => ['watch', 'watched/', '--limit', '1', '--cursor', String(cursor)];
+  const [, put] = await cluster.json(resume(ready?.cursor));
+  expect(put).toMatchObject({ type: 'put', key: 'watched/a', value: 'one\ttwo' });
+  expect((await cluster.run(resume(put?.cursor))).out).toBe('delete\twatched/a');
+  expect(await cluster.run(resume('w1'))).toMatchObject({ code: 1, err: expect.stringContaining('cursor') });
+});

@@ -15,6 +15,8 @@ import type {
   UpgradeStatus,
   VerifyOptions,
   VerifyReport,
+  Watch,
+  WatchOptions,
 } from '@flotilla/client';
 import { parseTokens } from '@flotilla/server/texts';
 import { CommandFailure } from './failure.ts';
@@ -136,6 +138,10 @@ export class Database {
   async deletePrefix(prefix: Uint8Array): Promise<number> {
     const { deleted } = await this.#db.deleteRange({ prefix });
     return deleted;
+  }
+
+  watch(options: WatchOptions): Watch {
+    return this.#db.watch(options);
   }
 
   /** Here and below, `plan` requests a dry run. */

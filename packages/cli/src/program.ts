@@ -15,6 +15,7 @@ import { simCommand } from './commands/sim.ts';
 import { storeCommand } from './commands/store.ts';
 import { upgradeCommand } from './commands/upgrade.ts';
 import { verifyCommand } from './commands/verify.ts';
+import { watchCommand } from './commands/watch.ts';
 import { Database } from './database.ts';
 import {
   CommandFailure,
@@ -42,6 +43,7 @@ const specs: readonly CommandSpec[] = [
   devCommand,
   storeCommand,
   ...dataCommands,
+  watchCommand,
   ...transferCommands,
   ...healthCommands,
   verifyCommand,

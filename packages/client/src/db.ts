@@ -13,6 +13,8 @@ import { traced } from './telemetry.ts';
 import { OpenTransaction, runAtomic, runTransaction } from './transactions/run.ts';
 import type { AtomicRequest, OpenTx, Tx } from './transactions/types.ts';
 import { type Bytes, type KeyInfo, type KeyRecord, type RangeOptions, wholeNumber } from './values.ts';
+import { Mirror, type MirrorOptions } from './watch/mirror.ts';
+import { type Watch, type WatchOptions, watch } from './watch/watch.ts';
 
 export interface DeletedRange {
   readonly deleted: number;
@@ -162,6 +164,19 @@ export class Db implements AsyncDisposable {
   /** Applies all writes if all checks hold, and otherwise throws `ConflictError`. */
   atomic(request: AtomicRequest, options: CallOptions = {}): Promise<void> {
     return traced('atomic', runAtomic(this.#scope, request, options));
+  }
+
+  /**
+   * Delivers every change of a key or prefix once, in order within each shard. Leaving the loop ends the watch.
+   * Throws at once if the options are invalid.
+   */
+  watch(options: WatchOptions): Watch {
+    return watch(this.#scope, options);
+  }
+
+  /** Loads the keys with a prefix into memory and keeps them current, until the mirror is closed. */
+  mirror(options: MirrorOptions): Promise<Mirror> {
+    return Mirror.open(this.#scope, options);
   }
 
   /** Closes all connections. Pending calls fail with `ClosedError`. */

@@ -140,6 +140,18 @@ export class LeaseLostError extends ClientError {
   override readonly retry = 'never';
 }
 
+/** The changes after a watch's cursor are no longer available. */
+export class CursorExpiredError extends ClientError {
+  override readonly code = 'FLOTILLA_CURSOR_EXPIRED';
+  override readonly retry = 'never';
+}
+
+/** The keys of a mirror exceed its `maxKeys` or `maxBytes`. */
+export class MirrorFullError extends ClientError {
+  override readonly code = 'FLOTILLA_MIRROR_FULL';
+  override readonly retry = 'never';
+}
+
 /** The caller's signal fired; `cause` is its reason. */
 export class AbortedError extends ClientError {
   override readonly code = 'FLOTILLA_ABORTED';
@@ -162,6 +174,7 @@ const classOf = {
   protocol: ProtocolError,
   unsupported: UnsupportedError,
   'cluster-mismatch': ClusterMismatchError,
+  'cursor-expired': CursorExpiredError,
   aborted: AbortedError,
   closed: ClosedError,
 } as const;

@@ -42,10 +42,12 @@ export {
   ClosedError,
   ClusterMismatchError,
   ConflictError,
+  CursorExpiredError,
   DeadlineError,
   type Expectation,
   InvalidArgumentError,
   LeaseLostError,
+  MirrorFullError,
   NotANumberError,
   NotJsonError,
   OverflowError,
@@ -69,3 +71,5 @@ export { EVENT_CHANNEL, OPERATION_CHANNEL, type OperationMessage } from './telem
 export type { AtomicRequest, Check, OpenTx, Tx, TxRange, Write } from './transactions/types.ts';
 export { type Bytes, type KeyInfo, KeyRecord, type RangeOptions } from './values.ts';
 export type { VerifyOptions, VerifyProgress, VerifyReport, VerifyReportProblem } from './verify.ts';
+export type { Mirror, MirrorChange, MirrorOptions } from './watch/mirror.ts';
+export type { Watch, WatchEvent, WatchOptions } from './watch/watch.ts';

@@ -43,6 +43,8 @@ import { SystemItems } from './system/system-items.ts';
 import { ReservationGate } from './transactions/admission.ts';
 import { TransactionApplier, type TransactionCounts } from './transactions/applier.ts';
 import { TransactionTable } from './transactions/transaction-table.ts';
+import { PollReader } from './watch/poll-reader.ts';
+import { WatchTable } from './watch/watch-table.ts';
 
 /**
  * The deterministic state machine of a data group. Results depend only on the entry, the stored state and the
@@ -79,12 +81,14 @@ const ROW_CACHE_BYTES = 8 * 1024 * 1024;
 export class DataGroup {
   readonly transactions: TransactionTable;
   readonly reservations: ReservationGate;
+  readonly polls: PollReader;
   readonly #gid: number;
   readonly #store: StateStore;
   readonly #shards: ShardTable;
   readonly #records: RecordTable;
   readonly #sessions: SessionTable;
   readonly #batches: BatchApplier;
+  readonly #watches: WatchTable;
   readonly #changes: ChangeIndex;
   readonly #purge: Purge;
   readonly #moves: MoveApplier;
@@ -117,6 +121,8 @@ export class DataGroup {
     this.#shards = new ShardTable(options.shardCount, keys);
     const executor = new Executor(store, this.#records);
     const systemItems = new SystemItems(store, hasher, this.#changes);
+    this.#watches = new WatchTable(systemItems);
+    this.polls = new PollReader(options.gid, this.#shards);
     this.transactions = new TransactionTable(systemItems);
     this.reservations = new ReservationGate(this.#shards, this.transactions);
     const transactions = new TransactionApplier({
@@ -133,6 +139,7 @@ export class DataGroup {
       this.#sessions,
       executor,
       transactions,
+      this.#watches,
       hasher,
     );
     const pieceBytes = options.pieceBytes ?? limits.importPieceBytes;
@@ -189,7 +196,14 @@ export class DataGroup {
   /** Rebuilds the in-memory state of a serving shard from its items, after a load or a move. */
   #loadServing(shard: Shard): void {
     findNextDue(this.#store, shard, 0);
-    if (this.#format > 1) this.transactions.load(shard);
+    if (this.#format === ENTRY_FORMAT) return;
+    this.transactions.load(shard);
+    this.#watches.load(shard);
+  }
+
+  /** The names of the feeds whose readers have something to learn from the last entry. */
+  get changedFeeds(): ReadonlySet<string> {
+    return this.#watches.changed;
   }
 
   /** The format whose rules apply follows. Only an upgrade entry raises it, so all replicas switch at one index. */
@@ -214,6 +228,7 @@ export class DataGroup {
    * `MoveOutcome` of a move step. Throws `NewerFormatError` before changing any state.
    */
   apply(index: number, entry: Uint8Array, out: Writer | undefined): void {
+    this.#watches.beginEntry();
     // Raft's own entries are empty.
     if (entry.length === 0) return;
     const format = entry[0];
@@ -246,6 +261,7 @@ export class DataGroup {
       default:
         unreachable(kind);
     }
+    this.#watches.endEntry();
     if (this.#sessions.isFull) this.#sessions.flush();
   }
 
@@ -268,6 +284,7 @@ export class DataGroup {
     this.#advance(head);
     this.#sessions.flush();
     let left = limits.removedBytes;
+    let watchItemsLeft: number = limits.timeEntryItems;
     for (const share of shares) {
       const shard = this.#shards.get(share.shard);
       if (shard?.state !== ShardState.serving) continue;
@@ -282,6 +299,7 @@ export class DataGroup {
         share.items,
         left,
       );
+      watchItemsLeft -= this.#watches.expire(shard, now, watchItemsLeft);
       if (left <= 0) return;
     }
   }
@@ -299,6 +317,7 @@ export class DataGroup {
     }
     this.#advance(head);
     const outcome = this.#moves.apply(index, step, this.#lastTimestamp, out !== undefined);
+    this.#watches.afterMove(this.#shards.get(step.shard));
     if (out !== undefined) writeMoveOutcome(out, outcome);
   }
 
@@ -372,7 +391,8 @@ export class DataGroup {
     for (const shard of this.#shards.known) {
       if (shard.state !== ShardState.serving) continue;
       // Expiry uses the shard's own time if that is ahead of the group's.
-      const due = shard.nextDue <= shard.timeFloor ? 0 : shard.nextDue;
+      const next = Math.min(shard.nextDue, shard.feeds?.dueAt ?? shard.nextDue);
+      const due = next <= shard.timeFloor ? 0 : next;
       if (due < dueAt) dueAt = due;
     }
     return dueAt === Number.POSITIVE_INFINITY ? undefined : dueAt;
@@ -388,17 +408,25 @@ export class DataGroup {
     for (let turn = 0; turn < known.length && left > 0; turn++) {
       const shard = known[(Math.max(first, 0) + turn) % known.length] as Shard;
       const now = Math.max(stamp, this.#now(shard));
-      if (shard.state !== ShardState.serving || shard.nextDue > now) continue;
-      const items = countExpired(this.#store, shard, now, left);
-      // `nextDue` was stale: the record has since been deleted or lost its expiry.
-      if (items === 0) findNextDue(this.#store, shard, shard.nextDue);
-      else shares.push({ shard: shard.number, items });
+      if (shard.state !== ShardState.serving) continue;
+      const items = this.#countDue(shard, now, left);
+      if (items > 0) shares.push({ shard: shard.number, items });
       left -= items;
     }
     if (shares[0] === undefined) return undefined;
     // Only the first shard is guaranteed progress: large records may exhaust the entry's byte budget.
     this.#nextExpiryShard = shares[0].shard + 1;
     return timeEntry(shares, stamp);
+  }
+
+  /** Feeds and events have their own limit in a time entry, so together they count as one item. */
+  #countDue(shard: Shard, now: number, itemsMax: number): number {
+    const watchItems = shard.feeds !== undefined && shard.feeds.dueAt <= now ? 1 : 0;
+    if (shard.nextDue > now) return watchItems;
+    const items = countExpired(this.#store, shard, now, itemsMax);
+    // `nextDue` was stale: the record has since been deleted or lost its expiry.
+    if (items === 0) findNextDue(this.#store, shard, shard.nextDue);
+    return Math.max(items, watchItems);
   }
 
   /** Returns undefined for a shard that this group has never seen (Absent with fence 0). */

@@ -15,3 +15,4 @@ export type { StoredShard } from './shards/stored-shards.ts';
 export { storedShards } from './shards/stored-shards.ts';
 export type { TransactionCounts } from './transactions/applier.ts';
 export type { Decision, Intent } from './transactions/shard-transactions.ts';
+export { feedName } from './watch/feed.ts';

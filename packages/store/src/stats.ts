@@ -11,6 +11,7 @@ import type { MoveStats } from './moves/stats.ts';
 import type { RpcService } from './rpc/service.ts';
 import type { ServiceStats } from './rpc/service-stats.ts';
 import type { OpenTransactionStats } from './transactions/recovery.ts';
+import type { WatchStats } from './watch/poll-service.ts';
 
 /** Number of busiest groups that are reported individually. */
 const BUSIEST_MAX = 10;
@@ -23,6 +24,7 @@ export interface StoreStats {
   readonly host: HostStats;
   readonly service: ServiceStats;
   readonly moves: MoveStats;
+  readonly watches?: WatchStats;
   readonly integrity: Readonly<IntegrityStats>;
   /** Unpaused moves that are making no progress. */
   readonly stuckMoves: number;
@@ -96,6 +98,7 @@ export function collectStats(sources: StatsSources): StoreStats {
     host: host.figures(),
     service: service.stats,
     moves: moves.stats,
+    watches: service.polls.stats,
     stuckMoves: watch.stuck().length,
     writesThrottled: moves.throttle.refused,
     configNumber,

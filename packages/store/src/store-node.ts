@@ -183,6 +183,7 @@ export class StoreNode {
       onPeer: (storeId, isUp) => this.#peerRouter.onPeer(storeId, isUp),
       onApplied: (replica, entry) => {
         this.#components.integrity.applied(replica);
+        this.#components.service.polls.applied(replica);
         this.#components.transactions.applied(replica);
         options.onApplied?.(replica, entry);
       },

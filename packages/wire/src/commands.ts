@@ -27,6 +27,9 @@ export const Op = {
   settle: 19,
   dropDecision: 20,
   reserve: 21,
+  /** Watches; `value` is the filter (see `watch.ts`). */
+  openFeed: 24,
+  renewFeed: 25,
 } as const;
 export type Op = (typeof Op)[keyof typeof Op];
 
@@ -48,6 +51,8 @@ const transaction = {
   valueBytesMax: transactionLimits.commandBytes,
   hasSession: false,
 };
+
+const feed = { since: 2, isRange: false, valueBytesMax: 1 + limits.keyBytes, hasSession: false };
 
 /** The opcode table. A new member of {@link Op} does not compile without a row here and a case in the executor. */
 export const operations: { readonly [O in Op]: OperationSpec } = {
@@ -87,6 +92,8 @@ export const operations: { readonly [O in Op]: OperationSpec } = {
   [Op.settle]: { ...transaction, needsSpace: false },
   [Op.dropDecision]: { ...transaction, needsSpace: false },
   [Op.reserve]: { ...transaction, needsSpace: false },
+  [Op.openFeed]: { ...feed, needsSpace: true },
+  [Op.renewFeed]: { ...feed, needsSpace: false },
 };
 
 export const Flag = {

@@ -59,6 +59,8 @@ export const FrameKind = {
   reply: 50,
   admin: 51,
   adminReply: 52,
+  /** Asks for the events of a watch, and is answered by a `reply`. Since protocol 2. */
+  poll: 58,
   /** Between stores, consensus lane: commands that finish transactions. Since format 2. */
   recovery: 56,
   recoveryReply: 57,

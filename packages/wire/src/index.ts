@@ -23,6 +23,7 @@ export * from './transitions.ts';
 export { configForProtocol } from './upgrade/config-header.ts';
 export * from './upgrade/upgrade-status.ts';
 export * from './verify.ts';
+export * from './watch.ts';
 
 // Former names, kept for compatibility.
 

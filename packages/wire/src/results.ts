@@ -45,6 +45,12 @@ export const Status = {
   pageWithTtl: 19,
   /** A transaction command failed: `TransactionFailure` u8 · shard u16 · index u32 · number u53. Since format 2. */
   transactionFailed: 64,
+  /** The shard has no such feed, or not all events after the position. Since format 2. */
+  cursorExpired: 72,
+  /** The shard has reached its limit of feeds. Since format 2. */
+  tooManyFeeds: 73,
+  /** Only in the results of a poll; see `watch.ts`. */
+  events: 74,
 } as const;
 export type Status = (typeof Status)[keyof typeof Status];
 
@@ -109,6 +115,8 @@ export type Result =
         | typeof Status.notANumber
         | typeof Status.overflow
         | typeof Status.tooLarge
+        | typeof Status.cursorExpired
+        | typeof Status.tooManyFeeds
         | typeof Status.absent;
     };
 
@@ -163,6 +171,8 @@ export function writeStatus(
     | typeof Status.notANumber
     | typeof Status.overflow
     | typeof Status.tooLarge
+    | typeof Status.cursorExpired
+    | typeof Status.tooManyFeeds
     | typeof Status.absent,
 ): void {
   out.u8(status);
@@ -277,6 +287,8 @@ export function readResult(from: Reader): Result {
     case Status.notANumber:
     case Status.overflow:
     case Status.tooLarge:
+    case Status.cursorExpired:
+    case Status.tooManyFeeds:
     case Status.absent:
       return { status };
     default:

@@ -30,6 +30,8 @@ export class ClientCore implements LinkOwner {
   readonly settings: Settings;
   readonly routes: Routes = new Routes();
   readonly links: Links;
+  /** The running watches, which end with the client. */
+  readonly watches: Set<{ giveUp(code: FailureCode, message: string): void }> = new Set();
   readonly #dispatcher: Dispatcher;
   readonly #calls = new Set<AdminCall>();
   readonly #closeListeners = new Set<() => void>();
@@ -91,6 +93,10 @@ export class ClientCore implements LinkOwner {
 
   submit(operation: WriteOperation | ReadOperation): void {
     this.#dispatcher.submit(operation);
+  }
+
+  leaderLink(gid: number): Link | undefined {
+    return this.#dispatcher.leaderLink(gid);
   }
 
   /** Sends a batch if many reads are queued for one group. Must not be called from a core callback. */
@@ -171,6 +177,7 @@ export class ClientCore implements LinkOwner {
     for (const timer of [this.#keepaliveTimer, this.#configTimer]) {
       if (timer !== undefined) this.ports.timers.clear(timer);
     }
+    for (const watch of [...this.watches]) watch.giveUp('closed', CLOSED);
     this.#dispatcher.close(CLOSED);
     for (const call of [...this.#calls]) call.giveUp('closed', CLOSED);
     this.#endRouteWaits(failure('closed', CLOSED));

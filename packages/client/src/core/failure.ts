@@ -12,6 +12,7 @@ export type FailureCode =
   | 'protocol'
   | 'unsupported'
   | 'cluster-mismatch'
+  | 'cursor-expired'
   | 'aborted'
   | 'closed';
 
@@ -36,6 +37,7 @@ const retryOf: { readonly [code in FailureCode]: Retry } = {
   protocol: 'never',
   unsupported: 'never',
   'cluster-mismatch': 'never',
+  'cursor-expired': 'never',
   aborted: 'never',
   closed: 'never',
 };

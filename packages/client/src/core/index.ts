@@ -14,6 +14,7 @@ export { Routes } from './routing/routes.ts';
 export { type Conflict, TransactionCommit } from './transactions/commit.ts';
 export { newPriority, type PlacedCheck, pageCheck, type TransactionRequest } from './transactions/parts.ts';
 export { reserveReads } from './transactions/reserve.ts';
+export { type StreamEvent, WatchStream, type WatchStreamOptions } from './watch/watch-stream.ts';
 
 // Former names, kept for compatibility.
 

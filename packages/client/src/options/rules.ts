@@ -104,6 +104,25 @@ export const leaseRules: OptionRules = {
   suggest: () => 'use, for example, { ttl: 10_000 }',
 };
 
+const prefixAdvice = { 'select keys with "prefix"': 'from to start end range keys match pattern filter' };
+
+export const watchRules: OptionRules = {
+  names: ['prefix', 'key', 'cursor', 'signal'],
+  essential: ['prefix', 'key', 'cursor'],
+  harmful: adviceByName({
+    ...prefixAdvice,
+    'use "cursor" to resume a watch': 'since after version revision startRevision resumeAfter',
+  }),
+  suggest: () => 'use { prefix } or { key }',
+};
+
+export const mirrorRules: OptionRules = {
+  names: ['prefix', 'maxKeys', 'maxBytes', 'signal'],
+  essential: ['prefix'],
+  harmful: adviceByName(prefixAdvice),
+  suggest: () => 'use { prefix }',
+};
+
 export const adminReadRules: OptionRules = {
   names: [...call, 'all', 'gid', 'onProgress'],
   booleans: ['all'],

@@ -29,6 +29,7 @@ import { type Shard, ShardState } from '../shards/shard.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
 import { commandSpan, isPlaced } from '../transactions/admission.ts';
 import type { TransactionApplier } from '../transactions/applier.ts';
+import type { WatchTable } from '../watch/watch-table.ts';
 import type { Executor, SessionCommand } from './executor.ts';
 import { writeOutcome } from './outcome.ts';
 import { writeLocked } from './shard-reads.ts';
@@ -76,6 +77,7 @@ export class BatchApplier {
   readonly #sessions: SessionTable;
   readonly #executor: Executor;
   readonly #transactions: TransactionApplier;
+  readonly #watches: WatchTable;
   readonly #hasher: Hasher;
   readonly #command: Command = emptyCommand();
   /** Session fields of the batch being applied. */
@@ -90,9 +92,11 @@ export class BatchApplier {
     sessions: SessionTable,
     executor: Executor,
     transactions: TransactionApplier,
+    watches: WatchTable,
     hasher: Hasher,
   ) {
     this.#transactions = transactions;
+    this.#watches = watches;
     this.#hasher = hasher;
     this.#gid = gid;
     this.#shards = shards;
@@ -185,6 +189,10 @@ export class BatchApplier {
   /** `stamp` is the group's log time; the shard's own may be ahead of it. */
   #applyWithoutSession(shard: Shard, stamp: number, out: Writer | undefined): void {
     const command = this.#command;
+    if (!isTransactionOp(command.op)) {
+      this.#watches.apply(shard, command, Math.max(stamp, shard.timeFloor), out);
+      return;
+    }
     const body = readTransactionCommand(command, this.#shards.shardCount);
     if (typeof body !== 'string')
       this.#executor.work += this.#transactions.apply(shard, body, command.value, stamp, out);

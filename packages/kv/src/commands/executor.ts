@@ -9,7 +9,9 @@ import { addDecimals } from './decimal.ts';
 import { emptyOutcome, type Outcome } from './outcome.ts';
 
 /** A command that goes through the session row of its batch. */
-export type SessionCommand = Command & { readonly op: Exclude<Op, TransactionCommand['op']> };
+export type SessionCommand = Command & {
+  readonly op: Exclude<Op, TransactionCommand['op'] | typeof Op.openFeed | typeof Op.renewFeed>;
+};
 
 const CONDITIONS = Flag.ifAbsent | Flag.ifPresent | Flag.ifVersion | Flag.ifValue;
 const ZERO_TEXT = new Uint8Array([0x30]);

@@ -88,6 +88,7 @@ export class RecordTable {
   #storedHashHi = 0;
   #storedHashLo = 0;
   #storedExpiresAt = 0;
+  #now = 0;
   #key: Uint8Array = EMPTY_BYTES;
   /** The key with its shard prefix. */
   #fullKey: Uint8Array = EMPTY_BYTES;
@@ -118,6 +119,7 @@ export class RecordTable {
 
   find(shard: Shard, key: Uint8Array, now: number): void {
     this.#select(shard, key);
+    this.#now = now;
     const stored = this.#store.get(this.#fullKey);
     this.#stored = stored;
     this.version = 0;
@@ -150,7 +152,10 @@ export class RecordTable {
     return this.version === 0 || this.#stored === undefined ? EMPTY_BYTES : recordValue(this.#stored);
   }
 
-  /** Stores `head` followed by `tail` as the value; `head` may be a view of the found value. */
+  /**
+   * Stores `head` followed by `tail` as the value; `head` may be a view of the found value. `revision` is the shard's.
+   * A write to a watched key may advance it; the shard's revision afterwards is the record's version.
+   */
   write(
     revision: number,
     createVersion: number,
@@ -158,6 +163,27 @@ export class RecordTable {
     head: Uint8Array,
     tail: Uint8Array,
   ): void {
+    const { feeds } = this.#shard as Shard;
+    const matching = feeds?.matching(this.#key);
+    if (feeds === undefined || matching === undefined) {
+      this.#write(revision, createVersion, expiresAt, head, tail);
+      return;
+    }
+    if (this.isExpired) feeds.emit(matching, this.#now, 0, this.#key, EMPTY_BYTES);
+    const version = feeds.takeRevision();
+    const created = this.version === 0 ? version : createVersion;
+    const stored = this.#write(version, created, expiresAt, head, tail);
+    feeds.emit(matching, this.#now, created, this.#key, recordValue(stored));
+  }
+
+  /** Returns the stored record, which is valid until the next write. */
+  #write(
+    revision: number,
+    createVersion: number,
+    expiresAt: number,
+    head: Uint8Array,
+    tail: Uint8Array,
+  ): Uint8Array {
     const key = this.#key;
     const keyLength = key.length;
     const begin = keyLength + (expiresAt === 0 ? EXPIRES_AT : EXPIRES_AT + 8);
@@ -175,7 +201,9 @@ export class RecordTable {
     setU32(item, hashAt, hasher.low);
     setU32(item, hashAt + 4, hasher.high);
 
-    this.#replace(item.subarray(keyLength), hasher.high, hasher.low);
+    const stored = item.subarray(keyLength);
+    this.#replace(stored, hasher.high, hasher.low);
+    return stored;
   }
 
   /** Replaces the found record with one copied from another group. */
@@ -247,11 +275,13 @@ export class RecordTable {
     if (to < shard.nextDue) shard.nextDue = to;
   }
 
-  /** Removes the found record, if one is stored. */
+  /** Removes the found record, if one is stored. The removal of a watched key may advance the shard's revision. */
   remove(): void {
     if (this.#stored === undefined) return;
     const shard = this.#shard as Shard;
     const key = this.#key;
+    const matching = shard.feeds?.matching(key);
+    if (matching !== undefined) shard.feeds?.emit(matching, this.#now, 0, key, EMPTY_BYTES);
     shard.recordCount--;
     shard.recordBytes -= key.length + this.#storedValueBytes;
     shard.records.subtract(this.#storedHashHi, this.#storedHashLo);

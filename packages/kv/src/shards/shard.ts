@@ -2,6 +2,7 @@ import { assert, compareBytes } from '@flotilla/base';
 import { DigestSum } from '../records/digest.ts';
 import { GroupKind, type KeySpace, Kind } from '../records/keys.ts';
 import type { ShardTransactions } from '../transactions/shard-transactions.ts';
+import type { ShardFeeds } from '../watch/shard-feeds.ts';
 
 /**
  * State of one shard in one group. Unless noted otherwise, fields are replicated: identical on all replicas,
@@ -68,6 +69,8 @@ export class Shard {
   trafficBytes = 0;
   /** The intents and decisions among the system items of a serving copy. Undefined until the first one. */
   transactions: ShardTransactions | undefined = undefined;
+  /** The feeds and events of a serving copy, if it has any. */
+  feeds: ShardFeeds | undefined = undefined;
   /** Whether the stored shard record is out of date. */
   dirty = false;
   recordHead: Uint8Array = new Uint8Array(0);

@@ -79,6 +79,16 @@ export class SystemItems {
     );
   }
 
+  /** Visits the item of a type with the highest ID, if there is one. `visit` must not call the store. */
+  last(shard: Shard, type: SystemItemType, visit: (id: Uint8Array, payload: Uint8Array) => void): void {
+    const head = keyOf(shard, type, EMPTY_BYTES);
+    const visitOne = (key: Uint8Array, stored: Uint8Array): boolean => {
+      visit(key.subarray(head.length), payloadOf(stored));
+      return false;
+    };
+    this.#store.scan(head, kindPrefixEnd(head), visitOne, { reverse: true });
+  }
+
   put(shard: Shard, type: SystemItemType, id: Uint8Array, payload: Uint8Array): void {
     const key = keyOf(shard, type, id);
     const name = key.subarray(shard.systemHead.length);

@@ -37,6 +37,8 @@ export interface BatchOptions {
   readonly session?: Uint8Array;
   readonly floor?: number;
   readonly stamp?: number;
+  /** The entry format; 1 by default. */
+  readonly format?: number;
 }
 
 export interface RigOptions {
@@ -73,9 +75,14 @@ export function read(part: Partial<Read>): Read {
 }
 
 /** Encodes a batch as a client sends it, without a timestamp. */
-export function batchOf(commands: readonly Command[], session: Uint8Array, floor: number): Uint8Array {
+export function batchOf(
+  commands: readonly Command[],
+  session: Uint8Array,
+  floor: number,
+  format?: number,
+): Uint8Array {
   const out = new Writer(256);
-  beginEntry(out, EntryBody.clientBatch, commands.length);
+  beginEntry(out, EntryBody.clientBatch, commands.length, format);
   writeBatchHead(out, { session, floor });
   for (const one of commands) writeCommand(out, one);
   return out.finish();
@@ -174,8 +181,9 @@ export class Rig {
       commands,
       options.session ?? sessionOf(this.now, OWN_TAG - this.gid),
       options.floor ?? 0,
+      options.format,
     );
-    const fault = prepareBatch(entry, stamp);
+    const fault = prepareBatch(entry, stamp, undefined, {}, this.group.format);
     if (fault !== undefined) throw new Error(fault);
     const answer = this.apply(entry);
     const results = commands.map(() => readResult(answer));

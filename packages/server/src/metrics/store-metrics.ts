@@ -236,6 +236,25 @@ export const metricAreas: readonly MetricArea[] = [
       'group',
     ],
   ]),
+  area('Watches', [
+    ['watch_polls', 'Polls of watches awaiting a response.', ({ stats }) => stats.watches?.polls ?? 0],
+    [
+      'watch_polls_refused_total',
+      'Polls rejected because their memory limit was reached.',
+      ({ stats }) => stats.watches?.pollsRefused ?? 0,
+    ],
+    ['watch_events_sent_total', 'Events sent to clients.', ({ stats }) => stats.watches?.eventsSent ?? 0],
+    [
+      'watch_feeds',
+      'Watched keys and prefixes, summed over the shards of the groups led by this store.',
+      ({ stats }) => stats.watches?.feeds ?? 0,
+    ],
+    [
+      'watch_history_bytes',
+      'Size of the stored events in the groups led by this store.',
+      ({ stats }) => stats.watches?.historyBytes ?? 0,
+    ],
+  ]),
   area('Peers', [
     [
       'peer_up',

@@ -35,6 +35,7 @@ export function createDrivers(context: StoreContext, components: StoreComponents
     new ExpiryDriver({ ...context, nowStamp: () => logClock.nowMs() }),
     components.relay,
     components.transactions,
+    components.service.polls,
     components.loads,
     components.moveStalls,
     components.health,

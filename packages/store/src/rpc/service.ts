@@ -21,6 +21,7 @@ import {
 import type { ConfigChange } from '../config/holder.ts';
 import type { LogClock } from '../log-clock.ts';
 import type { WriteThrottle } from '../moves/throttle/write-throttle.ts';
+import { PollService } from '../watch/poll-service.ts';
 import { Backlog } from './backlog.ts';
 import { ClientConnection, type ConnectionOwner } from './client-connection.ts';
 import { RangeDeletes } from './range-deletes.ts';
@@ -44,6 +45,7 @@ export interface ServiceOptions
 export class RpcService implements BatchOwner {
   readonly stats: ServiceStats = new ServiceStats();
   readonly logTime = (): number => this.#options.stamps.nowMs();
+  readonly polls: PollService;
   readonly #options: ServiceOptions;
   readonly #connections = new Set<ClientConnection>();
   readonly #withReplies = new Set<ClientConnection>();
@@ -53,6 +55,12 @@ export class RpcService implements BatchOwner {
 
   constructor(options: ServiceOptions) {
     this.#options = options;
+    this.polls = new PollService({
+      host: options.host,
+      now: options.now,
+      writeNotLeader: (out, request, replica) => this.writeNotLeader(out, request, replica),
+      flush: () => this.flush(),
+    });
   }
 
   get connections(): number {
@@ -144,6 +152,9 @@ export class RpcService implements BatchOwner {
         break;
       case FrameKind.read:
         this.#read(connection, body);
+        break;
+      case FrameKind.poll:
+        if (connection.protocol > 1) this.polls.onPoll(connection, body);
         break;
       case FrameKind.admin:
         this.#options.onAdmin(connection, body);

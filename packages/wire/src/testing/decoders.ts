@@ -58,6 +58,15 @@ import {
 } from '../snapshot-frames.ts';
 import { readTimeBody, writeTimeBody } from '../time-entries.ts';
 import { decodeTransactionCommand, encodeTransactionCommand } from '../transactions.ts';
+import {
+  beginEvents,
+  endEvents,
+  FilterKind,
+  readPoll,
+  readPollResult,
+  writeEvent,
+  writePoll,
+} from '../watch.ts';
 import { outcomes, replies, requests, stepReplies, steps } from './move-samples.ts';
 import { transactionSamples } from './transaction-samples.ts';
 
@@ -329,6 +338,24 @@ export const decoders: readonly Decoder[] = [
   ...stepReplies.map(
     (reply, at): Decoder => [`fate ${at} of a move step`, decodeMoveStepReply, encodeMoveStepReply(1, reply)],
   ),
+  [
+    'poll',
+    (bytes) => readPoll(new Reader(bytes)),
+    written((out) => {
+      const filter = { kind: FilterKind.key, key: utf8Encode('k') };
+      const positions = [{ shard: 1, epoch: 2, depth: 0, revision: 3 }];
+      writePoll(out, { request: 1, gid: 2, mayWait: true, bytesMax: 3, filter, positions });
+    }),
+  ],
+  [
+    'events',
+    (bytes) => readPollResult(new Reader(bytes)),
+    written((out) => {
+      const at = beginEvents(out);
+      writeEvent(out, { revision: 2, createVersion: 1, key: utf8Encode('k'), value: utf8Encode('v') });
+      endEvents(out, at, 1, 2, false);
+    }),
+  ],
   [
     'relay frame',
     decodeRelayFrame,

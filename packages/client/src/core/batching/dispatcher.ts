@@ -102,6 +102,13 @@ export class Dispatcher implements DispatchContext {
     return this.#parked.length;
   }
 
+  /** The open link to the store that last served as the group's leader. */
+  leaderLink(gid: number): Link | undefined {
+    const leader = this.#groups.get(gid)?.leader;
+    const link = leader === undefined ? undefined : this.links.of(leader);
+    return link?.isOpen === true ? link : undefined;
+  }
+
   /** Accepts an operation whose deadline is set. It may settle before this returns. */
   submit(operation: WriteOperation | ReadOperation): void {
     operation.measure();

@@ -36,6 +36,8 @@ interface Row {
 export class SessionModel {
   /** By shard and session. */
   readonly #rows = new Map<string, Row>();
+  /** The shards in which a feed may have been opened. */
+  readonly watched: Set<number> = new Set();
   readonly #command = emptyCommand();
 
   /**
@@ -60,6 +62,7 @@ export class SessionModel {
       const { shard, seqOffset, epoch } = command;
       const count = executed.get(shard) ?? 0;
       executed.set(shard, count);
+      if (command.op === Op.openFeed) this.watched.add(shard);
       if (!hasSession(command.op)) {
         unpredicted.push(shard, ...partShards(command));
         continue;

@@ -1,0 +1,57 @@
+import type { WatchEvent } from '@flotilla/client';
+import type { CommandSpec } from '../command-spec.ts';
+import { untilSignal } from '../moves/until-signal.ts';
+import type { Output } from '../output.ts';
+import { jsonField, printable } from '../text/bytes.ts';
+import { bytesOf, hexOption, keyOf, wholeNumberOf } from './data-arguments.ts';
+
+function printEvent(output: Output, event: WatchEvent, hex: boolean): Promise<void> {
+  const { type, keyBytes, value, version } = event;
+  if (output.json) {
+    const fields = { ...jsonField('key', keyBytes, hex), ...(value && jsonField('value', value, hex)) };
+    return output.value({ type, ...fields, version, cursor: event.cursor });
+  }
+  const fields = value === undefined ? [keyBytes] : [keyBytes, value];
+  return output.line([type, ...fields.map((bytes) => printable(bytes, hex))].join('\t'));
+}
+
+export const watchCommand: CommandSpec = {
+  usage: 'watch <prefix>',
+  summary: 'print the changes of the keys with a prefix until interrupted',
+  examples: ['watch config/', 'watch config/mode --key --limit 1 --json'],
+  options: (command) => {
+    hexOption(command);
+    command
+      .option('--key', 'watch exactly this key')
+      .option('--cursor <cursor>', 'resume after a cursor; --json prints one with each line')
+      .option('--limit <n>', 'exit after this many changes');
+  },
+  async run(context, args, options) {
+    const { output } = context;
+    const filter =
+      options.key === true
+        ? { key: keyOf(args, options) }
+        : { prefix: bytesOf(args[0] ?? '', 'the prefix', options) };
+    const cursor = typeof options.cursor === 'string' ? options.cursor : undefined;
+    let left =
+      typeof options.limit === 'string' ? wholeNumberOf(options.limit, '--limit') : Number.POSITIVE_INFINITY;
+    const database = await context.database();
+    await untilSignal(async (signal) => {
+      try {
+        const watch = database.watch({ ...filter, cursor, signal });
+        const start = await watch.ready;
+        if (output.json) await output.value({ type: 'ready', cursor: start });
+        else output.note('watching for changes');
+        await output.flush();
+        if (left === 0) return;
+        for await (const event of watch) {
+          await printEvent(output, event, options.hex === true);
+          await output.flush();
+          if (--left === 0 || output.closed) return;
+        }
+      } catch (error) {
+        if (!signal.aborted) throw error;
+      }
+    });
+  },
+};

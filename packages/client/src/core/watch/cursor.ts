@@ -1,0 +1,93 @@
+import { hexEncode, utf8Encode } from '@flotilla/base';
+import type { Hasher } from '@flotilla/ports';
+import { encodeFilter, type WatchFilter, type WatchPosition } from '@flotilla/wire';
+
+/**
+ * A cursor is text that needs no quoting in a shell or a URL. Numbers are in base 36.
+ *
+ *   w1.<cluster ID in hex>.<filter in hex>.<shard>_<depth>_<revision>-….<checksum>
+ *
+ * Without the checksum, a truncated or mistyped revision would skip or repeat events unnoticed.
+ */
+const CURSOR = /^(w1\.([0-9a-f]*)\.([0-9a-f]+)\.([0-9a-z_-]+))\.([0-9a-z]+)$/;
+const RADIX = 36;
+/** Minimum number of changes between two copies of all positions. */
+const SEGMENT_CHANGES_MIN = 64;
+
+/** What a cursor belongs to. */
+export interface CursorScope {
+  readonly hasher: Hasher;
+  readonly clusterId: string;
+  readonly filter: WatchFilter;
+}
+
+export type CursorFault = 'malformed' | 'other-filter' | 'other-cluster';
+
+function checksumOf(text: string, hasher: Hasher): string {
+  return hasher.hash(utf8Encode(text)).toString(RADIX);
+}
+
+function encodeCursor(
+  { hasher, clusterId, filter }: CursorScope,
+  positions: Iterable<WatchPosition>,
+): string {
+  const parts = [...positions].map(({ shard, depth, revision }) =>
+    [shard, depth, revision].map((number) => number.toString(RADIX)).join('_'),
+  );
+  const text = `w1.${hexEncode(utf8Encode(clusterId))}.${hexEncode(encodeFilter(filter))}.${parts.join('-')}`;
+  return `${text}.${checksumOf(text, hasher)}`;
+}
+
+/** Returns the cursor's positions, which must be those of `shards`, or why it cannot be used. */
+export function decodeCursor(
+  scope: CursorScope,
+  cursor: string,
+  shards: readonly number[],
+): WatchPosition[] | CursorFault {
+  const [, text = '', clusterId, filter, parts = '', checksum] = CURSOR.exec(cursor) ?? [];
+  if (checksum !== checksumOf(text, scope.hasher)) return 'malformed';
+  if (filter !== hexEncode(encodeFilter(scope.filter))) return 'other-filter';
+  if (clusterId !== hexEncode(utf8Encode(scope.clusterId))) return 'other-cluster';
+  const positions = parts.split('-').map((part) => {
+    const [shard = -1, depth = -1, revision = -1] = part
+      .split('_')
+      .map((digits) => Number.parseInt(digits, RADIX));
+    return { shard, depth, revision };
+  });
+  const isValid = ({ shard, depth, revision }: WatchPosition, at: number): boolean =>
+    shard === shards[at] && depth === 0 && Number.isSafeInteger(revision) && revision >= 0;
+  return positions.length === shards.length && positions.every(isValid) ? positions : 'malformed';
+}
+
+/**
+ * The positions of the events that a consumer has taken. Few cursors are ever read, so each is encoded on demand, from
+ * a list of positions that only grows at its end. A cursor therefore does not change when later events are taken.
+ */
+export class CursorLog {
+  readonly #scope: CursorScope;
+  readonly #segmentMax: number;
+  /** One position for every shard, followed by their changes in order. */
+  #segment: WatchPosition[];
+
+  constructor(scope: CursorScope, positions: readonly WatchPosition[]) {
+    this.#scope = scope;
+    this.#segment = [...positions];
+    this.#segmentMax = positions.length + Math.max(positions.length, SEGMENT_CHANGES_MIN);
+  }
+
+  advance(position: WatchPosition): void {
+    if (this.#segment.length === this.#segmentMax) this.#segment = [...latest(this.#segment)];
+    this.#segment.push(position);
+  }
+
+  /** Returns a function that encodes the positions as they are now. */
+  current(): () => string {
+    const segment = this.#segment;
+    const { length } = segment;
+    return () => encodeCursor(this.#scope, latest(segment.slice(0, length)));
+  }
+}
+
+function latest(positions: readonly WatchPosition[]): Iterable<WatchPosition> {
+  return new Map(positions.map((position) => [position.shard, position])).values();
+}

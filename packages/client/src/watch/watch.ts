@@ -1,0 +1,132 @@
+import { copyOutOfFrame } from '@flotilla/transport';
+import { FilterKind, type WatchFilter } from '@flotilla/wire';
+import type { Scope } from '../calls/scope.ts';
+import { type StreamEvent, WatchStream } from '../core/index.ts';
+import { errorOf, InvalidArgumentError } from '../errors.ts';
+import type { KeySpace } from '../key-space.ts';
+import { checkOptions, typeName } from '../options/check.ts';
+import { watchRules } from '../options/rules.ts';
+import { checkSignal, watchSignal } from '../promise-operations.ts';
+import { type Bytes, textOf } from '../values.ts';
+
+export type WatchOptions = ({ readonly prefix: Bytes } | { readonly key: Bytes }) & {
+  /** Resumes after this cursor, which must come from a watch of the same key or prefix. */
+  readonly cursor?: string | undefined;
+  /** Ends the watch with an `AbortedError`. */
+  readonly signal?: AbortSignal;
+};
+
+export type WatchEvent = {
+  /** The key as text. For a key that is not UTF-8 use `keyBytes`. */
+  readonly key: string;
+  readonly keyBytes: Uint8Array;
+  /** For a put, the version of the record. Increases with each change of the key. */
+  readonly version: number;
+  /** Resumes the watch after this event. It is computed when it is read. */
+  readonly cursor: string;
+} & (
+  | { readonly type: 'put'; readonly value: Uint8Array }
+  | { readonly type: 'delete'; readonly value: undefined }
+);
+
+/** The changes of a key or prefix. It can be iterated once; leaving the loop ends it. */
+export interface Watch extends AsyncIterable<WatchEvent> {
+  /** Resolves with the starting cursor. Every change made after that is delivered. */
+  readonly ready: Promise<string>;
+}
+
+export function prefixFilter(keys: KeySpace, prefix: Bytes): WatchFilter {
+  // Copied, because the watch outlives the call.
+  return { kind: FilterKind.prefix, key: Uint8Array.from(keys.range({ prefix }).prefix ?? []) };
+}
+
+function filterOf(
+  keys: KeySpace,
+  { prefix, key }: { readonly prefix?: Bytes; readonly key?: Bytes },
+): WatchFilter {
+  if (key === undefined && prefix !== undefined) return prefixFilter(keys, prefix);
+  if (key !== undefined && prefix === undefined)
+    return { kind: FilterKind.key, key: Uint8Array.from(keys.stored(key)) };
+  throw new InvalidArgumentError("a watch needs either a key or a prefix; prefix: '' watches everything");
+}
+
+/** Returns the next event, with the key that the user sees. */
+export function takeVisible(stream: WatchStream, keys: KeySpace): StreamEvent | undefined {
+  for (let event = stream.take(); event !== undefined; event = stream.take()) {
+    const key = keys.visible(event.key);
+    // A key that equals the namespace is not part of it.
+    if (key.length > 0) return { ...event, key: key.slice(), value: copyOutOfFrame(event.value) };
+  }
+  return undefined;
+}
+
+function eventOf({ key, value, revision, createVersion, cursor }: StreamEvent): WatchEvent {
+  return {
+    ...(createVersion === 0 ? { type: 'delete', value: undefined } : { type: 'put', value }),
+    key: textOf(key),
+    keyBytes: key,
+    version: revision,
+    get cursor() {
+      return cursor();
+    },
+  };
+}
+
+/** Not a generator, whose `return` could neither interrupt a pending `next` nor clean up before the first one. */
+class Watcher implements Watch, AsyncIterator<WatchEvent, undefined> {
+  readonly ready: Promise<string>;
+  readonly #keys: KeySpace;
+  readonly #stream: WatchStream;
+  readonly #waiters: (() => void)[] = [];
+  #isDone = false;
+
+  constructor({ core, keys }: Scope, filter: WatchFilter, { cursor, signal }: WatchOptions) {
+    const ready = Promise.withResolvers<string>();
+    this.ready = ready.promise;
+    // The caller may only iterate, which reports the same failure.
+    this.ready.catch(() => {});
+    this.#keys = keys;
+    this.#stream = new WatchStream(core, { filter, cursor }, () => {
+      const { startCursor, failure } = this.#stream;
+      if (failure !== undefined) unwatch();
+      if (startCursor !== undefined) ready.resolve(startCursor);
+      else if (failure !== undefined) ready.reject(errorOf(failure));
+      for (const wake of this.#waiters.splice(0)) wake();
+    });
+    const unwatch = watchSignal(signal, this.#stream);
+    this.#stream.start();
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  async next(): Promise<IteratorResult<WatchEvent, undefined>> {
+    while (!this.#isDone) {
+      const event = takeVisible(this.#stream, this.#keys);
+      if (event !== undefined) return { done: false, value: eventOf(event) };
+      const { failure } = this.#stream;
+      if (failure !== undefined) {
+        this.#isDone = true;
+        throw errorOf(failure);
+      }
+      await new Promise<void>((resolve) => this.#waiters.push(resolve));
+    }
+    return { done: true, value: undefined };
+  }
+
+  return(): Promise<IteratorResult<WatchEvent, undefined>> {
+    this.#isDone = true;
+    this.#stream.giveUp('aborted', 'the watch was ended by its consumer');
+    return Promise.resolve({ done: true, value: undefined });
+  }
+}
+
+export function watch(scope: Scope, options: WatchOptions): Watch {
+  checkOptions('a watch', options, watchRules);
+  checkSignal(options.signal);
+  if (options.cursor !== undefined && typeof options.cursor !== 'string') {
+    throw new InvalidArgumentError(`a cursor must be a string from a watch, not ${typeName(options.cursor)}`);
+  }
+  return new Watcher(scope, filterOf(scope.keys, options), options);
+}

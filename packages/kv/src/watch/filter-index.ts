@@ -1,0 +1,79 @@
+import { FilterKind, type WatchFilter } from '@flotilla/wire';
+
+/**
+ * Finds the filters that match a key. It runs for every write to a shard with feeds, so it searches sorted arrays
+ * and allocates nothing unless a filter matches.
+ */
+export class FilterIndex<T extends WatchFilter> {
+  readonly #keys: T[] = [];
+  readonly #prefixes: T[] = [];
+
+  get({ kind, key }: WatchFilter): T | undefined {
+    return findEqual(this.#listOf(kind), key);
+  }
+
+  /** The filter must not be in the index. */
+  add(filter: T): void {
+    const list = this.#listOf(filter.kind);
+    list.splice(lastNotAfter(list, filter.key, filter.key.length) + 1, 0, filter);
+  }
+
+  /** The filter must be in the index. */
+  delete({ kind, key }: T): void {
+    const list = this.#listOf(kind);
+    list.splice(lastNotAfter(list, key, key.length), 1);
+  }
+
+  /** Returns undefined if no filter matches. */
+  matching(key: Uint8Array): readonly T[] | undefined {
+    const equal = findEqual(this.#keys, key);
+    let found = equal === undefined ? undefined : [equal];
+    // The remaining matches are prefixes of the first `length` bytes of the key. They sort at or before those bytes,
+    // so they are also prefixes of whichever filter is nearest.
+    for (let length = key.length; length >= 0; ) {
+      const at = lastNotAfter(this.#prefixes, key, length);
+      if (at < 0) break;
+      const nearest = this.#prefixes[at] as T;
+      length = sharedBytes(nearest.key, key, length);
+      if (length < nearest.key.length) continue;
+      found ??= [];
+      found.push(nearest);
+      length--;
+    }
+    return found;
+  }
+
+  #listOf(kind: FilterKind): T[] {
+    return kind === FilterKind.key ? this.#keys : this.#prefixes;
+  }
+}
+
+/** Returns how many of the first `length` bytes of `key` are also at the start of `other`. */
+function sharedBytes(other: Uint8Array, key: Uint8Array, length: number): number {
+  const end = Math.min(other.length, length);
+  let at = 0;
+  while (at < end && other[at] === key[at]) at++;
+  return at;
+}
+
+/** Returns the index of the last filter that does not sort after the first `length` bytes of `key`, or -1. */
+function lastNotAfter(list: readonly WatchFilter[], key: Uint8Array, length: number): number {
+  let low = 0;
+  let high = list.length;
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    const other = (list[middle] as WatchFilter).key;
+    const at = sharedBytes(other, key, length);
+    const isAfter = at < other.length && (at === length || (other[at] as number) > (key[at] as number));
+    if (isAfter) high = middle;
+    else low = middle + 1;
+  }
+  return low - 1;
+}
+
+function findEqual<T extends WatchFilter>(list: readonly T[], key: Uint8Array): T | undefined {
+  const at = lastNotAfter(list, key, key.length);
+  if (at < 0) return undefined;
+  const nearest = list[at] as T;
+  return sharedBytes(nearest.key, key, key.length) === key.length ? nearest : undefined;
+}

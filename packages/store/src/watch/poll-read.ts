@@ -1,0 +1,91 @@
+import { Writer } from '@flotilla/base';
+import type { ReadBatch, Refusal, Replica } from '@flotilla/host';
+import type { DataGroup } from '@flotilla/kv';
+import {
+  BatchStatus,
+  beginResults,
+  endResults,
+  POLL_BYTES_MAX,
+  type Poll,
+  writeBatchWait,
+} from '@flotilla/wire';
+import type { ClientConnection } from '../rpc/client-connection.ts';
+
+/** How long a poll waits for the leader to confirm its leadership. */
+const CONFIRM_MS = 3_000;
+
+/** A poll that a store has accepted. */
+export interface OpenPoll {
+  readonly poll: Poll;
+  readonly connection: ClientConnection;
+  readonly replica: Replica;
+  readonly arrivedAt: number;
+}
+
+export interface PollOwner {
+  writeNotLeader(out: Writer, request: number, replica: Replica): void;
+  /** The poll has been answered, with this many events. */
+  ended(open: OpenPoll, events: number): void;
+}
+
+/** A poll does not count as in flight while it is open, so that it cannot block writes or delay a shutdown. */
+export function pollReplied(connection: ClientConnection): void {
+  connection.inFlight++;
+  connection.replied();
+}
+
+/**
+ * Answers a poll by a linearizable read. A response without events therefore proves that there were none, which an
+ * isolated leader could not know.
+ */
+export class PollRead implements ReadBatch {
+  readonly #owner: PollOwner;
+  readonly #open: OpenPoll;
+  readonly #startedAt: number;
+  readonly #out = new Writer(256);
+  #events = 0;
+
+  constructor(owner: PollOwner, open: OpenPoll, nowMs: number) {
+    this.#owner = owner;
+    this.#open = open;
+    this.#startedAt = nowMs;
+  }
+
+  evaluate(): void {
+    const { poll, connection, replica, arrivedAt } = this.#open;
+    const out = this.#out;
+    out.reset();
+    const lengthAt = beginResults(out, poll.request);
+    out.u32(Math.floor(this.#startedAt - arrivedAt));
+    const bytesMax = connection.isCrowded() ? 0 : Math.min(poll.bytesMax, POLL_BYTES_MAX);
+    this.#events = (replica.machine as DataGroup).polls.read(poll, bytesMax, out);
+    endResults(out, lengthAt);
+  }
+
+  deliver(): void {
+    const { connection } = this.#open;
+    // All reads of a turn are evaluated before any is delivered, so together they may exceed the limit.
+    if (connection.isCrowded()) this.evaluate();
+    connection.replies.raw(this.#out.bytes.subarray(0, this.#out.length));
+    this.#end(this.#events);
+  }
+
+  refused(refusal: Refusal): void {
+    const { poll, connection, replica } = this.#open;
+    const { replies } = connection;
+    if (refusal.kind === 'not-leader') this.#owner.writeNotLeader(replies, poll.request, replica);
+    else writeBatchWait(replies, poll.request, BatchStatus.overloaded, refusal.retryAfterMs, refusal.what);
+    this.#end(0);
+  }
+
+  expired(nowMs: number): boolean {
+    if (nowMs < this.#startedAt + CONFIRM_MS) return false;
+    this.refused({ kind: 'not-leader' });
+    return true;
+  }
+
+  #end(events: number): void {
+    pollReplied(this.#open.connection);
+    this.#owner.ended(this.#open, events);
+  }
+}
