@@ -143,7 +143,15 @@ function run(args) {
   });
 }
 
+/** npm runs scripts in the root of the checkout. The command resolves paths from where npm was called. */
+function passCallerDirectory() {
+  const { INIT_CWD: caller, npm_lifecycle_event: name } = process.env;
+  const isCommand = (name === 'flotilla' || name === 'start') && process.cwd() === root;
+  if (isCommand && caller !== undefined && caller !== root) process.env.FLOTILLA_CALLER_DIRECTORY = caller;
+}
+
 const script = process.argv[2];
 if (script === undefined) fail('Usage: node tools/bootstrap.mjs SCRIPT [ARGUMENT...]');
 ensureInstalled();
+passCallerDirectory();
 run([join(root, script), ...process.argv.slice(3)]);

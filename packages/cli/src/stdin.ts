@@ -1,6 +1,7 @@
 import { constants, createReadStream, openSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { Socket } from 'node:net';
+import { resolvePath } from '@flotilla/server/texts';
 import type { Io } from './command-spec.ts';
 import { CommandFailure } from './failure.ts';
 
@@ -27,7 +28,7 @@ async function openFile(file: string): Promise<AsyncIterable<Uint8Array>> {
 
 export async function* openInput(file: string, io: Io): AsyncGenerator<Uint8Array> {
   try {
-    yield* file === STANDARD_INPUT ? io.stdin : await openFile(file);
+    yield* file === STANDARD_INPUT ? io.stdin : await openFile(resolvePath(file));
   } catch (error) {
     // Node sets `path` on open errors but not on read errors, which would then be reported as bugs.
     (error as NodeJS.ErrnoException).path ??= inputName(file);
@@ -38,7 +39,7 @@ export async function* openInput(file: string, io: Io): AsyncGenerator<Uint8Arra
 /** Returns the size of a regular file, or 0 for a stream. Throws if the file does not exist. */
 export async function inputBytes(file: string): Promise<number> {
   if (file === STANDARD_INPUT) return 0;
-  const stats = await stat(file);
+  const stats = await stat(resolvePath(file));
   return stats.isFile() ? stats.size : 0;
 }
 

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { formatChoices, formatCount, plural } from '@flotilla/base';
-import { durationText, parseDuration } from '@flotilla/server/texts';
+import { durationText, parseDuration, resolvePath } from '@flotilla/server/texts';
 import type { Command } from 'commander';
 import { type Distribution, distributions } from '../bench/key-choice.ts';
 import type { LoadPlan, Second } from '../bench/load.ts';
@@ -91,7 +91,7 @@ function targetOf(database: Database, { globals }: Context): BenchTarget {
 async function readBenchFile(path: string): Promise<BenchFile> {
   const { parseBenchFile } = await import('../bench/result.ts');
   try {
-    return parseBenchFile(readFileSync(path, 'utf8'));
+    return parseBenchFile(readFileSync(resolvePath(path), 'utf8'));
   } catch (cause) {
     const why = (cause as Error).message;
     throw new CommandFailure(`${path} cannot be compared: ${why}. Use a file written by bench --out`);
@@ -217,7 +217,7 @@ export const benchCommand: CommandSpec = {
     await output.flush();
     if (options.out !== undefined) {
       const file: BenchFile = { result, latencies: loaded.latencies.encode() };
-      writeFileSync(String(options.out), `${JSON.stringify(file, undefined, 2)}\n`);
+      writeFileSync(resolvePath(String(options.out)), `${JSON.stringify(file, undefined, 2)}\n`);
     }
     if (result.operations === 0 && result.errors > 0) throw new QuietExit(ExitCode.unavailable);
     if (wasStopped) throw stopped('by a signal: the result is partial');

@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { formatBytes } from '@flotilla/base';
+import { resolvePath } from '@flotilla/server/texts';
 import type { CommandSpec } from '../command-spec.ts';
 import { gatherBundle } from '../debug/bundle.ts';
 import { CommandFailure } from '../failure.ts';
@@ -55,7 +56,7 @@ export const debugCommand: CommandSpec = {
       return output.write(packed);
     }
     const file = (options.out as string | undefined) ?? defaultFileName(atMs);
-    writeFileSync(file, packed, { mode: 0o600 });
+    writeFileSync(resolvePath(file), packed, { mode: 0o600 });
     if (output.json) return output.value({ file, bytes: packed.length, missing });
     await output.line(`${file}, ${formatBytes(packed.length)}, read with: gunzip -c ${file}`);
     await output.line(

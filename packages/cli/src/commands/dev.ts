@@ -2,6 +2,7 @@ import { mkdirSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { plural } from '@flotilla/base';
+import { resolveDataPath } from '@flotilla/server/texts';
 import type { Command } from 'commander';
 import type { CommandSpec, Options } from '../command-spec.ts';
 import { Database } from '../database.ts';
@@ -12,6 +13,15 @@ import { CommandFailure } from '../failure.ts';
 
 /** Defaults for a new cluster. Not passed to commander, so that explicit flags can be detected. */
 const newCluster: Options = { groups: '2', shards: '64' };
+
+/** Relative to the working directory, which under `npm start` is the root of the checkout. */
+const DEFAULT_DIRECTORY = '.flotilla';
+
+function directoryOf({ dir }: Options): string {
+  return resolve(
+    typeof dir === 'string' ? resolveDataPath(dir, join('s1', 'identity.json')) : DEFAULT_DIRECTORY,
+  );
+}
 
 function integerOption(options: Options, name: string, least: number, most: number): number {
   const text = String(options[name]);
@@ -54,7 +64,7 @@ export const devCommand: CommandSpec = {
   examples: ['dev', 'dev --stores 5 --groups 3 --port 7501 --ephemeral'],
   options: (command: Command) => {
     command
-      .option('--dir <directory>', 'data directory', '.flotilla')
+      .option('--dir <directory>', `data directory (default: "${DEFAULT_DIRECTORY}")`)
       .option('--stores <n>', 'number of stores: s1, s2, …', '3')
       .option('--port <port>', 'port of the first store; the others use consecutive ports', '7401')
       .option('--groups <n>', `number of data groups in a new cluster (default: ${newCluster.groups})`)
@@ -63,7 +73,7 @@ export const devCommand: CommandSpec = {
       .option('--restart', 'restart stores that exit');
   },
   async run({ output, globals }, _args, options) {
-    const directory = resolve(String(options.dir));
+    const directory = directoryOf(options);
     const settings = devOptions({ ...newCluster, ...options }, directory);
     const ephemeral = options.ephemeral === true;
     await checkPortsFree(planDev(settings).endpoints);

@@ -44,9 +44,12 @@ const doctor: CommandSpec = {
 };
 
 const INTERVAL_MS_MIN = 100;
+/** A timer with a longer delay fires immediately. */
+const INTERVAL_MS_MAX = 2 ** 31 - 1;
 
 function intervalOf(text: string): number {
   const ms = parseDuration(text);
+  if (ms > INTERVAL_MS_MAX) throw new CommandFailure(`--interval: "${text}" is too long: use 24d or less`);
   if (ms >= INTERVAL_MS_MIN) return ms;
   throw new CommandFailure(`--interval: "${text}" is too short: use ${INTERVAL_MS_MIN}ms or more`);
 }

@@ -1,4 +1,5 @@
 import type { EntryReport, StoppedLogs, StoppedState, StoppedStore } from '@flotilla/server/inspect';
+import { resolveDataPath } from '@flotilla/server/texts';
 import type { Command } from 'commander';
 import { ownInvocation, runInForeground } from '../child-command.ts';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
@@ -137,10 +138,10 @@ export const inspectCommand: CommandSpec = {
     if (options.inPlace === true) {
       const { openStoppedLogs, openStoppedState } = await import('@flotilla/server/inspect');
       if (what === 'log') {
-        const logs = await openStoppedLogs(directory);
+        const logs = await openStoppedLogs(resolveDataPath(directory));
         await inspect(context, logs, choice, (logs) => printLogs(context, logs, choice));
       } else {
-        const state = await openStoppedState(directory);
+        const state = await openStoppedState(resolveDataPath(directory));
         await inspect(context, state, choice, (state) => printState(context, state, choice));
       }
       return;

@@ -9,6 +9,7 @@ import {
   parseAddresses,
   parseDuration,
   parseSecretPath,
+  resolveDataPath,
 } from './texts.ts';
 
 /**
@@ -168,7 +169,7 @@ export const settings: { readonly [K in keyof StoreConfig]-?: Setting<StoreConfi
     help: 'address advertised to peers and clients; defaults to --listen',
   },
   data: {
-    schema: nonEmptyText,
+    schema: parsed(resolveDataPath, nonEmptyText),
     fallback: undefined,
     placeholder: 'DIR',
     help: 'data directory, created if missing',

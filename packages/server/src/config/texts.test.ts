@@ -14,8 +14,8 @@ import {
 
 describe('durations', () => {
   test('are a number and a unit', () => {
-    const read = ['500ms', '5s', '2m', '1h', '1.5s', ' 5s ', '1.1h', '0.5ms'].map(parseDuration);
-    expect(read).toEqual([500, 5_000, 120_000, 3_600_000, 1_500, 5_000, 3_960_000, 0.5]);
+    const read = ['500ms', '5s', '2m', '1h', '1.5s', ' 5s ', '1.1h', '0.5ms', '7d'].map(parseDuration);
+    expect(read).toEqual([500, 5_000, 120_000, 3_600_000, 1_500, 5_000, 3_960_000, 0.5, 604_800_000]);
   });
 
   test.each(['5', '', 's', '-5s', '5 s', '5sec', '1e3ms', '99999999999999h'])('"%s" is rejected', (text) => {

@@ -1,0 +1,48 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { loadConfig } from './load.ts';
+import { resolveDataPath, resolvePath } from './paths.ts';
+
+beforeEach(() => void vi.stubEnv('HOME', '/home/ada'));
+afterEach(() => void vi.unstubAllEnvs());
+
+test('only a leading ~ is the home directory', () => {
+  const paths = ['~', '~/a', '~a', 'a/~', './~', '/a'].map(resolvePath);
+  expect(paths).toEqual(['/home/ada', '/home/ada/a', '~a', 'a/~', './~', '/a']);
+});
+
+test("a relative path starts at the caller's directory", () => {
+  vi.stubEnv('FLOTILLA_CALLER_DIRECTORY', '/work/app');
+  const paths = ['a', '../a', '/a', '~/a'].map(resolvePath);
+  expect(paths).toEqual(['/work/app/a', '/work/a', '/a', '/home/ada/a']);
+});
+
+test('~ is expanded in flags, variables and the config file', () => {
+  const { config } = loadConfig({
+    flags: { id: 's1', tlsCa: '~/ca.pem' },
+    environment: { FLOTILLA_TLS_CERT: '~/s1.pem' },
+    file: { path: 's1.yaml', text: 'data: ~/s1\ntls-key: ~/s1.key\n' },
+  });
+  expect(config).toMatchObject({
+    data: '/home/ada/s1',
+    tlsCa: '/home/ada/ca.pem',
+    tlsCert: '/home/ada/s1.pem',
+    tlsKey: '/home/ada/s1.key',
+  });
+});
+
+test('data stored under a literal ~ stays in use', () => {
+  const before = process.cwd();
+  const folder = mkdtempSync(join(tmpdir(), 'flotilla-paths-'));
+  onTestFinished(() => {
+    process.chdir(before);
+    rmSync(folder, { recursive: true });
+  });
+  process.chdir(folder);
+  mkdirSync('~/s1', { recursive: true });
+  expect(resolveDataPath('~/s1')).toBe('/home/ada/s1');
+  writeFileSync('~/s1/identity.json', '{}');
+  expect(resolveDataPath('~/s1')).toBe('~/s1');
+});

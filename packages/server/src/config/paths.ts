@@ -1,0 +1,24 @@
+import { existsSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { isAbsolute, join } from 'node:path';
+
+/** Paths from flags, environment variables and config files. */
+
+/**
+ * Expands a leading `~` and resolves a relative path from the caller's directory. `npm run` changes to the
+ * root of the checkout, so `tools/bootstrap.mjs` passes the original directory in a variable.
+ */
+export function resolvePath(text: string): string {
+  if (/^~(?:$|[/\\])/.test(text)) return join(homedir(), text.slice(1));
+  const caller = process.env.FLOTILLA_CALLER_DIRECTORY;
+  return caller && text !== '' && !isAbsolute(text) ? join(caller, text) : text;
+}
+
+/**
+ * Like {@link resolvePath}, for a directory that contains the file `marker` once it holds data. Version 0.1
+ * took paths literally. Data that it stored there stays in use, so that an upgraded store does not start empty.
+ */
+export function resolveDataPath(text: string, marker = 'identity.json'): string {
+  const path = resolvePath(text);
+  return existsSync(join(text, marker)) && !existsSync(join(path, marker)) ? text : path;
+}
