@@ -57,6 +57,12 @@ test('malformed input exits 1 with the line number and no verdict', async () => 
   expect(missing).toMatchObject({ code: 1, out: '', err: why });
 });
 
+test('an empty history is rejected', async () => {
+  const err = 'error: standard input: the history has no operations to check';
+  expect(await check([])).toMatchObject({ code: 1, out: '', err });
+  expect(await check(['', ' '])).toMatchObject({ code: 1, out: '', err });
+});
+
 test('the example history in the documentation is valid', async () => {
   const text = readFileSync(join(root, 'docs', 'guide', 'histories.md'), 'utf8');
   const lines = /```json\n(.+?)\n```/s.exec(text)?.[1]?.split('\n') ?? [];

@@ -187,6 +187,15 @@ describe('many keys', () => {
     expect((await cluster.run(['dump', 'dump/'])).out).toBe(dumped.out);
   });
 
+  test('dump and load keep the expiry', async () => {
+    await cluster.run(['put', 'expiring/1', 'x', '--ttl', '7d']);
+    const dumped = await cluster.run(['dump', 'expiring/']);
+    await cluster.run(['del', 'expiring/1']);
+    expect((await cluster.run(['load', '-'], { input: dumped.out })).code).toBe(0);
+    const [record] = await cluster.json(['ttl', 'expiring/1']);
+    expect(Number(record?.ttl) / 86_400_000).toBeCloseTo(7, 2);
+  });
+
   test('load reports invalid lines by number and stops unless --continue-on-error is set', async () => {
     const file = join(temporaryDirectory(), 'records.jsonl');
     const lines = [

@@ -38,7 +38,7 @@ export const layers: Readonly<Record<string, LayerRow>> = {
   console: impure(['wire'], []),
   cli: impure(
     ['base', 'client', 'server', 'console', 'testkit'],
-    ['commander', 'hdr-histogram-js', 'p-queue'],
+    ['@streamparser/json', 'commander', 'csv-parse', 'hdr-histogram-js', 'p-queue'],
   ),
   testkit: impure(stores, ['js-tokens']),
 };

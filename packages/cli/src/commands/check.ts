@@ -1,7 +1,9 @@
 import type { CommandSpec, Context } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { inputName, openInput, STANDARD_INPUT } from '../stdin.ts';
+import { decodeInput } from '../transfer/decode.ts';
 import { readLines } from '../transfer/line-reader.ts';
+import { MALFORMED_INPUT } from '../transfer/source.ts';
 
 /** Runs the simulator's checkers on a history recorded against a real cluster. */
 
@@ -20,14 +22,20 @@ async function readHistory(file: string, { io }: Context, testkit: Testkit): Pro
   const name = inputName(file);
   let last = 0;
   try {
-    for await (const { number, text, fault } of readLines(openInput(file, io))) {
+    for await (const { number, text, fault } of readLines(decodeInput(openInput(file, io)))) {
       last = number;
       if (text === undefined) throw unusable(`${name}, line ${number}`, fault);
+      if (text.trimStart().startsWith('['))
+        throw unusable(
+          `${name}, line ${number}`,
+          "this is a JSON array: write one operation per line, as jq -c '.[]' does",
+        );
       reader.line(text);
     }
   } catch (error) {
     if (error instanceof testkit.InputError) throw unusable(`${name}, line ${last}`, error.message);
-    const { code } = error as NodeJS.ErrnoException;
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code === MALFORMED_INPUT) throw unusable(name, message);
     if (error instanceof CommandFailure || code === undefined) throw error;
     throw unusable(name, `it cannot be read (${code})`);
   }
@@ -44,6 +52,8 @@ export const checkCommand: CommandSpec = {
     const testkit = await loadTestkit();
     const history = await readHistory(file, context, testkit);
     const operations = history.operations.length + history.scans.length;
+    // An empty history is linearizable, but it means that the recording failed.
+    if (operations === 0) throw unusable(inputName(file), 'the history has no operations to check');
     try {
       testkit.checkHistory(history);
     } catch (error) {

@@ -1,12 +1,15 @@
 import { formatBytes, formatCount, formatDuration, plural } from '@flotilla/base';
-import type { CommandSpec } from '../command-spec.ts';
+import type { CommandSpec, Context, Options } from '../command-spec.ts';
+import type { Database } from '../database.ts';
+import { CommandFailure, failureOf } from '../failure.ts';
 import { untilSignal } from '../moves/until-signal.ts';
 import type { Output } from '../output.ts';
 import { inputBytes, inputName, openInput } from '../stdin.ts';
-import { bytesOfArgument, jsonField } from '../text/bytes.ts';
+import { bytesOfArgument, type RecordLike } from '../text/bytes.ts';
 import { Progress } from '../text/progress.ts';
-import { readLines } from '../transfer/line-reader.ts';
-import { loadFailure, loadLines } from '../transfer/load.ts';
+import type { InputOptions } from '../transfer/formats.ts';
+import { type LoadSummary, loadEntries, loadFailure } from '../transfer/load.ts';
+import { dumpFields } from '../transfer/record.ts';
 
 /** Bulk import and export. */
 
@@ -50,50 +53,159 @@ class Failures {
   }
 }
 
+/** Bounds the warnings about a file whose records all have different fields. */
+const WARNINGS_MAX = 20;
+
+/** Returns a function that prints each distinct warning once. */
+function warnOnce(output: Output, file: string, beforeReport: () => void): (message: string) => void {
+  const seen = new Set<string>();
+  return (warning) => {
+    if (seen.size > WARNINGS_MAX || seen.has(warning)) return;
+    seen.add(warning);
+    const message = seen.size > WARNINGS_MAX ? 'further warnings are not shown' : warning;
+    beforeReport();
+    output.note(
+      output.json ? JSON.stringify({ event: 'warning', file, message }) : `warning: ${file}: ${message}`,
+    );
+  };
+}
+
+function formatOf(text: string | undefined): InputOptions['format'] {
+  if (text === undefined || text === 'json' || text === 'csv' || text === 'etcd') return text;
+  if (text === 'jsonl') return 'json';
+  if (text === 'tsv') return 'csv';
+  throw new CommandFailure(`--format: "${text}" is unknown: use json, jsonl, csv, tsv or etcd`);
+}
+
+function encodingOf(label: string | undefined): string {
+  try {
+    return new TextDecoder(label).encoding;
+  } catch {
+    throw new CommandFailure(`--encoding: "${label}" is unknown: use a name like windows-1252 or shift_jis`);
+  }
+}
+
+function inputOptions(fileName: string, options: Options, warn: InputOptions['warn']): InputOptions {
+  const { format, encoding, keyField, valueField, ignoreFields } = options as Record<
+    string,
+    string | undefined
+  >;
+  return {
+    fileName,
+    format: formatOf(format),
+    encoding: encodingOf(encoding),
+    keyField: keyField ?? 'key',
+    valueField: valueField ?? 'value',
+    ignoredFields: ignoreFields?.split(',').map((name) => name.trim()) ?? [],
+    warn,
+  };
+}
+
+function summaryText({ stored, bytes, existing, expired, failed }: LoadSummary, elapsedMs: number): string {
+  const rate = `${formatCount(stored / Math.max(elapsedMs / 1000, 0.001))}/s`;
+  return [
+    `stored ${plural(stored, 'record')} (${formatBytes(bytes)}) in ${formatDuration(elapsedMs)}, ${rate}`,
+    ...(existing > 0 ? [`skipped ${plural(existing, 'existing key')}`] : []),
+    ...(expired > 0 ? [`skipped ${plural(expired, 'expired record')}`] : []),
+    ...(failed > 0 ? [`${plural(failed, 'line')} failed`] : []),
+  ].join('; ');
+}
+
 const load: CommandSpec = {
   usage: 'load <file>',
-  summary: 'import a JSON Lines file of {"key": …, "value": …} records; - is standard input',
-  examples: ['load records.jsonl', 'load - --continue-on-error'],
+  summary: 'import records from JSON Lines, JSON, CSV, TSV or etcdctl output; - is standard input',
+  examples: ['load records.jsonl', 'load users.csv.gz --key-field id --value-field name'],
   options: (command) => {
-    command.option(
-      '--continue-on-error',
-      'skip bad lines; the load still stops if the cluster is unavailable or full',
-    );
+    command
+      .option(
+        '--continue-on-error',
+        'skip bad lines; the load still stops if the cluster is unavailable or full',
+      )
+      .option('--format <name>', 'json, jsonl, csv, tsv or etcd (default: detected)')
+      .option('--encoding <name>', 'encoding of text that is not UTF-8 or UTF-16, such as windows-1252')
+      .option('--key-field <name>', 'field or column that holds the key (default: key)')
+      .option('--value-field <name>', 'field or column that holds the value (default: value)')
+      .option('--ignore-fields <names>', 'comma-separated fields to ignore without a warning, such as ttl');
   },
   async run(context, args, options) {
     const { output, globals, io } = context;
     const file = args[0] as string;
     const name = inputName(file);
+    const input = inputOptions(
+      file,
+      options,
+      warnOnce(output, name, () => progress.clear()),
+    );
     const total = await inputBytes(file);
+    // Loaded lazily, to keep the parsers out of other commands.
+    const { readEntries } = await import('../transfer/formats.ts');
     const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : LOAD_TIMEOUT_MS);
     const progress = new Progress(output, 'records');
     const continueOnError = options.continueOnError === true;
     const failures = new Failures(output, name, () => progress.clear());
+    let bytesRead = 0;
+    async function* chunks(): AsyncGenerator<Uint8Array> {
+      for await (const chunk of openInput(file, io)) {
+        bytesRead += chunk.length;
+        yield chunk;
+      }
+    }
     const summary = await untilSignal((signal) =>
-      loadLines(readLines(openInput(file, io)), database, {
+      loadEntries(readEntries(chunks(), input), database, {
         continueOnError,
         signal,
         onFailure: (line, message, endsLoad) => failures.add(line, message, endsLoad),
-        onProgress: (stored, endOffset) => progress.update(endOffset, total, stored),
+        onProgress: (stored) => progress.update(bytesRead, total, stored),
       }),
     );
     failures.flush();
     progress.clear();
+    if (
+      summary.resumeLine === undefined &&
+      summary.stored + summary.failed + summary.existing + summary.expired === 0
+    )
+      input.warn('there are no records');
     const seconds = progress.elapsedMs / 1000;
-    const { stored, failed, bytes, resumeLine } = summary;
+    const { stored, failed, existing, expired, bytes, resumeLine } = summary;
     if (output.json) {
       const complete = resumeLine === undefined;
-      await output.value({ event: 'loaded', stored, failed, bytes, seconds, complete, resumeLine });
+      await output.value({
+        event: 'loaded',
+        stored,
+        failed,
+        existing,
+        expired,
+        bytes,
+        seconds,
+        complete,
+        resumeLine,
+      });
     } else {
-      const rate = `${formatCount(stored / Math.max(seconds, 0.001))}/s`;
-      await output.line(
-        `stored ${plural(stored, 'record')} (${formatBytes(bytes)}) in ${formatDuration(progress.elapsedMs)}, ${rate}` +
-          (failed > 0 ? `; ${plural(failed, 'line')} failed` : ''),
-      );
+      await output.line(summaryText(summary, progress.elapsedMs));
     }
     if (failed > 0 || resumeLine !== undefined) throw loadFailure(name, summary);
   },
 };
+
+/** Scans with TTLs. If a store is too old to report them, continues without. */
+async function* dumpedRecords(
+  database: Database,
+  prefix: Uint8Array,
+  { globals, output }: Context,
+): AsyncGenerator<RecordLike> {
+  let after: Uint8Array | undefined;
+  try {
+    for await (const record of database.scan({ prefix, withTtl: true }, globals.read)) {
+      after = record.key;
+      yield record;
+    }
+  } catch (error) {
+    if (failureOf(error).report.code !== 'FLOTILLA_UNSUPPORTED') throw error;
+    const message = 'the dump omits expiry times, because some stores are too old to report them';
+    output.note(output.json ? JSON.stringify({ event: 'warning', message }) : `warning: ${message}`);
+    yield* database.scan({ prefix, ...(after === undefined ? {} : { after }) }, globals.read);
+  }
+}
 
 const dump: CommandSpec = {
   usage: 'dump <prefix>',
@@ -106,9 +218,9 @@ const dump: CommandSpec = {
     const { output, globals } = context;
     const prefix = bytesOfArgument(args[0] ?? '', 'the prefix', options.hex === true);
     const database = await context.database(globals.timeoutGiven ? globals.timeoutMs : LOAD_TIMEOUT_MS);
-    for await (const { key, value } of database.scan({ prefix }, globals.read)) {
+    for await (const record of dumpedRecords(database, prefix, context)) {
       if (output.closed) break;
-      await output.value({ ...jsonField('key', key), ...jsonField('value', value) });
+      await output.value(dumpFields(record, Date.now()));
     }
   },
 };

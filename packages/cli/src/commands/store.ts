@@ -1,16 +1,25 @@
 import { readFileSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
+import { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import type { StoreConfig } from '@flotilla/server/config';
+import { resolvePath } from '@flotilla/server/texts';
 import { Option } from 'commander';
 import type { CommandSpec, Options } from '../command-spec.ts';
 import { CommandFailure, QuietExit } from '../failure.ts';
 import { type Environment, variable } from '../globals.ts';
+import { decodeInput } from '../transfer/decode.ts';
 
 /** The `store` command. Its flags are generated from the server's settings table. */
 
-function readConfigFile(path: string | undefined): { path: string; text: string } | undefined {
+async function readConfigFile(path: string | undefined): Promise<{ path: string; text: string } | undefined> {
   if (path === undefined) return undefined;
-  return { path, text: readFileSync(path, 'utf8') };
+  const bytes = readFileSync(resolvePath(path));
+  try {
+    return { path, text: await text(decodeInput(Readable.from([bytes]))) };
+  } catch (error) {
+    throw new CommandFailure(`${path}: ${(error as Error).message}`);
+  }
 }
 
 async function readConfig(options: Options, environment: Environment): Promise<StoreConfig> {
@@ -18,7 +27,7 @@ async function readConfig(options: Options, environment: Environment): Promise<S
   const path = (options.config as string | undefined) ?? variable(environment, 'FLOTILLA_CONFIG');
   try {
     const flags = options as Record<string, string | boolean | undefined>;
-    return loadConfig({ flags, environment, file: readConfigFile(path) }).config;
+    return loadConfig({ flags, environment, file: await readConfigFile(path) }).config;
   } catch (error) {
     const { mistakes } = (error as { details?: { mistakes?: readonly string[] } }).details ?? {};
     if (mistakes === undefined) throw error;

@@ -9,9 +9,9 @@ export interface Line {
   /** Undefined if the line is too long or not UTF-8; see `fault`. */
   readonly text: string | undefined;
   readonly fault: string;
-  /** Bytes of the stream up to and including this line. */
-  readonly endOffset: number;
 }
+
+export const NOT_UTF8 = 'not UTF-8';
 
 const NEWLINE = 10;
 const RETURN = 13;
@@ -22,7 +22,6 @@ export async function* readLines(
 ): AsyncGenerator<Line> {
   const decoder = new TextDecoder('utf-8', { fatal: true });
   let number = 0;
-  let offset = 0;
   let parts: Uint8Array[] = [];
   let length = 0;
   let tooLong = false;
@@ -36,14 +35,14 @@ export async function* readLines(
     tooLong = false;
     if (long) {
       const fault = `longer than ${lineBytesMax} bytes, more than any record needs`;
-      return { number, text: undefined, fault, endOffset: offset };
+      return { number, text: undefined, fault };
     }
     const end = bytes.length > 0 && bytes[bytes.length - 1] === RETURN ? bytes.length - 1 : bytes.length;
     try {
       // The decoder strips a byte order mark.
-      return { number, text: decoder.decode(bytes.subarray(0, end)), fault: '', endOffset: offset };
+      return { number, text: decoder.decode(bytes.subarray(0, end)), fault: '' };
     } catch {
-      return { number, text: undefined, fault: 'not UTF-8', endOffset: offset };
+      return { number, text: undefined, fault: NOT_UTF8 };
     }
   };
 
@@ -52,12 +51,10 @@ export async function* readLines(
     for (;;) {
       const end = chunk.indexOf(NEWLINE, begin);
       if (end === -1) break;
-      offset += end + 1 - begin;
       yield finish(chunk.subarray(begin, end));
       begin = end + 1;
     }
     const rest = chunk.subarray(begin);
-    offset += rest.length;
     length += rest.length;
     if (length > lineBytesMax) {
       // Discard the data and report the line once its end is found.

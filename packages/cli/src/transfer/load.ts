@@ -1,9 +1,10 @@
 import { once } from 'node:events';
 import { plural } from '@flotilla/base';
 import PQueue from 'p-queue';
+import type { WriteConditions } from '../database.ts';
 import { CommandFailure, ExitCode, type Failure, failureOf } from '../failure.ts';
-import { parseRecordLine } from './json-line.ts';
-import type { Line } from './line-reader.ts';
+import type { LoadRecord } from './record.ts';
+import { type Entry, MALFORMED_INPUT } from './source.ts';
 
 /**
  * Writes a stream of records concurrently with bounded memory. Writes to the same key are serialized, so the
@@ -15,7 +16,7 @@ const RETRY_IS_SAFE = 'loading a record twice is safe';
 const STOPPED = new CommandFailure('the load was stopped by a signal', ExitCode.refused, 'FLOTILLA_ABORTED');
 
 export interface LoadTarget {
-  put(key: Uint8Array, value: Uint8Array): Promise<unknown>;
+  put(key: Uint8Array, value: Uint8Array, conditions?: WriteConditions): Promise<unknown>;
 }
 
 export interface LoadOptions {
@@ -25,7 +26,7 @@ export interface LoadOptions {
   readonly bytesMax?: number;
   /** Reports a failed line. Awaited, so that a slow consumer applies backpressure. */
   readonly onFailure: (line: number, message: string, endsLoad: boolean) => Promise<void>;
-  readonly onProgress: (stored: number, endOffset: number) => void;
+  readonly onProgress: (stored: number) => void;
   /** Stops sending and waits for the writes in flight. */
   readonly signal?: AbortSignal;
 }
@@ -33,6 +34,10 @@ export interface LoadOptions {
 export interface LoadSummary {
   readonly stored: number;
   readonly failed: number;
+  /** Records skipped because of `ifAbsent`. */
+  readonly existing: number;
+  /** Records skipped because their `expiresAt` has passed. */
+  readonly expired: number;
   /** Total size of the stored keys and values. */
   readonly bytes: number;
   /** Set if the load stopped early. Every earlier line was stored, or reported and skipped. */
@@ -48,8 +53,25 @@ function severity({ exitCode, report }: Failure): number {
   return (exitCode === ExitCode.unavailable ? 1 : 0) + (report.outcome === 'unknown' ? 2 : 0);
 }
 
-export async function loadLines(
-  lines: AsyncIterable<Line>,
+/** Writes a record with the earlier of its two possible expiries. */
+async function store(target: LoadTarget, record: LoadRecord): Promise<'stored' | 'existing' | 'expired'> {
+  const { key, value, ifAbsent, expiresAt = Number.POSITIVE_INFINITY } = record;
+  const ttl = Math.min(record.ttl ?? Number.POSITIVE_INFINITY, expiresAt - Date.now());
+  if (ttl < 1) return 'expired';
+  try {
+    await target.put(key, value, {
+      ...(Number.isFinite(ttl) ? { ttl } : {}),
+      ...(ifAbsent ? { ifAbsent } : {}),
+    });
+    return 'stored';
+  } catch (error) {
+    if (ifAbsent && failureOf(error).report.code === 'FLOTILLA_CONFLICT') return 'existing';
+    throw error;
+  }
+}
+
+export async function loadEntries(
+  entries: AsyncIterable<Entry>,
   target: LoadTarget,
   options: LoadOptions,
 ): Promise<LoadSummary> {
@@ -57,14 +79,13 @@ export async function loadLines(
   const bytesMax = options.bytesMax ?? 16 * 1024 * 1024;
   const keysInFlight = new Set<string>();
   let bytesInFlight = 0;
-  let stored = 0;
+  const counts = { stored: 0, existing: 0, expired: 0 };
   let failed = 0;
   let bytes = 0;
-  let endOffset = 0;
   let resumeLine: number | undefined;
   let writeFailure: Failure | undefined;
   let interruption: Failure | undefined;
-  let linesDone = 0;
+  let nextLine = 1;
   let wake: (() => void) | undefined;
 
   const endAt = (line: number): void => {
@@ -82,9 +103,9 @@ export async function loadLines(
     wake?.();
   };
   const onSignal = (): void => interrupt(STOPPED);
-  const reader = lines[Symbol.asyncIterator]();
+  const reader = entries[Symbol.asyncIterator]();
   // The input may be idle for hours, so stopping must not wait for the next line.
-  const nextLine = (): Promise<Line | undefined> =>
+  const nextEntry = (): Promise<Entry | undefined> =>
     new Promise((resolve) => {
       wake = () => {
         if (mustStop()) resolve(undefined);
@@ -92,14 +113,14 @@ export async function loadLines(
       reader.next().then(({ value }) => resolve(value), interrupt);
     });
 
-  const write = async (name: string, line: number, key: Uint8Array, value: Uint8Array): Promise<void> => {
-    const size = key.length + value.length;
+  const write = async (name: string, line: number, record: LoadRecord): Promise<void> => {
+    const size = record.key.length + record.value.length;
     try {
       // The load may have ended while this write was queued.
       if (mustStop()) return endAt(line);
-      await target.put(key, value);
-      stored += 1;
-      bytes += size;
+      const result = await store(target, record);
+      counts[result] += 1;
+      if (result === 'stored') bytes += size;
     } catch (error) {
       const failure = failureOf(error);
       if (writeFailure === undefined || severity(failure) > severity(writeFailure)) writeFailure = failure;
@@ -108,22 +129,20 @@ export async function loadLines(
       keysInFlight.delete(name);
       bytesInFlight -= size;
     }
-    options.onProgress(stored, endOffset);
+    options.onProgress(counts.stored);
     wake?.();
   };
 
   options.signal?.addEventListener('abort', onSignal);
-  for (; !mustStop(); linesDone++) {
-    const line = await nextLine();
-    if (line === undefined || mustStop()) break;
-    endOffset = line.endOffset;
-    if (line.text !== undefined && line.text.trim() === '') continue;
-    let record: { readonly key: Uint8Array; readonly value: Uint8Array };
+  while (!mustStop()) {
+    const entry = await nextEntry();
+    if (entry === undefined || mustStop()) break;
+    let record: LoadRecord;
     try {
-      if (line.text === undefined) throw new Error(line.fault);
-      record = parseRecordLine(line.text);
+      record = entry.parse();
     } catch (error) {
-      await fail(line.number, (error as Error).message);
+      await fail(entry.line, (error as Error).message);
+      nextLine = entry.nextLine;
       continue;
     }
     const name = Buffer.from(record.key).toString('latin1');
@@ -134,7 +153,8 @@ export async function loadLines(
     if (mustStop()) break;
     bytesInFlight += size;
     keysInFlight.add(name);
-    queue.add(() => write(name, line.number, record.key, record.value)).catch(interrupt);
+    queue.add(() => write(name, entry.line, record)).catch(interrupt);
+    nextLine = entry.nextLine;
     // Backpressure: the input is not read while a write waits for a free slot.
     if (queue.size > 0) await queue.onEmpty();
   }
@@ -144,8 +164,8 @@ export async function loadLines(
   options.signal?.removeEventListener('abort', onSignal);
   // Also applies at EOF: Ctrl-C kills the process feeding the pipe too, which looks like a normal end of
   // input.
-  if (interruption !== undefined) endAt(linesDone + 1);
-  return { stored, failed, bytes, resumeLine, writeFailure, interruption };
+  if (interruption !== undefined) endAt(nextLine);
+  return { ...counts, failed, bytes, resumeLine, writeFailure, interruption };
 }
 
 /**
@@ -158,6 +178,10 @@ export function loadFailure(name: string, summary: LoadSummary): CommandFailure 
   const howFar = resumeLine === undefined ? '' : `${resumeText(resumeLine)}. `;
   if (writeFailure === undefined && interruption !== undefined) {
     const { exitCode, report } = interruption;
+    if (report.code === MALFORMED_INPUT) {
+      const advice = summary.stored === 0 ? '' : `. Correct the file and load it again: ${RETRY_IS_SAFE}`;
+      return new CommandFailure(`${name}: ${report.message}${advice}`, exitCode, report.code);
+    }
     const advice = `Load ${name} again, from the start or from that line: ${RETRY_IS_SAFE}`;
     return new CommandFailure(`${report.message}. ${howFar}${advice}`, exitCode, report.code, report);
   }

@@ -1,11 +1,17 @@
 import { DeadlineError, OverloadedError } from '@flotilla/client';
 import { describe, expect, test } from 'vitest';
 import { ExitCode, failureOf } from '../failure.ts';
-import { memberText, parseRecordLine } from './json-line.ts';
+import { readEntries } from './formats.ts';
+import { memberText, parseJsonRecord } from './json-record.ts';
 import { type Line, readLines } from './line-reader.ts';
-import { type LoadOptions, loadFailure, loadLines } from './load.ts';
+import { type LoadOptions, loadEntries, loadFailure } from './load.ts';
 
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
+
+const fields = { keyField: 'key', valueField: 'value', ignoredFields: [], warn: () => {} };
+const parseRecordLine = (line: string) => parseJsonRecord(line, 'unknown', fields);
+const entriesOf = (input: string) =>
+  readEntries(chunksOf(input), { ...fields, fileName: '-', format: undefined, encoding: undefined });
 
 function stored(line: string): [string, string] {
   const { key, value } = parseRecordLine(line);
@@ -78,7 +84,6 @@ describe('lines of a stream', () => {
     for (let cut = 0; cut <= whole.length; cut++) {
       const lines = await linesOf(chunksOf(whole.slice(0, cut), whole.slice(cut)));
       expect(lines.map((line) => line.text)).toEqual(['ab', 'cde', '', 'f']);
-      expect(lines.map((line) => line.endOffset)).toEqual([4, 8, 9, 10]);
       expect(lines.map((line) => line.number)).toEqual([1, 2, 3, 4]);
     }
   });
@@ -117,7 +122,7 @@ class Store {
 
 async function load(store: Store, lines: readonly string[], options: Partial<LoadOptions> = {}) {
   const failures: string[] = [];
-  const summary = await loadLines(readLines(chunksOf(`${lines.join('\n')}\n`)), store, {
+  const summary = await loadEntries(entriesOf(`${lines.join('\n')}\n`), store, {
     continueOnError: false,
     onFailure: async (line, message) => void failures.push(`${line}: ${message}`),
     onProgress: () => {},
@@ -195,7 +200,7 @@ describe('load', () => {
     const put = (key: Uint8Array) =>
       new Promise((_resolve, reject) => setImmediate(reject, errors[text(key)]));
     const options = { continueOnError: true, onFailure: async () => {}, onProgress: () => {} };
-    const summary = await loadLines(readLines(chunksOf(lines)), { put }, options);
+    const summary = await loadEntries(entriesOf(lines), { put }, options);
     const { exitCode, report } = failureOf(loadFailure('a file', summary));
     expect(exitCode).toBe(ExitCode.unavailable);
     expect(report).toMatchObject({ code: 'FLOTILLA_DEADLINE', retry: 'backoff', outcome: 'unknown' });

@@ -1,0 +1,143 @@
+import { parseDuration } from '@flotilla/server/texts';
+import { CommandFailure } from '../failure.ts';
+import { parseOption } from '../globals.ts';
+import { bytesOfHex, bytesOfText, jsonField, type RecordLike } from '../text/bytes.ts';
+import type { FieldOptions } from './source.ts';
+
+/** The fields of a record in `load` and `dump`, whatever the file format. */
+
+const KEY_BYTES_MAX = 1024;
+const VALUE_BYTES_MAX = 1_048_576;
+const NAMES_SHOWN_MAX = 10;
+
+export interface LoadRecord {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  /** Milliseconds from the write. */
+  readonly ttl?: number;
+  /** Milliseconds since the Unix epoch. */
+  readonly expiresAt?: number;
+  readonly ifAbsent?: true;
+}
+
+export type Fields = Readonly<Record<string, unknown>>;
+
+export function knownFields({ keyField, valueField }: FieldOptions): string[] {
+  return [keyField, valueField, 'keyHex', 'valueHex', 'ttl', 'expiresAt', 'ifAbsent'];
+}
+
+/** Quotes text from the input for a message. */
+export function quoted(value: unknown): string {
+  const text = JSON.stringify(value);
+  return text.length > 80 ? `${text.slice(0, 80)}…` : text;
+}
+
+export function warnOfUnknownFields(fields: Fields, known: readonly string[], options: FieldOptions): void {
+  for (const name of Object.keys(fields)) {
+    if (known.includes(name) || options.ignoredFields.includes(name)) continue;
+    options.warn(`the field ${quoted(name)} is ignored`);
+  }
+}
+
+export function checkSizes(key: Uint8Array, value: Uint8Array): void {
+  checkSize('key', key.length, KEY_BYTES_MAX);
+  if (key.length === 0) throw new CommandFailure('the key is empty: a key has at least one byte');
+  checkSize('value', value.length, VALUE_BYTES_MAX);
+}
+
+function checkSize(what: string, bytes: number, max: number): void {
+  if (bytes > max) throw new CommandFailure(`the ${what} has ${bytes} bytes: the limit is ${max}`);
+}
+
+/** `sourceOf` returns the JSON text of a field that is not a string. */
+export function recordOf(
+  fields: Fields,
+  options: FieldOptions,
+  sourceOf: (name: string) => string,
+): LoadRecord {
+  const bytesOf = (what: 'key' | 'value', name: string): Uint8Array => {
+    const [given, hex] = [Object.hasOwn(fields, name) ? fields[name] : undefined, fields[`${what}Hex`]];
+    if (typeof given === 'string') return bytesOfText(given, `the ${what}`);
+    if (given === undefined) {
+      if (typeof hex === 'string') return bytesOfHex(hex, `"${what}Hex"`);
+      throw missingField(what, name, fields);
+    }
+    // A field chosen as the key is often a numeric ID.
+    if (what === 'key' && (name === 'key' || typeof given !== 'number')) {
+      throw new CommandFailure(`"${name}" is not a string`);
+    }
+    return bytesOfText(sourceOf(name), `the ${what}`);
+  };
+  const key = bytesOf('key', options.keyField);
+  const value = bytesOf('value', options.valueField);
+  checkSizes(key, value);
+  warnOfUnknownFields(fields, knownFields(options), options);
+  const setting = (name: string): unknown => {
+    const isData = name === options.keyField || name === options.valueField;
+    const given = isData || options.ignoredFields.includes(name) ? undefined : fields[name];
+    return (typeof given === 'string' ? given.trim() || undefined : given) ?? undefined;
+  };
+  const ttl = ttlOf(setting('ttl'), options);
+  const expiresAt = expiryOf(setting('expiresAt'), options);
+  return {
+    key,
+    value,
+    ...(ttl === undefined ? {} : { ttl }),
+    ...(expiresAt === undefined ? {} : { expiresAt }),
+    ...(ifAbsentOf(setting('ifAbsent')) ? { ifAbsent: true } : {}),
+  };
+}
+
+function missingField(what: string, name: string, fields: Fields): CommandFailure {
+  const names = Object.keys(fields).slice(0, NAMES_SHOWN_MAX).map(quoted).join(', ');
+  return new CommandFailure(
+    `"${name}" is missing: expected {"key": "…", "value": …}, found ${names || 'no fields'}. ` +
+      (Array.isArray(fields.kvs)
+        ? 'For etcdctl output, use --format etcd'
+        : `--${what}-field selects another field`),
+  );
+}
+
+function ttlOf(given: unknown, { warn }: FieldOptions): number | undefined {
+  if (given === undefined) return undefined;
+  // Data frames write whole numbers as 5000.0.
+  const text = (typeof given === 'string' ? given : JSON.stringify(given)).replace(/^(-?\d+)\.0$/, '$1');
+  // Exports from other stores use these for a key without an expiry.
+  if (text === '0' || text === '-1') return undefined;
+  const hasUnit = !/^\d+$/.test(text);
+  const ms = hasUnit ? parseOption('"ttl"', () => parseDuration(text)) : Number(text);
+  if (!Number.isSafeInteger(ms) || ms < 1) {
+    throw new CommandFailure(`"ttl" is ${quoted(given)}: use a whole number of milliseconds, at least 1`);
+  }
+  if (!hasUnit) warn('a "ttl" without a unit is read as milliseconds; for seconds, write "30s"');
+  return ms;
+}
+
+function expiryOf(given: unknown, { warn }: FieldOptions): number | undefined {
+  if (given === undefined) return undefined;
+  const isTimestamp =
+    typeof given === 'string' &&
+    /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:?\d\d)$/i.test(given);
+  const ms = isTimestamp ? Date.parse(given) : Number.NaN;
+  if (!Number.isNaN(ms)) return ms;
+  // Not an error, because existing files may use this name for their own purposes.
+  warn('"expiresAt" is ignored where it is not a time with a zone, like 2030-01-31T12:00:00Z');
+  return undefined;
+}
+
+function ifAbsentOf(given: unknown): boolean {
+  const text = typeof given === 'string' ? given : JSON.stringify(given ?? false);
+  if (/^(true|yes|1)$/i.test(text)) return true;
+  if (/^(false|no|0)$/i.test(text)) return false;
+  throw new CommandFailure(`"ifAbsent" is ${quoted(given)}: use true or false`);
+}
+
+/** The last time that has a four-digit year. */
+const EXPIRY_MS_MAX = Date.UTC(9999, 11, 31);
+
+/** Returns a line of `dump`. The expiry is absolute, so that the time until the load counts against it. */
+export function dumpFields({ key, value, ttl }: RecordLike, nowMs: number): Fields {
+  const fields = { ...jsonField('key', key), ...jsonField('value', value) };
+  if (ttl === undefined || !Number.isFinite(ttl)) return fields;
+  return { ...fields, expiresAt: new Date(Math.min(nowMs + ttl, EXPIRY_MS_MAX)).toISOString() };
+}

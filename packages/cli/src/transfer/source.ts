@@ -1,0 +1,61 @@
+import { CommandFailure, ExitCode } from '../failure.ts';
+import type { LoadRecord } from './record.ts';
+
+/** What the readers of all input formats have in common. */
+
+export type Chunks = AsyncIterable<Uint8Array>;
+
+/** One record of the input. */
+export interface Entry {
+  /** The line on which the record starts, counted from 1. */
+  readonly line: number;
+  /** The first line on which the next record can start. */
+  readonly nextLine: number;
+  /** Throws {@link CommandFailure} for an invalid record, which does not affect later ones. */
+  readonly parse: () => LoadRecord;
+}
+
+export interface FieldOptions {
+  readonly keyField: string;
+  readonly valueField: string;
+  readonly ignoredFields: readonly string[];
+  /** May be called repeatedly with the same message. */
+  readonly warn: (message: string) => void;
+}
+
+export const MALFORMED_INPUT = 'FLOTILLA_INPUT';
+
+/** The error for input that cannot be read any further. */
+export function malformedInput(why: string, line?: number): CommandFailure {
+  const message = line === undefined ? why : `line ${line}: ${why}`;
+  return new CommandFailure(message, ExitCode.refused, MALFORMED_INPUT);
+}
+
+export const ENCODING_ADVICE = 'not UTF-8: name the encoding, like --encoding windows-1252';
+
+/** Reads until `isEnough` holds or the stream ends. Returns those bytes, and the stream including them. */
+export async function peek(
+  chunks: Chunks,
+  isEnough: (head: Buffer) => boolean,
+): Promise<{ readonly head: Buffer; readonly from: (offset: number) => Chunks }> {
+  const iterator = chunks[Symbol.asyncIterator]();
+  let head = Buffer.alloc(0);
+  while (!isEnough(head)) {
+    const next = await iterator.next();
+    if (next.done) break;
+    head = Buffer.concat([head, next.value]);
+  }
+  async function* from(offset: number): AsyncGenerator<Uint8Array> {
+    try {
+      yield head.subarray(offset);
+      yield* { [Symbol.asyncIterator]: () => iterator };
+    } finally {
+      await iterator.return?.();
+    }
+  }
+  return { head, from };
+}
+
+export function countLineBreaks(text: string): number {
+  return text.match(/\r\n?|\n/g)?.length ?? 0;
+}
