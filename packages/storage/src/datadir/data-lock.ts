@@ -27,7 +27,7 @@ import { DataDirectoryError } from './errors.ts';
  *   fails. With a shared name, both could find a stale socket, and one would remove the other's
  *   replacement. A socket that refuses connections is permanently stale, and any process may remove it.
  *
- * `lock.json` names the holder for error messages only.
+ * `lock.json` names the holder for operators and error messages only.
  */
 export class DataLock {
   readonly #directory: string;
