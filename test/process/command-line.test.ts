@@ -72,7 +72,7 @@ describe('a usage error', () => {
     [['put', 'a', 'b', '--file', '-'], /a value and --file are mutually exclusive/],
     [['put', '', 'b'], /the key is empty: a key has 1 to 1024 bytes/],
     [['put', 'xyz', '00', '--hex'], /the key "xyz" is not hexadecimal/],
-    [['get', 'a', '--timeout', '5'], /--timeout: "5" is not a duration: write a number and ms, s, m or h/],
+    [['get', 'a', '--timeout', '5'], /--timeout: "5" is not a duration: write a number and ms, s, m, h or d/],
     [['get', 'a', '--read', 'eventual'], /--read: "eventual" is not a read level/],
     [['get', 'a', '--endpoints', 'a:b:c'], /--endpoints: "a:b:c" is not an address/],
     [['incr', 'a', '1.5'], /"1.5" is not a 64-bit integer/],
@@ -107,7 +107,7 @@ describe('a usage error', () => {
     expect(JSON.parse(err)).toEqual({
       error: {
         code: 'FLOTILLA_USAGE',
-        message: '--timeout: "soon" is not a duration: write a number and ms, s, m or h, like 500ms or 5s',
+        message: '--timeout: "soon" is not a duration: write a number and ms, s, m, h or d, like 500ms or 5s',
         retry: 'never',
         outcome: 'not-applied',
       },
