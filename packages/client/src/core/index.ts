@@ -12,7 +12,13 @@ export { type ClientOptions, type ClientPorts, type Settings, settingsOf } from 
 export { conflictDelayMs } from './retry/backoff.ts';
 export { Routes } from './routing/routes.ts';
 export { type Conflict, TransactionCommit } from './transactions/commit.ts';
-export { newPriority, type PlacedCheck, pageCheck, type TransactionRequest } from './transactions/parts.ts';
+export {
+  checksToReread,
+  newPriority,
+  type PlacedCheck,
+  pageCheck,
+  type TransactionRequest,
+} from './transactions/parts.ts';
 export { reserveReads } from './transactions/reserve.ts';
 export { type StreamEvent, WatchStream, type WatchStreamOptions } from './watch/watch-stream.ts';
 

@@ -1,7 +1,13 @@
 import { formatBytes } from '@flotilla/base';
 import { CheckKind, partBytes, ReadLevel, Status, transactionLimits } from '@flotilla/wire';
 import type { Scope } from '../calls/scope.ts';
-import { type Conflict, GetMany, TransactionCommit, type TransactionRequest } from '../core/index.ts';
+import {
+  type Conflict,
+  checksToReread,
+  GetMany,
+  TransactionCommit,
+  type TransactionRequest,
+} from '../core/index.ts';
 import { ConflictError, InvalidArgumentError } from '../errors.ts';
 import { type CallOptions, runToEnd } from '../promise-operations.ts';
 import { textOf } from '../values.ts';
@@ -33,22 +39,16 @@ export async function commit(
     .conflict;
 }
 
-/**
- * Validates the reads of a transaction that has no writes. Versions never repeat, so present keys that are unchanged at a
- * second read all held between the two. An absent key or a range may have changed and changed back, and needs locks.
- */
+/** Validates the reads of a transaction that has no writes. */
 export async function validate(
   scope: Scope,
   request: TransactionRequest,
   options: CallOptions,
 ): Promise<Conflict | undefined> {
   const { core } = scope;
-  const { checks } = request;
-  if (checks.length === 0 || (checks.length === 1 && checks[0]?.kind === CheckKind.version)) return undefined;
-  const present = checks.flatMap((check) =>
-    check.kind === CheckKind.version && check.version > 0 ? [check] : [],
-  );
-  if (present.length < checks.length) return commit(scope, request, options);
+  const present = checksToReread(request.checks);
+  if (present === undefined) return commit(scope, request, options);
+  if (present.length === 0) return undefined;
   const keys = present.map(({ key }) => key);
   const choice = { level: ReadLevel.linearizable, maxAgeMs: 0 };
   const { results } = await runToEnd(

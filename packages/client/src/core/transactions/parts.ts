@@ -18,6 +18,21 @@ export function newPriority({ ports }: ClientCore): number {
   return Math.max(0, Math.floor(ports.clock.wallMs())) * 1024 + ports.random.below(1024);
 }
 
+/**
+ * Returns the reads that a transaction without writes must repeat to validate them, or undefined if it has to commit.
+ * Versions never repeat, so present keys that are unchanged at a second read all held between the two. An absent key or
+ * a range may have changed and changed back, and needs locks.
+ */
+export function checksToReread(
+  checks: readonly PlacedCheck[],
+): (PlacedCheck & { readonly version: number })[] | undefined {
+  if (checks.length === 1 && checks[0]?.kind === CheckKind.version) return [];
+  const present = checks.flatMap((check) =>
+    check.kind === CheckKind.version && check.version > 0 ? [check] : [],
+  );
+  return present.length < checks.length ? undefined : present;
+}
+
 /** Divides a transaction by shard, in ascending order. The checks of a part keep their order. */
 export function partsByShard({ routes, ports }: ClientCore, { checks, writes }: TransactionRequest): Part[] {
   const parts = new Map<number, { shard: number; checks: TransactionCheck[]; writes: TransactionWrite[] }>();
