@@ -37,6 +37,24 @@ const suites = {
   // Single flipped bits in the files of a real store.
   'bit-flips': [bootstrap('test/bit-flips/main.ts', '--flips', '1000', '--seed', seed)],
   simulator: [bootstrap(sim, '--seed', seed, '--seeds', '300', '--seconds', '30')],
+  // Transactions under the same faults, with crashing clients.
+  coordination: [
+    bootstrap(
+      sim,
+      '--seed',
+      seed,
+      '--seeds',
+      '500',
+      '--workload',
+      'coordination',
+      '--seconds',
+      '6',
+      '--moves',
+      '400',
+      '--stores',
+      '4',
+    ),
+  ],
   // With two voters, a quorum needs both. With five, the leader and one follower are still a minority.
   'two-voters': [bootstrap(sim, '--seed', seed, '--seeds', '100', '--seconds', '30', '--replicas', '2')],
   'five-voters': [bootstrap(sim, '--seed', seed, '--seeds', '100', '--seconds', '30', '--replicas', '5')],

@@ -60,6 +60,8 @@ const MOVE_TUNINGS: readonly Partial<MoveTuning>[] = [
 ];
 /** Most clusters are lightly loaded, because a busy one costs five times as much to simulate. */
 const LOADS_THINK_MS = [25, 60, 150, 150, 300, 300] as const;
+/** Transactions conflict only if they overlap, and their callers spend most of the time waiting for locks. */
+const COORDINATION_THINK_MS = [10, 20, 40, 80] as const;
 /** Half of the clients call sequentially; the others model servers that start many calls per turn. */
 const BURSTS = [1, 1, 4, 16] as const;
 /** Some operators transfer leadership very frequently. */
@@ -75,7 +77,7 @@ const CHECKPOINTS_MS = [4_000, 4_000, 700, 50, 'off', 'off'] as const;
 /** Defaults to one store per voter, plus three spare stores if shards move. */
 export function shapeOf(options: SimulationOptions): Shape {
   const { seed, seconds, movesMs, stores, groups, replicas, thinkMs, burst } = options;
-  const { clients = CLIENTS, workersPerClient = CALLERS } = options;
+  const { workload = 'plain', clients = CLIENTS, workersPerClient = CALLERS } = options;
   const { checkpointMs = drawCheckpointMs(seed) } = options;
   const random = new Prng(seed).fork('shape');
   const pick = <T>(values: readonly T[]): T => values[random.below(values.length)] as T;
@@ -95,7 +97,7 @@ export function shapeOf(options: SimulationOptions): Shape {
     moveTuning: pick(MOVE_TUNINGS),
     checkpointMs: checkpointMs === 'off' ? undefined : checkpointMs,
     finalizeAtMs: drawFinalizeAtMs(options),
-    thinkMs: thinkMs ?? pick(LOADS_THINK_MS),
+    thinkMs: thinkMs ?? pick(workload === 'plain' ? LOADS_THINK_MS : COORDINATION_THINK_MS),
     bursts,
     operatorPauseMs: pick(OPERATOR_PAUSES_MS),
     moveBytesPerSecond: isMoving ? pick(COPIES_BYTES) : 0,
@@ -112,9 +114,12 @@ export function sequentialKeySpace({ registers, lists, counters, bursts }: Shape
 }
 
 /** Every third seed upgrades. An upgrade restarts stores, so runs with a chosen set of faults have none. */
-function drawFinalizeAtMs({ seed, seconds, faults, sabotage }: SimulationOptions): number | undefined {
+function drawFinalizeAtMs(options: SimulationOptions): number | undefined {
+  const { seed, seconds, faults, sabotage, workload = 'plain' } = options;
   if (seed % 3 !== 2 || faults !== undefined || sabotage !== undefined) return undefined;
-  return Math.floor(new Prng(seed).fork('upgrade').unit() ** 2 * seconds * 500);
+  // Transactions and watches are refused until the upgrade is finalized, which faults often postpone for long.
+  const latestMs = workload === 'plain' ? seconds * 500 : 1_000;
+  return Math.floor(new Prng(seed).fork('upgrade').unit() ** 2 * latestMs);
 }
 
 function meanOf(numbers: readonly number[]): number {

@@ -18,6 +18,7 @@ import { findLeftovers } from './orphaned-state.ts';
 import type { SimCluster } from './sim-cluster.ts';
 import { openMoves } from './workload/admin-requests.ts';
 import { SimRead, SimWrite } from './workload/calls.ts';
+import type { CoordinationLoad } from './workload/coordination/load.ts';
 import { allKeys, EXPIRING_PREFIX, type KeySpace } from './workload/keys.ts';
 import type { Recorder } from './workload/recorder.ts';
 import type { SimClient } from './world/sim-client.ts';
@@ -185,6 +186,16 @@ export class FinalChecks {
 
   #isCurrentIncarnation({ storeId, storeIncarnation }: ReplicaPlace): boolean {
     return this.#cluster.store(storeId).incarnation === storeIncarnation;
+  }
+
+  /** Checks that transactions commit again, and the final state of their workloads. */
+  endCoordination(load: CoordinationLoad): void {
+    this.#begin();
+    const unfinished = load.finish(this.#client);
+    this.#within(
+      () => unfinished() === 0,
+      () => `the final reads of ${unfinished()} workloads did not succeed`,
+    );
   }
 
   /** A group joins, and then all groups are balanced. */

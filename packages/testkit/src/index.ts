@@ -16,6 +16,7 @@ export {
   type TestClusterOptions,
   testCluster,
 } from './user/test-cluster.ts';
+export type { Workload } from './workload/coordination/workloads.ts';
 export { type FaultKind, faultKinds } from './world/faults.ts';
 
 // Former names, kept for compatibility.

@@ -2,7 +2,14 @@ import { groupNameText, sameGroup } from '@flotilla/base';
 import { DataGroup, readShardNames, ShardState } from '@flotilla/kv';
 import type { ClusterConfig } from '@flotilla/wire';
 import type { SimStore } from './world/sim-store.ts';
-import { copyOf, isHostRecord, recordedShardOf, replicaOf, shardOf } from './world/state-keys.ts';
+import {
+  copyOf,
+  isHostRecord,
+  isTransactionItem,
+  recordedShardOf,
+  replicaOf,
+  shardOf,
+} from './world/state-keys.ts';
 
 /**
  * Describes the group and shard state that a store should no longer have once all moves have finished, one
@@ -14,10 +21,16 @@ export function findLeftovers(store: SimStore, config: ClusterConfig): string {
     .join('');
 }
 
-/** A group must serve its own shards at their current epoch and keep at most a fence for the others. */
+/**
+ * A group must serve its own shards at their current epoch, keep at most a fence for the others, and have no open
+ * transactions.
+ */
 function* shardLeftovers({ node, losses }: SimStore, config: ClusterConfig): Generator<string> {
   for (const { machine, group, raftId } of node?.host.replicas() ?? []) {
     if (!(machine instanceof DataGroup) || losses.hasLost(group, raftId)) continue;
+    const { intents, decisions } = machine.transactions.open();
+    for (const { shard } of intents) yield `an intent locks keys of shard ${shard}`;
+    for (const { shard } of decisions) yield `a decision remains in shard ${shard}`;
     for (const [number, { owner, epoch }] of config.shards.entries()) {
       const shard = machine.shard(number);
       const where = `group ${groupNameText(group)}, shard ${number}`;
@@ -32,7 +45,7 @@ function* shardLeftovers({ node, losses }: SimStore, config: ClusterConfig): Gen
   }
 }
 
-/** Finds keys of removed replicas, and of shard copies that no shard record references. */
+/** Finds keys of removed replicas, of transactions, and of shard copies that no shard record references. */
 function* storedLeftovers({ state, log, node, losses }: SimStore, config: ClusterConfig): Generator<string> {
   const stored = new Map<string, number>();
   const named = new Set<string>();
@@ -53,6 +66,7 @@ function* storedLeftovers({ state, log, node, losses }: SimStore, config: Cluste
     if (group.gid === 0 || isHostRecord(key)) return true;
     const shard = shardOf(group.gid, key);
     if (shard !== undefined) {
+      if (isTransactionItem(key)) count(stored, `the transactions of shard ${shard} in ${name}`);
       count(stored, `copy ${copyOf(key)} of shard ${shard} in ${name}`);
       return true;
     }

@@ -1,4 +1,5 @@
 import type { SimulationOptions, SimulationResult } from './simulation.ts';
+import type { CoordinationCounts } from './workload/coordination/activity.ts';
 import { formatSimTime } from './world/event-log.ts';
 
 /** The simulator command, which differs between a source checkout and an installation. */
@@ -49,6 +50,7 @@ export function replayCommand(options: SimulationOptions): string {
   const add = (name: string, value: number | string | undefined): void => {
     if (value !== undefined) words.push(`--${name} ${value}`);
   };
+  add('workload', options.workload);
   add('stores', stores);
   add('replicas', replicas);
   add('groups', groups);
@@ -59,6 +61,17 @@ export function replayCommand(options: SimulationOptions): string {
   add('tables', checkpointMs);
   if (faults !== undefined) words.push(`--faults ${faults.join(',')}`);
   return `${simCommand} ${words.join(' ')}`;
+}
+
+export function formatCoordination(counts: CoordinationCounts): string {
+  return [
+    `${counts.commits} commits (${counts.distributed} distributed)`,
+    `${counts.conflicts} conflicts`,
+    `${counts.unknownCommits} unknown`,
+    `${counts.unsupported} unsupported`,
+    `${counts.clientCrashes} client crashes`,
+    `${counts.clientPauses} client pauses`,
+  ].join(', ');
 }
 
 /** One line per seed. */
@@ -79,10 +92,12 @@ export function summary(
     hash,
     recoveryMs,
     moves,
+    coordination,
   } = result;
   return [
     `seed ${String(seed).padEnd(10)}`,
     `${operations} operations (${unknown} unknown)`,
+    ...(coordination === undefined ? [] : [formatCoordination(coordination)]),
     `${faults} faults`,
     `${moves.done} moves (${moves.hit} with faults, ${moves.cancelled} cancelled, ${moves.restarted} restarted)`,
     `${elections} elections`,

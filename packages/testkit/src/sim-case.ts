@@ -6,13 +6,17 @@ import { fieldsOf, InputError, integerOf, listOf, numberOf, oneOf, probabilityOf
 import { type FrozenStore, frozenHarms } from './quorum-liveness.ts';
 import type { Schedule } from './schedule.ts';
 import type { SimulationOptions } from './simulation.ts';
+import { workloads } from './workload/coordination/workloads.ts';
 import type { EnabledFailpoints } from './world/failpoints.ts';
 import { readFaults } from './world/fault-fields.ts';
 
 /** A saved run: all of its inputs, and the failure that it originally found. */
 export interface SimCase {
   readonly found: Found;
-  readonly options: Pick<SimulationOptions, 'seed' | 'seconds' | 'movesMs' | 'clients' | 'workersPerClient'>;
+  readonly options: Pick<
+    SimulationOptions,
+    'seed' | 'seconds' | 'workload' | 'movesMs' | 'clients' | 'workersPerClient'
+  >;
   readonly schedule: Schedule;
 }
 
@@ -93,11 +97,12 @@ function readFound(value: unknown): Found {
 }
 
 function readOptions(value: unknown): SimCase['options'] {
-  const names = ['seed', 'seconds', 'movesMs', 'clients', 'workersPerClient'];
-  const { seed, seconds, movesMs, clients, workersPerClient } = fieldsOf(value, 'options', names);
+  const names = ['seed', 'seconds', 'workload', 'movesMs', 'clients', 'workersPerClient'];
+  const { seed, seconds, workload, movesMs, clients, workersPerClient } = fieldsOf(value, 'options', names);
   return {
     seed: integerOf(seed, 'options.seed', 0, 0xffff_ffff),
     seconds: integerOf(seconds, 'options.seconds', 1, SECONDS_MAX),
+    ...(workload === undefined ? {} : { workload: oneOf(workload, 'options.workload', workloads) }),
     ...(movesMs === undefined ? {} : { movesMs: integerOf(movesMs, 'options.movesMs', 1) }),
     ...(clients === undefined ? {} : { clients: integerOf(clients, 'options.clients', 0, 64) }),
     ...(workersPerClient === undefined

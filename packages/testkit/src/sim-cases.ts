@@ -42,7 +42,7 @@ export function shrinkAndKeep(run: SimulationOptions, { budgetMs, out }: SimOpti
   const { options, runs, isDone } = shrunk;
   const whole = simulate(options);
   const { checker = '', message = '' } = whole.failure ?? {};
-  const { schedule, seed, seconds, movesMs, clients, workersPerClient } = options;
+  const { schedule, seed, seconds, workload, movesMs, clients, workersPerClient } = options;
   const folder = out ?? (existsSync(REGRESSIONS) ? REGRESSIONS : '.');
   mkdirSync(folder, { recursive: true });
   const file = freeName(join(folder, `${checker.replaceAll(' ', '-')}-${seed}`));
@@ -51,6 +51,7 @@ export function shrinkAndKeep(run: SimulationOptions, { budgetMs, out }: SimOpti
     options: {
       seed,
       seconds,
+      ...(workload === undefined ? {} : { workload }),
       ...(movesMs === undefined ? {} : { movesMs }),
       ...(clients === undefined ? {} : { clients }),
       ...(workersPerClient === undefined ? {} : { workersPerClient }),

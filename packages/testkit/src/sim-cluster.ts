@@ -96,6 +96,12 @@ export class SimCluster {
     return client;
   }
 
+  /** Replaces a crashed client. The new process has the same name, so the same network faults affect it. */
+  restartClient(crashed: SimClient, run: number): SimClient {
+    this.clients.splice(this.clients.indexOf(crashed), 1);
+    return this.addClient(crashed.id, crashed.core.settings.timeoutMs, { run });
+  }
+
   /** Starts all stores, bootstraps the cluster and joins the groups. Returns when all shards are served. */
   bootstrap(): void {
     for (const store of this.stores) store.start();

@@ -4,6 +4,7 @@ import { limits } from '@flotilla/wire';
 import { CALLERS, CHECKPOINT_MS_MAX, CLIENTS, REPLICAS, STORES_MAX } from './cluster-shape.ts';
 import { simCommand } from './report.ts';
 import type { SimulationOptions } from './simulation.ts';
+import { type Workload, workloads } from './workload/coordination/workloads.ts';
 import { type FaultKind, faultKinds } from './world/faults.ts';
 
 /** Cases that the test suite replays. */
@@ -13,6 +14,8 @@ const usage = `usage: ${simCommand} [options]
   --seed N      first seed (default: from the clock)
   --seeds N     number of consecutive seeds (default 1)
   --seconds S   simulated seconds of load and faults per seed (default 30)
+  --workload W  plain (default): calls outside transactions; coordination: a mix of ${workloads.slice(2).join(', ')};
+                or one of those
   --moves MS    mean interval between shard moves (default 2000; 0 disables moves)
   --stores N    number of stores (default: --replicas, plus 3 if moves are enabled)
   --replicas N  voters in the controller and initial groups, and the maximum for later groups (default ${REPLICAS})
@@ -72,6 +75,7 @@ function parse(args: readonly string[]): ReturnType<typeof parseArgs>['values'] 
         seed: text,
         seeds: text,
         seconds: text,
+        workload: text,
         moves: text,
         stores: text,
         replicas: text,
@@ -105,6 +109,10 @@ function faultsOf(text: string): readonly FaultKind[] {
   return unknown === undefined
     ? (kinds as FaultKind[])
     : exitWithUsage(`--faults: there is no fault ${unknown}`);
+}
+
+function workloadOf(text: string): Workload {
+  return workloads.find((name) => name === text) ?? exitWithUsage(`--workload: there is no workload ${text}`);
 }
 
 /** Returns undefined after printing help. */
@@ -149,6 +157,7 @@ export function simOptions(args: readonly string[]): SimOptions | undefined {
     out: values.out as string | undefined,
     run: {
       seconds: count('seconds', 1, 3_600) ?? 30,
+      ...(values.workload === undefined ? {} : { workload: workloadOf(values.workload as string) }),
       ...(movesMs === 0 ? {} : { movesMs }),
       ...(stores === undefined ? {} : { stores }),
       ...(replicas === undefined ? {} : { replicas }),

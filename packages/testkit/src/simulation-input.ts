@@ -1,7 +1,8 @@
 import { limits } from '@flotilla/wire';
 import { CHECKPOINT_MS_MAX, STORES_MAX } from './cluster-shape.ts';
-import { InputError, integerOf, listOf, numberOf, show } from './input.ts';
+import { InputError, integerOf, listOf, numberOf, oneOf, show } from './input.ts';
 import type { SimulationOptions } from './simulation.ts';
+import { workloads } from './workload/coordination/workloads.ts';
 import { faultKinds } from './world/faults.ts';
 
 /** Validates options, which may come from user programs. Throws an `InputError`. */
@@ -10,6 +11,7 @@ export function checkSimulationOptions(options: SimulationOptions): void {
     options;
   integerOf(seed, 'seed', 0, 0xffff_ffff);
   integerOf(seconds, 'seconds', 1, 3_600);
+  if (options.workload !== undefined) oneOf(options.workload, 'workload', workloads);
   if (stores !== undefined) integerOf(stores, 'stores', 1, STORES_MAX);
   if (options.replicas !== undefined) integerOf(options.replicas, 'replicas', 1, limits.replicasPerGroup);
   if (groups !== undefined) integerOf(groups, 'groups', 1, 64);

@@ -23,6 +23,10 @@ import {
   shuffler,
 } from './workload/admin-requests.ts';
 import { CommandReplay } from './workload/command-replay.ts';
+import type { CoordinationCounts } from './workload/coordination/activity.ts';
+import type { Application } from './workload/coordination/application.ts';
+import { CoordinationLoad } from './workload/coordination/load.ts';
+import type { Workload } from './workload/coordination/workloads.ts';
 import { type KeySpace, keySpace } from './workload/keys.ts';
 import { type Decision, Operator } from './workload/operator.ts';
 import { Recorder } from './workload/recorder.ts';
@@ -39,6 +43,8 @@ export interface SimulationOptions {
   readonly seed: number;
   /** Simulated seconds of load and faults. Bootstrap and the final checks add a few more. */
   readonly seconds: number;
+  /** What the clients do. Default: `plain`. */
+  readonly workload?: Workload;
   /** Default: `replicas`, plus 3 if shards move. */
   readonly stores?: number;
   /**
@@ -106,6 +112,8 @@ export interface SimulationResult {
   /** Commands that were sent once more after they had been executed. */
   readonly echoes: number;
   readonly moves: MoveCounts;
+  /** Absent if the workload is `plain`. */
+  readonly coordination?: Readonly<CoordinationCounts>;
   /** Number of times that each failpoint fired. */
   readonly rare: Readonly<Record<string, number>>;
   /** Time from the end of the faults to full recovery. */
@@ -176,7 +184,8 @@ class Simulation {
   readonly #recorder: Recorder;
   readonly #random: Prng;
   readonly #keys: KeySpace;
-  readonly #workers: Worker[] = [];
+  readonly #coordination: CoordinationLoad | undefined;
+  readonly #workers: (Worker | Application)[] = [];
   readonly #operators: Operator[] = [];
   #echo: CommandReplay | undefined;
   #stepEcho: StepReplay | undefined;
@@ -203,7 +212,19 @@ class Simulation {
     if (options.movesMs !== undefined) this.#startStepEcho();
     this.#recorder = new Recorder(world.events, () => world.time.monoMs());
     this.#random = world.random.fork('simulation');
-    this.#keys = keySpace(shape.registers, shape.lists, shape.counters);
+    const { workload = 'plain' } = options;
+    if (workload === 'plain') {
+      this.#keys = keySpace(shape.registers, shape.lists, shape.counters);
+      return;
+    }
+    this.#keys = keySpace(0, 0, 0);
+    this.#coordination = new CoordinationLoad({
+      workload,
+      cluster: this.#cluster,
+      recorder: this.#recorder,
+      random: this.#random.fork('coordination'),
+      upgrades: shape.finalizeAtMs !== undefined,
+    });
   }
 
   run(): void {
@@ -239,6 +260,7 @@ class Simulation {
     checks.endReplacements();
     checks.endUpgrade();
     if (isMoving) checks.balance();
+    if (this.#coordination !== undefined) checks.endCoordination(this.#coordination);
     checks.converge();
     checks.checkLeftovers();
     this.#recoveryMs = world.time.monoMs() - healedMs;
@@ -292,6 +314,10 @@ class Simulation {
     const { thinkMs, bursts } = this.#schedule.shape;
     const few = sequentialKeySpace(this.#schedule.shape);
     for (let number = 1; number <= clients; number++) {
+      if (this.#coordination !== undefined) {
+        this.#workers.push(this.#coordination.startClient(`c${number}`, workersPerClient, thinkMs));
+        continue;
+      }
       const client = this.#cluster.addClient(`c${number}`);
       const burst = bursts[(number - 1) % bursts.length] as number;
       for (let at = 1; at <= workersPerClient; at++) {
@@ -435,13 +461,14 @@ class Simulation {
 
   result(failure: CheckFailure | undefined): SimulationResult {
     const { world, stores } = this.#cluster;
+    const coordination = this.#coordination?.counts;
     return {
       seed: this.#options.seed,
       hash: world.events.hash,
       events: world.events.count,
       virtualMs: world.time.monoMs(),
-      operations: this.#recorder.operations.length,
-      unknown: this.#recorder.unknown,
+      operations: this.#recorder.operations.length + (coordination?.calls ?? 0),
+      unknown: this.#recorder.unknown + (coordination?.unknownCommits ?? 0),
       scans: this.#recorder.scans.length,
       elections: this.#cluster.elections,
       snapshots: world.logged.get('snapshot-installed') ?? 0,
@@ -452,6 +479,7 @@ class Simulation {
       strikes: this.#injector.strikes,
       echoes: this.#echo?.count ?? 0,
       moves: world.tally.counts,
+      ...(coordination === undefined ? {} : { coordination }),
       rare: Object.fromEntries(world.rare.taken),
       recoveryMs: this.#recoveryMs,
       schedule: this.#schedule,

@@ -1,5 +1,7 @@
 import { failpointDescriptions } from '@flotilla/ports';
+import { formatCoordination } from './report.ts';
 import type { SeedRun } from './sim-seeds.ts';
+import { type CoordinationCounts, emptyCounts } from './workload/coordination/activity.ts';
 import { faultKinds } from './world/faults.ts';
 
 const names = [
@@ -24,6 +26,7 @@ export class Totals {
   #digests = 0;
   #twice = 0;
   readonly #sums = new Map<string, number>();
+  readonly #coordination = emptyCounts();
   readonly #faults = new Map<string, number>();
   readonly #failpoints = new Map<string, number>();
 
@@ -35,6 +38,8 @@ export class Totals {
     this.#virtualMs += result.virtualMs;
     for (const name of names) this.#add(name, result[name]);
     for (const [name, count] of Object.entries(result.moves)) this.#add(name, count);
+    for (const [name, count] of Object.entries(result.coordination ?? {}))
+      this.#coordination[name as keyof CoordinationCounts] += count;
     for (const [kind, count] of Object.entries(result.faultCounts)) add(this.#faults, kind, count);
     for (const [point, count] of Object.entries(result.rare)) add(this.#failpoints, point, count);
   }
@@ -45,6 +50,7 @@ export class Totals {
     return [
       `${this.#seeds} seeds${passed}: ${of('operations')} operations, ${of('elections')} elections, ` +
         `${of('snapshots')} snapshots, ${of('crashes')} crashes, ${of('powerCuts')} power cuts`,
+      ...(this.#coordination.calls === 0 ? [] : [`coordination: ${formatCoordination(this.#coordination)}`]),
       `moves: ${of('begun')} begun, ${of('done')} done, ${of('cancelled')} cancelled, ${of('hit')} with faults in them, ` +
         `${of('restarted')} copies restarted, ${this.#digests} digests that differ`,
       `faults: ${of('faults')}, and ${of('strikes')} right after a step of a move; ${of('echoes')} writes were delivered twice`,

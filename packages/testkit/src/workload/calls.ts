@@ -35,6 +35,11 @@ export class SimWrite extends WriteOperation {
     }
   }
 
+  expireAfter(ttlMs: number): void {
+    this.flags |= Flag.ttl;
+    this.ttl = ttlMs;
+  }
+
   settled(): void {
     this.#done(this.failure === undefined ? writeOutcome(this.result) : failureOutcome(this.failure));
   }

@@ -21,12 +21,14 @@ const consensus: ReadonlySet<number> = new Set([
   FrameKind.voteRefusal,
 ]);
 
-/** Move frames of both lanes. A move must tolerate the loss or delay of any message. */
+/** Frames of moves and of transaction recovery. Both must tolerate the loss or delay of any message. */
 const ofMoves: ReadonlySet<number> = new Set([
   FrameKind.moveAsk,
   FrameKind.moveReply,
   FrameKind.moveStep,
   FrameKind.moveStepReply,
+  FrameKind.recovery,
+  FrameKind.recoveryReply,
 ]);
 
 const ofConfigs: ReadonlySet<number> = new Set([FrameKind.config, FrameKind.configDelta]);

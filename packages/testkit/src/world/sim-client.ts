@@ -8,6 +8,8 @@ import type { SimWorld } from './sim-world.ts';
 
 /** Overrides for instrumenting a client process. */
 export interface SimClientOverrides {
+  /** Counts restarts, so that each run of a client makes its own random choices. */
+  readonly run?: number;
   readonly gate?: ProcessGate;
   readonly makeCore?: (ports: ClientPorts, options: ClientOptions) => ClientCore;
 }
@@ -24,7 +26,9 @@ export class SimClient {
   constructor(world: SimWorld, id: string, options: ClientOptions, overrides: SimClientOverrides = {}) {
     this.id = id;
     this.gate = overrides.gate ?? new ProcessGate();
-    const random = world.random.fork(`client ${id}`);
+    const random = world.random.fork(
+      overrides.run === undefined ? `client ${id}` : `client ${id} ${overrides.run}`,
+    );
     this.clock = new NodeClock(world.time, {
       rate: 1 + (random.unit() - 0.5) * 0.002,
       originMs: random.unit() * 1_000,
@@ -54,6 +58,11 @@ export class SimClient {
 
   close(): void {
     this.core.close();
+    this.crash();
+  }
+
+  /** Ends the process at once. Its pending calls never complete. */
+  crash(): void {
     this.gate.die();
     this.#network.stop();
   }

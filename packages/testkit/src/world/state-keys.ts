@@ -13,6 +13,9 @@ export const KIND_AT: number = COPY_AT + 8;
 const GID_NONE = 0xffff_ffff;
 /** The key kind of shard records under {@link GROUP_SHARD}. The key's name is the shard number. */
 const SHARD_RECORD = 2;
+/** The key kind of a shard's system items. Their names start with a type. */
+const SYSTEM_ITEM = 5;
+const [INTENT, DECISION] = [1, 2];
 
 export interface ReplicaKey {
   readonly group: GroupName;
@@ -57,6 +60,12 @@ export function copyOf(key: Uint8Array): number {
 /** Returns the shard number if the group-level key is a shard record. */
 export function recordedShardOf(key: Uint8Array): number | undefined {
   return key[KIND_AT] === SHARD_RECORD ? u16At(key, KIND_AT + 1) : undefined;
+}
+
+/** Whether the key of a shard holds an intent or a decision. */
+export function isTransactionItem(key: Uint8Array): boolean {
+  const type = key[KIND_AT + 1];
+  return key[KIND_AT] === SYSTEM_ITEM && (type === INTENT || type === DECISION);
 }
 
 /** Returns the key prefix of a shard copy. */

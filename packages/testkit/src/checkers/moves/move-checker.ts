@@ -114,7 +114,7 @@ export class MoveChecker {
       const count = predicted ?? Math.max(0, after.revision - before.revision);
       // A lone command that changed its shard has executed.
       total += predicted ?? (head.count === 1 && count > 0 ? 1 : 0);
-      const expected = { ...before, revision: this.#revisionAfter(shard, before, after, count) };
+      const expected = { ...before, revision: before.revision + count };
       this.#expectOnly(group, shard, expected, after, () => {
         const did = after.revision - before.revision;
         return `executed ${did} commands of entry ${group.index} where their sessions allow ${count}`;
@@ -128,17 +128,12 @@ export class MoveChecker {
     for (const { shard } of readTimeBody(new Reader(entry, head.bodyAt))) {
       const before = group.shards.get(shard) ?? INITIAL_FACTS;
       const after = state.facts(shard);
-      const count = before.state === 'serving' && after.revision > before.revision ? 1 : 0;
-      const expected = { ...before, revision: this.#revisionAfter(shard, before, after, count) };
+      const taken = after.revision - before.revision;
+      const took = before.state === 'serving' && (this.#sessions.predicts(shard) ? taken === 1 : taken > 0);
+      const expected = took ? { ...before, revision: after.revision } : before;
       this.#expectOnly(group, shard, expected, after, () => `changed with the time entry ${group.index}`);
       group.shards.set(shard, after);
     }
-  }
-
-  /** The revision expected after `count` changes. In a watched shard, their events may take further revisions. */
-  #revisionAfter(shard: number, before: ShardFacts, after: ShardFacts, count: number): number {
-    const least = before.revision + count;
-    return count > 0 && this.#sessions.watched.has(shard) ? Math.max(least, after.revision) : least;
   }
 
   #expectOnly(

@@ -36,13 +36,17 @@ interface Row {
 export class SessionModel {
   /** By shard and session. */
   readonly #rows = new Map<string, Row>();
-  /** The shards in which a feed may have been opened. */
-  readonly watched: Set<number> = new Set();
   readonly #command = emptyCommand();
+  /** Shards that transactions or watches have used. Locks delay their commands, and events take revisions. */
+  readonly #unpredicted = new Set<number>();
+
+  predicts(shard: number): boolean {
+    return !this.#unpredicted.has(shard);
+  }
 
   /**
    * Returns the expected number of executed commands for each shard in the batch. It is undefined for a serving shard that
-   * a command without a session may have changed: the histories of transactions and watches check those.
+   * has received a command without a session: the histories of transactions and watches check those.
    */
   apply(
     entry: Uint8Array,
@@ -55,16 +59,17 @@ export class SessionModel {
     const name = hexEncode(session);
     const openedAt = sessionOpenedAt(session);
     const executed = new Map<number, number | undefined>();
-    const unpredicted: number[] = [];
     for (let at = 0; at < head.count; at++) {
       const command = this.#command;
       readCommand(from, command);
       const { shard, seqOffset, epoch } = command;
       const count = executed.get(shard) ?? 0;
       executed.set(shard, count);
-      if (command.op === Op.openFeed) this.watched.add(shard);
       if (!hasSession(command.op)) {
-        unpredicted.push(shard, ...partShards(command));
+        for (const each of [shard, ...partShards(command)]) {
+          this.#unpredicted.add(each);
+          executed.set(each, 0);
+        }
         continue;
       }
       const { epoch: served, timeFloor } = view(shard);
@@ -75,7 +80,8 @@ export class SessionModel {
       if (now >= openedAt + sessionLimits.life) continue;
       if (this.#executes(`${shard} ${name}`, floor, floor + seqOffset)) executed.set(shard, count + 1);
     }
-    for (const shard of unpredicted) executed.set(shard, view(shard).epoch === undefined ? 0 : undefined);
+    for (const shard of executed.keys())
+      if (!this.predicts(shard)) executed.set(shard, view(shard).epoch === undefined ? 0 : undefined);
     return executed;
   }
 

@@ -1,0 +1,39 @@
+import type { Caller } from './caller.ts';
+import type { Task } from './task.ts';
+
+/** One use of transactions or watches, with the checks of its guarantees. Its state survives client crashes. */
+export interface Activity {
+  /** Performs one random operation. */
+  step(caller: Caller): Task;
+  /** Reads the final state and checks it, after the last fault. It is repeated if a call fails. */
+  finish(caller: Caller): Task;
+}
+
+/** What the clients of a run did. */
+export interface CoordinationCounts {
+  /** Completed reads, writes and commits, with any outcome. */
+  calls: number;
+  commits: number;
+  /** Commits that used two-phase commit, according to the client's routes. */
+  distributed: number;
+  conflicts: number;
+  /** Commits that ended with an unknown outcome. */
+  unknownCommits: number;
+  /** Calls refused because the cluster was still at format 1. */
+  unsupported: number;
+  clientCrashes: number;
+  clientPauses: number;
+}
+
+export function emptyCounts(): CoordinationCounts {
+  return {
+    calls: 0,
+    commits: 0,
+    distributed: 0,
+    conflicts: 0,
+    unknownCommits: 0,
+    unsupported: 0,
+    clientCrashes: 0,
+    clientPauses: 0,
+  };
+}

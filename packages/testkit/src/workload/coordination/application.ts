@@ -1,0 +1,124 @@
+import type { Prng } from '@flotilla/base';
+import type { SimCluster } from '../../sim-cluster.ts';
+import type { SimClient } from '../../world/sim-client.ts';
+import type { Activity } from './activity.ts';
+import { Caller, type CallerContext, ReadFailed } from './caller.ts';
+import { runTask, type Task } from './task.ts';
+
+/** Mean time between two crashes or pauses of one client. */
+const FAULT_INTERVAL_MS = 2_000;
+const RESTART_MS_MAX = 500;
+/** On both sides of the time after which a leader settles an intent. */
+const PAUSES_MS = [100, 400, 800, 1_300, 2_500] as const;
+
+export interface ApplicationOptions {
+  readonly name: string;
+  readonly cluster: SimCluster;
+  readonly random: Prng;
+  readonly context: CallerContext;
+  readonly activities: readonly Activity[];
+  readonly callers: number;
+  /** Mean pause of a caller between two operations. */
+  readonly thinkMs: number;
+}
+
+/** Runs an operation. Returns false if a failed read ended it. */
+export function* attempt(operation: Task): Task<boolean> {
+  try {
+    yield* operation;
+    return true;
+  } catch (error) {
+    if (error instanceof ReadFailed) return false;
+    throw error;
+  }
+}
+
+/** A client process whose callers run the activities. It crashes or pauses during some of its commits. */
+export class Application {
+  readonly #options: ApplicationOptions;
+  #client: SimClient;
+  #runs = 0;
+  #running = 0;
+  #faultAtMs = 0;
+  #isStopped = false;
+
+  constructor(options: ApplicationOptions) {
+    this.#options = options;
+    this.#client = options.cluster.addClient(options.name);
+    this.#startCallers();
+  }
+
+  get isBusy(): boolean {
+    return this.#running > 0;
+  }
+
+  /** Starts no more operations and injects no more faults. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#client.gate.resume();
+  }
+
+  #startCallers(): void {
+    const { name, random, context, callers } = this.#options;
+    const { core, timers } = this.#client;
+    for (let at = 1; at <= callers; at++) {
+      const caller = new Caller(`${name}.${at}`, core, random.fork(`${this.#runs} ${at}`), context);
+      caller.onCommit = () => this.#commitStarts();
+      runTask(this.#work(caller), (step) => timers.soon(step));
+    }
+    this.#running = callers;
+    this.#planFault();
+  }
+
+  *#work(caller: Caller): Task {
+    const { activities, thinkMs } = this.#options;
+    for (;;) {
+      yield* caller.sleep(-Math.log(1 - caller.random.unit()) * thinkMs);
+      if (this.#isStopped) break;
+      yield* attempt(caller.pick(activities).step(caller));
+    }
+    this.#running--;
+  }
+
+  #planFault(): void {
+    const { cluster, random } = this.#options;
+    this.#faultAtMs = cluster.world.time.monoMs() + 2 * FAULT_INTERVAL_MS * random.unit();
+  }
+
+  /** The delay ranges from 0.1 to 30 ms, to reach every step of a commit on both fast and slow clusters. */
+  #commitStarts(): void {
+    const { cluster, random } = this.#options;
+    const { time } = cluster.world;
+    if (time.monoMs() < this.#faultAtMs) return;
+    this.#faultAtMs = Number.POSITIVE_INFINITY;
+    time.set(0.1 * 300 ** random.unit(), () => {
+      if (this.#isStopped) return;
+      if (random.chance(0.4)) this.#crash();
+      else this.#pause();
+    });
+  }
+
+  #crash(): void {
+    const { name, cluster, random, context } = this.#options;
+    context.counts.clientCrashes++;
+    context.events.tell(`fault: client ${name} crashes`);
+    this.#client.crash();
+    cluster.world.time.set(random.unit() * RESTART_MS_MAX, () => {
+      this.#client = cluster.restartClient(this.#client, ++this.#runs);
+      this.#startCallers();
+    });
+  }
+
+  #pause(): void {
+    const { name, cluster, random, context } = this.#options;
+    const { gate } = this.#client;
+    const pauseMs = PAUSES_MS[random.below(PAUSES_MS.length)] as number;
+    context.counts.clientPauses++;
+    context.events.tell(`fault: client ${name} pauses for ${pauseMs} ms`);
+    gate.pause();
+    cluster.world.time.set(pauseMs, () => {
+      this.#planFault();
+      gate.resume();
+    });
+  }
+}

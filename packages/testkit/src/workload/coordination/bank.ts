@@ -1,0 +1,87 @@
+import { CheckFailure } from '../../checkers/failure.ts';
+import type { Activity } from './activity.ts';
+import { type Caller, type Found, formatFound } from './caller.ts';
+import type { Task } from './task.ts';
+import { type SimTransaction, transact } from './transaction.ts';
+
+const ACCOUNTS = 5;
+/** The lowest balance that a transfer may leave. An absent account has a balance of 0. */
+const BALANCE_MIN = -3;
+
+interface Branch {
+  readonly prefix: string;
+  readonly accounts: readonly string[];
+  /** Accounts with a balance of 0 are deleted, so keys disappear and return. */
+  readonly closesAccounts: boolean;
+}
+
+/** The accounts with a hash tag share a shard, so a scan needs several pages of it. */
+const BRANCHES: readonly Branch[] = ['{bank}', '', '', ''].map((tag, number) => {
+  const prefix = `bank/${number}/`;
+  const accounts = Array.from({ length: ACCOUNTS }, (_, at) => `${prefix}${at === 0 ? '' : tag}${at}`);
+  return { prefix, accounts, closesAccounts: number % 2 === 1 };
+});
+
+type Accounts = readonly (Found | undefined)[];
+
+/** Transfers between the accounts of a branch. Every consistent view of a branch has a total of 0. */
+export class Bank implements Activity {
+  *step(caller: Caller): Task {
+    const branch = caller.pick(BRANCHES);
+    const dice = caller.random.below(100);
+    if (dice < 70) yield* transact(caller, (tx) => transfer(caller, tx, branch));
+    else if (dice < 88) yield* audit(caller, branch);
+    else yield* readTwice(caller, branch);
+  }
+
+  *finish(caller: Caller): Task {
+    for (const branch of BRANCHES) while (!(yield* audit(caller, branch)));
+  }
+}
+
+function balanceOf(account: Found | undefined): number {
+  return Number(account?.value ?? 0);
+}
+
+function* scanAccounts(tx: SimTransaction, { prefix, accounts }: Branch): Task<Accounts> {
+  const records = yield* tx.scan(prefix, ACCOUNTS);
+  return accounts.map((name) => records.find(({ key }) => key === name));
+}
+
+function* transfer(caller: Caller, tx: SimTransaction, branch: Branch): Task {
+  const { random } = caller;
+  const from = caller.pick(branch.accounts);
+  const to = caller.pick(branch.accounts.filter((key) => key !== from));
+  const records = yield* random.chance(0.1) ? scanAccounts(tx, branch) : tx.getMany([from, to]);
+  const amount = 1 + random.below(2);
+  const balance = (name: string): number => balanceOf(records.find((record) => record?.key === name));
+  if (balance(from) - amount < BALANCE_MIN) return;
+  const set = (key: string, value: number): void =>
+    tx.write(key, value === 0 && branch.closesAccounts ? undefined : String(value));
+  set(from, balance(from) - amount);
+  set(to, balance(to) + amount);
+}
+
+/** Returns whether the audit committed. */
+function* audit(caller: Caller, branch: Branch): Task<boolean> {
+  const records = yield* transact(caller, (tx) =>
+    caller.random.chance(0.4) ? scanAccounts(tx, branch) : tx.getMany(branch.accounts),
+  );
+  if (records !== undefined) checkTotal(`an audit by ${caller.name}`, branch, records);
+  return records !== undefined;
+}
+
+/** Versions never repeat, so accounts that two plain reads find unchanged all had these balances in between. */
+function* readTwice(caller: Caller, branch: Branch): Task {
+  const first = yield* caller.getMany(branch.accounts);
+  const second = yield* caller.getMany(branch.accounts);
+  if (first.every((record, at) => record !== undefined && record.version === second[at]?.version))
+    checkTotal(`plain reads by ${caller.name}`, branch, first);
+}
+
+function checkTotal(reader: string, { prefix, accounts }: Branch, records: Accounts): void {
+  const total = records.reduce((sum, record) => sum + balanceOf(record), 0);
+  if (total === 0) return;
+  const story = accounts.map((key, at) => formatFound(key, records[at]));
+  throw new CheckFailure('bank', `${reader} found a total of ${total} instead of 0 in ${prefix}`, story);
+}

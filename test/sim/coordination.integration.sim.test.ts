@@ -1,0 +1,29 @@
+import { report, type SimulationOptions, simulate } from '@flotilla/testkit';
+import { expect, test } from 'vitest';
+
+// A few short runs of the transaction workloads under all faults. The long suite runs fresh seeds.
+
+const FIRST = Number(process.env.FLOTILLA_SEED ?? 1);
+
+function run(options: SimulationOptions) {
+  const result = simulate(options);
+  if (result.failure !== undefined) throw new Error(report(options, result));
+  return result;
+}
+
+test('transactions keep their guarantees through faults, moves and an upgrade', { timeout: 300_000 }, () => {
+  const results = [0, 1, 2].map((at) =>
+    run({ seed: FIRST + at, workload: 'coordination', seconds: 4, stores: 4, movesMs: 400, thinkMs: 30 }),
+  );
+  for (const name of ['distributed', 'conflicts', 'unsupported', 'clientCrashes', 'clientPauses'] as const)
+    expect(
+      results.some(({ coordination }) => (coordination?.[name] ?? 0) > 0),
+      name,
+    ).toBe(true);
+  expect(results.some(({ moves }) => moves.done > 0)).toBe(true);
+});
+
+test('a seed determines every event of a run with client crashes', { timeout: 300_000 }, () => {
+  const options = { seed: FIRST, workload: 'coordination', seconds: 2 } as const;
+  expect(run(options).hash).toBe(run(options).hash);
+});
