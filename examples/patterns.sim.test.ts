@@ -1,6 +1,6 @@
 import { testCluster } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
-import { eachPage, lock, placeOrder, unlock, withdraw } from './patterns.ts';
+import { eachPage, move, placeOrder, publish, withdraw } from './patterns.ts';
 
 test('concurrent withdrawals never overdraw an account', async () => {
   using cluster = testCluster({ seed: 5 });
@@ -20,22 +20,30 @@ test('concurrent withdrawals never overdraw an account', async () => {
   cluster.check();
 });
 
-test('a lock is exclusive, expires, and cannot be released by a previous owner', async () => {
+test('concurrent moves never overdraw an account or lose money', async () => {
   using cluster = testCluster({ seed: 6 });
   const db = cluster.client();
   await cluster.run(async () => {
-    const first = await lock(db, 'report', 'anna', 2_000);
-    expect(first).toBeDefined();
-    expect(await lock(db, 'report', 'bert', 2_000)).toBeUndefined();
-    await cluster.advance(4_000);
-    const second = await lock(db, 'report', 'bert', 60_000);
-    expect(second).toBeGreaterThan(first ?? 0);
-    await unlock(db, 'report', first ?? 0);
-    expect(await lock(db, 'report', 'cleo', 2_000)).toBeUndefined();
-    await unlock(db, 'report', second ?? 0);
-    expect(await lock(db, 'report', 'cleo', 2_000)).toBeDefined();
+    await db.put('a', '1000');
+    const moved = await Promise.all([1, 2, 3].map(() => move(db, 'a', 'b', 400)));
+    expect(moved.sort()).toEqual([false, true, true]);
+    expect((await db.getMany(['a', 'b'])).map((record) => record?.text())).toEqual(['200', '800']);
   });
-  cluster.check();
+});
+
+test('reports are built one at a time', async () => {
+  using cluster = testCluster({ seed: 6 });
+  const db = cluster.client();
+  const steps: string[] = [];
+  const build = async () => {
+    steps.push('begin');
+    await cluster.advance(15_000);
+    return `${steps.push('end')}`;
+  };
+  await cluster.run(async () => {
+    await Promise.all([publish(db, build), publish(db, build)]);
+    expect([steps, (await db.get('report'))?.text()]).toEqual([['begin', 'end', 'begin', 'end'], '4']);
+  });
 });
 
 test('pages hold every record once, in the order of the keys', async () => {

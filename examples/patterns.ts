@@ -1,6 +1,6 @@
 import { ConflictError, type Db, FlotillaError, type KeyRecord } from '@flotilla/client';
 
-/** Common usage patterns, quoted in docs/guide/client.md. */
+/** Common usage patterns, quoted in docs/guide. */
 
 /** Withdraws money from an account. Returns false if the balance is too low. */
 export async function withdraw(db: Db, account: string, cents: number): Promise<boolean> {
@@ -17,24 +17,23 @@ export async function withdraw(db: Db, account: string, cents: number): Promise<
   }
 }
 
-/** Returns the lock's version, or undefined if it is already held. Count `ttl` from before the call. */
-export async function lock(db: Db, name: string, owner: string, ttl: number): Promise<number | undefined> {
-  try {
-    const { version } = await db.put(`lock/${name}`, owner, { ifAbsent: true, ttl });
-    return version;
-  } catch (error) {
-    if (error instanceof ConflictError) return undefined;
-    throw error;
-  }
+/** Moves money between two different accounts. Returns false if the balance is too low. */
+export function move(db: Db, from: string, to: string, cents: number): Promise<boolean> {
+  return db.transaction(async (tx) => {
+    const [source, target] = await tx.getMany([from, to]);
+    const balance = Number(source?.text() ?? 0);
+    if (balance < cents) return false;
+    tx.put(from, `${balance - cents}`);
+    tx.put(to, `${Number(target?.text() ?? 0) + cents}`);
+    return true;
+  });
 }
 
-/** Releases a lock, unless it has expired or has a new owner. */
-export async function unlock(db: Db, name: string, version: number): Promise<void> {
-  try {
-    await db.delete(`lock/${name}`, { ifVersion: version });
-  } catch (error) {
-    if (!(error instanceof ConflictError)) throw error;
-  }
+/** Builds and stores a report, one caller at a time. */
+export async function publish(db: Db, build: (signal: AbortSignal) => Promise<string>): Promise<void> {
+  await using lock = await db.lock('report', { ttl: 10_000 });
+  const value = await build(lock.signal);
+  await db.atomic({ checks: [lock.check], writes: [{ type: 'put', key: 'report', value }] });
 }
 
 /** Calls `visit` with consecutive pages of at most `limit` records. */

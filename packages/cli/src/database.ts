@@ -1,5 +1,9 @@
 import { readFileSync } from 'node:fs';
 import type {
+  AtomicRequest,
+  Election,
+  Lease,
+  LeaseOptions,
   ChangeResult,
   ClusterConfig,
   ClusterPolicy,
@@ -142,6 +146,18 @@ export class Database {
 
   watch(options: WatchOptions): Watch {
     return this.#db.watch(options);
+  }
+
+  atomic(request: AtomicRequest): Promise<void> {
+    return this.#db.atomic(request);
+  }
+
+  lock(name: Uint8Array, options: LeaseOptions): Promise<Lease> {
+    return this.#db.lock(name, options);
+  }
+
+  election(name: Uint8Array): Election {
+    return this.#db.election(name);
   }
 
   /** Here and below, `plan` requests a dry run. */

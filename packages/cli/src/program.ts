@@ -1,3 +1,5 @@
+import { lockCommands } from './commands/locks.ts';
+import { txnCommand } from './commands/txn.ts';
 import { Command, CommanderError } from 'commander';
 import type { CommandSpec, Context, Io } from './command-spec.ts';
 import { benchCommand } from './commands/bench.ts';
@@ -44,6 +46,8 @@ const specs: readonly CommandSpec[] = [
   storeCommand,
   ...dataCommands,
   watchCommand,
+  txnCommand,
+  ...lockCommands,
   ...transferCommands,
   ...healthCommands,
   verifyCommand,

@@ -1,3 +1,6 @@
+import { lockKey, waitForLease } from './leases/lock.ts';
+import { acquire, checkLeaseOptions, type Lease, type LeaseOptions } from './leases/lease.ts';
+import { Election } from './leases/election.ts';
 import { EMPTY_BYTES } from '@flotilla/base';
 import { Op } from '@flotilla/wire';
 import { Admin } from './admin.ts';
@@ -177,6 +180,21 @@ export class Db implements AsyncDisposable {
   /** Loads the keys with a prefix into memory and keeps them current, until the mirror is closed. */
   mirror(options: MirrorOptions): Promise<Mirror> {
     return Mirror.open(this.#scope, options);
+  }
+
+  /** Creates a record that this client renews until the lease is released. Throws `ConflictError` if the key exists. */
+  async lease(key: Bytes, value: Bytes, options: LeaseOptions): Promise<Lease> {
+    checkLeaseOptions('a lease', options);
+    return acquire(this.#scope, key, value, options);
+  }
+
+  /** Waits for the lease on `flotilla/lock/NAME`: indefinitely, unless the options have a `timeout`. */
+  async lock(name: Bytes, options: LeaseOptions): Promise<Lease> {
+    return waitForLease(this.#scope, lockKey('lock', name), EMPTY_BYTES, options);
+  }
+
+  election(name: Bytes): Election {
+    return new Election(this.#scope, name);
   }
 
   /** Closes all connections. Pending calls fail with `ClosedError`. */

@@ -73,3 +73,5 @@ export { type Bytes, type KeyInfo, KeyRecord, type RangeOptions } from './values
 export type { VerifyOptions, VerifyProgress, VerifyReport, VerifyReportProblem } from './verify.ts';
 export type { Mirror, MirrorChange, MirrorOptions } from './watch/mirror.ts';
 export type { Watch, WatchEvent, WatchOptions } from './watch/watch.ts';
+export type { Election, Leader } from './leases/election.ts';
+export type { Lease, LeaseOptions } from './leases/lease.ts';

@@ -1,0 +1,41 @@
+import { once } from 'node:events';
+import { connect, type Db, type Mirror } from '@flotilla/client';
+
+/**
+ * Settings that reload while the program runs. They are one record, so a reader never sees half of a change. Reading them
+ * costs no round trip and keeps working while the cluster is unreachable.
+ */
+
+export interface Settings {
+  readonly greeting: string;
+  readonly requestsPerSecond: number;
+}
+
+const KEY = 'settings/web';
+export const DEFAULTS: Settings = { greeting: 'hello', requestsPerSecond: 100 };
+
+/** Changes some settings. Concurrent changes to the others are kept. */
+export function update(db: Db, change: Partial<Settings>): Promise<void> {
+  return db.transaction(async (tx) => {
+    tx.put(KEY, JSON.stringify({ ...(await tx.get(KEY))?.json<Settings>(), ...change }));
+  });
+}
+
+export function follow(db: Db): Promise<Mirror> {
+  return db.mirror({ prefix: KEY });
+}
+
+export function current(mirror: Mirror): Settings {
+  return { ...DEFAULTS, ...mirror.get(KEY)?.json<Partial<Settings>>() };
+}
+
+if (import.meta.main) {
+  await using db = await connect(process.env.FLOTILLA_ENDPOINTS ?? '127.0.0.1:7401');
+  const service = db.namespace('examples/config/');
+  using mirror = await follow(service);
+  console.log('started with', current(mirror));
+  const reloaded = once(mirror, 'change');
+  await update(service, { requestsPerSecond: current(mirror).requestsPerSecond + 50 });
+  await reloaded;
+  console.log('reloaded', current(mirror));
+}

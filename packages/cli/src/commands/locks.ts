@@ -1,0 +1,141 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { constants } from 'node:os';
+import type { Leader, Lease, LeaseOptions } from '@flotilla/client';
+import { parseDuration } from '@flotilla/server/texts';
+import type { Command } from 'commander';
+import type { CommandSpec, Context, Options } from '../command-spec.ts';
+import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
+import { parseOption } from '../globals.ts';
+import { untilSignal } from '../moves/until-signal.ts';
+import { bytesOfArgument, jsonField, printable } from '../text/bytes.ts';
+
+/** The `lock` and `elect` commands. */
+
+/** A lease ends at 80 % of its TTL, so a command that ignores SIGTERM is killed before the record expires. */
+const KILL_AFTER = 0.1;
+const WAITING_NOTE_MS = 1_000;
+
+function leaseOptions(command: Command): void {
+  command
+    .option('--ttl <time>', 'how long the lease outlives this process; at least 2s', '10s')
+    .option('--wait <time>', 'give up after this long (default: wait indefinitely)');
+}
+
+function termsOf({ ttl, wait }: Options, signal: AbortSignal): LeaseOptions {
+  const timeout = typeof wait === 'string' ? { timeout: parseOption('--wait', () => parseDuration(wait)) } : {};
+  return { ttl: parseOption('--ttl', () => parseDuration(ttl as string)), signal, ...timeout };
+}
+
+async function waitFor({ output }: Context, what: string, acquiring: Promise<Lease>): Promise<Lease> {
+  const timer = setTimeout(() => {
+    if (!output.json) output.note(`waiting for ${what}`);
+  }, WAITING_NOTE_MS);
+  try {
+    return await acquiring;
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+function lost(lease: Lease, effect: string, outcome: string): CommandFailure {
+  const { message, code } = lease.signal.reason as { message: string; code: string };
+  return new CommandFailure(`${message}; ${effect}`, ExitCode.unavailable, code, { retry: 'backoff', outcome });
+}
+
+/** Runs a command in its own process group, so that stopping it also stops what it started. Returns its exit code. */
+async function runGuarded([file = '', ...args]: readonly string[], { io }: Context, lease: Lease, stop: AbortSignal, graceMs: number): Promise<number> {
+  const detached = process.platform !== 'win32';
+  const env = { ...io.environment, FLOTILLA_LOCK_TOKEN: String(lease.token) };
+  const child = spawn(file, args, { stdio: 'inherit', detached, env });
+  const send = (signal: NodeJS.Signals): void => {
+    try {
+      if (child.pid !== undefined) process.kill(detached ? -child.pid : child.pid, signal);
+    } catch {
+      // The processes have already ended.
+    }
+  };
+  const ending = AbortSignal.any([stop, lease.signal]);
+  let killer: NodeJS.Timeout | undefined;
+  const terminate = (): void => {
+    send('SIGTERM');
+    killer = setTimeout(() => send('SIGKILL'), graceMs);
+  };
+  ending.addEventListener('abort', terminate);
+  if (ending.aborted) terminate();
+  try {
+    const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals];
+    return code ?? 128 + constants.signals[signal];
+  } finally {
+    ending.removeEventListener('abort', terminate);
+    clearTimeout(killer);
+    if (ending.aborted) send('SIGKILL');
+  }
+}
+
+const lock: CommandSpec = {
+  usage: 'lock <name> <command...>',
+  summary: 'run a command while holding a lock, with its fencing token in FLOTILLA_LOCK_TOKEN',
+  examples: ['lock report -- ./report.sh --daily', 'lock report --ttl 30s --wait 1m -- printenv FLOTILLA_LOCK_TOKEN'],
+  options: leaseOptions,
+  async run(context, [text = '', ...command], options) {
+    const name = bytesOfArgument(text, 'the name', false);
+    const database = await context.database();
+    await untilSignal(async (signal) => {
+      const terms = termsOf(options, signal);
+      await using lease = await waitFor(context, `the lock ${printable(name)}`, database.lock(name, terms));
+      const code = await runGuarded(command, context, lease, signal, KILL_AFTER * terms.ttl);
+      if (lease.signal.aborted) throw lost(lease, 'the command was stopped', 'unknown');
+      if (code !== 0) throw new QuietExit(code as ExitCode);
+    });
+  },
+};
+
+function printLeader({ output }: Context, leader: Leader): Promise<void> {
+  if (output.json) return output.value(leader === undefined ? null : { ...jsonField('value', leader.value), token: leader.token });
+  return output.line(leader === undefined ? 'no leader' : `${printable(leader.value)} leads, token ${leader.token}`);
+}
+
+const elect: CommandSpec = {
+  usage: 'elect <name> [value]',
+  summary: 'campaign with a value and lead until Ctrl-C; without a value, print the leader',
+  examples: ['elect scheduler host-1', 'elect scheduler --watch'],
+  options: (command) => {
+    leaseOptions(command);
+    command.option('--watch', 'without a value: print each change of the leader until Ctrl-C');
+  },
+  async run(context, [name = '', text], options) {
+    const { output } = context;
+    if (text !== undefined && options.watch === true) throw new CommandFailure('a value and --watch are mutually exclusive');
+    const election = (await context.database()).election(bytesOfArgument(name, 'the name', false));
+    if (text === undefined && options.watch !== true) {
+      const leader = await election.leader();
+      await printLeader(context, leader);
+      if (leader === undefined) throw new QuietExit(ExitCode.refused);
+      return;
+    }
+    await untilSignal(async (signal) => {
+      if (text === undefined) {
+        try {
+          for await (const leader of election.observe({ signal })) {
+            await printLeader(context, leader);
+            await output.flush();
+            if (output.closed) return;
+          }
+        } catch (error) {
+          if (!signal.aborted) throw error;
+        }
+        return;
+      }
+      const value = bytesOfArgument(text, 'the value', false);
+      await using lease = await waitFor(context, 'the current leader to resign', election.campaign(value, termsOf(options, signal)));
+      await printLeader(context, { value, token: lease.token });
+      await output.flush();
+      const ending = AbortSignal.any([signal, lease.signal]);
+      if (!ending.aborted) await once(ending, 'abort');
+      if (!signal.aborted) throw lost(lease, 'this process no longer leads', 'not-applied');
+    });
+  },
+};
+
+export const lockCommands: readonly CommandSpec[] = [lock, elect];

@@ -1,0 +1,80 @@
+import { plural } from '@flotilla/base';
+import type { AtomicRequest, Check, Write } from '@flotilla/client';
+import { parseDuration } from '@flotilla/server/texts';
+import type { CommandSpec } from '../command-spec.ts';
+import { CommandFailure } from '../failure.ts';
+import { parseOption } from '../globals.ts';
+import { inputName, openInput, STANDARD_INPUT } from '../stdin.ts';
+import { bytesOfHex, bytesOfText } from '../text/bytes.ts';
+import { readLines } from '../transfer/line-reader.ts';
+
+/** The `txn` command: one atomic request, as JSON. */
+
+/** Enough for the largest transaction in hexadecimal. */
+const TEXT_LENGTH_MAX = 8 * 1024 * 1024;
+const SHAPE = '{"checks": [{"key": "a", "version": 0}], "writes": [{"type": "put", "key": "a", "value": "1"}]}';
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** An ignored field could turn a conditional write into an unconditional one. */
+function fieldsOf(given: unknown, names: readonly string[]): Fields {
+  if (typeof given !== 'object' || given === null || Array.isArray(given)) throw new CommandFailure(`expected an object, as in ${SHAPE}`);
+  const unknown = Object.keys(given).find((name) => !names.includes(name));
+  if (unknown !== undefined) throw new CommandFailure(`unknown field ${JSON.stringify(unknown)}: use ${names.join(', ')}`);
+  return given as Fields;
+}
+
+function bytesIn(fields: Fields, name: 'key' | 'value'): Uint8Array {
+  const { [name]: text, [`${name}Hex`]: hex } = fields;
+  if (typeof text === 'string' && hex === undefined) return bytesOfText(text, `"${name}"`);
+  if (typeof hex === 'string' && text === undefined) return bytesOfHex(hex, `"${name}Hex"`);
+  throw new CommandFailure(`give either "${name}" or "${name}Hex", as a string in quotes`);
+}
+
+function checkOf(given: unknown): Check {
+  const fields = fieldsOf(given, ['key', 'keyHex', 'version', 'createVersion', 'value', 'valueHex']);
+  const { key: _key, keyHex: _keyHex, valueHex, ...condition } = fields;
+  const value = 'value' in fields || valueHex !== undefined ? { value: bytesIn(fields, 'value') } : {};
+  return { ...condition, ...value, key: bytesIn(fields, 'key') } as Check;
+}
+
+function writeOf(given: unknown): Write {
+  const fields = fieldsOf(given, ['type', 'key', 'keyHex', 'value', 'valueHex', 'ttl']);
+  if (fields.type === 'delete') return { type: 'delete', key: bytesIn(fieldsOf(given, ['type', 'key', 'keyHex']), 'key') };
+  if (fields.type !== 'put') throw new CommandFailure('"type" must be "put" or "delete"');
+  const ttl = typeof fields.ttl === 'string' ? parseDuration(fields.ttl) : (fields.ttl as number | undefined);
+  return { type: 'put', key: bytesIn(fields, 'key'), value: bytesIn(fields, 'value'), ...(ttl === undefined ? {} : { ttl }) };
+}
+
+function listOf<T>(fields: Fields, name: string, read: (item: unknown) => T): T[] {
+  const { [name]: list = [] } = fields;
+  if (!Array.isArray(list)) throw new CommandFailure(`"${name}" must be an array`);
+  return list.map((item, at) => parseOption(`${name}[${at}]`, () => read(item)));
+}
+
+export function parseTransaction(text: string): Required<AtomicRequest> {
+  if (text.trim() === '') throw new CommandFailure(`the input is empty: expected ${SHAPE}`);
+  const fields = fieldsOf(parseOption('not JSON', () => JSON.parse(text)), ['checks', 'writes']);
+  return { checks: listOf(fields, 'checks', checkOf), writes: listOf(fields, 'writes', writeOf) };
+}
+
+export const txnCommand: CommandSpec = {
+  usage: 'txn [file]',
+  summary: 'apply JSON checks and writes atomically (default: standard input); exits 1 if a check fails',
+  examples: ['txn transfer.json', 'txn --json < transfer.json'],
+  async run(context, [file = STANDARD_INPUT]) {
+    const { output, io } = context;
+    const name = inputName(file);
+    let text = '';
+    for await (const line of readLines(openInput(file, io))) {
+      if (line.text === undefined) throw new CommandFailure(`${name}, line ${line.number}: ${line.fault}`);
+      text += `${line.text}\n`;
+      if (text.length > TEXT_LENGTH_MAX) throw new CommandFailure(`${name} is larger than any transaction: split it`);
+    }
+    const request = parseOption(name, () => parseTransaction(text));
+    await (await context.database()).atomic(request);
+    const [checks, writes] = [request.checks.length, request.writes.length];
+    if (output.json) await output.value({ committed: true, checks, writes });
+    else await output.line(`committed ${plural(writes, 'write')} after ${plural(checks, 'check')}`);
+  },
+};

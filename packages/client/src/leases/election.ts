@@ -1,0 +1,57 @@
+import { FlotillaError } from '@flotilla/base';
+import type { Scope } from '../calls/scope.ts';
+import { get } from '../calls/single-key.ts';
+import type { Bytes } from '../values.ts';
+import { KeyChanges } from './key-changes.ts';
+import type { Lease, LeaseOptions } from './lease.ts';
+import { lockKey, waitForLease } from './lock.ts';
+
+/** Undefined while there is no leader. */
+export type Leader = { readonly value: Uint8Array; readonly token: number } | undefined;
+
+/** A lock that publishes the value of its holder. */
+export class Election {
+  readonly #scope: Scope;
+  readonly #key: Uint8Array;
+
+  constructor(scope: Scope, name: Bytes) {
+    this.#scope = scope;
+    this.#key = lockKey('election', name);
+  }
+
+  /** Waits until the caller is the leader. Releasing the lease resigns. */
+  campaign(value: Bytes, options: LeaseOptions): Promise<Lease> {
+    return waitForLease(this.#scope, this.#key, value, options);
+  }
+
+  leader(): Promise<Leader> {
+    return this.#read(undefined);
+  }
+
+  /** Yields the current leader, and again whenever it differs. A leader that lasts only briefly may be skipped. */
+  async *observe(options: { readonly signal?: AbortSignal } = {}): AsyncIterable<Leader> {
+    const { signal } = options;
+    let last = await this.#read(signal);
+    const changes = new KeyChanges(this.#scope, this.#key, signal);
+    try {
+      yield last;
+      for (;;) {
+        await changes.next('any', Number.POSITIVE_INFINITY);
+        const leader = await this.#read(signal).catch((error) => {
+          if (error instanceof FlotillaError && error.retry === 'backoff') return last;
+          throw error;
+        });
+        if (leader?.token === last?.token) continue;
+        last = leader;
+        yield leader;
+      }
+    } finally {
+      changes.close();
+    }
+  }
+
+  async #read(signal: AbortSignal | undefined): Promise<Leader> {
+    const record = await get(this.#scope, this.#key, signal && { signal });
+    return record && { value: record.value, token: record.createVersion };
+  }
+}

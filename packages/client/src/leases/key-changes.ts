@@ -1,0 +1,67 @@
+import type { Scope } from '../calls/scope.ts';
+import { watch } from '../watch/watch.ts';
+
+/** The time between polls is between half of this and all of it. */
+const POLL_MS = 1_000;
+
+type Interest = 'delete' | 'any';
+
+/**
+ * Tells a waiter when to look at a key again: after an event, and otherwise at a jittered interval. The watch only makes
+ * that sooner, so it may fail, as it does in a cluster of format 1.
+ */
+export class KeyChanges {
+  readonly #scope: Scope;
+  readonly #signal: AbortSignal | undefined;
+  readonly #closed = new AbortController();
+  /** What happened since the last wait ended. */
+  readonly #seen = new Set<Interest>();
+  #wake: (() => void) | undefined;
+
+  constructor(scope: Scope, key: Uint8Array, signal: AbortSignal | undefined) {
+    this.#scope = scope;
+    this.#signal = signal;
+    this.#follow(key).catch(() => {});
+  }
+
+  /** Also resolves when the signal aborts or the client closes. */
+  next(interest: Interest, withinMs: number): Promise<void> {
+    const { core } = this.#scope;
+    const { timers, random } = core.ports;
+    return new Promise((resolve) => {
+      const end = (): void => {
+        timers.clear(timer);
+        stopListening();
+        this.#signal?.removeEventListener('abort', end);
+        this.#seen.clear();
+        this.#wake = undefined;
+        resolve();
+      };
+      const timer = timers.set(Math.max(0, Math.min(withinMs, POLL_MS / 2 + random.below(POLL_MS / 2))), end);
+      const stopListening = core.onClosed(end);
+      this.#signal?.addEventListener('abort', end);
+      this.#wake = () => {
+        if (this.#seen.has(interest) || this.#signal?.aborted === true) end();
+      };
+      this.#wake();
+    });
+  }
+
+  close(): void {
+    this.#closed.abort();
+  }
+
+  async #follow(key: Uint8Array): Promise<void> {
+    const events = watch(this.#scope, { key, signal: this.#closed.signal });
+    await events.ready;
+    // The key may have been deleted before the watch began.
+    this.#note(true);
+    for await (const { type } of events) this.#note(type === 'delete');
+  }
+
+  #note(isDelete: boolean): void {
+    this.#seen.add('any');
+    if (isDelete) this.#seen.add('delete');
+    this.#wake?.();
+  }
+}

@@ -1,0 +1,166 @@
+import { FlotillaError } from '@flotilla/base';
+import type { TimerId } from '@flotilla/ports';
+import { Op } from '@flotilla/wire';
+import type { Scope } from '../calls/scope.ts';
+import { get, write } from '../calls/single-key.ts';
+import { ConflictError, DeadlineError, InvalidArgumentError, LeaseLostError } from '../errors.ts';
+import { checkOptions } from '../options/check.ts';
+import { leaseRules } from '../options/rules.ts';
+import type { CallOptions } from '../promise-operations.ts';
+import type { Check } from '../transactions/types.ts';
+import { type Bytes, keyOf, textOf, valueBytes, wholeNumber } from '../values.ts';
+
+/** `signal` and `timeout` apply to the acquisition only. */
+export type LeaseOptions = CallOptions & {
+  /** How long the record outlives its holder, ms; at least 2,000. */
+  readonly ttl: number;
+};
+
+/** A record that its holder renews until it is released. */
+export interface Lease extends AsyncDisposable {
+  /** The fencing token: higher than that of every earlier holder of the same key. */
+  readonly token: number;
+  /** Aborts for good when the lease is released, is lost, or was not renewed in time. It is only advisory. */
+  readonly signal: AbortSignal;
+  /** Makes a transaction fail unless the lease is still held at its commit. */
+  readonly check: Check;
+  release(): Promise<void>;
+}
+
+const TTL_MIN_MS = 2_000;
+/** Largest delay of a timer. */
+const TTL_MAX_MS = 2 ** 31 - 1;
+/** Shares of the TTL, counted from when the last successful write was sent. The rest allows for clock differences. */
+const RENEW_AT = 1 / 3;
+const LOST_AT = 0.8;
+const RETRY_MS = 100;
+
+export function checkLeaseOptions(call: string, options: LeaseOptions): void {
+  checkOptions(call, options, leaseRules);
+  if (wholeNumber(options.ttl, 'ttl', TTL_MIN_MS) > TTL_MAX_MS) throw new InvalidArgumentError('the ttl of a lease must be less than 24 days');
+}
+
+interface Terms {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  readonly ttl: number;
+}
+
+class HeldLease implements Lease {
+  readonly token: number;
+  readonly check: Check;
+  readonly #scope: Scope;
+  readonly #terms: Terms;
+  readonly #ended = new AbortController();
+  readonly #stopListening: () => void;
+  #version: number;
+  #validUntilMs = 0;
+  #timers: TimerId[] = [];
+  #released: Promise<void> | undefined;
+
+  constructor(scope: Scope, terms: Terms, token: number, sentAtMs: number) {
+    this.token = token;
+    this.check = { key: terms.key, createVersion: token };
+    this.#scope = scope;
+    this.#terms = terms;
+    this.#version = token;
+    this.#stopListening = scope.core.onClosed(() => this.#end('the client was closed'));
+    this.#extend(sentAtMs);
+  }
+
+  /** Checks the clock too, because after a pause of the process the caller may run before the timers. */
+  get signal(): AbortSignal {
+    if (this.#now() >= this.#validUntilMs) this.#end('it was not renewed in time');
+    return this.#ended.signal;
+  }
+
+  release(): Promise<void> {
+    this.#end('it was released');
+    this.#released ??= this.#delete().catch((error) => {
+      this.#released = undefined;
+      throw error;
+    });
+    return this.#released;
+  }
+
+  /** A failure is ignored: the record expires anyway. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.release().catch(() => {});
+  }
+
+  #now(): number {
+    return this.#scope.core.ports.clock.monoMs();
+  }
+
+  #at(atMs: number, action: () => void): void {
+    this.#timers.push(this.#scope.core.ports.timers.set(Math.max(0, atMs - this.#now()), action));
+  }
+
+  #clearTimers(): void {
+    for (const timer of this.#timers.splice(0)) this.#scope.core.ports.timers.clear(timer);
+  }
+
+  #extend(sentAtMs: number): void {
+    const { ttl } = this.#terms;
+    this.#validUntilMs = sentAtMs + LOST_AT * ttl;
+    this.#clearTimers();
+    this.#at(this.#validUntilMs, () => this.#end('it was not renewed in time'));
+    this.#at(sentAtMs + RENEW_AT * ttl, () => void this.#renew(false));
+  }
+
+  #end(why: string): void {
+    this.#clearTimers();
+    this.#stopListening();
+    if (this.#ended.signal.aborted) return;
+    const message = `the lease on "${textOf(this.#terms.key)}" has ended because ${why}: stop using it`;
+    this.#ended.abort(new LeaseLostError(message, { details: { token: this.token } }));
+  }
+
+  /** After a failed renewal the version is uncertain, so `mustRead` finds it first. */
+  async #renew(mustRead: boolean): Promise<void> {
+    const { key, value, ttl } = this.#terms;
+    const options = { signal: this.signal, timeout: ttl };
+    try {
+      if (mustRead && !(await this.#isOwn(options))) return this.#end('its record has expired or was removed');
+      const sentAtMs = this.#now();
+      this.#version = (await write(this.#scope, Op.put, key, value, { ...options, ttl, ifVersion: this.#version })).version;
+      if (!this.signal.aborted) this.#extend(sentAtMs);
+    } catch (error) {
+      if (this.signal.aborted) return;
+      const isConflict = error instanceof ConflictError;
+      if (!isConflict && !(error instanceof FlotillaError)) return this.#end(String(error));
+      this.#at(this.#now() + (isConflict && !mustRead ? 0 : RETRY_MS), () => void this.#renew(true));
+    }
+  }
+
+  /** A record of a successor has another `createVersion`, and must be neither renewed nor deleted. */
+  async #isOwn(options: CallOptions): Promise<boolean> {
+    const record = await get(this.#scope, this.#terms.key, options);
+    if (record?.createVersion !== this.token) return false;
+    this.#version = record.version;
+    return true;
+  }
+
+  async #delete(): Promise<void> {
+    do {
+      try {
+        await write(this.#scope, Op.delete, this.#terms.key, '', { ifVersion: this.#version });
+        return;
+      } catch (error) {
+        if (!(error instanceof ConflictError)) throw error;
+      }
+    } while (await this.#isOwn({}));
+  }
+}
+
+/** Throws `ConflictError` if the key exists. The options must have been checked. */
+export async function acquire(scope: Scope, key: Bytes, value: Bytes, { ttl, timeout, signal }: LeaseOptions): Promise<Lease> {
+  const terms = { key: new Uint8Array(keyOf(key)), value: new Uint8Array(valueBytes(value)), ttl };
+  const limits = { ...(timeout === undefined ? {} : { timeout }), ...(signal === undefined ? {} : { signal }) };
+  const sentAtMs = scope.core.ports.clock.monoMs();
+  const { version } = await write(scope, Op.put, terms.key, terms.value, { ...limits, ttl, ifAbsent: true });
+  const lease = new HeldLease(scope, terms, version, sentAtMs);
+  if (!lease.signal.aborted) return lease;
+  void lease[Symbol.asyncDispose]();
+  throw new DeadlineError(`the lease on "${textOf(terms.key)}" was granted too late to be used: try again, or use a longer ttl`);
+}

@@ -1,0 +1,73 @@
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Cluster } from './harness/cluster.ts';
+import { waitForExit } from './harness/processes.ts';
+import { removeDirectories } from './harness/resources.ts';
+import { endAll, Running } from './harness/running.ts';
+
+// The commands for transactions, locks, elections, expiry and ranges, against one shared cluster.
+
+let cluster: Cluster;
+
+beforeAll(async () => {
+  cluster = await Cluster.start();
+});
+
+afterAll(async () => {
+  await endAll();
+  removeDirectories();
+});
+
+const start = (...args: string[]) => new Running(['--endpoints', cluster.endpoints, ...args]);
+const txn = (request: unknown) => cluster.spawn(['txn'], { input: JSON.stringify(request, undefined, 2) });
+
+test('txn commits, reports a failed check, and rejects a field that it does not know', async () => {
+  const writes = [
+    { type: 'put', key: 't:a', value: '1', ttl: '7d' },
+    { type: 'put', key: 't:b', valueHex: '00ff' },
+  ];
+  const request = { checks: [{ key: 't:a', version: 0 }], writes };
+  expect(await txn(request)).toMatchObject({ code: 0, out: 'committed 2 writes after 1 check' });
+  expect(await txn(request)).toMatchObject({ code: 1, err: expect.stringContaining('"t:a" was expected to be absent') });
+  const misspelled = await txn({ writes: [{ type: 'delete', key: 't:a', ifVersion: 99 }] });
+  expect(misspelled).toMatchObject({ code: 1, err: expect.stringContaining('writes[0]: unknown field "ifVersion"') });
+  expect([...(await cluster.spawn(['get', 't:b', '--raw'])).bytes]).toEqual([0, 255]);
+  const [lasting] = await cluster.json(['ttl', 't:a']);
+  expect(Math.round(Number(lasting?.ttl) / 86_400_000)).toBe(7);
+});
+
+test('expire, count and del --prefix', async () => {
+  for (const key of ['p:1', 'p:2', 'q']) await cluster.run(['put', key, 'v', '--ttl', '1h']);
+  await cluster.run(['expire', 'p:1', 'never']);
+  expect((await cluster.run(['ttl', 'p:1'])).out).toBe('never expires');
+  expect((await cluster.run(['del', '--prefix', 'p:', '--plan'])).out).toBe('would delete 2 keys');
+  expect(await cluster.run(['del', '--prefix', ''])).toMatchObject({ code: 1, err: expect.stringContaining('--all') });
+  expect((await cluster.run(['del', '--prefix', 'p:'])).out).toBe('deleted 2 keys');
+  expect([(await cluster.run(['count', 'p:'])).out, (await cluster.run(['count', 'q'])).out]).toEqual(['0', '1']);
+});
+
+test('lock passes on the token and the exit code, and releases the lock', async () => {
+  const run = () => cluster.spawn(['lock', 'job', '--wait', '5s', '--ttl', '1m', '--', 'sh', '-c', 'echo $FLOTILLA_LOCK_TOKEN; exit 7']);
+  const [first, second] = [await run(), await run()];
+  expect([first.code, second.code]).toEqual([7, 7]);
+  expect(Number(second.out)).toBeGreaterThan(Number(first.out));
+});
+
+test('lock stops the command and its children when the lock is lost', async () => {
+  const holder = start('lock', 'lost', '--ttl', '6s', '--', 'sh', '-c', 'trap "" TERM; sleep 600 & echo "pid $!"; wait');
+  const pid = Number((await holder.line(/^pid/)).slice(4));
+  await cluster.run(['del', 'flotilla/lock/lost']);
+  expect((await holder.exit).code).toBe(3);
+  expect(holder.err.join('\n')).toContain('the command was stopped');
+  await waitForExit(pid);
+});
+
+test('a candidate takes over when the leader resigns', async () => {
+  expect(await cluster.run(['elect', 'boss'])).toMatchObject({ code: 1, out: 'no leader' });
+  const first = start('elect', 'boss', 'one', '--ttl', '10m');
+  await first.line(/^one leads/);
+  const [second, observer] = [start('elect', 'boss', 'two'), start('elect', 'boss', '--watch')];
+  await observer.line(/^one leads/);
+  expect((await first.stop()).code).toBe(0);
+  await Promise.all([second.line(/^two leads/), observer.line(/^two leads/)]);
+  expect([(await observer.stop()).code, (await second.stop()).code]).toEqual([0, 0]);
+});
