@@ -19,7 +19,7 @@ import {
   writeMoveOutcome,
   writeRefused,
 } from '@flotilla/wire';
-import { BatchApplier, noSuchShard, writeNotServing } from './commands/batch.ts';
+import { BatchApplier, writeNoSuchShard, writeNotServing } from './commands/batch.ts';
 import { isWellFormedBatch } from './commands/batch-validation.ts';
 import { Executor } from './commands/executor.ts';
 import { executeRead, type ReadContext } from './commands/shard-reads.ts';
@@ -374,7 +374,7 @@ export class DataGroup {
   read(read: Read, out: Writer, context?: ReadContext): void {
     const shard = this.#shards.get(read.shard);
     if (read.shard >= this.#shards.shardCount) {
-      writeRefused(out, noSuchShard(read.shard, this.#shards.shardCount));
+      writeNoSuchShard(out, read.shard, this.#shards.shardCount, this.#format);
     } else if (shard?.state !== ShardState.serving || shard.epoch !== read.epoch) {
       writeNotServing(out, this.#gid, shard);
     } else {

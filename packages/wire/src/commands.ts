@@ -1,3 +1,4 @@
+import { shardField } from './placement.ts';
 import { DecodeError, EMPTY_BYTES, type Reader, type Writer } from '@flotilla/base';
 import { ENTRY_FORMAT } from './entry.ts';
 import { limits, transactionLimits } from './limits.ts';
@@ -111,6 +112,8 @@ export interface Command {
   op: Op;
   flags: number;
   shard: number;
+  /** Only for encoding: a decoded `shard` includes it (see `shardField`). */
+  depth?: number;
   epoch: number;
   /** Sequence number minus the batch's floor. */
   seqOffset: number;
@@ -146,7 +149,7 @@ export function emptyCommand(): Command {
 export function writeCommand(out: Writer, command: Command): void {
   out.u8(command.op);
   out.u8(command.flags);
-  out.u16(command.shard);
+  out.u16(shardField(command));
   out.u32(command.epoch);
   out.u16(command.seqOffset);
   out.bytes16(command.key);
@@ -185,9 +188,9 @@ export function hasSession(op: Op): boolean {
 }
 
 /** The oldest entry format that can express the command. */
-export function commandFormat({ op, flags }: Command): number {
+export function commandFormat({ op, flags, depth = 0 }: Command): number {
   const operation: OperationSpec | undefined = operations[op];
-  return Math.max(operation?.since ?? ENTRY_FORMAT, (flags & Flag.keepTtl) === 0 ? ENTRY_FORMAT : 2);
+  return Math.max(operation?.since ?? ENTRY_FORMAT, (flags & Flag.keepTtl) === 0 && depth === 0 ? ENTRY_FORMAT : 2);
 }
 
 /** Returns why a decoded command is invalid in an entry of this format, or undefined if it is valid. */

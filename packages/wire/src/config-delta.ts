@@ -212,6 +212,7 @@ export function applyConfigDelta(config: ClusterConfig, delta: ConfigDelta): Clu
     stores: patchList(config.stores, delta.stores, delta.storesGone, storeIdOf),
     policy: delta.policy ?? config.policy,
     format: delta.format ?? clusterFormat(config),
+    ...(config.depth === undefined ? {} : { depth: config.depth }),
   };
 }
 
@@ -283,7 +284,7 @@ export function writeConfigDelta(out: Writer, delta: ConfigDelta): void {
 /** Throws `DecodeError` for anything malformed. */
 export function readConfigDelta(bytes: Uint8Array): ConfigDelta {
   const from = new Reader(bytes);
-  const format = readConfigHeader(from, 'config delta');
+  const { format } = readConfigHeader(from, 'config delta');
   const base = from.u53();
   const number = from.u53();
   if (number <= base) throw new DecodeError(`a delta from config ${base} back to ${number}`);

@@ -130,6 +130,8 @@ export interface ClusterConfig {
   readonly policy: ClusterPolicy;
   /** The newest format that stores may write. Only bootstrap and `upgrade finalize` set it; it never decreases. */
   readonly format?: number;
+  /** How often the shard count has doubled; absent if never. */
+  readonly depth?: number;
 }
 
 /** The format of a config or delta. One that a program built without a format has format 1. */
@@ -270,7 +272,7 @@ export function readStore(from: Reader): StoreRecord {
 }
 
 export function writeConfig(out: Writer, config: ClusterConfig): void {
-  writeConfigHeader(out, clusterFormat(config));
+  writeConfigHeader(out, clusterFormat(config), config.depth);
   out.u53(config.number);
   out.text(config.cause);
   out.text(config.author);
@@ -299,7 +301,7 @@ export function writeConfig(out: Writer, config: ClusterConfig): void {
 
 export function readConfig(bytes: Uint8Array): ClusterConfig {
   const from = new Reader(bytes);
-  const format = readConfigHeader(from, 'config');
+  const header = readConfigHeader(from, 'config');
   const number = from.u53();
   const cause = from.text(1024);
   const author = from.text(1024);
@@ -335,5 +337,5 @@ export function readConfig(bytes: Uint8Array): ClusterConfig {
   }
   const policy = readPolicy(from);
   from.expectEnd();
-  return { number, cause, author, atMs, shards, groups, controller, stores, policy, format };
+  return { number, cause, author, atMs, shards, groups, controller, stores, policy, ...header };
 }

@@ -18,3 +18,17 @@ export function hashTag(key: Uint8Array): Uint8Array {
 export function shardOf(key: Uint8Array, shardCount: number, hasher: Hasher): number {
   return hasher.hash(hashTag(key)) % shardCount;
 }
+
+/**
+ * A shard's depth is the number of times that the shard count had doubled when it last split. A request names it in the top
+ * four bits of the shard number, so that a client with an outdated count cannot read from the wrong half. In format 1 it is 0.
+ */
+const DEPTH_SHIFT = 12;
+
+export function shardField({ shard, depth = 0 }: { readonly shard: number; readonly depth?: number }): number {
+  return shard | (depth << DEPTH_SHIFT);
+}
+
+export function depthOfField(field: number): number {
+  return field >>> DEPTH_SHIFT;
+}

@@ -1,3 +1,4 @@
+import { shardField } from './placement.ts';
 import { DecodeError, EMPTY_BYTES, type Reader, type Writer } from '@flotilla/base';
 import { limits } from './limits.ts';
 
@@ -36,6 +37,8 @@ export interface ReadHead {
 export interface Read {
   kind: ReadKind;
   shard: number;
+  /** Only for encoding: a decoded `shard` includes it (see `shardField`). */
+  depth?: number;
   epoch: number;
   /** Key of a get, inclusive start of a scan. */
   key: Uint8Array;
@@ -83,7 +86,7 @@ export function readReadHead(from: Reader): ReadHead {
 
 export function writeRead(out: Writer, read: Read): void {
   out.u8(read.kind);
-  out.u16(read.shard);
+  out.u16(shardField(read));
   out.u32(read.epoch);
   out.bytes16(read.key);
   if (read.kind === ReadKind.get) return;

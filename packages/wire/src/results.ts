@@ -43,6 +43,8 @@ export const Status = {
   gap: 18,
   /** Like `page`, with the remaining ms u53 (0: no expiry) after each value. It is decoded as a `page`. */
   pageWithTtl: 19,
+  /** The shard has split since the request's depth: its depth u8 · epoch u32 · revision at the split u53. Since protocol 2. */
+  split: 20,
   /** A transaction command failed: `TransactionFailure` u8 · shard u16 · index u32 · number u53. Since format 2. */
   transactionFailed: 64,
   /** The shard has no such feed, or not all events after the position. Since format 2. */
@@ -62,7 +64,7 @@ export const TransactionFailure = {
   tooLarge: 2,
   /** The attempt was settled before its commit. Also the answer of `settle` if there is no decision. */
   aborted: 3,
-  /** The group does not serve `shard`. */
+  /** The group does not serve `shard`, or that shard has split to depth `index` at epoch `number`. */
   replan: 4,
   /** Not recorded: an earlier copy of the command may have executed, but no later one can. */
   sessionExpired: 5,
@@ -84,6 +86,7 @@ export type WaitStatus = typeof Status.notReady | typeof Status.tooManySessions 
 
 export type Result =
   | FailedTransaction
+  | { readonly status: typeof Status.split; readonly depth: number; readonly epoch: number; readonly revision: number }
   | { readonly status: typeof Status.ok; readonly version: number; readonly value: Uint8Array }
   | { readonly status: typeof Status.conflict; readonly version: number }
   | {
@@ -279,6 +282,8 @@ export function readResult(from: Reader): Result {
         index: from.u32(),
         number: from.u53(),
       };
+    case Status.split:
+      return { status, depth: from.u8(), epoch: from.u32(), revision: from.u53() };
     case Status.gap:
       return { status, next: from.bytes16(limits.keyBytes) };
     case Status.sessionExpired:

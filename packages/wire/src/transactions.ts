@@ -1,3 +1,4 @@
+import { shardField } from './placement.ts';
 import { DecodeError, EMPTY_BYTES, Reader, Writer } from '@flotilla/base';
 import { type Command, Op } from './commands.ts';
 import { SESSION_BYTES } from './entry.ts';
@@ -54,6 +55,8 @@ export interface TransactionWrite {
 /** The checks and writes of a transaction in one shard. */
 export interface Part {
   readonly shard: number;
+  /** Only for encoding: a decoded `shard` includes it (see `shardField`). */
+  readonly depth?: number;
   readonly checks: readonly TransactionCheck[];
   readonly writes: readonly TransactionWrite[];
 }
@@ -136,8 +139,9 @@ export function readAttempt(from: Reader): Attempt {
   return { session, floor, seq: floor + offset };
 }
 
-function writePart(out: Writer, { shard, checks, writes }: Part): void {
-  out.u16(shard);
+function writePart(out: Writer, part: Part): void {
+  const { checks, writes } = part;
+  out.u16(shardField(part));
   out.u16(checks.length);
   for (const check of checks) {
     out.u8(check.kind);

@@ -1,5 +1,5 @@
 import { type VirtualTime, Writer, Xxh64 } from '@flotilla/base';
-import {
+import { limits,
   type ClusterConfig,
   defaultPolicy,
   MovePhase,
@@ -40,6 +40,7 @@ export class FakeCluster {
   readonly removedGroups: Set<number> = new Set();
   clusterId = 'fleet';
   configNumber = 1;
+  format = 1;
   sessions = 0;
   readonly hasher: Xxh64 = new Xxh64();
 
@@ -71,8 +72,16 @@ export class FakeCluster {
     return this.placements.get(gid) ?? [...this.stores.keys()];
   }
 
+  /** Accepts the shard field of a request. */
   shard(number: number): FakeShard {
-    return this.shards[number] as FakeShard;
+    return this.shards[number % limits.shardCountMax] as FakeShard;
+  }
+
+  /** Splits every shard. Clients learn of it from replies, or from the next config that is pushed. */
+  double(): void {
+    const count = this.shards.length;
+    const halves = this.shards.map((shard) => shard.split((key) => shardOf(key, 2 * count, this.hasher) >= count));
+    this.shards.push(...halves);
   }
 
   shardOfKey(key: string): number {
@@ -95,6 +104,7 @@ export class FakeCluster {
   config(): ClusterConfig {
     const replicasOf = (gid: number) =>
       this.storesOf(gid).map((storeId, at) => ({ raftId: at + 1, storeId, storeIncarnation: 'i' }));
+    const depth = this.shard(0).splits.length;
     const gids = [...this.leaders.keys()]
       .filter((gid) => !this.removedGroups.has(gid))
       .sort((left, right) => left - right);
@@ -115,7 +125,8 @@ export class FakeCluster {
         draining: false,
       })),
       policy: defaultPolicy,
-      format: 1,
+      format: this.format,
+      ...(depth === 0 ? {} : { depth }),
     };
   }
 

@@ -1,5 +1,5 @@
 import { compareBytes, EMPTY_BYTES, hexEncode, utf8Decode, type Writer } from '@flotilla/base';
-import {
+import { depthOfField,
   type Command,
   Op,
   type Read,
@@ -45,6 +45,8 @@ export class FakeShard {
   /** Groups that do not serve the shard name the one that does. */
   givesHints = true;
   revision = 0;
+  /** The revision at each split; the length is the depth. */
+  splits: number[] = [];
   /** The number of page requests to answer with a gap. */
   gaps = 0;
   readonly records: Map<string, FakeRecord> = new Map();
@@ -54,6 +56,19 @@ export class FakeShard {
 
   sorted(): FakeRecord[] {
     return [...this.records.values()].sort((left, right) => compareBytes(left.key, right.key));
+  }
+
+  /** Returns the other half, with the records that `moves` selects. */
+  split(moves: (key: Uint8Array) => boolean): FakeShard {
+    this.epoch++;
+    this.splits = [...this.splits, this.revision];
+    const { owner, epoch, revision, splits } = this;
+    const other = Object.assign(new FakeShard(), { owner, epoch, revision, splits });
+    for (const [session, { floor, results }] of this.rows) other.rows.set(session, { floor, results: new Map(results) });
+    for (const [name, record] of this.records) {
+      if (moves(record.key) && this.records.delete(name)) other.records.set(name, record);
+    }
+    return other;
   }
 
   beginMove(moveId: number, target: number): void {
@@ -81,7 +96,7 @@ export class FakeShard {
 
   /** Executes one command as a state machine would and writes its result. */
   execute(out: Writer, gid: number, session: string, floor: number, seq: number, command: Command): void {
-    if (!this.#admit(out, gid, command.epoch)) return;
+    if (!this.#admit(out, gid, command)) return;
     const row = this.rows.get(session) ?? { floor: 0, results: new Map<number, Uint8Array>() };
     const kept = row.results.get(seq);
     if (kept !== undefined) {
@@ -102,7 +117,7 @@ export class FakeShard {
   }
 
   serveRead(out: Writer, gid: number, read: Read): void {
-    if (!this.#admit(out, gid, read.epoch)) return;
+    if (!this.#admit(out, gid, read)) return;
     if (read.kind === ReadKind.get) {
       const record = this.records.get(hexEncode(read.key));
       if (record === undefined) out.u8(Status.absent);
@@ -139,8 +154,16 @@ export class FakeShard {
   }
 
   /** Writes a rejection and returns false unless the group serves the shard at this epoch. */
-  #admit(out: Writer, gid: number, epoch: number): boolean {
+  #admit(out: Writer, gid: number, { shard, epoch }: Command | Read): boolean {
     const { move } = this;
+    const splitAt = this.splits[depthOfField(shard)];
+    if (gid === this.owner && splitAt !== undefined) {
+      out.u8(Status.split);
+      out.u8(this.splits.length);
+      out.u32(this.epoch);
+      out.u53(splitAt);
+      return false;
+    }
     if (gid === move?.target) {
       writeWait(out, Status.notReady, RETRY_MS);
       return false;

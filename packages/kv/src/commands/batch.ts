@@ -1,6 +1,6 @@
 import { Reader, unreachable, type Writer } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import {
+import { depthOfField,
   type Command,
   commandFault,
   type EntryHead,
@@ -63,8 +63,10 @@ export function writeNotServing(out: Writer, gid: number, shard: Shard | undefin
   }
 }
 
-export function noSuchShard(number: number, shardCount: number): string {
-  return `shard ${number} of a cluster that has ${shardCount}`;
+/** No shard has split, so any depth in the shard field is ahead of this replica. */
+export function writeNoSuchShard(out: Writer, field: number, shardCount: number, format: number): void {
+  if (format > 1 && depthOfField(field) > 0) writeWait(out, Status.notReady, NOT_READY_RETRY_MS);
+  else writeRefused(out, `shard ${field} of a cluster that has ${shardCount}`);
 }
 
 /**
@@ -123,7 +125,7 @@ export class BatchApplier {
     const command = this.#command;
     const { shardCount } = this.#shards;
     if (command.shard >= shardCount) {
-      if (out !== undefined) writeRefused(out, noSuchShard(command.shard, shardCount));
+      if (out !== undefined) writeNoSuchShard(out, command.shard, shardCount, format);
       return;
     }
     const shard = this.#shards.get(command.shard);

@@ -5,11 +5,16 @@ import { DecodeError, Reader, Writer } from '@flotilla/base';
  *
  *   cluster format 1:   layout 3
  *   later formats:      layout 4 · cluster format u8
+ *   after a doubling:   layout 5 · cluster format u8 · depth u8
  */
-const Layout = { withoutFormat: 3, withFormat: 4 } as const;
+const Layout = { withoutFormat: 3, withFormat: 4, withDepth: 5 } as const;
 
-export function writeConfigHeader(out: Writer, format: number): void {
-  if (format > 1) {
+export function writeConfigHeader(out: Writer, format: number, depth = 0): void {
+  if (depth > 0) {
+    out.u8(Layout.withDepth);
+    out.u8(format);
+    out.u8(depth);
+  } else if (format > 1) {
     out.u8(Layout.withFormat);
     out.u8(format);
   } else {
@@ -17,11 +22,12 @@ export function writeConfigHeader(out: Writer, format: number): void {
   }
 }
 
-/** Returns the cluster format. `what` names the message in errors. */
-export function readConfigHeader(from: Reader, what: string): number {
+/** `what` names the message in errors. */
+export function readConfigHeader(from: Reader, what: string): { readonly format: number; readonly depth?: number } {
   const layout = from.u8();
-  if (layout === Layout.withoutFormat) return 1;
-  if (layout === Layout.withFormat) return from.u8();
+  if (layout === Layout.withoutFormat) return { format: 1 };
+  if (layout === Layout.withFormat) return { format: from.u8() };
+  if (layout === Layout.withDepth) return { format: from.u8(), depth: from.u8() };
   throw new DecodeError(`${what} format ${layout} is not known here`, { format: layout });
 }
 

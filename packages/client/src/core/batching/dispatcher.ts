@@ -181,7 +181,8 @@ export class Dispatcher implements DispatchContext {
       return;
     }
     if (operation.shard === BY_KEY) {
-      operation.shard = shardOf(operation.key, routes.shardCount, this.ports.hasher);
+      operation.isKeyed = true;
+      routes.locate(operation.key, this.ports.hasher, operation);
     }
     const gid = routes.gidFor(operation);
     const group = gid === 0 ? undefined : this.#group(gid);

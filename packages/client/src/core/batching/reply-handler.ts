@@ -1,6 +1,6 @@
 import { type BatchReply, BatchStatus, type Result, Status, transactionLimits } from '@flotilla/wire';
 import { type RetryReason, retryReasons } from '../failure.ts';
-import { type Operation, Phase, WriteOperation } from '../operations/operation.ts';
+import { BY_KEY, type Operation, Phase, WriteOperation } from '../operations/operation.ts';
 import { tuning } from '../options.ts';
 import { fullJitterMs, seekDelayMs, throttleDelayMs } from '../retry/backoff.ts';
 import { isReachable } from '../routing/targets.ts';
@@ -34,6 +34,9 @@ export class ReplyHandler implements BatchOwner {
         // This attempt was definitely rejected, so it must no longer count as in flight.
         operation.phase = Phase.waiting;
         this.#redirect(batch, operation, result.gid, result.epoch);
+        return;
+      case Status.split:
+        this.#split(batch, operation, result);
         return;
       case Status.notReady:
         this.#notReady(batch, operation, result.retryAfterMs);
@@ -204,6 +207,21 @@ export class ReplyHandler implements BatchOwner {
     if (elapsedMs >= tuning.arrival)
       delayMs = Math.max(delayMs, seekDelayMs(dispatcher.ports.random, elapsedMs));
     dispatcher.pause(operation, delayMs, isLocked ? retryReasons.locked : retryReasons.notReady);
+  }
+
+  /** Both halves inherit the session rows, so a write keeps its sequence number. */
+  #split(batch: Batch, operation: Operation, result: Extract<Result, { status: typeof Status.split }>): void {
+    const dispatcher = this.#dispatcher;
+    dispatcher.routes.split(operation, batch.lane.group.gid, result.epoch);
+    if (operation.isKeyed) {
+      operation.shard = BY_KEY;
+      operation.trouble = retryReasons.moved;
+      dispatcher.route(operation);
+      return;
+    }
+    if (operation instanceof WriteOperation) operation.session?.share(operation.seq, 2);
+    operation.result = result;
+    dispatcher.settle(operation);
   }
 
   #redirect(batch: Batch, operation: Operation, gid: number, epoch: number): void {

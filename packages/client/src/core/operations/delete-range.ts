@@ -1,15 +1,18 @@
+import { type ShardId } from '../routing/routes.ts';
 import { EMPTY_BYTES } from '@flotilla/base';
 import { Flag, limits, Op, Status } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
 import { unexpectedStatus } from './get-many.ts';
 import { WriteOperation } from './operation.ts';
-import { isEmptyRange, type KeyRange, shardsOfRange } from './range.ts';
+import { taggedPrefix, isEmptyRange, type KeyRange, shardsOfRange } from './range.ts';
 
 /** Shards processed concurrently: the most that one store admits. */
 const SHARD_CONCURRENCY = Math.floor(limits.rangeDeleteKeysInFlight / (limits.rangeDeleteKeys + 1));
 
 class Step extends WriteOperation {
+  /** A result up to this revision predates a split, and the other half counts it. */
+  countsAbove = 0;
   readonly #owner: DeleteRange;
   constructor(owner: DeleteRange) {
     super();
@@ -32,7 +35,7 @@ export class DeleteRange {
   readonly #range: KeyRange;
   readonly #timeoutMs: number | undefined;
   readonly #done: (all: DeleteRange) => void;
-  #shards: number[] = [];
+  #shards: ShardId[] = [];
   #next = 0;
   readonly #open = new Set<Step>();
   #isDone = false;
@@ -62,7 +65,7 @@ export class DeleteRange {
         this.#fail(reason);
         return;
       }
-      this.#shards = shardsOfRange(this.#range, this.#core.routes.shardCount, this.#core.ports.hasher);
+      this.#shards = this.#core.routes.shards(this.#core.ports.hasher, taggedPrefix(this.#range));
       while (this.#next < Math.min(SHARD_CONCURRENCY, this.#shards.length) && !this.#isDone)
         this.#nextShard();
     });
@@ -81,22 +84,33 @@ export class DeleteRange {
     const result = step.result;
     if (step.failure !== undefined) {
       this.#fail(step.failure);
+    } else if (result?.status === Status.split) {
+      this.#fork(step, result.revision);
     } else if (result?.status !== Status.rangeDeleted) {
       this.#fail(unexpectedStatus('range delete', result?.status));
     } else {
-      this.deleted += result.count;
-      if (result.next.length > 0) this.#send(step.shard, result.next.slice());
+      if (result.version > step.countsAbove) this.deleted += result.count;
+      if (result.next.length > 0) this.#send(step, result.next.slice());
       else if (this.#next < this.#shards.length) this.#nextShard();
       else if (this.#open.size === 0) this.#finish();
     }
   }
 
   #nextShard(): void {
-    this.#send(this.#shards[this.#next++] as number, this.#range.from);
+    this.#send(this.#shards[this.#next++] as ShardId, this.#range.from);
   }
 
-  #send(shard: number, from: Uint8Array): void {
-    const step = new Step(this);
+  /** The step may have executed before the split, so it keeps its sequence number in both halves. */
+  #fork({ shard, depth, key, session, seq, doubtful, countsAbove }: Step, splitRevision: number): void {
+    const [first, second] = this.#core.routes.children({ shard, depth });
+    this.#send(first, key, { session, seq, doubtful, countsAbove });
+    if (this.#isDone && session !== undefined) this.#core.releaseSequence(session, seq);
+    else this.#send(second, key, { session, seq, doubtful, countsAbove: Math.max(countsAbove, splitRevision) });
+  }
+
+  #send({ shard, depth }: ShardId, from: Uint8Array, inherited?: Partial<Step>): void {
+    const step = Object.assign(new Step(this), inherited);
+    step.depth = depth;
     step.op = Op.deleteRange;
     step.shard = shard;
     step.key = from;

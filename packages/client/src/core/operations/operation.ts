@@ -25,6 +25,10 @@ export interface MoveFallback {
 export abstract class Operation {
   phase: Phase = Phase.idle;
   shard: number = BY_KEY;
+  /** The depth at which `shard` was chosen. */
+  depth = 0;
+  /** The shard was derived from the key. Otherwise a split settles the operation, and its owner forks it. */
+  isKeyed = false;
   epoch = 0;
   key: Uint8Array = EMPTY_BYTES;
   /** Monotonic time; covers all attempts. */

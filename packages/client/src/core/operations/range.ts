@@ -23,9 +23,14 @@ export function isEmptyRange(range: KeyRange): boolean {
   return range.to !== undefined && compareBytes(range.from, range.to) >= 0;
 }
 
-/** Keys are hashed, so a range spans all shards, unless its prefix contains a complete hash tag. */
+/** Keys are hashed, so a range spans all shards, unless its prefix contains a complete hash tag. Returns that prefix. */
+export function taggedPrefix({ prefix }: KeyRange): Uint8Array | undefined {
+  return prefix !== undefined && hashTag(prefix) !== prefix ? prefix : undefined;
+}
+
+/** @deprecated Use `Routes.shards`, which knows about splits. */
 export function shardsOfRange(range: KeyRange, shardCount: number, hasher: Hasher): number[] {
-  const prefix = range.prefix;
-  if (prefix !== undefined && hashTag(prefix) !== prefix) return [shardOf(prefix, shardCount, hasher)];
+  const prefix = taggedPrefix(range);
+  if (prefix !== undefined) return [shardOf(prefix, shardCount, hasher)];
   return Array.from({ length: shardCount }, (_, shard) => shard);
 }

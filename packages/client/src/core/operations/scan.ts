@@ -1,10 +1,11 @@
+import { type ShardId } from '../routing/routes.ts';
 import { compareBytes, keyAfter, must } from '@flotilla/base';
 import { limits, type PageRecord, ReadKind, Status, shardOf } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
 import { type ReadChoice, unexpectedStatus } from './get-many.ts';
 import { ReadOperation } from './operation.ts';
-import { isEmptyRange, type KeyRange, shardsOfRange } from './range.ts';
+import { taggedPrefix, isEmptyRange, type KeyRange, shardsOfRange } from './range.ts';
 
 /**
  * Scans a range in key order. Keys are hashed across shards, so the cursor pages through each shard and
@@ -35,8 +36,7 @@ export interface ScanOptions extends ReadChoice {
 }
 
 /** All the records that one shard had in a range at one instant. */
-export interface ScannedPage {
-  readonly shard: number;
+export interface ScannedPage extends ShardId {
   readonly from: Uint8Array;
   readonly to: Uint8Array | undefined;
   readonly records: readonly PageRecord[];
@@ -58,6 +58,7 @@ class Page extends ReadOperation {
 /** The scan state of one shard. */
 interface Stream {
   readonly shard: number;
+  depth: number;
   records: readonly PageRecord[];
   at: number;
   /** Size of the records from `at` on. */
@@ -158,6 +159,15 @@ export class ScanCursor {
       this.#fail(page.failure);
       return;
     }
+    if (result?.status === Status.split) {
+      // Both halves resume where the shard had got to. The records already buffered stay with the first.
+      const [first, second] = this.#core.routes.children(stream);
+      stream.depth = first.depth;
+      this.#streams.push({ ...stream, ...second, records: [], at: 0, heldBytes: 0 });
+      this.#missing++;
+      this.#fetch();
+      return;
+    }
     if (result?.status === Status.gap) {
       if (this.#options.reverse) stream.to = result.next.slice();
       else stream.from = result.next.slice();
@@ -190,7 +200,7 @@ export class ScanCursor {
     if (onPage === undefined) return;
     const end = hasEnd ? to : undefined;
     const from = more && reverse ? (stream.to as Uint8Array) : key;
-    onPage({ shard: stream.shard, from, to: more && !reverse ? stream.from : end, records });
+    onPage({ shard: stream.shard, depth: stream.depth, from, to: more && !reverse ? stream.from : end, records });
   }
 
   #canContinue(): boolean {
@@ -200,12 +210,7 @@ export class ScanCursor {
   #start(): void {
     this.#started = true;
     const core = this.#core;
-    const { shardKey } = this.#options;
-    const { shardCount } = core.routes;
-    const shards =
-      shardKey === undefined
-        ? shardsOfRange(this.#range, shardCount, core.ports.hasher)
-        : [shardOf(shardKey, shardCount, core.ports.hasher)];
+    const shards = core.routes.shards(core.ports.hasher, this.#options.shardKey ?? taggedPrefix(this.#range));
     const share = (whole: number): number => Math.floor(whole / shards.length);
     this.#pageRecordsMax = Math.min(
       limits.scanPageRecords,
@@ -214,8 +219,8 @@ export class ScanCursor {
     this.#pageBytesMax = Math.min(limits.scanPageBytes, Math.max(PAGE_BYTES_MIN, share(BUFFER_BYTES)));
     // With a limit, request 1.5 times each shard's share; a shard that has more is read again.
     const fair = Math.ceil((this.#remaining / shards.length) * 1.5) + 2;
-    this.#streams = shards.map((shard) => ({
-      shard,
+    this.#streams = shards.map((id) => ({
+      ...id,
       records: [],
       at: 0,
       heldBytes: 0,
@@ -244,6 +249,7 @@ export class ScanCursor {
       page.kind = keysOnly ? ReadKind.scanKeys : withTtl ? ReadKind.scanWithTtl : ReadKind.scan;
       page.needsTtl = withTtl;
       page.shard = stream.shard;
+      page.depth = stream.depth;
       page.key = stream.from;
       page.hasEnd = stream.to !== undefined;
       if (stream.to !== undefined) page.to = stream.to;

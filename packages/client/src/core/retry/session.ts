@@ -4,7 +4,7 @@ import { SESSION_BYTES, sessionLimits } from '@flotilla/wire';
 /**
  * A session identifies exactly-once writes. It allocates sequence numbers, tracks the pending ones and
  * derives the floor: the lowest number that is neither completed nor abandoned. Shards may discard results
- * below the floor, so each number is released exactly once.
+ * below the floor, so each holder releases its number exactly once.
  *
  * Age is measured on the monotonic clock from before the hello was sent, so it is never underestimated.
  */
@@ -22,8 +22,8 @@ export class Session {
   fullSinceMs: number | undefined;
   #next = 1;
   #floor = 1;
-  /** One byte per open number, indexed by the number modulo the window. */
-  readonly #open = new Uint8Array(WINDOW);
+  /** The holders of each open number, indexed by the number modulo the window. */
+  readonly #open = new Uint16Array(WINDOW);
 
   constructor(id: Uint8Array, createdMs: number) {
     assert(id.length === SESSION_BYTES, () => `a session id of ${id.length} bytes`);
@@ -58,12 +58,17 @@ export class Session {
     return seq;
   }
 
+  /** Adds holders to an open number, for the commands that replace one whose shard has split. */
+  share(seq: number, holders: number): void {
+    this.#open[seq % WINDOW] = (this.#open[seq % WINDOW] as number) + holders;
+  }
+
   /** Releases a completed or abandoned number. Returns whether the floor advanced. */
   release(seq: number): boolean {
     assert(seq >= this.#floor && seq < this.#next, () => `sequence number ${seq} is not open`);
-    assert(this.#open[seq % WINDOW] === 1, () => `sequence number ${seq} was released twice`);
-    this.#open[seq % WINDOW] = 0;
-    if (seq !== this.#floor) return false;
+    assert(this.#open[seq % WINDOW] !== 0, () => `sequence number ${seq} was released twice`);
+    this.share(seq, -1);
+    if (seq !== this.#floor || this.#open[seq % WINDOW] !== 0) return false;
     this.fullSinceMs = undefined;
     while (this.#floor < this.#next && this.#open[this.#floor % WINDOW] === 0) this.#floor++;
     return true;

@@ -1,8 +1,16 @@
-import { applyConfigDelta, type ClusterConfig, readConfig, readConfigDelta } from '@flotilla/wire';
+import { DecodeError } from '@flotilla/base';
+import { type Hasher } from '@flotilla/ports';
+import { hashTag, limits, applyConfigDelta, type ClusterConfig, readConfig, readConfigDelta } from '@flotilla/wire';
 import type { Operation } from '../operations/operation.ts';
 
+/** A shard as of some number of doublings of the shard count. */
+export interface ShardId {
+  readonly shard: number;
+  readonly depth: number;
+}
+
 /**
- * The routing table: the latest config, overlaid with redirects from stores. A config may be older than a
+ * The routing table: the latest config, overlaid with redirects and splits that stores report. A config may be older than a
  * redirect, so it never lowers a shard's epoch.
  */
 export class Routes {
@@ -13,8 +21,59 @@ export class Routes {
   /** Incremented on every change, after which queued operations may need rerouting. */
   version = 0;
 
-  get shardCount(): number {
-    return this.owner.length;
+  /** The count and the depth of the config. While the count doubles, some shards are deeper. */
+  shardCount = 0;
+  depth = 0;
+  #depths: Uint32Array = new Uint32Array(0);
+
+  /** Sets the shard and the depth for a key. */
+  locate(key: Uint8Array, hasher: Hasher, into: { shard: number; depth: number }): void {
+    const hash = hasher.hash(hashTag(key));
+    let { depth, shardCount } = this;
+    for (; (this.#depths[hash % shardCount] as number) > depth; depth++) shardCount *= 2;
+    into.shard = hash % shardCount;
+    into.depth = depth;
+  }
+
+  /** Every shard, or only that of `key`. */
+  shards(hasher: Hasher, key?: Uint8Array): ShardId[] {
+    if (key === undefined) return [...this.#depths].flatMap((depth, shard) => (shard < this.#countAt(depth) ? [{ shard, depth }] : []));
+    const id = { shard: 0, depth: 0 };
+    this.locate(key, hasher, id);
+    return [id];
+  }
+
+  hasSplit({ shard, depth }: ShardId): boolean {
+    return (this.#depths[shard] ?? 0) > depth;
+  }
+
+  /** The two halves of a shard. The first keeps its number. */
+  children({ shard, depth }: ShardId): [ShardId, ShardId] {
+    return [{ shard, depth: depth + 1 }, { shard: shard + this.#countAt(depth), depth: depth + 1 }];
+  }
+
+  /** Notes that a shard has split in this group. */
+  split(parent: ShardId, gid: number, epoch: number): void {
+    if (this.#countAt(parent.depth + 1) > limits.shardCountMax) throw new DecodeError('a shard has split beyond the limit');
+    this.#grow(this.#countAt(parent.depth + 1));
+    for (const { shard, depth } of this.children(parent)) {
+      this.#depths[shard] = Math.max(this.#depths[shard] as number, depth);
+      this.patch(shard, gid, epoch);
+    }
+  }
+
+  #countAt(depth: number): number {
+    return this.shardCount * 2 ** (depth - this.depth);
+  }
+
+  #grow(count: number): void {
+    const grown = (values: Uint32Array): Uint32Array => {
+      const all = new Uint32Array(count);
+      all.set(values);
+      return all;
+    };
+    if (count <= this.owner.length) return;
+    [this.owner, this.epoch, this.#depths] = [grown(this.owner), grown(this.epoch), grown(this.#depths)];
   }
 
   /** Applies an encoded config and returns whether it was newer. Throws `DecodeError` if it is invalid. */
@@ -33,14 +92,14 @@ export class Routes {
 
   take(config: ClusterConfig): boolean {
     if (this.config !== undefined && config.number <= this.config.number) return false;
-    if (this.owner.length !== config.shards.length) {
-      this.owner = new Uint32Array(config.shards.length);
-      this.epoch = new Uint32Array(config.shards.length);
-    }
+    this.#grow(config.shards.length);
+    this.shardCount = config.shards.length;
+    this.depth = config.depth ?? 0;
     this.config = config;
     this.version++;
     for (let shard = 0; shard < config.shards.length; shard++) {
       const record = config.shards[shard] as ClusterConfig['shards'][number];
+      this.#depths[shard] = Math.max(this.#depths[shard] as number, this.depth);
       if (record.epoch < (this.epoch[shard] as number)) continue;
       this.owner[shard] = record.owner;
       this.epoch[shard] = record.epoch;

@@ -94,6 +94,13 @@ export class TransactionCommit {
   #begin(): void {
     const core = this.#core;
     const nowMs = core.ports.clock.monoMs();
+    // The count of a range cannot be divided between the halves of its shard.
+    const outdated = this.#request.checks.find(({ place }) => place !== undefined && core.routes.hasSplit(place));
+    if (outdated !== undefined) {
+      this.conflict = { check: outdated, version: 0 };
+      this.#finish();
+      return;
+    }
     this.#parts = partsByShard(core, this.#request);
     const home = this.#parts.find(({ writes }) => writes.length > 0) ?? this.#parts[0];
     if (home === undefined) {
@@ -198,9 +205,11 @@ export class TransactionCommit {
       return;
     }
     attempt.mayCommit = false;
+    const { routes } = this.#core;
+    const { checks = [], depth = 0 } = this.#parts.find((part) => part.shard === shard) ?? {};
     switch (reason) {
       case TransactionFailure.check: {
-        const check = this.#parts.find((part) => part.shard === shard)?.checks[index];
+        const check = checks[index];
         if (check === undefined) this.failure = unexpectedStatus('transaction', Status.transactionFailed);
         else this.conflict = { check, version: number };
         this.#finish();
@@ -210,7 +219,8 @@ export class TransactionCommit {
         this.#fail(failure('refused', TOO_LARGE, 'not-applied', { reason: 'transaction-too-large' }));
         return;
       case TransactionFailure.replan:
-        this.#preparesAll = true;
+        if (index > depth) routes.split({ shard, depth }, routes.owner[step.shard] as number, number);
+        else this.#preparesAll = true;
         this.#retry(attempt);
         return;
       case TransactionFailure.aborted:

@@ -1,10 +1,11 @@
+import { type ShardId } from '../routing/routes.ts';
 import { compareBytes, EMPTY_BYTES } from '@flotilla/base';
 import { CheckKind, type Part, shardOf, type TransactionCheck, type TransactionWrite } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import type { ScannedPage } from '../operations/scan.ts';
 
 /** A check of a range names its shard; the shard of any other follows from its key. */
-export type PlacedCheck = TransactionCheck & { readonly shard?: number };
+export type PlacedCheck = TransactionCheck & { readonly place?: ShardId };
 
 export interface TransactionRequest {
   readonly checks: readonly PlacedCheck[];
@@ -35,16 +36,11 @@ export function checksToReread(
 
 /** Divides a transaction by shard, in ascending order. The checks of a part keep their order. */
 export function partsByShard({ routes, ports }: ClientCore, { checks, writes }: TransactionRequest): Part[] {
-  const parts = new Map<number, { shard: number; checks: TransactionCheck[]; writes: TransactionWrite[] }>();
-  const partOf = ({
-    key,
-    shard = shardOf(key, routes.shardCount, ports.hasher),
-  }: {
-    key: Uint8Array;
-    shard?: number;
-  }) => {
-    const part = parts.get(shard) ?? { shard, checks: [], writes: [] };
-    parts.set(shard, part);
+  const parts = new Map<number, ShardId & { checks: TransactionCheck[]; writes: TransactionWrite[] }>();
+  const partOf = ({ key, place }: Pick<PlacedCheck, 'key' | 'place'>) => {
+    const id = place ?? (routes.shards(ports.hasher, key)[0] as ShardId);
+    const part = parts.get(id.shard) ?? { shard: id.shard, depth: id.depth, checks: [], writes: [] };
+    parts.set(id.shard, part);
     return part;
   };
   for (const check of checks) partOf(check).checks.push(check);
@@ -71,7 +67,7 @@ export function pageCheck(
   const version = inside.reduce((newest, record) => Math.max(newest, record.version), 0);
   return {
     kind: CheckKind.range,
-    shard: page.shard,
+    place: { shard: page.shard, depth: page.depth },
     key: from,
     to: to ?? EMPTY_BYTES,
     count: inside.length,

@@ -1,15 +1,14 @@
-import { Op, type TransactionCommand, transactionFields } from '@flotilla/wire';
+import { partsOf, Op, type TransactionCommand, transactionFields } from '@flotilla/wire';
 import { WriteOperation } from '../operations/operation.ts';
 
 /** One command of a transaction. The dispatcher routes and repeats it like a write. */
 export class Step extends WriteOperation {
-  readonly command: TransactionCommand;
   readonly #done: (step: Step) => void;
 
   constructor(shard: number, command: TransactionCommand, deadlineMs: number, done: (step: Step) => void) {
     super();
     Object.assign(this, transactionFields(shard, command));
-    this.command = command;
+    this.depth = partsOf(command)[0]?.depth ?? 0;
     this.changesData = command.op === Op.commit;
     this.deadlineMs = deadlineMs;
     this.#done = done;
