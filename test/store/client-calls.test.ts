@@ -170,6 +170,13 @@ test.each<[(db: any) => Promise<unknown>, string]>([
   }),
 );
 
+test('null and 0 turn an option off, as they always have', () =>
+  withClient(async (db) => {
+    await db.putMany({ a: 'old', b: 'old' });
+    await db.put('a', 'new', { ifAbsent: null } as never);
+    expect(await keysOf(db.scan({ reverse: 0 } as never))).toEqual(['a', 'b']);
+  }));
+
 test('a harmless unknown option warns once', () =>
   withClient(async (db) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});

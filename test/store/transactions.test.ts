@@ -89,6 +89,52 @@ test.each([
   }),
 );
 
+test('a limited scan continues past a record that the body deletes, and claims nothing beyond its end', () =>
+  withGroups(async (db) => {
+    await db.putMany({ p1: 'a', p2: 'b', p3: 'c', p4: 'd' });
+    await using tx = db.begin();
+    const seen: string[] = [];
+    for await (const { key } of tx.scan({ prefix: 'p', limit: 2 })) {
+      seen.push(key);
+      tx.delete('p2');
+    }
+    expect([seen, (await tx.get('p4'))?.text()]).toEqual([['p1', 'p3'], 'd']);
+  }));
+
+test('a starved reader releases its reservation when it ends', () =>
+  withGroups(async (db, { a, b }, cluster) => {
+    await db.putMany({ [a]: '0', [b]: '0' });
+    let runs = 0;
+    await db.transaction(async (tx) => {
+      await tx.getMany([a, b]);
+      if (++runs <= 3) await db.increment(a);
+    });
+    const startedAt = cluster.now();
+    await db.increment(a);
+    expect([runs, cluster.now() - startedAt < 300]).toEqual([4, true]);
+  }));
+
+test('a read-only transaction that times out has applied nothing', () =>
+  withGroups(async (db, { a, a2 }, cluster) => {
+    const tx = db.begin({ timeout: 500 });
+    await tx.getMany([a, a2]);
+    cluster.partition(['app'], cluster.stores);
+    await expect(tx.commit()).rejects.toMatchObject({ outcome: 'not-applied' });
+  }));
+
+test('a commit does not wait behind writes that fill the session window', async () => {
+  using cluster = testCluster({ stores: 1, groups: 1, shards: 2, record: false });
+  const db = cluster.client();
+  await cluster.run(async () => {
+    await db.put('warm', '');
+    const startedAt = cluster.now();
+    const puts = Array.from({ length: 4_200 }, (_, at) => db.put(`k${at}`, ''));
+    await db.atomic({ writes: [{ type: 'put', key: 'k', value: '' }] });
+    expect(cluster.now() - startedAt).toBeLessThan(200);
+    await Promise.all(puts);
+  });
+});
+
 test('a body that throws is run again only if it saw inconsistent data', () =>
   withGroups(async (db, { a, b }) => {
     await db.putMany({ [a]: '5', [b]: '5' });

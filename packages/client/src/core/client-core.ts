@@ -210,7 +210,7 @@ export class ClientCore implements LinkOwner {
   }
 
   onFailure(address: string, end: ChannelEnd): void {
-    this.links.noteFailure(address, end);
+    this.links.noteFailure(address, end, this.ports.clock.monoMs());
     const permanent = this.links.permanentFailure();
     if (permanent === undefined) return;
     this.#dispatcher.failAll(permanent.code, permanent.message);

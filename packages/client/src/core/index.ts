@@ -19,8 +19,9 @@ export {
   pageCheck,
   type TransactionRequest,
 } from './transactions/parts.ts';
-export { reserveReads } from './transactions/reserve.ts';
+export { newPriority, type PlacedCheck, pageCheck, type TransactionRequest } from './transactions/parts.ts';
 export { type StreamEvent, WatchStream, type WatchStreamOptions } from './watch/watch-stream.ts';
+export { Reservation } from './transactions/reserve.ts';
 
 // Former names, kept for compatibility.
 

@@ -8,7 +8,7 @@ import { InvalidArgumentError } from '../errors.ts';
 
 export interface OptionRules {
   readonly names: readonly string[];
-  /** Options that must be true or false if present. */
+  /** Options that are on only if they are `true`, so any other truthy value is an error. */
   readonly booleans?: readonly string[];
   /** Advice by lower-case name, for unknown options that must not be ignored. */
   readonly harmful?: ReadonlyMap<string, string>;
@@ -60,7 +60,7 @@ export function checkOptions(call: string, given: unknown, rules: OptionRules): 
     const value = options[name];
     if (value === undefined) continue;
     if (!rules.names.includes(name)) rejectOrWarn(call, name, value, rules);
-    else if (typeof value !== 'boolean' && rules.booleans?.includes(name) === true) {
+    else if (value && value !== true && rules.booleans?.includes(name) === true) {
       throw new InvalidArgumentError(`${name} must be a boolean, not ${typeName(value)}: use ${name}: true`);
     }
   }
@@ -73,6 +73,6 @@ function rejectOrWarn(call: string, name: string, value: unknown, rules: OptionR
   const advice =
     harm ?? (meant === undefined ? `use ${formatChoices(rules.names)}` : `did you mean "${meant}"?`);
   const isHarmful = harm !== undefined || (meant !== undefined && rules.essential?.includes(meant) === true);
-  if (isHarmful && value !== false) throw new InvalidArgumentError(`${problem}: ${advice}`);
+  if (isHarmful && value !== false && value !== null) throw new InvalidArgumentError(`${problem}: ${advice}`);
   warnOnce(`${problem} and is ignored: ${advice}`);
 }

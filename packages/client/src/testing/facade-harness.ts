@@ -12,7 +12,7 @@ export class FacadeHarness {
   readonly network: FakeNetwork = new FakeNetwork(this.time);
   readonly cluster: FakeCluster = new FakeCluster(this.time, this.network, 8, ['s1', 's2', 's3'], [1, 2]);
 
-  connect(): Promise<Db> {
+  connect(endpoints: readonly string[] = ['s1.test:1', 's2.test:1', 's3.test:1']): Promise<Db> {
     const ports = {
       network: this.network,
       timers: this.time,
@@ -21,7 +21,7 @@ export class FacadeHarness {
       hasher: new Xxh64(),
       coldCodec: jsonCodec,
     };
-    return this.run(connectOver(ports, { endpoints: ['s1.test:1', 's2.test:1', 's3.test:1'] }));
+    return this.run(connectOver(ports, { endpoints }));
   }
 
   async run<T>(work: Promise<T>): Promise<T> {

@@ -126,12 +126,12 @@ export class TransactionBuffer implements Tx {
     );
     const pending = [...byName.values()].sort((left, right) => order(right.key, left.key));
     const options = this.#callOptions();
-    // Each known key may hide one stored record.
+    // The cursor has no limit: the body may delete records ahead of it, and its end must prove that the range has ended.
     const choice = {
       level: ReadLevel.linearizable,
       maxAgeMs: 0,
       reverse,
-      limit: limit + pending.length,
+      limit: Number.POSITIVE_INFINITY, expected: limit + pending.length,
       timeoutMs: options.timeout,
     };
     const open = (): ScanCursor =>

@@ -1,7 +1,7 @@
 import { FlotillaError, plural } from '@flotilla/base';
 import type { Scope } from '../calls/scope.ts';
 import { TimeLimit } from '../calls/time-limit.ts';
-import { type Conflict, conflictDelayMs, newPriority, reserveReads } from '../core/index.ts';
+import { type Conflict, conflictDelayMs, newPriority, Reservation } from '../core/index.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { checkOptions, typeName } from '../options/check.ts';
 import { transactionRules } from '../options/rules.ts';
@@ -58,8 +58,17 @@ export async function runTransaction<T>(
       `a transaction needs a function, not ${typeName(body)}: use transaction(async (tx) => ...), or atomic()`,
     );
   checkOptions('transaction', options, transactionRules);
+  const priority = newPriority(scope.core);
+  const reservation = new Reservation(scope.core, priority);
+  try {
+    return await runUntilValid(scope, body, options, priority, reservation);
+  } finally {
+    reservation.release();
+  }
+}
+
+async function runUntilValid<T>(scope: Scope, body: (tx: Tx) => Promise<T>, options: CallOptions, priority: number, reservation: Reservation): Promise<T> {
   const { core } = scope;
-  const priority = newPriority(core);
   let conflicts = 0;
   const limit = new TimeLimit(
     core,
@@ -87,7 +96,7 @@ export async function runTransaction<T>(
     const delayMs = conflictDelayMs(core.ports.random, conflicts++);
     await new Promise<void>((resolve) => {
       if (conflicts < RESERVE_AFTER) core.ports.timers.set(delayMs, resolve);
-      else reserveReads(core, { checks: tx.reads.checks(), writes: [], priority }, resolve);
+      else reservation.reserve(tx.reads.checks(), resolve);
     });
   }
 }

@@ -35,9 +35,12 @@ export class Reservations {
     return this.#reads.size > 0;
   }
 
+  /** Replaces the transaction's reservation. Without keys, it ends it. */
   reserve(priority: number, spans: readonly Span[], nowMs: number): void {
     this.#expire(nowMs);
-    if (this.#reads.size < COUNT_MAX || this.#reads.has(priority)) {
+    if (spans.length === 0) {
+      this.release(priority);
+    } else if (this.#reads.size < COUNT_MAX || this.#reads.has(priority)) {
       this.#reads.set(priority, { keys: new SpanSet(spans), untilMs: nowMs + LIFE_MS });
     }
   }

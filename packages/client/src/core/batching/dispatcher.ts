@@ -1,6 +1,6 @@
 import type { Outcome } from '@flotilla/base';
 import { type Failpoints, noFailpoints, type TimerId } from '@flotilla/ports';
-import { FrameKind, shardOf } from '@flotilla/wire';
+import { hasSession, FrameKind, shardOf } from '@flotilla/wire';
 import type { Link } from '../connection/link.ts';
 import type { Links } from '../connection/links.ts';
 import { type ClientFailure, type FailureCode, failure, type RetryReason, retryReasons } from '../failure.ts';
@@ -200,7 +200,8 @@ export class Dispatcher implements DispatchContext {
       const reason = operation.trouble?.kind ?? 'route';
       this.ports.observe?.({ event: 'retry', shard: operation.shard, gid, reason });
     }
-    (isRetry ? lane.retries : lane.fresh).push(operation);
+    // A transaction holds a sequence number already, so it must not wait behind writes that wait for the window.
+    (isRetry || (isWrite && !hasSession(operation.op)) ? lane.retries : lane.fresh).push(operation);
     if (!isWrite && lane.length % tuning.earlyReads === 0) this.#earlyLane = lane;
     this.#backlog.add(lane);
     this.wake();

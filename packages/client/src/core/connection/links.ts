@@ -17,6 +17,8 @@ export class Links {
   readonly #unidentified: Link[];
   /** The endpoints whose last answer was that they will never serve this client. */
   readonly #rejections = new Map<string, ChannelEnd>();
+  /** The addresses that have failed since the last welcome. */
+  readonly #failed = new Set<string>();
   /** The addresses in the latest config. */
   #advertised: ReadonlySet<string> = new Set();
   #cursor: number;
@@ -42,6 +44,7 @@ export class Links {
    */
   register(link: Link, storeId: StoreId): boolean {
     this.#rejections.clear();
+    this.#failed.clear();
     const known = this.#byStore.get(storeId);
     if (known === link) return true;
     const at = this.#unidentified.indexOf(link);
@@ -152,15 +155,22 @@ export class Links {
     return addresses[attempt % Math.max(1, addresses.length)];
   }
 
-  noteFailure(address: string, end: ChannelEnd): void {
+  noteFailure(address: string, end: ChannelEnd, nowMs: number): void {
+    // A connection that was lost says nothing about the next attempt.
+    if (end.kind !== 'lost') this.#failed.add(address);
     if (this.#endpoints.includes(address) && Object.hasOwn(permanentCodes, end.refusal))
       this.#rejections.set(address, end);
     else this.#rejections.delete(address);
+    if (this.#rejections.size === this.#endpoints.length) for (const link of this.#untried()) link.readiness(nowMs);
   }
 
-  /** Returns a failure if no retry can help: every endpoint belongs to another cluster or version. */
+  #untried(): Link[] {
+    return this.all().filter((link) => link.isOpen || !link.addresses.some((address) => this.#failed.has(address)));
+  }
+
+  /** Returns a failure if no retry can help: every endpoint belongs to another cluster or version, and no known store answers. */
   permanentFailure(): { readonly code: FailureCode; readonly message: string } | undefined {
-    if (this.#rejections.size < this.#endpoints.length || this.isConnected) return undefined;
+    if (this.#rejections.size < this.#endpoints.length || this.#untried().length > 0) return undefined;
     const [[address, end]] = [...this.#rejections] as [[string, ChannelEnd]];
     return {
       code: permanentCodes[end.refusal] as FailureCode,

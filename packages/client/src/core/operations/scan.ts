@@ -30,6 +30,8 @@ export interface ScanOptions extends ReadChoice {
   /** The records need no values. */
   readonly keysOnly?: boolean;
   readonly withTtl?: boolean;
+  /** How many records the caller will probably take. It only sizes the first pages. */
+  readonly expected?: number;
   /** The only shard that can hold keys of the range is the one of this key. */
   readonly shardKey?: Uint8Array;
   readonly onPage?: (page: ScannedPage) => void;
@@ -218,7 +220,7 @@ export class ScanCursor {
     );
     this.#pageBytesMax = Math.min(limits.scanPageBytes, Math.max(PAGE_BYTES_MIN, share(BUFFER_BYTES)));
     // With a limit, request 1.5 times each shard's share; a shard that has more is read again.
-    const fair = Math.ceil((this.#remaining / shards.length) * 1.5) + 2;
+    const fair = Math.ceil(((this.#options.expected ?? this.#remaining) / shards.length) * 1.5) + 2;
     this.#streams = shards.map((id) => ({
       ...id,
       records: [],

@@ -116,7 +116,9 @@ export class TransactionCommit {
     }
     const session = core.openSession();
     if (session === undefined) {
-      this.#after(tuning.backoffMin, () => this.start());
+      const permanent = core.links.permanentFailure();
+      if (permanent === undefined) this.#after(tuning.backoffMin, () => this.start());
+      else this.#fail(failure(permanent.code, permanent.message));
       return;
     }
     const { owner } = core.routes;
@@ -162,6 +164,7 @@ export class TransactionCommit {
   #send(shard: number, command: TransactionCommand, isDoubtful = false): void {
     const step = new Step(shard, command, this.#deadlineMs, () => this.#settled(step));
     step.doubtful = isDoubtful;
+    step.changesData = command.op === Op.commit && this.#request.writes.length > 0;
     this.#steps.add(step);
     this.#core.submit(step);
   }
@@ -265,7 +268,7 @@ export class TransactionCommit {
   }
 
   #fail(reason: ClientFailure): void {
-    this.failure = reason;
+    this.failure = this.#request.writes.length > 0 ? reason : { ...reason, outcome: 'not-applied' };
     this.#finish();
   }
 

@@ -9,7 +9,7 @@ export class Step extends WriteOperation {
     super();
     Object.assign(this, transactionFields(shard, command));
     this.depth = partsOf(command)[0]?.depth ?? 0;
-    this.changesData = command.op === Op.commit;
+    this.changesData = false;
     this.deadlineMs = deadlineMs;
     this.#done = done;
   }
