@@ -19,7 +19,8 @@ export type Verdict = 'done' | 'no such account' | 'insufficient funds' | 'over 
 
 export function transfer(db: Db, request: Transfer): Promise<Verdict> {
   const { id, from, to, cents, day } = request;
-  if (from === to || !Number.isSafeInteger(cents) || cents <= 0) throw new RangeError('a transfer needs two accounts and a positive amount');
+  if (from === to || !Number.isSafeInteger(cents) || cents <= 0)
+    throw new RangeError('a transfer needs two accounts and a positive amount');
   // The hash tag keeps an account's audit records in one shard, so the scan below reads only that shard.
   const audits = `audit/{${from}}/${day}/`;
   return db.transaction(async (tx) => {
@@ -50,7 +51,13 @@ if (import.meta.main) {
   await using db = await connect(process.env.FLOTILLA_ENDPOINTS ?? '127.0.0.1:7401');
   const bank = db.namespace(`examples/bank/${randomUUID()}/`);
   await bank.putMany({ 'account/checking': '100000', 'account/savings': '0' });
-  const requests = ['t1', 't2', 't3'].map((id) => ({ id, from: 'checking', to: 'savings', cents: 20_000, day: 'monday' }));
+  const requests = ['t1', 't2', 't3'].map((id) => ({
+    id,
+    from: 'checking',
+    to: 'savings',
+    cents: 20_000,
+    day: 'monday',
+  }));
   const verdicts = await Promise.all(requests.map((request) => transfer(bank, request)));
   console.log(verdicts.sort().join(', '));
   console.log(`total: ${await total(bank)}`);

@@ -1,4 +1,3 @@
-import { once } from 'node:events';
 import { connect, type Db, type Mirror } from '@flotilla/client';
 
 /**
@@ -34,7 +33,7 @@ if (import.meta.main) {
   const service = db.namespace('examples/config/');
   using mirror = await follow(service);
   console.log('started with', current(mirror));
-  const reloaded = once(mirror, 'change');
+  const reloaded = new Promise((resolve) => mirror.once('change', resolve));
   await update(service, { requestsPerSecond: current(mirror).requestsPerSecond + 50 });
   await reloaded;
   console.log('reloaded', current(mirror));

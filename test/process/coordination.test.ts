@@ -17,7 +17,7 @@ afterAll(async () => {
   removeDirectories();
 });
 
-const start = (...args: string[]) => new Running(['--endpoints', cluster.endpoints, ...args]);
+const start = (...args: string[]) => new Running(['--endpoints', cluster.endpoints.join(), ...args]);
 const txn = (request: unknown) => cluster.spawn(['txn'], { input: JSON.stringify(request, undefined, 2) });
 
 test('txn commits, reports a failed check, and rejects a field that it does not know', async () => {
@@ -27,9 +27,15 @@ test('txn commits, reports a failed check, and rejects a field that it does not 
   ];
   const request = { checks: [{ key: 't:a', version: 0 }], writes };
   expect(await txn(request)).toMatchObject({ code: 0, out: 'committed 2 writes after 1 check' });
-  expect(await txn(request)).toMatchObject({ code: 1, err: expect.stringContaining('"t:a" was expected to be absent') });
+  expect(await txn(request)).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('"t:a" was expected to be absent'),
+  });
   const misspelled = await txn({ writes: [{ type: 'delete', key: 't:a', ifVersion: 99 }] });
-  expect(misspelled).toMatchObject({ code: 1, err: expect.stringContaining('writes[0]: unknown field "ifVersion"') });
+  expect(misspelled).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('writes[0]: unknown field "ifVersion"'),
+  });
   expect([...(await cluster.spawn(['get', 't:b', '--raw'])).bytes]).toEqual([0, 255]);
   const [lasting] = await cluster.json(['ttl', 't:a']);
   expect(Math.round(Number(lasting?.ttl) / 86_400_000)).toBe(7);
@@ -40,20 +46,47 @@ test('expire, count and del --prefix', async () => {
   await cluster.run(['expire', 'p:1', 'never']);
   expect((await cluster.run(['ttl', 'p:1'])).out).toBe('never expires');
   expect((await cluster.run(['del', '--prefix', 'p:', '--plan'])).out).toBe('would delete 2 keys');
-  expect(await cluster.run(['del', '--prefix', ''])).toMatchObject({ code: 1, err: expect.stringContaining('--all') });
+  expect(await cluster.run(['del', '--prefix', ''])).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('--all'),
+  });
   expect((await cluster.run(['del', '--prefix', 'p:'])).out).toBe('deleted 2 keys');
-  expect([(await cluster.run(['count', 'p:'])).out, (await cluster.run(['count', 'q'])).out]).toEqual(['0', '1']);
+  expect([(await cluster.run(['count', 'p:'])).out, (await cluster.run(['count', 'q'])).out]).toEqual([
+    '0',
+    '1',
+  ]);
 });
 
 test('lock passes on the token and the exit code, and releases the lock', async () => {
-  const run = () => cluster.spawn(['lock', 'job', '--wait', '5s', '--ttl', '1m', '--', 'sh', '-c', 'echo $FLOTILLA_LOCK_TOKEN; exit 7']);
+  const run = () =>
+    cluster.spawn([
+      'lock',
+      'job',
+      '--wait',
+      '5s',
+      '--ttl',
+      '1m',
+      '--',
+      'sh',
+      '-c',
+      'echo $FLOTILLA_LOCK_TOKEN; exit 7',
+    ]);
   const [first, second] = [await run(), await run()];
   expect([first.code, second.code]).toEqual([7, 7]);
   expect(Number(second.out)).toBeGreaterThan(Number(first.out));
 });
 
 test('lock stops the command and its children when the lock is lost', async () => {
-  const holder = start('lock', 'lost', '--ttl', '6s', '--', 'sh', '-c', 'trap "" TERM; sleep 600 & echo "pid $!"; wait');
+  const holder = start(
+    'lock',
+    'lost',
+    '--ttl',
+    '6s',
+    '--',
+    'sh',
+    '-c',
+    'trap "" TERM; sleep 600 & echo "pid $!"; wait',
+  );
   const pid = Number((await holder.line(/^pid/)).slice(4));
   await cluster.run(['del', 'flotilla/lock/lost']);
   expect((await holder.exit).code).toBe(3);

@@ -13,7 +13,8 @@ async function withTwo(program: (first: Db, second: Db, cluster: TestCluster) =>
   cluster.check();
 }
 
-const fenced = (db: Db, check: Parameters<Db['atomic']>[0]['checks'], value: string) => db.atomic({ checks: check ?? [], writes: [{ type: 'put', key: 'resource', value }] });
+const fenced = (db: Db, check: Parameters<Db['atomic']>[0]['checks'], value: string) =>
+  db.atomic({ checks: check ?? [], writes: [{ type: 'put', key: 'resource', value }] });
 
 test('a lease outlives its TTL until it is released, also through a failover', () =>
   withTwo(async (first, second, cluster) => {
@@ -78,7 +79,11 @@ test('waiting ends with the timeout, the signal or the client', () =>
     const held = await first.lock('job', { ttl });
     await expect(second.lock('job', { ttl, timeout: 2_000 })).rejects.toThrow('stayed locked');
     const stop = new AbortController();
-    const codes = Promise.all([{ signal: stop.signal }, {}].map((more) => second.lock('job', { ttl, ...more }).catch((error) => error.code)));
+    const codes = Promise.all(
+      [{ signal: stop.signal }, {}].map((more) =>
+        second.lock('job', { ttl, ...more }).catch((error) => error.code),
+      ),
+    );
     await cluster.advance(20_000);
     stop.abort();
     await cluster.advance(1);
@@ -90,7 +95,9 @@ test('waiting ends with the timeout, the signal or the client', () =>
 
 test.each([[undefined], [{}], [{ ttl: 30 }], [5_000]])('the options %j are rejected', (options) =>
   withTwo(async (db) => {
-    await expect(db.lock('job', options as never)).rejects.toMatchObject({ code: 'FLOTILLA_INVALID_ARGUMENT' });
+    await expect(db.lock('job', options as never)).rejects.toMatchObject({
+      code: 'FLOTILLA_INVALID_ARGUMENT',
+    });
   }),
 );
 
@@ -103,7 +110,10 @@ test('an observer sees each leader once, in order', () =>
         if (seen.length === 4) break;
       }
     })();
-    for (const [db, name] of [[first, 'a'], [second, 'b']] as const) {
+    for (const [db, name] of [
+      [first, 'a'],
+      [second, 'b'],
+    ] as const) {
       await cluster.advance(ttl);
       await using term = await db.election('boss').campaign(name, { ttl });
       expect((await second.election('boss').leader())?.token).toBe(term.token);
@@ -124,7 +134,10 @@ test.each([1, 2, 3])('fenced increments are never lost through faults (seed %i)'
           // Only the lock protects this read-modify-write.
           const before = (await db.get('resource', { timeout: 60_000 }))?.text() ?? '';
           await cluster.advance(cluster.random() * 1_500);
-          await fenced(db, [lock.check], `${before} ${lock.token}`).then(() => tokens.push(lock.token), () => {});
+          await fenced(db, [lock.check], `${before} ${lock.token}`).then(
+            () => tokens.push(lock.token),
+            () => {},
+          );
         }
       }),
     );

@@ -1,9 +1,6 @@
 import { readFileSync } from 'node:fs';
 import type {
   AtomicRequest,
-  Election,
-  Lease,
-  LeaseOptions,
   ChangeResult,
   ClusterConfig,
   ClusterPolicy,
@@ -11,7 +8,10 @@ import type {
   ConfigSummary,
   ConnectOptions,
   Db,
+  Election,
   KeyPlace,
+  Lease,
+  LeaseOptions,
   MembersResult,
   MoveName,
   MoveProgress,

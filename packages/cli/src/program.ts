@@ -1,5 +1,3 @@
-import { lockCommands } from './commands/locks.ts';
-import { txnCommand } from './commands/txn.ts';
 import { Command, CommanderError } from 'commander';
 import type { CommandSpec, Context, Io } from './command-spec.ts';
 import { benchCommand } from './commands/bench.ts';
@@ -11,10 +9,12 @@ import { devCommand } from './commands/dev.ts';
 import { healthCommands } from './commands/health.ts';
 import { inspectCommand } from './commands/inspect.ts';
 import { transferCommands } from './commands/load-dump.ts';
+import { lockCommands } from './commands/locks.ts';
 import { memberCommands } from './commands/members.ts';
 import { moveCommands } from './commands/moves.ts';
 import { simCommand } from './commands/sim.ts';
 import { storeCommand } from './commands/store.ts';
+import { txnCommand } from './commands/txn.ts';
 import { upgradeCommand } from './commands/upgrade.ts';
 import { verifyCommand } from './commands/verify.ts';
 import { watchCommand } from './commands/watch.ts';

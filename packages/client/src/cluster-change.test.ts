@@ -15,7 +15,12 @@ test('calls fail at once and for good while another cluster answers at every end
   };
   restartAs('another');
   const startedAt = time.monoMs();
-  for (const call of [() => db.get('k'), () => db.put('k', 'w'), () => db.admin.status(), () => db.atomic({ writes: [{ type: 'delete', key: 'k' }] })]) {
+  for (const call of [
+    () => db.get('k'),
+    () => db.put('k', 'w'),
+    () => db.admin.status(),
+    () => db.atomic({ writes: [{ type: 'delete', key: 'k' }] }),
+  ]) {
     expect(await harness.failureOf(call())).toMatchObject({
       code: 'FLOTILLA_CLUSTER_MISMATCH',
       retry: 'never',

@@ -1,6 +1,3 @@
-import { lockKey, waitForLease } from './leases/lock.ts';
-import { acquire, checkLeaseOptions, type Lease, type LeaseOptions } from './leases/lease.ts';
-import { Election } from './leases/election.ts';
 import { EMPTY_BYTES } from '@flotilla/base';
 import { Op } from '@flotilla/wire';
 import { Admin } from './admin.ts';
@@ -10,6 +7,9 @@ import type { Scope } from './calls/scope.ts';
 import { get, write } from './calls/single-key.ts';
 import type { ClientCore } from './core/index.ts';
 import { KeySpace } from './key-space.ts';
+import { Election } from './leases/election.ts';
+import { acquire, checkLeaseOptions, type Lease, type LeaseOptions } from './leases/lease.ts';
+import { lockKey, waitForLease } from './leases/lock.ts';
 import { checkWriteOptions, type WriteOptions } from './options/write.ts';
 import type { CallOptions, IncrementResult, ReadOptions, WriteResult } from './promise-operations.ts';
 import { traced } from './telemetry.ts';

@@ -1,3 +1,14 @@
+import { Reader, utf8Encode } from '@flotilla/base';
+import {
+  beginEvents,
+  beginResults,
+  endEvents,
+  endResults,
+  FrameKind,
+  readPoll,
+  Status,
+  writeEvent,
+} from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { FacadeHarness } from './testing/facade-harness.ts';
 
@@ -33,7 +44,9 @@ test.each([false, true])('keys are found after two doublings (config pushed: %s)
   if (isPushed) cluster.pushConfig();
   expect((await harness.run(db.getMany(keys))).map((record) => record?.text())).toEqual(keys);
   await harness.run(db.put('new', 'v'));
-  expect(cluster.shard(cluster.shardOfKey('new')).sorted().at(-1)?.key).toEqual(new TextEncoder().encode('new'));
+  expect(cluster.shard(cluster.shardOfKey('new')).sorted().at(-1)?.key).toEqual(
+    new TextEncoder().encode('new'),
+  );
   expect(await harness.run((await harness.connect()).count())).toBe(keys.length + 1);
 });
 
@@ -46,7 +59,8 @@ test.each([false, true])('a scan continues in both halves (reverse: %s)', async 
       if (seen.push(key) === 1) cluster.double();
     }
   };
-  for (const shard of cluster.shards) for (const record of shard.records.values()) record.value = new Uint8Array(100_000);
+  for (const shard of cluster.shards)
+    for (const record of shard.records.values()) record.value = new Uint8Array(100_000);
   await harness.run(scan());
   expect(seen).toEqual((reverse ? keys.toReversed() : keys).slice(0, 399));
   expect(cluster.reads.some(({ reads }) => reads.some(({ shard }) => shard > 4095))).toBe(true);
@@ -80,3 +94,53 @@ test('a transaction whose scanned shard has split conflicts', async () => {
   await harness.run(db.get('k1000'));
   expect(await harness.failureOf(tx.commit())).toMatchObject({ code: 'FLOTILLA_CONFLICT' });
 });
+
+/** Serves polls from one event per key, whose revision is 1,000 plus the key's index. Each response has one event per shard. */
+function serveEvents({ cluster }: FacadeHarness) {
+  for (const store of cluster.stores.values()) {
+    store.onPoll = (end, body) => {
+      const { request, positions } = readPoll(new Reader(body));
+      store.sendFrame(end, FrameKind.reply, (out) => {
+        const lengthAt = beginResults(out, request);
+        out.u32(0);
+        for (const { shard, depth, revision } of positions) {
+          const { splits, epoch } = cluster.shard(shard);
+          if (depth < splits.length) {
+            out.u8(Status.split);
+            out.u8(splits.length);
+            out.u32(epoch);
+            out.u53(0);
+            continue;
+          }
+          const at = keys.findIndex(
+            (key, index) => 1_000 + index > revision && cluster.shardOfKey(key) === shard,
+          );
+          const head = beginEvents(out);
+          const key = utf8Encode(keys[at] ?? '');
+          if (at >= 0) writeEvent(out, { revision: 1_000 + at, createVersion: 1, key, value: key });
+          endEvents(out, head, at < 0 ? 0 : 1, at < 0 ? revision : 1_000 + at, false);
+        }
+        endResults(out, lengthAt);
+      });
+    };
+  }
+}
+
+test.each([30, 60, 200])(
+  'a watch delivers each event once across a split, resumed after %i',
+  async (first) => {
+    const { harness, cluster, db } = await filled();
+    serveEvents(harness);
+    const seen: string[] = [];
+    const take = async (from: typeof db, count: number, cursor?: string) => {
+      for await (const event of from.watch({ prefix: 'k', cursor })) {
+        if (seen.push(event.key) === 30) cluster.double();
+        if (seen.length === count) return event.cursor;
+      }
+      return undefined;
+    };
+    const other = await harness.connect();
+    await harness.run(take(other, keys.length, await harness.run(take(db, first))));
+    expect(seen.sort()).toEqual(keys);
+  },
+);

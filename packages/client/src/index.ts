@@ -59,6 +59,8 @@ export {
   UnsupportedError,
   ValueTooLargeError,
 } from './errors.ts';
+export type { Election, Leader } from './leases/election.ts';
+export type { Lease, LeaseOptions } from './leases/lease.ts';
 export type { WriteOptions } from './options/write.ts';
 export type {
   CallOptions,
@@ -73,5 +75,3 @@ export { type Bytes, type KeyInfo, KeyRecord, type RangeOptions } from './values
 export type { VerifyOptions, VerifyProgress, VerifyReport, VerifyReportProblem } from './verify.ts';
 export type { Mirror, MirrorChange, MirrorOptions } from './watch/mirror.ts';
 export type { Watch, WatchEvent, WatchOptions } from './watch/watch.ts';
-export type { Election, Leader } from './leases/election.ts';
-export type { Lease, LeaseOptions } from './leases/lease.ts';

@@ -1,7 +1,7 @@
-import { shardField } from './placement.ts';
 import { DecodeError, EMPTY_BYTES, type Reader, type Writer } from '@flotilla/base';
 import { ENTRY_FORMAT } from './entry.ts';
 import { limits, transactionLimits } from './limits.ts';
+import { shardField } from './placement.ts';
 
 /**
  * Commands of a client batch.
@@ -190,7 +190,10 @@ export function hasSession(op: Op): boolean {
 /** The oldest entry format that can express the command. */
 export function commandFormat({ op, flags, depth = 0 }: Command): number {
   const operation: OperationSpec | undefined = operations[op];
-  return Math.max(operation?.since ?? ENTRY_FORMAT, (flags & Flag.keepTtl) === 0 && depth === 0 ? ENTRY_FORMAT : 2);
+  return Math.max(
+    operation?.since ?? ENTRY_FORMAT,
+    (flags & Flag.keepTtl) === 0 && depth === 0 ? ENTRY_FORMAT : 2,
+  );
 }
 
 /** Returns why a decoded command is invalid in an entry of this format, or undefined if it is valid. */

@@ -25,7 +25,13 @@ export function shardOf(key: Uint8Array, shardCount: number, hasher: Hasher): nu
  */
 const DEPTH_SHIFT = 12;
 
-export function shardField({ shard, depth = 0 }: { readonly shard: number; readonly depth?: number }): number {
+export function shardField({
+  shard,
+  depth = 0,
+}: {
+  readonly shard: number;
+  readonly depth?: number;
+}): number {
   return shard | (depth << DEPTH_SHIFT);
 }
 

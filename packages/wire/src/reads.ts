@@ -1,6 +1,6 @@
-import { shardField } from './placement.ts';
 import { DecodeError, EMPTY_BYTES, type Reader, type Writer } from '@flotilla/base';
 import { limits } from './limits.ts';
+import { shardField } from './placement.ts';
 
 /**
  * Body of a `read` frame:

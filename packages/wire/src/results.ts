@@ -86,7 +86,12 @@ export type WaitStatus = typeof Status.notReady | typeof Status.tooManySessions 
 
 export type Result =
   | FailedTransaction
-  | { readonly status: typeof Status.split; readonly depth: number; readonly epoch: number; readonly revision: number }
+  | {
+      readonly status: typeof Status.split;
+      readonly depth: number;
+      readonly epoch: number;
+      readonly revision: number;
+    }
   | { readonly status: typeof Status.ok; readonly version: number; readonly value: Uint8Array }
   | { readonly status: typeof Status.conflict; readonly version: number }
   | {

@@ -1,8 +1,8 @@
-import { shardField } from './placement.ts';
 import { DecodeError, EMPTY_BYTES, Reader, Writer } from '@flotilla/base';
 import { type Command, Op } from './commands.ts';
 import { SESSION_BYTES } from './entry.ts';
 import { limits, sessionLimits, transactionLimits } from './limits.ts';
+import { shardField } from './placement.ts';
 
 /**
  * Bodies of the transaction commands.

@@ -62,7 +62,7 @@ export function decodeFilter(bytes: Uint8Array): WatchFilter | undefined {
 /** The reader has every matching event of the shard up to `revision`. */
 export interface WatchPosition {
   readonly shard: number;
-  /** How often the shard has been split. Always 0. */
+  /** See `shardField`. */
   readonly depth: number;
   readonly revision: number;
 }

@@ -23,7 +23,8 @@ function leaseOptions(command: Command): void {
 }
 
 function termsOf({ ttl, wait }: Options, signal: AbortSignal): LeaseOptions {
-  const timeout = typeof wait === 'string' ? { timeout: parseOption('--wait', () => parseDuration(wait)) } : {};
+  const timeout =
+    typeof wait === 'string' ? { timeout: parseOption('--wait', () => parseDuration(wait)) } : {};
   return { ttl: parseOption('--ttl', () => parseDuration(ttl as string)), signal, ...timeout };
 }
 
@@ -40,11 +41,20 @@ async function waitFor({ output }: Context, what: string, acquiring: Promise<Lea
 
 function lost(lease: Lease, effect: string, outcome: string): CommandFailure {
   const { message, code } = lease.signal.reason as { message: string; code: string };
-  return new CommandFailure(`${message}; ${effect}`, ExitCode.unavailable, code, { retry: 'backoff', outcome });
+  return new CommandFailure(`${message}; ${effect}`, ExitCode.unavailable, code, {
+    retry: 'backoff',
+    outcome,
+  });
 }
 
 /** Runs a command in its own process group, so that stopping it also stops what it started. Returns its exit code. */
-async function runGuarded([file = '', ...args]: readonly string[], { io }: Context, lease: Lease, stop: AbortSignal, graceMs: number): Promise<number> {
+async function runGuarded(
+  [file = '', ...args]: readonly string[],
+  { io }: Context,
+  lease: Lease,
+  stop: AbortSignal,
+  graceMs: number,
+): Promise<number> {
   const detached = process.platform !== 'win32';
   const env = { ...io.environment, FLOTILLA_LOCK_TOKEN: String(lease.token) };
   const child = spawn(file, args, { stdio: 'inherit', detached, env });
@@ -76,7 +86,10 @@ async function runGuarded([file = '', ...args]: readonly string[], { io }: Conte
 const lock: CommandSpec = {
   usage: 'lock <name> <command...>',
   summary: 'run a command while holding a lock, with its fencing token in FLOTILLA_LOCK_TOKEN',
-  examples: ['lock report -- ./report.sh --daily', 'lock report --ttl 30s --wait 1m -- printenv FLOTILLA_LOCK_TOKEN'],
+  examples: [
+    'lock report -- ./report.sh --daily',
+    'lock report --ttl 30s --wait 1m -- printenv FLOTILLA_LOCK_TOKEN',
+  ],
   options: leaseOptions,
   async run(context, [text = '', ...command], options) {
     const name = bytesOfArgument(text, 'the name', false);
@@ -92,8 +105,13 @@ const lock: CommandSpec = {
 };
 
 function printLeader({ output }: Context, leader: Leader): Promise<void> {
-  if (output.json) return output.value(leader === undefined ? null : { ...jsonField('value', leader.value), token: leader.token });
-  return output.line(leader === undefined ? 'no leader' : `${printable(leader.value)} leads, token ${leader.token}`);
+  if (output.json)
+    return output.value(
+      leader === undefined ? null : { ...jsonField('value', leader.value), token: leader.token },
+    );
+  return output.line(
+    leader === undefined ? 'no leader' : `${printable(leader.value)} leads, token ${leader.token}`,
+  );
 }
 
 const elect: CommandSpec = {
@@ -106,7 +124,8 @@ const elect: CommandSpec = {
   },
   async run(context, [name = '', text], options) {
     const { output } = context;
-    if (text !== undefined && options.watch === true) throw new CommandFailure('a value and --watch are mutually exclusive');
+    if (text !== undefined && options.watch === true)
+      throw new CommandFailure('a value and --watch are mutually exclusive');
     const election = (await context.database()).election(bytesOfArgument(name, 'the name', false));
     if (text === undefined && options.watch !== true) {
       const leader = await election.leader();
@@ -128,7 +147,11 @@ const elect: CommandSpec = {
         return;
       }
       const value = bytesOfArgument(text, 'the value', false);
-      await using lease = await waitFor(context, 'the current leader to resign', election.campaign(value, termsOf(options, signal)));
+      await using lease = await waitFor(
+        context,
+        'the current leader to resign',
+        election.campaign(value, termsOf(options, signal)),
+      );
       await printLeader(context, { value, token: lease.token });
       await output.flush();
       const ending = AbortSignal.any([signal, lease.signal]);

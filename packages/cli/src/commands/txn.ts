@@ -12,15 +12,18 @@ import { readLines } from '../transfer/line-reader.ts';
 
 /** Enough for the largest transaction in hexadecimal. */
 const TEXT_LENGTH_MAX = 8 * 1024 * 1024;
-const SHAPE = '{"checks": [{"key": "a", "version": 0}], "writes": [{"type": "put", "key": "a", "value": "1"}]}';
+const SHAPE =
+  '{"checks": [{"key": "a", "version": 0}], "writes": [{"type": "put", "key": "a", "value": "1"}]}';
 
 type Fields = Readonly<Record<string, unknown>>;
 
 /** An ignored field could turn a conditional write into an unconditional one. */
 function fieldsOf(given: unknown, names: readonly string[]): Fields {
-  if (typeof given !== 'object' || given === null || Array.isArray(given)) throw new CommandFailure(`expected an object, as in ${SHAPE}`);
+  if (typeof given !== 'object' || given === null || Array.isArray(given))
+    throw new CommandFailure(`expected an object, as in ${SHAPE}`);
   const unknown = Object.keys(given).find((name) => !names.includes(name));
-  if (unknown !== undefined) throw new CommandFailure(`unknown field ${JSON.stringify(unknown)}: use ${names.join(', ')}`);
+  if (unknown !== undefined)
+    throw new CommandFailure(`unknown field ${JSON.stringify(unknown)}: use ${names.join(', ')}`);
   return given as Fields;
 }
 
@@ -40,10 +43,16 @@ function checkOf(given: unknown): Check {
 
 function writeOf(given: unknown): Write {
   const fields = fieldsOf(given, ['type', 'key', 'keyHex', 'value', 'valueHex', 'ttl']);
-  if (fields.type === 'delete') return { type: 'delete', key: bytesIn(fieldsOf(given, ['type', 'key', 'keyHex']), 'key') };
+  if (fields.type === 'delete')
+    return { type: 'delete', key: bytesIn(fieldsOf(given, ['type', 'key', 'keyHex']), 'key') };
   if (fields.type !== 'put') throw new CommandFailure('"type" must be "put" or "delete"');
   const ttl = typeof fields.ttl === 'string' ? parseDuration(fields.ttl) : (fields.ttl as number | undefined);
-  return { type: 'put', key: bytesIn(fields, 'key'), value: bytesIn(fields, 'value'), ...(ttl === undefined ? {} : { ttl }) };
+  return {
+    type: 'put',
+    key: bytesIn(fields, 'key'),
+    value: bytesIn(fields, 'value'),
+    ...(ttl === undefined ? {} : { ttl }),
+  };
 }
 
 function listOf<T>(fields: Fields, name: string, read: (item: unknown) => T): T[] {
@@ -54,7 +63,10 @@ function listOf<T>(fields: Fields, name: string, read: (item: unknown) => T): T[
 
 export function parseTransaction(text: string): Required<AtomicRequest> {
   if (text.trim() === '') throw new CommandFailure(`the input is empty: expected ${SHAPE}`);
-  const fields = fieldsOf(parseOption('not JSON', () => JSON.parse(text)), ['checks', 'writes']);
+  const fields = fieldsOf(
+    parseOption('not JSON', () => JSON.parse(text)),
+    ['checks', 'writes'],
+  );
   return { checks: listOf(fields, 'checks', checkOf), writes: listOf(fields, 'writes', writeOf) };
 }
 
@@ -69,7 +81,8 @@ export const txnCommand: CommandSpec = {
     for await (const line of readLines(openInput(file, io))) {
       if (line.text === undefined) throw new CommandFailure(`${name}, line ${line.number}: ${line.fault}`);
       text += `${line.text}\n`;
-      if (text.length > TEXT_LENGTH_MAX) throw new CommandFailure(`${name} is larger than any transaction: split it`);
+      if (text.length > TEXT_LENGTH_MAX)
+        throw new CommandFailure(`${name} is larger than any transaction: split it`);
     }
     const request = parseOption(name, () => parseTransaction(text));
     await (await context.database()).atomic(request);

@@ -20,8 +20,8 @@ export {
   type TransactionRequest,
 } from './transactions/parts.ts';
 export { newPriority, type PlacedCheck, pageCheck, type TransactionRequest } from './transactions/parts.ts';
-export { type StreamEvent, WatchStream, type WatchStreamOptions } from './watch/watch-stream.ts';
 export { Reservation } from './transactions/reserve.ts';
+export { type StreamEvent, WatchStream, type WatchStreamOptions } from './watch/watch-stream.ts';
 
 // Former names, kept for compatibility.
 

@@ -37,7 +37,8 @@ const RETRY_MS = 100;
 
 export function checkLeaseOptions(call: string, options: LeaseOptions): void {
   checkOptions(call, options, leaseRules);
-  if (wholeNumber(options.ttl, 'ttl', TTL_MIN_MS) > TTL_MAX_MS) throw new InvalidArgumentError('the ttl of a lease must be less than 24 days');
+  if (wholeNumber(options.ttl, 'ttl', TTL_MIN_MS) > TTL_MAX_MS)
+    throw new InvalidArgumentError('the ttl of a lease must be less than 24 days');
 }
 
 interface Terms {
@@ -121,9 +122,12 @@ class HeldLease implements Lease {
     const { key, value, ttl } = this.#terms;
     const options = { signal: this.signal, timeout: ttl };
     try {
-      if (mustRead && !(await this.#isOwn(options))) return this.#end('its record has expired or was removed');
+      if (mustRead && !(await this.#isOwn(options)))
+        return this.#end('its record has expired or was removed');
       const sentAtMs = this.#now();
-      this.#version = (await write(this.#scope, Op.put, key, value, { ...options, ttl, ifVersion: this.#version })).version;
+      this.#version = (
+        await write(this.#scope, Op.put, key, value, { ...options, ttl, ifVersion: this.#version })
+      ).version;
       if (!this.signal.aborted) this.#extend(sentAtMs);
     } catch (error) {
       if (this.signal.aborted) return;
@@ -154,13 +158,23 @@ class HeldLease implements Lease {
 }
 
 /** Throws `ConflictError` if the key exists. The options must have been checked. */
-export async function acquire(scope: Scope, key: Bytes, value: Bytes, { ttl, timeout, signal }: LeaseOptions): Promise<Lease> {
+export async function acquire(
+  scope: Scope,
+  key: Bytes,
+  value: Bytes,
+  { ttl, timeout, signal }: LeaseOptions,
+): Promise<Lease> {
   const terms = { key: new Uint8Array(keyOf(key)), value: new Uint8Array(valueBytes(value)), ttl };
-  const limits = { ...(timeout === undefined ? {} : { timeout }), ...(signal === undefined ? {} : { signal }) };
+  const limits = {
+    ...(timeout === undefined ? {} : { timeout }),
+    ...(signal === undefined ? {} : { signal }),
+  };
   const sentAtMs = scope.core.ports.clock.monoMs();
   const { version } = await write(scope, Op.put, terms.key, terms.value, { ...limits, ttl, ifAbsent: true });
   const lease = new HeldLease(scope, terms, version, sentAtMs);
   if (!lease.signal.aborted) return lease;
   void lease[Symbol.asyncDispose]();
-  throw new DeadlineError(`the lease on "${textOf(terms.key)}" was granted too late to be used: try again, or use a longer ttl`);
+  throw new DeadlineError(
+    `the lease on "${textOf(terms.key)}" was granted too late to be used: try again, or use a longer ttl`,
+  );
 }

@@ -15,13 +15,21 @@ export function lockKey(kind: 'lock' | 'election', name: Bytes): Uint8Array {
  * Acquires a lease, waiting while another caller holds it or the cluster is unavailable. Without a timeout it waits
  * indefinitely. Only the conditional write grants the lease: a deletion wakes every waiter, and all but one fail again.
  */
-export async function waitForLease(scope: Scope, key: Uint8Array, value: Bytes, options: LeaseOptions): Promise<Lease> {
+export async function waitForLease(
+  scope: Scope,
+  key: Uint8Array,
+  value: Bytes,
+  options: LeaseOptions,
+): Promise<Lease> {
   checkLeaseOptions('a lock', options);
   const { core } = scope;
   const { signal, ttl } = options;
   const deadlineMs = core.deadlineMs(timeoutOf(options) ?? Number.POSITIVE_INFINITY);
   const timeLeft = (): number => Math.ceil(deadlineMs - core.ports.clock.monoMs());
-  const limits = () => ({ timeout: Math.max(1, Math.min(timeLeft(), core.settings.timeoutMs)), ...(signal === undefined ? {} : { signal }) });
+  const limits = () => ({
+    timeout: Math.max(1, Math.min(timeLeft(), core.settings.timeoutMs)),
+    ...(signal === undefined ? {} : { signal }),
+  });
   let changes: KeyChanges | undefined;
   let failure: FlotillaError | undefined;
   try {
@@ -32,7 +40,11 @@ export async function waitForLease(scope: Scope, key: Uint8Array, value: Bytes, 
         if (isFree) return await acquire(scope, key, value, { ...limits(), ttl });
         failure = undefined;
       } catch (error) {
-        if (!(error instanceof FlotillaError) || (error.retry !== 'backoff' && !(error instanceof ConflictError))) throw error;
+        if (
+          !(error instanceof FlotillaError) ||
+          (error.retry !== 'backoff' && !(error instanceof ConflictError))
+        )
+          throw error;
         failure = error instanceof ConflictError ? undefined : error;
       }
       changes ??= new KeyChanges(scope, key, signal);
@@ -42,5 +54,10 @@ export async function waitForLease(scope: Scope, key: Uint8Array, value: Bytes, 
   } finally {
     changes?.close();
   }
-  throw failure ?? new DeadlineError(`"${textOf(key)}" stayed locked until the deadline: increase the timeout, or omit it to keep waiting`);
+  throw (
+    failure ??
+    new DeadlineError(
+      `"${textOf(key)}" stayed locked until the deadline: increase the timeout, or omit it to keep waiting`,
+    )
+  );
 }

@@ -1,7 +1,8 @@
 import { type VirtualTime, Writer, Xxh64 } from '@flotilla/base';
-import { limits,
+import {
   type ClusterConfig,
   defaultPolicy,
+  limits,
   MovePhase,
   newGroupRecord,
   type ShardRecord,
@@ -80,7 +81,9 @@ export class FakeCluster {
   /** Splits every shard. Clients learn of it from replies, or from the next config that is pushed. */
   double(): void {
     const count = this.shards.length;
-    const halves = this.shards.map((shard) => shard.split((key) => shardOf(key, 2 * count, this.hasher) >= count));
+    const halves = this.shards.map((shard) =>
+      shard.split((key) => shardOf(key, 2 * count, this.hasher) >= count),
+    );
     this.shards.push(...halves);
   }
 

@@ -1,6 +1,7 @@
 import { compareBytes, EMPTY_BYTES, hexEncode, utf8Decode, type Writer } from '@flotilla/base';
-import { depthOfField,
+import {
   type Command,
+  depthOfField,
   Op,
   type Read,
   ReadKind,
@@ -64,7 +65,8 @@ export class FakeShard {
     this.splits = [...this.splits, this.revision];
     const { owner, epoch, revision, splits } = this;
     const other = Object.assign(new FakeShard(), { owner, epoch, revision, splits });
-    for (const [session, { floor, results }] of this.rows) other.rows.set(session, { floor, results: new Map(results) });
+    for (const [session, { floor, results }] of this.rows)
+      other.rows.set(session, { floor, results: new Map(results) });
     for (const [name, record] of this.records) {
       if (moves(record.key) && this.records.delete(name)) other.records.set(name, record);
     }

@@ -84,6 +84,7 @@ export class FakeStore implements FakePeer {
   knowsConfig = true;
   issuesSessions = true;
   onAdmin: ((end: FakeEnd, body: Uint8Array) => void) | undefined;
+  onPoll: ((end: FakeEnd, body: Uint8Array) => void) | undefined;
   pings = 0;
   answersPings = true;
 
@@ -119,6 +120,7 @@ export class FakeStore implements FakePeer {
     if (kind === FrameKind.hello) this.#greet(end, body);
     else if (kind === FrameKind.write) this.#write(end, body);
     else if (kind === FrameKind.read) this.#read(end, body);
+    else if (kind === FrameKind.poll) this.onPoll?.(end, body);
     else if (kind === FrameKind.admin) this.onAdmin?.(end, body);
     else if (kind === FrameKind.ping) {
       this.pings++;

@@ -131,7 +131,8 @@ export class TransactionBuffer implements Tx {
       level: ReadLevel.linearizable,
       maxAgeMs: 0,
       reverse,
-      limit: Number.POSITIVE_INFINITY, expected: limit + pending.length,
+      limit: Number.POSITIVE_INFINITY,
+      expected: limit + pending.length,
       timeoutMs: options.timeout,
     };
     const open = (): ScanCursor =>

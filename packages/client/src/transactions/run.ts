@@ -67,7 +67,13 @@ export async function runTransaction<T>(
   }
 }
 
-async function runUntilValid<T>(scope: Scope, body: (tx: Tx) => Promise<T>, options: CallOptions, priority: number, reservation: Reservation): Promise<T> {
+async function runUntilValid<T>(
+  scope: Scope,
+  body: (tx: Tx) => Promise<T>,
+  options: CallOptions,
+  priority: number,
+  reservation: Reservation,
+): Promise<T> {
   const { core } = scope;
   let conflicts = 0;
   const limit = new TimeLimit(

@@ -1,8 +1,9 @@
 import { Reader, unreachable, type Writer } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import { depthOfField,
+import {
   type Command,
   commandFault,
+  depthOfField,
   type EntryHead,
   emptyCommand,
   hasSession,
@@ -38,6 +39,10 @@ const NOT_READY_RETRY_MS = 10;
 const THROTTLED_RETRY_MS = 100;
 const TOO_MANY_SESSIONS_RETRY_MS = 1000;
 
+export function writeNotReady(out: Writer): void {
+  writeWait(out, Status.notReady, NOT_READY_RETRY_MS);
+}
+
 /** Writes the result for a shard that this group does not serve at the client's epoch. */
 export function writeNotServing(out: Writer, gid: number, shard: Shard | undefined): void {
   if (shard === undefined) {
@@ -47,7 +52,7 @@ export function writeNotServing(out: Writer, gid: number, shard: Shard | undefin
   switch (shard.state) {
     case ShardState.importing:
       // Do not redirect to the source, which will reject the request or already has.
-      writeWait(out, Status.notReady, NOT_READY_RETRY_MS);
+      writeNotReady(out);
       return;
     case ShardState.frozen:
       writeRedirect(out, Status.moved, shard.hintGid, shard.hintEpoch);
@@ -65,7 +70,7 @@ export function writeNotServing(out: Writer, gid: number, shard: Shard | undefin
 
 /** No shard has split, so any depth in the shard field is ahead of this replica. */
 export function writeNoSuchShard(out: Writer, field: number, shardCount: number, format: number): void {
-  if (format > 1 && depthOfField(field) > 0) writeWait(out, Status.notReady, NOT_READY_RETRY_MS);
+  if (format > 1 && depthOfField(field) > 0) writeNotReady(out);
   else writeRefused(out, `shard ${field} of a cluster that has ${shardCount}`);
 }
 

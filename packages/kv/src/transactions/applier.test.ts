@@ -51,20 +51,38 @@ function run(rig: Rig, shard: number, body: TransactionCommand): Result {
   return readResult(rig.apply(entry));
 }
 
-const attemptOf = (seq: number, openedAt = 1_000_000): Attempt => ({ session: sessionOf(openedAt), floor: 1, seq });
+const attemptOf = (seq: number, openedAt = 1_000_000): Attempt => ({
+  session: sessionOf(openedAt),
+  floor: 1,
+  seq,
+});
 const put = (key: string) => ({ key: bytes(key), value: bytes('new'), ttl: 0 });
 const absent = (key: string) => ({ kind: CheckKind.version, key: bytes(key), version: 0 }) as const;
 const partOf = (change: Partial<Part>): Part => ({ shard: 0, checks: [], writes: [], ...change });
 
 function prepare(rig: Rig, seq: number, part: Partial<Part>, priority = 5) {
-  return run(rig, 0, { op: Op.prepare, attempt: attemptOf(seq), priority, home: 1, patienceMs: 1_000, part: partOf(part) });
+  return run(rig, 0, {
+    op: Op.prepare,
+    attempt: attemptOf(seq),
+    priority,
+    home: 1,
+    patienceMs: 1_000,
+    part: partOf(part),
+  });
 }
 
 function commit(rig: Rig, attempt: Attempt, more: Part[] = []) {
-  return run(rig, 1, { op: Op.commit, attempt, priority: 5, participants: [2], parts: [partOf({ shard: 1, writes: [put('h')] }), ...more] });
+  return run(rig, 1, {
+    op: Op.commit,
+    attempt,
+    priority: 5,
+    participants: [2],
+    parts: [partOf({ shard: 1, writes: [put('h')] }), ...more],
+  });
 }
 
-const resolve = (rig: Rig, seq: number, commits: boolean) => run(rig, 0, { op: Op.resolve, attempt: attemptOf(seq), commits });
+const resolve = (rig: Rig, seq: number, commits: boolean) =>
+  run(rig, 0, { op: Op.resolve, attempt: attemptOf(seq), commits });
 const scan = (rig: Rig, change = {}) => rig.read({ kind: ReadKind.scan, ...change });
 
 describe('an intent', () => {
@@ -73,7 +91,9 @@ describe('an intent', () => {
     expect(prepare(rig, 1, { writes: [put('m')] })).toMatchObject(OK);
     rig.restart();
     const rangeDelete = rig.run({ op: Op.deleteRange, key: bytes('a'), value: bytes('z') });
-    expect([rig.get('m'), rig.put('m', 'x'), scan(rig), scan(rig, { reverse: true }), rangeDelete]).toEqual(Array(5).fill(LOCKED));
+    expect([rig.get('m'), rig.put('m', 'x'), scan(rig), scan(rig, { reverse: true }), rangeDelete]).toEqual(
+      Array(5).fill(LOCKED),
+    );
     expect(scan(rig, { key: bytes('n') }).status).toBe(Status.page);
     const out = new Writer();
     rig.group.read(read({ key: bytes('m') }), out, { clock: () => 0, isStale: true });
@@ -88,7 +108,9 @@ describe('an intent', () => {
     const range = { kind: CheckKind.range, key: bytes('p'), to: bytes('q'), count: 0, version: 0 } as const;
     for (const seq of [1, 2]) expect(prepare(rig, seq, { checks: [absent('k'), range] })).toMatchObject(OK);
     expect(rig.get('k').status).toBe(Status.absent);
-    expect([rig.put('k', 'x'), rig.put('p1', 'x'), prepare(rig, 3, { writes: [put('p2')] })]).toEqual(Array(3).fill(LOCKED));
+    expect([rig.put('k', 'x'), rig.put('p1', 'x'), prepare(rig, 3, { writes: [put('p2')] })]).toEqual(
+      Array(3).fill(LOCKED),
+    );
     expect(rig.put('q', 'x')).toMatchObject(OK);
   });
 
@@ -114,7 +136,9 @@ describe('an intent', () => {
     prepare(rig, 1, { checks: [held] });
     rig.now += 200;
     rig.time([{ shard: 0, items: 10 }]);
-    expect([rig.get('lease'), scan(rig), prepare(rig, 2, { checks: [absent('lease')] })]).toEqual(Array(3).fill(LOCKED));
+    expect([rig.get('lease'), scan(rig), prepare(rig, 2, { checks: [absent('lease')] })]).toEqual(
+      Array(3).fill(LOCKED),
+    );
     expect(rig.group.timeEntry(rig.now)).toBeUndefined();
     resolve(rig, 1, true);
     rig.apply(must(rig.group.timeEntry(rig.now), 'a time entry'));
@@ -188,9 +212,17 @@ describe('a command is refused', () => {
   test('if a key is in the wrong part', () => {
     const rig = serving();
     const writes = ['a', 'b', 'c', 'd', 'e'].map(put);
-    const entry = entryOf(0, { op: Op.commit, attempt, priority: 1, participants: [], parts: [partOf({ writes })] });
+    const entry = entryOf(0, {
+      op: Op.commit,
+      attempt,
+      priority: 1,
+      participants: [],
+      parts: [partOf({ writes })],
+    });
     prepareBatch(entry, rig.now, rig, {}, 2);
-    expect(readResult(rig.apply(entry))).toMatchObject({ why: 'a key does not belong to the shard of its part' });
+    expect(readResult(rig.apply(entry))).toMatchObject({
+      why: 'a key does not belong to the shard of its part',
+    });
   });
 
   test('in an entry of format 1', () => {

@@ -8,7 +8,7 @@ import {
   writeEvent,
   writeStatus,
 } from '@flotilla/wire';
-import { writeNotServing } from '../commands/batch.ts';
+import { writeNotReady, writeNotServing } from '../commands/batch.ts';
 import { type Shard, ShardState } from '../shards/shard.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
 import type { Feed } from './feed.ts';
@@ -66,7 +66,8 @@ export class PollReader {
     for (const position of positions) {
       const shard = this.#shards.get(position.shard);
       const feed = shard?.feeds?.get(filter);
-      if (!isServed(shard, position)) writeNotServing(out, this.#gid, shard);
+      if (position.depth > 0) writeNotReady(out);
+      else if (!isServed(shard, position)) writeNotServing(out, this.#gid, shard);
       else if (feed === undefined || !isCovered(shard, feed, position))
         writeStatus(out, Status.cursorExpired);
       else writeEvents(shard, feed, position, progress, out);
@@ -75,13 +76,13 @@ export class PollReader {
   }
 }
 
-function isServed(shard: Shard | undefined, { epoch }: PollPosition): shard is Shard {
-  return shard?.state === ShardState.serving && shard.epoch === epoch;
+function isServed(shard: Shard | undefined, { depth, epoch }: PollPosition): shard is Shard {
+  return depth === 0 && shard?.state === ShardState.serving && shard.epoch === epoch;
 }
 
 /** A position beyond the shard's revision comes from a history that this cluster does not have. */
-function isCovered(shard: Shard, feed: Feed, { depth, revision }: PollPosition): boolean {
-  return depth === 0 && feed.floor <= revision && revision <= shard.revision;
+function isCovered(shard: Shard, feed: Feed, { revision }: PollPosition): boolean {
+  return feed.floor <= revision && revision <= shard.revision;
 }
 
 function writeEvents(

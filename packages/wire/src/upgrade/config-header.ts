@@ -23,7 +23,10 @@ export function writeConfigHeader(out: Writer, format: number, depth = 0): void 
 }
 
 /** `what` names the message in errors. */
-export function readConfigHeader(from: Reader, what: string): { readonly format: number; readonly depth?: number } {
+export function readConfigHeader(
+  from: Reader,
+  what: string,
+): { readonly format: number; readonly depth?: number } {
   const layout = from.u8();
   if (layout === Layout.withoutFormat) return { format: 1 };
   if (layout === Layout.withFormat) return { format: from.u8() };

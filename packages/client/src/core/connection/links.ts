@@ -161,11 +161,14 @@ export class Links {
     if (this.#endpoints.includes(address) && Object.hasOwn(permanentCodes, end.refusal))
       this.#rejections.set(address, end);
     else this.#rejections.delete(address);
-    if (this.#rejections.size === this.#endpoints.length) for (const link of this.#untried()) link.readiness(nowMs);
+    if (this.#rejections.size === this.#endpoints.length)
+      for (const link of this.#untried()) link.readiness(nowMs);
   }
 
   #untried(): Link[] {
-    return this.all().filter((link) => link.isOpen || !link.addresses.some((address) => this.#failed.has(address)));
+    return this.all().filter(
+      (link) => link.isOpen || !link.addresses.some((address) => this.#failed.has(address)),
+    );
   }
 
   /** Returns a failure if no retry can help: every endpoint belongs to another cluster or version, and no known store answers. */

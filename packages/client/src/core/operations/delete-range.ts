@@ -1,11 +1,11 @@
-import { type ShardId } from '../routing/routes.ts';
 import { EMPTY_BYTES } from '@flotilla/base';
 import { Flag, limits, Op, Status } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
+import type { ShardId } from '../routing/routes.ts';
 import { unexpectedStatus } from './get-many.ts';
 import { WriteOperation } from './operation.ts';
-import { taggedPrefix, isEmptyRange, type KeyRange, shardsOfRange } from './range.ts';
+import { isEmptyRange, type KeyRange, taggedPrefix } from './range.ts';
 
 /** Shards processed concurrently: the most that one store admits. */
 const SHARD_CONCURRENCY = Math.floor(limits.rangeDeleteKeysInFlight / (limits.rangeDeleteKeys + 1));
@@ -105,7 +105,8 @@ export class DeleteRange {
     const [first, second] = this.#core.routes.children({ shard, depth });
     this.#send(first, key, { session, seq, doubtful, countsAbove });
     if (this.#isDone && session !== undefined) this.#core.releaseSequence(session, seq);
-    else this.#send(second, key, { session, seq, doubtful, countsAbove: Math.max(countsAbove, splitRevision) });
+    else
+      this.#send(second, key, { session, seq, doubtful, countsAbove: Math.max(countsAbove, splitRevision) });
   }
 
   #send({ shard, depth }: ShardId, from: Uint8Array, inherited?: Partial<Step>): void {

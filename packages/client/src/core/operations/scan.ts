@@ -1,11 +1,11 @@
-import { type ShardId } from '../routing/routes.ts';
 import { compareBytes, keyAfter, must } from '@flotilla/base';
-import { limits, type PageRecord, ReadKind, Status, shardOf } from '@flotilla/wire';
+import { limits, type PageRecord, ReadKind, Status, } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
+import type { ShardId } from '../routing/routes.ts';
 import { type ReadChoice, unexpectedStatus } from './get-many.ts';
 import { ReadOperation } from './operation.ts';
-import { taggedPrefix, isEmptyRange, type KeyRange, shardsOfRange } from './range.ts';
+import { isEmptyRange, type KeyRange, taggedPrefix } from './range.ts';
 
 /**
  * Scans a range in key order. Keys are hashed across shards, so the cursor pages through each shard and
@@ -202,7 +202,13 @@ export class ScanCursor {
     if (onPage === undefined) return;
     const end = hasEnd ? to : undefined;
     const from = more && reverse ? (stream.to as Uint8Array) : key;
-    onPage({ shard: stream.shard, depth: stream.depth, from, to: more && !reverse ? stream.from : end, records });
+    onPage({
+      shard: stream.shard,
+      depth: stream.depth,
+      from,
+      to: more && !reverse ? stream.from : end,
+      records,
+    });
   }
 
   #canContinue(): boolean {

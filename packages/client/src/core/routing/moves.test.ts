@@ -207,7 +207,7 @@ test('a write throttled until its deadline reports the move as the reason', () =
   harness.time.advance(2100);
   expect(write.end).toBe('deadline/not-applied');
   expect(write.failure).toMatchObject({ retry: 'backoff' });
-  expect(write.failure?.message).toContain('throttled so that its move can catch up');
+  expect(write.failure?.message).toContain('throttled, so that a move');
   expect(harness.cluster.writes.length).toBeLessThan(30);
 });
 

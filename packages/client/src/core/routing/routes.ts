@@ -1,6 +1,14 @@
 import { DecodeError } from '@flotilla/base';
-import { type Hasher } from '@flotilla/ports';
-import { hashTag, limits, applyConfigDelta, type ClusterConfig, readConfig, readConfigDelta } from '@flotilla/wire';
+import type { Hasher } from '@flotilla/ports';
+import {
+  applyConfigDelta,
+  type ClusterConfig,
+  hashTag,
+  limits,
+  readConfig,
+  readConfigDelta,
+  shardOf,
+} from '@flotilla/wire';
 import type { Operation } from '../operations/operation.ts';
 
 /** A shard as of some number of doublings of the shard count. */
@@ -37,10 +45,17 @@ export class Routes {
 
   /** Every shard, or only that of `key`. */
   shards(hasher: Hasher, key?: Uint8Array): ShardId[] {
-    if (key === undefined) return [...this.#depths].flatMap((depth, shard) => (shard < this.#countAt(depth) ? [{ shard, depth }] : []));
+    if (key === undefined)
+      return [...this.#depths].flatMap((depth, shard) =>
+        shard < this.#countAt(depth) ? [{ shard, depth }] : [],
+      );
     const id = { shard: 0, depth: 0 };
     this.locate(key, hasher, id);
     return [id];
+  }
+
+  holds({ shard, depth }: ShardId, key: Uint8Array, hasher: Hasher): boolean {
+    return shardOf(key, this.#countAt(depth), hasher) === shard;
   }
 
   hasSplit({ shard, depth }: ShardId): boolean {
@@ -49,12 +64,16 @@ export class Routes {
 
   /** The two halves of a shard. The first keeps its number. */
   children({ shard, depth }: ShardId): [ShardId, ShardId] {
-    return [{ shard, depth: depth + 1 }, { shard: shard + this.#countAt(depth), depth: depth + 1 }];
+    return [
+      { shard, depth: depth + 1 },
+      { shard: shard + this.#countAt(depth), depth: depth + 1 },
+    ];
   }
 
   /** Notes that a shard has split in this group. */
   split(parent: ShardId, gid: number, epoch: number): void {
-    if (this.#countAt(parent.depth + 1) > limits.shardCountMax) throw new DecodeError('a shard has split beyond the limit');
+    if (this.#countAt(parent.depth + 1) > limits.shardCountMax)
+      throw new DecodeError('a shard has split beyond the limit');
     this.#grow(this.#countAt(parent.depth + 1));
     for (const { shard, depth } of this.children(parent)) {
       this.#depths[shard] = Math.max(this.#depths[shard] as number, depth);

@@ -95,7 +95,9 @@ export class TransactionCommit {
     const core = this.#core;
     const nowMs = core.ports.clock.monoMs();
     // The count of a range cannot be divided between the halves of its shard.
-    const outdated = this.#request.checks.find(({ place }) => place !== undefined && core.routes.hasSplit(place));
+    const outdated = this.#request.checks.find(
+      ({ place }) => place !== undefined && core.routes.hasSplit(place),
+    );
     if (outdated !== undefined) {
       this.conflict = { check: outdated, version: 0 };
       this.#finish();

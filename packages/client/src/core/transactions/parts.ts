@@ -1,8 +1,8 @@
-import { type ShardId } from '../routing/routes.ts';
 import { compareBytes, EMPTY_BYTES } from '@flotilla/base';
-import { CheckKind, type Part, shardOf, type TransactionCheck, type TransactionWrite } from '@flotilla/wire';
+import { CheckKind, type Part, type TransactionCheck, type TransactionWrite } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import type { ScannedPage } from '../operations/scan.ts';
+import type { ShardId } from '../routing/routes.ts';
 
 /** A check of a range names its shard; the shard of any other follows from its key. */
 export type PlacedCheck = TransactionCheck & { readonly place?: ShardId };

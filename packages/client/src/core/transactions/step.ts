@@ -1,4 +1,4 @@
-import { partsOf, Op, type TransactionCommand, transactionFields } from '@flotilla/wire';
+import { partsOf, type TransactionCommand, transactionFields } from '@flotilla/wire';
 import { WriteOperation } from '../operations/operation.ts';
 
 /** One command of a transaction. The dispatcher routes and repeats it like a write. */

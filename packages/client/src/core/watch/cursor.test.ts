@@ -17,19 +17,17 @@ test('a cursor that is read late covers only what had been taken when it was mad
     expected[position.shard] = position;
     return { cursor: log.current(), positions: [...expected] };
   });
-  for (const { cursor, positions } of made) expect(decodeCursor(scope, cursor(), shards)).toEqual(positions);
+  for (const { cursor, positions } of made) expect(decodeCursor(scope, cursor())).toEqual(positions);
 });
 
 test('a cursor is rejected if it is truncated or altered, or belongs elsewhere', () => {
   const cursor = new CursorLog(scope, start).current()();
   for (let at = 0; at < cursor.length; at++) {
     const altered = `${cursor.slice(0, at)}${cursor[at] === '2' ? '3' : '2'}${cursor.slice(at + 1)}`;
-    for (const text of [cursor.slice(0, at), altered])
-      expect(decodeCursor(scope, text, shards)).toBe('malformed');
+    for (const text of [cursor.slice(0, at), altered]) expect(decodeCursor(scope, text)).toBe('malformed');
   }
-  expect(decodeCursor(scope, cursor, [0, 1])).toBe('malformed');
-  expect(decodeCursor({ ...scope, clusterId: 'two' }, cursor, shards)).toBe('other-cluster');
-  expect(decodeCursor({ ...scope, filter: { ...filter, kind: FilterKind.key } }, cursor, shards)).toBe(
+  expect(decodeCursor({ ...scope, clusterId: 'two' }, cursor)).toBe('other-cluster');
+  expect(decodeCursor({ ...scope, filter: { ...filter, kind: FilterKind.key } }, cursor)).toBe(
     'other-filter',
   );
 });

@@ -1,6 +1,6 @@
 import { hexEncode, utf8Encode } from '@flotilla/base';
 import type { Hasher } from '@flotilla/ports';
-import { encodeFilter, type WatchFilter, type WatchPosition } from '@flotilla/wire';
+import { encodeFilter, limits, type WatchFilter, type WatchPosition } from '@flotilla/wire';
 
 /**
  * A cursor is text that needs no quoting in a shell or a URL. Numbers are in base 36.
@@ -38,12 +38,8 @@ function encodeCursor(
   return `${text}.${checksumOf(text, hasher)}`;
 }
 
-/** Returns the cursor's positions, which must be those of `shards`, or why it cannot be used. */
-export function decodeCursor(
-  scope: CursorScope,
-  cursor: string,
-  shards: readonly number[],
-): WatchPosition[] | CursorFault {
+/** Returns the cursor's positions, or why it cannot be used. */
+export function decodeCursor(scope: CursorScope, cursor: string): WatchPosition[] | CursorFault {
   const [, text = '', clusterId, filter, parts = '', checksum] = CURSOR.exec(cursor) ?? [];
   if (checksum !== checksumOf(text, scope.hasher)) return 'malformed';
   if (filter !== hexEncode(encodeFilter(scope.filter))) return 'other-filter';
@@ -54,9 +50,12 @@ export function decodeCursor(
       .map((digits) => Number.parseInt(digits, RADIX));
     return { shard, depth, revision };
   });
-  const isValid = ({ shard, depth, revision }: WatchPosition, at: number): boolean =>
-    shard === shards[at] && depth === 0 && Number.isSafeInteger(revision) && revision >= 0;
-  return positions.length === shards.length && positions.every(isValid) ? positions : 'malformed';
+  const isValid = ({ shard, depth, revision }: WatchPosition): boolean =>
+    shard < limits.shardCountMax &&
+    2 ** depth <= limits.shardCountMax &&
+    Number.isSafeInteger(revision) &&
+    revision >= 0;
+  return positions.every(isValid) ? positions : 'malformed';
 }
 
 /**
@@ -65,13 +64,22 @@ export function decodeCursor(
  */
 export class CursorLog {
   readonly #scope: CursorScope;
-  readonly #segmentMax: number;
+  #segmentMax = 0;
   /** One position for every shard, followed by their changes in order. */
-  #segment: WatchPosition[];
+  #segment: WatchPosition[] = [];
 
   constructor(scope: CursorScope, positions: readonly WatchPosition[]) {
     this.#scope = scope;
-    this.#segment = [...positions];
+    this.#restart([...positions]);
+  }
+
+  /** Replaces the position of a shard that has split with those of its halves. */
+  fork(parent: WatchPosition, halves: readonly WatchPosition[]): void {
+    this.#restart([...[...latest(this.#segment)].filter(({ shard }) => shard !== parent.shard), ...halves]);
+  }
+
+  #restart(positions: WatchPosition[]): void {
+    this.#segment = positions;
     this.#segmentMax = positions.length + Math.max(positions.length, SEGMENT_CHANGES_MIN);
   }
 

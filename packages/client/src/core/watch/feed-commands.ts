@@ -4,6 +4,7 @@ import { type ClientFailure, failure } from '../failure.ts';
 import { Bulk } from '../operations/bulk.ts';
 import { unexpectedStatus } from '../operations/get-many.ts';
 import { WriteOperation } from '../operations/operation.ts';
+import type { ShardId } from '../routing/routes.ts';
 
 export function cursorExpired(why: string): ClientFailure {
   return failure('cursor-expired', `${why}: start a new watch without a cursor, then read the keys again`);
@@ -30,7 +31,7 @@ class Item extends WriteOperation {
 export interface FeedRequest {
   readonly op: typeof Op.openFeed | typeof Op.renewFeed;
   readonly filter: WatchFilter;
-  readonly shards: readonly number[];
+  readonly shards: readonly ShardId[];
   readonly timeoutMs: number;
 }
 
@@ -38,6 +39,8 @@ export interface FeedRequest {
 export class FeedCommands extends Bulk<Item> {
   /** By shard: its revision after `openFeed`, or the feed's floor after `renewFeed`. */
   readonly revisions: Map<number, number> = new Map();
+  /** A shard has split, so the commands must be sent again, to its halves. */
+  hasSplit = false;
   readonly #request: FeedRequest;
   readonly #body: Uint8Array;
   readonly #done: (all: FeedCommands) => void;
@@ -51,11 +54,15 @@ export class FeedCommands extends Bulk<Item> {
 
   protected create(index: number): Item {
     const { op, shards } = this.#request;
-    return Object.assign(new Item(this), { op, shard: shards[index] as number, value: this.#body });
+    return Object.assign(new Item(this), { op, ...shards[index], value: this.#body });
   }
 
   protected take({ shard, result }: Item): ClientFailure | undefined {
     if (result === undefined) return undefined;
+    if (result.status === Status.split) {
+      this.hasSplit = true;
+      return undefined;
+    }
     if (result.status === Status.cursorExpired) return historyLost(shard);
     if (result.status === Status.tooManyFeeds) return tooManyFeeds(shard, this.#request.filter);
     if (result.status !== Status.ok) return unexpectedStatus('watch', result.status);

@@ -3,6 +3,7 @@ import { ReadKind } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import type { ClientFailure } from '../failure.ts';
 import { ReadOperation } from '../operations/operation.ts';
+import type { ShardId } from '../routing/routes.ts';
 
 const TIMEOUT_MS = 2_000;
 
@@ -17,13 +18,14 @@ export class LeaderSearch extends ReadOperation {
 
   constructor(
     core: ClientCore,
-    shard: number,
+    { shard, depth }: ShardId,
     delayMs: number,
     done: (failure: ClientFailure | undefined) => void,
   ) {
     super();
     this.kind = ReadKind.scan;
     this.shard = shard;
+    this.depth = depth;
     this.hasEnd = true;
     this.#core = core;
     this.#done = done;

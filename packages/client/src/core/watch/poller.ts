@@ -15,6 +15,8 @@ export interface PollerOwner {
   /** Whether the owner has room for more events. */
   readonly wantsEvents: boolean;
   onEvents(position: WatchPosition, events: readonly ShardEvent[]): void;
+  /** A shard has split. Returns the positions in the halves that can hold matching keys. */
+  onSplit(position: WatchPosition): readonly WatchPosition[];
   /** A response has been handled. */
   onResponse(): void;
   onFailure(reason: ClientFailure): void;
@@ -42,7 +44,7 @@ export class Poller {
   readonly #core: ClientCore;
   readonly #filter: WatchFilter;
   readonly #owner: PollerOwner;
-  readonly #sources: readonly Source[];
+  #sources: readonly Source[];
   readonly #idle: Source[];
   readonly #requests = new Set<PollRequest | LeaderSearch>();
   #isDue = false;
@@ -108,7 +110,7 @@ export class Poller {
     const request = new PollRequest(ports.timers, sources.length, (response) => {
       this.#requests.delete(request);
       if (response === undefined) this.#search(sources);
-      else this.#onResponse(sources, response, sentAtMs);
+      else this.#onResponse(gid, sources, response, sentAtMs);
     });
     this.#requests.add(request);
     request.send(link, {
@@ -122,13 +124,25 @@ export class Poller {
     });
   }
 
-  #onResponse(sources: readonly Source[], { waitedMs, results }: PollResponse, sentAtMs: number): void {
+  #onResponse(
+    gid: number,
+    sources: readonly Source[],
+    { waitedMs, results }: PollResponse,
+    sentAtMs: number,
+  ): void {
     const served: Source[] = [];
     for (const [at, result] of results.entries()) {
       const source = sources[at] as Source;
       if (result.status === Status.cursorExpired) {
         this.#owner.onFailure(historyLost(source.shard));
         return;
+      }
+      if (result.status === Status.split) {
+        this.#core.routes.split(source, gid, result.epoch);
+        const halves = this.#owner.onSplit(source).map((half) => ({ ...source, ...half, isCurrent: false }));
+        this.#sources = [...this.#sources.filter((other) => other !== source), ...halves];
+        served.push(...halves);
+        continue;
       }
       if (result.status !== Status.events) {
         this.#search([source]);
@@ -151,13 +165,13 @@ export class Poller {
   /** The shards are believed to be in one group, so one of them stands for all. */
   #search(sources: readonly Source[]): void {
     const { random } = this.#core.ports;
-    const { shard, failures } = sources[random.below(sources.length)] as Source;
+    const { shard, depth, failures } = sources[random.below(sources.length)] as Source;
     for (const source of sources) {
       source.isCurrent = false;
       source.failures = Math.min(FAILURES_MAX, source.failures + 1);
     }
     const delayMs = failures === 0 ? 0 : fullJitterMs(random, failures);
-    const search = new LeaderSearch(this.#core, shard, delayMs, (reason) => {
+    const search = new LeaderSearch(this.#core, { shard, depth }, delayMs, (reason) => {
       this.#requests.delete(search);
       this.#idle.push(...sources);
       if (reason?.retry === 'never') this.#owner.onFailure(reason);

@@ -4,14 +4,14 @@ import {
   FilterKind,
   Op,
   type ShardEvent,
-  shardOf,
   type WatchFilter,
   type WatchPosition,
   watchLimits,
 } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
-import { prefixRange, shardsOfRange } from '../operations/range.ts';
+import { prefixRange, taggedPrefix } from '../operations/range.ts';
+import type { ShardId } from '../routing/routes.ts';
 import { type CursorFault, CursorLog, type CursorScope, decodeCursor } from './cursor.ts';
 import { cursorExpired, FeedCommands, type FeedRequest, historyLost } from './feed-commands.ts';
 import { Poller, type PollerOwner } from './poller.ts';
@@ -37,10 +37,11 @@ export interface StreamEvent extends ShardEvent {
   readonly cursor: () => string;
 }
 
-interface Buffered {
-  readonly position: WatchPosition;
-  readonly event: ShardEvent;
-}
+/** A split is buffered in order with the events, because the cursor must fork only after those of the whole shard. */
+type Buffered = { readonly position: WatchPosition } & (
+  | { readonly event: ShardEvent }
+  | { readonly halves: readonly WatchPosition[] }
+);
 
 const cursorFailures: { readonly [fault in CursorFault]: ClientFailure } = {
   malformed: failure(
@@ -72,7 +73,6 @@ export class WatchStream implements PollerOwner {
   readonly #onChange: () => void;
   readonly #buffer = new Fifo<Buffered>();
   #bufferedBytes = 0;
-  #shards: readonly number[] = [];
   #commands: FeedCommands | undefined;
   #renewTimer: TimerId | undefined;
   #started: { readonly poller: Poller; readonly cursors: CursorLog } | undefined;
@@ -102,8 +102,7 @@ export class WatchStream implements PollerOwner {
         this.onFailure(reason);
         return;
       }
-      const { filter, cursor } = this.#options;
-      this.#shards = shardsOfFilter(filter, core);
+      const { cursor } = this.#options;
       if (cursor === undefined) this.#open();
       else this.#resume(cursor);
     });
@@ -113,7 +112,9 @@ export class WatchStream implements PollerOwner {
   take(): StreamEvent | undefined {
     if (this.#started === undefined) return undefined;
     const { poller, cursors } = this.#started;
-    const next = this.#buffer.shift();
+    let next = this.#buffer.shift();
+    for (; next !== undefined && 'halves' in next; next = this.#buffer.shift())
+      cursors.fork(next.position, next.halves);
     if (next !== undefined) this.#bufferedBytes -= weightOf(next.event);
     poller.wake();
     if (next === undefined) return undefined;
@@ -133,6 +134,17 @@ export class WatchStream implements PollerOwner {
       this.#buffer.push({ position: { shard, depth, revision: event.revision }, event });
       this.#bufferedBytes += weightOf(event);
     }
+  }
+
+  onSplit({ shard, depth, revision }: WatchPosition): readonly WatchPosition[] {
+    const { routes, ports } = this.#core;
+    const key = shardKeyOf(this.#options.filter);
+    const halves = routes
+      .children({ shard, depth })
+      .filter((half) => key === undefined || routes.holds(half, key, ports.hasher))
+      .map((half) => ({ ...half, revision }));
+    this.#buffer.push({ position: { shard, depth, revision }, halves });
+    return halves;
   }
 
   onResponse(): void {
@@ -156,17 +168,17 @@ export class WatchStream implements PollerOwner {
   }
 
   #open(): void {
-    this.#send(Op.openFeed, ({ failure: reason, revisions }) => {
+    this.#send(Op.openFeed, ({ failure: reason, revisions }, shards) => {
       if (reason !== undefined) this.onFailure(reason);
       else
         this.#begin(
-          this.#shards.map((shard) => ({ shard, depth: 0, revision: revisions.get(shard) as number })),
+          shards.map(({ shard, depth }) => ({ shard, depth, revision: revisions.get(shard) as number })),
         );
     });
   }
 
   #resume(cursor: string): void {
-    const positions = decodeCursor(this.#scope, cursor, this.#shards);
+    const positions = decodeCursor(this.#scope, cursor);
     if (typeof positions === 'string') {
       this.onFailure(cursorFailures[positions]);
       return;
@@ -197,18 +209,20 @@ export class WatchStream implements PollerOwner {
     });
   }
 
-  #send(op: FeedRequest['op'], done: (all: FeedCommands) => void): void {
+  #send(op: FeedRequest['op'], done: (all: FeedCommands, shards: readonly ShardId[]) => void): void {
     const { filter, timeoutMs = this.#core.settings.timeoutMs } = this.#options;
-    this.#commands = new FeedCommands(this.#core, { op, filter, shards: this.#shards, timeoutMs }, (all) => {
+    const shards = this.#core.routes.shards(this.#core.ports.hasher, shardKeyOf(filter));
+    this.#commands = new FeedCommands(this.#core, { op, filter, shards, timeoutMs }, (all) => {
       this.#commands = undefined;
-      if (this.failure === undefined) done(all);
+      if (this.failure !== undefined) return;
+      if (all.hasSplit && all.failure === undefined) this.#send(op, done);
+      else done(all, shards);
     });
     this.#commands.start();
   }
 }
 
-function shardsOfFilter({ kind, key }: WatchFilter, { routes, ports }: ClientCore): number[] {
-  return kind === FilterKind.key
-    ? [shardOf(key, routes.shardCount, ports.hasher)]
-    : shardsOfRange(prefixRange(key), routes.shardCount, ports.hasher);
+/** A key whose shard holds every matching key, if there is one. */
+function shardKeyOf({ kind, key }: WatchFilter): Uint8Array | undefined {
+  return kind === FilterKind.key ? key : taggedPrefix(prefixRange(key));
 }
