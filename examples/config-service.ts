@@ -33,7 +33,7 @@ if (import.meta.main) {
   const service = db.namespace('examples/config/');
   using mirror = await follow(service);
   console.log('started with', current(mirror));
-  const reloaded = new Promise((resolve) => mirror.once('change', resolve));
+  const reloaded = new Promise((resolve) => mirror.on('change', resolve));
   await update(service, { requestsPerSecond: current(mirror).requestsPerSecond + 50 });
   await reloaded;
   console.log('reloaded', current(mirror));

@@ -58,19 +58,10 @@ test('expire, count and del --prefix', async () => {
 });
 
 test('lock passes on the token and the exit code, and releases the lock', async () => {
-  const run = () =>
-    cluster.spawn([
-      'lock',
-      'job',
-      '--wait',
-      '5s',
-      '--ttl',
-      '1m',
-      '--',
-      'sh',
-      '-c',
-      'echo $FLOTILLA_LOCK_TOKEN; exit 7',
-    ]);
+  const run = async () => {
+    const holder = start('lock', 'job', '--wait', '20s', '--ttl', '10m', '--', 'sh', '-c', 'echo $FLOTILLA_LOCK_TOKEN; exit 7');
+    return { out: await holder.line(/^\d+$/), code: (await holder.exit).code };
+  };
   const [first, second] = [await run(), await run()];
   expect([first.code, second.code]).toEqual([7, 7]);
   expect(Number(second.out)).toBeGreaterThan(Number(first.out));

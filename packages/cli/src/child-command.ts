@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { shellWord } from '@flotilla/base';
+import { resolvePath } from '@flotilla/server/texts';
 
 /** Child processes run in the same mode as this one: from source (with the export condition) or compiled. */
 
@@ -27,9 +28,9 @@ export interface ExitStatus {
   readonly signal: string | undefined;
 }
 
-/** Runs the command to completion with inherited stdio. */
+/** Runs the command to completion in the caller's directory, with inherited stdio. */
 export function runInForeground({ file, args }: Invocation): Promise<ExitStatus> {
-  const child = spawn(file, args, { stdio: 'inherit' });
+  const child = spawn(file, args, { stdio: 'inherit', cwd: resolvePath('.') });
   return new Promise((resolve, reject) => {
     child.on('error', reject);
     child.on('exit', (code, signal) => resolve({ code: code ?? undefined, signal: signal ?? undefined }));

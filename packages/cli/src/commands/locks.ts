@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import type { Leader, Lease, LeaseOptions } from '@flotilla/client';
-import { parseDuration } from '@flotilla/server/texts';
+import { parseDuration, resolvePath } from '@flotilla/server/texts';
 import type { Command } from 'commander';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
@@ -57,7 +57,7 @@ async function runGuarded(
 ): Promise<number> {
   const detached = process.platform !== 'win32';
   const env = { ...io.environment, FLOTILLA_LOCK_TOKEN: String(lease.token) };
-  const child = spawn(file, args, { stdio: 'inherit', detached, env });
+  const child = spawn(file, args, { stdio: 'inherit', detached, env, cwd: resolvePath('.') });
   const send = (signal: NodeJS.Signals): void => {
     try {
       if (child.pid !== undefined) process.kill(detached ? -child.pid : child.pid, signal);

@@ -6,6 +6,7 @@ import { CommandFailure } from '../failure.ts';
 import { parseOption } from '../globals.ts';
 import { inputName, openInput, STANDARD_INPUT } from '../stdin.ts';
 import { bytesOfHex, bytesOfText } from '../text/bytes.ts';
+import { decodeInput } from '../transfer/decode.ts';
 import { readLines } from '../transfer/line-reader.ts';
 
 /** The `txn` command: one atomic request, as JSON. */
@@ -78,7 +79,7 @@ export const txnCommand: CommandSpec = {
     const { output, io } = context;
     const name = inputName(file);
     let text = '';
-    for await (const line of readLines(openInput(file, io))) {
+    for await (const line of readLines(decodeInput(openInput(file, io)))) {
       if (line.text === undefined) throw new CommandFailure(`${name}, line ${line.number}: ${line.fault}`);
       text += `${line.text}\n`;
       if (text.length > TEXT_LENGTH_MAX)

@@ -1,6 +1,6 @@
 import type { Outcome } from '@flotilla/base';
 import { type Failpoints, noFailpoints, type TimerId } from '@flotilla/ports';
-import { FrameKind, hasSession, } from '@flotilla/wire';
+import { FrameKind, hasSession } from '@flotilla/wire';
 import type { Link } from '../connection/link.ts';
 import type { Links } from '../connection/links.ts';
 import { type ClientFailure, type FailureCode, failure, type RetryReason, retryReasons } from '../failure.ts';

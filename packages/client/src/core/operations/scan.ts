@@ -1,5 +1,5 @@
 import { compareBytes, keyAfter, must } from '@flotilla/base';
-import { limits, type PageRecord, ReadKind, Status, } from '@flotilla/wire';
+import { limits, type PageRecord, ReadKind, Status } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
 import type { ShardId } from '../routing/routes.ts';
