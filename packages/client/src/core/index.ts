@@ -19,7 +19,6 @@ export {
   pageCheck,
   type TransactionRequest,
 } from './transactions/parts.ts';
-export { newPriority, type PlacedCheck, pageCheck, type TransactionRequest } from './transactions/parts.ts';
 export { Reservation } from './transactions/reserve.ts';
 export { type StreamEvent, WatchStream, type WatchStreamOptions } from './watch/watch-stream.ts';
 

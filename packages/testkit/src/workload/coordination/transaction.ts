@@ -6,7 +6,7 @@ import {
   type PlacedCheck,
   pageCheck,
   prefixRange,
-  reserveReads,
+  Reservation,
   ScanCursor,
   type ScannedPage,
   TransactionCommit,
@@ -121,7 +121,7 @@ export class SimTransaction {
 
   reserve(priority: number): Task {
     return wait((done) =>
-      reserveReads(this.#caller.core, { checks: this.#reads, writes: [], priority }, done),
+      new Reservation(this.#caller.core, priority).reserve(this.#reads, done),
     );
   }
 
