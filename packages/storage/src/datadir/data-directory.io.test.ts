@@ -1,6 +1,15 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { linkSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  linkSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
@@ -309,6 +318,18 @@ test('at most one of two containers acquires a stale lock concurrently', async (
   const lock = await DataLock.take(path);
   await expect(DataLock.take(path)).rejects.toMatchObject({ problem: 'in-use' });
   await lock.release();
+});
+
+test.each(['linux', 'darwin'] as const)('a path too long for a socket can be locked on %s', async (name) => {
+  const long = join(path, 'd'.repeat(150));
+  mkdirSync(long, { recursive: true });
+  const platform = vi.spyOn(process, 'platform', 'get').mockReturnValue(name);
+  onTestFinished(() => platform.mockRestore());
+  const lock = await DataLock.take(long);
+  await expect(DataLock.take(long)).rejects.toMatchObject({ problem: 'in-use' });
+  await expect(DataLock.takeReadOnly(long)).rejects.toMatchObject({ problem: 'in-use' });
+  await lock.release();
+  expect(readdirSync(long)).toEqual(['lock.json']);
 });
 
 test('the directory opens on a full disk', async () => {

@@ -1,12 +1,15 @@
 import { randomUUID } from 'node:crypto';
 import {
   closeSync,
+  mkdtempSync,
   openSync,
   readdirSync,
   readFileSync,
+  realpathSync,
   renameSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { connect, createServer, type Server } from 'node:net';
@@ -45,13 +48,15 @@ export class DataLock {
     const lock = new DataLock(directory);
     try {
       await lock.#bindAbstractSocket(START_ADVICE);
-      await lock.#publishSocket();
-      for (const name of socketsIn(directory)) {
-        if (name === lock.#socket) continue;
-        const socket = lock.#pathOf(name);
-        if (await isListening(socket)) throw inUse(directory, START_ADVICE);
-        rmSync(socket, { force: true });
-      }
+      await lock.#withShortPath(async (short) => {
+        await lock.#publishSocket(short);
+        for (const name of socketsIn(directory)) {
+          if (name === lock.#socket) continue;
+          const socket = join(short, name);
+          if (await isListening(socket)) throw inUse(directory, START_ADVICE);
+          rmSync(socket, { force: true });
+        }
+      });
       const holder = { pid: process.pid, host: hostname(), since: new Date().toISOString() };
       writeHolder(directory, `${JSON.stringify(holder)}\n`);
       return lock;
@@ -69,9 +74,11 @@ export class DataLock {
     const lock = new DataLock(directory);
     try {
       await lock.#bindAbstractSocket(INSPECT_ADVICE);
-      for (const name of socketsIn(directory)) {
-        if (await isListening(lock.#pathOf(name))) throw inUse(directory, INSPECT_ADVICE);
-      }
+      await lock.#withShortPath(async (short) => {
+        for (const name of socketsIn(directory)) {
+          if (await isListening(join(short, name))) throw inUse(directory, INSPECT_ADVICE);
+        }
+      });
       return lock;
     } catch (error) {
       await lock.release();
@@ -88,29 +95,38 @@ export class DataLock {
   }
 
   /** Renames the socket into place once it is listening, so that no other process considers it stale. */
-  async #publishSocket(): Promise<void> {
+  async #publishSocket(directory: string): Promise<void> {
     const name = `lock-${randomUUID().slice(0, 8)}.sock`;
-    const path = this.#pathOf(name);
+    const path = join(directory, name);
     this.#servers.push(must(await listen(`${path}.new`), 'an unused socket name'));
     renameSync(`${path}.new`, path);
     this.#socket = name;
   }
 
-  /**
-   * Socket paths are limited to about 100 bytes; a path through the directory's descriptor is always short.
-   */
-  #pathOf(name: string): string {
-    return process.platform === 'linux'
-      ? `/proc/self/fd/${this.#directoryFd}/${name}`
-      : join(this.#directory, name);
+  /** Socket paths are limited to about 100 bytes. Calls `use` with a path of the directory that is short enough. */
+  async #withShortPath(use: (directory: string) => Promise<void>): Promise<void> {
+    if (process.platform === 'linux') return use(`/proc/self/fd/${this.#directoryFd}`);
+    if (Buffer.byteLength(this.#directory) <= DIRECTORY_BYTES_MAX) return use(this.#directory);
+    // Not TMPDIR, which may be long too. A socket stays bound after the link is removed.
+    const temporary = mkdtempSync('/tmp/flotilla-');
+    try {
+      const link = join(temporary, 'data');
+      symlinkSync(realpathSync(this.#directory), link);
+      await use(link);
+    } finally {
+      rmSync(temporary, { recursive: true, force: true });
+    }
   }
 
   async release(): Promise<void> {
-    if (this.#socket !== undefined) rmSync(this.#pathOf(this.#socket), { force: true });
+    if (this.#socket !== undefined) rmSync(join(this.#directory, this.#socket), { force: true });
     await Promise.all(this.#servers.map((server) => new Promise((resolve) => server.close(resolve))));
     closeSync(this.#directoryFd);
   }
 }
+
+/** macOS allows 103 bytes in a socket path. */
+const DIRECTORY_BYTES_MAX = 103 - '/lock-01234567.sock.new'.length;
 
 const START_ADVICE =
   'Two processes would corrupt the data directory: stop the other one first, or use a different directory';
