@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-import { enableCompileCache } from 'node:module';
+import nodeModule from 'node:module';
 import { restartForStore } from './engine.ts';
 import { CommandFailure, failureOf, failureText } from './failure.ts';
 
@@ -17,8 +17,8 @@ if (major < wantedMajor) {
 
 restartForStore(process);
 
-// The compile cache halves startup time.
-enableCompileCache();
+// The compile cache halves startup time. A named import would fail on Node 20, before the version check.
+nodeModule.enableCompileCache();
 
 if (import.meta.url.endsWith('.ts')) {
   const { shortenSourceImports } = await import('./source-imports.ts');

@@ -1,16 +1,18 @@
-import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
+// Named imports of the zstd functions would fail on Node 20, where the client must load. Only stores compress.
+import zlib from 'node:zlib';
 import { DecodeError, plainBytes } from '@flotilla/base';
 import type { Compressor } from '@flotilla/ports';
 
 export class ZstdCompressor implements Compressor {
   compress(bytes: Uint8Array, level: number): Uint8Array {
-    return plainBytes(zstdCompressSync(bytes, { params: { [constants.ZSTD_c_compressionLevel]: level } }));
+    const params = { [zlib.constants.ZSTD_c_compressionLevel]: level };
+    return plainBytes(zlib.zstdCompressSync(bytes, { params }));
   }
 
   decompress(bytes: Uint8Array, rawLength: number): Uint8Array {
     let raw: Uint8Array;
     try {
-      raw = zstdDecompressSync(bytes, { maxOutputLength: Math.max(1, rawLength) });
+      raw = zlib.zstdDecompressSync(bytes, { maxOutputLength: Math.max(1, rawLength) });
     } catch (cause) {
       throw new DecodeError(`cannot decompress ${bytes.length} bytes to ${rawLength}`, {}, { cause });
     }
