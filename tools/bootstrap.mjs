@@ -4,17 +4,16 @@
 // 1. Installs the dependencies with the exact pnpm of package.json, unless a stamp in node_modules says that
 //    they already match the lockfile and every package.json.
 // 2. Runs SCRIPT on the Node that the npm package `node` has put into node_modules, with TypeScript sources
-//    resolved through the export condition `flotilla-source`. Where the running Node can, it turns into that
-//    process (execve) and no wrapper remains; otherwise it forwards signals and passes the exit code on.
+//    resolved through the export condition `flotilla-source`.
 //
 // Plain JavaScript without dependencies that must run on Node 20. Its own messages go to standard error, since
 // standard output belongs to SCRIPT.
-import { spawn, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { constants } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { execNode, fail } from './exec-node.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const windows = process.platform === 'win32';
@@ -81,15 +80,6 @@ function withInstallLock(work) {
   }
 }
 
-/**
- * @param {string} message
- * @returns {never}
- */
-function fail(message) {
-  process.stderr.write(`${message}\n`);
-  process.exit(1);
-}
-
 function install() {
   const pnpm = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).packageManager;
   process.stderr.write(`Installing dependencies with ${pnpm}\n`);
@@ -122,25 +112,7 @@ function run(args) {
   // Enabling the cache from within the program is too late for the TypeScript parser, half of a command's run
   // time.
   process.env.NODE_COMPILE_CACHE ??= join(root, 'node_modules', '.cache', 'flotilla', 'compiled');
-  const nodeArgs = ['--conditions=flotilla-source', ...args];
-  if (process.execve && !windows) process.execve(pinnedNode, [pinnedNode, ...nodeArgs], process.env);
-
-  const child = spawn(pinnedNode, nodeArgs, { stdio: 'inherit' });
-  // A terminal sends Ctrl-C to the whole process group, so the child already has it.
-  const interruptReachesChild = process.stdin.isTTY === true;
-  /** @param {NodeJS.Signals} signal */
-  const forward = (signal) => {
-    if (signal !== 'SIGINT' || !interruptReachesChild) child.kill(signal);
-  };
-  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'];
-  for (const signal of signals) process.on(signal, forward);
-  child.on('error', (error) => fail(`Cannot start ${pinnedNode}: ${error.message}`));
-  child.on('exit', (code, signal) => {
-    for (const name of signals) process.off(name, forward);
-    // Use the shell convention for signals, in case re-raising the signal does not terminate this process.
-    process.exitCode = signal ? 128 + constants.signals[signal] : code;
-    if (signal) process.kill(process.pid, signal);
-  });
+  execNode(pinnedNode, ['--conditions=flotilla-source', ...args]);
 }
 
 /** npm runs scripts in the root of the checkout. The command resolves paths from where npm was called. */

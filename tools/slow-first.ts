@@ -5,6 +5,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
  * one of these could run last while the other workers are idle.
  */
 const slow = [
+  'process/install',
   'process/dev',
   'process/kubernetes',
   'process/examples',

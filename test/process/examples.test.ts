@@ -35,7 +35,9 @@ async function examplesOf(command: string): Promise<string[]> {
 
 /** Returns the README's example commands, with a shorter benchmark duration. */
 function linesOfReadme(): string[] {
-  const lines = readFileSync(join(root, 'README.md'), 'utf8').matchAll(/^npm run (flotilla) -- ([^#\n]+)/gm);
+  const lines = readFileSync(join(root, 'README.md'), 'utf8').matchAll(
+    /^npm run -s (flotilla) -- ([^#\n]+)/gm,
+  );
   return [...lines].map(([, name, words = '']) => `${name} ${words.trim().replace('10s', '1s')}`);
 }
 

@@ -1,0 +1,63 @@
+import { writeFileSync } from 'node:fs';
+import { delimiter, dirname, join } from 'node:path';
+import { cachedNode } from '../../../tools/pack/node-cache.ts';
+import { temporaryDirectory } from './resources.ts';
+import { Running, root } from './running.ts';
+
+/** Applications outside the checkout that install Flotilla with npm. */
+
+const cache = join(root, 'node_modules', '.cache');
+
+export type NodeMajor = 20 | 22 | 24;
+
+export function nodeBinary(major: NodeMajor): string {
+  if (major === 24) return process.execPath;
+  return cachedNode({ 20: '20.20.2', 22: '22.24.0' }[major], join(cache, 'flotilla'));
+}
+
+/** Waits for a successful exit and returns standard output. */
+export async function outputOf(running: Running): Promise<string> {
+  const { code } = await running.exit;
+  if (code !== 0) throw new Error([`exit code ${code}`, ...running.out, ...running.err].join('\n'));
+  return running.out.join('\n');
+}
+
+/** Commits the working tree to a new repository and returns its URL. */
+export async function workingTreeAsRepository(): Promise<string> {
+  const directory = temporaryDirectory();
+  const settings = ['user.name=test', 'user.email=test@example.com', 'commit.gpgSign=false'];
+  const env = { GIT_DIR: directory, GIT_WORK_TREE: root };
+  for (const args of [['init'], ['add', '--all'], ['commit', '--no-verify', '--message=test']]) {
+    await outputOf(new Running([...settings.flatMap((each) => ['-c', each]), ...args], { file: 'git', env }));
+  }
+  return `git+file://${directory}`;
+}
+
+/** An empty project on a machine whose `node` is version 20. */
+export class Application {
+  readonly directory: string = temporaryDirectory();
+  readonly #env: Readonly<Record<string, string>>;
+
+  constructor(env: Readonly<Record<string, string>>) {
+    const outside = (process.env.PATH ?? '').split(delimiter).filter((path) => !path.startsWith(root));
+    this.#env = { PATH: [dirname(nodeBinary(20)), ...outside].join(delimiter), NODE_PATH: '', ...env };
+    this.write('package.json', '{ "private": true }');
+  }
+
+  write(name: string, text: string): void {
+    writeFileSync(join(this.directory, name), text);
+  }
+
+  start(file: string, args: readonly string[], env: Readonly<Record<string, string>> = {}): Running {
+    return new Running(args, { file, cwd: this.directory, env: { ...this.#env, ...env } });
+  }
+
+  run(file: string, ...args: readonly string[]): Promise<string> {
+    return outputOf(this.start(file, args));
+  }
+
+  async install(spec: string): Promise<this> {
+    await this.run('npm', 'install', '--prefer-offline', '--no-audit', '--no-fund', spec);
+    return this;
+  }
+}

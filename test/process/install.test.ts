@@ -1,0 +1,207 @@
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { readManifest } from '../../tools/pack/manifests.ts';
+import { writeTarballs } from '../../tools/pack/packages.ts';
+import { Application, nodeBinary, workingTreeAsRepository } from './harness/application.ts';
+import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
+import { endAll, type Running, root } from './harness/running.ts';
+
+// Installs both tarballs and the git repository into empty directories, with npm on Node 20.
+
+const FLOTILLA = 'node_modules/.bin/flotilla';
+const { version, devDependencies } = readManifest(root);
+
+let port: number;
+let env: Readonly<Record<string, string>>;
+let full: Application;
+let clientOnly: Application;
+
+beforeAll(async () => {
+  port = await freePorts(3);
+  env = { XDG_CACHE_HOME: temporaryDirectory(), FLOTILLA_ENDPOINTS: `127.0.0.1:${port}` };
+  const tarballs = await writeTarballs(temporaryDirectory());
+  full = await new Application(env).install(tarballs.flotilla);
+  clientOnly = await new Application(env).install(tarballs.client);
+});
+
+afterAll(async () => {
+  await endAll();
+  removeDirectories();
+});
+
+async function startCluster(application: Application): Promise<Running> {
+  const dev = application.start(FLOTILLA, ['dev', '--port', String(port)]);
+  await dev.line(/^ready /);
+  return dev;
+}
+
+async function putAndGet(application: Application): Promise<string> {
+  await application.run(FLOTILLA, 'put', 'greeting', 'hello');
+  return application.run(FLOTILLA, 'get', 'greeting');
+}
+
+/** The contents of an installed package's own files, by relative path. */
+function filesOf({ directory }: Application, name: string): ReadonlyMap<string, string> {
+  const top = join(directory, 'node_modules', name);
+  const paths = readdirSync(top, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => join(entry.parentPath, entry.name).slice(top.length + 1))
+    .filter((path) => !path.startsWith('node_modules'));
+  return new Map(paths.sort().map((path) => [path, readFileSync(join(top, path), 'utf8')]));
+}
+
+/** Compiles `body` as an ES module and as CommonJS, without Node's own type declarations. */
+async function compile(application: Application, body: string): Promise<void> {
+  const compilerOptions = { module: 'nodenext', target: 'es2022', strict: true, types: [] };
+  application.write('tsconfig.json', JSON.stringify({ compilerOptions }));
+  for (const name of ['program.mts', 'program.cts']) application.write(name, body);
+  await application.run(process.execPath, join(root, 'node_modules', 'typescript', 'bin', 'tsc'));
+}
+
+/** Runs both compiled programs on every supported Node, and `require` as it works before Node 20.19. */
+async function expectOutputEverywhere(application: Application, expected: string): Promise<void> {
+  const runs = ([20, 22, 24] as const).flatMap((major) => [
+    [nodeBinary(major), 'program.mjs'],
+    [nodeBinary(major), 'program.cjs'],
+  ]);
+  runs.push([nodeBinary(20), '--no-experimental-require-module', 'program.cjs']);
+  for (const [node = '', ...args] of runs) {
+    const running = application.start(node, args);
+    await running.exit;
+    expect([...running.out, ...running.err], `${node} ${args.join(' ')}`).toEqual([expected]);
+  }
+}
+
+test('a failed download of the pinned Node says what to do', async () => {
+  const offline = { npm_config_offline: 'true', npm_config_cache: temporaryDirectory() };
+  const running = full.start(FLOTILLA, ['--version'], { ...offline, XDG_CACHE_HOME: temporaryDirectory() });
+  expect((await running.exit).code).toBe(1);
+  expect(running.out).toEqual([]);
+  expect(running.err.at(-1)).toBe('Install Node.js 24 or later and run the command again.');
+});
+
+describe('with a cluster from the tarball', () => {
+  let dev: Running;
+  beforeAll(async () => {
+    dev = await startCluster(full);
+  });
+  afterAll(() => dev.stop());
+
+  test('the command runs on the pinned Node, and the application keeps its own', async () => {
+    expect(dev.err[0]).toContain(`Downloading Node.js ${devDependencies?.node}`);
+    expect(await full.run(FLOTILLA, '--version')).toBe(version);
+    expect(await putAndGet(full)).toBe('hello');
+    expect(existsSync(join(full.directory, 'node_modules', '.bin', 'node'))).toBe(false);
+  });
+
+  test('the store serves the console and metrics', async () => {
+    for (const path of ['console', 'console/main.js', 'metrics']) {
+      expect((await fetch(`http://127.0.0.1:${port}/${path}`)).status, path).toBe(200);
+    }
+  });
+
+  test('the client package works in both module formats on every supported Node', async () => {
+    await compile(
+      clientOnly,
+      `import { ConflictError, connect } from '@flotilla/client';
+      async function main() {
+        await using db = await connect({ endpoints: ['127.0.0.1:${port}'] });
+        await db.putMany([['user:1', 'Ada']]);
+        const error: unknown = await db.put('user:1', 'Alan', { ifAbsent: true }).catch((error) => error);
+        // @ts-expect-error The declarations must not degrade to any.
+        void (() => db.get(1));
+        for await (const record of db.scan({ prefix: 'user:' })) {
+          console.log(record.text(), String(error instanceof ConflictError));
+        }
+      }
+      void main();`,
+    );
+    await expectOutputEverywhere(clientOnly, 'Ada true');
+  });
+
+  test('bench measures the cluster, and inspect reads a stopped store', async () => {
+    const load = ['--duration', '200ms', '--warmup', '0s', '--callers', '2', '--out', 'bench.json'];
+    await full.run(FLOTILLA, 'bench', ...load);
+    expect(await full.run(FLOTILLA, 'bench', '--compare', 'bench.json,bench.json')).toContain('p99');
+    expect(await dev.stop()).toEqual({ code: 0, signal: undefined });
+    expect(await full.run(FLOTILLA, 'inspect', 'state', '.flotilla/s1')).toContain('s1');
+  });
+});
+
+test('the test kit throws the classes of flotilla/client', async () => {
+  await compile(
+    full,
+    `import { ConflictError, type Db } from 'flotilla/client';
+    import { testCluster } from 'flotilla/testkit';
+    async function main() {
+      using cluster = testCluster({ seed: 1 });
+      const db: Db = cluster.client();
+      await cluster.run(async () => {
+        await db.put('key', 'a');
+        await db.put('key', 'b', { ifAbsent: true }).catch((error) => console.log(String(error instanceof ConflictError)));
+      });
+      cluster.check();
+    }
+    void main();`,
+  );
+  await expectOutputEverywhere(full, 'true');
+});
+
+test('import and require give the same classes', async () => {
+  const script = `import('flotilla/client').then(({ Db }) => console.log(String(Db === require('flotilla/client').Db)))`;
+  expect(await full.run('node', '--eval', script)).toBe('true');
+});
+
+test('the simulator runs in worker threads', async () => {
+  const output = await full.run(FLOTILLA, 'sim', '--seeds', '2', '--workers', '2', '--seconds', '1');
+  expect(output.match(/^seed \d+ /gm)).toHaveLength(2);
+});
+
+test('check reads a history', async () => {
+  const put = {
+    client: 'a',
+    call: 'put',
+    key: 'k',
+    value: '1',
+    invoked: 1,
+    responded: 2,
+    outcome: 'ok',
+    version: 1,
+  };
+  full.write('history.jsonl', `${JSON.stringify(put)}\n`);
+  expect(await full.run(FLOTILLA, 'check', 'history.jsonl')).toMatch(/linearizable/i);
+});
+
+test('the help shows the command as it was typed', async () => {
+  expect(await full.run('npx', 'flotilla', '--help')).toContain('\n  npx flotilla dev\n');
+});
+
+test('a store reads a YAML file', async () => {
+  full.write('store.yaml', 'lisen: 127.0.0.1:1\n');
+  await expect(full.run(FLOTILLA, 'store', '--config', 'store.yaml')).rejects.toThrow(/store\.yaml:1.*lisen/);
+});
+
+test('the client package has no LMDB and uses no built-in that Node 20 lacks', () => {
+  expect(readdirSync(join(clientOnly.directory, 'node_modules'))).not.toContain('lmdb');
+  const code = filesOf(clientOnly, '@flotilla/client').get('dist/bundle/esm/client.js');
+  expect(code?.match(/Promise\.(withResolvers|try)|\.groupBy\(|\.fromAsync\(|DisposableStack/g)).toBeNull();
+});
+
+test('the packages contain no paths of the build machine and no registry', () => {
+  for (const [path, text] of [...filesOf(full, 'flotilla'), ...filesOf(clientOnly, '@flotilla/client')]) {
+    expect([path, text.includes(`${root}/`), /https?:\/\/registry\./.test(text)]).toEqual([
+      path,
+      false,
+      false,
+    ]);
+  }
+});
+
+test('a git install has the same files as the tarball and runs a cluster', async () => {
+  const fromGit = await new Application(env).install(await workingTreeAsRepository());
+  expect([...filesOf(fromGit, 'flotilla').keys()]).toEqual([...filesOf(full, 'flotilla').keys()]);
+  const dev = await startCluster(fromGit);
+  expect(await putAndGet(fromGit)).toBe('hello');
+  expect(await dev.stop()).toEqual({ code: 0, signal: undefined });
+});

@@ -1,0 +1,106 @@
+// Bundles workspace sources with Rolldown. All entry points of one format share their chunks, and so their classes.
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { build, type InputOptions, type Plugin } from 'rolldown';
+import { dts } from 'rolldown-plugin-dts';
+import { root, workspaceSource } from './manifests.ts';
+
+/** Source files by output name, relative to the repository root. */
+export type Entries = Readonly<Record<string, string>>;
+
+export interface Bundle {
+  readonly directory: string;
+  /** Entry points that applications import. Built as ES modules and as CommonJS, with declarations. */
+  readonly libraries: Entries;
+  /** Entry points that are started by path. Built as ES modules. */
+  readonly programs: Entries;
+  /** Packages that are installed instead of bundled. */
+  readonly dependencies: readonly string[];
+}
+
+/** Native accelerators that `ws` uses if they are installed. */
+const OPTIONAL = ['bufferutil', 'utf-8-validate'];
+
+/** Rewrites the two forms of run-time resolution that the sources use, which a bundler does not follow. */
+const staticResolution: Plugin = {
+  name: 'static-resolution',
+  transform: {
+    filter: { id: /\.ts$/, code: 'import.meta' },
+    handler: (code) =>
+      code
+        .replaceAll('createRequire(import.meta.url)(', 'require(')
+        // Every workspace package ends up in the same directory.
+        .replaceAll(/import\.meta\.resolve\('@flotilla\/[^']+'\)/g, 'import.meta.url'),
+  },
+};
+
+/** The declaration plugin ignores export conditions, and would mix in the compiler's output from `dist`. */
+const declarationsFromSources: Plugin = {
+  name: 'declarations-from-sources',
+  resolveId: {
+    order: 'pre',
+    filter: { id: /^@flotilla\// },
+    handler(id, importer) {
+      return this.resolve(workspaceSource(id), importer);
+    },
+  },
+};
+
+function inputOptions(input: Entries, { dependencies }: Bundle): InputOptions {
+  const external = [...dependencies, ...OPTIONAL];
+  return {
+    cwd: root,
+    input,
+    platform: 'node',
+    external: (id) => external.some((name) => id === name || id.startsWith(`${name}/`)),
+    resolve: { conditionNames: ['flotilla-source', 'node', 'default'] },
+    transform: { target: 'node20' },
+    // hdr-histogram-js looks for zlib with eval, and falls back to its own implementation.
+    checks: { eval: false, bundlerTimings: false },
+    onLog(level, log, handle) {
+      handle(log.code === 'UNRESOLVED_IMPORT' ? 'error' : level, log);
+    },
+  };
+}
+
+/** One set of declarations serves both formats, because TypeScript treats two copies of a class as different types. */
+async function writeDeclarations(bundle: Bundle): Promise<void> {
+  const dir = join(bundle.directory, 'cjs');
+  await build({
+    ...inputOptions(bundle.libraries, bundle),
+    plugins: [declarationsFromSources, dts({ cwd: root, generator: 'oxc', tsconfig: false, dtsOnly: true })],
+    output: {
+      dir,
+      entryFileNames: '[name].cjs',
+      chunkFileNames: '[name]-[hash].cjs',
+      postBanner: '/// <reference lib="esnext.disposable" />',
+    },
+  });
+  for (const name of Object.keys(bundle.libraries)) {
+    writeFileSync(join(dir, `${name}.d.mts`), `export * from './${name}.cjs';\n`);
+  }
+}
+
+/** Writes the directories `esm` and `cjs`. Returns the paths of the bundled source files. */
+export async function writeBundle(bundle: Bundle): Promise<readonly string[]> {
+  const { directory, libraries, programs } = bundle;
+  const { output } = await build({
+    ...inputOptions({ ...libraries, ...programs }, bundle),
+    plugins: [staticResolution],
+    output: { dir: join(directory, 'esm'), keepNames: true },
+  });
+  await build({
+    ...inputOptions(libraries, bundle),
+    plugins: [staticResolution],
+    output: {
+      dir: join(directory, 'cjs'),
+      format: 'cjs',
+      keepNames: true,
+      strict: true,
+      entryFileNames: '[name].cjs',
+      chunkFileNames: '[name]-[hash].cjs',
+    },
+  });
+  await writeDeclarations(bundle);
+  return output.flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []));
+}

@@ -1,0 +1,9 @@
+// `npm run pack` writes the tarballs to dist/. With `--bundle`, it only builds the files that the root manifest lists.
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+import { root } from './manifests.ts';
+import { bundleFlotilla, writeTarballs } from './packages.ts';
+
+const { values } = parseArgs({ options: { bundle: { type: 'boolean' } } });
+if (values.bundle) await bundleFlotilla(root);
+else console.log(Object.values(await writeTarballs(join(root, 'dist'))).join('\n'));

@@ -1,0 +1,67 @@
+// Builds the two installable packages, `flotilla` and `@flotilla/client` (decision 65).
+import { execFileSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { writeBundle } from './bundle.ts';
+import { thirdPartyLicenses } from './licenses.ts';
+import { clientManifest, flotillaManifest, type Manifest, root } from './manifests.ts';
+
+const client = 'packages/client/src/index.ts';
+const testkit = 'packages/testkit/src/index.ts';
+
+/** Apart from the launcher, these keep the names of their sources, by which the code finds them. */
+const programs = {
+  flotilla: 'tools/pack/launcher.ts',
+  main: 'packages/cli/src/main.ts',
+  'sim-main': 'packages/testkit/src/sim-main.ts',
+  'sim-worker': 'packages/testkit/src/sim-worker.ts',
+};
+
+export async function bundleFlotilla(packageDirectory: string): Promise<void> {
+  const directory = join(packageDirectory, 'dist', 'bundle');
+  rmSync(directory, { recursive: true, force: true });
+  const dependencies = Object.keys(flotillaManifest().dependencies ?? {});
+  const files = await writeBundle({ directory, libraries: { client, testkit }, programs, dependencies });
+  writeFileSync(join(directory, 'THIRD-PARTY-LICENSES.txt'), thirdPartyLicenses(files));
+  cpSync(join(root, 'packages', 'console', 'static'), join(directory, 'static'), {
+    recursive: true,
+    filter: (path) => !path.endsWith('tsconfig.json'),
+  });
+}
+
+async function bundleClient(packageDirectory: string): Promise<void> {
+  const directory = join(packageDirectory, 'dist', 'bundle');
+  const dependencies = Object.keys(clientManifest().dependencies ?? {});
+  await writeBundle({ directory, libraries: { client }, programs: {}, dependencies });
+}
+
+async function writeTarball(
+  manifest: Manifest,
+  bundle: (packageDirectory: string) => Promise<void>,
+  destination: string,
+): Promise<string> {
+  const cwd = mkdtempSync(join(tmpdir(), 'flotilla-pack-'));
+  try {
+    await bundle(cwd);
+    writeFileSync(join(cwd, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`);
+    for (const name of ['LICENSE', 'README.md']) cpSync(join(root, name), join(cwd, name));
+    execFileSync('npm', ['pack', '--loglevel=error', '--pack-destination', destination], { cwd });
+    return join(destination, `${manifest.name.replace('@', '').replace('/', '-')}-${manifest.version}.tgz`);
+  } finally {
+    rmSync(cwd, { recursive: true, force: true });
+  }
+}
+
+export interface Tarballs {
+  readonly flotilla: string;
+  readonly client: string;
+}
+
+export async function writeTarballs(destination: string): Promise<Tarballs> {
+  mkdirSync(destination, { recursive: true });
+  return {
+    flotilla: await writeTarball(flotillaManifest(), bundleFlotilla, destination),
+    client: await writeTarball(clientManifest(), bundleClient, destination),
+  };
+}
