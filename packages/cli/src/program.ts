@@ -29,6 +29,7 @@ import {
   QuietExit,
 } from './failure.ts';
 import { addGlobals, readGlobals } from './globals.ts';
+import { invokedAs } from './invoked-as.ts';
 import { Output } from './output.ts';
 import { version } from './version.ts';
 
@@ -72,7 +73,7 @@ export async function run(argv: readonly string[], io: Io): Promise<number> {
     program = await build(argv, io, output);
     await program.parseAsync([...argv], { from: 'user' });
   } catch (error) {
-    exitCode = report(error, output);
+    exitCode = report(error, output, invokedAs(io.environment));
   }
   await output.flush();
   if (output.failure !== undefined && exitCode === ExitCode.done)
@@ -98,12 +99,12 @@ function wantsJson(argv: readonly string[]): boolean {
   return (end === -1 ? argv : argv.slice(0, end)).includes('--json');
 }
 
-function report(error: unknown, output: Output): number {
+function report(error: unknown, output: Output, invoked: string): number {
   if (error instanceof QuietExit) return error.exitCode;
   if (error instanceof CommanderError) {
     if (error.exitCode === 0 || error.code === 'commander.help') return error.exitCode;
     const message = error.message.replace(/^error: /, '').replace('\n', ' ');
-    return printFailure(failureOf(new CommandFailure(`${message}. See flotilla --help.`)), output);
+    return printFailure(failureOf(new CommandFailure(`${message}. See ${invoked} --help.`)), output);
   }
   return printFailure(failureOf(error), output);
 }
@@ -121,6 +122,7 @@ export function describeCommands(names: readonly string[]): Promise<Command> {
 }
 
 async function build(argv: readonly string[], io: Io, output: Output): Promise<Command> {
+  const invoked = invokedAs(io.environment);
   const program = new Command('flotilla');
   program
     .description(
@@ -137,13 +139,13 @@ async function build(argv: readonly string[], io: Io, output: Output): Promise<C
       // `report` prints the error in the requested format.
       outputError: () => {},
     })
-    .addHelpText('after', `\nExamples:\n  flotilla dev\n  flotilla put greeting hello\n\n${EXIT_CODES}`);
+    .addHelpText('after', `\nExamples:\n  ${invoked} dev\n  ${invoked} put greeting hello\n\n${EXIT_CODES}`);
   addGlobals(program);
   for (const spec of specs) {
     const command = program.command(spec.usage).summary(spec.summary).description(spec.summary);
     spec.options?.(command);
     if (argv.includes(command.name())) await spec.prepare?.(command);
-    const examples = spec.examples.map((example) => `  flotilla ${example}`).join('\n');
+    const examples = spec.examples.map((example) => `  ${invoked} ${example}`).join('\n');
     command.addHelpText('after', `\nExamples:\n${examples}\n\n${EXIT_CODES}`);
     command.action(async () => {
       const globals = readGlobals(program.opts(), io.environment);
