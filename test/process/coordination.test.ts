@@ -59,7 +59,18 @@ test('expire, count and del --prefix', async () => {
 
 test('lock passes on the token and the exit code, and releases the lock', async () => {
   const run = async () => {
-    const holder = start('lock', 'job', '--wait', '20s', '--ttl', '10m', '--', 'sh', '-c', 'echo $FLOTILLA_LOCK_TOKEN; exit 7');
+    const holder = start(
+      'lock',
+      'job',
+      '--wait',
+      '20s',
+      '--ttl',
+      '10m',
+      '--',
+      'sh',
+      '-c',
+      'echo $FLOTILLA_LOCK_TOKEN; exit 7',
+    );
     return { out: await holder.line(/^\d+$/), code: (await holder.exit).code };
   };
   const [first, second] = [await run(), await run()];

@@ -120,6 +120,34 @@ describe('with a cluster from the tarball', () => {
     await expectOutputEverywhere(clientOnly, 'Ada true');
   });
 
+  test.each([
+    ['bank.ts', [], /^done, done, over the daily limit\ntotal: 100000$/],
+    ['config-service.ts', [], /\nreloaded .*requestsPerSecond: .*150/],
+    ['singleton-worker.ts', ['one', '2'], /^one issues invoice 1\none issues invoice 2$/],
+  ])('the example %s runs on the client package', async (name, args, output) => {
+    const copy = name.replace('.ts', '.mts');
+    clientOnly.write(copy, readFileSync(join(root, 'examples', name), 'utf8'));
+    expect(await clientOnly.run(nodeBinary(24), copy, ...args)).toMatch(output);
+  });
+
+  test('transactions, watches and locks work on Node 20', async () => {
+    const script = `const db = await (await import('@flotilla/client')).connect(process.env.FLOTILLA_ENDPOINTS);
+      const watch = db.watch({ key: 'fenced' });
+      await watch.ready;
+      const lock = await db.lock('job', { ttl: 60000 });
+      await db.transaction(async (tx) => { tx.check(lock.check); tx.put('fenced', 'x'); });
+      for await (const event of watch) { console.log(event.type, event.key); break; }
+      await db.close();`;
+    expect(await clientOnly.run('node', '--input-type=module', '--eval', script)).toBe('put fenced');
+  });
+
+  test('load reads CSV and a JSON array', async () => {
+    full.write('table.csv', 'key;value\nc:1;x\n');
+    full.write('array.json', '[\n{"key": "c:2", "value": "y"}\n]');
+    for (const file of ['table.csv', 'array.json']) await full.run(FLOTILLA, 'load', file);
+    expect(await full.run(FLOTILLA, 'scan', 'c:')).toBe('c:1\tx\nc:2\ty');
+  });
+
   test('bench measures the cluster, and inspect reads a stopped store', async () => {
     const load = ['--duration', '200ms', '--warmup', '0s', '--callers', '2', '--out', 'bench.json'];
     await full.run(FLOTILLA, 'bench', ...load);

@@ -81,8 +81,11 @@ class Watcher implements Watch, AsyncIterator<WatchEvent, undefined> {
   #isDone = false;
 
   constructor({ core, keys }: Scope, filter: WatchFilter, { cursor, signal }: WatchOptions) {
-    const ready = Promise.withResolvers<string>();
-    this.ready = ready.promise;
+    // Node.js 20 cannot create a promise together with its resolvers.
+    let ready!: { readonly resolve: (cursor: string) => void; readonly reject: (error: Error) => void };
+    this.ready = new Promise((resolve, reject) => {
+      ready = { resolve, reject };
+    });
     // The caller may only iterate, which reports the same failure.
     this.ready.catch(() => {});
     this.#keys = keys;

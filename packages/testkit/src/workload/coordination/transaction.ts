@@ -120,9 +120,7 @@ export class SimTransaction {
   }
 
   reserve(priority: number): Task {
-    return wait((done) =>
-      new Reservation(this.#caller.core, priority).reserve(this.#reads, done),
-    );
+    return wait((done) => new Reservation(this.#caller.core, priority).reserve(this.#reads, done));
   }
 
   *#reread(checks: NonNullable<ReturnType<typeof checksToReread>>): Task<PlacedCheck | undefined> {
