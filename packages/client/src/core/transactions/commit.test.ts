@@ -1,5 +1,5 @@
 import { must, Prng, utf8Encode, VirtualTime, Xxh64 } from '@flotilla/base';
-import { CheckKind, Op, Status, TransactionFailure } from '@flotilla/wire';
+import { CheckKind, decodeTransactionCommand, Op, Status, TransactionFailure } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import type { ClientCore } from '../client-core.ts';
 import { TransactionCommit } from './commit.ts';
@@ -14,7 +14,7 @@ function startCommit() {
   let seq = 0;
   const core = {
     ports: { clock: time, timers: time, random: new Prng(1), hasher: new Xxh64() },
-    routes: { shardCount: 1, owner: [1] },
+    routes: { shardCount: 1, owner: [1], shards: () => [{ shard: 0, depth: 0 }] },
     whenRouted: (_: number, done: (failure: undefined) => void) => done(undefined),
     openSession: () => ({ id: new Uint8Array(16), floor: 0, take: () => seq++ }),
     releaseSequence: () => {},
@@ -25,7 +25,10 @@ function startCommit() {
   commit.start();
   return {
     commit,
-    attempts: () => steps.map(({ command }) => (command.op === Op.commit ? command.attempt.seq : -1)),
+    attempts: () =>
+      steps
+        .map(({ value }) => decodeTransactionCommand(Op.commit, must(value, 'a command')))
+        .map((command) => (command.op === Op.commit ? command.attempt.seq : -1)),
     refuse(reason: TransactionFailure, wasLost: boolean): void {
       const step = must(steps.at(-1), 'a step');
       step.doubtful ||= wasLost;
