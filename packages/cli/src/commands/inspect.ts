@@ -1,3 +1,4 @@
+import { shellWord } from '@flotilla/base';
 import type { EntryReport, StoppedLogs, StoppedState, StoppedStore } from '@flotilla/server/inspect';
 import { resolveDataPath } from '@flotilla/server/texts';
 import type { Command } from 'commander';
@@ -153,7 +154,7 @@ export const inspectCommand: CommandSpec = {
     if (crashes.includes(signal)) {
       throw new CommandFailure(
         `${directory}: corrupt ${what} pages stopped the inspection. The output so far is valid; ` +
-          `inspect the other groups one at a time: flotilla inspect ${what} ${directory} GID`,
+          `inspect the other groups one at a time: flotilla inspect ${what} ${shellWord(directory)} GID`,
         ExitCode.degraded,
         CORRUPTION,
       );

@@ -89,7 +89,7 @@ const replace: CommandSpec = {
       return;
     }
     if (from === undefined || to === undefined) {
-      throw new CommandFailure(`specify both stores: flotilla replace ${gid} --from s1 --to s4`);
+      throw new CommandFailure(`specify both stores: flotilla replace ${gid} --from STORE --to STORE`);
     }
     const places = { from: storeIdOf(from, '--from'), to: storeIdOf(to, '--to') };
     const database = await context.database();
