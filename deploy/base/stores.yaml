@@ -47,20 +47,24 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
-      # Nodes that cannot run these pods, such as control plane nodes, are excluded from the skew.
+      # Only preferences: a required spread would leave a pod Pending once its volume pins it to a crowded node or zone.
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
+          # Nodes that cannot run these pods, such as control plane nodes, are excluded from the skew.
           nodeTaintsPolicy: Honor
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: *labels
-        - topologyKey: kubernetes.io/hostname
-          maxSkew: 1
-          nodeTaintsPolicy: Honor
-          whenUnsatisfiable: DoNotSchedule
-          labelSelector:
-            matchLabels: *labels
+      # Not a second spread constraint, which the scheduler would ignore on nodes without a zone label.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: *labels
       containers:
         - name: store
           image: flotilla
@@ -74,15 +78,20 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.name
-            # Kubernetes 1.35 copies this label from the node. On earlier versions the zone is empty.
+            # Kubernetes 1.35 copies this label from the node. For earlier versions, see `components/node-zone`.
             - name: FLOTILLA_ZONE
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['topology.kubernetes.io/zone']
+            - name: FLOTILLA_NODE
+              valueFrom:
+                fieldRef:
+                  fieldPath: spec.nodeName
             - name: FLOTILLA_DATA
               value: /var/lib/flotilla
+            # IPv4 and IPv6.
             - name: FLOTILLA_LISTEN
-              value: 0.0.0.0:7401
+              value: "[::]:7401"
             # Clients use this address too, so it must resolve from every namespace.
             - name: FLOTILLA_ADVERTISE
               value: $(FLOTILLA_ID).flotilla-peers.$(POD_NAMESPACE).svc:7401

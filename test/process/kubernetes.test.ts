@@ -1,10 +1,15 @@
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { get } from 'node:https';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { connect } from '@flotilla/client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { parse } from 'yaml';
+import { writeWorkspace } from '../../tools/deploy/guide.ts';
+import { hasKubectl, render } from '../../tools/deploy/kustomize.ts';
 import { PodCluster } from '../../tools/deploy/pod-cluster.ts';
 import { resolveFrom } from '../../tools/deploy/pod-names.ts';
-import { readResources, render } from '../../tools/deploy/render.ts';
 import { type Job, ofKind } from '../../tools/deploy/resources.ts';
 import { compile } from '../../tools/image.ts';
 import { Authority } from '../security/certificates.ts';
@@ -17,32 +22,24 @@ import { until } from './harness/waits.ts';
 // period from its manifest (see `tools/deploy`). Clients write continuously and may see delays but no errors.
 
 const deploy = join(root, 'deploy');
+const jobs = join(deploy, 'jobs');
 /**
  * Delay between a writer's appends. The test mostly waits for pods, so full load is left to `npm run
  * test:long`.
  */
 const restMs = Number(process.env.FLOTILLA_REST_MS ?? 75);
 
-/** Loads a job manifest, optionally replacing the store in its arguments. */
-function job(name: string, store = ''): Job {
-  const [found] = ofKind(readResources(join(deploy, 'jobs', `${name}.yaml`)), 'Job') as [Job];
-  return store === '' ? found : JSON.parse(JSON.stringify(found).replace('flotilla-5', store));
+function job(directory: string): Job {
+  return ofKind(render(directory), 'Job')[0] as Job;
 }
 
-/** Checks that every file named in the guide exists and that every `kubectl exec` command succeeds. */
-async function followGuide(pods: PodCluster): Promise<void> {
-  const text = readFileSync(join(root, 'docs', 'operations', 'kubernetes.md'), 'utf8');
-  const blocks = [...text.matchAll(/^```console\n([\s\S]*?)^```$/gm)].map(([, block = '']) => block.trim());
-  const lines = blocks.flatMap((block) => block.split('\n')).map((line) => line.replace(/ +#.*$/, ''));
-  expect(lines).not.toEqual([]);
-  for (const line of lines) {
-    const path = line.split(' ').find((word) => word.startsWith('deploy/'));
-    if (path !== undefined) expect([line, existsSync(join(root, path))]).toEqual([line, true]);
-    const [, command] = /^kubectl exec flotilla-0 -- flotilla (.+)$/.exec(line) ?? [];
-    // A real pod reaches its store at 127.0.0.1. Emulated pods share the loopback interface and use other
-    // addresses.
-    if (command !== undefined) await pods.exec(...command.split(' '), '--endpoints', 'flotilla:7401');
-  }
+/** Requests the metrics as Prometheus would with the supplied scrape job: verifying the configured name. */
+async function scrape(ca: string): Promise<string> {
+  const [config] = parse(readFileSync(join(deploy, 'prometheus', 'scrape-tls.yaml'), 'utf8')).scrape_configs;
+  const options = { ca, servername: config.tls_config.server_name, agent: false };
+  const url = `${config.scheme}://flotilla-0.flotilla-peers:7401/metrics`;
+  const [response] = await once(get(url, options), 'response');
+  return text(response);
 }
 
 beforeAll(compile, 300_000);
@@ -51,70 +48,80 @@ afterAll(async () => {
   removeDirectories();
 });
 
-test('no client request fails during a rolling restart, scale-up and scale-down', async () => {
-  const pods = new PodCluster(render(join(deploy, 'overlays', 'dev')), temporaryDirectory());
-  await pods.start();
-  await pods.run(job('first-groups'));
-  resolveFrom(pods.names);
-  const db = await connect('flotilla://flotilla:7401');
-  const keys = Array.from({ length: 24 }, (_, at) => `key${at}`);
-  const load = new Appenders(db, { writers: 8, keys, restMs });
-  const summaries: string[] = [];
-  /** Runs an operation under load and records its effect on clients. */
-  const during = async (what: string, work: () => Promise<unknown>): Promise<void> => {
-    const [before, retries] = [load.acknowledged, db.retries];
-    load.slowestMs = 0;
-    await work();
-    await load.more(100);
-    summaries.push(
-      `${what}: ${load.acknowledged - before} requests, ${db.retries - retries} retries, ` +
-        `${[...load.refusals.values()].reduce((sum, count) => sum + count, 0)} failures, slowest ${load.slowestMs.toFixed(0)} ms`,
-    );
-  };
-  await during('all pods restarted, one by one', () => pods.restart());
-  await during('three pods more, and a group on them', async () => {
-    await pods.scale(6);
-    await pods.run(job('join'));
-  });
-  await during('three stores drained, and their pods removed', async () => {
-    for (const store of ['flotilla-5', 'flotilla-4', 'flotilla-3']) await pods.run(job('drain', store));
-    await pods.scale(3);
-  });
-  await during('the group dissolved', () => pods.run(job('leave')));
-  await load.stop();
-  await until('a healthy cluster', async () => (await db.admin.status()).health === 'healthy' || undefined);
-  await followGuide(pods);
-  console.log(summaries.join('\n'));
-  expect([...load.refusals]).toEqual([]);
-  expect(await load.check()).toEqual([]);
-  await db.close();
-  await pods.stop();
-}, 600_000);
+test.skipIf(!hasKubectl)(
+  'no client request fails during a rolling restart, scale-up and scale-down',
+  async () => {
+    const pods = new PodCluster(render(join(deploy, 'overlays', 'dev')), temporaryDirectory());
+    await pods.start();
+    await pods.run(job(join(jobs, 'first-groups')));
+    resolveFrom(pods.names);
+    const db = await connect('flotilla://flotilla:7401');
+    const keys = Array.from({ length: 24 }, (_, at) => `key${at}`);
+    const load = new Appenders(db, { writers: 8, keys, restMs });
+    const summaries: string[] = [];
+    /** Runs an operation under load and records its effect on clients. */
+    const during = async (what: string, work: () => Promise<unknown>): Promise<void> => {
+      const [before, retries] = [load.acknowledged, db.retries];
+      load.slowestMs = 0;
+      await work();
+      await load.more(100);
+      summaries.push(
+        `${what}: ${load.acknowledged - before} requests, ${db.retries - retries} retries, ` +
+          `${[...load.refusals.values()].reduce((sum, count) => sum + count, 0)} failures, slowest ${load.slowestMs.toFixed(0)} ms`,
+      );
+    };
+    await during('all pods restarted, one by one', () => pods.restart());
+    await during('three pods more, and a group on them', async () => {
+      await pods.scale(6);
+      await pods.run(job(join(jobs, 'join')));
+    });
+    await during('three stores drained, and their pods removed', async () => {
+      await pods.run(job(join(jobs, 'drain')));
+      await pods.scale(3);
+    });
+    await during('the group dissolved', () => pods.run(job(join(jobs, 'leave'))));
+    await load.stop();
+    await until('a healthy cluster', async () => (await db.admin.status()).health === 'healthy' || undefined);
+    console.log(summaries.join('\n'));
+    expect([...load.refusals]).toEqual([]);
+    expect(await load.check()).toEqual([]);
+    await db.close();
+    await pods.stop();
+  },
+  600_000,
+);
 
-test('pods with certificates bootstrap a cluster that rejects unauthenticated clients', async () => {
-  const directory = temporaryDirectory();
-  const secret = join(directory, 'flotilla-tls');
-  mkdirSync(secret);
-  const authority = await Authority.make();
-  const tls = { ca: authority.ca, ...(await authority.issue(['flotilla://shop/client/web'])) };
-  writeFileSync(join(secret, 'ca.crt'), authority.ca);
-  writeFileSync(join(secret, 'tokens'), 'a-token-that-nobody-uses\n');
-  for (const store of ['flotilla-0', 'flotilla-1', 'flotilla-2']) {
-    const { cert, key } = await authority.issue([`flotilla://shop/store/${store}`]);
-    writeFileSync(join(secret, `${store}.crt`), cert);
-    writeFileSync(join(secret, `${store}.key`), key);
-  }
-  const pods = new PodCluster(render(join(deploy, 'overlays', 'three-zone-tls')), directory, {
-    'flotilla-tls': secret,
-  });
-  await pods.start();
-  const endpoints = ['--endpoints', 'flotilla:7401'];
-  await pods.exec('join', '1=flotilla-0,flotilla-1,flotilla-2', ...endpoints);
-  resolveFrom(pods.names);
-  const db = await connect({ endpoints: 'flotilla:7401', tls });
-  await db.put('greeting', 'hello');
-  expect(await pods.exec('get', 'greeting', ...endpoints)).toEqual(['hello']);
-  await expect(connect({ endpoints: 'flotilla:7401', tls: { ca: authority.ca } })).rejects.toThrow();
-  await db.close();
-  await pods.stop();
-}, 300_000);
+test.skipIf(!hasKubectl)(
+  'pods with certificates serve jobs and scrapers, and reject unauthenticated clients',
+  async () => {
+    const directory = temporaryDirectory();
+    writeWorkspace(directory);
+    const secret = join(directory, 'flotilla-tls');
+    mkdirSync(secret);
+    const authority = await Authority.make();
+    const tls = { ca: authority.ca, ...(await authority.issue(['flotilla://shop/client/web'])) };
+    writeFileSync(join(secret, 'ca.crt'), authority.ca);
+    writeFileSync(join(secret, 'tokens'), 'the-token-that-jobs-use\n');
+    for (const store of ['flotilla-0', 'flotilla-1', 'flotilla-2']) {
+      const { cert, key } = await authority.issue([`flotilla://shop/store/${store}`], {
+        more: [{ type: 'dns', value: 'flotilla' }],
+      });
+      writeFileSync(join(secret, `${store}.crt`), cert);
+      writeFileSync(join(secret, `${store}.key`), key);
+    }
+    const pods = new PodCluster(render(join(deploy, 'overlays', 'three-zone-tls')), directory, {
+      'flotilla-tls': secret,
+    });
+    await pods.start();
+    await pods.run(job(join(directory, 'shop', 'join')));
+    resolveFrom(pods.names);
+    const db = await connect({ endpoints: 'flotilla:7401', tls });
+    await db.put('greeting', 'hello');
+    expect(await pods.exec('get', 'greeting')).toEqual(['hello']);
+    expect(await scrape(authority.ca)).toContain('flotilla_ready');
+    await expect(connect({ endpoints: 'flotilla:7401', tls: { ca: authority.ca } })).rejects.toThrow();
+    await db.close();
+    await pods.stop();
+  },
+  300_000,
+);

@@ -2,7 +2,12 @@ import { expect, test } from 'vitest';
 import { environmentOf } from './environment.ts';
 import type { Container } from './resources.ts';
 
-const pod = { name: 'flotilla-4', namespace: 'data', labels: { 'topology.kubernetes.io/zone': 'b' } };
+const pod = {
+  name: 'flotilla-4',
+  namespace: 'data',
+  node: 'n1',
+  labels: { 'topology.kubernetes.io/zone': 'b' },
+};
 
 function variables(env: Container['env']): Record<string, string> {
   return environmentOf({ name: 'store', image: 'flotilla:1', ...(env && { env }) }, pod);
@@ -29,5 +34,5 @@ test('a missing label is empty, and an unknown field is rejected', () => {
   const zone = (name: string) => variables([field('ZONE', `metadata.labels['${name}']`)]);
   expect(zone('topology.kubernetes.io/zone')).toEqual({ ZONE: 'b' });
   expect(zone('zone')).toEqual({ ZONE: '' });
-  expect(() => variables([field('NODE', 'spec.nodeName')])).toThrow(/does not know the field spec\.nodeName/);
+  expect(() => variables([field('IP', 'status.podIP')])).toThrow(/does not know the field status\.podIP/);
 });

@@ -6,11 +6,13 @@ export interface PodIdentity {
   readonly name: string;
   readonly namespace: string;
   readonly labels: Labels;
+  readonly node: string;
 }
 
 const fields: Readonly<Record<string, (pod: PodIdentity) => string>> = {
   'metadata.name': ({ name }) => name,
   'metadata.namespace': ({ namespace }) => namespace,
+  'spec.nodeName': ({ node }) => node,
 };
 
 function fieldOf(pod: PodIdentity, path: string): string {

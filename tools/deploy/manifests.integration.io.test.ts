@@ -1,44 +1,48 @@
-import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, test } from 'vitest';
-import { parseAllDocuments } from 'yaml';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { environmentName, loadConfig, settingNames } from '../../packages/server/src/config/index.ts';
+import { removeDirectories, temporaryDirectory } from '../../test/process/harness/resources.ts';
 import { environmentOf } from './environment.ts';
+import { writeWorkspace } from './guide.ts';
+import { hasKubectl, render } from './kustomize.ts';
 import { checkManifests } from './policies.ts';
-import { readResources, render } from './render.ts';
 import { type Container, ofKind, type Resource, type StatefulSet } from './resources.ts';
 
 // Renders the manifests in `deploy/`, checks them against the policies, and loads their store configuration.
 
 const folder = join(import.meta.dirname, '..', '..', 'deploy');
-const overlays = readdirSync(join(folder, 'overlays'));
-const jobs = readdirSync(join(folder, 'jobs')).flatMap((file) => readResources(join(folder, 'jobs', file)));
+let jobs: readonly Resource[];
 
-function kubectl(...args: readonly string[]): string | undefined {
-  try {
-    return execFileSync('kubectl', args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] });
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw error;
-  }
-}
+beforeAll(() => {
+  if (hasKubectl)
+    jobs = readdirSync(join(folder, 'jobs')).flatMap((name) => render(join(folder, 'jobs', name)));
+});
+afterAll(removeDirectories);
 
-function sorted(resources: readonly Resource[]): readonly Resource[] {
-  const key = ({ kind, metadata }: Resource): string => `${kind} ${metadata.name}`;
-  return [...resources].sort((left, right) => (key(left) < key(right) ? -1 : 1));
-}
+test.skipIf(!hasKubectl)('the overlays in the guide set the namespace and image of stores and jobs', () => {
+  const workspace = temporaryDirectory();
+  writeWorkspace(workspace);
+  const resources = ['stores', 'join'].flatMap((name) => render(join(workspace, 'shop', name)));
+  expect(checkManifests(resources)).toEqual([]);
+  const template = { spec: { containers: [{ image: 'registry.example/flotilla:0.1.0' }] } };
+  const workload = { metadata: { namespace: 'shop' }, spec: { template } };
+  expect([...ofKind(resources, 'StatefulSet'), ...ofKind(resources, 'Job')]).toMatchObject([
+    workload,
+    workload,
+  ]);
+  expect(resources.find(({ kind }) => kind === 'ClusterRoleBinding')).toMatchObject({
+    subjects: [{ name: 'flotilla', namespace: 'shop' }],
+  });
+});
 
-describe.each(overlays)('the overlay %s', (overlay) => {
-  const directory = join(folder, 'overlays', overlay);
-  const resources = render(directory);
-  const [stores] = ofKind(resources, 'StatefulSet') as [StatefulSet];
+describe.skipIf(!hasKubectl).each(readdirSync(join(folder, 'overlays')))('the overlay %s', (overlay) => {
+  let resources: readonly Resource[];
+  let stores: StatefulSet;
 
-  test('renders identically with kubectl', ({ skip }) => {
-    const text = kubectl('kustomize', directory);
-    if (text === undefined) return skip('kubectl is not installed: rendering was not compared');
-    const theirs = parseAllDocuments(text).map((document) => document.toJS() as Resource);
-    expect(sorted(resources)).toEqual(sorted(theirs));
+  beforeAll(() => {
+    resources = render(join(folder, 'overlays', overlay));
+    [stores] = ofKind(resources, 'StatefulSet') as [StatefulSet];
   });
 
   test('satisfies all policies, together with the jobs', () => {
@@ -50,12 +54,12 @@ describe.each(overlays)('the overlay %s', (overlay) => {
     const known = ['POD_NAMESPACE', ...settingNames.map(environmentName)];
     const configs = ['flotilla-0', 'flotilla-5'].map((name) => {
       const labels = { 'topology.kubernetes.io/zone': 'zone-a' };
-      const environment = environmentOf(container, { name, namespace: 'data', labels });
+      const environment = environmentOf(container, { name, namespace: 'data', node: 'n1', labels });
       expect(Object.keys(environment).filter((variable) => !known.includes(variable))).toEqual([]);
       return loadConfig({ flags: {}, environment, file: undefined }).config;
     });
     expect(configs).toMatchObject([
-      { id: 'flotilla-0', advertise: 'flotilla-0.flotilla-peers.data.svc:7401', zone: 'zone-a' },
+      { id: 'flotilla-0', advertise: 'flotilla-0.flotilla-peers.data.svc:7401', zone: 'zone-a', node: 'n1' },
       { id: 'flotilla-5', advertise: 'flotilla-5.flotilla-peers.data.svc:7401' },
     ]);
     expect(configs[0]?.join).toEqual(

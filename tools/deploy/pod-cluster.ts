@@ -1,31 +1,22 @@
-import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, mkdtempSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Running } from '../../test/process/harness/running.ts';
-import { Pod, type PodLocation, startContainer, TIME_SPEEDUP } from './pod.ts';
-import type { Names } from './pod-names.ts';
-import { DNS_TTL_SECONDS } from './policies.ts';
-import { type Job, type Labels, ofKind, type Resource, type StatefulSet } from './resources.ts';
+import { outputOf, type Pod } from './pod.ts';
+import { NAMESPACE, PodNetwork, type Volumes } from './pod-network.ts';
+import { type Job, ofKind, type PodSpec, type Resource, type StatefulSet } from './resources.ts';
 
 /**
- * Runs rendered manifests as local processes, emulating the Kubernetes controllers for a StatefulSet, its
- * services and jobs. See `pod.ts` for pods and `pod-names.ts` for DNS.
+ * Runs rendered manifests as local processes without a control plane, emulating the Kubernetes controllers for
+ * a StatefulSet and jobs.
  */
-
-const NAMESPACE = 'default';
 
 export class PodCluster {
   /** Path of the DNS records file, for processes that resolve names in this cluster. */
   readonly names: string;
-  readonly #resources: readonly Resource[];
+  readonly #network: PodNetwork;
   readonly #set: StatefulSet;
   readonly #directory: string;
   readonly #secrets: Readonly<Record<string, string>>;
   readonly #pods: Pod[] = [];
-  /** Published addresses by pod name. A record remains stale for a while after a restart. */
-  readonly #podAddresses = new Map<string, string>();
-  /** A random loopback subnet, so that pod addresses rarely collide between clusters. */
-  readonly #network = `127.${1 + Math.floor(Math.random() * 254)}.${Math.floor(Math.random() * 256)}`;
-  #lastHost = 0;
 
   /** `directory` holds volumes and DNS records. `secrets` maps secret names to directories. */
   constructor(
@@ -35,12 +26,11 @@ export class PodCluster {
   ) {
     const [set] = ofKind(resources, 'StatefulSet');
     if (set === undefined) throw new Error('there is no StatefulSet to run');
-    this.#resources = resources;
     this.#set = set;
     this.#directory = directory;
     this.#secrets = secrets;
-    this.names = join(directory, 'names.json');
-    this.#publish();
+    this.#network = new PodNetwork(ofKind(resources, 'Service'), directory);
+    this.names = this.#network.names;
   }
 
   /** Starts the number of replicas given in the manifest. */
@@ -73,24 +63,15 @@ export class PodCluster {
   }
 
   /** `kubectl exec` in the first pod; resolves to what the command printed. */
-  async exec(...args: readonly string[]): Promise<readonly string[]> {
+  exec(...args: readonly string[]): Promise<readonly string[]> {
     const [pod] = this.#pods as [Pod];
-    const running = pod.exec(args);
-    return finished(running, `${pod.name}: flotilla ${args.join(' ')}`);
+    return outputOf(pod.exec(args), `${pod.name}: flotilla ${args.join(' ')}`);
   }
 
-  /**
-   * Runs a job to completion and resolves to its output. A failed container is an error and is not retried.
-   */
-  async run({ metadata, spec }: Job): Promise<readonly string[]> {
-    const name = `${metadata.generateName}x`;
-    const { initContainers = [], containers } = spec.template.spec;
-    const lines: string[] = [];
-    for (const container of [...initContainers, ...containers]) {
-      const running = startContainer(container, this.#identity(name, metadata.labels), this.#home());
-      lines.push(...(await finished(running, `${name}: ${container.name}`)));
-    }
-    return lines;
+  /** Runs a job to completion and resolves to its output. A failure is an error and is not retried. */
+  run({ metadata: { name = '' }, spec: { template } }: Job): Promise<readonly string[]> {
+    const identity = { name, namespace: NAMESPACE, labels: template.metadata.labels ?? {}, node: 'node-0' };
+    return outputOf(this.#network.startJob(identity, template.spec, this.#mountSecrets(template.spec)), name);
   }
 
   async #ready(): Promise<void> {
@@ -98,71 +79,31 @@ export class PodCluster {
   }
 
   #startPod(ordinal: number): void {
-    const { template } = this.#set.spec;
-    const name = `${this.#set.metadata.name}-${ordinal}`;
-    const home = this.#home(this.#volumesOf(name));
-    const labels = { ...template.metadata.labels, 'topology.kubernetes.io/zone': `zone-${ordinal % 3}` };
-    const pod = new Pod(this.#identity(name, labels), template.spec, home, () => this.#publish());
-    this.#pods[ordinal] = pod;
-    const find = (): void => {
-      if (this.#pods[ordinal] !== pod) return;
-      this.#podAddresses.set(name, pod.address);
-      this.#publish();
-    };
-    if (this.#podAddresses.has(name)) setTimeout(find, (DNS_TTL_SECONDS * 1_000) / TIME_SPEEDUP);
-    else find();
-  }
-
-  /** Maps a pod's mount paths to the directories of its volume claims and the shared secrets. */
-  #volumesOf(pod: string): PodLocation['volumes'] {
     const { template, volumeClaimTemplates } = this.#set.spec;
-    const directories = new Map<string, string>();
+    const name = `${this.#set.metadata.name}-${ordinal}`;
+    const volumes = { ...this.#mountSecrets(template.spec) };
     for (const { metadata } of volumeClaimTemplates) {
-      const claim = join(this.#directory, `${metadata.name}-${pod}`);
+      const claim = join(this.#directory, `${metadata.name}-${name}`);
       mkdirSync(claim, { recursive: true });
-      directories.set(metadata.name as string, claim);
+      volumes[metadata.name as string] = claim;
     }
-    for (const { name, secret } of template.spec.volumes ?? []) {
-      directories.set(name, this.#secrets[secret?.secretName ?? ''] as string);
+    // Kubernetes 1.35 adds this label.
+    const labels = { ...template.metadata.labels, 'topology.kubernetes.io/zone': `zone-${ordinal % 3}` };
+    const identity = { name, namespace: NAMESPACE, labels, node: `node-${ordinal}` };
+    this.#pods[ordinal] = this.#network.startStore(identity, template.spec, volumes);
+  }
+
+  /** Gives each volume a new directory, with the selected files of its secret if it has one. */
+  #mountSecrets({ volumes = [] }: PodSpec): Volumes {
+    const mounted: Record<string, string> = {};
+    for (const { name, secret } of volumes) {
+      const directory = mkdtempSync(join(this.#directory, `${name}-`));
+      mounted[name] = directory;
+      if (secret === undefined) continue;
+      const source = this.#secrets[secret.secretName] as string;
+      const items = secret.items ?? readdirSync(source).map((key) => ({ key, path: key }));
+      for (const { key, path } of items) copyFileSync(join(source, key), join(directory, path));
     }
-    const mounts = template.spec.containers.flatMap(({ volumeMounts = [] }) => volumeMounts);
-    return Object.fromEntries(
-      mounts.map(({ name, mountPath }) => [mountPath, directories.get(name) as string]),
-    );
+    return mounted;
   }
-
-  #identity(name: string, labels: Labels = {}) {
-    return { name, namespace: NAMESPACE, labels };
-  }
-
-  #home(volumes: PodLocation['volumes'] = {}): PodLocation {
-    this.#lastHost++;
-    return { address: `${this.#network}.${this.#lastHost}`, volumes, names: this.names };
-  }
-
-  /** Writes the current DNS records of services, and of the pods behind headless services. */
-  #publish(): void {
-    const found = ofKind(this.#resources, 'Service').flatMap(({ metadata, spec }): [string, string[]][] => {
-      if (spec.clusterIP === 'None') {
-        return [...this.#podAddresses].map(([name, address]) => [`${name}.${metadata.name}`, [address]]);
-      }
-      const pods = this.#pods.filter(({ isReady }) => isReady || spec.publishNotReadyAddresses === true);
-      return [[metadata.name as string, pods.map(({ address }) => address)]];
-    });
-    const names: Names = Object.fromEntries(
-      found.flatMap(([name, addresses]) => [
-        [name, addresses],
-        [`${name}.${NAMESPACE}.svc`, addresses],
-      ]),
-    );
-    // Rename atomically, so that readers never see a partial file.
-    writeFileSync(`${this.names}.new`, JSON.stringify(names));
-    renameSync(`${this.names}.new`, this.names);
-  }
-}
-
-async function finished(running: Running, what: string): Promise<readonly string[]> {
-  const { code } = await running.exit;
-  if (code !== 0) throw new Error(`${what} ended with ${code}: ${running.err.join('\n')}`);
-  return running.out;
 }

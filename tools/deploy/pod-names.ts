@@ -1,5 +1,6 @@
 import dns from 'node:dns';
 import { readFileSync } from 'node:fs';
+import { isIP } from 'node:net';
 
 /**
  * Emulates cluster DNS for local pods and clients. This module is preloaded and reads the current records
@@ -15,7 +16,7 @@ export const NAMES_VARIABLE = 'POD_NAMES';
 
 type LookupCallback = (error: Error | null, address?: unknown, family?: number) => void;
 
-/** Patches `dns.lookup` to resolve the names in the file. Other names use the original resolver. */
+/** Patches `dns.lookup` to resolve the names in the file. No query leaves the machine. */
 export function resolveFrom(file: string): void {
   const lookup = dns.lookup as (host: string, options: object, callback: LookupCallback) => void;
   const lookupInFile = (
@@ -23,11 +24,11 @@ export function resolveFrom(file: string): void {
     options: { readonly all?: boolean },
     callback: LookupCallback,
   ): void => {
-    const addresses = (JSON.parse(readFileSync(file, 'utf8')) as Names)[host];
-    if (addresses === undefined) {
+    if (isIP(host) !== 0) {
       lookup(host, options, callback);
       return;
     }
+    const addresses = (JSON.parse(readFileSync(file, 'utf8')) as Names)[host] ?? [];
     // Pick a random backend, as a service does.
     const address = addresses[Math.floor(Math.random() * addresses.length)];
     const error = Object.assign(new Error(`no pod is named ${host}`), { code: 'ENOTFOUND' });

@@ -2,7 +2,7 @@ import { get } from 'node:http';
 import { get as getSecurely } from 'node:https';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Running } from '../../test/process/harness/running.ts';
+import { type Exit, Running } from '../../test/process/harness/running.ts';
 import { until } from '../../test/process/harness/waits.ts';
 import { entrypoint } from './dockerfile.ts';
 import { environmentOf, expand, type PodIdentity } from './environment.ts';
@@ -28,15 +28,22 @@ export interface PodLocation {
   readonly volumes: Readonly<Record<string, string>>;
   /** The DNS records file; see `pod-names.ts`. */
   readonly names: string;
+  /** The URL of the Kubernetes API server, if there is one. */
+  readonly apiServer: string | undefined;
 }
 
 /** Maps paths and addresses in the image and manifest to their local equivalents. */
-function substitutionsOf({ address, volumes }: PodLocation): readonly (readonly [string, string])[] {
+function substitutionsOf({
+  address,
+  volumes,
+  apiServer,
+}: PodLocation): readonly (readonly [string, string])[] {
   return [
     ['/usr/local/bin/node', process.execPath],
     ['/app/', `${join(root, 'packages', 'cli')}/`],
     // Local pods share one machine, so each must bind only its own address.
-    ['0.0.0.0', address],
+    ['[::]', address],
+    ['https://kubernetes.default.svc', apiServer ?? `https://${address}`],
     ...Object.entries(volumes),
   ];
 }
@@ -55,6 +62,13 @@ export function startContainer(container: Container, pod: PodIdentity, home: Pod
     NODE_OPTIONS: `--import=${join(import.meta.dirname, 'pod-names.ts')}`,
   };
   return new Running(words, { file, env });
+}
+
+/** Waits for a command and returns its standard output. Throws unless it succeeds. */
+export async function outputOf(running: Running, what: string): Promise<readonly string[]> {
+  const { code, signal } = await running.exit;
+  if (code === 0) return running.out;
+  throw new Error(`${what} ended with ${code ?? signal}:\n${[...running.out, ...running.err].join('\n')}`);
 }
 
 /** Unlike a kubelet, treats an unexpected exit or a persistent probe failure as a test failure. */
@@ -95,6 +109,14 @@ export class Pod {
     return this.#isReady;
   }
 
+  get isStopped(): boolean {
+    return this.#stopped.signal.aborted;
+  }
+
+  get exit(): Promise<Exit> {
+    return this.#running.exit;
+  }
+
   async ready(): Promise<void> {
     await until(
       `pod ${this.name} to be ready`,
@@ -108,7 +130,9 @@ export class Pod {
 
   /** `kubectl exec`: runs a command with the pod's environment and volumes. */
   exec(args: readonly string[]): Running {
-    return startContainer({ ...this.#container, args }, this.#identity, this.#home);
+    // A real pod reaches its store at the default endpoint, 127.0.0.1.
+    const env = [...(this.#container.env ?? []), { name: 'FLOTILLA_ENDPOINTS', value: this.address }];
+    return startContainer({ ...this.#container, args, env }, this.#identity, this.#home);
   }
 
   /** Throws if Kubernetes would have restarted the container. */
@@ -131,6 +155,13 @@ export class Pod {
     clearTimeout(late);
     if (code !== 0) this.#failure ??= `it ended with exit code ${code}`;
     this.check();
+  }
+
+  /** Ends the process without warning, as the loss of its node does. */
+  async kill(): Promise<void> {
+    this.#stopped.abort();
+    this.#setReady(false);
+    await this.#running.stop('SIGKILL');
   }
 
   async #watch(): Promise<void> {

@@ -82,9 +82,10 @@ function* containerProblems({ name, image, resources, securityContext }: Contain
 function* storeProblems({ spec }: StatefulSet, resources: readonly Resource[]): Generator<string> {
   const { template, selector, serviceName, volumeClaimTemplates } = spec;
   if (!matchesSelector(template, selector.matchLabels)) yield 'its selector does not fit its own pods';
-  for (const { labelSelector } of template.spec.topologySpreadConstraints ?? []) {
+  for (const { labelSelector, whenUnsatisfiable } of template.spec.topologySpreadConstraints ?? []) {
     if (!matchesSelector(template, labelSelector.matchLabels))
       yield 'it spreads the pods of another workload';
+    if (whenUnsatisfiable !== 'ScheduleAnyway') yield 'a pod that its volume pins to a node may stay Pending';
   }
   const peers = ofKind(resources, 'Service').find(({ metadata }) => metadata.name === serviceName);
   if (!has(peers?.spec, { clusterIP: 'None', publishNotReadyAddresses: true })) {

@@ -8,7 +8,6 @@ export interface Resource {
 
 export interface Metadata {
   readonly name?: string;
-  readonly generateName?: string;
   readonly labels?: Labels;
   readonly annotations?: Labels;
 }
@@ -76,10 +75,23 @@ export interface PodSpec {
   readonly automountServiceAccountToken?: boolean;
   readonly enableServiceLinks?: boolean;
   readonly securityContext?: Readonly<Record<string, unknown>>;
-  readonly topologySpreadConstraints?: readonly { readonly labelSelector: Selector }[];
+  readonly topologySpreadConstraints?: readonly {
+    readonly labelSelector: Selector;
+    readonly whenUnsatisfiable: string;
+  }[];
   readonly initContainers?: readonly Container[];
   readonly containers: readonly Container[];
-  readonly volumes?: readonly { readonly name: string; readonly secret?: { readonly secretName: string } }[];
+  readonly volumes?: readonly Volume[];
+}
+
+export interface Volume {
+  readonly name: string;
+  readonly secret?: {
+    readonly secretName: string;
+    readonly items?: readonly { readonly key: string; readonly path: string }[];
+  };
+  readonly persistentVolumeClaim?: { readonly claimName: string };
+  readonly projected?: object;
 }
 
 export interface Container {
@@ -126,5 +138,5 @@ export function ofKind<K extends Known['kind']>(
 
 /** `StatefulSet flotilla`, for messages. */
 export function nameOf({ kind, metadata }: Resource): string {
-  return `${kind} ${metadata.name ?? metadata.generateName}`;
+  return `${kind} ${metadata.name}`;
 }

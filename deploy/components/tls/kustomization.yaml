@@ -8,12 +8,20 @@ patches:
   - target:
       kind: StatefulSet
     patch: |
-      - op: add
-        path: /spec/template/spec/volumes
-        value:
-          - name: tls
-            # 0440: not world-readable.
-            secret: { secretName: flotilla-tls, defaultMode: 288 }
+      apiVersion: apps/v1
+      kind: StatefulSet
+      metadata: { name: flotilla }
+      spec:
+        template:
+          spec:
+            volumes:
+              - name: tls
+                # 0440: not world-readable.
+                secret: { secretName: flotilla-tls, defaultMode: 288 }
+  # A JSON patch appends the variables, which must follow FLOTILLA_ID to refer to it.
+  - target:
+      kind: StatefulSet
+    patch: |
       - op: add
         path: /spec/template/spec/containers/0/volumeMounts/-
         value: { name: tls, mountPath: /etc/flotilla, readOnly: true }
@@ -41,3 +49,26 @@ patches:
       - op: add
         path: /spec/template/metadata/annotations/prometheus.io~1scheme
         value: https
+  # Jobs authenticate with the first token and do not see the stores' keys.
+  - target:
+      kind: Job
+    patch: |
+      apiVersion: batch/v1
+      kind: Job
+      metadata: { name: flotilla }
+      spec:
+        template:
+          spec:
+            securityContext: { fsGroup: 65532 }
+            volumes:
+              - name: tls
+                secret:
+                  secretName: flotilla-tls
+                  defaultMode: 288
+                  items: [{ key: ca.crt, path: ca.crt }, { key: tokens, path: tokens }]
+            containers:
+              - name: command
+                volumeMounts: [{ name: tls, mountPath: /etc/flotilla, readOnly: true }]
+                env:
+                  - { name: FLOTILLA_TLS_CA, value: /etc/flotilla/ca.crt }
+                  - { name: FLOTILLA_TOKEN_FILE, value: /etc/flotilla/tokens }

@@ -7,8 +7,6 @@ patches:
   - target:
       kind: StatefulSet
     patch: |
-      - op: remove
-        path: /spec/template/spec/topologySpreadConstraints
       - op: replace
         path: /spec/volumeClaimTemplates/0/spec/resources/requests/storage
         value: 5Gi

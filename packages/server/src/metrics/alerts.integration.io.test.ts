@@ -112,4 +112,6 @@ test('the dashboard uses only existing metrics and labels', () => {
   const expressions = board.panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr));
   expect(expressions).not.toEqual([]);
   expect(expressions.flatMap(problemsOf)).toEqual([]);
+  // Other programs export process and Node.js metrics too.
+  expect(expressions.filter((expression) => !expression.includes('flotilla_'))).toEqual([]);
 });

@@ -1,7 +1,8 @@
 import { join } from 'node:path';
-import { expect, test } from 'vitest';
+import { test as anyTest, beforeAll, expect } from 'vitest';
+import { hasKubectl, render } from './kustomize.ts';
 import { checkManifests } from './policies.ts';
-import { readResources, render } from './render.ts';
+import type { Resource } from './resources.ts';
 
 // Tests each policy by introducing one error into the real manifests.
 
@@ -9,9 +10,16 @@ const folder = join(import.meta.dirname, '..', '..', 'deploy');
 const pod = 'spec.template.spec';
 const container = `${pod}.containers.0`;
 
+const test = anyTest.skipIf(!hasKubectl);
+let rendered: Resource[];
+
+beforeAll(() => {
+  if (hasKubectl) rendered = [...render(join(folder, 'base')), ...render(join(folder, 'jobs', 'join'))];
+});
+
 /** Checks the base manifests and a job after changing or deleting one field. */
-function problemsWith(kind: string, name: string | undefined, path: string, value: unknown): string[] {
-  const resources = [...render(join(folder, 'base')), ...readResources(join(folder, 'jobs', 'join.yaml'))];
+function problemsWith(kind: string, name: string, path: string, value: unknown): string[] {
+  const resources = structuredClone(rendered);
   const steps = path.split('.');
   const last = steps.pop() as string;
   let node = resources.find((each) => each.kind === kind && each.metadata.name === name) as never;
@@ -44,6 +52,7 @@ test.each([
   [`${container}.volumeMounts.0.name`, 'disk', /there is no volume disk/],
   ['spec.selector.matchLabels', { app: 'flotilla' }, /does not fit its own pods/],
   [`${pod}.topologySpreadConstraints.0.labelSelector.matchLabels`, { app: 'x' }, /pods of another workload/],
+  [`${pod}.topologySpreadConstraints.0.whenUnsatisfiable`, 'DoNotSchedule', /may stay Pending/],
   ['spec.serviceName', 'flotilla', /flotilla gives no names to pods that are not ready/],
 ])('a StatefulSet whose %s is %s is refused', (path, value, problem) => {
   expect(problemsWith('StatefulSet', 'flotilla', path, value)).toEqual([expect.stringMatching(problem)]);
@@ -62,8 +71,8 @@ test.each([
 });
 
 test('a job has the same security restrictions as a store', () => {
-  const path = `${pod}.initContainers.0.securityContext.allowPrivilegeEscalation`;
-  expect(problemsWith('Job', undefined, path, true)).toEqual([
-    'Job flotilla-join-: join: may gain privileges, or write to its own image',
+  const path = `${pod}.containers.0.securityContext.allowPrivilegeEscalation`;
+  expect(problemsWith('Job', 'flotilla-join', path, true)).toEqual([
+    'Job flotilla-join: command: may gain privileges, or write to its own image',
   ]);
 });

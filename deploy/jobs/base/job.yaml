@@ -1,9 +1,8 @@
-# Creates two data groups on the first three stores. Run it once: a new cluster cannot store keys until then.
-#   kubectl create -f deploy/jobs/first-groups.yaml
+# Runs one command against the cluster. The jobs in the neighbouring directories set its name and arguments.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  generateName: flotilla-first-groups-
+  name: flotilla
   labels: &labels
     app.kubernetes.io/name: flotilla
     app.kubernetes.io/component: command
@@ -24,32 +23,21 @@ spec:
         runAsGroup: 65532
         seccompProfile:
           type: RuntimeDefault
-      initContainers:
-        - name: join
-          image: flotilla:0.1.0
-          args:
-            - join
-            - 1=flotilla-0,flotilla-1,flotilla-2
-            - 2=flotilla-0,flotilla-1,flotilla-2
-          env: &env
+      containers:
+        - name: command
+          image: flotilla
+          args: [status]
+          env:
             - name: FLOTILLA_ENDPOINTS
               value: flotilla:7401
-          resources: &resources
+          resources:
             requests:
               cpu: 100m
               memory: 256Mi
             limits:
               memory: 256Mi
-          securityContext: &container-security
+          securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities:
               drop: [ALL]
-      containers:
-        # The job is complete when every shard has arrived.
-        - name: moves
-          image: flotilla:0.1.0
-          args: [moves, --watch]
-          env: *env
-          resources: *resources
-          securityContext: *container-security
