@@ -82,8 +82,11 @@ function report(sabotage: Sabotage, verdict: Verdict, took: number): void {
   } else {
     totals.caught++;
     const { checker, seed, tried, says } = verdict;
-    line('caught', `by "${checker}", seed ${seed} (${tried} tried): ${says}`);
-    found.set(name, seed);
+    line(
+      'caught',
+      seed === undefined ? `by ${says}` : `by "${checker}", seed ${seed} (${tried} tried): ${says}`,
+    );
+    if (seed !== undefined) found.set(name, seed);
   }
 }
 

@@ -1,7 +1,7 @@
 import { report, type SimulationOptions, simulate } from '@flotilla/testkit';
 import { expect, test } from 'vitest';
 
-// A few short runs of the transaction workloads under all faults. The long suite runs fresh seeds.
+// A few short runs of the transaction and watch workloads under all faults. The long suite runs fresh seeds.
 
 const FIRST = Number(process.env.FLOTILLA_SEED ?? 1);
 
@@ -11,11 +11,21 @@ function run(options: SimulationOptions) {
   return result;
 }
 
-test('transactions keep their guarantees through faults, moves and an upgrade', { timeout: 300_000 }, () => {
+test('transactions and watches keep their guarantees through faults, moves and an upgrade', {
+  timeout: 300_000,
+}, () => {
   const results = [0, 1, 2].map((at) =>
     run({ seed: FIRST + at, workload: 'coordination', seconds: 4, stores: 4, movesMs: 400, thinkMs: 30 }),
   );
-  for (const name of ['distributed', 'conflicts', 'unsupported', 'clientCrashes', 'clientPauses'] as const)
+  for (const name of [
+    'distributed',
+    'conflicts',
+    'unsupported',
+    'watchEvents',
+    'resumedWatches',
+    'clientCrashes',
+    'clientPauses',
+  ] as const)
     expect(
       results.some(({ coordination }) => (coordination?.[name] ?? 0) > 0),
       name,

@@ -5,6 +5,7 @@ import { DataGroup } from '@flotilla/kv';
 import { ENTRY_HEAD_BYTES, EntryBody, type MoveStep } from '@flotilla/wire';
 import { CheckFailure } from './checkers/failure.ts';
 import { stateOf } from './world/applied-state.ts';
+import type { RecordChange } from './world/record-changes.ts';
 import type { SimStore } from './world/sim-store.ts';
 import type { SimWorld } from './world/sim-world.ts';
 
@@ -29,7 +30,7 @@ export class EntryWatch {
     this.#stores = stores;
   }
 
-  applied(store: SimStore, replica: Replica, entry: Entry): void {
+  applied(store: SimStore, replica: Replica, entry: Entry, changes: readonly RecordChange[]): void {
     const data = entry.kind === EntryKind.normal ? entry.data : NOTHING;
     const { machine, group } = replica;
     this.#checkFormat(store, replica, data);
@@ -39,6 +40,8 @@ export class EntryWatch {
       if (data[1] === EntryBody.move) {
         this.onStep(store, stepOf(data), replica.isLeader);
         if (isFirst) this.onFirst(group, data);
+      } else if (isFirst) {
+        for (const change of changes) this.#world.onRecordChange?.(change);
       }
     }
     const name = groupNameText(group);

@@ -69,6 +69,7 @@ export function formatCoordination(counts: CoordinationCounts): string {
     `${counts.conflicts} conflicts`,
     `${counts.unknownCommits} unknown`,
     `${counts.unsupported} unsupported`,
+    `${counts.watchEvents} watch events (${counts.resumedWatches} resumptions)`,
     `${counts.clientCrashes} client crashes`,
     `${counts.clientPauses} client pauses`,
   ].join(', ');

@@ -66,7 +66,7 @@ export class SimCluster {
         tuning: options.tuning,
         pieceBytes: options.pieceBytes,
         moveTuning: options.moveTuning ?? {},
-        onApplied: (store, replica, entry) => this.entries.applied(store, replica, entry),
+        onApplied: (store, replica, entry, changes) => this.entries.applied(store, replica, entry, changes),
         checkpointMs: options.checkpointMs,
         sabotage: options.sabotage,
         disk: diskOf(0.5 + random.unit()),

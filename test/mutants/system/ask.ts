@@ -1,6 +1,9 @@
 import { fork } from 'node:child_process';
 import { join } from 'node:path';
+import { patchedTexts } from '../apply.ts';
+import { Runner } from '../runner.ts';
 import { root } from '../suites.ts';
+import { type Sabotage, sabotages } from './index.ts';
 import type { Task, Verdict } from './verdict.ts';
 
 const HEAP_MIB_MAX = 1_024;
@@ -11,6 +14,29 @@ const ERROR_LENGTH_MAX = 2_000;
  * result.
  */
 export function runSabotage(task: Task, millisecondsMax: number): Promise<Verdict> {
+  const sabotage = sabotages.find(({ name }) => name === task.name);
+  return sabotage !== undefined && 'test' in sabotage.world
+    ? runScript(sabotage, sabotage.world.test, millisecondsMax)
+    : runSeeds(task, millisecondsMax);
+}
+
+async function runScript(
+  { patches, checkers }: Sabotage,
+  file: string,
+  millisecondsMax: number,
+): Promise<Verdict> {
+  const runner = new Runner(millisecondsMax, 'ignore');
+  const verdict = await runner.run({ texts: patchedTexts(patches), files: [file] });
+  runner.stop();
+  if (verdict.kind === 'broken') return verdict;
+  const says = verdict.kind === 'killed' ? verdict.by : undefined;
+  const checker = checkers.find((title) => says?.includes(title));
+  return says === undefined || checker === undefined
+    ? { kind: 'survived', tried: 0, unexpected: says }
+    : { kind: 'caught', seed: undefined, tried: 0, checker, says };
+}
+
+function runSeeds(task: Task, millisecondsMax: number): Promise<Verdict> {
   const child = fork(join(import.meta.dirname, 'child.ts'), {
     cwd: root,
     execArgv: ['--conditions=flotilla-source', `--max-old-space-size=${HEAP_MIB_MAX}`],

@@ -9,7 +9,8 @@ const LINE_LENGTH_MAX = 400;
 
 async function run({ name, seeds }: Task): Promise<Verdict> {
   const sabotage = sabotages.find((each) => each.name === name);
-  if (sabotage === undefined) return { kind: 'broken', why: `there is no sabotage ${name}` };
+  if (sabotage === undefined || 'test' in sabotage.world)
+    return { kind: 'broken', why: `there is no simulated sabotage ${name}` };
   const unloaded = loadWith(sabotage.patches);
   const { runOnce } = await import('../../../packages/testkit/src/simulation.ts');
   const [stray] = unloaded();

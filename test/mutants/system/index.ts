@@ -7,6 +7,8 @@ import { members } from './members.ts';
 import { moves } from './moves.ts';
 import type { Sabotage } from './sabotage.ts';
 import { sessions } from './sessions.ts';
+import { transactions } from './transactions.ts';
+import { watches } from './watches.ts';
 
 export type { Sabotage } from './sabotage.ts';
 
@@ -20,4 +22,6 @@ export const sabotages: readonly Sabotage[] = [
   ...members,
   ...lineage,
   ...budgets,
+  ...transactions,
+  ...watches,
 ];

@@ -6,21 +6,26 @@ export interface Sabotage {
   readonly name: string;
   /** The correct behaviour. */
   readonly rule: string;
-  /** The simulator checks that may detect it; any one suffices. */
+  /** The simulator checks that may detect it, or parts of the titles of scripted tests; any one suffices. */
   readonly checkers: readonly string[];
   /** Simulation options that any seed could produce, chosen to make the bug likely to appear. */
-  readonly world: World;
+  readonly world: World | Script;
   readonly patches: readonly Patch[];
 }
 
 export type World = Omit<SimulationOptions, 'seed' | 'trace'>;
+
+/** A test file, relative to the repository root, for a rule that random runs rarely or never reach. */
+export interface Script {
+  readonly test: string;
+}
 
 /** A sabotage in compact form. */
 export type Row = readonly [
   name: string,
   rule: string,
   checkers: readonly string[],
-  world: World,
+  world: World | Script,
   ...patches: readonly Patch[],
 ];
 

@@ -7,7 +7,8 @@ export interface Task {
 /** A listed check failed for one of the seeds. */
 export interface Caught {
   readonly kind: 'caught';
-  readonly seed: number;
+  /** Undefined if a scripted test failed. */
+  readonly seed: number | undefined;
   readonly tried: number;
   readonly checker: string;
   /** The failure message. */

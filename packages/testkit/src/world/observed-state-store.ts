@@ -1,6 +1,7 @@
 import type { CommitUrgency, StateSnapshot, StateStore } from '@flotilla/ports';
 import type { MemoryStateStore } from '@flotilla/storage';
 import { type ProcessGate, ReadFailure } from './process-gate.ts';
+import type { RecordChanges } from './record-changes.ts';
 import { StateDigests } from './state-digests.ts';
 import type { StoreWatch } from './store-watch.ts';
 
@@ -11,6 +12,7 @@ type Inner = StateStore & Pick<MemoryStateStore, 'raw'>;
 
 /** A state store that maintains digests of its contents and reports every commit to the checker. */
 export class ObservedStateStore implements StateStore {
+  readonly #changes: RecordChanges | undefined;
   readonly #inner: Inner;
   readonly #watch: StoreWatch;
   readonly #gate: ProcessGate;
@@ -18,7 +20,8 @@ export class ObservedStateStore implements StateStore {
   #failsNextRead = false;
   #writeBack: (() => void) | undefined;
 
-  constructor(inner: Inner, watch: StoreWatch, gate: ProcessGate) {
+  constructor(inner: Inner, watch: StoreWatch, gate: ProcessGate, changes?: RecordChanges) {
+    this.#changes = changes;
     this.#inner = inner;
     this.#watch = watch;
     this.#gate = gate;
@@ -39,13 +42,19 @@ export class ObservedStateStore implements StateStore {
   }
 
   put(key: Uint8Array, value: Uint8Array): void {
-    this.#digests.change(key, this.#inner.raw.get(key), value);
+    this.#observe(key, value);
     this.#inner.put(key, value);
   }
 
   delete(key: Uint8Array): void {
-    this.#digests.change(key, this.#inner.raw.get(key), undefined);
+    this.#observe(key, undefined);
     this.#inner.delete(key);
+  }
+
+  #observe(key: Uint8Array, value: Uint8Array | undefined): void {
+    const former = this.#inner.raw.get(key);
+    this.#digests.change(key, former, value);
+    this.#changes?.written(key, former !== undefined, value);
   }
 
   deleteRange(from: Uint8Array, to: Uint8Array): void {
@@ -81,6 +90,7 @@ export class ObservedStateStore implements StateStore {
     // Write back here rather than in the inner store, so that this transaction's digests include those
     // writes.
     this.#writeBack?.();
+    this.#changes?.clear();
     const synced = this.#watch.stateCommits(this.#digests);
     this.#inner.commit((failure) => {
       if (failure === undefined) synced();

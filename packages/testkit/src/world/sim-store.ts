@@ -22,6 +22,7 @@ import { ObservedLinks } from './observed-links.ts';
 import { ObservedLogStore } from './observed-log-store.ts';
 import { ObservedStateStore } from './observed-state-store.ts';
 import { ProcessGate } from './process-gate.ts';
+import { type RecordChange, RecordChanges } from './record-changes.ts';
 import type { SimWorld } from './sim-world.ts';
 import { StoreWatch } from './store-watch.ts';
 
@@ -51,7 +52,12 @@ export interface SimStoreOptions {
   readonly wallOffsetMs: number;
   readonly sabotage?: DiskSabotage | undefined;
   /** Called after each entry is applied. */
-  readonly onApplied: (store: SimStore, replica: Replica, entry: Entry) => void;
+  readonly onApplied: (
+    store: SimStore,
+    replica: Replica,
+    entry: Entry,
+    changes: readonly RecordChange[],
+  ) => void;
 }
 
 /** One run of the store process. */
@@ -219,7 +225,8 @@ export class SimStore {
     );
     const state =
       checkpointMs === undefined ? this.#state : new MemoryTableStore(this.#state, timers, checkpointMs);
-    const stateStore = new ObservedStateStore(state, watch, gate);
+    const changes = world.onRecordChange === undefined ? undefined : new RecordChanges();
+    const stateStore = new ObservedStateStore(state, watch, gate, changes);
     const node = new StoreNode(
       {
         clock: this.#clock,
@@ -275,7 +282,8 @@ export class SimStore {
           },
         },
         onFatal: (reason, code) => this.#exit(gate, reason, code),
-        onApplied: (replica, entry) => this.#applied(watch, replica, entry),
+        onApplied: (replica, entry) =>
+          this.#applied(watch, replica, entry, changes?.take(replica.group) ?? []),
       },
     );
     gate.unreadable = (cause) => this.#exit(gate, cause.message, 70);
@@ -468,12 +476,12 @@ export class SimStore {
     });
   }
 
-  #applied(watch: StoreWatch, replica: Replica, entry: Entry): void {
+  #applied(watch: StoreWatch, replica: Replica, entry: Entry, changes: readonly RecordChange[]): void {
     const watched = watch.find(replica.group);
     watched?.appliesTo(entry.index);
     if (entry.kind !== EntryKind.normal) watched?.group.isConfigured(watched, entry.index, replica.confState);
     this.#world.events.mix(EventKind.applied, entry.index, entry.term);
-    this.#options.onApplied(this, replica, entry);
+    this.#options.onApplied(this, replica, entry, changes);
   }
 
   #syncMs(): number {

@@ -10,6 +10,7 @@ import { MoveTally } from '../checkers/moves/move-tally.ts';
 import { EventKind, EventLog } from './event-log.ts';
 import { SimFailpoints } from './failpoints.ts';
 import type { FrameFaults } from './observed-links.ts';
+import type { RecordChange } from './record-changes.ts';
 import { type LinkQuality, quietLinks, SimLinks } from './sim-links.ts';
 import { WatchedTime } from './watched-time.ts';
 
@@ -36,6 +37,8 @@ export class SimWorld {
   readonly rare: SimFailpoints;
   /** How often each event was logged, by any node. */
   readonly logged: Map<string, number> = new Map();
+  /** Receives each change that a command or an expiry makes, once. Set it before the stores start. */
+  onRecordChange: ((change: RecordChange) => void) | undefined;
 
   constructor(seed: number) {
     this.seed = seed;

@@ -13,6 +13,8 @@ export const KIND_AT: number = COPY_AT + 8;
 const GID_NONE = 0xffff_ffff;
 /** The key kind of shard records under {@link GROUP_SHARD}. The key's name is the shard number. */
 const SHARD_RECORD = 2;
+/** The key kind of a shard's records. */
+const RECORD = 1;
 /** The key kind of a shard's system items. Their names start with a type. */
 const SYSTEM_ITEM = 5;
 const [INTENT, DECISION] = [1, 2];
@@ -60,6 +62,15 @@ export function copyOf(key: Uint8Array): number {
 /** Returns the shard number if the group-level key is a shard record. */
 export function recordedShardOf(key: Uint8Array): number | undefined {
   return key[KIND_AT] === SHARD_RECORD ? u16At(key, KIND_AT + 1) : undefined;
+}
+
+/** Returns undefined unless the key holds a record of a data group. */
+export function recordKeyOf(
+  gid: number,
+  key: Uint8Array,
+): { readonly shard: number; readonly name: Uint8Array } | undefined {
+  const shard = isHostRecord(key) || key[KIND_AT] !== RECORD ? undefined : shardOf(gid, key);
+  return shard === undefined ? undefined : { shard, name: key.subarray(KIND_AT + 1) };
 }
 
 /** Whether the key of a shard holds an intent or a decision. */

@@ -11,7 +11,7 @@ export interface Activity {
 
 /** What the clients of a run did. */
 export interface CoordinationCounts {
-  /** Completed reads, writes and commits, with any outcome. */
+  /** Completed reads, writes and commits, with any outcome, and watch events. */
   calls: number;
   commits: number;
   /** Commits that used two-phase commit, according to the client's routes. */
@@ -21,6 +21,8 @@ export interface CoordinationCounts {
   unknownCommits: number;
   /** Calls refused because the cluster was still at format 1. */
   unsupported: number;
+  watchEvents: number;
+  resumedWatches: number;
   clientCrashes: number;
   clientPauses: number;
 }
@@ -33,6 +35,8 @@ export function emptyCounts(): CoordinationCounts {
     conflicts: 0,
     unknownCommits: 0,
     unsupported: 0,
+    watchEvents: 0,
+    resumedWatches: 0,
     clientCrashes: 0,
     clientPauses: 0,
   };

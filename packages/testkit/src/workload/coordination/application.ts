@@ -5,11 +5,11 @@ import type { Activity } from './activity.ts';
 import { Caller, type CallerContext, ReadFailed } from './caller.ts';
 import { runTask, type Task } from './task.ts';
 
-/** Mean time between two crashes or pauses of one client. */
+/** Mean time between two faults of one client. */
 const FAULT_INTERVAL_MS = 2_000;
 const RESTART_MS_MAX = 500;
-/** On both sides of the time after which a leader settles an intent. */
-const PAUSES_MS = [100, 400, 800, 1_300, 2_500] as const;
+/** Of pauses and cuts: on both sides of the time after which a leader settles an intent. */
+const DURATIONS_MS = [100, 400, 800, 1_300, 2_500] as const;
 
 export interface ApplicationOptions {
   readonly name: string;
@@ -33,7 +33,7 @@ export function* attempt(operation: Task): Task<boolean> {
   }
 }
 
-/** A client process whose callers run the activities. It crashes or pauses during some of its commits. */
+/** A client process whose callers run the activities. During some commits it crashes, pauses or loses the replies. */
 export class Application {
   readonly #options: ApplicationOptions;
   #client: SimClient;
@@ -60,9 +60,9 @@ export class Application {
 
   #startCallers(): void {
     const { name, random, context, callers } = this.#options;
-    const { core, timers } = this.#client;
+    const { timers } = this.#client;
     for (let at = 1; at <= callers; at++) {
-      const caller = new Caller(`${name}.${at}`, core, random.fork(`${this.#runs} ${at}`), context);
+      const caller = new Caller(`${name}.${at}`, this.#client, random.fork(`${this.#runs} ${at}`), context);
       caller.onCommit = () => this.#commitStarts();
       runTask(this.#work(caller), (step) => timers.soon(step));
     }
@@ -93,8 +93,10 @@ export class Application {
     this.#faultAtMs = Number.POSITIVE_INFINITY;
     time.set(0.1 * 300 ** random.unit(), () => {
       if (this.#isStopped) return;
-      if (random.chance(0.4)) this.#crash();
-      else this.#pause();
+      const dice = random.below(3);
+      if (dice === 0) this.#crash();
+      else if (dice === 1) this.#pause();
+      else this.#loseReplies();
     });
   }
 
@@ -112,13 +114,30 @@ export class Application {
   #pause(): void {
     const { name, cluster, random, context } = this.#options;
     const { gate } = this.#client;
-    const pauseMs = PAUSES_MS[random.below(PAUSES_MS.length)] as number;
+    const pauseMs = DURATIONS_MS[random.below(DURATIONS_MS.length)] as number;
     context.counts.clientPauses++;
     context.events.tell(`fault: client ${name} pauses for ${pauseMs} ms`);
     gate.pause();
     cluster.world.time.set(pauseMs, () => {
       this.#planFault();
       gate.resume();
+    });
+  }
+
+  /** The stores still execute the client's commands, but it must repeat them or give up without an answer. */
+  #loseReplies(): void {
+    const { name, cluster, random, context } = this.#options;
+    const { links, time } = cluster.world;
+    const cutMs = DURATIONS_MS[random.below(DURATIONS_MS.length)] as number;
+    const cut = `replies to ${name}`;
+    context.events.tell(`fault: client ${name} receives nothing for ${cutMs} ms`);
+    links.cut(
+      cut,
+      cluster.stores.map(({ id }) => `${id}>${name}`),
+    );
+    time.set(cutMs, () => {
+      this.#planFault();
+      links.heal(cut);
     });
   }
 }

@@ -9,6 +9,7 @@ import {
 import { ReadLevel, type Result, Status } from '@flotilla/wire';
 import type { Call, Outcome } from '../../checkers/history.ts';
 import { EventKind, type EventLog } from '../../world/event-log.ts';
+import type { SimClient } from '../../world/sim-client.ts';
 import { failureOutcome, SimWrite } from '../calls.ts';
 import type { Recorder } from '../recorder.ts';
 import type { CoordinationCounts } from './activity.ts';
@@ -39,15 +40,17 @@ export interface CallerContext {
 /** One sequential thread of an application. */
 export class Caller {
   readonly name: string;
+  readonly client: SimClient;
   readonly core: ClientCore;
   readonly random: Prng;
   readonly context: CallerContext;
   /** Called when a commit starts. */
   onCommit: () => void = () => {};
 
-  constructor(name: string, core: ClientCore, random: Prng, context: CallerContext) {
+  constructor(name: string, client: SimClient, random: Prng, context: CallerContext) {
     this.name = name;
-    this.core = core;
+    this.client = client;
+    this.core = client.core;
     this.random = random;
     this.context = context;
   }

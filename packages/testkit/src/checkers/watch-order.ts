@@ -1,0 +1,91 @@
+import type { RecordChange } from '../world/record-changes.ts';
+import { CheckFailure } from './failure.ts';
+
+/** All changes of records so far, by shard, in the order in which they were applied. */
+export type AppliedHistory = ReadonlyMap<number, readonly RecordChange[]>;
+
+/** A delivered event. Unlike a change, a deletion has a revision too. */
+export interface DeliveredEvent extends Omit<RecordChange, 'version'> {
+  readonly revision: number;
+}
+
+function formatChange({ key, value }: Pick<RecordChange, 'key' | 'value'>): string {
+  return value === undefined ? `the deletion of ${key}` : `${key}=${value}`;
+}
+
+function isEventOf(event: DeliveredEvent, { key, value, version, createVersion }: RecordChange): boolean {
+  const isSame = event.key === key && event.value === value && event.createVersion === createVersion;
+  return isSame && (value === undefined || event.revision === version);
+}
+
+/**
+ * Checks that one watch, across all its resumptions, delivers the matching changes of each shard in order, without a
+ * gap or a duplicate. It starts somewhere between its invocation and its being ready, so each shard has a set of
+ * possible positions, which the events narrow down.
+ */
+export class WatchOrder {
+  readonly #name: string;
+  readonly #history: AppliedHistory;
+  readonly #matches: (key: string) => boolean;
+  /** Indexes into the history. A shard without an entry is at 0. */
+  readonly #positions = new Map<number, readonly number[]>();
+  readonly #revisions = new Map<number, number>();
+
+  /** Call it when the watch is invoked. */
+  constructor(name: string, history: AppliedHistory, matches: (key: string) => boolean) {
+    this.#name = name;
+    this.#history = history;
+    this.#matches = matches;
+    for (const [shard, { length }] of history) this.#positions.set(shard, [length]);
+  }
+
+  ready(): void {
+    for (const [shard, { length }] of this.#history) {
+      const [first = 0] = this.#positionsIn(shard);
+      this.#positions.set(
+        shard,
+        Array.from({ length: length - first + 1 }, (_, at) => first + at),
+      );
+    }
+  }
+
+  delivered(event: DeliveredEvent): void {
+    const { shard, revision } = event;
+    const changes = this.#history.get(shard) ?? [];
+    const due = [
+      ...new Set(this.#positionsIn(shard).flatMap((position) => this.#next(shard, position) ?? [])),
+    ];
+    const fitting = due.filter((at) => isEventOf(event, changes[at] as RecordChange));
+    const what = `${this.#name} delivered ${formatChange(event)} at revision ${revision} of shard ${shard}`;
+    if (fitting.length === 0) {
+      const expected = due.map((at) => formatChange(changes[at] as RecordChange)).join(' or ');
+      throw new CheckFailure('watch', `${what}, but the next change is ${expected || 'still to come'}`);
+    }
+    const last = this.#revisions.get(shard) ?? 0;
+    if (revision <= last) throw new CheckFailure('watch', `${what}, after an event at revision ${last}`);
+    this.#revisions.set(shard, revision);
+    this.#positions.set(
+      shard,
+      fitting.map((at) => at + 1),
+    );
+  }
+
+  /** Whether every matching change so far has been delivered. */
+  get isCurrent(): boolean {
+    return [...this.#history.keys()].every((shard) =>
+      this.#positionsIn(shard).some((position) => this.#next(shard, position) === undefined),
+    );
+  }
+
+  #positionsIn(shard: number): readonly number[] {
+    return this.#positions.get(shard) ?? [0];
+  }
+
+  /** The index of the first matching change from a position on. */
+  #next(shard: number, position: number): number | undefined {
+    const changes = this.#history.get(shard) ?? [];
+    for (let at = position; at < changes.length; at++)
+      if (this.#matches((changes[at] as RecordChange).key)) return at;
+    return undefined;
+  }
+}

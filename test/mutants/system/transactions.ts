@@ -1,0 +1,395 @@
+import { changeOf } from '../named/mutant.ts';
+import { type Row, type Sabotage, type Script, sabotagesOf, type World } from './sabotage.ts';
+
+const applier = changeOf('kv/transactions/applier.ts');
+const batch = changeOf('kv/commands/batch.ts');
+const commit = changeOf('client/core/transactions/commit.ts');
+const dataGroup = changeOf('kv/data-group.ts');
+const expiry = changeOf('kv/records/expiry.ts');
+const parts = changeOf('client/core/transactions/parts.ts');
+const reads = changeOf('kv/commands/shard-reads.ts');
+const recovery = changeOf('store/transactions/recovery.ts');
+const systemItems = changeOf('kv/system/system-items.ts');
+const table = changeOf('kv/transactions/transaction-table.ts');
+const validator = changeOf('kv/transactions/validator.ts');
+
+/** Three stores and two groups. Only the clients have faults. */
+const small = { seconds: 4, thinkMs: 15, faults: [] } as const;
+const bank: World = { ...small, workload: 'bank' };
+const append: World = { ...small, workload: 'append' };
+const skew: World = { ...small, workload: 'skew' };
+const fencing: World = { ...small, workload: 'fencing', seconds: 8 };
+const failing: World = {
+  ...append,
+  seconds: 8,
+  faults: ['leader-crash', 'leader-cut', 'reset', 'power-cut'],
+};
+const moving: World = { ...append, stores: 3, groups: 3, movesMs: 80 };
+const lossy: World = { ...moving, workload: 'bank', seconds: 6, faults: ['move-frames'] };
+
+const stateMachine: Script = { test: 'packages/kv/src/transactions/safety.test.ts' };
+const client: Script = { test: 'packages/client/src/core/transactions/commit.test.ts' };
+
+const LOCKED_WRITE = `if (
+      shard.transactions?.isUncontended === false &&
+      shard.transactions.blocks(commandSpan(command), true, now)
+    )`;
+
+const validation: readonly Row[] = [
+  [
+    'transaction-reads-not-validated',
+    'a key that a transaction read must still have the same version',
+    ['bank'],
+    bank,
+    validator('return check.version === (', 'return true || check.version === ('),
+  ],
+  [
+    'transaction-range-count-ignored',
+    'a scanned range must still have as many records, which reveals deletions',
+    ['write skew'],
+    skew,
+    validator('!isNewer && count === check.count', '!isNewer'),
+  ],
+  [
+    'transaction-range-versions-ignored',
+    'a scanned range must have no newer record, which reveals overwrites',
+    ['bank'],
+    bank,
+    validator('isNewer = recordVersion(record) > check.version;', ''),
+  ],
+  [
+    'transaction-empty-pages-not-validated',
+    'an empty page is validated too, which reveals insertions',
+    ['write skew'],
+    skew,
+    parts(
+      'const version = inside.reduce(',
+      'if (inside.length === 0) return undefined;\n  const version = inside.reduce(',
+    ),
+  ],
+  [
+    'transaction-without-writes-not-validated',
+    'a read-only transaction validates its reads',
+    ['bank'],
+    bank,
+    parts('checks.length === 1 && checks[0]?.kind', 'checks[0]?.kind'),
+  ],
+  [
+    'transaction-rereads-absent-keys',
+    'a second read cannot validate an absent key, which may have existed in between',
+    ['only present keys'],
+    client,
+    parts('&& check.version > 0', ''),
+  ],
+];
+
+const locks: readonly Row[] = [
+  [
+    'transaction-ignores-locks',
+    'a prepare or commit waits for conflicting intents',
+    ['bank'],
+    bank,
+    applier('if (locked.length > 0) return LOCKED;', ''),
+  ],
+  [
+    'transaction-absent-keys-not-locked',
+    'an intent locks the keys that it checked, also absent ones',
+    ['write skew'],
+    skew,
+    table(
+      'checkSpans(part)',
+      'checkSpans({ ...part, checks: part.checks.filter((c: any) => c.to || c.version !== 0) })',
+    ),
+  ],
+  [
+    'transaction-ranges-not-locked',
+    'an intent locks the ranges that it scanned',
+    ['write skew'],
+    skew,
+    table('checkSpans(part)', 'checkSpans({ ...part, checks: part.checks.filter((c: any) => !c.to) })'),
+  ],
+  [
+    'transaction-locks-ignored-by-writes',
+    'a plain write waits for locks',
+    ['serializability'],
+    append,
+    batch(LOCKED_WRITE, 'if (false)'),
+  ],
+  [
+    'transaction-locks-ignored-by-gets',
+    'a plain get waits for exclusive locks',
+    ['serializability'],
+    append,
+    reads('locks?.blocks(keySpan(read.key), records.isExpired, now) === true', 'false'),
+  ],
+  [
+    'transaction-locks-ignored-by-scans',
+    'a scan waits for exclusive locks, also those of absent keys',
+    ['a scan waits'],
+    stateMachine,
+    reads('locks.blocks(scannedSpan(read, stoppedAt), false, now)', 'false'),
+  ],
+  [
+    'transaction-locks-ignored-by-range-deletes',
+    'a range delete waits for every lock in its range',
+    ['a range delete waits'],
+    stateMachine,
+    changeOf('kv/transactions/admission.ts')('op === Op.deleteRange ?', 'false ?'),
+  ],
+  [
+    'transaction-wait-is-remembered',
+    'waiting for a lock is not stored as the result of a command',
+    ['changes nothing'],
+    stateMachine,
+    applier(
+      "'retryAfterMs' in answer ? answer :",
+      "'retryAfterMs' in answer ? (this.#record(shard, attempt, ABORTED), answer) :",
+    ),
+  ],
+  [
+    'transaction-lock-hides-a-result',
+    'a repeated write receives its stored result even if its key is locked by now',
+    ['does not hide the result'],
+    stateMachine,
+    batch(
+      'if (kept !== undefined) {',
+      'if (kept !== undefined && !shard.transactions?.isLocked(commandSpan(command), true)) {',
+    ),
+  ],
+  [
+    'transaction-token-not-checked',
+    'a check of the creation version fails if the key holds another record',
+    ['fencing'],
+    fencing,
+    validator(
+      'records.version : records.createVersion',
+      'records.version : records.createVersion && check.version',
+    ),
+  ],
+  [
+    'transaction-lease-deleted-under-its-lock',
+    'a plain write waits for shared locks too',
+    ['fencing'],
+    fencing,
+    batch('blocks(commandSpan(command), true, now)', 'blocks(commandSpan(command), false, now)'),
+  ],
+  [
+    'transaction-lease-expires-under-its-lock',
+    'no reader sees a record expire while a prepared transaction depends on it',
+    ['fencing'],
+    fencing,
+    reads('keySpan(read.key), records.isExpired, now', 'keySpan(read.key), false, now'),
+    changeOf('kv/transactions/shard-transactions.ts')('this.intents.size > 0 &&', 'false &&'),
+  ],
+  [
+    'transaction-locked-record-is-removed',
+    'a time entry skips expired records that are locked',
+    ['a postponed expiry'],
+    stateMachine,
+    expiry('if (shard.transactions?.holdsExpiry(name) === true) return true;', ''),
+  ],
+  [
+    'transaction-locked-record-reads-as-expired',
+    'a read of an expired record waits for any lock',
+    ['nobody sees a locked record expire'],
+    stateMachine,
+    reads('keySpan(read.key), records.isExpired, now', 'keySpan(read.key), false, now'),
+  ],
+  [
+    'transaction-postponed-expiry-forgotten',
+    'the next expiry time of a shard does not pass a record that was skipped',
+    ['a postponed expiry'],
+    stateMachine,
+    expiry('findNextDue(store, shard, shard.nextDue);', 'findNextDue(store, shard, now);'),
+  ],
+];
+
+const atomicity: readonly Row[] = [
+  [
+    'transaction-commits-after-one-prepare',
+    'a commit is sent only after every prepare has succeeded',
+    ['bank'],
+    bank,
+    commit('} else if (this.#steps.size === 0) {', '} else {\n      this.#steps.clear();'),
+  ],
+  [
+    'transaction-resolve-needs-a-session',
+    'an intent is resolved even if its session has expired',
+    ['after its session has expired'],
+    stateMachine,
+    applier(
+      'return this.#resolve(shard, command);',
+      'return (this.#recall(shard, command.attempt) as any)?.status === Status.transactionFailed ? OK : this.#resolve(shard, command);',
+    ),
+  ],
+  [
+    'transaction-prepared-twice',
+    'a repeated prepare receives its stored result',
+    ['a repeated prepare'],
+    stateMachine,
+    applier(
+      'this.#once(shard, command.attempt, () => this.#prepare(shard, command, body))',
+      'this.#prepare(shard, command, body)',
+    ),
+  ],
+  [
+    'transaction-committed-twice',
+    'a repeated commit receives its stored result',
+    ['serializability'],
+    failing,
+    applier(
+      'if (earlier !== undefined) return earlier;',
+      'if (earlier !== undefined) return (earlier as any).status === Status.ok ? execute() : earlier;',
+    ),
+  ],
+  [
+    'transaction-ownership-before-its-result',
+    'a repeated commit receives its stored result even if one of its shards has moved',
+    ['after another part has moved'],
+    stateMachine,
+    applier(
+      'case Op.commit:',
+      `case Op.commit:
+        if (command.parts.some((part) => (this.#shards.get(part.shard)?.state ?? ShardState.serving) !== ShardState.serving))
+          return failedTransaction(TransactionFailure.replan);`,
+    ),
+  ],
+  [
+    'transaction-replan-not-remembered',
+    'a commit that was refused for a missing shard never executes',
+    ['when the part arrives'],
+    stateMachine,
+    applier(
+      "'retryAfterMs' in answer ? answer :",
+      "'retryAfterMs' in answer || answer.status !== Status.ok ? answer :",
+    ),
+  ],
+  [
+    'transaction-commits-after-its-abort',
+    'settling an attempt takes its sequence number, so that a late commit fails',
+    ['bank'],
+    bank,
+    applier('return this.#record(home, attempt, ABORTED);', 'return ABORTED;'),
+  ],
+  [
+    'transaction-of-a-future-session-aborted',
+    'an attempt whose session is not valid yet cannot be settled',
+    ['a future session is not settled'],
+    stateMachine,
+    applier(
+      'if (sessionOpenedAt(attempt.session) > this.#now(home) + sessionLimits.skewMax) return FULL;',
+      '',
+    ),
+  ],
+  [
+    'transaction-discarded-on-a-timeout',
+    'a leader discards an intent only on the answer of its home',
+    ['stays atomic'],
+    { test: 'test/store/transaction-outage.test.ts' },
+    recovery('if (commits || isAborted)', 'if (true)'),
+  ],
+  [
+    'transaction-discarded-by-its-client',
+    'a client that has sent the commit does not discard the intents',
+    ['bank'],
+    bank,
+    commit('if (attempt.mayCommit) return;', ''),
+  ],
+  [
+    'transaction-doubt-forgotten',
+    'the outcome of a commit without an answer is unknown',
+    ['serializability'],
+    { ...append, seconds: 8 },
+    commit('step.changesData = command.op === Op.commit &&', 'step.changesData = false &&'),
+  ],
+  [
+    'transaction-rerun-after-session-expiry',
+    'a commit whose session expired after a lost reply is not run again',
+    ['is not run again'],
+    client,
+    commit('&& step.doubtful', '&& false'),
+  ],
+  [
+    'transaction-renumbered-in-a-future-session',
+    'a commit that a delayed copy may still execute keeps its sequence number',
+    ['under the same number'],
+    client,
+    commit('attempt.mayCommit && reason === TransactionFailure.sessionAhead', 'false'),
+  ],
+  [
+    'transaction-decision-dropped-early',
+    'a decision is kept until every participant has installed its writes',
+    ['bank'],
+    lossy,
+    recovery('isComplete &&= result?.status === Status.ok;', ''),
+  ],
+  [
+    'transaction-decision-never-dropped',
+    'a decision is removed once every participant has installed its writes',
+    ['liveness'],
+    { ...bank, seconds: 1 },
+    applier('this.#table.dropDecision(shard, command.attempt);', ''),
+  ],
+  [
+    'transaction-of-a-dead-client-keeps-its-locks',
+    'a leader settles an intent when its patience has run out',
+    ['liveness'],
+    append,
+    recovery('|| intent.settleAt <= logTime', ''),
+  ],
+];
+
+const moves: readonly Row[] = [
+  [
+    'transaction-locks-lost-at-a-restart',
+    'a replica rebuilds its locks and decisions when it loads',
+    ['serializability', 'state-machine safety', 'shard content'],
+    failing,
+    dataGroup(
+      'if (shard.state === ShardState.serving) this.#loadServing(shard);',
+      'if (shard.state === ShardState.serving) findNextDue(this.#store, shard, 0);',
+    ),
+  ],
+  [
+    'transaction-locks-lost-in-a-move',
+    'the target of a move rebuilds the locks and decisions of the shard',
+    ['serializability', 'liveness'],
+    moving,
+    dataGroup('(shard) => this.#loadServing(shard)', '(shard) => findNextDue(store, shard, 0)'),
+  ],
+  [
+    'transaction-items-not-among-the-changes',
+    'intents and decisions that change during a move are copied again',
+    ['digest'],
+    moving,
+    systemItems('if (shard.openExport === undefined) return;', 'if (shard.number >= 0) return;'),
+  ],
+  [
+    'transaction-settled-by-a-former-owner',
+    'only the group that serves a shard answers settle and resolve',
+    ['a former owner'],
+    stateMachine,
+    batch(
+      'if (shard?.state !== ShardState.serving ||',
+      'if (shard === undefined || (shard.state !== ShardState.serving && !isRecoveryOp(command.op)) ||',
+    ),
+  ],
+  [
+    'transaction-writes-share-a-version',
+    'each installed write takes a new revision',
+    ['its own version'],
+    stateMachine,
+    applier(
+      'for (const { key, value, ttl } of writes) {\n      shard.revision++;',
+      'shard.revision++;\n    for (const { key, value, ttl } of writes) {',
+    ),
+  ],
+];
+
+/** Isolation, atomicity and recovery of transactions. */
+export const transactions: readonly Sabotage[] = sabotagesOf([
+  ...validation,
+  ...locks,
+  ...atomicity,
+  ...moves,
+]);

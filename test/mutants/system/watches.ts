@@ -1,0 +1,121 @@
+import { changeOf } from '../named/mutant.ts';
+import { type Row, type Sabotage, type Script, sabotagesOf, type World } from './sabotage.ts';
+
+const dataGroup = changeOf('kv/data-group.ts');
+const feeds = changeOf('kv/watch/shard-feeds.ts');
+const poller = changeOf('client/core/watch/poller.ts');
+const pollReader = changeOf('kv/watch/poll-reader.ts');
+const records = changeOf('kv/records/record-table.ts');
+const stream = changeOf('client/core/watch/watch-stream.ts');
+const table = changeOf('kv/watch/watch-table.ts');
+
+/** Three stores and two groups. Only the clients have faults. */
+const watch: World = { workload: 'watch', seconds: 3, thinkMs: 40, faults: [] };
+const moving: World = { ...watch, stores: 3, groups: 3, movesMs: 100 };
+
+const stateMachine: Script = { test: 'packages/kv/src/watch/watch.test.ts' };
+const cluster: Script = { test: 'test/store/watch-confirmation.test.ts' };
+const cursors: Script = { test: 'packages/client/src/core/watch/cursor.test.ts' };
+
+const rows: readonly Row[] = [
+  [
+    'watch-starts-at-the-floor',
+    'a new watch on a shared feed starts at the current revision',
+    ['watch'],
+    watch,
+    table('writeOk(out, shard.revision)', 'writeOk(out, feed.floor)'),
+  ],
+  [
+    'watch-misses-deletions',
+    'every removal of a watched record emits an event',
+    ['watch'],
+    watch,
+    records('if (matching !== undefined) shard.feeds?.emit(matching, this.#now, 0, key, EMPTY_BYTES);', ''),
+  ],
+  [
+    'watch-misses-an-overwritten-expiry',
+    'overwriting an expired record emits its deletion first',
+    ['watch'],
+    watch,
+    records('if (this.isExpired) feeds.emit(matching, this.#now, 0, this.#key, EMPTY_BYTES);', ''),
+  ],
+  [
+    'watch-events-share-a-revision',
+    'each event takes its own revision, also within a range delete',
+    ['watch'],
+    watch,
+    feeds('if (this.shard.revision === this.history.lastRevision) this.shard.revision++;', ''),
+  ],
+  [
+    'watch-feeds-lost-in-a-move',
+    'the target of a move loads the feeds and events of the shard',
+    ['watch'],
+    moving,
+    dataGroup(
+      '(shard) => this.#loadServing(shard)',
+      '(shard) => {\n        this.#loadServing(shard);\n        shard.feeds = undefined;\n      }',
+    ),
+  ],
+  [
+    'watch-confirmed-by-an-isolated-leader',
+    'a poll is a linearizable read',
+    ['an isolated leader'],
+    cluster,
+    changeOf('store/watch/poll-service.ts')(
+      'this.#options.host.read(open.replica, new PollRead(this, open, this.#options.now()));',
+      'const read = new PollRead(this, open, this.#options.now());\n    read.evaluate();\n    read.deliver();\n    this.#options.flush();',
+    ),
+  ],
+  [
+    'watch-position-not-advanced',
+    'a poll starts where the response to the last one ended',
+    ['watch'],
+    watch,
+    poller(
+      'source.revision = result.revision;',
+      'source.revision = Math.max(source.revision, result.revision - 1);',
+    ),
+  ],
+  [
+    'watch-skips-the-rest-of-a-full-response',
+    'a response that is cut short reports only the revisions that it examined',
+    ['a reader can stop between'],
+    stateMachine,
+    pollReader('next === undefined ? shard.revision : next - 1', 'shard.revision'),
+  ],
+  [
+    'watch-cursor-covers-buffered-events',
+    'a cursor covers only the events that the consumer has taken',
+    ['watch'],
+    watch,
+    stream('cursors.advance(next.position);', ''),
+    stream(
+      'this.#bufferedBytes += weightOf(event);',
+      'this.#bufferedBytes += weightOf(event);\n      this.#started?.cursors.advance({ shard, depth, revision: event.revision });',
+    ),
+  ],
+  [
+    'watch-trim-keeps-the-floor',
+    'removing an event raises the floor of the feeds that match it',
+    ['a full history expires'],
+    stateMachine,
+    feeds('feed.floor = event.revision;', ''),
+  ],
+  [
+    'watch-reopened-feed-hides-a-gap',
+    'a new feed covers only the changes after its creation',
+    ['does not hide the changes'],
+    stateMachine,
+    feeds('feed.floor = this.shard.revision;', ''),
+  ],
+  [
+    'watch-cursor-of-another-cluster',
+    'a cursor is valid only in the cluster that issued it',
+    ['belongs elsewhere'],
+    cursors,
+    changeOf('client/core/watch/cursor.ts')('clusterId !== hexEncode(utf8Encode(scope.clusterId))', 'false'),
+  ],
+];
+
+/** A watch delivers each change once, in the order of its shard, or fails. */
+export const watches: readonly Sabotage[] = sabotagesOf(rows);
