@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { patchProblems } from './applicability.ts';
+import { undefinedNames } from './undefined-names.ts';
 
 const file = 'test/mutants/applicability.ts';
 
@@ -17,4 +18,11 @@ test('every patch of a set that does not apply is reported', () => {
 test('a patch that leaves a syntax error is reported', () => {
   const patches = [{ file, find: 'function patchProblems', replace: ')' }];
   expect(patchProblems({ name: 'invalid', patches })).toEqual([expect.stringContaining('syntax error')]);
+});
+
+test('a patch that uses an undefined name is reported', () => {
+  const set = (name: string) => ({ name, patches: [{ file, find: 'allSites()', replace: `${name}()` }] });
+  expect(undefinedNames([set('labelled'), set('noSuchName')])).toEqual([
+    expect.stringMatching(/^noSuchName: applicability\.ts: .*noSuchName/),
+  ]);
 });

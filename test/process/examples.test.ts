@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cluster } from './harness/cluster.ts';
 import { call } from './harness/in-process.ts';
@@ -45,13 +46,13 @@ test('every example in the help and the README is a valid command', async () => 
   const { cwd, env } = makeShellContext(cluster.endpoints);
   writeFileSync(join(cwd, 'entry.txt'), 'entry\n');
   writeFileSync(join(cwd, 'records.jsonl'), '{"key":"user:1","value":{"name":"a"}}\n');
+  writeFileSync(join(cwd, 'users.csv.gz'), gzipSync('id,name\nuser:2,b\n'));
   const examples = (await Promise.all(commands.map(examplesOf))).flat();
   expect(examples).toHaveLength(2 * commands.length);
   const ofReadme = linesOfReadme();
   expect(ofReadme.length).toBeGreaterThan(5);
   for (const example of [...ofReadme, ...examples]) {
-    const input = '{"key":"user:2","value":"b"}\n';
-    const running = new Running(['-c', example], { file: 'sh', cwd, env, input });
+    const running = new Running(['-c', example], { file: 'sh', cwd, env, input: '' });
     const { code } = await running.exit;
     const stderr = running.err.join('\n');
     // A conflict, an unknown store or a rejected move is acceptable. A usage error is not.

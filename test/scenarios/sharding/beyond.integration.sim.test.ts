@@ -71,13 +71,15 @@ for (const [where, last] of finalOwners) {
       // The response is lost with its connection. At first, only the original owner is reachable.
       for (const id of others) world.hub.breakLinks('doubtful', id);
       const far = [...lab.storesOf(2), ...lab.storesOf(3)];
+      // The original owner cannot relay to the other groups either.
+      const isolated = ['doubtful', ...lab.storesOf(1)];
       world.links.cut(
         'replies',
-        far.map((id) => `${id}>doubtful`),
+        far.flatMap((id) => isolated.map((near) => `${id}>${near}`)),
       );
       world.links.cut(
         'requests',
-        far.map((id) => `doubtful>${id}`),
+        far.flatMap((id) => isolated.map((near) => `${near}>${id}`)),
       );
       world.hub.release();
       if (last === 1) lab.until('the first owner answers', () => answers.length === 2);

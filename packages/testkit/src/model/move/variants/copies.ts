@@ -77,7 +77,7 @@ export const copies: readonly Variant[] = [
     if (items === undefined) return;
     const isRepeat = items.some((item) => {
       const row = item.kind === ItemKind.row ? this.#store.get(keyUnder(shard.rowHead, item.name)) : undefined;
-      return row !== undefined && storedRowRevision(row) >= item.revision;
+      return row !== undefined && itemRevision(ItemKind.row, row) >= item.revision;
     });
     if (isRepeat) {
       staging.pos = delta.to;
