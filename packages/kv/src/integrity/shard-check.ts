@@ -1,7 +1,7 @@
 import { CorruptionError, prefixEnd, Scratch } from '@flotilla/base';
 import type { Hasher, StateCheck, StateView } from '@flotilla/ports';
+import { DigestSum } from '@flotilla/wire';
 import { changeWeight } from '../moves/change-index.ts';
-import { DigestSum } from '../records/digest.ts';
 import { getU32 } from '../records/fields.ts';
 import { expiryKey, GROUP_SHARD, GroupKind, KeySpace, Kind, kindPrefixEnd } from '../records/keys.ts';
 import { isValidRecord, recordExpiresAt } from '../records/record-table.ts';

@@ -1,5 +1,5 @@
 import { assert, compareBytes } from '@flotilla/base';
-import { DigestSum } from '../records/digest.ts';
+import { DigestSum } from '@flotilla/wire';
 import { GroupKind, type KeySpace, Kind } from '../records/keys.ts';
 import type { ShardTransactions } from '../transactions/shard-transactions.ts';
 import type { ShardFeeds } from '../watch/shard-feeds.ts';

@@ -1,5 +1,5 @@
 import type { StateView } from '@flotilla/ports';
-import { DigestSum } from '../records/digest.ts';
+import { DigestSum } from '@flotilla/wire';
 import { getOrdered, getU32 } from '../records/fields.ts';
 import { GROUP_SHARD, GroupKind, KeySpace, Kind, kindPrefixEnd } from '../records/keys.ts';
 import { Shard } from './shard.ts';

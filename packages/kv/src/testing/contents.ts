@@ -1,6 +1,5 @@
 import { concatBytes, hexEncode, Reader, Xxh64 } from '@flotilla/base';
-import { type Delta, ItemKind, openDelta, openPage, type Page } from '@flotilla/wire';
-import { DigestSum } from '../records/digest.ts';
+import { type Delta, DigestSum, ItemKind, openDelta, openPage, type Page } from '@flotilla/wire';
 import { getOrdered, getU32, getU53 } from '../records/fields.ts';
 import { Kind } from '../records/keys.ts';
 import type { Rig } from './rig.ts';

@@ -1,4 +1,4 @@
-import type { Digest } from '@flotilla/wire';
+import type { Digest } from './move-entries.ts';
 
 const TWO_32 = 0x1_0000_0000;
 

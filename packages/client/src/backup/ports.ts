@@ -1,0 +1,40 @@
+import type { BackupPage, BackupRecord, BackupSystemItem, ShardMark } from '@flotilla/wire';
+
+export type { ShardMark };
+
+/** Where the files of backups are kept. */
+export interface BackupStore {
+  /** Atomic and durable: the file is either absent or complete. */
+  write(name: string, data: AsyncIterable<Uint8Array>): Promise<void>;
+  read(name: string): AsyncIterable<Uint8Array>;
+}
+
+/** The cluster's state at one instant. It stays readable, while writes continue, until it is closed. */
+export interface BackupCut {
+  readonly clusterId: string;
+  readonly shardCount: number;
+  readonly attempt: number;
+  /** Indexed by shard number. */
+  readonly shards: readonly ShardMark[];
+  /**
+   * Lists every record of the shard, then its intents and decisions. Only records with a version above `valuesAbove`
+   * have a value, so 0 reads a full copy. Retries across failovers.
+   */
+  pages(shard: number, valuesAbove: number): AsyncIterable<BackupPage>;
+  /** Frees a shard that has been copied, which lets it move again. */
+  release(shard: number): Promise<void>;
+  /** Releases the remaining shards and ends the attempt. With `completed`, the controller records the backup. */
+  close(completed?: { readonly id: string }): Promise<void>;
+}
+
+/** A verified backup, merged with the backups that it is based on. */
+export interface RestoreSource {
+  readonly backupId: string;
+  readonly clusterId: string;
+  readonly shardCount: number;
+  /** Indexed by shard number. */
+  readonly shards: readonly ShardMark[];
+  systemItems(shard: number): AsyncIterable<BackupSystemItem>;
+  /** In key order, all with values. */
+  records(shard: number): AsyncIterable<readonly BackupRecord[]>;
+}
