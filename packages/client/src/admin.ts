@@ -114,12 +114,12 @@ export class Admin {
     return this.#call('cancel', this.#moveParams(move), options);
   }
 
-  /** Updates the move policy. Omitted fields keep their values. */
+  /** Updates the policy. Omitted fields keep their values. */
   async policy(change: Partial<ClusterPolicy>, options: CallOptions = {}): Promise<ChangeResult> {
     checkOptions('admin.policy', change, policyRules);
-    const { auto, moveBytesPerSecond, movesPerStore } = change;
+    const { auto, moveBytesPerSecond, movesPerStore, autoCompact } = change;
     const requestId = this.#core.requestId();
-    return this.#call('policy', { requestId, auto, moveBytesPerSecond, movesPerStore }, options);
+    return this.#call('policy', { requestId, auto, moveBytesPerSecond, movesPerStore, autoCompact }, options);
   }
 
   /**

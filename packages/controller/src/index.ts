@@ -19,7 +19,7 @@ export type {
   ReportedMove,
   SetFormatCommand,
 } from './commands/command.ts';
-export { encodeControllerEntry } from './commands/command.ts';
+export { encodeControllerEntry, entryFormatOf } from './commands/command.ts';
 export { decodeControllerRequest } from './commands/command-reader.ts';
 export type { ControllerRefusal, ControllerResponse, RefusalCode } from './commands/response.ts';
 export { decodeControllerResponse, encodeControllerResponse } from './commands/response.ts';

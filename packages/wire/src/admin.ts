@@ -288,9 +288,10 @@ export function parseAdminRequest(value: ControlValue): AdminRequest {
       const movesPerStore = optional(params.movesPerStore, (value) =>
         count(value, 'params.movesPerStore', limits.movesPerStoreMax),
       );
+      const autoCompact = optional(params.autoCompact, (value) => flag(value, 'params.autoCompact'));
       return {
         method: 'policy',
-        params: { requestId: requestId(), auto, moveBytesPerSecond, movesPerStore },
+        params: { requestId: requestId(), auto, moveBytesPerSecond, movesPerStore, autoCompact },
       };
     }
     case 'replace': {

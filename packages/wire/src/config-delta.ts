@@ -28,6 +28,13 @@ import {
   writePolicy,
   writeStore,
 } from './config.ts';
+import {
+  type Extended,
+  extendedBy,
+  policyExtensionNames,
+  readExtensions,
+  writeExtensions,
+} from './config-extensions.ts';
 import { limits } from './limits.ts';
 import { readConfigHeader, writeConfigHeader } from './upgrade/config-header.ts';
 
@@ -36,7 +43,7 @@ import { readConfigHeader, writeConfigHeader } from './upgrade/config-header.ts'
  * shard costs tens of bytes regardless of the shard count. A delta applies to exactly one config; a receiver
  * with a different one requests the full config.
  */
-export interface ConfigDelta {
+export interface ConfigDelta extends Extended {
   /** Number of the config that the delta applies to. */
   readonly from: number;
   /** Number of the resulting config. */
@@ -116,11 +123,12 @@ function sameStore(left: StoreRecord, right: StoreRecord): boolean {
   );
 }
 
-function samePolicy(left: ClusterPolicy, right: ClusterPolicy): boolean {
+export function samePolicy(left: ClusterPolicy, right: ClusterPolicy): boolean {
   return (
     left.auto === right.auto &&
     left.moveBytesPerSecond === right.moveBytesPerSecond &&
-    left.movesPerStore === right.movesPerStore
+    left.movesPerStore === right.movesPerStore &&
+    policyExtensionNames.every((name) => left[name] === right[name])
   );
 }
 
@@ -175,6 +183,7 @@ export function diffConfig(from: ClusterConfig, to: ClusterConfig): ConfigDelta 
     storesGone: stores.gone,
     policy: samePolicy(from.policy, to.policy) ? undefined : to.policy,
     format: clusterFormat(to),
+    ...extendedBy(to.extensions),
   };
 }
 
@@ -213,6 +222,7 @@ export function applyConfigDelta(config: ClusterConfig, delta: ConfigDelta): Clu
     policy: delta.policy ?? config.policy,
     format: delta.format ?? clusterFormat(config),
     ...(config.depth === undefined ? {} : { depth: config.depth }),
+    ...extendedBy(delta.extensions),
   };
 }
 
@@ -264,6 +274,7 @@ function readList<T>(from: Reader, max: number, bytesMin: number, read: (from: R
 
 export function writeConfigDelta(out: Writer, delta: ConfigDelta): void {
   writeConfigHeader(out, clusterFormat(delta));
+  writeExtensions(out, clusterFormat(delta), delta);
   out.u53(delta.from);
   out.u53(delta.number);
   out.text(delta.cause);
@@ -285,6 +296,7 @@ export function writeConfigDelta(out: Writer, delta: ConfigDelta): void {
 export function readConfigDelta(bytes: Uint8Array): ConfigDelta {
   const from = new Reader(bytes);
   const { format } = readConfigHeader(from, 'config delta');
+  const { extended, policy: policyExtensions } = readExtensions(from, format);
   const base = from.u53();
   const number = from.u53();
   if (number <= base) throw new DecodeError(`a delta from config ${base} back to ${number}`);
@@ -306,8 +318,9 @@ export function readConfigDelta(bytes: Uint8Array): ConfigDelta {
     controller: from.bool() ? readGroup(from) : undefined,
     stores: readList(from, limits.storesMax, STORE_BYTES_MIN, readStore),
     storesGone: readList(from, limits.storesMax, 2, (from) => utf8Decode(from.bytes16(64))),
-    policy: from.bool() ? readPolicy(from) : undefined,
+    policy: from.bool() ? { ...readPolicy(from), ...policyExtensions } : undefined,
     format,
+    ...extended,
   };
   from.expectEnd();
   return delta;

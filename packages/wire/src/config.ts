@@ -7,6 +7,12 @@ import {
   utf8Encode,
   type Writer,
 } from '@flotilla/base';
+import {
+  type Extended,
+  type PolicyExtensions,
+  readExtensions,
+  writeExtensions,
+} from './config-extensions.ts';
 import { limits } from './limits.ts';
 import { readConfigHeader, writeConfigHeader } from './upgrade/config-header.ts';
 
@@ -39,8 +45,8 @@ export interface ShardRecord {
   readonly pinned: boolean;
 }
 
-/** Cluster-wide move settings. */
-export interface ClusterPolicy {
+/** Cluster-wide settings. */
+export interface ClusterPolicy extends PolicyExtensions {
   /** Balance by load automatically. */
   readonly auto: boolean;
   /** Combined copy rate limit of the moves into one store; 0 means unlimited. */
@@ -111,7 +117,7 @@ export interface StoreRecord extends StoreInfo {
   readonly draining: boolean;
 }
 
-export interface ClusterConfig {
+export interface ClusterConfig extends Extended {
   readonly number: number;
   /** The change that produced this config: `join 3`, `done move 17 of shard 4`. */
   readonly cause: string;
@@ -273,6 +279,7 @@ export function readStore(from: Reader): StoreRecord {
 
 export function writeConfig(out: Writer, config: ClusterConfig): void {
   writeConfigHeader(out, clusterFormat(config), config.depth);
+  writeExtensions(out, clusterFormat(config), config);
   out.u53(config.number);
   out.text(config.cause);
   out.text(config.author);
@@ -302,6 +309,7 @@ export function writeConfig(out: Writer, config: ClusterConfig): void {
 export function readConfig(bytes: Uint8Array): ClusterConfig {
   const from = new Reader(bytes);
   const header = readConfigHeader(from, 'config');
+  const { extended, policy: policyExtensions } = readExtensions(from, header.format);
   const number = from.u53();
   const cause = from.text(1024);
   const author = from.text(1024);
@@ -335,7 +343,7 @@ export function readConfig(bytes: Uint8Array): ClusterConfig {
   for (let at = 0; at < storeCount; at++) {
     stores.push(readStore(from));
   }
-  const policy = readPolicy(from);
+  const policy = { ...readPolicy(from), ...policyExtensions };
   from.expectEnd();
-  return { number, cause, author, atMs, shards, groups, controller, stores, policy, ...header };
+  return { number, cause, author, atMs, shards, groups, controller, stores, policy, ...header, ...extended };
 }

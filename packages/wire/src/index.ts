@@ -4,6 +4,13 @@ export * from './cluster-view.ts';
 export * from './commands.ts';
 export * from './config.ts';
 export * from './config-delta.ts';
+export {
+  type ConfigExtensions,
+  extendedBy,
+  type PolicyExtensions,
+  policyExtensionNames,
+  type ReplicaTarget,
+} from './config-extensions.ts';
 export * from './digest-sum.ts';
 export * from './entry.ts';
 export * from './entry-parts.ts';

@@ -66,9 +66,9 @@ function onMove(verb: 'pause' | 'resume' | 'cancel', summary: string): CommandSp
   };
 }
 
-function switchOf(text: string): boolean {
+function switchOf(flag: string, text: string): boolean {
   if (text === 'on' || text === 'off') return text === 'on';
-  throw new CommandFailure(`--auto: "${text}" is neither on nor off`);
+  throw new CommandFailure(`${flag}: "${text}" is neither on nor off`);
 }
 
 function rateOf(text: string): number {
@@ -92,11 +92,12 @@ function movesPerStoreOf(text: string): number {
   );
 }
 
-function policyOf({ auto, moveRate, movesPerStore }: Options): PolicyChange {
+function policyOf({ auto, moveRate, movesPerStore, autoCompact }: Options): PolicyChange {
   return {
-    ...(auto === undefined ? {} : { auto: switchOf(String(auto)) }),
+    ...(auto === undefined ? {} : { auto: switchOf('--auto', String(auto)) }),
     ...(moveRate === undefined ? {} : { moveBytesPerSecond: rateOf(String(moveRate)) }),
     ...(movesPerStore === undefined ? {} : { movesPerStore: movesPerStoreOf(String(movesPerStore)) }),
+    ...(autoCompact === undefined ? {} : { autoCompact: switchOf('--auto-compact', String(autoCompact)) }),
   };
 }
 
@@ -108,7 +109,8 @@ const policy: CommandSpec = {
     command
       .option('--auto <switch>', 'automatic rebalancing: on or off')
       .option('--move-rate <rate>', 'maximum bytes per second copied to each store, or unlimited')
-      .option('--moves-per-store <n>', 'maximum concurrent moves to each store');
+      .option('--moves-per-store <n>', 'maximum concurrent moves to each store')
+      .option('--auto-compact <switch>', 'automatic compaction of state files: on or off');
   },
   async run(context, _args, options) {
     const { output } = context;
@@ -127,6 +129,7 @@ const policy: CommandSpec = {
     await output.line(`auto ${now.auto ? 'on' : 'off'}`);
     await output.line(`move-rate ${rate}`);
     await output.line(`moves-per-store ${now.movesPerStore}`);
+    await output.line(`auto-compact ${now.autoCompact === true ? 'on' : 'off'}`);
   },
 };
 

@@ -142,11 +142,11 @@ export const adminPlanRules: OptionRules = {
   suggest: () => 'use { plan: true } for a dry run, and pass several values as one array',
 };
 
-const policy = ['auto', 'moveBytesPerSecond', 'movesPerStore'];
+const policy = ['auto', 'moveBytesPerSecond', 'movesPerStore', 'autoCompact'];
 
 export const policyRules: OptionRules = {
   names: policy,
-  booleans: ['auto'],
+  booleans: ['auto', 'autoCompact'],
   essential: policy,
   harmful: adviceByName({ 'this change has no dry run, and would be executed': PREVIEWS }),
   suggest: () => 'use, for example, { auto: true }',

@@ -1,8 +1,11 @@
 import { CONTROLLER_GID } from '@flotilla/base';
-import { newGroupRecord, type ShardRecord } from '@flotilla/wire';
+import { type ClusterPolicy, defaultPolicy, newGroupRecord, type ShardRecord } from '@flotilla/wire';
 import { formatList } from '../text.ts';
 import type { BootstrapCommand } from './command.ts';
 import { type ControllerView, type Decision, refused, unchanged } from './decision.ts';
+
+/** An upgraded cluster keeps its policy, in which these settings are off. */
+const NEW_CLUSTER_POLICY: ClusterPolicy = { ...defaultPolicy, autoCompact: true };
 
 /**
  * The first entry of group 0 permanently sets the cluster ID and shard count. Successive leaders may each
@@ -22,6 +25,7 @@ export function bootstrap(view: ControllerView, command: BootstrapCommand): Deci
   const stores = command.stores
     .map((store) => ({ ...store, draining: false }))
     .sort((left, right) => (left.storeId < right.storeId ? -1 : 1));
+  const { format = 1 } = command;
   const unassigned: ShardRecord = { owner: 0, epoch: 0, intent: undefined, pinned: false };
   return {
     kind: 'changed',
@@ -31,7 +35,8 @@ export function bootstrap(view: ControllerView, command: BootstrapCommand): Deci
     shards: new Array<ShardRecord>(command.shardCount).fill(unassigned),
     controller: newGroupRecord(CONTROLLER_GID, 0, command.replicas),
     stores,
-    format: command.format ?? 1,
+    policy: format > 1 ? NEW_CLUSTER_POLICY : defaultPolicy,
+    format,
   };
 }
 

@@ -3,6 +3,7 @@ import type { ControlCodec, ControlValue } from '@flotilla/ports';
 import {
   type JoinGroup,
   limits,
+  type PolicyExtensions,
   REQUEST_ID_LENGTH_MAX,
   type ReplicaPlace,
   type StoreInfo,
@@ -128,6 +129,13 @@ function reportedMoves(value: ControlValue, where: string): readonly ReportedMov
   return moves;
 }
 
+function policyExtensions(value: ControlValue, where: string): PolicyExtensions {
+  const { autoCompact } = fields(value, where);
+  return {
+    ...optional(autoCompact, (value) => ({ autoCompact: flag(value, 'autoCompact') })),
+  };
+}
+
 /** Validates the loads now, so that executing the command cannot fail to decode them. */
 function loadColumn(value: ControlValue, where: string): Uint8Array {
   if (!(value instanceof Uint8Array)) throw invalidField(where, 'a column of loads');
@@ -193,6 +201,7 @@ export function parseControllerCommand(
         movesPerStore: optional(from.movesPerStore, (value) =>
           count(value, 'movesPerStore', limits.movesPerStoreMax, 1),
         ),
+        ...(format > 1 ? { extensions: policyExtensions(from.extensions, 'extensions') } : {}),
       };
     case 'done':
     case 'cancelled':

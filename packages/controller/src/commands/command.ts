@@ -1,6 +1,6 @@
 import { type RaftId, type StoreId, Writer } from '@flotilla/base';
 import type { ControlCodec, ControlValue } from '@flotilla/ports';
-import type { JoinGroup, ReplicaPlace, StoreInfo } from '@flotilla/wire';
+import type { JoinGroup, PolicyExtensions, ReplicaPlace, StoreInfo } from '@flotilla/wire';
 import { CONTROLLER_ENTRY_FORMAT } from '../format.ts';
 
 /** Commands of the controller group. Their preconditions are checked at apply. */
@@ -72,6 +72,8 @@ export interface PolicyCommand {
   /** 0: no limit. */
   readonly moveBytesPerSecond: number | undefined;
   readonly movesPerStore: number | undefined;
+  /** The settings that exist since format 2. */
+  readonly extensions?: PolicyExtensions;
 }
 
 /**
@@ -162,6 +164,7 @@ export interface ControllerRequest {
 
 /** A command's `format` is encoded as the format of its entry, so a binary that lacks the format cannot apply it. */
 export function entryFormatOf(command: ControllerCommand): number {
+  if (command.kind === 'policy' && command.extensions !== undefined) return 2;
   return ('format' in command ? command.format : undefined) ?? CONTROLLER_ENTRY_FORMAT;
 }
 
@@ -210,6 +213,10 @@ export function commandToControlValue(command: ControllerCommand): ControlValue 
     case 'registerStore':
     case 'setFormat':
       return withoutFormat(command);
+    case 'policy': {
+      const { extensions, ...rest } = command;
+      return extensions === undefined ? rest : { ...rest, extensions: { ...extensions } };
+    }
     case 'join':
       return { ...command, groups: command.groups.map((group) => ({ ...group })) };
     case 'done':

@@ -2,7 +2,9 @@ import type { Retry } from '@flotilla/base';
 import {
   type ClusterConfig,
   type ClusterPolicy,
+  type ConfigExtensions,
   clusterFormat,
+  extendedBy,
   type GroupRecord,
   type ShardRecord,
   type StoreInfo,
@@ -57,6 +59,8 @@ export interface Changed {
   readonly stores?: readonly StoreRecord[];
   readonly policy?: ClusterPolicy;
   readonly format?: number;
+  /** Since format 2. Omitted fields keep their values; `undefined` removes one. */
+  readonly extensions?: ConfigExtensions;
   /** Set only by bootstrap. */
   readonly clusterId?: string;
   /** The record of the store incarnation that this change replaces. */
@@ -80,6 +84,7 @@ export function changedConfig(
     stores: change.stores ?? config.stores,
     policy: change.policy ?? config.policy,
     format: change.format ?? clusterFormat(config),
+    ...extendedBy({ ...config.extensions, ...change.extensions }),
   };
   const { groups, controller } = scheduleReplacements(next);
   return { ...next, groups, controller };

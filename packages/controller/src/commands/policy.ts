@@ -1,26 +1,32 @@
-import { type ClusterConfig, type ClusterPolicy, clusterFormat } from '@flotilla/wire';
+import { type ClusterConfig, type ClusterPolicy, clusterFormat, samePolicy } from '@flotilla/wire';
 import type { PolicyCommand } from './command.ts';
 import { type Decision, unchanged } from './decision.ts';
 
-/** Updates the move policy. Omitted fields keep their current value. */
+/** Updates the policy. Omitted fields keep their current value. */
 export function setPolicy(config: ClusterConfig, command: PolicyCommand): Decision {
   const now = config.policy;
   const policy: ClusterPolicy = {
+    ...now,
+    ...command.extensions,
     auto: command.auto ?? now.auto,
     moveBytesPerSecond: command.moveBytesPerSecond ?? now.moveBytesPerSecond,
     movesPerStore: command.movesPerStore ?? now.movesPerStore,
   };
-  const text = `policy: ${clusterFormat(config) > 1 ? policyText(policy) : format1PolicyText(policy)}`;
-  const isSame =
-    policy.auto === now.auto &&
-    policy.moveBytesPerSecond === now.moveBytesPerSecond &&
-    policy.movesPerStore === now.movesPerStore;
-  return isSame ? unchanged(`${text}, as before`) : { kind: 'changed', cause: text, message: text, policy };
+  const text = `policy: ${clusterFormat(config) > 1 ? policyText(policy) + extensionsText(command) : format1PolicyText(policy)}`;
+  return samePolicy(policy, now)
+    ? unchanged(`${text}, as before`)
+    : { kind: 'changed', cause: text, message: text, policy };
 }
 
 function policyText({ auto, moveBytesPerSecond, movesPerStore }: ClusterPolicy): string {
   const rate = moveBytesPerSecond === 0 ? 'unlimited' : `${moveBytesPerSecond} bytes/s`;
   return `automatic rebalancing ${auto ? 'on' : 'off'}; incoming moves per store: ${movesPerStore} at a time, rate ${rate}`;
+}
+
+/** Names only the settings that the command sets. */
+function extensionsText({ extensions = {} }: PolicyCommand): string {
+  const { autoCompact } = extensions;
+  return autoCompact === undefined ? '' : `; automatic compaction ${autoCompact ? 'on' : 'off'}`;
 }
 
 /** The text is stored, so it must match that of older binaries while the cluster uses format 1. */

@@ -4,6 +4,7 @@ import {
   type ControllerGroup,
   encodeControllerEntry,
   encodeLoads,
+  entryFormatOf,
   movesBetween,
   type PlannedMove,
   type Preview,
@@ -16,8 +17,10 @@ import {
   type AdminReply,
   type AdminRequest,
   type ChangeResult,
+  clusterFormat,
   type GroupRecord,
   PLAN_MOVES_MAX,
+  policyExtensionNames,
 } from '@flotilla/wire';
 import { ControllerProposal } from '../config/controller-proposal.ts';
 import { makeMovePlan, shardLoads } from './moves/move-plan.ts';
@@ -211,6 +214,11 @@ export class Changes {
       reply(leaderChanged('its leader just changed'));
       return;
     }
+    // An older binary could not apply the entry.
+    if (entryFormatOf(command) > clusterFormat(machineOf(replica).config)) {
+      reply(replica.isServing ? notFinalized() : leaderChanged('its new leader is not ready yet'));
+      return;
+    }
     const isRequested = replacementsFor(request);
     if ('plan' in request.params && request.params.plan) {
       this.#preview(replica, command, isRequested, reports, reply);
@@ -341,6 +349,11 @@ function leaderChanged(why: string): AdminReply {
   return failure('no-leader', `the controller group cannot accept the change now: ${why}`, 'backoff');
 }
 
+function notFinalized(): AdminReply {
+  const advice = 'upgrade all stores, then run flotilla upgrade finalize';
+  return failure('upgrade-not-finalized', `this change needs cluster format 2: ${advice}`);
+}
+
 function machineOf(replica: Replica): ControllerGroup {
   return replica.machine as ControllerGroup;
 }
@@ -377,7 +390,15 @@ function commandOf(request: Exclude<ChangeRequest, { method: 'rebalance' | 'repl
       return { kind: method, store: params.store };
     case 'policy': {
       const { auto, moveBytesPerSecond, movesPerStore } = params;
-      return { kind: method, auto, moveBytesPerSecond, movesPerStore };
+      const set = policyExtensionNames.filter((name) => params[name] !== undefined);
+      const extensions = Object.fromEntries(set.map((name) => [name, params[name]]));
+      return {
+        kind: method,
+        auto,
+        moveBytesPerSecond,
+        movesPerStore,
+        ...(set.length > 0 ? { extensions } : {}),
+      };
     }
   }
 }

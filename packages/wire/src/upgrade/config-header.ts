@@ -1,4 +1,5 @@
 import { DecodeError, Reader, Writer } from '@flotilla/base';
+import { readExtensions } from '../config-extensions.ts';
 
 /**
  * The header of an encoded config or config delta.
@@ -6,6 +7,8 @@ import { DecodeError, Reader, Writer } from '@flotilla/base';
  *   cluster format 1:   layout 3
  *   later formats:      layout 4 · cluster format u8
  *   after a doubling:   layout 5 · cluster format u8 · depth u8
+ *
+ * Since format 2, the section of `config-extensions.ts` follows.
  */
 const Layout = { withoutFormat: 3, withFormat: 4, withDepth: 5 } as const;
 
@@ -38,7 +41,7 @@ export function readConfigHeader(
 export function configForProtocol(encoded: Uint8Array, protocol: number): Uint8Array {
   if (protocol > 1 || encoded[0] !== Layout.withFormat) return encoded;
   const from = new Reader(encoded);
-  readConfigHeader(from, 'config');
+  readExtensions(from, readConfigHeader(from, 'config').format);
   const out = new Writer(encoded.length);
   writeConfigHeader(out, 1);
   out.raw(from.raw(from.remaining));

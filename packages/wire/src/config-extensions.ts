@@ -1,0 +1,132 @@
+import { Reader, type StoreId, Writer } from '@flotilla/base';
+import { limits } from './limits.ts';
+
+/**
+ * The optional fields of a config, since format 2. To add one, declare it in an interface and give it a row in the
+ * table below it. A controller command sets it through `Changed.extensions` or `Changed.policy`.
+ *
+ *   section:  length u32 · field*
+ *   field:    tag u8 · length u32 · value
+ *
+ * Readers skip unknown tags, so that clients keep working when a later format adds fields.
+ */
+
+/** The stores on which a group is to run, while its replicas differ from them. */
+export interface ReplicaTarget {
+  readonly gid: number;
+  readonly stores: readonly StoreId[];
+}
+
+/** Every delta repeats these fields, so keep them small. */
+export interface ConfigExtensions {
+  /** Ascending gid. */
+  readonly replicaTargets?: readonly ReplicaTarget[] | undefined;
+}
+
+/** Tags 1 to 127. */
+const configFields: FieldTable<ConfigExtensions> = {
+  replicaTargets: {
+    tag: 1,
+    write(out, targets) {
+      out.u32(targets.length);
+      for (const { gid, stores } of targets) {
+        out.u32(gid);
+        out.u32(stores.length);
+        for (const storeId of stores) out.text(storeId);
+      }
+    },
+    read: (from) =>
+      Array.from({ length: from.count(limits.groupsMax + 1, 8) }, () => ({
+        gid: from.u32(),
+        stores: Array.from({ length: from.count(limits.replicasPerGroup, 1) }, () => from.text(64)),
+      })),
+  },
+};
+
+/** An absent setting is off. */
+export interface PolicyExtensions {
+  /** Compact a store's state file when most of it is free. */
+  readonly autoCompact?: boolean;
+}
+
+/** Tags 128 to 255. */
+const policyFields: FieldTable<PolicyExtensions> = {
+  autoCompact: { tag: 128, write: (out, isOn) => out.bool(isOn), read: (from) => from.bool() },
+};
+
+interface Field<V> {
+  readonly tag: number;
+  write(out: Writer, value: V): void;
+  read(from: Reader): V;
+}
+
+type FieldTable<T> = { readonly [K in keyof T]-?: Field<NonNullable<T[K]>> };
+
+const SECTION_BYTES_MAX = 1 << 20;
+
+export const policyExtensionNames = Object.keys(policyFields) as readonly (keyof PolicyExtensions)[];
+
+function rowsOf<T>(table: FieldTable<T>): readonly (readonly [keyof T, Field<unknown>])[] {
+  return Object.entries(table) as [keyof T, Field<unknown>][];
+}
+
+function writeFields<T>(out: Writer, table: FieldTable<T>, values: T | undefined): void {
+  for (const [name, field] of rowsOf(table)) {
+    const value = values?.[name];
+    if (value === undefined) continue;
+    const encoded = new Writer();
+    field.write(encoded, value);
+    out.u8(field.tag);
+    out.bytes32(encoded.take());
+  }
+}
+
+function readFields<T>(section: Uint8Array, table: FieldTable<T>): Partial<T> {
+  const values: Partial<Record<keyof T, unknown>> = {};
+  const from = new Reader(section);
+  while (from.remaining > 0) {
+    const tag = from.u8();
+    const value = new Reader(from.bytes32(SECTION_BYTES_MAX));
+    const row = rowsOf(table).find(([, field]) => field.tag === tag);
+    if (row === undefined) continue;
+    values[row[0]] = row[1].read(value);
+    value.expectEnd();
+  }
+  return values as Partial<T>;
+}
+
+/** The part of a config or delta that holds its extensions. The property is absent if no field is set. */
+export interface Extended {
+  readonly extensions?: ConfigExtensions;
+}
+
+/** Drops undefined fields, so that a config equals its decoded copy. */
+export function extendedBy(extensions: ConfigExtensions | undefined): Extended {
+  const set = Object.entries(extensions ?? {}).filter(([, value]) => value !== undefined);
+  return set.length === 0 ? {} : { extensions: Object.fromEntries(set) };
+}
+
+/** Format 1 has no section. */
+export function writeExtensions(
+  out: Writer,
+  format: number,
+  { extensions, policy }: Extended & { readonly policy: PolicyExtensions | undefined },
+): void {
+  if (format < 2) return;
+  const section = new Writer();
+  writeFields(section, configFields, extensions);
+  writeFields(section, policyFields, policy);
+  out.bytes32(section.take());
+}
+
+export function readExtensions(
+  from: Reader,
+  format: number,
+): { readonly extended: Extended; readonly policy: PolicyExtensions } {
+  if (format < 2) return { extended: {}, policy: {} };
+  const section = from.bytes32(SECTION_BYTES_MAX);
+  return {
+    extended: extendedBy(readFields(section, configFields)),
+    policy: readFields(section, policyFields),
+  };
+}
