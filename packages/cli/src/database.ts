@@ -201,6 +201,10 @@ export class Database {
     return this.#db.admin.replace(gid, places, { plan });
   }
 
+  setReplicas(gid: number, stores: readonly string[], plan: boolean): Promise<ChangeResult> {
+    return this.#db.admin.setReplicas(gid, stores, { plan });
+  }
+
   cancelReplace(gid: number): Promise<MembersResult> {
     return this.#db.admin.cancelReplace(gid);
   }

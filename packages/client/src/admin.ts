@@ -117,9 +117,13 @@ export class Admin {
   /** Updates the policy. Omitted fields keep their values. */
   async policy(change: Partial<ClusterPolicy>, options: CallOptions = {}): Promise<ChangeResult> {
     checkOptions('admin.policy', change, policyRules);
-    const { auto, moveBytesPerSecond, movesPerStore, autoCompact } = change;
+    const { auto, moveBytesPerSecond, movesPerStore, autoCompact, replaceAfterMs, maintenance } = change;
     const requestId = this.#core.requestId();
-    return this.#call('policy', { requestId, auto, moveBytesPerSecond, movesPerStore, autoCompact }, options);
+    return this.#call(
+      'policy',
+      { requestId, auto, moveBytesPerSecond, movesPerStore, autoCompact, replaceAfterMs, maintenance },
+      options,
+    );
   }
 
   /**
@@ -135,7 +139,15 @@ export class Admin {
     return this.#call('replace', { ...this.#plannedChange(options), gid, from, to }, options);
   }
 
-  /** Cancels a replacement, unless the new replica is already a voter. */
+  /**
+   * Sets the stores of a group's voters, one replica at a time, while the group stays available. Resolves when the change
+   * is scheduled; it is complete when the config lists these stores. `gid` 0 is the controller group.
+   */
+  setReplicas(gid: number, stores: readonly string[], options: PlanOptions = {}): Promise<ChangeResult> {
+    return this.#call('setReplicas', { ...this.#plannedChange(options), gid, stores }, options);
+  }
+
+  /** Cancels a replacement, unless the new replica is already a voter, and the remaining steps of `setReplicas`. */
   cancelReplace(gid: number, options: CallOptions = {}): Promise<MembersResult> {
     return this.#call('cancelReplace', { requestId: this.#core.requestId(), gid }, options);
   }

@@ -288,11 +288,11 @@ export class ControllerGroup {
 }
 
 /**
- * JSON replacer for fingerprints. Omits `loads` and `damaged`, which the server adds and which may differ on
+ * JSON replacer for fingerprints. Omits `loads`, `damaged` and `unavailable`, which the server adds and which may differ on
  * a retry.
  */
 function omitServerFields(key: string, value: unknown): unknown {
-  return key === 'damaged' || value instanceof Uint8Array ? undefined : value;
+  return key === 'damaged' || key === 'unavailable' || value instanceof Uint8Array ? undefined : value;
 }
 
 /** Turns any decoding error into a refusal. Only an invariant violation stops the replica. */

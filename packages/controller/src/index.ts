@@ -50,6 +50,7 @@ export type {
   BootstrapCommand as FoundCommand,
   /** @deprecated Use `MoveControlCommand`. */
   MoveControlCommand as MoveOrderCommand,
+  RepairCommand,
 } from './commands/command.ts';
 export {
   /** @deprecated Use `ControllerResponse`. */
@@ -59,3 +60,6 @@ export {
   /** @deprecated Use `encodeControllerResponse`. */
   encodeControllerResponse as encodeControllerAnswer,
 } from './commands/response.ts';
+export { repairDelayMs } from './membership/repair.ts';
+export { INCOMING_PER_STORE_MAX } from './membership/replacements.ts';
+export { groupOf, intendedStores } from './membership/targets.ts';

@@ -35,3 +35,8 @@ export function formatGroups(gids: readonly number[]): string {
 export function formatMove(moveId: number, shards: readonly number[]): string {
   return `move ${moveId} of ${shards.length === 1 ? 'shard' : 'shards'} ${formatRanges(shards)}`;
 }
+
+/** Rounded down to whole seconds, or to minutes from two minutes on. */
+export function formatMs(ms: number): string {
+  return ms < 120_000 ? `${Math.floor(ms / 1_000)} s` : `${Math.floor(ms / 60_000)} min`;
+}

@@ -18,6 +18,8 @@ export interface Shape {
   readonly checkpointMs?: number | undefined;
   /** If set, the cluster starts at format 1, and an operator tries to finalize from this time under load on. */
   readonly finalizeAtMs?: number | undefined;
+  /** If set, an operator resizes groups, and self-repair replaces stores that are down for this long. */
+  readonly replaceAfterMs?: number | undefined;
   /** Mean time that a caller waits between a response and its next call. */
   readonly thinkMs: number;
   /** Calls that each caller starts per turn. The values are assigned to clients round-robin. */
@@ -97,6 +99,7 @@ export function shapeOf(options: SimulationOptions): Shape {
     moveTuning: pick(MOVE_TUNINGS),
     checkpointMs: checkpointMs === 'off' ? undefined : checkpointMs,
     finalizeAtMs: drawFinalizeAtMs(options),
+    replaceAfterMs: drawReplaceAfterMs(options),
     thinkMs: thinkMs ?? pick(workload === 'plain' ? LOADS_THINK_MS : COORDINATION_THINK_MS),
     bursts,
     operatorPauseMs: pick(OPERATOR_PAUSES_MS),
@@ -120,6 +123,12 @@ function drawFinalizeAtMs(options: SimulationOptions): number | undefined {
   // Transactions and watches are refused until the upgrade is finalized, which faults often postpone for long.
   const latestMs = workload === 'plain' ? seconds * 500 : 1_000;
   return Math.floor(new Prng(seed).fork('upgrade').unit() ** 2 * latestMs);
+}
+
+/** The delays are shorter than many faults, so that stores return before, during and after their replacement. */
+function drawReplaceAfterMs({ seed, repairPercent = 0 }: SimulationOptions): number | undefined {
+  const random = new Prng(seed).fork('repair');
+  return random.below(100) < repairPercent ? limits.replaceAfterMsMin + random.below(500) : undefined;
 }
 
 function meanOf(numbers: readonly number[]): number {

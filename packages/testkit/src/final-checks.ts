@@ -1,4 +1,4 @@
-import { assert, utf8Encode } from '@flotilla/base';
+import { assert, type Prng, utf8Encode } from '@flotilla/base';
 import { prefixRange, ScanCursor } from '@flotilla/client/core';
 import type { Replica } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
@@ -9,14 +9,16 @@ import {
   type ClusterConfig,
   clusterFormat,
   entryFormats,
+  type GroupRecord,
   ReadLevel,
   type ReplicaPlace,
   shardOf,
 } from '@flotilla/wire';
 import { CheckFailure } from './checkers/failure.ts';
+import { REPLICAS } from './cluster-shape.ts';
 import { findLeftovers } from './orphaned-state.ts';
 import type { SimCluster } from './sim-cluster.ts';
-import { openMoves } from './workload/admin-requests.ts';
+import { openMoves, SAME_POLICY } from './workload/admin-requests.ts';
 import { SimRead, SimWrite } from './workload/calls.ts';
 import type { CoordinationLoad } from './workload/coordination/load.ts';
 import { allKeys, EXPIRING_PREFIX, type KeySpace } from './workload/keys.ts';
@@ -37,6 +39,8 @@ export interface FinalChecksOptions {
   readonly cluster: SimCluster;
   readonly recorder: Recorder;
   readonly keys: KeySpace;
+  /** Whether the run changes the number of replicas of groups. */
+  readonly resizes?: boolean;
 }
 
 /** Checks that after the last fault the cluster converges in bounded time and leaves no orphaned state. */
@@ -44,14 +48,16 @@ export class FinalChecks {
   readonly #cluster: SimCluster;
   readonly #recorder: Recorder;
   readonly #keys: KeySpace;
+  readonly #resizes: boolean;
   readonly #client: SimClient;
   #writes = 0;
   #dueMs = 0;
 
-  constructor({ cluster, recorder, keys }: FinalChecksOptions) {
+  constructor({ cluster, recorder, keys, resizes = false }: FinalChecksOptions) {
     this.#cluster = cluster;
     this.#recorder = recorder;
     this.#keys = keys;
+    this.#resizes = resizes;
     this.#client = cluster.addClient('last', LIVENESS_MS);
   }
 
@@ -155,9 +161,12 @@ export class FinalChecks {
     do {
       for (const { storeId } of this.#config.stores) this.#request('undrain', { store: storeId });
     } while (this.#config.stores.some(({ draining }) => draining));
+    const hasTarget = (gid: number): boolean =>
+      this.#config.extensions?.replicaTargets?.some((target) => target.gid === gid) === true;
     const open = (): string[] =>
       [this.#config.controller, ...this.#config.groups].flatMap(({ gid, replicas, founders, change }) => {
-        const isWhole = change === undefined && replicas.length === founders.length;
+        const isWhole =
+          change === undefined && !hasTarget(gid) && (this.#resizes || replicas.length === founders.length);
         return isWhole && replicas.every((place) => this.#isCurrentIncarnation(place))
           ? []
           : [`group ${gid}`];
@@ -170,6 +179,38 @@ export class FinalChecks {
       for (const replica of node?.host.replicas() ?? []) this.#checkMembers(replica);
     }
     this.#cluster.world.events.tell('every group has its replicas');
+  }
+
+  /** Stops a store, and checks that every group that keeps its quorum and has a spare store moves off it. */
+  selfRepair(replaceAfterMs: number, random: Prng): void {
+    const { stores, world } = this.#cluster;
+    const groups = (): readonly GroupRecord[] => [this.#config.controller, ...this.#config.groups];
+    const isOn = ({ replicas }: GroupRecord, id: string): boolean =>
+      replicas.some(({ storeId }) => storeId === id);
+    const isRedundant = (group: GroupRecord): boolean =>
+      group.replicas.length >= REPLICAS &&
+      group.replicas.every((place) => this.#cluster.isSound(place, group));
+    this.#begin();
+    this.#request('policy', { ...SAME_POLICY, replaceAfterMs, maintenance: false });
+    const { controller } = this.#config;
+    const candidates = stores.filter(({ id }) => isRedundant(controller) || !isOn(controller, id));
+    const store = candidates[random.below(Math.max(1, candidates.length))];
+    if (store === undefined) return;
+    world.events.tell(`${store.id} stops until its replicas are rebuilt`);
+    store.isSupervised = false;
+    store.crash();
+    const left = (): number[] =>
+      groups()
+        .filter(
+          (group) => isOn(group, store.id) && isRedundant(group) && group.replicas.length < stores.length,
+        )
+        .map(({ gid }) => gid);
+    this.#within(
+      () => left().length === 0,
+      () => `self-repair did not move groups ${left().join(', ')} off ${store.id}`,
+    );
+    this.#cluster.repair(store);
+    this.endReplacements();
   }
 
   /** Checks that the config and the group's Raft membership agree. */

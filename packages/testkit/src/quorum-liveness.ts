@@ -1,4 +1,4 @@
-import type { ClusterConfig } from '@flotilla/wire';
+import { type ClusterConfig, incomingReplica } from '@flotilla/wire';
 import type { SimCluster } from './sim-cluster.ts';
 
 /** Failure modes of a store that is left unhealed. */
@@ -70,7 +70,8 @@ export class QuorumHealer {
       const { replicas, change } = group;
       // A replacement may need a quorum in both configurations.
       const next = replicas.filter((place) => place.raftId !== change?.remove);
-      const configurations = change === undefined ? [replicas] : [replicas, [...next, change.add]];
+      const incoming = incomingReplica(change);
+      const configurations = [replicas, incoming === undefined ? next : [...next, incoming]];
       return configurations.flatMap((places) => {
         const alive = places.filter((place) => this.#cluster.isSound(place, group));
         const frozen = alive.map(({ storeId }) => storeId).filter((id) => this.#frozen.has(id));

@@ -51,6 +51,7 @@ export function replayCommand(options: SimulationOptions): string {
     if (value !== undefined) words.push(`--${name} ${value}`);
   };
   add('workload', options.workload);
+  add('repair', options.repairPercent ?? 0);
   add('stores', stores);
   add('replicas', replicas);
   add('groups', groups);

@@ -42,6 +42,8 @@ const BOOTSTRAP_FAULTS: readonly FaultKind[] = [
 export const BOOTSTRAP_FAULTS_MS = 3_000;
 const BOOTSTRAP_FAULTS_CHANCE = 0.2;
 const FROZEN_CHANCE = 0.5;
+/** Numbers the outages apart from the other crashes. */
+const FIRST_OUTAGE = 1_000_000;
 
 /** Generates the schedule for the given seed and options. */
 export function drawSchedule(options: SimulationOptions): Schedule {
@@ -71,10 +73,34 @@ export function drawSchedule(options: SimulationOptions): Schedule {
   return {
     shape,
     founding: hasBootstrapFaults ? draw('founding faults', BOOTSTRAP_FAULTS_MS, early, []) : [],
-    faults: draw('faults', seconds * 1_000, (options.faults ?? fitting).filter(isTolerated), callers),
+    faults: [
+      ...draw('faults', seconds * 1_000, (options.faults ?? fitting).filter(isTolerated), callers),
+      ...(options.faults === undefined
+        ? drawOutages(random.fork('outages'), shape, stores, seconds * 1_000)
+        : []),
+    ].sort((left, right) => left.atMs - right.atMs),
     rare: drawFailpoints(random.fork('rare points')),
     frozen: random.fork('frozen?').chance(FROZEN_CHANCE) ? drawFrozen(random.fork('frozen'), stores) : [],
   };
+}
+
+/** Crashes that last about as long as self-repair waits, or longer. Other faults alone rarely start a repair. */
+function drawOutages(
+  random: Prng,
+  { replaceAfterMs }: Shape,
+  stores: readonly string[],
+  durationMs: number,
+): ScheduledFault[] {
+  if (replaceAfterMs === undefined) return [];
+  const actions: ScheduledFault[] = [];
+  for (let atMs = random.below(2_000); atMs < durationMs; atMs += random.below(4_000)) {
+    const store = stores[random.below(stores.length)] as string;
+    const strike = `crash ${FIRST_OUTAGE + actions.length}`;
+    actions.push({ atMs, kind: 'crash', store, strike });
+    atMs += Math.round(replaceAfterMs * (0.5 + 2.5 * random.unit()));
+    if (atMs < durationMs) actions.push({ atMs, kind: 'restart', store, strike });
+  }
+  return actions;
 }
 
 function drawFrozen(random: Prng, stores: readonly string[]): FrozenStore[] {

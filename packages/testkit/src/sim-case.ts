@@ -56,6 +56,8 @@ const shapeRow: ShapeRow = {
   checkpointMs: (value, place) =>
     value === undefined ? undefined : integerOf(value, place, 0, CHECKPOINT_MS_MAX),
   finalizeAtMs: (value, place) => (value === undefined ? undefined : integerOf(value, place, 0)),
+  replaceAfterMs: (value, place) =>
+    value === undefined ? undefined : integerOf(value, place, limits.replaceAfterMsMin),
   thinkMs: pause,
   bursts: (value, place) => {
     const bursts = listOf(value, place);

@@ -5,6 +5,7 @@ import { asFailure, CheckFailure } from './checkers/failure.ts';
 import type { Operation } from './checkers/history.ts';
 import { checkLinearizability } from './checkers/linearizability.ts';
 import type { MoveCounts } from './checkers/moves/move-tally.ts';
+import { RepairChecker, type RepairCounts } from './checkers/repair-checker.ts';
 import { checkScans } from './checkers/scans.ts';
 import { checkStaleReads } from './checkers/stale-reads.ts';
 import { CALLERS, CLIENTS, REPLICAS, sequentialKeySpace } from './cluster-shape.ts';
@@ -19,6 +20,7 @@ import {
   finalizer,
   moveShard,
   replacer,
+  resizer,
   routineMaintenance,
   shuffler,
 } from './workload/admin-requests.ts';
@@ -67,6 +69,8 @@ export interface SimulationOptions {
   readonly burst?: number;
   /** Mean interval between shard moves. If omitted, none are requested. */
   readonly movesMs?: number;
+  /** Percentage of seeds that change replica counts and run self-repair. Default: 0. */
+  readonly repairPercent?: number;
   /**
    * Memtable checkpoint interval. With `off`, every commit goes directly to disk. Default: derived from the
    * seed.
@@ -114,6 +118,8 @@ export interface SimulationResult {
   readonly moves: MoveCounts;
   /** Absent if the workload is `plain`. */
   readonly coordination?: Readonly<CoordinationCounts>;
+  /** Absent unless the run resizes groups and runs self-repair. */
+  readonly repair?: Readonly<RepairCounts>;
   /** Number of times that each failpoint fired. */
   readonly rare: Readonly<Record<string, number>>;
   /** Time from the end of the faults to full recovery. */
@@ -142,6 +148,7 @@ const EXTRA_GROUPS = 2;
 const CANCEL_INTERVAL_MS = 40;
 /** Pause between the restarts of a rolling upgrade, and between attempts to finalize it. */
 const UPGRADE_STEP_MS = 200;
+const RESIZE_INTERVAL_MS = 150;
 
 /**
  * Runs one seed through bootstrap, load with faults, and the final checks. A violation is returned in
@@ -189,6 +196,7 @@ class Simulation {
   readonly #operators: Operator[] = [];
   #echo: CommandReplay | undefined;
   #stepEcho: StepReplay | undefined;
+  #repairs: RepairChecker | undefined;
   readonly #schedule: Schedule;
   #faults = 0;
   #recoveryMs = 0;
@@ -229,7 +237,7 @@ class Simulation {
 
   run(): void {
     const { world } = this.#cluster;
-    const { finalizeAtMs } = this.#schedule.shape;
+    const { finalizeAtMs, replaceAfterMs } = this.#schedule.shape;
     if (finalizeAtMs !== undefined) {
       for (const store of this.#cluster.stores) store.formatMax = entryFormats.min;
     }
@@ -243,12 +251,18 @@ class Simulation {
     this.#startLoad();
     if (finalizeAtMs !== undefined) this.#startUpgrade(finalizeAtMs);
     this.#startOperators();
+    if (replaceAfterMs !== undefined) this.#startRepair(replaceAfterMs);
     world.time.advance(500);
     this.#plan(this.#schedule.faults);
     world.time.advance(this.#options.seconds * 1_000);
     const healedMs = world.time.monoMs();
     const core = this.#recover();
-    const checks = new FinalChecks({ cluster: this.#cluster, recorder: this.#recorder, keys: this.#keys });
+    const checks = new FinalChecks({
+      cluster: this.#cluster,
+      recorder: this.#recorder,
+      keys: this.#keys,
+      resizes: replaceAfterMs !== undefined,
+    });
     checks.answer([...this.#workers, ...this.#operators]);
     const isMoving = this.#options.movesMs !== undefined;
     if (isMoving) checks.endMoves();
@@ -259,6 +273,7 @@ class Simulation {
     }
     checks.endReplacements();
     checks.endUpgrade();
+    if (replaceAfterMs !== undefined) checks.selfRepair(replaceAfterMs, this.#random.fork('last outage'));
     if (isMoving) checks.balance();
     if (this.#coordination !== undefined) checks.endCoordination(this.#coordination);
     checks.converge();
@@ -384,6 +399,11 @@ class Simulation {
     );
   }
 
+  #startRepair(replaceAfterMs: number): void {
+    this.#repairs = new RepairChecker(this.#cluster, replaceAfterMs);
+    this.#startOperator('resizer', RESIZE_INTERVAL_MS, resizer(replaceAfterMs));
+  }
+
   #startOperator(name: string, meanPauseMs: number, decide: Decision): Operator {
     const { world, stores } = this.#cluster;
     const operator = new Operator({
@@ -480,6 +500,7 @@ class Simulation {
       echoes: this.#echo?.count ?? 0,
       moves: world.tally.counts,
       ...(coordination === undefined ? {} : { coordination }),
+      ...(this.#repairs === undefined ? {} : { repair: this.#repairs.counts }),
       rare: Object.fromEntries(world.rare.taken),
       recoveryMs: this.#recoveryMs,
       schedule: this.#schedule,

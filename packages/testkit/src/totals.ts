@@ -38,6 +38,7 @@ export class Totals {
     this.#virtualMs += result.virtualMs;
     for (const name of names) this.#add(name, result[name]);
     for (const [name, count] of Object.entries(result.moves)) this.#add(name, count);
+    for (const [name, count] of Object.entries(result.repair ?? {})) this.#add(name, count);
     for (const [name, count] of Object.entries(result.coordination ?? {}))
       this.#coordination[name as keyof CoordinationCounts] += count;
     for (const [kind, count] of Object.entries(result.faultCounts)) add(this.#faults, kind, count);
@@ -53,6 +54,7 @@ export class Totals {
       ...(this.#coordination.calls === 0 ? [] : [`coordination: ${formatCoordination(this.#coordination)}`]),
       `moves: ${of('begun')} begun, ${of('done')} done, ${of('cancelled')} cancelled, ${of('hit')} with faults in them, ` +
         `${of('restarted')} copies restarted, ${this.#digests} digests that differ`,
+      `replicas: ${of('added')} added, ${of('removed')} removed, ${of('repairs')} replacements ordered by self-repair`,
       `faults: ${of('faults')}, and ${of('strikes')} right after a step of a move; ${of('echoes')} writes were delivered twice`,
       `${this.#twice} seeds were run twice to compare the event hashes`,
       this.#faultTable(),

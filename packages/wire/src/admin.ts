@@ -159,6 +159,7 @@ export interface AdminParams {
   /** Undefined fields keep their values. */
   readonly policy: Change & { readonly [P in keyof ClusterPolicy]: ClusterPolicy[P] | undefined };
   readonly replace: Change & Planned & { readonly gid: number; readonly from: StoreId; readonly to: StoreId };
+  readonly setReplicas: Change & Planned & { readonly gid: number; readonly stores: readonly StoreId[] };
   readonly cancelReplace: Change & { readonly gid: number };
   readonly drain: Change & Planned & { readonly store: StoreId };
   readonly undrain: Change & { readonly store: StoreId };
@@ -188,6 +189,7 @@ export interface AdminResults {
   readonly cancel: ChangeResult;
   readonly policy: ChangeResult;
   readonly replace: MembersResult;
+  readonly setReplicas: ChangeResult;
   readonly cancelReplace: MembersResult;
   readonly drain: MembersResult;
   readonly undrain: MembersResult;
@@ -289,9 +291,21 @@ export function parseAdminRequest(value: ControlValue): AdminRequest {
         count(value, 'params.movesPerStore', limits.movesPerStoreMax),
       );
       const autoCompact = optional(params.autoCompact, (value) => flag(value, 'params.autoCompact'));
+      const replaceAfterMs = optional(params.replaceAfterMs, (value) =>
+        count(value, 'params.replaceAfterMs'),
+      );
+      const maintenance = optional(params.maintenance, (value) => flag(value, 'params.maintenance'));
       return {
         method: 'policy',
-        params: { requestId: requestId(), auto, moveBytesPerSecond, movesPerStore, autoCompact },
+        params: {
+          requestId: requestId(),
+          auto,
+          moveBytesPerSecond,
+          movesPerStore,
+          autoCompact,
+          replaceAfterMs,
+          maintenance,
+        },
       };
     }
     case 'replace': {
@@ -299,6 +313,11 @@ export function parseAdminRequest(value: ControlValue): AdminRequest {
       const to = storeId(params.to, 'params.to');
       const group = count(params.gid, 'params.gid', GID_MAX);
       return { method: 'replace', params: { requestId: requestId(), plan: plan(), gid: group, from, to } };
+    }
+    case 'setReplicas': {
+      const stores = list(params.stores, 'params.stores', limits.replicasPerGroup, storeId);
+      const group = count(params.gid, 'params.gid', GID_MAX);
+      return { method: 'setReplicas', params: { requestId: requestId(), plan: plan(), gid: group, stores } };
     }
     case 'cancelReplace': {
       const group = count(params.gid, 'params.gid', GID_MAX);
@@ -471,6 +490,7 @@ const results: { readonly [M in AdminMethod]: (value: ControlValue) => AdminResu
   cancel: changeResult,
   policy: changeResult,
   replace: membersResult,
+  setReplicas: changeResult,
   cancelReplace: membersResult,
   drain: membersResult,
   undrain: membersResult,

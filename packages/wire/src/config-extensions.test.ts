@@ -19,8 +19,8 @@ const plain: ClusterConfig = {
 const extended: ClusterConfig = {
   ...plain,
   number: 2,
-  policy: { ...defaultPolicy, autoCompact: true },
-  extensions: { replicaTargets: [{ gid: 0, stores: ['a', 'b'] }] },
+  policy: { ...defaultPolicy, autoCompact: true, replaceAfterMs: 600_000, maintenance: false },
+  extensions: { replicaTargets: [{ gid: 0, stores: ['a', 'b'], removeFirst: ['c'] }] },
 };
 
 function encoded(config: ClusterConfig): Uint8Array {
@@ -51,7 +51,7 @@ test('a protocol 1 client receives the format 1 layout', () => {
 });
 
 test('an unknown field is skipped', () => {
-  const bytes = encoded({ ...plain, policy: extended.policy });
+  const bytes = encoded({ ...plain, policy: { ...defaultPolicy, autoCompact: true } });
   const firstTagAt = 6;
   bytes[firstTagAt] = 255;
   expect(readConfig(bytes)).toStrictEqual(plain);

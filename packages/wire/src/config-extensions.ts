@@ -15,6 +15,8 @@ import { limits } from './limits.ts';
 export interface ReplicaTarget {
   readonly gid: number;
   readonly stores: readonly StoreId[];
+  /** Stores whose replicas were unavailable when the target was set. Removing another one first could lose the quorum. */
+  readonly removeFirst: readonly StoreId[];
 }
 
 /** Every delta repeats these fields, so keep them small. */
@@ -29,29 +31,45 @@ const configFields: FieldTable<ConfigExtensions> = {
     tag: 1,
     write(out, targets) {
       out.u32(targets.length);
-      for (const { gid, stores } of targets) {
+      for (const { gid, stores, removeFirst } of targets) {
         out.u32(gid);
-        out.u32(stores.length);
-        for (const storeId of stores) out.text(storeId);
+        writeStoreIds(out, stores);
+        writeStoreIds(out, removeFirst);
       }
     },
     read: (from) =>
       Array.from({ length: from.count(limits.groupsMax + 1, 8) }, () => ({
         gid: from.u32(),
-        stores: Array.from({ length: from.count(limits.replicasPerGroup, 1) }, () => from.text(64)),
+        stores: readStoreIds(from),
+        removeFirst: readStoreIds(from),
       })),
   },
 };
+
+function writeStoreIds(out: Writer, storeIds: readonly StoreId[]): void {
+  out.u32(storeIds.length);
+  for (const storeId of storeIds) out.text(storeId);
+}
+
+function readStoreIds(from: Reader): StoreId[] {
+  return Array.from({ length: from.count(limits.replicasPerGroup, 1) }, () => from.text(64));
+}
 
 /** An absent setting is off. */
 export interface PolicyExtensions {
   /** Compact a store's state file when most of it is free. */
   readonly autoCompact?: boolean;
+  /** How long a store may be down before its replicas are rebuilt on other stores; 0 turns self-repair off. */
+  readonly replaceAfterMs?: number;
+  /** Maintenance mode, which suspends self-repair. */
+  readonly maintenance?: boolean;
 }
 
 /** Tags 128 to 255. */
 const policyFields: FieldTable<PolicyExtensions> = {
   autoCompact: { tag: 128, write: (out, isOn) => out.bool(isOn), read: (from) => from.bool() },
+  replaceAfterMs: { tag: 129, write: (out, ms) => out.u53(ms), read: (from) => from.u53() },
+  maintenance: { tag: 130, write: (out, isOn) => out.bool(isOn), read: (from) => from.bool() },
 };
 
 interface Field<V> {

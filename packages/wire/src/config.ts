@@ -67,15 +67,24 @@ export interface ReplicaPlace {
   readonly storeIncarnation: string;
 }
 
-/** A pending replacement of one replica by another. */
+/** A pending replacement of one replica by another or, since format 2, the addition or removal of one. */
 export interface MemberChange {
   /** Number of the config that ordered it. */
   readonly id: number;
+  /** {@link NO_REPLICA} for a removal. */
   readonly add: ReplicaPlace;
-  /** Raft ID of the outgoing replica, which stays in `replicas` until the change completes. */
+  /** Raft ID of the outgoing replica, which stays in `replicas` until the change completes; 0 for an addition. */
   readonly remove: RaftId;
   /** Cancellation was requested; it may be too late to take effect. */
   readonly cancelling: boolean;
+}
+
+/** A placeholder keeps the format 1 layout, which protocol 1 clients read. */
+export const NO_REPLICA: ReplicaPlace = { raftId: 0, storeId: '', storeIncarnation: '' };
+
+/** Returns the replica that a change adds, if any. */
+export function incomingReplica(change: MemberChange | undefined): ReplicaPlace | undefined {
+  return change?.add.raftId === NO_REPLICA.raftId ? undefined : change?.add;
 }
 
 export interface GroupRecord {

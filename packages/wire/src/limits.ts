@@ -44,6 +44,8 @@ export const limits = {
   /** Entries of a change index that one `TrimExport` drops, and the rest of their last revision. */
   trimEntries: 4096,
   movesPerStoreMax: 64,
+  /** The shortest time after which self-repair may replace a store's replicas. */
+  replaceAfterMsMin: 1_000,
   /** The name of a system item: a type byte and an ID. */
   systemNameBytes: 1101,
 } as const;

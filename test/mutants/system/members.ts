@@ -31,8 +31,8 @@ const rows: readonly Row[] = [
     ['membership', 'liveness', 'durability', 'no error'],
     moving,
     step(
-      "command: isVoter ? 'membersChanged' : 'membersUnchanged'",
-      "command: isVoter && !cancelling ? 'membersChanged' : 'membersUnchanged'",
+      "command: isDone ? 'membersChanged' : 'membersUnchanged'",
+      "command: isDone && !cancelling ? 'membersChanged' : 'membersUnchanged'",
     ),
   ],
   [
@@ -41,8 +41,8 @@ const rows: readonly Row[] = [
     ['liveness'],
     moving,
     reconciler(
-      '  return change === undefined ? replicas : [...replicas, change.add];',
-      '  return change === undefined ? replicas : replicas;',
+      '  return incoming === undefined ? replicas : [...replicas, incoming];',
+      '  return incoming === undefined ? replicas : replicas;',
     ),
   ],
   [

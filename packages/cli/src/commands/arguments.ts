@@ -25,7 +25,7 @@ export function storeIdOf(text: string, place: string): string {
   );
 }
 
-function storesOf(text: string, place: string): string[] {
+export function storeListOf(text: string, place: string): string[] {
   const ids = text.split(',').map((id) => storeIdOf(id.trim(), place));
   const twice = ids.find((id, at) => ids.indexOf(id) !== at);
   if (twice !== undefined)
@@ -34,6 +34,11 @@ function storesOf(text: string, place: string): string[] {
     throw new CommandFailure(`too many replicas (${ids.length}): a group has 1 to ${REPLICAS_MAX}`);
   }
   return ids;
+}
+
+export function switchOf(place: string, text: string): boolean {
+  if (text === 'on' || text === 'off') return text === 'on';
+  throw new CommandFailure(`${place}: "${text}" is neither on nor off`);
 }
 
 /** Parses either one group ID with `--stores`, or any number of `3=s1,s2,s3` and `3`, which names no stores. */
@@ -49,8 +54,8 @@ export function groupsOf(
     if (at !== -1 && stores !== undefined) {
       throw new CommandFailure(`--stores and ${arg} are mutually exclusive: list a group's stores once`);
     }
-    if (at !== -1) groups[gid] = storesOf(arg.slice(at + 1), arg);
-    else groups[gid] = stores === undefined ? undefined : storesOf(stores, '--stores');
+    if (at !== -1) groups[gid] = storeListOf(arg.slice(at + 1), arg);
+    else groups[gid] = stores === undefined ? undefined : storeListOf(stores, '--stores');
   }
   if (args.length > 1 && stores !== undefined) {
     throw new CommandFailure('--stores is for one group: write 3=s1,s2,s3 4=s4,s5,s6 for several');

@@ -8,8 +8,9 @@ import { placementAfter, placementWarnings, type Topology } from '../members/pla
 import { activeReplacements, type Watched } from '../members/progress.ts';
 import { watchReplicas } from '../members/watch.ts';
 import { interrupted, untilSignal } from '../moves/until-signal.ts';
-import { gidOf, storeIdOf } from './arguments.ts';
+import { gidOf, storeIdOf, storeListOf } from './arguments.ts';
 import { printChange } from './change.ts';
+import { actions, maintenance } from './repair.ts';
 
 /** Membership commands. They wait for completion, but the change continues if they are interrupted. */
 
@@ -17,7 +18,11 @@ function planOption(command: Command): void {
   command.option('--plan', 'dry run: show which replicas would move');
 }
 
-async function printResult({ output }: Context, result: MembersResult, onlyPlan: boolean): Promise<void> {
+async function printResult(
+  { output }: Context,
+  result: Pick<MembersResult, 'message'>,
+  onlyPlan: boolean,
+): Promise<void> {
   if (output.json) await output.value(result);
   else for (const line of result.message.split('\n')) await output.line(onlyPlan ? `plan: ${line}` : line);
   await output.flush();
@@ -107,6 +112,42 @@ const replace: CommandSpec = {
   },
 };
 
+const replicas: CommandSpec = {
+  usage: 'replicas <gid>',
+  summary: 'show or set the stores of a group (0: the controller), which also sets its number of replicas',
+  examples: ['replicas 0 --stores s1,s2,s3', 'replicas 1 --stores s1,s2,s3,s4,s5 --plan'],
+  options: (command: Command) => {
+    command.option('--stores <ids>', 'all stores that are to hold a replica, separated by commas');
+    planOption(command);
+  },
+  async run(context, args, options) {
+    const gid = gidOf(args[0] as string, 0);
+    const onlyPlan = options.plan === true;
+    if (options.stores === undefined) {
+      if (onlyPlan)
+        throw new CommandFailure(`specify the stores: flotilla replicas ${gid} --stores a,b,c --plan`);
+      const stores = await storesOf(await context.database(), gid);
+      if (stores.length === 0) throw new CommandFailure(`there is no group ${gid}: see flotilla config`);
+      await printStores(context, gid, stores);
+      return;
+    }
+    const wanted = storeListOf(String(options.stores), '--stores');
+    const database = await context.database();
+    const before = await database.status();
+    const result = await database.setReplicas(gid, wanted, onlyPlan);
+    for (const warning of placementWarnings({ [gid]: wanted }, before)) context.output.note(warning);
+    await printResult(context, result, onlyPlan);
+    if (onlyPlan) return;
+    await wait(context, database, { gid });
+    const stores = await storesOf(database, gid);
+    if (stores.toSorted().join() !== wanted.toSorted().join()) {
+      const state = stores.length === 0 ? 'was removed' : `runs on ${stores.join(', ')}`;
+      throw new CommandFailure(`the change was cancelled or superseded: group ${gid} ${state}`);
+    }
+    await printStores(context, gid, stores);
+  },
+};
+
 const drain: CommandSpec = {
   usage: 'drain <stores...>',
   summary: 'move all replicas off stores so that they can be decommissioned',
@@ -154,4 +195,11 @@ const forget: CommandSpec = {
   },
 };
 
-export const memberCommands: readonly CommandSpec[] = [replace, drain, forget];
+export const memberCommands: readonly CommandSpec[] = [
+  replace,
+  replicas,
+  drain,
+  forget,
+  maintenance,
+  actions,
+];

@@ -1,10 +1,10 @@
-import { parseBytes, sizeText } from '@flotilla/server/texts';
+import { durationText, parseBytes, parseDuration, sizeText } from '@flotilla/server/texts';
 import type { Command } from 'commander';
 import type { CommandSpec, Options } from '../command-spec.ts';
 import type { PolicyChange } from '../database.ts';
 import { CommandFailure } from '../failure.ts';
 import { followMoves, printMoves } from '../moves/follow.ts';
-import { gidOf, moveOf, numberOf } from './arguments.ts';
+import { gidOf, moveOf, numberOf, switchOf } from './arguments.ts';
 import { planOption, printChange } from './change.ts';
 
 /** Commands for moving shards between groups. */
@@ -66,9 +66,18 @@ function onMove(verb: 'pause' | 'resume' | 'cancel', summary: string): CommandSp
   };
 }
 
-function switchOf(flag: string, text: string): boolean {
-  if (text === 'on' || text === 'off') return text === 'on';
-  throw new CommandFailure(`${flag}: "${text}" is neither on nor off`);
+const REPLACE_AFTER_MS_MIN = 1_000;
+
+function replaceAfterOf(text: string): number {
+  if (text === 'off') return 0;
+  try {
+    const ms = Math.round(parseDuration(text));
+    if (ms >= REPLACE_AFTER_MS_MIN) return ms;
+  } catch {}
+  const least = durationText(REPLACE_AFTER_MS_MIN);
+  throw new CommandFailure(
+    `--replace-after: "${text}" is not a delay: use at least ${least}, like 10m, or off`,
+  );
 }
 
 function rateOf(text: string): number {
@@ -92,25 +101,27 @@ function movesPerStoreOf(text: string): number {
   );
 }
 
-function policyOf({ auto, moveRate, movesPerStore, autoCompact }: Options): PolicyChange {
+function policyOf({ auto, moveRate, movesPerStore, autoCompact, replaceAfter }: Options): PolicyChange {
   return {
     ...(auto === undefined ? {} : { auto: switchOf('--auto', String(auto)) }),
     ...(moveRate === undefined ? {} : { moveBytesPerSecond: rateOf(String(moveRate)) }),
     ...(movesPerStore === undefined ? {} : { movesPerStore: movesPerStoreOf(String(movesPerStore)) }),
     ...(autoCompact === undefined ? {} : { autoCompact: switchOf('--auto-compact', String(autoCompact)) }),
+    ...(replaceAfter === undefined ? {} : { replaceAfterMs: replaceAfterOf(String(replaceAfter)) }),
   };
 }
 
 const policy: CommandSpec = {
   usage: 'policy',
-  summary: 'show or set the rebalancing policy and shard move limits',
+  summary: 'show or set the policy for rebalancing, shard moves, compaction and self-repair',
   examples: ['policy', 'policy --auto on --move-rate 16MB --moves-per-store 2'],
   options: (command: Command) => {
     command
       .option('--auto <switch>', 'automatic rebalancing: on or off')
       .option('--move-rate <rate>', 'maximum bytes per second copied to each store, or unlimited')
       .option('--moves-per-store <n>', 'maximum concurrent moves to each store')
-      .option('--auto-compact <switch>', 'automatic compaction of state files: on or off');
+      .option('--auto-compact <switch>', 'automatic compaction of state files: on or off')
+      .option('--replace-after <time>', 'rebuild the replicas of a store that is down for this long, or off');
   },
   async run(context, _args, options) {
     const { output } = context;
@@ -130,6 +141,7 @@ const policy: CommandSpec = {
     await output.line(`move-rate ${rate}`);
     await output.line(`moves-per-store ${now.movesPerStore}`);
     await output.line(`auto-compact ${now.autoCompact === true ? 'on' : 'off'}`);
+    await output.line(`replace-after ${now.replaceAfterMs ? durationText(now.replaceAfterMs) : 'off'}`);
   },
 };
 

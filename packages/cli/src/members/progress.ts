@@ -11,14 +11,17 @@ export type ReplicaPhase =
   | 'copying'
   /** The new replica is promoted and the old one is being removed. */
   | 'joining'
+  /** A replica is being removed without a replacement. */
+  | 'removing'
   | 'cancelling'
   /** The group has lost its quorum. */
   | 'blocked';
 
 export interface ReplicaProgress {
   readonly gid: number;
+  /** Empty for an addition. */
   readonly from: string;
-  /** Empty until a target is chosen. */
+  /** Empty for a removal, and until a target is chosen. */
   readonly to: string;
   readonly phase: ReplicaPhase;
   /** Entries that the new replica lacks, if known. */
@@ -37,25 +40,33 @@ export function activeReplacements(
 ): readonly ReplicaProgress[] {
   return steps(config, status, watched).map((step) => {
     const group = status.groups.find(({ gid }) => gid === step.gid);
-    if (group?.leader !== '') return step;
-    const missing = group.replicas.filter(({ role }) => role === 'unknown').map(({ storeId }) => storeId);
+    const isRemoval = step.phase === 'removing';
+    if (group === undefined || (group.leader !== '' && !isRemoval)) return step;
+    // A removal needs a quorum of the replicas that remain.
+    const needed = group.replicas.filter(({ storeId }) => !isRemoval || storeId !== step.from);
+    const missing = needed.filter(({ role }) => role === 'unknown').map(({ storeId }) => storeId);
     // With a quorum, the group is only holding an election.
-    if (2 * missing.length < group.replicas.length) return step;
+    if (2 * missing.length < needed.length) return step;
     return { ...step, phase: 'blocked', lag: undefined, missing };
   });
 }
 
 function steps(config: ClusterConfig, status: ClusterStatus, watched: Watched): readonly ReplicaProgress[] {
   return [config.controller, ...config.groups].flatMap(({ gid, replicas, change }): ReplicaProgress[] => {
-    const from = replicas.find((place) => place.raftId === change?.remove)?.storeId;
+    const from = replicas.find((place) => place.raftId === change?.remove)?.storeId ?? '';
     const isWatched = 'gid' in watched ? gid === watched.gid : from === watched.store;
-    if (change === undefined || from === undefined || !isWatched) {
+    const hasTarget = config.extensions?.replicaTargets?.some((target) => target.gid === gid) === true;
+    if (change === undefined && isWatched && hasTarget) {
+      return [{ gid, from: '', to: '', phase: 'queued', lag: undefined }];
+    }
+    if (change === undefined || !isWatched) {
       const isHeld = 'store' in watched && replicas.some((place) => place.storeId === watched.store);
       return isHeld ? [{ gid, from: watched.store, to: '', phase: 'queued', lag: undefined }] : [];
     }
     const seen = status.groups.find((group) => group.gid === gid);
     const progress = { gid, from, to: change.add.storeId };
     if (change.cancelling) return [{ ...progress, phase: 'cancelling', lag: undefined }];
+    if (progress.to === '') return [{ ...progress, phase: 'removing', lag: undefined }];
     const { role = 'unknown', match = 0 } = seen?.incoming ?? {};
     if (role === 'unknown') return [{ ...progress, phase: 'waiting', lag: undefined }];
     if (role !== 'learner') return [{ ...progress, phase: 'joining', lag: 0 }];
@@ -69,6 +80,7 @@ const phaseLabels: Readonly<Record<ReplicaPhase, string>> = {
   waiting: 'waiting for the new store',
   copying: 'copying',
   joining: 'joining',
+  removing: 'removing',
   cancelling: 'cancelling',
   blocked: 'waiting for a quorum',
 };
@@ -76,7 +88,7 @@ const phaseLabels: Readonly<Record<ReplicaPhase, string>> = {
 /** `group 1  s3 -> s4  copying, 3,120 entries to go`. */
 export function progressText({ gid, from, to, phase, lag, missing }: ReplicaProgress): string {
   const name = gid === 0 ? 'controller' : `group ${gid}`;
-  const way = to === '' ? from : `${from} -> ${to}`;
+  const way = [from, to].filter((storeId) => storeId !== '').join(' -> ');
   const left = phase === 'copying' && lag !== undefined ? `, ${plural(lag, 'entry', 'entries')} to go` : '';
   const why =
     missing === undefined

@@ -52,7 +52,7 @@ async function printPhase(
   printed: Map<number, string>,
   output: Output,
 ): Promise<void> {
-  const phase = `${each.phase} ${each.to}`;
+  const phase = `${each.phase} ${each.from} ${each.to}`;
   if (printed.get(each.gid) === phase) return;
   printed.set(each.gid, phase);
   await (output.json ? output.value(each) : output.line(progressText(each)));

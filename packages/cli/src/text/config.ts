@@ -51,7 +51,7 @@ export function rangesText(numbers: readonly number[]): string {
   return parts.join(',');
 }
 
-function timestampText(atMs: number): string {
+export function timestampText(atMs: number): string {
   return atMs === 0
     ? 'unknown'
     : new Date(atMs)

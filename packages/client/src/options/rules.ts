@@ -142,11 +142,18 @@ export const adminPlanRules: OptionRules = {
   suggest: () => 'use { plan: true } for a dry run, and pass several values as one array',
 };
 
-const policy = ['auto', 'moveBytesPerSecond', 'movesPerStore', 'autoCompact'];
+const policy = [
+  'auto',
+  'moveBytesPerSecond',
+  'movesPerStore',
+  'autoCompact',
+  'replaceAfterMs',
+  'maintenance',
+];
 
 export const policyRules: OptionRules = {
   names: policy,
-  booleans: ['auto', 'autoCompact'],
+  booleans: ['auto', 'autoCompact', 'maintenance'],
   essential: policy,
   harmful: adviceByName({ 'this change has no dry run, and would be executed': PREVIEWS }),
   suggest: () => 'use, for example, { auto: true }',

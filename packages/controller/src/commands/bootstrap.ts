@@ -5,7 +5,7 @@ import type { BootstrapCommand } from './command.ts';
 import { type ControllerView, type Decision, refused, unchanged } from './decision.ts';
 
 /** An upgraded cluster keeps its policy, in which these settings are off. */
-const NEW_CLUSTER_POLICY: ClusterPolicy = { ...defaultPolicy, autoCompact: true };
+const NEW_CLUSTER_POLICY: ClusterPolicy = { ...defaultPolicy, autoCompact: true, replaceAfterMs: 600_000 };
 
 /**
  * The first entry of group 0 permanently sets the cluster ID and shard count. Successive leaders may each

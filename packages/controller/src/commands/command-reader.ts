@@ -130,9 +130,11 @@ function reportedMoves(value: ControlValue, where: string): readonly ReportedMov
 }
 
 function policyExtensions(value: ControlValue, where: string): PolicyExtensions {
-  const { autoCompact } = fields(value, where);
+  const { autoCompact, replaceAfterMs, maintenance } = fields(value, where);
   return {
     ...optional(autoCompact, (value) => ({ autoCompact: flag(value, 'autoCompact') })),
+    ...optional(replaceAfterMs, (value) => ({ replaceAfterMs: count(value, 'replaceAfterMs') })),
+    ...optional(maintenance, (value) => ({ maintenance: flag(value, 'maintenance') })),
   };
 }
 
@@ -214,6 +216,23 @@ export function parseControllerCommand(
         from: storeId(from.from, 'from'),
         to: storeId(from.to, 'to'),
         damaged: optional(from.damaged, (value) => count(value, 'damaged')),
+      };
+    case 'setReplicas':
+      if (format < 2) break;
+      return {
+        kind,
+        gid: count(from.gid, 'gid', GID_MAX),
+        stores: list(from.stores, 'stores', limits.replicasPerGroup, storeId),
+        unavailable: list(from.unavailable, 'unavailable', limits.replicasPerGroup, storeId),
+      };
+    case 'repair':
+      if (format < 2) break;
+      return {
+        kind,
+        gid: count(from.gid, 'gid', GID_MAX),
+        from: storeId(from.from, 'from'),
+        to: storeId(from.to, 'to'),
+        downMs: count(from.downMs, 'downMs'),
       };
     case 'cancelReplace':
       return { kind: 'cancelReplace', gid: count(from.gid, 'gid', GID_MAX) };

@@ -107,6 +107,25 @@ export interface ReplaceCommand {
   readonly damaged: RaftId | undefined;
 }
 
+/** Sets the stores of a group's voters. Since format 2. */
+export interface SetReplicasCommand {
+  readonly kind: 'setReplicas';
+  readonly gid: number;
+  readonly stores: readonly StoreId[];
+  /** The members whose replicas the leader found unavailable. */
+  readonly unavailable: readonly StoreId[];
+}
+
+/** Self-repair: moves a group's replica off a store that is down. Since format 2. */
+export interface RepairCommand {
+  readonly kind: 'repair';
+  readonly gid: number;
+  readonly from: StoreId;
+  readonly to: StoreId;
+  /** How long the leader has seen `from` down. */
+  readonly downMs: number;
+}
+
 /** Cancels a group's open membership change, unless it is past its commit point. */
 export interface CancelReplaceCommand {
   readonly kind: 'cancelReplace';
@@ -150,6 +169,8 @@ export type ControllerCommand =
   | PolicyCommand
   | ReportCommand
   | ReplaceCommand
+  | SetReplicasCommand
+  | RepairCommand
   | CancelReplaceCommand
   | DrainCommand
   | ForgetCommand
@@ -164,6 +185,7 @@ export interface ControllerRequest {
 
 /** A command's `format` is encoded as the format of its entry, so a binary that lacks the format cannot apply it. */
 export function entryFormatOf(command: ControllerCommand): number {
+  if (command.kind === 'setReplicas' || command.kind === 'repair') return 2;
   if (command.kind === 'policy' && command.extensions !== undefined) return 2;
   return ('format' in command ? command.format : undefined) ?? CONTROLLER_ENTRY_FORMAT;
 }

@@ -1,6 +1,8 @@
 import { drain, undrain } from '../membership/drain.ts';
 import { forget } from '../membership/forget.ts';
 import { cancelReplace, endChange, replace } from '../membership/members.ts';
+import { repair } from '../membership/repair.ts';
+import { setReplicas } from '../membership/set-replicas.ts';
 import { registerStore } from '../membership/stores.ts';
 import { bootstrap } from './bootstrap.ts';
 import type { ControllerCommand } from './command.ts';
@@ -44,6 +46,10 @@ export function decide(view: ControllerView, command: ControllerCommand): Decisi
       return settle(view.config, command.kind, command.moves);
     case 'replace':
       return replace(view.config, command);
+    case 'setReplicas':
+      return setReplicas(view.config, command);
+    case 'repair':
+      return repair(view.config, command);
     case 'cancelReplace':
       return cancelReplace(view.config, command.gid);
     case 'drain':

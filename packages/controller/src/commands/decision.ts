@@ -11,6 +11,7 @@ import {
   type StoreRecord,
 } from '@flotilla/wire';
 import { scheduleReplacements } from '../membership/replacements.ts';
+import { openTargets } from '../membership/targets.ts';
 import { type RefusalCode, truncate } from './response.ts';
 
 const CAUSE_LENGTH_MAX = 300;
@@ -84,10 +85,12 @@ export function changedConfig(
     stores: change.stores ?? config.stores,
     policy: change.policy ?? config.policy,
     format: change.format ?? clusterFormat(config),
-    ...extendedBy({ ...config.extensions, ...change.extensions }),
   };
-  const { groups, controller } = scheduleReplacements(next);
-  return { ...next, groups, controller };
+  const extensions = { ...config.extensions, ...change.extensions };
+  const replicaTargets = openTargets({ ...next, extensions });
+  const extended = { ...next, ...extendedBy({ ...extensions, replicaTargets }) };
+  const { groups, controller } = scheduleReplacements(extended);
+  return { ...extended, groups, controller };
 }
 
 export type Decision = Refused | Unchanged | Changed;

@@ -39,7 +39,10 @@ export function join(config: ClusterConfig, wanted: readonly JoinGroup[]): Decis
   const lines = fresh.map(({ gid, stores }) => `group ${gid} founded on ${formatList(stores)}`);
   if (rejoining.length > 0)
     lines.push(`${formatGroups(rejoining)} ${rejoining.length === 1 ? 'stays' : 'stay'} after all`);
-  lines.push(...describeShardChanges(config, { ...config, groups: all, shards }), ...warnings(fresh));
+  lines.push(
+    ...describeShardChanges(config, { ...config, groups: all, shards }),
+    ...replicaCountWarnings(fresh),
+  );
   return {
     kind: 'changed',
     cause: `join ${formatList(joined)}`,
@@ -67,7 +70,7 @@ function validate(config: ClusterConfig, groups: readonly JoinGroup[]): Refused 
   return undefined;
 }
 
-function checkReplicaSet(group: JoinGroup): Refused | undefined {
+export function checkReplicaSet(group: JoinGroup): Refused | undefined {
   const most = limits.replicasPerGroup;
   if (group.stores.length === 0) {
     return refused('bad-replicas', `group ${group.gid} names no store: name 1 to ${most}, best 3`);
@@ -142,7 +145,7 @@ function createGroup(config: ClusterConfig, group: JoinGroup, number: number): G
   return newGroupRecord(group.gid, number, group.stores.map(place));
 }
 
-function warnings(groups: readonly JoinGroup[]): readonly string[] {
+export function replicaCountWarnings(groups: readonly JoinGroup[]): readonly string[] {
   return groups.flatMap(({ gid, stores }) => {
     const found: string[] = [];
     if (stores.length % 2 === 0) {

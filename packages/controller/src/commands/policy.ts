@@ -1,9 +1,18 @@
-import { type ClusterConfig, type ClusterPolicy, clusterFormat, samePolicy } from '@flotilla/wire';
+import { type ClusterConfig, type ClusterPolicy, clusterFormat, limits, samePolicy } from '@flotilla/wire';
+import { formatMs } from '../text.ts';
 import type { PolicyCommand } from './command.ts';
-import { type Decision, unchanged } from './decision.ts';
+import { type Decision, refused, unchanged } from './decision.ts';
 
 /** Updates the policy. Omitted fields keep their current value. */
 export function setPolicy(config: ClusterConfig, command: PolicyCommand): Decision {
+  const { replaceAfterMs = 0 } = command.extensions ?? {};
+  if (replaceAfterMs > 0 && replaceAfterMs < limits.replaceAfterMsMin) {
+    const least = formatMs(limits.replaceAfterMsMin);
+    return refused(
+      'bad-request',
+      `self-repair cannot start after ${replaceAfterMs} ms: allow at least ${least}`,
+    );
+  }
   const now = config.policy;
   const policy: ClusterPolicy = {
     ...now,
@@ -25,8 +34,13 @@ function policyText({ auto, moveBytesPerSecond, movesPerStore }: ClusterPolicy):
 
 /** Names only the settings that the command sets. */
 function extensionsText({ extensions = {} }: PolicyCommand): string {
-  const { autoCompact } = extensions;
-  return autoCompact === undefined ? '' : `; automatic compaction ${autoCompact ? 'on' : 'off'}`;
+  const { autoCompact, replaceAfterMs, maintenance } = extensions;
+  let text = '';
+  if (autoCompact !== undefined) text += `; automatic compaction ${autoCompact ? 'on' : 'off'}`;
+  if (replaceAfterMs !== undefined)
+    text += `; self-repair ${replaceAfterMs === 0 ? 'off' : `after ${formatMs(replaceAfterMs)}`}`;
+  if (maintenance !== undefined) text += `; maintenance mode ${maintenance ? 'on' : 'off'}`;
+  return text;
 }
 
 /** The text is stored, so it must match that of older binaries while the cluster uses format 1. */

@@ -1,18 +1,14 @@
 import type { StoreId } from '@flotilla/base';
-import type { ClusterConfig, GroupRecord, ReplicaPlace } from '@flotilla/wire';
+import { type ClusterConfig, type GroupRecord, incomingReplica, type ReplicaPlace } from '@flotilla/wire';
 import type { MembersCommand, ReplaceCommand } from '../commands/command.ts';
-import { type Changed, type Decision, refused, unchanged } from '../commands/decision.ts';
+import { type Changed, type Decision, type Refused, refused, unchanged } from '../commands/decision.ts';
 import { unknownStores } from '../commands/join.ts';
 import { unknownGroups } from '../commands/leave.ts';
 import { formatList } from '../text.ts';
 import { beginReplacement, completeReplacement } from './replacements.ts';
+import { groupOf, type TargetStep, targetOf, withTarget } from './targets.ts';
 
 /** Replica replacement: manual requests, cancellation and completion. */
-
-/** ID 0 returns the controller group. */
-function groupOf(config: ClusterConfig, gid: number): GroupRecord | undefined {
-  return gid === 0 ? config.controller : config.groups.find((group) => group.gid === gid);
-}
 
 export function nameOf({ gid }: Pick<GroupRecord, 'gid'>): string {
   return gid === 0 ? 'the controller group' : `group ${gid}`;
@@ -23,13 +19,9 @@ export function replace(config: ClusterConfig, { gid, from, to, damaged }: Repla
   if (group === undefined) return unknownGroups(config, [gid]);
   const name = nameOf(group);
   if (group.change !== undefined) {
-    const open = changeText(group);
-    const isSame = open === `${from} by ${to}` && !group.change.cancelling;
-    if (isSame) return unchanged(`${name} replaces ${open} already`);
-    return refused(
-      'change-open',
-      `${name} replaces ${open}, and one replica at a time: wait for that, or end it with flotilla replace ${gid} --cancel`,
-    );
+    const { add, remove } = openStep(group);
+    const isSame = remove?.storeId === from && add === to && !group.change.cancelling;
+    return isSame ? unchanged(`${name} replaces ${from} by ${to} already`) : changeOpen(group);
   }
   const outgoing = replicaOn(group, from);
   if (outgoing === undefined) {
@@ -68,8 +60,26 @@ export function replace(config: ClusterConfig, { gid, from, to, damaged }: Repla
   );
 }
 
-/** Cancels a manual replacement. One caused by a drain or a lost disk would only be scheduled again. */
+export function changeOpen(group: GroupRecord): Refused {
+  const advice = `wait for that, or end it with flotilla replace ${group.gid} --cancel`;
+  return refused(
+    'change-open',
+    `${nameOf(group)} ${changeText(group, 'present')}, and one replica at a time: ${advice}`,
+  );
+}
+
+/** Cancels the open change of a group and drops its target. */
 export function cancelReplace(config: ClusterConfig, gid: number): Decision {
+  const decision = cancelChange(config, gid);
+  if (targetOf(config, gid) === undefined) return decision;
+  const extensions = { replicaTargets: withTarget(config, gid, undefined) };
+  if (decision.kind === 'changed') return { ...decision, extensions };
+  const cause = `cancel the remaining replica changes of ${nameOf({ gid })}`;
+  return { kind: 'changed', cause, message: `${cause}; ${decision.message}`, extensions };
+}
+
+/** A change caused by a drain or a lost disk is not cancelled, because it would only be scheduled again. */
+function cancelChange(config: ClusterConfig, gid: number): Decision {
   const group = groupOf(config, gid);
   if (group === undefined) return unknownGroups(config, [gid]);
   const name = nameOf(group);
@@ -106,14 +116,13 @@ export function endChange(config: ClusterConfig, { kind, gid, incarnation, id }:
     return unchanged('this change of members is not open');
   }
   const name = nameOf(group);
-  const text = changeText(group);
   if (kind === 'membersFailed') {
     if (change.cancelling) return unchanged(`${name} goes back to ${storesOf(group)} already`);
     const message = `the new replica of ${name} on ${change.add.storeId} stopped: it is taken back`;
     return changedGroup(config, { ...group, change: { ...change, cancelling: true } }, message, message);
   }
   if (kind === 'membersChanged') {
-    const message = `${name} replaced ${text}`;
+    const message = `${name} ${changeText(group, 'past')}`;
     return changedGroup(config, completeReplacement(group), message, message);
   }
   const message = `${name} stays on ${storesOf(group)}`;
@@ -135,13 +144,27 @@ function storesOf({ replicas }: GroupRecord): string {
   return formatList(replicas.map((place) => place.storeId));
 }
 
-/** `s1 by s4`. */
-function changeText({ replicas, change }: GroupRecord): string {
-  const outgoing = replicas.find((place) => place.raftId === change?.remove);
-  return `${outgoing?.storeId} by ${change?.add.storeId}`;
+/** The stores that the group's open change concerns. */
+export function openStep({ replicas, change }: GroupRecord): TargetStep {
+  const remove = replicas.find((place) => place.raftId === change?.remove);
+  return { add: incomingReplica(change)?.storeId, remove };
 }
 
-function changedGroup(config: ClusterConfig, group: GroupRecord, cause: string, message: string): Changed {
+/** `replaces s1 by s4`, `added s4`, `removes s1`. */
+function changeText(group: GroupRecord, tense: 'present' | 'past'): string {
+  const { add, remove } = openStep(group);
+  const isPast = tense === 'past';
+  if (remove === undefined) return `${isPast ? 'added' : 'adds'} ${add}`;
+  if (add === undefined) return `${isPast ? 'removed' : 'removes'} ${remove.storeId}`;
+  return `${isPast ? 'replaced' : 'replaces'} ${remove.storeId} by ${add}`;
+}
+
+export function changedGroup(
+  config: ClusterConfig,
+  group: GroupRecord,
+  cause: string,
+  message: string,
+): Changed {
   const change = { kind: 'changed' as const, cause, message };
   if (group.gid === 0) return { ...change, controller: group };
   return { ...change, groups: config.groups.map((each) => (each.gid === group.gid ? group : each)) };

@@ -1,14 +1,23 @@
 import type { StoreId } from '@flotilla/base';
-import type { ClusterConfig, GroupRecord, ReplicaPlace, StoreRecord } from '@flotilla/wire';
+import {
+  type ClusterConfig,
+  type GroupRecord,
+  incomingReplica,
+  NO_REPLICA,
+  type ReplicaPlace,
+  type ReplicaTarget,
+  type StoreRecord,
+} from '@flotilla/wire';
+import { stepsToTarget, type TargetStep } from './targets.ts';
 
 /**
  * Decides which replicas must be replaced, and on which stores. The decision depends only on the config and
- * runs for every new one, which covers drains, stores that return with an empty disk, and the end of a
- * previous change.
+ * runs for every new one, which covers drains, stores that return with an empty disk, replica targets, and the
+ * end of a previous change.
  */
 
 /** Maximum new replicas per store at a time, to limit disk and network load. */
-const INCOMING_PER_STORE_MAX = 2;
+export const INCOMING_PER_STORE_MAX = 2;
 
 /**
  * Maximum replacement rounds to predict. Each costs a pass over all groups, and a drain can take hundreds.
@@ -30,16 +39,27 @@ type Groups = Pick<ClusterConfig, 'groups' | 'controller'>;
  */
 export function scheduleReplacements(config: ClusterConfig): Groups {
   const stores = storesOf(config);
-  const isDue = (group: GroupRecord): boolean =>
-    group.change === undefined
-      ? group.replicas.some((place) => needsReplacement(stores, place)) && hasQuorum(stores, group)
-      : !group.change.cancelling && needsReplacement(stores, group.change.add);
+  const targets = new Map(config.extensions?.replicaTargets?.map((target) => [target.gid, target]));
+  const isDue = (group: GroupRecord): boolean => {
+    const { gid, replicas, change } = group;
+    if (change === undefined) {
+      const mustChange = targets.has(gid) || replicas.some((place) => needsReplacement(stores, place));
+      return mustChange && hasQuorum(stores, group);
+    }
+    const incoming = incomingReplica(change);
+    return !change.cancelling && incoming !== undefined && needsReplacement(stores, incoming);
+  };
   // The common case: most configs only record the progress of moves.
   if (!isDue(config.controller) && !config.groups.some(isDue)) return config;
   const replicaCounts = new ReplicaCounts(config, stores);
   const order = (group: GroupRecord): GroupRecord => {
     if (!isDue(group)) return group;
     if (group.change !== undefined) return { ...group, change: { ...group.change, cancelling: true } };
+    const step = nextTargetStep(stores, group, targets.get(group.gid));
+    if (step !== undefined) {
+      if (step.add !== undefined) replicaCounts.addIncoming(step.add);
+      return beginReplacement(group, step.remove, stores.get(step.add ?? ''), config.number);
+    }
     const outgoing = nextToReplace(stores, group);
     const target = outgoing === undefined ? undefined : chooseTarget(config, group, outgoing, replicaCounts);
     if (outgoing === undefined || target === undefined) return group;
@@ -50,19 +70,36 @@ export function scheduleReplacements(config: ClusterConfig): Groups {
   return { controller, groups: config.groups.map(order) };
 }
 
-/** Returns the group with an open replacement. `id` is the number of the config that starts it. */
+/** Lost replicas reduce fault tolerance, so they are rebuilt first if they stay, and otherwise removed first. */
+function nextTargetStep(
+  stores: ReadonlyMap<StoreId, StoreRecord>,
+  group: GroupRecord,
+  target: ReplicaTarget | undefined,
+): TargetStep | undefined {
+  if (target === undefined) return undefined;
+  const lost = group.replicas.filter((place) => isLost(stores, place)).map(({ storeId }) => storeId);
+  if (lost.some((storeId) => target.stores.includes(storeId))) return undefined;
+  return stepsToTarget(group, { ...target, removeFirst: [...lost, ...target.removeFirst] })[0];
+}
+
+/**
+ * Returns the group with an open change, which is an addition without `outgoing` and a removal without `target`. `id` is
+ * the number of the config that starts it.
+ */
 export function beginReplacement(
   group: GroupRecord,
-  outgoing: ReplicaPlace,
-  target: StoreRecord,
+  outgoing: ReplicaPlace | undefined,
+  target: StoreRecord | undefined,
   id: number,
 ): GroupRecord {
   const { nextRaftId } = group;
+  const change = { id, add: NO_REPLICA, remove: outgoing?.raftId ?? 0, cancelling: false };
+  if (target === undefined) return { ...group, change };
   const add = { raftId: nextRaftId, storeId: target.storeId, storeIncarnation: target.incarnation };
   return {
     ...group,
     nextRaftId: nextRaftId + 1,
-    change: { id, add, remove: outgoing.raftId, cancelling: false },
+    change: { ...change, add },
   };
 }
 
@@ -71,7 +108,8 @@ export function completeReplacement(group: GroupRecord): GroupRecord {
   const { change } = group;
   if (change === undefined) return group;
   const stay = group.replicas.filter((place) => place.raftId !== change.remove);
-  return { ...group, replicas: [...stay, change.add], change: undefined };
+  const incoming = incomingReplica(change);
+  return { ...group, replicas: incoming === undefined ? stay : [...stay, incoming], change: undefined };
 }
 
 /** Predicts the next replacements from the current config, in execution order. */
@@ -86,8 +124,9 @@ export function replacementsAhead(config: ClusterConfig): readonly Replacement[]
     if (open.length === 0) break;
     for (const { gid, replicas, change } of open) {
       const outgoing = replicas.find((place) => place.raftId === change?.remove);
-      if (outgoing === undefined || change === undefined || change.cancelling) continue;
-      ahead.push({ gid, from: outgoing.storeId, to: change.add.storeId });
+      const incoming = incomingReplica(change);
+      if (outgoing === undefined || incoming === undefined || change?.cancelling === true) continue;
+      ahead.push({ gid, from: outgoing.storeId, to: incoming.storeId });
     }
     const end = (group: GroupRecord): GroupRecord => {
       if (!canProgress(group)) return group;

@@ -5,9 +5,11 @@ import {
   encodeControllerEntry,
   encodeLoads,
   entryFormatOf,
+  groupOf,
   movesBetween,
   type PlannedMove,
   type Preview,
+  type RepairCommand,
   type Replacement,
   replacementsAhead,
 } from '@flotilla/controller';
@@ -26,6 +28,7 @@ import { ControllerProposal } from '../config/controller-proposal.ts';
 import { makeMovePlan, shardLoads } from './moves/move-plan.ts';
 import type { Relay } from './relay.ts';
 import { downTargetWarning, replaceProblem } from './replace-check.ts';
+import { setReplicasProblem, unavailableMembers } from './replicas-check.ts';
 import { failure, type Respond, success } from './replies.ts';
 import type { StoreReport } from './status/report.ts';
 
@@ -60,6 +63,7 @@ export type ChangeRequest = Extract<
       | 'cancel'
       | 'policy'
       | 'forget'
+      | 'setReplicas'
       | MembersMethod;
   }
 >;
@@ -97,6 +101,10 @@ export class Changes {
       this.#replace(request, author, reply);
       return;
     }
+    if (request.method === 'setReplicas') {
+      this.#setReplicas(request, author, reply);
+      return;
+    }
     if (request.method === 'forget') {
       this.#forget(request, author, reply);
       return;
@@ -118,13 +126,10 @@ export class Changes {
 
   #replace(request: Extract<ChangeRequest, { method: 'replace' }>, author: string, reply: Respond): void {
     const { gid, from, to } = request.params;
-    const groupOf = (replica: Replica | undefined): GroupRecord | undefined => {
-      if (replica === undefined) return undefined;
-      const { controller, groups } = machineOf(replica).config;
-      return [controller, ...groups].find((group) => group.gid === gid);
-    };
+    const recordOf = (replica: Replica | undefined): GroupRecord | undefined =>
+      replica === undefined ? undefined : groupOf(machineOf(replica).config, gid);
     // Read before the survey, because the reports would not describe a replica that is created during it.
-    const outgoing = groupOf(this.#leader())?.replicas.find((place) => place.storeId === from);
+    const outgoing = recordOf(this.#leader())?.replicas.find((place) => place.storeId === from);
     this.#options.reports((reports) => {
       const replica = this.#leader();
       // Until it has applied earlier terms, a leader could mistake a retry for a new request and reject it.
@@ -133,7 +138,7 @@ export class Changes {
         return;
       }
       // Skip the checks for a retry: the group is either mid-change, or the controller has the stored result.
-      const isOpen = groupOf(replica)?.change !== undefined;
+      const isOpen = recordOf(replica)?.change !== undefined;
       const isChecked = !isOpen && !this.#isRetry(replica, request);
       const problem = isChecked
         ? replaceProblem(machineOf(replica).config, reports, this.#isConnected, request.params)
@@ -146,6 +151,36 @@ export class Changes {
       const damaged = isChecked && from === to ? outgoing?.raftId : undefined;
       this.#execute(request, { kind: 'replace', gid, from, to, damaged }, author, undefined, reply);
     });
+  }
+
+  #setReplicas(
+    request: Extract<ChangeRequest, { method: 'setReplicas' }>,
+    author: string,
+    reply: Respond,
+  ): void {
+    const { gid, stores } = request.params;
+    this.#options.reports((reports) => {
+      const replica = this.#leader();
+      if (replica?.isServing !== true) {
+        reply(leaderChanged('its leader just changed'));
+        return;
+      }
+      const { config } = machineOf(replica);
+      const group = groupOf(config, gid);
+      const states = { reports, isConnected: this.#isConnected };
+      const isChecked = group !== undefined && !this.#isRetry(replica, request);
+      const problem = isChecked ? setReplicasProblem(config, group, stores, states) : undefined;
+      const unavailable = isChecked ? unavailableMembers(group, states) : [];
+      if (problem !== undefined) reply(problem);
+      else this.#execute(request, { kind: 'setReplicas', gid, stores, unavailable }, author, reports, reply);
+    });
+  }
+
+  /** Proposes a repair only on the leader that decided it, because its observations mean nothing to another. */
+  repair(command: RepairCommand): void {
+    const replica = this.#leader();
+    if (replica !== undefined)
+      this.#propose(replica, command, '', `store ${this.#options.storeId}, by policy`, () => {});
   }
 
   /** The store must be stopped first, or it would register again immediately and receive replicas. */
@@ -369,7 +404,9 @@ function rebalanceCommand(replica: Replica, reports: Reports): ControllerCommand
   return { kind: 'rebalance', loads: encodeLoads(shardLoads(machineOf(replica).config, reports)) };
 }
 
-function commandOf(request: Exclude<ChangeRequest, { method: 'rebalance' | 'replace' }>): ControllerCommand {
+function commandOf(
+  request: Exclude<ChangeRequest, { method: 'rebalance' | 'replace' | 'setReplicas' }>,
+): ControllerCommand {
   const { method, params } = request;
   switch (method) {
     case 'join':

@@ -91,7 +91,7 @@ function isPendingCreation(
   return !isThere && place?.storeIncarnation === store?.incarnation;
 }
 
-function hasHealthyReplica({ gid, incarnation }: GroupRecord, { replicas }: StoreReport): boolean {
+export function hasHealthyReplica({ gid, incarnation }: GroupRecord, { replicas }: StoreReport): boolean {
   const replica = replicas.find((each) => each.gid === gid && each.incarnation === incarnation);
   return replica?.broken === '';
 }

@@ -1,5 +1,10 @@
 import { DecodeError, type StoreId, UsageError } from '@flotilla/base';
-import { type ControllerGroup, decodeControllerRequest, readControllerEntryHead } from '@flotilla/controller';
+import {
+  type ControllerGroup,
+  decodeControllerRequest,
+  type RepairCommand,
+  readControllerEntryHead,
+} from '@flotilla/controller';
 import type { Host, Replica } from '@flotilla/host';
 import type { ControlCodec, ControlValue, PeerLinks, Timers } from '@flotilla/ports';
 import {
@@ -90,7 +95,7 @@ export class AdminRouter {
     this.#changes = new Changes({
       ...options,
       relay: this.#relay,
-      reports: (done) => this.#reports(done),
+      reports: (done) => this.reports(done),
     });
     this.#upgrades = new UpgradeAdmin({ ...options, survey: this.#survey, changes: this.#changes });
   }
@@ -171,6 +176,10 @@ export class AdminRouter {
   /** Balances by load, if this store leads the controller group and anything would move. */
   balance(done: () => void): void {
     this.#changes.balance(done);
+  }
+
+  repair(command: RepairCommand): void {
+    this.#changes.repair(command);
   }
 
   /** Builds the console's cluster overview from one survey of groups and one of moves. */
@@ -298,13 +307,14 @@ export class AdminRouter {
     return request.usage === true ? { ...report, usage: usage() } : report;
   }
 
-  #reports(done: (reports: ReadonlyMap<StoreId, StoreReport>) => void): void {
+  /** Surveys all stores. The map contains those that responded. */
+  reports(done: (reports: ReadonlyMap<StoreId, StoreReport>) => void): void {
     this.#survey.ask({ internal: 'report' }, this.#ownReport(), decodeReport, done);
   }
 
   #status(after: string, reply: Respond): void {
     const { clusterId, config } = this.#options;
-    this.#reports((reports) => {
+    this.reports((reports) => {
       reply(success(makeStatus({ clusterId: clusterId(), config: config(), reports, after })));
     });
   }

@@ -1,3 +1,4 @@
+import { hostTuning } from '@flotilla/host';
 import type { Socket, SocketHandler } from '@flotilla/ports';
 import { Forwarding } from '../admin/forwarding.ts';
 import { MoveStallDetector } from '../admin/moves/stall-detector.ts';
@@ -18,6 +19,7 @@ import { moveTuning } from '../moves/tuning.ts';
 import { LeaderPlacementDriver } from '../placement/leader-placement-driver.ts';
 import { ReplicaReconciler } from '../placement/replica-reconciler.ts';
 import { ClientRelay } from '../relay/client-relay.ts';
+import { RepairDriver } from '../repair/repair-driver.ts';
 import { serveAdminFrame } from '../rpc/admin-frame.ts';
 import { RpcService } from '../rpc/service.ts';
 import { sessionIssuer } from '../rpc/session-issuer.ts';
@@ -53,6 +55,7 @@ export class StoreComponents {
   readonly subscriber: ConfigSubscriber;
   readonly replicas: ReplicaReconciler;
   readonly leaderPlacement: LeaderPlacementDriver;
+  readonly repair: RepairDriver;
   readonly upgrades: UpgradeDriver;
 
   readonly health: Health;
@@ -119,6 +122,12 @@ export class StoreComponents {
     });
     this.replicas = new ReplicaReconciler(context);
     this.leaderPlacement = new LeaderPlacementDriver({ ...context, stamps: this.logClock });
+    this.repair = new RepairDriver({
+      ...context,
+      diskLowBytes: options.tuning?.diskLowBytes ?? hostTuning.diskLowBytes,
+      survey: (done) => this.admin.reports(done),
+      propose: (command) => this.admin.repair(command),
+    });
     this.upgrades = new UpgradeDriver({ ...context, format: this.format });
 
     // Monitoring and administration
@@ -132,6 +141,7 @@ export class StoreComponents {
       conditions: [
         () => this.integrity.conditions(),
         () => this.upgrades.conditions(),
+        () => this.repair.conditions(),
         () => this.logTime.conditions(),
         () => this.transactions.conditions(),
         ...(options.conditionSources ?? []),

@@ -32,6 +32,7 @@ export function createDrivers(context: StoreContext, components: StoreComponents
     components.leaderPlacement,
     new MemberDriver({ ...context, mayRestartRebuild: (gid) => integrity.mayRestartRebuild(gid) }),
     integrity,
+    components.repair,
     new ExpiryDriver({ ...context, nowStamp: () => logClock.nowMs() }),
     components.relay,
     components.transactions,

@@ -1,5 +1,5 @@
 import { must, type StoreId } from '@flotilla/base';
-import type { Host, Replica } from '@flotilla/host';
+import { type Host, type Replica, settlingChange } from '@flotilla/host';
 import type { LogSink } from '@flotilla/ports';
 import type { ClusterConfig, GroupRecord, MemberChange } from '@flotilla/wire';
 import type { InternalCommand } from '../admin/changes.ts';
@@ -9,6 +9,16 @@ import { type MemberStep, nextMemberStep } from './member-step.ts';
  * Interval between repeated reports. It allows the resulting config to arrive, which follows the response.
  */
 const REPEAT_MS = 500;
+
+/** How long acknowledgements of a probe count as evidence that a member responds. */
+const PROBE_MS = 2_000;
+
+interface Probe {
+  readonly changeId: number;
+  /** Entries from this index on were appended after the probe began. */
+  readonly index: number;
+  readonly expiresAtMs: number;
+}
 
 export interface MemberDriverOptions {
   readonly storeId: StoreId;
@@ -27,6 +37,8 @@ export class MemberDriver {
   readonly #options: MemberDriverOptions;
   /** By gid, the earliest time of the next report. */
   readonly #nextReportAt = new Map<number, number>();
+  /** By gid. */
+  readonly #probes = new Map<number, Probe>();
   #config: ClusterConfig | undefined;
   /** The groups with a pending change, cached per config because they are usually few. */
   #changing: readonly GroupRecord[] = [];
@@ -41,6 +53,9 @@ export class MemberDriver {
     if (config !== this.#config) {
       this.#config = config;
       this.#changing = [config.controller, ...config.groups].filter(({ change }) => change !== undefined);
+    }
+    for (const [gid, { expiresAtMs }] of this.#probes) {
+      if (expiresAtMs <= this.#options.now()) this.#probes.delete(gid);
     }
     for (const record of this.#changing) {
       const { incarnation, gid } = record;
@@ -72,11 +87,17 @@ export class MemberDriver {
   }
 
   #advance(replica: Replica, record: GroupRecord, change: MemberChange): void {
-    const { host, log } = this.#options;
-    const step = stepOf(replica, change);
+    const { host, log, now } = this.#options;
+    const step = stepOf(replica, change, this.#probes.get(record.gid));
     switch (step.kind) {
       case 'wait':
         return;
+      case 'probe': {
+        const index = replica.raft.status().lastIndex + 1;
+        this.#probes.set(record.gid, { changeId: change.id, index, expiresAtMs: now() + PROBE_MS });
+        host.changeMembers(replica, settlingChange(0));
+        return;
+      }
       case 'hand-away':
         host.placement.beforeRemoval(replica);
         return;
@@ -103,7 +124,7 @@ export class MemberDriver {
 
 type ReportKind = Extract<MemberStep, { kind: 'report' }>['command'] | 'membersFailed';
 
-function stepOf(replica: Replica, change: MemberChange): MemberStep {
+function stepOf(replica: Replica, change: MemberChange, probe: Probe | undefined): MemberStep {
   const { progress, pendingConfIndex, transferee } = replica.raft.status();
   return nextMemberStep(change, {
     leaderId: replica.raftId,
@@ -111,5 +132,9 @@ function stepOf(replica: Replica, change: MemberChange): MemberStep {
     isPending: pendingConfIndex > replica.applied.index || transferee !== 0,
     keepsUp: (match) => replica.trail.keepsUp(match),
     progress: progress.get(change.add.raftId),
+    responsive:
+      probe?.changeId === change.id
+        ? [...progress].filter(([, { match }]) => match >= probe.index).map(([id]) => id)
+        : undefined,
   });
 }

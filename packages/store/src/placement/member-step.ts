@@ -1,7 +1,7 @@
 import { EMPTY_BYTES, type RaftId } from '@flotilla/base';
 import { encodeChangeNote, type MembershipState, settlingChange } from '@flotilla/host';
 import type { ConfChange, ProgressView } from '@flotilla/raft';
-import type { MemberChange } from '@flotilla/wire';
+import { incomingReplica, type MemberChange } from '@flotilla/wire';
 
 /** The leader's inputs to the next step of a membership change. */
 export interface MemberView {
@@ -14,11 +14,15 @@ export interface MemberView {
   readonly keepsUp: (match: number) => boolean;
   /** The new replica's progress, once it is a member. */
   readonly progress: ProgressView | undefined;
+  /** The members that have acknowledged a recent probe; undefined if there is no recent probe. */
+  readonly responsive?: readonly RaftId[] | undefined;
 }
 
 export type MemberStep =
   | { readonly kind: 'wait' }
   | { readonly kind: 'propose'; readonly change: ConfChange }
+  /** Append an entry, to learn which members respond. An idle group sends nothing else. */
+  | { readonly kind: 'probe' }
   /** The leader is being removed and must transfer leadership first. */
   | { readonly kind: 'hand-away' }
   | { readonly kind: 'report'; readonly command: 'membersChanged' | 'membersUnchanged' };
@@ -30,6 +34,8 @@ const WAIT: MemberStep = { kind: 'wait' };
  * it:
  *
  *   add learner → wait for catch-up → swap by joint consensus → commit a settling entry → report
+ *
+ * An addition removes nobody in the swap. A removal has no learner, and waits until the remaining voters respond.
  *
  * The settling entry makes the report final. Without it, a cancelled change could go wrong:
  *
@@ -45,20 +51,22 @@ const WAIT: MemberStep = { kind: 'wait' };
 export function nextMemberStep(ordered: MemberChange, view: MemberView): MemberStep {
   const { id, add, remove, cancelling } = ordered;
   const { confState, members, settledChange } = view.state;
-  const isVoter = confState.voters.includes(add.raftId);
+  const isRemoval = incomingReplica(ordered) === undefined;
+  const isDone = isRemoval ? !confState.voters.includes(remove) : confState.voters.includes(add.raftId);
   // The local config is older than the group's state.
   if (settledChange > id) return WAIT;
   if (settledChange === id)
-    return { kind: 'report', command: isVoter ? 'membersChanged' : 'membersUnchanged' };
+    return { kind: 'report', command: isDone ? 'membersChanged' : 'membersUnchanged' };
   // Raft leaves a joint configuration automatically.
   if (view.isPending || confState.votersOutgoing.length > 0) return WAIT;
-  if (isVoter) return propose(settlingChange(id));
+  if (isDone) return propose(settlingChange(id));
   const isMember = members.some((place) => place.raftId === add.raftId);
   if (cancelling && !isMember) return propose(settlingChange(id));
   if (cancelling) {
     const context = encodeChangeNote({ places: [], settles: id });
     return propose({ transition: 'auto', changes: [{ kind: 'remove', id: add.raftId }], context });
   }
+  if (isRemoval) return removalStep(remove, view);
   if (!isMember) {
     const context = encodeChangeNote({ places: [add], settles: 0 });
     return propose({ transition: 'auto', changes: [{ kind: 'add-learner', id: add.raftId }], context });
@@ -66,14 +74,20 @@ export function nextMemberStep(ordered: MemberChange, view: MemberView): MemberS
   if (!isCaughtUp(view)) return WAIT;
   // A sole voter has no transfer target; the new replica takes over after the swap.
   if (remove === view.leaderId && confState.voters.length > 1) return { kind: 'hand-away' };
-  return propose({
-    transition: 'joint-implicit',
-    changes: [
-      { kind: 'add-voter', id: add.raftId },
-      { kind: 'remove', id: remove },
-    ],
-    context: EMPTY_BYTES,
-  });
+  const promotion = { kind: 'add-voter', id: add.raftId } as const;
+  return proposeJoint(remove === 0 ? [promotion] : [promotion, { kind: 'remove', id: remove }]);
+}
+
+/** If the remaining voters had no quorum, the group could neither commit nor undo the removal. */
+function removalStep(remove: RaftId, { leaderId, state, responsive }: MemberView): MemberStep {
+  if (responsive === undefined) return { kind: 'probe' };
+  const remaining = state.confState.voters.filter((id) => id !== remove);
+  if (2 * remaining.filter((id) => responsive.includes(id)).length <= remaining.length) return WAIT;
+  return remove === leaderId ? { kind: 'hand-away' } : proposeJoint([{ kind: 'remove', id: remove }]);
+}
+
+function proposeJoint(changes: ConfChange['changes']): MemberStep {
+  return propose({ transition: 'joint-implicit', changes, context: EMPTY_BYTES });
 }
 
 /** A lagging voter would count towards the quorum size without being able to acknowledge new entries. */

@@ -1,7 +1,7 @@
 import { assert, type GroupName, groupNameText, type RaftId, type StoreId } from '@flotilla/base';
 import type { Host } from '@flotilla/host';
 import type { LogSink } from '@flotilla/ports';
-import type { ClusterConfig, GroupRecord, ReplicaPlace } from '@flotilla/wire';
+import { type ClusterConfig, type GroupRecord, incomingReplica, type ReplicaPlace } from '@flotilla/wire';
 
 export interface ReplicaReconcilerOptions {
   readonly storeId: StoreId;
@@ -115,7 +115,8 @@ export class ReplicaReconciler {
 
 /** Returns the group's members and its incoming replica. */
 function namedPlaces({ replicas, change }: GroupRecord): readonly ReplicaPlace[] {
-  return change === undefined ? replicas : [...replicas, change.add];
+  const incoming = incomingReplica(change);
+  return incoming === undefined ? replicas : [...replicas, incoming];
 }
 
 /**

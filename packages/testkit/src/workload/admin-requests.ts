@@ -178,6 +178,46 @@ export const replacer: Decision = oneOf(
   [20, undrainSome],
 );
 
+/** Larger groups add no new transitions. */
+const RESIZED_REPLICAS_MAX = 5;
+
+/** Gives a group any number of replicas, usually keeping its current stores as far as possible. */
+const resizeSome: Decision = ({ random, stores, config, replicasMin }) => {
+  // Most requests should be accepted, so busy groups and draining stores are usually avoided.
+  const all = [config.controller, config.controller, ...config.groups];
+  const idle = all.filter(({ change }) => change === undefined);
+  const { gid, replicas } = pick(random, idle.length > 0 && random.chance(0.8) ? idle : all);
+  const isUsable = (id: string): boolean =>
+    !config.stores.some(({ storeId, draining }) => storeId === id && draining);
+  const most = Math.min(stores.length, RESIZED_REPLICAS_MAX);
+  const draw = (): number => replicasMin + random.below(Math.max(0, most - replicasMin) + 1);
+  const count = [draw(), draw(), draw()].find((each) => each !== replicas.length) ?? replicas.length;
+  const kept = random.chance(0.7) ? shuffle(random, replicas).map(({ storeId }) => storeId) : [];
+  const wanted = [...new Set([...kept, ...shuffle(random, stores)])]
+    .sort((left, right) => Number(isUsable(right)) - Number(isUsable(left)))
+    .slice(0, count);
+  const params = { plan: random.chance(0.05), gid, stores: wanted };
+  const words = `replicas of group ${gid} on ${wanted.join(' ')}`;
+  if (!random.chance(0.15)) return { method: 'setReplicas', params, words };
+  return { method: 'setReplicas', params, words, soonThen: cancelReplacement };
+};
+
+/** The parameters of a policy request that changes nothing. */
+export const SAME_POLICY = { auto: undefined, moveBytesPerSecond: undefined, movesPerStore: undefined };
+
+/** Turns on self-repair, then resizes groups and occasionally enters maintenance mode for a while. */
+export function resizer(replaceAfterMs: number): Decision {
+  return (situation) => {
+    const { random, config } = situation;
+    if (config.policy.replaceAfterMs !== replaceAfterMs) {
+      return { method: 'policy', params: { ...SAME_POLICY, replaceAfterMs }, words: 'self-repair on' };
+    }
+    const maintenance = config.policy.maintenance !== true;
+    if (!random.chance(maintenance ? 0.03 : 0.12)) return resizeSome(situation);
+    return { method: 'policy', params: { ...SAME_POLICY, maintenance }, words: `maintenance ${maintenance}` };
+  };
+}
+
 /** Requests status, transfers leadership and adds groups up to `groupsMax`. */
 export function routineMaintenance(groupsMax: number): Decision {
   return oneOf([70, transferLeader], [15, requestStatus], [15, joinOf(groupsMax)]);

@@ -6,6 +6,7 @@ import { findInGroups } from './groups.ts';
 import { findInLinks } from './links.ts';
 import { findInMoves } from './moves.ts';
 import { findInPlacement } from './placement.ts';
+import { findInReplication } from './replication.ts';
 import { findInStores } from './stores.ts';
 
 const TEXT_MAX = 500;
@@ -28,6 +29,7 @@ export function findProblems(
   findInLinks(context);
   findInMoves(context);
   findInPlacement(context);
+  findInReplication(context);
   findAdvice(context);
   return problems.sort(
     (left, right) => severities.indexOf(left.severity) - severities.indexOf(right.severity),

@@ -5,6 +5,7 @@ import {
   type GroupStatus,
   HOT_SHARDS_MAX,
   type HotShard,
+  incomingReplica,
   MovePhase,
   type MoveStatus,
   type ReplicaPlace,
@@ -81,7 +82,8 @@ function reportOn(record: GroupRecord, raftId: number, reports: ReadonlyMap<Stor
 }
 
 function incoming({ change }: GroupRecord): readonly ReplicaPlace[] {
-  return change === undefined ? [] : [change.add];
+  const place = incomingReplica(change);
+  return place === undefined ? [] : [place];
 }
 
 function groupStatus(

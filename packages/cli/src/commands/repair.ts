@@ -1,0 +1,44 @@
+import type { CommandSpec } from '../command-spec.ts';
+import { automaticAction } from '../members/automatic-actions.ts';
+import { timestampText } from '../text/config.ts';
+import { switchOf } from './arguments.ts';
+
+/** Commands that control and explain what the cluster does by itself. */
+
+export const maintenance: CommandSpec = {
+  usage: 'maintenance [switch]',
+  summary: 'show maintenance mode, or turn it on or off; it suspends self-repair',
+  examples: ['maintenance on', 'maintenance off'],
+  async run(context, args) {
+    const { output } = context;
+    const wanted = args[0] === undefined ? undefined : switchOf('maintenance', args[0]);
+    const database = await context.database();
+    if (wanted !== undefined) await database.policy({ maintenance: wanted });
+    const isOn = wanted ?? (await database.config()).policy.maintenance === true;
+    if (output.json) await output.value({ maintenance: isOn });
+    else
+      await output.line(
+        isOn ? 'maintenance mode is on: self-repair is suspended' : 'maintenance mode is off',
+      );
+  },
+};
+
+export const actions: CommandSpec = {
+  usage: 'actions',
+  summary: 'list automatic repairs, rebuilds and rebalancing with their reasons, oldest first',
+  examples: ['actions', 'actions --json'],
+  async run(context) {
+    const { output } = context;
+    const database = await context.database();
+    let count = 0;
+    for await (const summary of database.configs()) {
+      const found = automaticAction(summary);
+      if (found === undefined) continue;
+      count++;
+      const { config, atMs, kind, action, reason } = found;
+      if (output.json) await output.value(found);
+      else await output.line([config, timestampText(atMs), kind, `${action}, because ${reason}`].join('\t'));
+    }
+    if (count === 0 && !output.json) await output.line('the cluster has taken no automatic action');
+  },
+};

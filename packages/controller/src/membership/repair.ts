@@ -1,0 +1,31 @@
+import type { ClusterConfig, ClusterPolicy } from '@flotilla/wire';
+import type { RepairCommand } from '../commands/command.ts';
+import { type Decision, unchanged } from '../commands/decision.ts';
+import { formatMs } from '../text.ts';
+import { nameOf } from './members.ts';
+import { checkTarget, retarget } from './set-replicas.ts';
+import { groupOf, intendedStores } from './targets.ts';
+
+/** How long a store must be down before its replicas are replaced; undefined while self-repair is off or suspended. */
+export function repairDelayMs({
+  replaceAfterMs = 0,
+  maintenance = false,
+}: ClusterPolicy): number | undefined {
+  return replaceAfterMs === 0 || maintenance ? undefined : replaceAfterMs;
+}
+
+/**
+ * Substitutes `to` for `from` among a group's stores. The leader has decided from its observations; the policy and the
+ * group are checked again here, because they may have changed since.
+ */
+export function repair(config: ClusterConfig, { gid, from, to, downMs }: RepairCommand): Decision {
+  const delayMs = repairDelayMs(config.policy);
+  if (delayMs === undefined || downMs < delayMs) return unchanged('the policy does not allow this repair');
+  const group = groupOf(config, gid);
+  const intended = group === undefined ? [] : intendedStores(config, group);
+  if (group === undefined || !intended.includes(from)) return unchanged('this repair is no longer needed');
+  const stores = intended.map((storeId) => (storeId === from ? to : storeId));
+  const target = { gid, stores, removeFirst: [from] };
+  const cause = `self-repair: replace ${from} by ${to} in ${nameOf(group)}: store ${from} was down for ${formatMs(downMs)}`;
+  return checkTarget(config, group, target) ?? retarget(config, group, target, cause, cause);
+}

@@ -1,0 +1,54 @@
+import { formatList, type StoreId } from '@flotilla/base';
+import type { AdminReply, ClusterConfig, GroupRecord } from '@flotilla/wire';
+import { formatGroup } from './findings/context.ts';
+import { hasHealthyReplica } from './replace-check.ts';
+import { failure } from './replies.ts';
+import type { StoreReport } from './status/report.ts';
+
+/** What the controller's leader knows about the stores. A connected store that did not report in time is only busy. */
+export interface StoreStates {
+  readonly reports: ReadonlyMap<StoreId, StoreReport>;
+  readonly isConnected: (storeId: StoreId) => boolean;
+}
+
+/** Returns the stores of the members that are down, stopped or missing. */
+export function unavailableMembers(group: GroupRecord, { reports, isConnected }: StoreStates): StoreId[] {
+  return group.replicas
+    .map(({ storeId }) => storeId)
+    .filter((storeId) => {
+      const report = reports.get(storeId);
+      return report === undefined ? !isConnected(storeId) : !hasHealthyReplica(group, report);
+    });
+}
+
+/** Returns the reason why the group cannot move to these stores now, or undefined. */
+export function setReplicasProblem(
+  config: ClusterConfig,
+  group: GroupRecord,
+  stores: readonly StoreId[],
+  states: StoreStates,
+): AdminReply | undefined {
+  const name = formatGroup(group.gid);
+  const added = stores.filter((storeId) => !group.replicas.some((place) => place.storeId === storeId));
+  // The controller itself reports unknown stores.
+  for (const { storeId } of config.stores.filter((store) => added.includes(store.storeId))) {
+    const report = states.reports.get(storeId);
+    const what = `so it cannot receive a replica of ${name}`;
+    if (report === undefined && !states.isConnected(storeId))
+      return failure('store-down', `store ${storeId} does not answer, ${what}: start it first`);
+    if (report !== undefined && report.vitals.diskRoom !== 'enough')
+      return failure(
+        'store-full',
+        `the disk of store ${storeId} is almost full, ${what}: free some space first`,
+      );
+  }
+  const unavailable = unavailableMembers(group, states);
+  if (2 * unavailable.length >= group.replicas.length) {
+    const what = `${name} has no healthy replica on ${formatList(unavailable)}, and needs a quorum to change its members`;
+    return failure('quorum-endangered', `${what}: see flotilla doctor`);
+  }
+  const kept = unavailable.filter((storeId) => stores.includes(storeId));
+  if (kept.length === 0 || 2 * kept.length < stores.length) return undefined;
+  const what = `${name} has no healthy replica on ${formatList(kept)}, so it would have no quorum on ${formatList(stores)}`;
+  return failure('quorum-endangered', `${what}: repair that store first, or name other stores`);
+}

@@ -1,0 +1,149 @@
+import { chooseStore, quorumDomain, type StoreId, type StoreLocation } from '@flotilla/base';
+import { INCOMING_PER_STORE_MAX, intendedStores, type RepairCommand } from '@flotilla/controller';
+import { type ClusterConfig, type GroupRecord, incomingReplica } from '@flotilla/wire';
+
+/** Decides which replicas self-repair replaces, and on which stores. */
+
+/** A store that answered the survey. */
+export interface LiveStore {
+  readonly node: string | undefined;
+  /** Free space beyond the level at which the store refuses new replicas. */
+  readonly spareBytes: number;
+}
+
+export interface GroupHealth {
+  /** The group has a leader and a quorum of healthy replicas. */
+  readonly hasQuorum: boolean;
+  /** Size of its keys and values. */
+  readonly bytes: number;
+}
+
+export interface RepairFacts {
+  readonly config: ClusterConfig;
+  /** The stores that have been down for longer than the policy allows, with their downtime in ms. */
+  readonly overdue: ReadonlyMap<StoreId, number>;
+  readonly live: ReadonlyMap<StoreId, LiveStore>;
+  readonly healthOf: (group: GroupRecord) => GroupHealth;
+}
+
+export type Obstacle = 'quorum' | 'stores' | 'space' | 'domains';
+
+export interface RepairPlan {
+  readonly repairs: readonly RepairCommand[];
+  /** The gids of the groups that cannot be repaired, by reason. */
+  readonly blocked: ReadonlyMap<Obstacle, readonly number[]>;
+}
+
+/** Disk space per byte of keys and values, which allows for page overhead and the log. */
+const SPACE_FACTOR = 2;
+
+/** A store's load, including the replicas that are being copied to it. */
+interface Candidate extends StoreLocation {
+  replicas: number;
+  incoming: number;
+  spareBytes: number;
+}
+
+/**
+ * Whether so many stores are down that the cause is probably shared, or that the observer itself is cut off. Copying
+ * all their replicas could overload the rest. Stores that are down and hold nothing do not count.
+ */
+export function isWidespreadOutage(config: ClusterConfig, down: readonly StoreId[]): boolean {
+  if (down.length < 2) return false;
+  const groups = [config.controller, ...config.groups];
+  const inUse = down.filter((storeId) =>
+    groups.some(({ replicas }) => replicas.some((place) => place.storeId === storeId)),
+  ).length;
+  return inUse > 1 && 3 * inUse > config.stores.length - down.length + inUse;
+}
+
+/** Groups that only have to wait for another change appear in neither part of the plan. */
+export function planRepairs(facts: RepairFacts): RepairPlan {
+  const { config, overdue, healthOf } = facts;
+  const candidates = candidatesOf(facts);
+  const repairs: RepairCommand[] = [];
+  const blocked = new Map<Obstacle, number[]>();
+  for (const group of [config.controller, ...config.groups]) {
+    const from = intendedStores(config, group).find((storeId) => overdue.has(storeId));
+    if (from === undefined) continue;
+    const { hasQuorum, bytes } = healthOf(group);
+    if (hasQuorum && mustWait(facts, group, from)) continue;
+    const choice = hasQuorum ? chooseTarget(facts, group, from, candidates) : 'quorum';
+    if (typeof choice === 'string') {
+      blocked.set(choice, [...(blocked.get(choice) ?? []), group.gid]);
+    } else if (choice.incoming < INCOMING_PER_STORE_MAX) {
+      reserve(choice, bytes);
+      repairs.push({
+        kind: 'repair',
+        gid: group.gid,
+        from,
+        to: choice.storeId,
+        downMs: Math.floor(overdue.get(from) ?? 0),
+      });
+    }
+  }
+  return { repairs, blocked };
+}
+
+/** A drain, or a change that copies to a running store, finishes first. */
+function mustWait({ config, overdue }: RepairFacts, group: GroupRecord, from: StoreId): boolean {
+  const incoming = incomingReplica(group.change);
+  if (incoming !== undefined && !overdue.has(incoming.storeId)) return true;
+  const staying = intendedStores(config, group).filter((storeId) => storeId !== from);
+  return config.stores.some(({ storeId, draining }) => draining && staying.includes(storeId));
+}
+
+function candidatesOf({ config, live, healthOf }: RepairFacts): readonly Candidate[] {
+  const candidates = new Map<StoreId, Candidate>();
+  for (const { storeId, zone, draining } of config.stores) {
+    const store = live.get(storeId);
+    if (store !== undefined && !draining)
+      candidates.set(storeId, { storeId, zone, ...store, replicas: 0, incoming: 0 });
+  }
+  for (const group of [config.controller, ...config.groups]) {
+    for (const { storeId } of group.replicas) {
+      const candidate = candidates.get(storeId);
+      if (candidate !== undefined) candidate.replicas++;
+    }
+    const receiver = candidates.get(incomingReplica(group.change)?.storeId ?? '');
+    // The change of a group without a quorum would occupy the store forever.
+    if (receiver !== undefined && healthOf(group).hasQuorum) reserve(receiver, healthOf(group).bytes);
+  }
+  return [...candidates.values()];
+}
+
+function reserve(candidate: Candidate, bytes: number): void {
+  candidate.replicas++;
+  candidate.incoming++;
+  candidate.spareBytes -= SPACE_FACTOR * bytes;
+}
+
+/** Prefers an unused node, then an unused zone, then the fewest replicas, then the most free space. */
+function chooseTarget(
+  { config, live, healthOf }: RepairFacts,
+  group: GroupRecord,
+  from: StoreId,
+  candidates: readonly Candidate[],
+): Candidate | Obstacle {
+  const intended = intendedStores(config, group);
+  const members = config.stores
+    .filter(({ storeId }) => intended.includes(storeId))
+    .map(({ storeId, zone }) => ({ storeId, zone, node: live.get(storeId)?.node }));
+  const staying = members.filter(({ storeId }) => storeId !== from);
+  const unused = candidates.filter(({ storeId }) => !intended.includes(storeId));
+  if (unused.length === 0) return 'stores';
+  const neededBytes = SPACE_FACTOR * healthOf(group).bytes;
+  const fitting = unused.filter(({ spareBytes }) => spareBytes > neededBytes);
+  if (fitting.length === 0) return 'space';
+  // Replicas do not move back, so a worse placement would outlast the outage.
+  const safe = fitting.filter((store) => exposure([...staying, store]) <= exposure(members));
+  safe.sort((left, right) => right.spareBytes - left.spareBytes);
+  return chooseStore(safe, staying) ?? 'domains';
+}
+
+/** 2 if the loss of one node would cost the group its quorum, 1 if that of one zone would, and otherwise 0. */
+function exposure(members: readonly StoreLocation[]): number {
+  const domain = quorumDomain(members);
+  if (domain === undefined) return 0;
+  return domain.level === 'node' ? 2 : 1;
+}
