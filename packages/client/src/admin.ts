@@ -16,10 +16,18 @@ import {
   shardOf,
   type UpgradeStatus,
 } from '@flotilla/wire';
+import type { RestoreSource } from './backup/ports.ts';
+import { type RestoreClusterOptions, type RestoreResult, restoreCluster } from './backup/restore-cluster.ts';
 import type { ClientCore } from './core/index.ts';
 import { errorOf, InvalidArgumentError, ProtocolError } from './errors.ts';
 import { checkOptions, typeName } from './options/check.ts';
-import { adminChangeRules, adminPlanRules, adminReadRules, policyRules } from './options/rules.ts';
+import {
+  adminChangeRules,
+  adminPlanRules,
+  adminReadRules,
+  policyRules,
+  restoreRules,
+} from './options/rules.ts';
 import { type CallOptions, checkSignal, timeoutOf, watchSignal } from './promise-operations.ts';
 import { type Bytes, keyOf, textOf, wholeNumber } from './values.ts';
 import { type VerifyOptions, type VerifyReport, verifyGroups } from './verify.ts';
@@ -37,6 +45,10 @@ export interface PlanOptions extends CallOptions {
 export interface MovesOptions extends CallOptions {
   /** Also lists recently finished moves. */
   readonly all?: boolean;
+}
+
+export interface RestoreOptions extends RestoreClusterOptions {
+  readonly from: RestoreSource;
 }
 
 /** Selects all open moves with this ID (the config that started them), or only the move of `shard`. */
@@ -271,6 +283,15 @@ export class Admin {
     }
     const run = this.#core.requestId();
     return verifyGroups(groups, (store) => this.#call('verify', { store, run, gid }, options), onProgress);
+  }
+
+  /**
+   * Loads a backup into a new, empty cluster with the same shard count. Reads and writes wait until it is complete.
+   * Call it again to resume after a failure. Rejects with a `RefusedError` if the cluster is not a valid target.
+   */
+  async restore(options: RestoreOptions): Promise<RestoreResult> {
+    checkOptions('admin.restore', options, restoreRules);
+    return restoreCluster(this.#core, options.from, options);
   }
 
   /** Returns the shard, group, leader and replicas of a key, from the latest config and status. */

@@ -30,7 +30,9 @@ export {
   type MoveName,
   type MovesOptions,
   type PlanOptions,
+  type RestoreOptions,
 } from './admin.ts';
+export type { RestoreProgress, RestoreResult } from './backup/restore-cluster.ts';
 export type { Entries, PutManyOptions } from './calls/many-keys.ts';
 export type { ScanRange } from './calls/ranges.ts';
 export { type ConnectOptions, connect, connectOver, parseEndpoints, type TlsOptions } from './connect.ts';

@@ -19,7 +19,7 @@ import {
   writeMoveOutcome,
   writeRefused,
 } from '@flotilla/wire';
-import { BatchApplier, writeNoSuchShard, writeNotServing } from './commands/batch.ts';
+import { BatchApplier, writeNoSuchShard, writeNotServing, writeRestoring } from './commands/batch.ts';
 import { isWellFormedBatch } from './commands/batch-validation.ts';
 import { Executor } from './commands/executor.ts';
 import { executeRead, type ReadContext } from './commands/shard-reads.ts';
@@ -34,6 +34,8 @@ import { countExpired, findNextDue, removeExpired } from './records/expiry.ts';
 import { getU53, setU53 } from './records/fields.ts';
 import { GROUP_SHARD, GroupKind, KeySpace, kindPrefixEnd } from './records/keys.ts';
 import { RecordTable } from './records/record-table.ts';
+import { RestoreApplier } from './restore/applier.ts';
+import { loadMarker } from './restore/marker.ts';
 import { SessionTable } from './sessions/session-table.ts';
 import { type Shard, ShardState } from './shards/shard.ts';
 import { readShard, writeShard } from './shards/shard-record.ts';
@@ -89,6 +91,7 @@ export class DataGroup {
   readonly #sessions: SessionTable;
   readonly #batches: BatchApplier;
   readonly #watches: WatchTable;
+  readonly #systemItems: SystemItems;
   readonly #changes: ChangeIndex;
   readonly #purge: Purge;
   readonly #moves: MoveApplier;
@@ -121,6 +124,7 @@ export class DataGroup {
     this.#shards = new ShardTable(options.shardCount, keys);
     const executor = new Executor(store, this.#records);
     const systemItems = new SystemItems(store, hasher, this.#changes);
+    this.#systemItems = systemItems;
     this.#watches = new WatchTable(systemItems);
     this.polls = new PollReader(options.gid, this.#shards);
     this.transactions = new TransactionTable(systemItems);
@@ -133,6 +137,14 @@ export class DataGroup {
       table: this.transactions,
       counts: options.transactionCounts,
     });
+    const restores = new RestoreApplier({
+      store,
+      hasher,
+      shardCount: options.shardCount,
+      records: this.#records,
+      items: systemItems,
+      watches: this.#watches,
+    });
     this.#batches = new BatchApplier(
       options.gid,
       this.#shards,
@@ -140,6 +152,7 @@ export class DataGroup {
       executor,
       transactions,
       this.#watches,
+      restores,
       hasher,
     );
     const pieceBytes = options.pieceBytes ?? limits.importPieceBytes;
@@ -199,6 +212,7 @@ export class DataGroup {
     if (this.#format === ENTRY_FORMAT) return;
     this.transactions.load(shard);
     this.#watches.load(shard);
+    loadMarker(this.#systemItems, shard);
   }
 
   /** The names of the feeds whose readers have something to learn from the last entry. */
@@ -287,7 +301,7 @@ export class DataGroup {
     let watchItemsLeft: number = limits.timeEntryItems;
     for (const share of shares) {
       const shard = this.#shards.get(share.shard);
-      if (shard?.state !== ShardState.serving) continue;
+      if (shard === undefined || !mayExpire(shard)) continue;
       const now = this.#now(shard);
       left -= removeExpired(
         this.#store,
@@ -377,6 +391,8 @@ export class DataGroup {
       writeNoSuchShard(out, read.shard, this.#shards.shardCount, this.#format);
     } else if (shard?.state !== ShardState.serving || shard.epoch !== read.epoch) {
       writeNotServing(out, this.#gid, shard);
+    } else if (shard.restoring !== undefined) {
+      writeRestoring(out);
     } else {
       const before = out.length;
       executeRead(this.#store, this.#records, shard, read, this.#now(shard), context, out);
@@ -389,7 +405,7 @@ export class DataGroup {
   dueAt(): number | undefined {
     let dueAt = Number.POSITIVE_INFINITY;
     for (const shard of this.#shards.known) {
-      if (shard.state !== ShardState.serving) continue;
+      if (!mayExpire(shard)) continue;
       // Expiry uses the shard's own time if that is ahead of the group's.
       const next = Math.min(shard.nextDue, shard.feeds?.dueAt ?? shard.nextDue);
       const due = next <= shard.timeFloor ? 0 : next;
@@ -408,7 +424,7 @@ export class DataGroup {
     for (let turn = 0; turn < known.length && left > 0; turn++) {
       const shard = known[(Math.max(first, 0) + turn) % known.length] as Shard;
       const now = Math.max(stamp, this.#now(shard));
-      if (shard.state !== ShardState.serving) continue;
+      if (!mayExpire(shard)) continue;
       const items = this.#countDue(shard, now, left);
       if (items > 0) shares.push({ shard: shard.number, items });
       left -= items;
@@ -433,6 +449,11 @@ export class DataGroup {
   shard(number: number): ShardStatus | undefined {
     const shard = this.#shards.get(number);
     return shard !== undefined && isKnown(shard) ? statusOf(shard) : undefined;
+  }
+
+  /** Returns the ID of the backup that is being restored into a shard of this group. */
+  restoring(number: number): string | undefined {
+    return this.#shards.get(number)?.restoring;
   }
 
   /** Yields all known shards in ascending order. */
@@ -468,6 +489,11 @@ export class DataGroup {
     this.#sessions.flush();
     return { records: shard.records.value(), rows: shard.rows.value() };
   }
+}
+
+/** A restore needs the records that it has loaded, expired or not, to match the backup's digest. */
+function mayExpire({ state, restoring }: Shard): boolean {
+  return state === ShardState.serving && restoring === undefined;
 }
 
 /** Returns the result of `read`, or undefined on a decode error. */

@@ -1,6 +1,6 @@
 import { DecodeError, EMPTY_BYTES, type Reader, type Writer } from '@flotilla/base';
 import { ENTRY_FORMAT } from './entry.ts';
-import { limits, transactionLimits } from './limits.ts';
+import { limits, restoreLimits, transactionLimits } from './limits.ts';
 import { shardField } from './placement.ts';
 
 /**
@@ -31,6 +31,8 @@ export const Op = {
   /** Watches; `value` is the filter (see `watch.ts`). */
   openFeed: 24,
   renewFeed: 25,
+  /** `value` is one step of a restore (see `restore.ts`). */
+  restore: 40,
 } as const;
 export type Op = (typeof Op)[keyof typeof Op];
 
@@ -95,6 +97,13 @@ export const operations: { readonly [O in Op]: OperationSpec } = {
   [Op.reserve]: { ...transaction, needsSpace: false },
   [Op.openFeed]: { ...feed, needsSpace: true },
   [Op.renewFeed]: { ...feed, needsSpace: false },
+  [Op.restore]: {
+    since: 2,
+    isRange: false,
+    valueBytesMax: restoreLimits.commandBytes,
+    needsSpace: true,
+    hasSession: false,
+  },
 };
 
 export const Flag = {

@@ -108,6 +108,7 @@ export {
   /** @deprecated Use `writeBatchStatus`. */
   writeBatchStatus as writeBare,
 } from './requests.ts';
+export * from './restore.ts';
 export {
   /** @deprecated Use `writeRedirect`. */
   writeRedirect as writeElsewhere,

@@ -85,6 +85,17 @@ export const transactionLimits = {
   lockedRetry: 5,
 } as const;
 
+/** Restores: constants of entry format 2. */
+export const restoreLimits = {
+  backupIdBytes: 128,
+  /** The body of one command, which may hold the largest intent. */
+  commandBytes: 2_163_712,
+  /** Leaves room for 2^50 changes to a shard. */
+  revisionFloorMax: 7_881_299_347_898_368,
+  /** The `notReady` interval, in ms, of an operation on a shard that is being restored. */
+  closedRetry: 250,
+} as const;
+
 export const protocol = { min: 1, max: 2 } as const;
 /** Formats that this version can apply. `ClusterConfig.format` is the newest that it may write. */
 export const entryFormats = { min: 1, max: 2 } as const;

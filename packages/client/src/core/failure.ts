@@ -68,6 +68,7 @@ type RetryReasonName =
   | 'leaderUnreachable'
   | 'notReady'
   | 'locked'
+  | 'restoring'
   | 'crowded'
   | 'throttled'
   | 'lost'
@@ -86,6 +87,7 @@ export const retryReasons: { readonly [name in RetryReasonName]: RetryReason } =
   leaderUnreachable: { kind: 'unreachable', text: 'the leader of the group is unreachable' },
   notReady: { kind: 'not-ready', text: 'the shard is not yet active at its new group' },
   locked: { kind: 'not-ready', text: 'a transaction holds a lock on the key' },
+  restoring: { kind: 'not-ready', text: 'a restore of the cluster has not finished: see `flotilla status`' },
   crowded: {
     kind: 'overload',
     text: 'other reads of this client filled the reply: read less at once, or increase the timeout',

@@ -142,6 +142,16 @@ export const adminPlanRules: OptionRules = {
   suggest: () => 'use { plan: true } for a dry run, and pass several values as one array',
 };
 
+export const restoreRules: OptionRules = {
+  names: ['from', 'id', 'revisionFloor', 'onProgress', ...call],
+  essential: ['from', 'id', 'revisionFloor'],
+  harmful: adviceByName({
+    'a restore has no dry run, and would be executed': PREVIEWS,
+    'a restore loads the whole backup into an empty cluster': 'prefix keys force overwrite',
+  }),
+  suggest: () => 'use { from: store, id }',
+};
+
 const policy = [
   'auto',
   'moveBytesPerSecond',

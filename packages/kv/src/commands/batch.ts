@@ -15,6 +15,7 @@ import {
   readBatchHead,
   readCommand,
   readTransactionCommand,
+  restoreLimits,
   Status,
   sessionLimits,
   sessionOpenedAt,
@@ -24,6 +25,7 @@ import {
   writeStatus,
   writeWait,
 } from '@flotilla/wire';
+import type { RestoreApplier } from '../restore/applier.ts';
 import type { SessionRow } from '../sessions/session-row.ts';
 import { mixSession, type SessionTable } from '../sessions/session-table.ts';
 import { type Shard, ShardState } from '../shards/shard.ts';
@@ -41,6 +43,10 @@ const TOO_MANY_SESSIONS_RETRY_MS = 1000;
 
 export function writeNotReady(out: Writer): void {
   writeWait(out, Status.notReady, NOT_READY_RETRY_MS);
+}
+
+export function writeRestoring(out: Writer): void {
+  writeWait(out, Status.notReady, restoreLimits.closedRetry);
 }
 
 /** Writes the result for a shard that this group does not serve at the client's epoch. */
@@ -85,6 +91,7 @@ export class BatchApplier {
   readonly #executor: Executor;
   readonly #transactions: TransactionApplier;
   readonly #watches: WatchTable;
+  readonly #restores: RestoreApplier;
   readonly #hasher: Hasher;
   readonly #command: Command = emptyCommand();
   /** Session fields of the batch being applied. */
@@ -100,8 +107,10 @@ export class BatchApplier {
     executor: Executor,
     transactions: TransactionApplier,
     watches: WatchTable,
+    restores: RestoreApplier,
     hasher: Hasher,
   ) {
+    this.#restores = restores;
     this.#transactions = transactions;
     this.#watches = watches;
     this.#hasher = hasher;
@@ -149,6 +158,14 @@ export class BatchApplier {
     // is applied.
     if (this.#executor.work >= limits.entryWorkBytes) {
       if (out !== undefined) writeWait(out, Status.notReady, 0);
+      return;
+    }
+    if (command.op === Op.restore) {
+      this.#executor.work += this.#restores.apply(shard, command.value, out);
+      return;
+    }
+    if (shard.restoring !== undefined) {
+      if (out !== undefined) writeRestoring(out);
       return;
     }
     shard.operations++;

@@ -10,7 +10,10 @@ import { emptyOutcome, type Outcome } from './outcome.ts';
 
 /** A command that goes through the session row of its batch. */
 export type SessionCommand = Command & {
-  readonly op: Exclude<Op, TransactionCommand['op'] | typeof Op.openFeed | typeof Op.renewFeed>;
+  readonly op: Exclude<
+    Op,
+    TransactionCommand['op'] | typeof Op.openFeed | typeof Op.renewFeed | typeof Op.restore
+  >;
 };
 
 const CONDITIONS = Flag.ifAbsent | Flag.ifPresent | Flag.ifVersion | Flag.ifValue;

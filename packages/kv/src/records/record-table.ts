@@ -1,6 +1,6 @@
 import { assert, EMPTY_BYTES, Scratch } from '@flotilla/base';
 import type { Hasher, StateStore } from '@flotilla/ports';
-import { ItemKind, limits } from '@flotilla/wire';
+import { type BackupRecord, ItemKind, limits } from '@flotilla/wire';
 import type { ChangeIndex } from '../moves/change-index.ts';
 import type { OpenExport, Shard } from '../shards/shard.ts';
 import { getU32, getU53, isU53, setU32, setU53 } from './fields.ts';
@@ -216,6 +216,13 @@ export class RecordTable {
     this.#select(shard, record.name);
     this.#stored = undefined;
     this.adopt(record);
+  }
+
+  /** Stores a record of a backup with its versions, and without an event. The key must not exist. */
+  insert(shard: Shard, { key, version, createVersion, expiresAt }: BackupRecord, value: Uint8Array): void {
+    this.#select(shard, key);
+    this.#stored = undefined;
+    this.#write(version, createVersion, expiresAt, EMPTY_BYTES, value);
   }
 
   /** Whether the found record is stored but has expired. */

@@ -71,6 +71,8 @@ export class Shard {
   transactions: ShardTransactions | undefined = undefined;
   /** The feeds and events of a serving copy, if it has any. */
   feeds: ShardFeeds | undefined = undefined;
+  /** The backup being restored into a serving copy, according to its system items. Clients wait meanwhile. */
+  restoring: string | undefined = undefined;
   /** Whether the stored shard record is out of date. */
   dirty = false;
   recordHead: Uint8Array = new Uint8Array(0);
@@ -133,6 +135,7 @@ export class Shard {
     this.hintGid = target;
     this.hintEpoch = this.epoch + 1;
     this.transactions = undefined;
+    this.restoring = undefined;
     this.nextDue = Number.POSITIVE_INFINITY;
     this.dirty = true;
   }

@@ -7,13 +7,13 @@ import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
 import type { Shard } from '../shards/shard.ts';
 
 /**
- * System items hold the state of transactions and watches. Like records, they belong to a shard: they move with
+ * System items hold the state of transactions, watches and restores. Like records, they belong to a shard: they move with
  * it, and its digest of session rows covers them.
  *
  *   name: type u8 · ID      stored: revision u53 · payload · item hash u64
  */
 
-export const SystemItemType = { intent: 1, decision: 2, feed: 3, event: 4 } as const;
+export const SystemItemType = { intent: 1, decision: 2, feed: 3, event: 4, restore: 6 } as const;
 export type SystemItemType = (typeof SystemItemType)[keyof typeof SystemItemType];
 
 const PAYLOAD_AT = 8;

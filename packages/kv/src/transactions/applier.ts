@@ -7,6 +7,7 @@ import {
   type Part,
   type Prepare,
   type Resolve,
+  restoreLimits,
   Status,
   sessionLimits,
   sessionOpenedAt,
@@ -37,6 +38,7 @@ type Answer = Outcome | Wait | typeof Status.belowFloor;
 const OK: Outcome = emptyOutcome();
 const ABORTED = failedTransaction(TransactionFailure.aborted);
 const LOCKED: Wait = { status: Status.notReady, retryAfterMs: transactionLimits.lockedRetry };
+const RESTORING: Wait = { status: Status.notReady, retryAfterMs: restoreLimits.closedRetry };
 const FULL: Wait = { status: Status.throttled, retryAfterMs: 100 };
 const NO_ROW: Wait = { status: Status.tooManySessions, retryAfterMs: 1000 };
 
@@ -172,6 +174,7 @@ export class TransactionApplier {
     const { parts, participants, priority } = command;
     const moved = parts.find((part) => this.#shards.get(part.shard)?.state !== ShardState.serving);
     if (moved !== undefined) return failedTransaction(TransactionFailure.replan, moved.shard);
+    if (parts.some((part) => this.#shards.get(part.shard)?.restoring !== undefined)) return RESTORING;
     const isDistributed = participants.length > 0;
     if (isDistributed && this.#table.of(home).decisions.size >= transactionLimits.decisionsPerShard)
       return FULL;

@@ -41,7 +41,8 @@ function copyOf(attempt: Attempt): Attempt {
   return { ...attempt, session: attempt.session.slice() };
 }
 
-function prepareIn(payload: Uint8Array): Prepare {
+/** Decodes the payload of an intent. */
+export function prepareIn(payload: Uint8Array): Prepare {
   return decodeTransactionCommand(Op.prepare, payload.subarray(BODY_AT)) as Prepare;
 }
 

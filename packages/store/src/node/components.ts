@@ -1,5 +1,6 @@
 import { hostTuning } from '@flotilla/host';
 import type { Socket, SocketHandler } from '@flotilla/ports';
+import { restoreConditions } from '../admin/findings/restore.ts';
 import { Forwarding } from '../admin/forwarding.ts';
 import { MoveStallDetector } from '../admin/moves/stall-detector.ts';
 import { AdminRouter } from '../admin/router.ts';
@@ -144,6 +145,7 @@ export class StoreComponents {
         () => this.repair.conditions(),
         () => this.logTime.conditions(),
         () => this.transactions.conditions(),
+        () => restoreConditions(host, context.config()),
         ...(options.conditionSources ?? []),
         () => lineageConditions(options.storeId, ports.links.peers()),
       ],

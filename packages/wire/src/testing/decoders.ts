@@ -48,6 +48,14 @@ import {
 } from '../recovery-messages.ts';
 import { decodeRelayFrame, encodeRelayFrame, RelayEvent } from '../relay.ts';
 import { BatchStatus, readBatchReply, readWriteHead, writeBatchWait, writeWriteHead } from '../requests.ts';
+import {
+  decodeRestoreCommand,
+  decodeRestoreState,
+  encodeRestoreCommand,
+  encodeRestoreState,
+  RestorePhase,
+  RestoreStep,
+} from '../restore.ts';
 import { beginPage, endPage, readResult, writePageRecord, writeRefused } from '../results.ts';
 import {
   readSnapshotAck,
@@ -371,6 +379,21 @@ export const decoders: readonly Decoder[] = [
     }),
   ],
   ['recovery reply', decodeRecoveryReply, encodeRecoveryReply(1, { leader: 's1' })],
+  [
+    'restore command',
+    decodeRestoreCommand,
+    encodeRestoreCommand({
+      step: RestoreStep.load,
+      backupId: 'b1',
+      position: 2,
+      records: [{ key: utf8Encode('k'), version: 4, createVersion: 3, expiresAt: 5, value: utf8Encode('v') }],
+    }),
+  ],
+  [
+    'restore state',
+    decodeRestoreState,
+    encodeRestoreState({ phase: RestorePhase.loading, backupId: 'b1', records: 2, isWritten: false }),
+  ],
   ...transactionSamples.map(
     (sample): Decoder => [
       `transaction command ${sample.op}`,

@@ -1,4 +1,11 @@
-import { type BatchReply, BatchStatus, type Result, Status, transactionLimits } from '@flotilla/wire';
+import {
+  type BatchReply,
+  BatchStatus,
+  type Result,
+  restoreLimits,
+  Status,
+  transactionLimits,
+} from '@flotilla/wire';
 import { type RetryReason, retryReasons } from '../failure.ts';
 import { BY_KEY, type Operation, Phase, WriteOperation } from '../operations/operation.ts';
 import { tuning } from '../options.ts';
@@ -196,6 +203,10 @@ export class ReplyHandler implements BatchOwner {
       // of it have finished, so it retries immediately and keeps its position.
       operation.trouble = retryReasons.crowded;
       dispatcher.route(operation);
+      return;
+    }
+    if (retryAfterMs === restoreLimits.closedRetry) {
+      dispatcher.pause(operation, retryAfterMs + this.#jitter(operation), retryReasons.restoring);
       return;
     }
     let delayMs = retryAfterMs;

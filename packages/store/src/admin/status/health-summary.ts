@@ -1,6 +1,7 @@
 import { formatList, plural } from '@flotilla/base';
 import type { ClusterConfig, ClusterHealth, GroupStatus, StatusProblem, StoreStatus } from '@flotilla/wire';
 import { formatGroups } from '../findings/context.ts';
+import { RESTORE_IN_PROGRESS } from '../findings/restore.ts';
 
 interface SummaryInputs {
   readonly config: ClusterConfig;
@@ -19,6 +20,7 @@ export interface HealthSummary {
 export function summarizeHealth({ config, groups, stores, problems: found }: SummaryInputs): HealthSummary {
   const problems = found.filter(({ severity }) => severity !== 'advice');
   const served = describeServedShards(config, groups);
+  const isRestoring = problems.some(({ what }) => what === RESTORE_IN_PROGRESS);
   if (problems.length === 0) {
     const up = plural(stores.filter((store) => store.up).length, 'store');
     const data = plural(config.groups.length, 'data group');
@@ -35,6 +37,9 @@ export function summarizeHealth({ config, groups, stores, problems: found }: Sum
   const down = stores.filter(({ up, replicas }) => !up && replicas > 0).map(({ storeId }) => storeId);
   if (down.length > 0)
     facts.push(`${down.length === 1 ? 'store' : 'stores'} ${formatList(down)} ${are(down.length)} down`);
+  if (isRestoring) {
+    return { health: 'unavailable', headline: `Unavailable: ${[RESTORE_IN_PROGRESS, ...facts].join('; ')}.` };
+  }
   const [only] = problems;
   if (facts.length === 0)
     facts.push(problems.length === 1 && only ? only.what : `${problems.length} problems`);

@@ -114,7 +114,8 @@ export class MoveChecker {
       const count = predicted ?? Math.max(0, after.revision - before.revision);
       // A lone command that changed its shard has executed.
       total += predicted ?? (head.count === 1 && count > 0 ? 1 : 0);
-      const expected = { ...before, revision: before.revision + count };
+      const timeFloor = Math.max(before.timeFloor, this.#sessions.restored.has(shard) ? after.timeFloor : 0);
+      const expected = { ...before, revision: before.revision + count, timeFloor };
       this.#expectOnly(group, shard, expected, after, () => {
         const did = after.revision - before.revision;
         return `executed ${did} commands of entry ${group.index} where their sessions allow ${count}`;

@@ -40,6 +40,9 @@ export class SessionModel {
   /** Shards that transactions or watches have used. Locks delay their commands, and events take revisions. */
   readonly #unpredicted = new Set<number>();
 
+  /** Shards that have received a step of a restore, which may raise their time floor. */
+  readonly restored: Set<number> = new Set();
+
   predicts(shard: number): boolean {
     return !this.#unpredicted.has(shard);
   }
@@ -65,6 +68,7 @@ export class SessionModel {
       const { shard, seqOffset, epoch } = command;
       const count = executed.get(shard) ?? 0;
       executed.set(shard, count);
+      if (command.op === Op.restore) this.restored.add(shard);
       if (!hasSession(command.op)) {
         for (const each of [shard, ...partShards(command)]) {
           this.#unpredicted.add(each);

@@ -1,0 +1,166 @@
+import { binaryText, FlotillaError } from '@flotilla/base';
+import {
+  type ClusterConfig,
+  isRestorableId,
+  RestorePhase,
+  RestoreStep,
+  readConfig,
+  restoreLimits,
+} from '@flotilla/wire';
+import type { ClientCore } from '../core/index.ts';
+import { AbortedError, DeadlineError, errorOf, InvalidArgumentError, UnavailableError } from '../errors.ts';
+import { type CallOptions, checkSignal, timeoutOf, watchSignal } from '../promise-operations.ts';
+import type { RestoreSource } from './ports.ts';
+import { restoreShard } from './restore-shard.ts';
+import { RestoreSteps, type ShardState } from './restore-steps.ts';
+import { checkCluster, type Floors, isFinished, RestoreTarget, SMALL_STEPS_MAX } from './restore-target.ts';
+
+const SHARDS_AT_ONCE = 8;
+/** Room for the changes that a shard of the lost cluster made after the backup. */
+const REVISION_MARGIN = 2 ** 40;
+
+export interface RestoreProgress {
+  /** Includes the records that an earlier run loaded. */
+  readonly records: number;
+  readonly totalRecords: number;
+  /** Keys and values, without overhead. */
+  readonly bytes: number;
+  readonly totalBytes: number;
+}
+
+/** `timeout` applies to each step, not to the whole restore. */
+export interface RestoreClusterOptions extends CallOptions {
+  /**
+   * New versions and fencing tokens exceed this number. Default: the backup's highest revision plus 2^40, or the
+   * current time in microseconds if that is larger.
+   */
+  readonly revisionFloor?: number | undefined;
+  readonly onProgress?: ((progress: RestoreProgress) => void) | undefined;
+}
+
+export interface RestoreResult {
+  readonly id: string;
+  /** False if the cluster already held exactly this backup. */
+  readonly changed: boolean;
+  /** Whether an earlier run had begun the restore. */
+  readonly resumed: boolean;
+  /** The size of the backup, before its unfinished transactions are applied. */
+  readonly records: number;
+  readonly bytes: number;
+}
+
+/**
+ * Loads a backup into an empty cluster. The shards stay closed to clients until all are complete. The progress is
+ * part of their replicated state, so calling it again resumes the restore.
+ */
+export async function restoreCluster(
+  core: ClientCore,
+  source: RestoreSource,
+  options: RestoreClusterOptions = {},
+): Promise<RestoreResult> {
+  const { backupId: id, shards } = source;
+  if (!isRestorableId(id))
+    throw new InvalidArgumentError(`a backup ID must have 1 to ${restoreLimits.backupIdBytes} bytes`);
+  const floors = floorsOf(source, options.revisionFloor, core.ports.clock.wallMs());
+  checkSignal(options.signal);
+  const steps = new RestoreSteps(core, id, timeoutOf(options));
+  const unwatch = watchSignal(options.signal, steps);
+  try {
+    const config = await latestConfig(core, options);
+    checkCluster(core.clusterId, config, source);
+    const target = new RestoreTarget(steps, source);
+    await target.inspect();
+    const { states } = target;
+    const result = {
+      id,
+      changed: !states.every(isFinished),
+      resumed: states.some(({ phase }) => phase !== RestorePhase.none),
+      records: shards.reduce((sum, { records }) => sum + records, 0),
+      bytes: shards.reduce((sum, { bytes }) => sum + bytes, 0),
+    };
+    if (!result.changed) return result;
+    const committed = await committedTransactions(steps, source);
+    const progress = { records: 0, totalRecords: result.records, bytes: 0, totalBytes: result.bytes };
+    const onLoaded = (records: number, bytes: number): void => {
+      progress.records += records;
+      progress.bytes += bytes;
+      options.onProgress?.({ ...progress });
+    };
+    const copy = { steps, source, committed, time: floors.timeFloor, onLoaded };
+    try {
+      await target.close(floors);
+      await steps.each(alternateGroups(states, config), SHARDS_AT_ONCE, (state) => restoreShard(copy, state));
+      // Shard 0 opens last, because status reports the restore for as long as it is closed.
+      for (const part of [states.slice(1), states.slice(0, 1)]) {
+        await steps.each(part, SMALL_STEPS_MAX, ({ shard }) =>
+          steps.send(shard, { step: RestoreStep.finish }),
+        );
+      }
+    } catch (error) {
+      throw withResumeAdvice(error, id);
+    }
+    return result;
+  } finally {
+    unwatch();
+  }
+}
+
+function floorsOf({ shards }: RestoreSource, given: number | undefined, wallMs: number): Floors {
+  const highest = Math.max(...shards.map(({ revision }) => revision));
+  const revisionFloor = given ?? Math.max(highest + REVISION_MARGIN, Math.floor(wallMs) * 1000);
+  const { revisionFloorMax } = restoreLimits;
+  if (!Number.isSafeInteger(revisionFloor) || revisionFloor < highest || revisionFloor > revisionFloorMax) {
+    throw new InvalidArgumentError(
+      `the revision floor must be a whole number from ${highest}, the highest revision in the backup, to ${revisionFloorMax}, not ${revisionFloor}`,
+    );
+  }
+  return { revisionFloor, timeFloor: Math.max(...shards.map(({ time }) => time)) };
+}
+
+function latestConfig(core: ClientCore, options: CallOptions): Promise<ClusterConfig> {
+  return new Promise<Uint8Array>((resolve, reject) => {
+    let unwatch: (() => void) | undefined;
+    const call = core.admin('config', { number: undefined }, core.deadlineMs(timeoutOf(options)), (ended) => {
+      unwatch?.();
+      if (ended.failure !== undefined) reject(errorOf(ended.failure));
+      else resolve(ended.result?.config as Uint8Array);
+    });
+    if (call.failure === undefined) unwatch = watchSignal(options.signal, call);
+  }).then(readConfig);
+}
+
+/** An intent takes effect exactly if its decision is in the backup. */
+async function committedTransactions(steps: RestoreSteps, source: RestoreSource): Promise<Set<string>> {
+  const committed = new Set<string>();
+  await steps.each(source.shards, SHARDS_AT_ONCE, async ({ shard }) => {
+    for await (const { type, id } of source.systemItems(shard)) {
+      if (type === 'decision') committed.add(binaryText(id));
+    }
+  });
+  return committed;
+}
+
+/** Orders the shards so that concurrent copies go to different groups. */
+function alternateGroups(states: readonly ShardState[], { shards }: ClusterConfig): ShardState[] {
+  const counts = new Map<number, number>();
+  const turns = shards.map(({ owner, intent }) => {
+    const gid = intent?.target ?? owner;
+    const turn = counts.get(gid) ?? 0;
+    counts.set(gid, turn + 1);
+    return turn;
+  });
+  return states.toSorted((left, right) => (turns[left.shard] ?? 0) - (turns[right.shard] ?? 0));
+}
+
+/** The message of a step would describe a single write. */
+function withResumeAdvice(error: unknown, id: string): unknown {
+  if (!(error instanceof FlotillaError)) return error;
+  const kind = [AbortedError, DeadlineError, UnavailableError].find((each) => error instanceof each);
+  if (kind === undefined) return error;
+  const [why] = error.message.split('; ');
+  return new kind(`the restore of backup ${id} is unfinished: ${why}; run it again to resume`, {
+    outcome: 'unknown',
+    details: error.details,
+    cause: error.cause,
+  });
+}

@@ -1,0 +1,86 @@
+import {
+  decodeRestoreState,
+  encodeRestoreCommand,
+  Op,
+  type RestoreRequest,
+  type RestoreState,
+  Status,
+} from '@flotilla/wire';
+import { type ClientCore, type FailureCode, failure, WriteOperation } from '../core/index.ts';
+import { unexpectedStatus } from '../core/operations/get-many.ts';
+import { errorOf } from '../errors.ts';
+
+/** A shard after a step of a restore. */
+export interface ShardState extends RestoreState {
+  readonly shard: number;
+  readonly revision: number;
+}
+
+class Step extends WriteOperation {
+  onSettled!: () => void;
+
+  settled(): void {
+    this.onSettled();
+  }
+}
+
+/** Sends the steps of one restore. The dispatcher routes and repeats them like writes. */
+export class RestoreSteps {
+  readonly #core: ClientCore;
+  readonly #backupId: string;
+  readonly #timeoutMs: number | undefined;
+  readonly #open = new Set<Step>();
+  /** The first failure, which ends all other work. */
+  #stop: { readonly error: unknown } | undefined;
+
+  constructor(core: ClientCore, backupId: string, timeoutMs: number | undefined) {
+    this.#core = core;
+    this.#backupId = backupId;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** `bytes` is the approximate size of the request. */
+  async send(shard: number, request: RestoreRequest, bytes = 0): Promise<ShardState> {
+    this.throwIfStopped();
+    const step = new Step();
+    step.op = Op.restore;
+    step.shard = shard;
+    step.value = encodeRestoreCommand({ ...request, backupId: this.#backupId }, bytes);
+    step.deadlineMs = this.#core.deadlineMs(this.#timeoutMs);
+    this.#open.add(step);
+    await new Promise<void>((resolve) => {
+      step.onSettled = resolve;
+      this.#core.submit(step);
+    });
+    this.#open.delete(step);
+    const { result } = step;
+    if (result?.status === Status.ok)
+      return { ...decodeRestoreState(result.value), shard, revision: result.version };
+    this.throwIfStopped();
+    throw errorOf(step.failure ?? unexpectedStatus('restore', result?.status ?? 0));
+  }
+
+  /** Runs `work` for each item, `limit` at a time. After a failure it waits for the others to stop, then rejects. */
+  async each<T>(items: readonly T[], limit: number, work: (item: T) => Promise<unknown>): Promise<void> {
+    let next = 0;
+    const worker = async (): Promise<void> => {
+      while (next < items.length && this.#stop === undefined) await work(items[next++] as T);
+    };
+    const workers = Array.from({ length: Math.min(limit, items.length) }, worker);
+    await Promise.all(workers.map((running) => running.catch((error) => this.stop(error))));
+    this.throwIfStopped();
+  }
+
+  giveUp(code: FailureCode, message: string, cause?: unknown): void {
+    this.stop(errorOf(failure(code, message, 'not-applied', {}, cause)));
+  }
+
+  stop(error: unknown): void {
+    this.#stop ??= { error };
+    for (const step of this.#open) this.#core.giveUp(step, 'aborted', 'the restore has stopped');
+  }
+
+  throwIfStopped(): void {
+    if (this.#stop !== undefined) throw this.#stop.error;
+  }
+}

@@ -1,0 +1,122 @@
+import { formatList } from '@flotilla/base';
+import { type ClusterConfig, clusterFormat, RestorePhase, RestoreStep } from '@flotilla/wire';
+import { RefusedError, UnsupportedError } from '../errors.ts';
+import type { RestoreSource } from './ports.ts';
+import type { RestoreSteps, ShardState } from './restore-steps.ts';
+
+/** Decides whether a cluster may receive a backup, and closes its shards to clients. */
+
+/** Concurrent steps that carry no data. */
+export const SMALL_STEPS_MAX = 512;
+
+export interface Floors {
+  readonly revisionFloor: number;
+  readonly timeFloor: number;
+}
+
+export function refusal(reason: string, message: string): RefusedError {
+  return new RefusedError(message, { details: { reason } });
+}
+
+export function checkCluster(clusterId: string, config: ClusterConfig, source: RestoreSource): void {
+  const newCluster = `start a new cluster with --shards ${source.shardCount}, and restore into that`;
+  if (clusterId === source.clusterId) {
+    throw refusal('same-cluster', `backup ${source.backupId} was taken from this cluster: ${newCluster}`);
+  }
+  if (config.shards.length !== source.shardCount) {
+    const counts = `the backup has a shard count of ${source.shardCount}, this cluster of ${config.shards.length}`;
+    throw refusal('shard-count', `${counts}: ${newCluster}`);
+  }
+  if (clusterFormat(config) < 2) {
+    throw new UnsupportedError(
+      'a restore needs a newer format than the cluster has: upgrade all stores, then run `flotilla upgrade finalize`',
+    );
+  }
+  if (config.groups.length === 0) {
+    throw refusal('no-groups', 'the cluster has no data group: create one with `flotilla join 1 --wait`');
+  }
+}
+
+function checkBackup({ phase, backupId }: ShardState, wanted: string): void {
+  if (phase === RestorePhase.none || backupId === wanted) return;
+  const advice = `start a new cluster to restore backup ${wanted}`;
+  throw phase === RestorePhase.finished
+    ? refusal('not-empty', `this cluster was restored from backup ${backupId}: ${advice}`)
+    : refusal(
+        'other-restore',
+        `this cluster holds an unfinished restore of backup ${backupId}: resume it with --id ${backupId}, or ${advice}`,
+      );
+}
+
+export function isFinished({ phase }: ShardState): boolean {
+  return phase === RestorePhase.finished;
+}
+
+function isOccupied({ phase, isWritten }: ShardState): boolean {
+  return phase === RestorePhase.none && isWritten;
+}
+
+export class RestoreTarget {
+  /** Indexed by shard number. */
+  readonly states: ShardState[] = [];
+  readonly #steps: RestoreSteps;
+  readonly #source: RestoreSource;
+
+  constructor(steps: RestoreSteps, source: RestoreSource) {
+    this.#steps = steps;
+    this.#source = source;
+  }
+
+  /** Reads the state of every shard. Rejects unless the cluster is empty or holds a restore of this backup. */
+  async inspect(): Promise<void> {
+    const { backupId, shards } = this.#source;
+    await this.#steps.each(shards, SMALL_STEPS_MAX, async ({ shard }) => {
+      this.states[shard] = await this.#steps.send(shard, { step: RestoreStep.inspect });
+    });
+    // Shard 0 comes first, and is the last to finish.
+    for (const state of this.states) checkBackup(state, backupId);
+    if (this.states.every(isFinished) && this.states.some(({ isWritten }) => isWritten)) {
+      throw refusal(
+        'already-restored',
+        `this cluster was already restored from backup ${backupId}, and its data has changed since: start a new cluster to restore it again`,
+      );
+    }
+    await this.#checkEmpty();
+  }
+
+  /** Shard 0 is closed first, so it decides between restores of different backups. */
+  async close(floors: Floors): Promise<void> {
+    for (const states of [this.states.slice(0, 1), this.states.slice(1)]) {
+      await this.#steps.each(states, SMALL_STEPS_MAX, (state) => this.#begin(state, floors));
+      await this.#checkEmpty();
+    }
+  }
+
+  async #begin(seen: ShardState, floors: Floors): Promise<void> {
+    let state = seen;
+    // A write that leaves the shard empty also changes its revision.
+    do {
+      const request = { step: RestoreStep.begin, ifRevision: state.revision, ...floors };
+      state = await this.#steps.send(state.shard, request);
+    } while (state.phase === RestorePhase.none && !state.isWritten);
+    checkBackup(state, this.#source.backupId);
+    this.states[state.shard] = state;
+  }
+
+  /** A client may write while the shards are being closed. They then reopen, so that its keys can be examined. */
+  async #checkEmpty(): Promise<void> {
+    const occupied = this.states.filter(isOccupied);
+    if (occupied.length === 0) return;
+    for (const states of [this.states.slice(1), this.states.slice(0, 1)]) {
+      const closed = states.filter(({ phase }) => phase === RestorePhase.loading);
+      await this.#steps.each(closed, SMALL_STEPS_MAX, ({ shard, revision }) =>
+        this.#steps.send(shard, { step: RestoreStep.cancel, ifRevision: revision }),
+      );
+    }
+    const shards = formatList(occupied.map(({ shard }) => shard));
+    throw refusal(
+      'not-empty',
+      `the cluster is not empty (data in ${occupied.length === 1 ? 'shard' : 'shards'} ${shards}), and a restore never overwrites data: check the endpoints, and restore into a new cluster that no client writes to`,
+    );
+  }
+}

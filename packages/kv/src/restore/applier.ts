@@ -1,0 +1,185 @@
+import { compareBytes, DecodeError, EMPTY_BYTES, type Writer } from '@flotilla/base';
+import type { Hasher, StateStore } from '@flotilla/ports';
+import {
+  decodeRestoreCommand,
+  encodeRestoreState,
+  limits,
+  type RestoreCommand,
+  RestorePhase,
+  type RestoreState,
+  RestoreStep,
+  Status,
+  shardOf,
+  type WaitStatus,
+  writeOk,
+  writeRefused,
+  writeWait,
+} from '@flotilla/wire';
+import { keyUnder } from '../records/keys.ts';
+import type { RecordTable } from '../records/record-table.ts';
+import type { Shard } from '../shards/shard.ts';
+import type { SystemItems } from '../system/system-items.ts';
+import { prepareIn } from '../transactions/transaction-table.ts';
+import type { WatchTable } from '../watch/watch-table.ts';
+import { type RestoreMarker, readMarker, writeMarker } from './marker.ts';
+
+type Step<S> = Extract<RestoreCommand, { step: S }>;
+
+interface Wait {
+  readonly status: WaitStatus;
+  readonly retryAfterMs: number;
+}
+
+const AGAIN: Wait = { status: Status.notReady, retryAfterMs: 0 };
+const OUT_OF_ORDER: Wait = { status: Status.notReady, retryAfterMs: 10 };
+const COPY_OPEN: Wait = { status: Status.throttled, retryAfterMs: 500 };
+/** The work of writing one item, apart from its bytes. */
+const ITEM_WORK = 1024;
+
+export interface RestoreApplierOptions {
+  readonly store: StateStore;
+  readonly hasher: Hasher;
+  readonly shardCount: number;
+  readonly records: RecordTable;
+  readonly items: SystemItems;
+  readonly watches: WatchTable;
+}
+
+/**
+ * Applies the steps of a restore to a serving shard. A step that does not fit the shard's phase or backup changes
+ * nothing; the client learns why from the state in the result.
+ */
+export class RestoreApplier {
+  readonly #options: RestoreApplierOptions;
+  #work = 0;
+
+  constructor(options: RestoreApplierOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the work done, in bytes. */
+  apply(shard: Shard, body: Uint8Array, out: Writer | undefined): number {
+    this.#work = body.length;
+    try {
+      const wait = this.#step(shard, decodeRestoreCommand(body));
+      if (out === undefined) return this.#work;
+      if (wait !== undefined) writeWait(out, wait.status, wait.retryAfterMs);
+      else writeOk(out, shard.revision, encodeRestoreState(this.#stateOf(shard)));
+    } catch (error) {
+      // Each step validates its input before it changes anything.
+      if (!(error instanceof DecodeError)) throw error;
+      if (out !== undefined) writeRefused(out, error.message);
+    }
+    return this.#work;
+  }
+
+  #stateOf(shard: Shard): RestoreState {
+    const marker = readMarker(this.#options.items, shard);
+    const records = shard.recordCount;
+    if (marker === undefined)
+      return { phase: RestorePhase.none, backupId: '', records, isWritten: !isEmpty(shard) };
+    const { phase, backupId, digest } = marker;
+    const isWritten = phase === RestorePhase.finished && !shard.records.equals(digest);
+    return { phase, backupId, records, isWritten };
+  }
+
+  #step(shard: Shard, command: RestoreCommand): Wait | undefined {
+    const { items } = this.#options;
+    const marker = readMarker(items, shard);
+    if (marker !== undefined && shard.restoring !== command.backupId) return undefined;
+    if (command.step === RestoreStep.begin) return this.#begin(shard, command, marker);
+    if (marker === undefined) return undefined;
+    const isLoading = marker.phase === RestorePhase.loading;
+    switch (command.step) {
+      case RestoreStep.inspect:
+        return undefined;
+      case RestoreStep.cancel:
+        if (isLoading && isEmpty(shard) && shard.revision === command.ifRevision)
+          writeMarker(items, shard, undefined);
+        return undefined;
+      case RestoreStep.load:
+        return isLoading ? this.#load(shard, command, marker) : undefined;
+      case RestoreStep.seal:
+        if (isLoading && shard.records.equals(command.digest))
+          writeMarker(items, shard, { ...marker, phase: RestorePhase.sealed });
+        return undefined;
+      case RestoreStep.install:
+        if (!isLoading) this.#install(shard, command);
+        return undefined;
+      case RestoreStep.finish:
+        if (!isLoading) writeMarker(items, shard, { ...marker, phase: RestorePhase.finished });
+        return undefined;
+    }
+  }
+
+  #begin(
+    shard: Shard,
+    { backupId, ifRevision, revisionFloor, timeFloor }: Step<typeof RestoreStep.begin>,
+    marker: RestoreMarker | undefined,
+  ): Wait | undefined {
+    if (marker === undefined && (!isEmpty(shard) || shard.revision !== ifRevision)) return undefined;
+    shard.revision = Math.max(shard.revision, revisionFloor);
+    shard.timeFloor = Math.max(shard.timeFloor, timeFloor);
+    const begun = marker ?? { phase: RestorePhase.loading, backupId, lastKey: EMPTY_BYTES };
+    writeMarker(this.#options.items, shard, begun);
+    // Restored records produce no events, so the watches of the empty shard must end.
+    const removed = this.#options.watches.expire(shard, Number.POSITIVE_INFINITY, limits.timeEntryItems);
+    this.#work += removed * ITEM_WORK;
+    return shard.feeds === undefined ? undefined : AGAIN;
+  }
+
+  /** Nothing expires during a restore, so the record count is the position. Records before it are repeats. */
+  #load(shard: Shard, command: Step<typeof RestoreStep.load>, marker: RestoreMarker): Wait | undefined {
+    if (command.position > shard.recordCount) return OUT_OF_ORDER;
+    const fresh = command.records.slice(shard.recordCount - command.position);
+    const [first] = fresh;
+    if (first === undefined) return undefined;
+    // A move finds changes by their revision, so it would miss records with old versions.
+    if (shard.openExport !== undefined) return COPY_OPEN;
+    let { lastKey } = marker;
+    for (const { key, version, createVersion, value } of fresh) {
+      if (compareBytes(key, lastKey) <= 0) throw new DecodeError('the records are not in key order');
+      if (value === undefined) throw new DecodeError('a record has no value');
+      if (createVersion === 0 || createVersion > version || version > shard.revision)
+        throw new DecodeError(`a record has version ${version} and create version ${createVersion}`);
+      this.#checkPlacement(shard, key);
+      lastKey = key;
+    }
+    const { records, store, items } = this.#options;
+    for (const record of fresh) records.insert(shard, record, record.value as Uint8Array);
+    store.filled?.(keyUnder(shard.recordHead, first.key), keyUnder(shard.recordHead, lastKey), this.#work);
+    this.#work += fresh.length * ITEM_WORK;
+    writeMarker(items, shard, { ...marker, lastKey });
+    return undefined;
+  }
+
+  /** No two intents of a shard write the same key, so their order does not matter. */
+  #install(shard: Shard, { intent, time }: Step<typeof RestoreStep.install>): void {
+    const { records } = this.#options;
+    const { writes } = prepareIn(intent).part;
+    for (const { key } of writes) this.#checkPlacement(shard, key);
+    for (const { key, value, ttl } of writes) {
+      shard.revision++;
+      shard.dirty = true;
+      records.find(shard, key, time);
+      this.#work += records.storedBytes + ITEM_WORK;
+      if (value === undefined) {
+        records.remove();
+        continue;
+      }
+      const createVersion = records.version === 0 ? shard.revision : records.createVersion;
+      const expiresAt = ttl === 0 ? 0 : Math.min(time + ttl, Number.MAX_SAFE_INTEGER);
+      records.write(shard.revision, createVersion, expiresAt, EMPTY_BYTES, value);
+    }
+  }
+
+  #checkPlacement(shard: Shard, key: Uint8Array): void {
+    const { shardCount, hasher } = this.#options;
+    if (shardOf(key, shardCount, hasher) !== shard.number)
+      throw new DecodeError(`a key does not belong to shard ${shard.number}`);
+  }
+}
+
+function isEmpty({ recordCount, transactions }: Shard): boolean {
+  return recordCount + (transactions?.intents.size ?? 0) + (transactions?.decisions.size ?? 0) === 0;
+}

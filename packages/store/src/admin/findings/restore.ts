@@ -1,0 +1,23 @@
+import { shellWord } from '@flotilla/base';
+import type { Host } from '@flotilla/host';
+import { DataGroup } from '@flotilla/kv';
+import type { ClusterConfig, StatusProblem } from '@flotilla/wire';
+
+export const RESTORE_IN_PROGRESS = 'a restore is in progress';
+
+/** A restore closes shard 0 first and opens it last, so the leader of that shard reports for the cluster. */
+export function restoreConditions(host: Host, { shards }: ClusterConfig): readonly StatusProblem[] {
+  const replica = host.replica(shards[0]?.owner ?? 0);
+  if (replica?.isLeader !== true || !(replica.machine instanceof DataGroup)) return [];
+  const backupId = replica.machine.restoring(0);
+  if (backupId === undefined) return [];
+  return [
+    {
+      severity: 'critical',
+      what: RESTORE_IN_PROGRESS,
+      evidence: `reads and writes wait until backup ${backupId} is completely loaded`,
+      next: 'wait for the restore command; if it has stopped, run it again to resume',
+      command: `flotilla restore DEST --id ${shellWord(backupId)}`,
+    },
+  ];
+}

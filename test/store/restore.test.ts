@@ -1,0 +1,303 @@
+import { compareBytes, must, utf8Encode, Writer, Xxh64 } from '@flotilla/base';
+import type { Db, RestoreProgress } from '@flotilla/client';
+import { type TestCluster, type TestClusterOptions, testCluster } from '@flotilla/testkit';
+import {
+  type BackupRecord,
+  type BackupSystemItem,
+  encodeTransactionCommand,
+  Op,
+  RecordDigest,
+  shardOf,
+} from '@flotilla/wire';
+import { describe, expect, it } from 'vitest';
+import type { RestoreSource } from '../../packages/client/src/backup/ports.ts';
+
+const SHARDS = 4;
+const REVISION = 5_000;
+const hasher = new Xxh64();
+
+interface Transfer {
+  readonly writes: Readonly<Record<string, string | undefined>>;
+  readonly isDecided: boolean;
+}
+
+interface Contents {
+  readonly values?: Readonly<Record<string, string>>;
+  readonly expiresAt?: Readonly<Record<string, number>>;
+  readonly transfers?: readonly Transfer[];
+  readonly time?: number;
+}
+
+function shardOfText(key: string): number {
+  return shardOf(utf8Encode(key), SHARDS, hasher);
+}
+
+/** The intents of a transaction, and its decision in the last shard. */
+function itemsOf({ writes, isDecided }: Transfer, seq: number, shard: number): BackupSystemItem[] {
+  const id = new Uint8Array(24).fill(seq, 23);
+  const home = SHARDS - 1;
+  const own = Object.entries(writes)
+    .filter(([key]) => shardOfText(key) === shard)
+    .map(([key, value]) => ({
+      key: utf8Encode(key),
+      value: value === undefined ? undefined : utf8Encode(value),
+      ttl: 0,
+    }));
+  const attempt = { session: id.subarray(0, 16), floor: 0, seq };
+  const part = { shard, checks: [], writes: own };
+  const payload = new Writer(256);
+  payload.u53(0);
+  payload.raw(encodeTransactionCommand({ op: Op.prepare, attempt, priority: 1, home, patienceMs: 1, part }));
+  const items: BackupSystemItem[] = [];
+  if (own.length > 0) items.push({ type: 'intent', id, revision: REVISION, payload: payload.finish() });
+  if (isDecided && shard === home) items.push({ type: 'decision', id, revision: REVISION, payload: id });
+  return items;
+}
+
+function backupOf({ values = {}, expiresAt = {}, transfers = [], time = 0 }: Contents): RestoreSource {
+  const lists: BackupRecord[][] = Array.from({ length: SHARDS }, () => []);
+  for (const [key, value] of Object.entries(values)) {
+    const versions = { version: 40, createVersion: 4, expiresAt: expiresAt[key] ?? 0 };
+    must(lists[shardOfText(key)], 'a shard').push({
+      key: utf8Encode(key),
+      value: utf8Encode(value),
+      ...versions,
+    });
+  }
+  const shards = lists.map((list, shard) => {
+    list.sort((left, right) => compareBytes(left.key, right.key));
+    const digest = new RecordDigest(hasher);
+    for (const record of list) digest.add(record);
+    const bytes = list.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
+    return { shard, revision: REVISION, time, recordDigest: digest.value(), records: list.length, bytes };
+  });
+  return {
+    backupId: 'b1',
+    clusterId: 'lost',
+    shardCount: SHARDS,
+    shards,
+    async *records(shard) {
+      const list = must(lists[shard], 'a shard');
+      for (let at = 0; at < list.length; at += 7) yield list.slice(at, at + 7);
+    },
+    async *systemItems(shard) {
+      for (const [seq, transfer] of transfers.entries()) yield* itemsOf(transfer, seq, shard);
+    },
+  };
+}
+
+/** About four chunks per shard. */
+const large = Object.fromEntries(Array.from({ length: 160 }, (_, at) => [`k${at}`, `${at} `.repeat(7_000)]));
+const transfers: readonly Transfer[] = [
+  { writes: { k1: 'paid', k2: undefined, new1: 'received', new2: 'received' }, isDecided: true },
+  { writes: { k3: 'lost', k4: undefined, new3: 'lost' }, isDecided: false },
+];
+const largeBackup = backupOf({ values: large, transfers });
+const { k2: _, ...restored } = { ...large, k1: 'paid', k2: '', new1: 'received', new2: 'received' };
+
+async function contentsOf(db: Db): Promise<Record<string, string>> {
+  const found: Record<string, string> = {};
+  for await (const record of db.scan({ prefix: '' })) found[record.key] = record.text();
+  return found;
+}
+
+async function inCluster(
+  options: TestClusterOptions,
+  program: (db: Db, cluster: TestCluster) => Promise<void>,
+): Promise<void> {
+  using cluster = testCluster({ shards: SHARDS, record: false, ...options });
+  const db = cluster.client();
+  await cluster.run(() => program(db, cluster), { withinMs: 600_000 });
+  cluster.check();
+}
+
+/** Starts a restore and aborts it once `records` are loaded. */
+async function interrupt(db: Db, from: RestoreSource, records: number): Promise<void> {
+  const stop = new AbortController();
+  const onProgress = (progress: RestoreProgress): void => {
+    if (progress.records >= records) stop.abort();
+  };
+  await expect(db.admin.restore({ from, signal: stop.signal, onProgress })).rejects.toMatchObject({
+    code: 'FLOTILLA_ABORTED',
+    outcome: 'unknown',
+    message: expect.stringContaining('run it again to resume'),
+  });
+}
+
+describe('a restore', () => {
+  it.each([
+    { stores: 1, groups: 1 },
+    { stores: 5, groups: 3 },
+  ])('loads records and decided intents into $stores stores and $groups groups', (shape) =>
+    inCluster(shape, async (db, cluster) => {
+      let last: RestoreProgress | undefined;
+      const onProgress = (progress: RestoreProgress): void => {
+        last = progress;
+      };
+      const result = await db.admin.restore({ from: largeBackup, onProgress });
+      expect(result).toMatchObject({ id: 'b1', changed: true, resumed: false, records: 160 });
+      expect(last).toEqual({
+        records: 160,
+        totalRecords: 160,
+        bytes: result.bytes,
+        totalBytes: result.bytes,
+      });
+      expect(await contentsOf(db)).toEqual(restored);
+      expect(await db.get('k3')).toMatchObject({ version: 40, createVersion: 4 });
+      expect((await db.get('k1'))?.version).toBeGreaterThan(2 ** 40);
+      expect((await db.put('k3', 'x', { ifVersion: 40 })).version).toBeGreaterThan(
+        (cluster.now() - 60_000) * 1000,
+      );
+      await db.transaction(async (tx) => {
+        for (const key of ['k3', 'k4', 'new3']) tx.put(key, `${(await tx.get(key))?.version}`);
+      });
+      expect(await db.admin.verify()).toMatchObject({ result: 'verified' });
+    }),
+  );
+
+  it('keeps expiry times, and starts at the time and revision floors', () =>
+    inCluster({}, async (db, cluster) => {
+      const time = cluster.now() + 3_600_000;
+      const expiresAt = { expired: time, live: time + 20_000 };
+      const from = backupOf({ values: { expired: '1', live: '2' }, expiresAt, time });
+      await expect(db.admin.restore({ from, revisionFloor: REVISION - 1 })).rejects.toThrow('from 5000');
+      await db.admin.restore({ from, revisionFloor: 9_000 });
+      expect(await contentsOf(db)).toEqual({ live: '2' });
+      await cluster.advance(30_000);
+      expect(await contentsOf(db)).toEqual({});
+      expect((await db.put('live', '3')).version).toSatisfy((version) => version > 9_000 && version < 9_100);
+    }));
+
+  it('shows in the status, hides its data, and resumes', () =>
+    inCluster({}, async (db, cluster) => {
+      await interrupt(db, largeBackup, 100);
+      expect(await db.admin.status()).toMatchObject({
+        health: 'unavailable',
+        headline: 'Unavailable: a restore is in progress.',
+        problems: expect.arrayContaining([
+          expect.objectContaining({ command: 'flotilla restore DEST --id b1' }),
+        ]),
+      });
+      for (const key of ['k0', 'k1', 'k2', 'k5']) {
+        for (const call of [() => db.get(key), () => db.get(key, { read: 'stale' }), () => db.put(key, 'x')])
+          await expect(call()).rejects.toThrow('a restore of the cluster has not finished');
+      }
+      await expect(db.admin.restore({ from: { ...largeBackup, backupId: 'b2' } })).rejects.toMatchObject({
+        reason: 'other-restore',
+        message: expect.stringContaining('resume it with --id b1'),
+      });
+      cluster.powerCut(...cluster.stores);
+      cluster.recover();
+      const waiting = contentsOf(cluster.client({ timeout: 60_000 }));
+      expect(await cluster.client().admin.restore({ from: largeBackup })).toMatchObject({ resumed: true });
+      expect(await waiting).toEqual(restored);
+      expect((await db.admin.status()).headline).not.toContain('restore');
+    }));
+
+  it('continues while its shards move to a new group', () =>
+    inCluster({ groups: 1 }, async (db, cluster) => {
+      await interrupt(db, largeBackup, 40);
+      await db.admin.join({ 2: cluster.stores });
+      await db.admin.leave(1);
+      await cluster.advance(20);
+      await db.admin.restore({ from: largeBackup, timeout: 60_000 });
+      while ((await db.admin.config()).groups.length > 1) await cluster.advance(100);
+      expect(await contentsOf(db)).toEqual(restored);
+    }));
+
+  it.each([1, 2, 3, 4])('survives faults, interruptions and a concurrent run, with seed %i', (seed) =>
+    inCluster({ seed }, async (db, cluster) => {
+      const restore = async (client: Db): Promise<void> => {
+        for (let limitMs = 5; ; limitMs *= 1.3) {
+          const stop = new AbortController();
+          void cluster.advance(limitMs * cluster.random()).then(
+            () => stop.abort(),
+            () => {},
+          );
+          const error = await client.admin.restore({ from: largeBackup, signal: stop.signal }).then(
+            () => undefined,
+            (caught) => caught,
+          );
+          if (error === undefined) return;
+          expect(['FLOTILLA_ABORTED', 'FLOTILLA_DEADLINE', 'FLOTILLA_UNAVAILABLE']).toContain(error.code);
+          await cluster.advance(200 * cluster.random());
+        }
+      };
+      await interrupt(db, largeBackup, 1);
+      const reader = cluster.client({ timeout: 300_000 });
+      const runs = [db, cluster.client()].map(restore);
+      const [seen] = await Promise.all([contentsOf(reader), cluster.storm(4_000), ...runs]);
+      expect(seen).toEqual(restored);
+      expect(await contentsOf(reader)).toEqual(restored);
+    }),
+  );
+
+  it('can be repeated until the data changes', () =>
+    inCluster({}, async (db) => {
+      const from = backupOf({ values: { a: '1' } });
+      await db.admin.restore({ from });
+      expect(await db.admin.restore({ from })).toMatchObject({ changed: false });
+      await db.delete('a');
+      await expect(db.admin.restore({ from })).rejects.toMatchObject({ reason: 'already-restored' });
+      await expect(db.admin.restore({ from: { ...from, backupId: 'b2' } })).rejects.toMatchObject({
+        reason: 'not-empty',
+      });
+      expect(await contentsOf(db)).toEqual({});
+    }));
+
+  it('refuses an unsuitable cluster without changing it', () =>
+    inCluster({}, async (db) => {
+      const from = backupOf({ values: { a: '1' } });
+      const { clusterId } = await db.admin.status();
+      await db.put('mine', '1');
+      for (const [change, reason, text] of [
+        [{}, 'not-empty', `data in shard ${shardOfText('mine')}`],
+        [{ clusterId }, 'same-cluster', 'start a new cluster with --shards 4'],
+        [{ shardCount: 8 }, 'shard-count', 'start a new cluster with --shards 8'],
+      ] as const) {
+        await expect(db.admin.restore({ from: { ...from, ...change } })).rejects.toMatchObject({
+          code: 'FLOTILLA_REFUSED',
+          outcome: 'not-applied',
+          reason,
+          message: expect.stringContaining(text),
+        });
+      }
+      for (const key of ['a', 'b', 'c', 'd']) expect((await db.put(key, '')).version).toBeLessThan(10);
+    }));
+
+  it('reopens the shards if a client writes while they are being closed', () =>
+    inCluster({}, async (db) => {
+      const from = backupOf({ values: { a: '1' } });
+      const key = must(['w', 'x', 'y', 'z'].find(shardOfText), 'a key outside shard 0');
+      // The decisions are read between the check of the cluster and its closing.
+      async function* systemItems(shard: number): AsyncGenerator<BackupSystemItem> {
+        await db.put(key, 'early');
+        yield* from.systemItems(shard);
+      }
+      await expect(db.admin.restore({ from: { ...from, systemItems } })).rejects.toMatchObject({
+        reason: 'not-empty',
+      });
+      expect(await contentsOf(db)).toEqual({ [key]: 'early' });
+      await db.delete(key);
+      await db.admin.restore({ from });
+      expect(await contentsOf(db)).toEqual({ a: '1' });
+    }));
+
+  it('keeps the cluster closed if the records do not match their digest', () =>
+    inCluster({}, async (db) => {
+      const from = { ...backupOf({ values: { a: '1' } }), records: backupOf({ values: { a: '2' } }).records };
+      await expect(db.admin.restore({ from })).rejects.toMatchObject({ reason: 'digest-mismatch' });
+      await expect(db.get('a')).rejects.toThrow('a restore of the cluster has not finished');
+    }));
+
+  it('ends the watches of the empty cluster, which would miss the records', () =>
+    inCluster({}, async (db, cluster) => {
+      const watch = cluster.client().watch({ prefix: '' });
+      await watch.ready;
+      const ended = watch[Symbol.asyncIterator]()
+        .next()
+        .catch((error) => error);
+      await db.admin.restore({ from: backupOf({ values: { a: '1' } }) });
+      expect(await ended).toMatchObject({ code: 'FLOTILLA_CURSOR_EXPIRED' });
+    }));
+});
