@@ -1,7 +1,8 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { Cluster } from './harness/cluster.ts';
+import { runStep, type Step, stepsOf } from './harness/guide-steps.ts';
 import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, Running, root } from './harness/running.ts';
 import { makeShellContext, type ShellContext } from './harness/shell.ts';
@@ -13,49 +14,6 @@ afterAll(async () => {
   await endAll();
   removeDirectories();
 });
-
-interface Step {
-  readonly command: string;
-  /** Expected output lines. `…` matches any text or, on a line by itself, any number of lines. */
-  readonly expected: readonly string[];
-}
-
-function stepsOf(guide: string): Step[] {
-  const text = readFileSync(join(root, 'docs', guide), 'utf8');
-  return [...text.matchAll(/^```console\n([\s\S]*?)^```$/gm)].flatMap(([, block = '']) =>
-    block
-      .split(/^\$ /m)
-      .slice(1)
-      .map((step) => {
-        const [command = '', ...expected] = step.trimEnd().split('\n');
-        return { command, expected };
-      }),
-  );
-}
-
-function patternOf(expected: readonly string[]): RegExp {
-  const escaped = expected.map((line) =>
-    line === '…' ? '(?:.*\n)*' : `${line.replace(/[.*+?^${}()|[\]\\]/g, '\\$&').replaceAll('…', '.*')}\n`,
-  );
-  return new RegExp(`^${escaped.join('')}$`);
-}
-
-async function runStep({ command, expected }: Step, { cwd, env }: ShellContext): Promise<void> {
-  if (command.endsWith(' &')) {
-    const store = new Running(['-c', `exec ${command.slice(0, -2)}`], { file: 'sh', cwd, env });
-    await store.line(/ is ready/);
-    return;
-  }
-  const running = new Running(['-c', command], { file: 'sh', cwd, env });
-  const { code } = await running.exit;
-  expect([command, code, running.err]).toEqual([command, 0, expect.anything()]);
-  if (expected.length > 0) {
-    expect([command, `${running.out.join('\n')}\n`]).toEqual([
-      command,
-      expect.stringMatching(patternOf(expected)),
-    ]);
-  }
-}
 
 /** Runs `NAME=VALUE` and returns a context in which later steps see the variable. */
 async function assign({ command }: Step, { cwd, env }: ShellContext): Promise<ShellContext> {
