@@ -38,7 +38,15 @@ export const layers: Readonly<Record<string, LayerRow>> = {
   console: impure(['wire'], []),
   cli: impure(
     ['base', 'client', 'server', 'console', 'testkit'],
-    ['@streamparser/json', 'commander', 'csv-parse', 'hdr-histogram-js', 'p-queue'],
+    [
+      '@aws-sdk/client-s3',
+      '@aws-sdk/lib-storage',
+      '@streamparser/json',
+      'commander',
+      'csv-parse',
+      'hdr-histogram-js',
+      'p-queue',
+    ],
   ),
   testkit: impure(stores, ['js-tokens']),
 };
@@ -60,7 +68,7 @@ export const nodePackages: readonly string[] = [
 
 /** Individual `node:` modules allowed in other packages because they perform no I/O. */
 export const nodeModules: Readonly<Record<string, readonly string[]>> = {
-  client: ['node:diagnostics_channel'],
+  client: ['node:crypto', 'node:diagnostics_channel', 'node:util', 'node:zlib'],
 };
 
 /** Modules that every test may import. */

@@ -1,7 +1,5 @@
-import { assert, InvariantError, UsageError, Xxh64 } from '@flotilla/base';
-import type { Hasher } from '@flotilla/ports';
+import { assert, InvariantError, UsageError } from '@flotilla/base';
 import {
-  createWasmHasher,
   MsgpackControlCodec,
   NodeClock,
   NodeRandom,
@@ -15,6 +13,7 @@ import { Db } from './db.ts';
 import { errorOf, InvalidArgumentError } from './errors.ts';
 import { checkOptions } from './options/check.ts';
 import { connectRules } from './options/rules.ts';
+import { sharedHasher } from './shared-hasher.ts';
 import { publishEvent } from './telemetry.ts';
 
 /** PEM-encoded certificates and key. */
@@ -79,17 +78,6 @@ export async function connect(target: string | ConnectOptions): Promise<Db> {
     coldCodec: new MsgpackControlCodec(),
   };
   return connectOver(ports, { ...options, endpoints });
-}
-
-let hasher: Promise<Hasher> | undefined;
-
-/**
- * All clients in a process share one hasher, because a WebAssembly instance reserves gigabytes of address
- * space. Without WebAssembly (`--jitless`, `ulimit -v`), a slower implementation computes the same hashes.
- */
-function sharedHasher(): Promise<Hasher> {
-  hasher ??= createWasmHasher().catch(() => new Xxh64());
-  return hasher;
 }
 
 /** Returns a provider of the TLS identity, which is rebuilt only when the PEM contents change. */

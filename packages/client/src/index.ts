@@ -32,6 +32,14 @@ export {
   type PlanOptions,
   type RestoreOptions,
 } from './admin.ts';
+export { BackupError, type BackupErrorReason } from './backup/backup-error.ts';
+export { type BackupInfo, readBackupBase, readBackupInfo } from './backup/backup-info.ts';
+export { BACKUP_INCREMENTS_MAX } from './backup/chain.ts';
+export type { BackupOptions } from './backup/create-backup.ts';
+export type { BackupProgress } from './backup/each-shard.ts';
+export { isBackupId } from './backup/names.ts';
+export { openBackup } from './backup/open-backup.ts';
+export type { BackupStore, RestoreSource } from './backup/ports.ts';
 export type { RestoreProgress, RestoreResult } from './backup/restore-cluster.ts';
 export type { Entries, PutManyOptions } from './calls/many-keys.ts';
 export type { ScanRange } from './calls/ranges.ts';

@@ -6,6 +6,7 @@ export type { ShardMark };
 export interface BackupStore {
   /** Atomic and durable: the file is either absent or complete. */
   write(name: string, data: AsyncIterable<Uint8Array>): Promise<void>;
+  /** Fails with an error whose `code` is `ENOENT` if the file is absent. */
   read(name: string): AsyncIterable<Uint8Array>;
 }
 

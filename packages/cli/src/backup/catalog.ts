@@ -1,0 +1,87 @@
+import { BackupError, type BackupInfo, isBackupId, readBackupBase, readBackupInfo } from '@flotilla/client';
+import type { Destination } from './destination.ts';
+
+/** Finds the backups in a destination, from their manifests. */
+
+export type Listed =
+  /** `broken`: a backup that it depends on is missing or unreadable. */
+  | ({ readonly state: 'complete' | 'broken' } & BackupInfo)
+  /** Without a manifest: in progress, or failed. */
+  | {
+      readonly state: 'incomplete';
+      readonly id: string;
+      readonly base?: string;
+      readonly fileBytes: number;
+      /** The time of the last write; 0 if there are no files. */
+      readonly modifiedAt: number;
+    }
+  | { readonly state: 'unreadable'; readonly id: string; readonly problem: string };
+
+/** Oldest first. Other directories in the destination are ignored. */
+async function backupIds(store: Destination): Promise<string[]> {
+  return (await store.directories()).filter(isBackupId).sort();
+}
+
+async function infoIfComplete(store: Destination, id: string): Promise<BackupInfo | undefined> {
+  try {
+    return await readBackupInfo(store, id);
+  } catch (error) {
+    if (error instanceof BackupError && error.reason === 'not-found') return undefined;
+    throw error;
+  }
+}
+
+/** The newest backup that has a manifest. A damaged one is an error, never a reason to choose an older one. */
+export async function latestBackupId(store: Destination): Promise<string> {
+  for (const id of (await backupIds(store)).reverse()) {
+    if ((await infoIfComplete(store, id)) !== undefined) return id;
+  }
+  throw new BackupError(
+    'not-found',
+    `there is no complete backup in ${store.location}: check the location, or run flotilla backup create`,
+  );
+}
+
+async function describe(store: Destination, id: string): Promise<Listed> {
+  try {
+    const info = await infoIfComplete(store, id);
+    if (info !== undefined) return { state: 'complete', ...info };
+    const files = await store.files(id);
+    const base = await readBackupBase(store, id);
+    return {
+      state: 'incomplete',
+      id,
+      ...(base === undefined ? {} : { base }),
+      fileBytes: files.reduce((sum, { bytes }) => sum + bytes, 0),
+      modifiedAt: files.reduce((last, { modifiedAt }) => Math.max(last, modifiedAt), 0),
+    };
+  } catch (error) {
+    if (!(error instanceof BackupError) || error.reason === 'storage') throw error;
+    return { state: 'unreadable', id, problem: error.message };
+  }
+}
+
+/** The backup and those that it depends on, newest first, as far as they exist. */
+export function chainOf(backup: Listed, backups: readonly Listed[]): Listed[] {
+  const chain: Listed[] = [];
+  for (let next: Listed | undefined = backup; next !== undefined && !chain.includes(next); ) {
+    chain.push(next);
+    const base: string | undefined = next.state === 'unreadable' ? undefined : next.base;
+    next = base === undefined ? undefined : backups.find(({ id }) => id === base);
+  }
+  return chain;
+}
+
+/** Oldest first. */
+export async function listBackups(store: Destination): Promise<Listed[]> {
+  const backups: Listed[] = [];
+  for (const id of await backupIds(store)) backups.push(await describe(store, id));
+  return backups.map((backup) => {
+    if (backup.state !== 'complete') return backup;
+    const chain = chainOf(backup, backups);
+    const isWhole =
+      chain.every(({ state }) => state === 'complete') &&
+      chain.some((each) => each.state === 'complete' && each.base === undefined);
+    return isWhole ? backup : { ...backup, state: 'broken' };
+  });
+}

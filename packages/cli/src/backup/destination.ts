@@ -1,0 +1,21 @@
+import type { BackupStore } from '@flotilla/client';
+
+export interface StoredFile {
+  /** As passed to `read`: `DIRECTORY/FILE`. */
+  readonly name: string;
+  readonly bytes: number;
+  readonly modifiedAt: number;
+}
+
+/** A backup store that can also be listed and pruned. It has one level of directories. */
+export interface Destination extends BackupStore {
+  /** The path or URL, for messages. */
+  readonly location: string;
+  directories(): Promise<string[]>;
+  /** Includes the temporary files of unfinished writes. */
+  files(directory: string): Promise<StoredFile[]>;
+  /** Durable. An absent file is not an error. */
+  delete(name: string): Promise<void>;
+  /** Deletes the directory and its files, in any order. */
+  deleteDirectory(directory: string): Promise<void>;
+}

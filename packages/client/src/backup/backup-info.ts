@@ -1,0 +1,53 @@
+import { isNotFound } from './backup-error.ts';
+import { type ManifestContents, readManifest } from './manifest.ts';
+import { isBackupId, startName } from './names.ts';
+import type { BackupStore } from './ports.ts';
+import { readJson, writeJson } from './store-io.ts';
+
+/** A complete backup. */
+export interface BackupInfo {
+  readonly id: string;
+  readonly clusterId: string;
+  readonly shardCount: number;
+  /** The instant of the backup, in ms since 1970. */
+  readonly time: number;
+  /** The ID of the base of an incremental backup. */
+  readonly base?: string;
+  /** All records, including the unchanged ones of an incremental backup. */
+  readonly records: number;
+  /** The size of this backup's data files, without those of its base. */
+  readonly fileBytes: number;
+}
+
+export function infoOf({ id, clusterId, time, base, shards }: ManifestContents): BackupInfo {
+  return {
+    id,
+    clusterId,
+    shardCount: shards.length,
+    time,
+    ...(base === undefined ? {} : { base: base.id }),
+    records: shards.reduce((sum, { mark }) => sum + mark.records, 0),
+    fileBytes: shards.reduce((sum, { records, system }) => sum + records.bytes + (system?.bytes ?? 0), 0),
+  };
+}
+
+/** Reads only the manifest; `openBackup` verifies the data. */
+export async function readBackupInfo(store: BackupStore, id: string): Promise<BackupInfo> {
+  return infoOf(await readManifest(store, id));
+}
+
+/** The first file of a backup. It names the base, so that pruning keeps the base while the backup runs. */
+export function writeStart(store: BackupStore, id: string, base: string | undefined): Promise<void> {
+  return writeJson(store, startName(id), { base });
+}
+
+/** Returns the ID of the base of a backup that may be incomplete. */
+export async function readBackupBase(store: BackupStore, id: string): Promise<string | undefined> {
+  try {
+    const start = (await readJson(store, startName(id))) as { readonly base?: unknown } | null;
+    return isBackupId(start?.base) ? start.base : undefined;
+  } catch (error) {
+    if (isNotFound(error)) return undefined;
+    throw error;
+  }
+}

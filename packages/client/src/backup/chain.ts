@@ -1,0 +1,35 @@
+import { BackupError, damaged, isNotFound } from './backup-error.ts';
+import { type Manifest, readManifest } from './manifest.ts';
+import { manifestName } from './names.ts';
+import type { BackupStore } from './ports.ts';
+
+/** Incremental backups that may follow one full backup. */
+export const BACKUP_INCREMENTS_MAX = 32;
+
+/** A backup, its base, and so on back to a full backup. */
+export type Chain = readonly [Manifest, ...Manifest[]];
+
+export async function readChain(store: BackupStore, id: string): Promise<Chain> {
+  let last = await readManifest(store, id);
+  const chain: [Manifest, ...Manifest[]] = [last];
+  while (last.base !== undefined) {
+    const name = manifestName(last.id);
+    const { id: baseId, sha256 } = last.base;
+    if (chain.length > BACKUP_INCREMENTS_MAX)
+      throw damaged(name, `its chain has more than ${BACKUP_INCREMENTS_MAX} incremental backups`);
+    const base = await readManifest(store, baseId).catch((cause: unknown) => {
+      if (!isNotFound(cause)) throw cause;
+      const message = `backup ${id} depends on backup ${baseId}, which is missing: put it back or use another backup`;
+      throw new BackupError('damaged', message, { cause });
+    });
+    if (
+      base.sha256 !== sha256 ||
+      base.clusterId !== last.clusterId ||
+      base.shards.length !== last.shards.length
+    )
+      throw damaged(name, `it is based on a different backup ${baseId}`);
+    chain.push(base);
+    last = base;
+  }
+  return chain;
+}

@@ -1,0 +1,132 @@
+import type { Hasher } from '@flotilla/ports';
+import { type BackupPage, RecordDigest, type ShardMark } from '@flotilla/wire';
+import { checkSignal } from '../promise-operations.ts';
+import { BackupError } from './backup-error.ts';
+import { type BackupInfo, infoOf, writeStart } from './backup-info.ts';
+import { BACKUP_INCREMENTS_MAX, readChain } from './chain.ts';
+import { type BackupWorkOptions, eachShard } from './each-shard.ts';
+import { type Manifest, type ManifestContents, type ShardEntry, writeManifest } from './manifest.ts';
+import { storedRecord } from './merge-records.ts';
+import { checkBackupId, newBackupId, shardFileName } from './names.ts';
+import { writePageFile } from './page-file.ts';
+import type { BackupCut, BackupStore } from './ports.ts';
+
+export interface BackupOptions extends BackupWorkOptions {
+  readonly to: BackupStore;
+  /** Makes the backup incremental: the ID of an earlier backup of this cluster in `to`. */
+  readonly base?: string | undefined;
+}
+
+/** What a backup needs from a cluster. */
+export interface BackupCluster {
+  readonly hasher: Hasher;
+  openCut(): Promise<BackupCut>;
+  /** Shards with open moves. Each move waits until its shard has been copied. */
+  movingShards(): Promise<ReadonlySet<number>>;
+}
+
+function unusableBase(id: string, problem: string): BackupError {
+  return new BackupError(
+    'unusable-base',
+    `backup ${id} cannot be the base, because ${problem}: take a full backup`,
+  );
+}
+
+async function readBase(store: BackupStore, id: string): Promise<Manifest> {
+  const chain = await readChain(store, id);
+  if (chain.length > BACKUP_INCREMENTS_MAX)
+    throw unusableBase(id, `its chain already has ${BACKUP_INCREMENTS_MAX} incremental backups`);
+  return chain[0];
+}
+
+function checkBase({ id, clusterId, shards }: Manifest, cut: BackupCut): void {
+  if (clusterId !== cut.clusterId) throw unusableBase(id, `it belongs to the cluster ${clusterId}`);
+  if (shards.length !== cut.shardCount)
+    throw unusableBase(id, `it has ${shards.length} shards and the cluster has ${cut.shardCount}`);
+  if (shards.some(({ mark }) => mark.revision > (cut.shards[mark.shard]?.revision ?? 0)))
+    throw unusableBase(id, 'it contains writes that the cluster has lost');
+}
+
+interface Copy {
+  readonly id: string;
+  readonly store: BackupStore;
+  readonly cut: BackupCut;
+  readonly base: Manifest | undefined;
+  readonly hasher: Hasher;
+}
+
+async function copyShard(
+  { id, store, cut, base, hasher }: Copy,
+  { shard, revision, time, recordDigest, records, bytes }: ShardMark,
+  advance: (records: number) => void,
+): Promise<ShardEntry> {
+  // The transaction limits bound the size of these pages.
+  const systemPages: BackupPage[] = [];
+  // Without all values, the digest of an incremental backup can only be checked later, through its chain.
+  const digest = base === undefined ? new RecordDigest(hasher) : undefined;
+  let count = 0;
+  async function* recordPages(): AsyncGenerator<BackupPage> {
+    for await (const page of cut.pages(shard, base?.shards[shard]?.mark.revision ?? 0)) {
+      if (page.systemItems.length > 0) systemPages.push({ records: [], systemItems: page.systemItems });
+      for (const record of page.records) digest?.add(record);
+      count += page.records.length;
+      advance(page.records.length);
+      if (page.records.length > 0) yield { records: page.records.map(storedRecord), systemItems: [] };
+    }
+  }
+  const file = await writePageFile(store, shardFileName(id, shard, 'records'), recordPages());
+  const { hi, lo } = recordDigest;
+  const found = digest?.value() ?? recordDigest;
+  if (count !== records || found.hi !== hi || found.lo !== lo) {
+    throw new BackupError(
+      'damaged',
+      `the records read from shard ${shard} do not match its digest: run flotilla verify, then back up again`,
+    );
+  }
+  await cut.release(shard);
+  const entry = { mark: { shard, revision, time, recordDigest: { hi, lo }, records, bytes }, records: file };
+  if (systemPages.length === 0) return entry;
+  return { ...entry, system: await writePageFile(store, shardFileName(id, shard, 'system'), systemPages) };
+}
+
+/** Copies a cut of the cluster to a backup store. A backup that fails leaves files without a manifest. */
+export async function createBackup(cluster: BackupCluster, options: BackupOptions): Promise<BackupInfo> {
+  const { to: store, base: baseId, signal, onProgress } = options;
+  if (baseId !== undefined) checkBackupId(baseId);
+  checkSignal(signal);
+  const id = newBackupId(new Date());
+  // This also finds an unwritable store before the cluster is involved.
+  await writeStart(store, id, baseId);
+  onProgress?.({ id, records: 0, totalRecords: 0 });
+  const base = baseId === undefined ? undefined : await readBase(store, baseId);
+  const moving = await cluster.movingShards();
+
+  const cut = await cluster.openCut();
+  const time = Date.now();
+  let completed: { readonly id: string } | undefined;
+  try {
+    if (base !== undefined) checkBase(base, cut);
+    const copy: Copy = { id, store, cut, base, hasher: cluster.hasher };
+    const order = cut.shards.toSorted((a, b) => Number(moving.has(b.shard)) - Number(moving.has(a.shard)));
+    const shards: ShardEntry[] = [];
+    await eachShard(id, order, options, async (mark, advance) => {
+      shards[mark.shard] = await copyShard(copy, mark, advance);
+    });
+    // A prune that had listed the store before this backup started may have removed the base.
+    if (base !== undefined) await readChain(store, base.id);
+    checkSignal(signal);
+    const contents: ManifestContents = {
+      id,
+      clusterId: cut.clusterId,
+      time,
+      ...(base === undefined ? {} : { base: { id: base.id, sha256: base.sha256 } }),
+      shards,
+    };
+    await writeManifest(store, contents);
+    completed = { id };
+    return infoOf(contents);
+  } finally {
+    // The manifest alone decides the result. The cluster drops a cut that is not closed.
+    await cut.close(completed).catch(() => {});
+  }
+}

@@ -1,0 +1,130 @@
+import { createHash } from 'node:crypto';
+import { isCount } from '@flotilla/base';
+import { limits, type ShardMark } from '@flotilla/wire';
+import { BackupError, damaged, isNotFound } from './backup-error.ts';
+import { checkBackupId, isBackupId, manifestName } from './names.ts';
+import type { BackupStore } from './ports.ts';
+import { readJson, writeJson } from './store-io.ts';
+
+/** The file that describes a backup. It is written last, so a backup is complete exactly if it exists. */
+
+const BACKUP_FORMAT = 1;
+
+export interface FileSummary {
+  readonly bytes: number;
+  readonly sha256: string;
+}
+
+export interface ShardEntry {
+  readonly mark: ShardMark;
+  readonly records: FileSummary;
+  /** Absent if the shard has no intents or decisions. */
+  readonly system?: FileSummary;
+}
+
+export interface ManifestContents {
+  readonly id: string;
+  readonly clusterId: string;
+  /** The instant of the backup, in ms since 1970. */
+  readonly time: number;
+  /** Absent in a full backup. */
+  readonly base?: { readonly id: string; readonly sha256: string };
+  /** Indexed by shard number. */
+  readonly shards: readonly ShardEntry[];
+}
+
+export interface Manifest extends ManifestContents {
+  /** The checksum of the contents. */
+  readonly sha256: string;
+}
+
+function checksumOf(contents: ManifestContents): string {
+  return createHash('sha256').update(JSON.stringify(contents)).digest('hex');
+}
+
+export async function writeManifest(store: BackupStore, backup: ManifestContents): Promise<void> {
+  const file = { format: BACKUP_FORMAT, sha256: checksumOf(backup), backup };
+  await writeJson(store, manifestName(backup.id), file);
+}
+
+export async function readManifest(store: BackupStore, id: string): Promise<Manifest> {
+  checkBackupId(id);
+  const name = manifestName(id);
+  const file = await readJson(store, name).catch((cause: unknown) => {
+    if (!isNotFound(cause)) throw cause;
+    const message = `backup ${id} does not exist or is incomplete: see flotilla backup list`;
+    throw new BackupError('not-found', message, { cause });
+  });
+  if (isObject(file) && isNumber(file.format) && file.format > BACKUP_FORMAT) {
+    throw new BackupError(
+      'newer-format',
+      `backup ${id} has format ${file.format}, and this version reads format ${BACKUP_FORMAT}: upgrade Flotilla`,
+    );
+  }
+  if (!isManifestFile(file)) throw damaged(name, 'it is not a valid manifest');
+  const { sha256, backup } = file;
+  if (checksumOf(backup) !== sha256) throw damaged(name, 'its checksum does not match');
+  if (backup.id !== id) throw damaged(name, `it belongs to backup ${backup.id}`);
+  return { ...backup, sha256 };
+}
+
+type Check = (value: unknown) => boolean;
+
+function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null;
+}
+
+function isNumber(value: unknown): value is number {
+  return typeof value === 'number' && isCount(value);
+}
+
+/** Accepts an object with these fields and no others. */
+function fields(checks: Readonly<Record<string, Check>>): Check {
+  return (value) =>
+    isObject(value) &&
+    Object.keys(value).every((name) => Object.hasOwn(checks, name)) &&
+    Object.entries(checks).every(([name, check]) => check(value[name]));
+}
+
+function optional(check: Check): Check {
+  return (value) => value === undefined || check(value);
+}
+
+function matching(pattern: RegExp): Check {
+  return (value) => typeof value === 'string' && pattern.test(value);
+}
+
+const TIME_MAX = Date.UTC(9999, 0);
+const isTime: Check = (value) => isNumber(value) && value < TIME_MAX;
+const isSha256 = matching(/^[0-9a-f]{64}$/);
+const isFile = fields({ bytes: isNumber, sha256: isSha256 });
+
+const isShardEntry = fields({
+  mark: fields({
+    shard: isNumber,
+    revision: isNumber,
+    time: isTime,
+    recordDigest: fields({ hi: isNumber, lo: isNumber }),
+    records: isNumber,
+    bytes: isNumber,
+  }),
+  records: isFile,
+  system: optional(isFile),
+});
+
+function isShardList(value: unknown): boolean {
+  if (!Array.isArray(value) || value.length === 0 || value.length > limits.shardCountMax) return false;
+  return value.every((entry, shard) => isShardEntry(entry) && (entry as ShardEntry).mark.shard === shard);
+}
+
+const isContents = fields({
+  id: isBackupId,
+  clusterId: matching(/^[\x21-\x7e]{1,64}$/),
+  time: isTime,
+  base: optional(fields({ id: isBackupId, sha256: isSha256 })),
+  shards: isShardList,
+});
+
+function isManifestFile(file: unknown): file is { sha256: string; backup: ManifestContents } {
+  return fields({ format: (value) => value === BACKUP_FORMAT, sha256: isSha256, backup: isContents })(file);
+}

@@ -1,0 +1,34 @@
+import { randomBytes } from 'node:crypto';
+import { InvalidArgumentError } from '../errors.ts';
+
+/** The names of backups and their files. Each backup is one directory, named by its ID. */
+
+const ID = /^\d{8}T\d{6}\.\d{3}Z-[0-9a-f]{8}$/;
+
+/** IDs sort by time: `20260115T020000.123Z-9f86d081`. */
+export function newBackupId(now: Date): string {
+  return `${now.toISOString().replaceAll(/[-:]/g, '')}-${randomBytes(4).toString('hex')}`;
+}
+
+export function isBackupId(given: unknown): given is string {
+  return typeof given === 'string' && ID.test(given);
+}
+
+export function checkBackupId(given: unknown): void {
+  if (isBackupId(given)) return;
+  throw new InvalidArgumentError(
+    `${JSON.stringify(given)} is not a backup ID, such as 20260115T020000.123Z-9f86d081: see flotilla backup list`,
+  );
+}
+
+export function startName(id: string): string {
+  return `${id}/start.json`;
+}
+
+export function manifestName(id: string): string {
+  return `${id}/manifest.json`;
+}
+
+export function shardFileName(id: string, shard: number, part: 'records' | 'system'): string {
+  return `${id}/shard-${String(shard).padStart(4, '0')}.${part}`;
+}

@@ -1,0 +1,58 @@
+import { must } from '@flotilla/base';
+import { type BackupSystemItem, RecordDigest } from '@flotilla/wire';
+import { sharedHasher } from '../shared-hasher.ts';
+import { damaged } from './backup-error.ts';
+import { readChain } from './chain.ts';
+import { type BackupWorkOptions, eachShard } from './each-shard.ts';
+import type { Manifest } from './manifest.ts';
+import { mergeRecords } from './merge-records.ts';
+import { shardFileName } from './names.ts';
+import { readPageFile } from './page-file.ts';
+import type { BackupStore, RestoreSource } from './ports.ts';
+
+async function* readSystemItems(
+  store: BackupStore,
+  manifest: Manifest,
+  shard: number,
+): AsyncGenerator<BackupSystemItem> {
+  const file = must(manifest.shards[shard], 'the backup has no such shard').system;
+  if (file === undefined) return;
+  for await (const page of readPageFile(store, shardFileName(manifest.id, shard, 'system'), file))
+    yield* page.systemItems;
+}
+
+/**
+ * Verifies a backup and returns its contents. Verification reads every file that a restore needs, checks its
+ * checksum, and compares the merged records with the digest that each shard had in the cluster.
+ */
+export async function openBackup(
+  store: BackupStore,
+  id: string,
+  options: BackupWorkOptions = {},
+): Promise<RestoreSource> {
+  const chain = await readChain(store, id);
+  const [manifest] = chain;
+  const source: RestoreSource = {
+    backupId: id,
+    clusterId: manifest.clusterId,
+    shardCount: manifest.shards.length,
+    shards: manifest.shards.map(({ mark }) => mark),
+    systemItems: (shard) => readSystemItems(store, manifest, shard),
+    records: (shard) => mergeRecords(store, chain, shard),
+  };
+  const hasher = await sharedHasher();
+  await eachShard(id, source.shards, options, async (mark, advance) => {
+    const digest = new RecordDigest(hasher);
+    let count = 0;
+    for await (const records of source.records(mark.shard)) {
+      for (const record of records) digest.add(record);
+      count += records.length;
+      advance(records.length);
+    }
+    const { hi, lo } = digest.value();
+    if (count !== mark.records || hi !== mark.recordDigest.hi || lo !== mark.recordDigest.lo)
+      throw damaged(shardFileName(id, mark.shard, 'records'), "its records do not match the shard's digest");
+    for await (const _ of source.systemItems(mark.shard)) advance(0);
+  });
+  return source;
+}
