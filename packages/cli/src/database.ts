@@ -16,6 +16,8 @@ import type {
   MoveName,
   MoveProgress,
   ReplicaTransitions,
+  RestoreOptions,
+  RestoreResult,
   UpgradeStatus,
   VerifyOptions,
   VerifyReport,
@@ -264,6 +266,10 @@ export class Database {
 
   verify(options: VerifyOptions): Promise<VerifyReport> {
     return this.#db.admin.verify(options);
+  }
+
+  restore(options: RestoreOptions): Promise<RestoreResult> {
+    return this.#db.admin.restore(options);
   }
 
   where(key: Uint8Array): Promise<KeyPlace> {

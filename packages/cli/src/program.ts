@@ -12,6 +12,7 @@ import { transferCommands } from './commands/load-dump.ts';
 import { lockCommands } from './commands/locks.ts';
 import { memberCommands } from './commands/members.ts';
 import { moveCommands } from './commands/moves.ts';
+import { restoreCommand } from './commands/restore.ts';
 import { simCommand } from './commands/sim.ts';
 import { storeCommand } from './commands/store.ts';
 import { txnCommand } from './commands/txn.ts';
@@ -50,6 +51,7 @@ const specs: readonly CommandSpec[] = [
   txnCommand,
   ...lockCommands,
   ...transferCommands,
+  restoreCommand,
   ...healthCommands,
   verifyCommand,
   ...clusterCommands,

@@ -16,7 +16,8 @@ import {
   shardOf,
   type UpgradeStatus,
 } from '@flotilla/wire';
-import type { RestoreSource } from './backup/ports.ts';
+import { openBackup } from './backup/open-backup.ts';
+import type { BackupStore, RestoreSource } from './backup/ports.ts';
 import { type RestoreClusterOptions, type RestoreResult, restoreCluster } from './backup/restore-cluster.ts';
 import type { ClientCore } from './core/index.ts';
 import { errorOf, InvalidArgumentError, ProtocolError } from './errors.ts';
@@ -47,9 +48,9 @@ export interface MovesOptions extends CallOptions {
   readonly all?: boolean;
 }
 
-export interface RestoreOptions extends RestoreClusterOptions {
-  readonly from: RestoreSource;
-}
+/** The backup is either named, and then verified first, or the result of `openBackup`. */
+export type RestoreOptions = RestoreClusterOptions &
+  ({ readonly from: BackupStore; readonly id: string } | { readonly from: RestoreSource });
 
 /** Selects all open moves with this ID (the config that started them), or only the move of `shard`. */
 export type MoveName = number | { readonly moveId: number; readonly shard: number };
@@ -291,7 +292,7 @@ export class Admin {
    */
   async restore(options: RestoreOptions): Promise<RestoreResult> {
     checkOptions('admin.restore', options, restoreRules);
-    return restoreCluster(this.#core, options.from, options);
+    return restoreCluster(this.#core, await sourceOf(options), options);
   }
 
   /** Returns the shard, group, leader and replicas of a key, from the latest config and status. */
@@ -356,6 +357,18 @@ export class Admin {
 export interface ConfigPage {
   readonly configs: readonly ConfigSummary[];
   readonly more: boolean;
+}
+
+async function sourceOf(options: RestoreOptions): Promise<RestoreSource> {
+  const { from, signal } = options;
+  const id = 'id' in options ? options.id : undefined;
+  if (typeName(from) === 'an object') {
+    if ('backupId' in from && (id ?? from.backupId) === from.backupId) return from;
+    if ('read' in from && id !== undefined) return openBackup(from, id, { signal });
+  }
+  throw new InvalidArgumentError(
+    'restore needs a backup store and the ID of a backup: use { from: store, id }',
+  );
 }
 
 function rejectInvalid(message: string): Promise<never> {

@@ -8,8 +8,10 @@ import type { CommandSpec, Options } from '../command-spec.ts';
 import { Database } from '../database.ts';
 import { checkData, type DevOptions, omittedStores, planDev } from '../dev/plan.ts';
 import { checkPortsFree } from '../dev/ports.ts';
+import { restoreIntoDev, shapeFor } from '../dev/restore.ts';
 import { Supervisor } from '../dev/supervisor.ts';
 import { CommandFailure } from '../failure.ts';
+import { openSource } from '../restore/open-source.ts';
 
 /** Defaults for a new cluster. Not passed to commander, so that explicit flags can be detected. */
 const newCluster: Options = { groups: '2', shards: '64' };
@@ -70,11 +72,17 @@ export const devCommand: CommandSpec = {
       .option('--groups <n>', `number of data groups in a new cluster (default: ${newCluster.groups})`)
       .option('--shards <n>', `number of shards in a new cluster (default: ${newCluster.shards})`)
       .option('--ephemeral', 'use a temporary data directory and delete it on exit')
-      .option('--restart', 'restart stores that exit');
+      .option('--restart', 'restart stores that exit')
+      .option('--restore <dest>', 'load a backup into the new cluster, which takes its shard count')
+      .option('--id <id>', 'with --restore: the backup to load (default: the latest)');
   },
   async run({ output, globals }, _args, options) {
     const directory = directoryOf(options);
-    const settings = devOptions({ ...newCluster, ...options }, directory);
+    const { restore: dest, id } = options as Record<string, string | undefined>;
+    if (id !== undefined && dest === undefined) throw new CommandFailure('--id needs --restore DEST');
+    const backup = dest === undefined ? undefined : await openSource(output, dest, id);
+    const shape = backup === undefined ? newCluster : shapeFor(backup, newCluster, options);
+    const settings = devOptions({ ...shape, ...options }, directory);
     const ephemeral = options.ephemeral === true;
     await checkPortsFree(planDev(settings).endpoints);
     const place = ephemeral ? mkdtempSync(join(tmpdir(), 'flotilla-dev-')) : directory;
@@ -93,6 +101,7 @@ export const devCommand: CommandSpec = {
       output,
       banner: [clusterText({ ...settings, directory: place }, continues), ...ignored, ...forgotten],
       open: () => Database.open(plan.endpoints, globals.timeoutMs),
+      restore: backup && ((database, signal) => restoreIntoDev(database, output, backup, signal)),
     });
     await supervisor.run();
   },

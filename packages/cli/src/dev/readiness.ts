@@ -26,6 +26,8 @@ export interface ReadinessWatch {
   readonly shouldContinue: () => boolean;
   /** Called with the reason when the wait is long. */
   readonly onSlow: (why: string) => void;
+  /** Called once the groups exist. The wait ends with its error. */
+  readonly restore?: ((database: Database) => Promise<void>) | undefined;
 }
 
 export interface Readiness {
@@ -77,6 +79,12 @@ export async function makeReady(
   if (database === undefined) return undefined;
   try {
     await waiter.until(() => createInitialGroups(database, plan));
+    if (watch.restore !== undefined) {
+      // A restore needs the newest format, and the probe below would wait for an unfinished one.
+      const byMs = performance.now() + FINALIZE_MS;
+      await waiter.until(() => finalize(database, byMs));
+      if (watch.shouldContinue()) await watch.restore(database);
+    }
     const isServed = await waiter.until(() => probeShards(database));
     const registeredByMs = performance.now() + REGISTER_MS;
     const ids = plan.stores.map(({ id }) => id);

@@ -28,6 +28,8 @@ export interface SupervisorOptions {
   /** Printed once the signal handlers are installed. */
   readonly banner: readonly string[];
   readonly open: () => Promise<Database>;
+  /** Loads data before the cluster is reported ready. */
+  readonly restore?: ((database: Database, signal: AbortSignal) => Promise<void>) | undefined;
 }
 
 interface Child {
@@ -41,9 +43,10 @@ export class Supervisor {
   readonly #options: SupervisorOptions;
   readonly #children: Child[] = [];
   readonly #listening = new Set<string>();
+  readonly #stopped = new AbortController();
   #stopping = false;
   #ready = false;
-  #failure: CommandFailure | undefined;
+  #failure: unknown;
   #onAllExited: () => void = () => {};
 
   constructor(options: SupervisorOptions) {
@@ -78,11 +81,17 @@ export class Supervisor {
   }
 
   async #untilReady(): Promise<void> {
-    const { plan, output, open } = this.#options;
+    const { plan, output, open, restore } = this.#options;
     const begin = performance.now();
     const readiness = await makeReady(open, plan, {
       shouldContinue: () => !this.#stopping,
       onSlow: (why) => output.note(`still waiting: ${why}`),
+      restore: restore && ((database) => restore(database, this.#stopped.signal)),
+    }).catch((error) => {
+      // After a signal, this error says that the restore is unfinished.
+      this.#failure ??= error;
+      this.#stop();
+      return undefined;
     });
     if (readiness === undefined || this.#stopping) return;
     this.#ready = true;
@@ -185,6 +194,7 @@ export class Supervisor {
   #stop(): void {
     if (this.#stopping) return;
     this.#stopping = true;
+    this.#stopped.abort();
     const running = this.#children.filter((child) => child.process.running);
     if (running.length === 0) {
       this.#onAllExited();

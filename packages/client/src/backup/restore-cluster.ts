@@ -71,14 +71,15 @@ export async function restoreCluster(
     const target = new RestoreTarget(steps, source);
     await target.inspect();
     const { states } = target;
+    const changed = !states.every(isFinished);
     const result = {
       id,
-      changed: !states.every(isFinished),
-      resumed: states.some(({ phase }) => phase !== RestorePhase.none),
+      changed,
+      resumed: changed && states.some(({ phase }) => phase !== RestorePhase.none),
       records: shards.reduce((sum, { records }) => sum + records, 0),
       bytes: shards.reduce((sum, { bytes }) => sum + bytes, 0),
     };
-    if (!result.changed) return result;
+    if (!changed) return result;
     const committed = await committedTransactions(steps, source);
     const progress = { records: 0, totalRecords: result.records, bytes: 0, totalBytes: result.bytes };
     const onLoaded = (records: number, bytes: number): void => {

@@ -1,0 +1,37 @@
+import type { RestoreSource } from '@flotilla/client';
+import type { Options } from '../command-spec.ts';
+import type { Database } from '../database.ts';
+import { CommandFailure, ExitCode, failureOf } from '../failure.ts';
+import type { Output } from '../output.ts';
+import { RESTORE_TIMEOUT_MS, runRestore } from '../restore/run-restore.ts';
+
+/** `dev --restore`. */
+
+/** Returns the shape of a new cluster for the backup. */
+export function shapeFor({ shardCount }: RestoreSource, defaults: Options, given: Options): Options {
+  if (given.shards !== undefined && Number(given.shards) !== shardCount) {
+    throw new CommandFailure(`--shards must be ${shardCount}, as in the backup: omit it`);
+  }
+  return { groups: Math.min(Number(defaults.groups), shardCount), shards: shardCount };
+}
+
+/** The same command line also starts a cluster whose restore has finished. */
+export async function restoreIntoDev(
+  database: Database,
+  output: Output,
+  from: RestoreSource,
+  signal: AbortSignal,
+): Promise<void> {
+  try {
+    await runRestore(database, output, { from, signal, timeout: RESTORE_TIMEOUT_MS });
+  } catch (error) {
+    const { code, message } = failureOf(error).report;
+    if (code !== 'FLOTILLA_REFUSED') throw error;
+    const advice = 'For a new cluster, add --ephemeral or choose an empty directory with --dir';
+    if ((error as { reason: string }).reason !== 'already-restored')
+      throw new CommandFailure(`${message}. ${advice}`, ExitCode.refused, code);
+    output.note(
+      `warning: continuing with the data as changed since the restore of ${from.backupId}. ${advice}`,
+    );
+  }
+}

@@ -1,0 +1,25 @@
+import { formatBytes, formatDuration, plural } from '@flotilla/base';
+import type { RestoreOptions, RestoreProgress, RestoreResult } from '@flotilla/client';
+import type { Database } from '../database.ts';
+import type { Output } from '../output.ts';
+import { LoggedProgress } from './logged-progress.ts';
+
+/** Long enough to survive an election or a store restart. */
+export const RESTORE_TIMEOUT_MS = 60_000;
+
+function resultText({ id, changed, resumed, records, bytes }: RestoreResult, elapsedMs: number): string {
+  if (!changed) return `the cluster already holds backup ${id}; nothing changed`;
+  const what = `${plural(records, 'record')} (${formatBytes(bytes)}) in ${formatDuration(elapsedMs)}`;
+  return `restored backup ${id}: ${what}${resumed ? ', resuming an earlier run' : ''}`;
+}
+
+/** Restores a verified backup, and prints the progress and the result. */
+export async function runRestore(database: Database, output: Output, options: RestoreOptions): Promise<void> {
+  const progress = new LoggedProgress(output, 'restoring');
+  const onProgress = ({ bytes, totalBytes, records }: RestoreProgress): void =>
+    progress.update(bytes, totalBytes, records);
+  const result = await database.restore({ ...options, onProgress }).finally(() => progress.clear());
+  const { elapsedMs } = progress;
+  if (output.json) await output.value({ event: 'restored', ...result, seconds: elapsedMs / 1000 });
+  else await output.line(resultText(result, elapsedMs));
+}
