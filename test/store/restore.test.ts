@@ -205,7 +205,7 @@ describe('a restore', () => {
       expect(await contentsOf(db)).toEqual(restored);
     }));
 
-  it.each([1, 2, 3, 4])('survives faults, interruptions and a concurrent run, with seed %i', (seed) =>
+  it.each([1, 2, 3, 4])('survives faults, moves, interruptions and a concurrent run, with seed %i', (seed) =>
     inCluster({ seed }, async (db, cluster) => {
       const restore = async (client: Db): Promise<void> => {
         for (let limitMs = 5; ; limitMs *= 1.3) {
@@ -223,10 +223,16 @@ describe('a restore', () => {
           await cluster.advance(200 * cluster.random());
         }
       };
+      const move = async (client: Db): Promise<void> => {
+        for (let shard = 0; shard < SHARDS; shard++) {
+          await cluster.advance(300 * cluster.random());
+          await client.admin.move(shard, 1 + (seed % 2));
+        }
+      };
       await interrupt(db, largeBackup, 1);
       const reader = cluster.client({ timeout: 300_000 });
       const runs = [db, cluster.client()].map(restore);
-      const [seen] = await Promise.all([contentsOf(reader), cluster.storm(4_000), ...runs]);
+      const [seen] = await Promise.all([contentsOf(reader), cluster.storm(4_000), move(reader), ...runs]);
       expect(seen).toEqual(restored);
       expect(await contentsOf(reader)).toEqual(restored);
     }),
