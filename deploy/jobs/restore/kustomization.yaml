@@ -1,0 +1,19 @@
+# Restores the latest backup into a new cluster (docs/runbooks/restore.md). A restarted pod resumes the restore.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+resources:
+  - ../base
+nameSuffix: -restore
+patches:
+  - target:
+      kind: Job
+    patch: |
+      - op: replace
+        path: /spec/template/spec/containers/0/args
+        value: [restore, $(BACKUP_DEST)]
+      - op: add
+        path: /spec/template/spec/containers/0/envFrom
+        value: [{ secretRef: { name: flotilla-backup } }]
+      - op: replace
+        path: /spec/template/spec/containers/0/resources
+        value: { requests: { cpu: 500m, memory: 512Mi }, limits: { memory: 512Mi } }
