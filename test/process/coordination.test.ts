@@ -1,3 +1,5 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { SAME_SIGNAL_MS } from '@flotilla/server/signals';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Cluster } from './harness/cluster.ts';
 import { waitForExit } from './harness/processes.ts';
@@ -95,6 +97,22 @@ test('lock stops the command and its children when the lock is lost', async () =
   expect(holder.err.join('\n')).toContain('the command was stopped');
   await waitForExit(pid);
 });
+
+test.each(['SIGINT', 'SIGQUIT'] as const)(
+  'after %s, lock lets the children of the command finish, and kills them when it is repeated',
+  async (signal) => {
+    const child = 'trap "echo cleaning" TERM; echo "pid $$"; while :; do sleep 0.1; done';
+    const holder = start('lock', signal, '--ttl', '1h', '--', 'sh', '-c', 'sh -c "$0" & wait', child);
+    const pid = Number((await holder.line(/^pid/)).slice(4));
+    process.kill(holder.pid, 'SIGTSTP');
+    process.kill(holder.pid, signal);
+    await holder.line(/^cleaning/);
+    await sleep(2 * SAME_SIGNAL_MS);
+    process.kill(holder.pid, signal);
+    await waitForExit(pid);
+    expect((await holder.exit).code).toBe(143);
+  },
+);
 
 test('a candidate takes over when the leader resigns', async () => {
   expect(await cluster.run(['elect', 'boss'])).toMatchObject({ code: 1, out: 'no leader' });

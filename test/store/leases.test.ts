@@ -74,6 +74,21 @@ test('a grant that arrives too late is not returned', () =>
     await expect(first.lease('k', 'v', { ttl: 2_000 })).rejects.toThrow('granted too late');
   }));
 
+test.each(['timeout', 'signal'])('a lease granted after the %s of its caller is released', (limit) =>
+  withTwo(async (first, second, cluster) => {
+    await first.delete('k');
+    for (const store of cluster.stores) cluster.slow('first', store, 200);
+    const stop = new AbortController();
+    const limits = limit === 'timeout' ? { timeout: 300 } : { signal: stop.signal };
+    const failing = first.lease('k', 'v', { ttl: 60_000, ...limits }).catch((error) => error.outcome);
+    await cluster.advance(300);
+    stop.abort();
+    expect([await failing, await second.exists('k')]).toEqual(['unknown', true]);
+    await cluster.advance(1_000);
+    expect(await second.exists('k')).toBe(false);
+  }),
+);
+
 test('waiting ends with the timeout, the signal or the client', () =>
   withTwo(async (first, second, cluster) => {
     const held = await first.lock('job', { ttl });

@@ -220,6 +220,26 @@ describe('mirror', () => {
       await expect(reader.watch({ prefix: '{c}', cursor }).ready).rejects.toThrow(CursorExpiredError);
     }));
 
+  test('fails if the cluster is lost at any point of its loading', () =>
+    withClient(async (_, cluster) => {
+      const reader = cluster.client({ name: 'reader', timeout: 2_000 });
+      const results = new Set<string>();
+      for (let afterMs = 25; afterMs < 500; afterMs += 50) {
+        await reader.get('{c}', { timeout: 60_000 });
+        for (const store of STORES) cluster.slow('reader', store, 50);
+        const loading = reader.mirror({ prefix: '{c}' }).then(
+          (mirror) => mirror.close() ?? 'loaded',
+          (error) => error.message,
+        );
+        await cluster.advance(afterMs);
+        cluster.partition(['reader']);
+        results.add(await loading);
+        cluster.heal();
+      }
+      expect([...results]).toContain('loaded');
+      expect([...results]).toContainEqual(expect.stringContaining('while the mirror was loading'));
+    }));
+
   test('stops at its limits instead of dropping records', () =>
     withClient(async (db, cluster) => {
       await db.putMany({ a1: 'x', a2: 'y' });

@@ -165,3 +165,8 @@ export function readPollResult(from: Reader): EventsResult | Result {
   }
   return { status: Status.events, revision, more, events };
 }
+
+/** What an event counts against the limits of a history, a poll and a client's buffer. */
+export function eventWeight({ key, value }: ShardEvent): number {
+  return watchLimits.eventOverheadBytes + key.length + value.length;
+}

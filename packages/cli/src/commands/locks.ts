@@ -1,12 +1,11 @@
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { constants } from 'node:os';
 import type { Leader, Lease, LeaseOptions } from '@flotilla/client';
-import { parseDuration, resolvePath } from '@flotilla/server/texts';
+import { parseDuration } from '@flotilla/server/texts';
 import type { Command } from 'commander';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { parseOption } from '../globals.ts';
+import { runGuarded } from '../guarded-command.ts';
 import { untilSignal } from '../moves/until-signal.ts';
 import { bytesOfArgument, jsonField, printable } from '../text/bytes.ts';
 
@@ -47,42 +46,6 @@ function lost(lease: Lease, effect: string, outcome: string): CommandFailure {
   });
 }
 
-/** Runs a command in its own process group, so that stopping it also stops what it started. Returns its exit code. */
-async function runGuarded(
-  [file = '', ...args]: readonly string[],
-  { io }: Context,
-  lease: Lease,
-  stop: AbortSignal,
-  graceMs: number,
-): Promise<number> {
-  const detached = process.platform !== 'win32';
-  const env = { ...io.environment, FLOTILLA_LOCK_TOKEN: String(lease.token) };
-  const child = spawn(file, args, { stdio: 'inherit', detached, env, cwd: resolvePath('.') });
-  const send = (signal: NodeJS.Signals): void => {
-    try {
-      if (child.pid !== undefined) process.kill(detached ? -child.pid : child.pid, signal);
-    } catch {
-      // The processes have already ended.
-    }
-  };
-  const ending = AbortSignal.any([stop, lease.signal]);
-  let killer: NodeJS.Timeout | undefined;
-  const terminate = (): void => {
-    send('SIGTERM');
-    killer = setTimeout(() => send('SIGKILL'), graceMs);
-  };
-  ending.addEventListener('abort', terminate);
-  if (ending.aborted) terminate();
-  try {
-    const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals];
-    return code ?? 128 + constants.signals[signal];
-  } finally {
-    ending.removeEventListener('abort', terminate);
-    clearTimeout(killer);
-    if (ending.aborted) send('SIGKILL');
-  }
-}
-
 const lock: CommandSpec = {
   usage: 'lock <name> <command...>',
   summary: 'run a command while holding a lock, with its fencing token in FLOTILLA_LOCK_TOKEN',
@@ -97,7 +60,11 @@ const lock: CommandSpec = {
     await untilSignal(async (signal) => {
       const terms = termsOf(options, signal);
       await using lease = await waitFor(context, `the lock ${printable(name)}`, database.lock(name, terms));
-      const code = await runGuarded(command, context, lease, signal, KILL_AFTER * terms.ttl);
+      const code = await runGuarded(command, {
+        env: { ...context.io.environment, FLOTILLA_LOCK_TOKEN: String(lease.token) },
+        stop: AbortSignal.any([signal, lease.signal]),
+        graceMs: KILL_AFTER * terms.ttl,
+      });
       if (lease.signal.aborted) throw lost(lease, 'the command was stopped', 'unknown');
       if (code !== 0) throw new QuietExit(code as ExitCode);
     });

@@ -1,8 +1,11 @@
 import type { Scope } from '../calls/scope.ts';
 import { watch } from '../watch/watch.ts';
 
-/** The time between polls is between half of this and all of it. */
-const POLL_MS = 1_000;
+/** The time between polls doubles from the first to the last. Each is shortened at random by up to half. */
+const POLL_FIRST_MS = 16;
+const POLL_LAST_MS = 1_024;
+/** A watch occupies one of its shard's feeds for minutes, so short waits do without one. */
+const WATCH_FROM_MS = 512;
 
 type Interest = 'delete' | 'any';
 
@@ -16,18 +19,23 @@ export class KeyChanges {
   readonly #closed = new AbortController();
   /** What happened since the last wait ended. */
   readonly #seen = new Set<Interest>();
+  readonly #key: Uint8Array;
+  #pollMs = POLL_FIRST_MS;
   #wake: (() => void) | undefined;
 
   constructor(scope: Scope, key: Uint8Array, signal: AbortSignal | undefined) {
     this.#scope = scope;
     this.#signal = signal;
-    this.#follow(key).catch(() => {});
+    this.#key = key;
   }
 
   /** Also resolves when the signal aborts or the client closes. */
   next(interest: Interest, withinMs: number): Promise<void> {
     const { core } = this.#scope;
     const { timers, random } = core.ports;
+    const pollMs = this.#pollMs;
+    this.#pollMs = Math.min(2 * pollMs, POLL_LAST_MS);
+    if (pollMs === WATCH_FROM_MS) this.#follow().catch(() => {});
     return new Promise((resolve) => {
       const end = (): void => {
         timers.clear(timer);
@@ -37,7 +45,7 @@ export class KeyChanges {
         this.#wake = undefined;
         resolve();
       };
-      const timer = timers.set(Math.max(0, Math.min(withinMs, POLL_MS / 2 + random.below(POLL_MS / 2))), end);
+      const timer = timers.set(Math.max(0, Math.min(withinMs, pollMs - random.below(pollMs / 2))), end);
       const stopListening = core.onClosed(end);
       this.#signal?.addEventListener('abort', end);
       this.#wake = () => {
@@ -51,8 +59,8 @@ export class KeyChanges {
     this.#closed.abort();
   }
 
-  async #follow(key: Uint8Array): Promise<void> {
-    const events = watch(this.#scope, { key, signal: this.#closed.signal });
+  async #follow(): Promise<void> {
+    const events = watch(this.#scope, { key: this.#key, signal: this.#closed.signal });
     await events.ready;
     // The key may have been deleted before the watch began.
     this.#note(true);

@@ -3,10 +3,11 @@ import type { TimerId } from '@flotilla/ports';
 import { Op } from '@flotilla/wire';
 import type { Scope } from '../calls/scope.ts';
 import { get, write } from '../calls/single-key.ts';
-import { ConflictError, DeadlineError, InvalidArgumentError, LeaseLostError } from '../errors.ts';
+import { type FailureCode, failure } from '../core/index.ts';
+import { ConflictError, DeadlineError, errorOf, InvalidArgumentError, LeaseLostError } from '../errors.ts';
 import { checkOptions } from '../options/check.ts';
 import { leaseRules } from '../options/rules.ts';
-import type { CallOptions } from '../promise-operations.ts';
+import { type CallOptions, checkSignal, watchSignal } from '../promise-operations.ts';
 import type { Check } from '../transactions/types.ts';
 import { type Bytes, keyOf, textOf, valueBytes, wholeNumber } from '../values.ts';
 
@@ -157,6 +158,29 @@ class HeldLease implements Lease {
   }
 }
 
+/** Waits until the timeout or the signal, and releases a lease that is granted afterwards. */
+function awaitGrant(
+  { core }: Scope,
+  granting: Promise<Lease>,
+  timeoutMs: number | undefined,
+  signal: AbortSignal | undefined,
+): Promise<Lease> {
+  const { timers } = core.ports;
+  return new Promise((resolve, reject) => {
+    const giveUp = (code: FailureCode, message: string, cause?: unknown): void => {
+      reject(errorOf(failure(code, message, 'unknown', {}, cause)));
+      granting.then((lease) => lease[Symbol.asyncDispose]()).catch(() => {});
+    };
+    const late = (): void => giveUp('deadline', 'the lease was not granted in time: increase the timeout');
+    const timer = timeoutMs === undefined ? undefined : timers.set(timeoutMs, late);
+    const unwatch = watchSignal(signal, { giveUp });
+    void granting.then(resolve, reject).finally(() => {
+      unwatch();
+      if (timer !== undefined) timers.clear(timer);
+    });
+  });
+}
+
 /** Throws `ConflictError` if the key exists. The options must have been checked. */
 export async function acquire(
   scope: Scope,
@@ -165,13 +189,15 @@ export async function acquire(
   { ttl, timeout, signal }: LeaseOptions,
 ): Promise<Lease> {
   const terms = { key: new Uint8Array(keyOf(key)), value: new Uint8Array(valueBytes(value)), ttl };
-  const limits = {
-    ...(timeout === undefined ? {} : { timeout }),
-    ...(signal === undefined ? {} : { signal }),
-  };
-  const sentAtMs = scope.core.ports.clock.monoMs();
-  const { version } = await write(scope, Op.put, terms.key, terms.value, { ...limits, ttl, ifAbsent: true });
-  const lease = new HeldLease(scope, terms, version, sentAtMs);
+  const { core } = scope;
+  const sentAtMs = core.ports.clock.monoMs();
+  checkSignal(signal);
+  // The write outlasts the caller's limits, so that a late grant can be released.
+  const options = { ttl, ifAbsent: true, timeout: Math.max(timeout ?? 0, core.settings.timeoutMs) };
+  const granting = write(scope, Op.put, terms.key, terms.value, options).then(
+    ({ version }) => new HeldLease(scope, terms, version, sentAtMs),
+  );
+  const lease = await awaitGrant(scope, granting, timeout === options.timeout ? undefined : timeout, signal);
   if (!lease.signal.aborted) return lease;
   void lease[Symbol.asyncDispose]();
   throw new DeadlineError(

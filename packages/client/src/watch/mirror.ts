@@ -167,12 +167,16 @@ export class Mirror extends Emitter<MirrorEvents> implements Iterable<KeyRecord>
       table.set(record.keyBytes, record);
     }
     // Polling begins only now, so any confirmation is later than the scan.
-    for (;;) {
+    for (let deadlineMs = core.deadlineMs(undefined); ; ) {
       for (let event = takeVisible(stream, keys); event !== undefined; event = takeVisible(stream, keys)) {
         table.set(event.key, recordOf(event));
+        deadlineMs = core.deadlineMs(undefined);
       }
       if (stream.confirmedAtMs > Number.NEGATIVE_INFINITY) break;
-      await this.#changeOf(stream);
+      const timer = core.ports.timers.set(Math.max(0, deadlineMs - core.ports.clock.monoMs()), () =>
+        stream.giveUp('unavailable', 'a shard did not respond while the mirror was loading: try again'),
+      );
+      await this.#changeOf(stream).finally(() => core.ports.timers.clear(timer));
     }
     this.#checkOpen();
     this.#confirmedAtMs = stream.confirmedAtMs;

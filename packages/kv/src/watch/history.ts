@@ -1,5 +1,5 @@
 import { Reader, Scratch } from '@flotilla/base';
-import { limits, type ShardEvent, watchLimits } from '@flotilla/wire';
+import { eventWeight, limits, type ShardEvent } from '@flotilla/wire';
 import { getOrdered, setOrdered, setU16, setU53 } from '../records/fields.ts';
 import type { Shard } from '../shards/shard.ts';
 import { type SystemItems, SystemItemType } from '../system/system-items.ts';
@@ -12,10 +12,6 @@ export interface StoredEvent extends ShardEvent {
   readonly time: number;
   /** Total weight of the earlier events, including removed ones, since the history was last empty. */
   readonly offset: number;
-}
-
-export function eventWeight({ key, value }: ShardEvent): number {
-  return watchLimits.eventOverheadBytes + key.length + value.length;
 }
 
 /**

@@ -2,6 +2,7 @@ import type { Writer } from '@flotilla/base';
 import {
   beginEvents,
   endEvents,
+  eventWeight,
   type Poll,
   type PollPosition,
   Status,
@@ -12,7 +13,6 @@ import { writeNotReady, writeNotServing } from '../commands/batch.ts';
 import { type Shard, ShardState } from '../shards/shard.ts';
 import type { ShardTable } from '../shards/shard-table.ts';
 import type { Feed } from './feed.ts';
-import { eventWeight } from './history.ts';
 
 /** Weight of the events that one poll may examine, including those of other feeds: a few milliseconds of work. */
 const EXAMINED_BYTES_MAX = 2_097_152;

@@ -1,12 +1,12 @@
 import { Fifo } from '@flotilla/base';
 import type { TimerId } from '@flotilla/ports';
 import {
+  eventWeight,
   FilterKind,
   Op,
   type ShardEvent,
   type WatchFilter,
   type WatchPosition,
-  watchLimits,
 } from '@flotilla/wire';
 import type { ClientCore } from '../client-core.ts';
 import { type ClientFailure, type FailureCode, failure } from '../failure.ts';
@@ -54,10 +54,6 @@ const cursorFailures: { readonly [fault in CursorFault]: ClientFailure } = {
   ),
   'other-cluster': cursorExpired('the cursor belongs to another cluster'),
 };
-
-function weightOf({ key, value }: ShardEvent): number {
-  return watchLimits.eventOverheadBytes + key.length + value.length;
-}
 
 /**
  * A watch on a key or prefix. It registers a feed in each shard, keeps the feeds renewed, and buffers events until the
@@ -115,7 +111,7 @@ export class WatchStream implements PollerOwner {
     let next = this.#buffer.shift();
     for (; next !== undefined && 'halves' in next; next = this.#buffer.shift())
       cursors.fork(next.position, next.halves);
-    if (next !== undefined) this.#bufferedBytes -= weightOf(next.event);
+    if (next !== undefined) this.#bufferedBytes -= eventWeight(next.event);
     poller.wake();
     if (next === undefined) return undefined;
     cursors.advance(next.position);
@@ -132,7 +128,7 @@ export class WatchStream implements PollerOwner {
   onEvents({ shard, depth }: WatchPosition, events: readonly ShardEvent[]): void {
     for (const event of events) {
       this.#buffer.push({ position: { shard, depth, revision: event.revision }, event });
-      this.#bufferedBytes += weightOf(event);
+      this.#bufferedBytes += eventWeight(event);
     }
   }
 

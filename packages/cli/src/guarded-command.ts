@@ -1,0 +1,72 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { constants } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { SAME_SIGNAL_MS } from '@flotilla/server/signals';
+import { resolvePath } from '@flotilla/server/texts';
+
+const endingSignals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const;
+const GROUP_POLL_MS = 20;
+
+export interface Guard {
+  readonly env: NodeJS.ProcessEnv;
+  /** Stops the command, as a signal to this process does. */
+  readonly stop: AbortSignal;
+  /** The time between SIGTERM and SIGKILL. */
+  readonly graceMs: number;
+}
+
+/**
+ * Runs a command in its own process group, so that stopping it also stops what it started. Returns its exit code.
+ *
+ * The terminal's signals reach only this process, which must therefore neither end nor be suspended without the command.
+ */
+export async function runGuarded(
+  [file = '', ...args]: readonly string[],
+  { env, stop, graceMs }: Guard,
+): Promise<number> {
+  const detached = process.platform !== 'win32';
+  const child = spawn(file, args, { stdio: 'inherit', detached, env, cwd: resolvePath('.') });
+  /** Returns false if the processes have ended. */
+  const send = (signal: NodeJS.Signals | 0): boolean => {
+    try {
+      return child.pid !== undefined && process.kill(detached ? -child.pid : child.pid, signal);
+    } catch {
+      return false;
+    }
+  };
+  let stoppedAtMs: number | undefined;
+  let isKilled = false;
+  let killer: NodeJS.Timeout | undefined;
+  const kill = (): void => {
+    isKilled = true;
+    send('SIGKILL');
+  };
+  const terminate = (): void => {
+    if (stoppedAtMs !== undefined) return;
+    stoppedAtMs = performance.now();
+    send('SIGTERM');
+    killer = setTimeout(kill, graceMs);
+  };
+  const onSignal = (): void => {
+    if (stoppedAtMs !== undefined && performance.now() - stoppedAtMs > SAME_SIGNAL_MS) kill();
+    terminate();
+  };
+  const listeners = [
+    ...endingSignals.map((signal) => [signal, onSignal] as const),
+    ['SIGTSTP', () => {}],
+    ['exit', kill],
+  ] as const;
+  for (const [event, listener] of listeners) process.on(event, listener);
+  stop.addEventListener('abort', terminate);
+  if (stop.aborted) terminate();
+  try {
+    const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals];
+    while (stoppedAtMs !== undefined && !isKilled && send(0)) await sleep(GROUP_POLL_MS);
+    return code ?? 128 + constants.signals[signal];
+  } finally {
+    for (const [event, listener] of listeners) process.off(event, listener);
+    stop.removeEventListener('abort', terminate);
+    clearTimeout(killer);
+  }
+}
