@@ -5,6 +5,7 @@ import { leases } from './leases.ts';
 import { lineage } from './lineage.ts';
 import { members } from './members.ts';
 import { moves } from './moves.ts';
+import { repairs } from './repair.ts';
 import type { Sabotage } from './sabotage.ts';
 import { sessions } from './sessions.ts';
 import { transactions } from './transactions.ts';
@@ -20,6 +21,7 @@ export const sabotages: readonly Sabotage[] = [
   ...moves,
   ...configs,
   ...members,
+  ...repairs,
   ...lineage,
   ...budgets,
   ...transactions,

@@ -9,6 +9,7 @@ import type { StoreReport } from '../admin/status/report.ts';
 import { Downtime } from './downtime.ts';
 import {
   type GroupHealth,
+  holdsReplicas,
   isWidespreadOutage,
   type LiveStore,
   type Obstacle,
@@ -60,10 +61,10 @@ export class RepairDriver {
     const { now, survey } = this.#options;
     const active = this.#observe();
     if (active === undefined || this.#isSurveying) return;
-    const { delayMs } = active;
-    const isOverdue = this.#overdue(delayMs).size > 0;
-    const intervalMs = Math.min(delayMs / SURVEYS_PER_DELAY, isOverdue ? OVERDUE_SURVEY_MS : delayMs);
-    if (now() - this.#checkedAtMs < intervalMs) return;
+    const { config, delayMs } = active;
+    const waitedMs = now() - this.#checkedAtMs;
+    const hasWork = (): boolean => [...this.#overdue(delayMs).keys()].some((id) => holdsReplicas(config, id));
+    if (waitedMs < delayMs / SURVEYS_PER_DELAY && (waitedMs < OVERDUE_SURVEY_MS || !hasWork())) return;
     this.#isSurveying = true;
     survey((reports) => {
       this.#isSurveying = false;

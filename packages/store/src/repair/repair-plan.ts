@@ -44,16 +44,18 @@ interface Candidate extends StoreLocation {
   spareBytes: number;
 }
 
+export function holdsReplicas({ controller, groups }: ClusterConfig, storeId: StoreId): boolean {
+  const isThere = ({ replicas }: GroupRecord): boolean => replicas.some((place) => place.storeId === storeId);
+  return isThere(controller) || groups.some(isThere);
+}
+
 /**
  * Whether so many stores are down that the cause is probably shared, or that the observer itself is cut off. Copying
  * all their replicas could overload the rest. Stores that are down and hold nothing do not count.
  */
 export function isWidespreadOutage(config: ClusterConfig, down: readonly StoreId[]): boolean {
   if (down.length < 2) return false;
-  const groups = [config.controller, ...config.groups];
-  const inUse = down.filter((storeId) =>
-    groups.some(({ replicas }) => replicas.some((place) => place.storeId === storeId)),
-  ).length;
+  const inUse = down.filter((storeId) => holdsReplicas(config, storeId)).length;
   return inUse > 1 && 3 * inUse > config.stores.length - down.length + inUse;
 }
 
