@@ -292,8 +292,19 @@ describe('the cluster', () => {
   });
 
   test('bench prints its result as one JSON line', async () => {
-    for (const workload of ['put', 'get', 'mix']) {
-      const words = ['--workload', workload, '--duration', '500ms', '--callers', '8', '--keys', '100'];
+    for (const workload of ['put', 'get', 'mix', 'txn', 'watch']) {
+      const words = [
+        '--workload',
+        workload,
+        '--warmup',
+        '0ms',
+        '--duration',
+        '500ms',
+        '--callers',
+        '8',
+        '--keys',
+        '100',
+      ];
       const result = (await cluster.json(['bench', ...words])).at(-1) as Record<string, unknown>;
       expect(Object.keys(result)).toEqual([
         ...['workload', 'callers', 'seconds', 'operations', 'errors', 'opsPerSecond'],
@@ -302,6 +313,8 @@ describe('the cluster', () => {
       expect(result).toMatchObject({ workload, callers: 8, errors: 0 });
       expect(Number(result.operations)).toBeGreaterThan(0);
     }
+    const balances = (await cluster.json(['scan', 'bench-t'])).map(({ value }) => Number(value));
+    expect([balances.length, balances.reduce((sum, each) => sum + each)]).toEqual([100, 0]);
   });
 
   test('probes and metrics are served on the client port', async () => {

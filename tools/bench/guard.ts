@@ -166,11 +166,16 @@ const options = readOptions(
   'Counts what a call costs on virtual time, and fails if that has grown beyond the baseline.',
   {
     update: { fallback: false, help: 'save the current counts as the baseline' },
+    json: { fallback: false, help: 'print the counts and the baseline as JSON, without a verdict' },
     measure: { fallback: false, help: 'only count, in this process, and print JSON' },
   },
 );
 if (options.measure) {
   process.stdout.write(JSON.stringify(measure()));
+} else if (options.json) {
+  console.log(
+    JSON.stringify({ now: measureInChild(), baseline: JSON.parse(readFileSync(BASELINE, 'utf8')) }),
+  );
 } else {
   const now = measureInChild();
   if (options.update) writeFileSync(BASELINE, `${JSON.stringify(now, undefined, 2)}\n`);

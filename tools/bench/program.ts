@@ -1,4 +1,4 @@
-// Option parsing, size parsing and output for the benchmark programs.
+// Option parsing, size parsing, medians and output for the benchmark programs.
 import { parseArgs } from 'node:util';
 
 const units: Readonly<Record<string, number>> = {
@@ -17,6 +17,11 @@ export function bytesOf(text: string): number {
   if (digits === undefined || factor === undefined)
     throw new Error(`"${text}" is no size: write 100MB or 4KiB`);
   return Number(digits) * factor;
+}
+
+export function median(numbers: readonly number[]): number {
+  const sorted = numbers.toSorted((left, right) => left - right);
+  return sorted[Math.floor(sorted.length / 2)] ?? 0;
 }
 
 export interface Option {

@@ -18,6 +18,7 @@ import type {
   ReplicaTransitions,
   RestoreOptions,
   RestoreResult,
+  Tx,
   UpgradeStatus,
   VerifyOptions,
   VerifyReport,
@@ -148,6 +149,10 @@ export class Database {
 
   watch(options: WatchOptions): Watch {
     return this.#db.watch(options);
+  }
+
+  transaction<T>(body: (tx: Tx) => Promise<T>): Promise<T> {
+    return this.#db.transaction(body);
   }
 
   atomic(request: AtomicRequest): Promise<void> {

@@ -13,7 +13,7 @@ import { type Workload, workloads } from '../../../packages/cli/src/bench/worklo
 import { tableLines } from '../../../packages/cli/src/text/table.ts';
 import { removeDirectories } from '../../../test/process/harness/resources.ts';
 import { endAll } from '../../../test/process/harness/running.ts';
-import { readOptions } from '../program.ts';
+import { median, readOptions } from '../program.ts';
 import { isInstalled, type Peer, processorMs, type RunningPeer } from './peer.ts';
 import { peers } from './peers.ts';
 
@@ -85,7 +85,14 @@ async function measure(peer: Peer, running: RunningPeer): Promise<Measured[]> {
   const refuse = (): never => {
     throw new Error('only puts and gets are compared');
   };
-  const target: BenchTarget = { put: running.put, get: running.get, append: refuse, scan: refuse };
+  const target: BenchTarget = {
+    put: running.put,
+    get: running.get,
+    append: refuse,
+    scan: refuse,
+    transfer: refuse,
+    watchedPut: refuse,
+  };
   const found: Measured[] = [];
   const puts = operationsOf(workloads.put);
   await puts.preload(target, seededRandom(7));
@@ -114,11 +121,6 @@ async function measure(peer: Peer, running: RunningPeer): Promise<Measured[]> {
     });
   }
   return found;
-}
-
-function median(numbers: readonly number[]): number {
-  const sorted = [...numbers].sort((left, right) => left - right);
-  return sorted[Math.floor(sorted.length / 2)] ?? 0;
 }
 
 function report(all: readonly Measured[], present: readonly Peer[]): void {

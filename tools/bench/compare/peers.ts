@@ -1,4 +1,3 @@
-import { join } from 'node:path';
 import { Kvm } from '@nats-io/kv';
 import { connect as connectNats } from '@nats-io/transport-node';
 import { createClient } from '@redis/client';
@@ -7,6 +6,7 @@ import { connect } from '../../../packages/client/src/index.ts';
 import { Cluster } from '../../../test/process/harness/cluster.ts';
 import { freePorts, temporaryDirectory } from '../../../test/process/harness/resources.ts';
 import { Running } from '../../../test/process/harness/running.ts';
+import { startEtcd } from '../etcd/cluster.ts';
 import { leaseShareText } from '../vitals.ts';
 import { bare } from './bare/peer.ts';
 import { type Peer, type RunningPeer, retryUntilReady, stopAll } from './peer.ts';
@@ -41,17 +41,8 @@ const etcd: Peer = {
   how: 'three members with their defaults, npm package etcd3 (gRPC)',
   lacks: '',
   async start(): Promise<RunningPeer> {
-    const port = await freePorts(2 * REPLICAS);
-    const client = (at: number): string => `http://127.0.0.1:${port + at}`;
-    const peer = (at: number): string => `http://127.0.0.1:${port + REPLICAS + at}`;
-    const members = replicas.map((at) => `m${at}=${peer(at)}`).join(',');
-    const servers = replicas.map((at) => {
-      const urls = ['--listen-client-urls', client(at), '--advertise-client-urls', client(at)];
-      const peers = ['--listen-peer-urls', peer(at), '--initial-advertise-peer-urls', peer(at)];
-      const place = ['--name', `m${at}`, '--data-dir', join(temporaryDirectory(), 'etcd')];
-      return new Running([...place, ...urls, ...peers, '--initial-cluster', members], { file: 'etcd' });
-    });
-    const etcd3 = new Etcd3({ hosts: replicas.map(client) });
+    const { servers, endpoints } = await startEtcd();
+    const etcd3 = new Etcd3({ hosts: [...endpoints] });
     await retryUntilReady(() => etcd3.put('ready').value('yes').exec());
     const buffer = (bytes: Uint8Array): Buffer =>
       Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);

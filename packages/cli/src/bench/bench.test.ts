@@ -9,7 +9,7 @@ import { actionTable, type WorkloadName, workloads } from './workloads.ts';
 
 /** A fake target that counts calls and has a configurable response. */
 class Target implements BenchTarget {
-  readonly calls = { put: 0, get: 0, append: 0, scan: 0 };
+  readonly calls = { put: 0, get: 0, append: 0, scan: 0, transfer: 0, watchedPut: 0 };
   readonly keys = new Set<string>();
   inFlight = 0;
   inFlightMax = 0;
@@ -30,6 +30,8 @@ class Target implements BenchTarget {
   get = (key: Uint8Array): Promise<void> => this.#take('get', key);
   append = (key: Uint8Array): Promise<void> => this.#take('append', key);
   scan = (prefix: Uint8Array): Promise<void> => this.#take('scan', prefix);
+  transfer = (from: Uint8Array, _to: Uint8Array): Promise<void> => this.#take('transfer', from);
+  watchedPut = (key: Uint8Array): Promise<void> => this.#take('watchedPut', key);
 }
 
 function operationsOf(name: WorkloadName, keys = 100): Operations {
@@ -111,6 +113,20 @@ test('a workload follows its shares and inserts new keys', async () => {
   for (let at = 0; at < 500; at++) await pairs.run(both, random);
   expect(both.calls.get).toBe(500);
   expect(both.calls.put).toBeGreaterThan(150);
+});
+
+test('a transfer uses two different preloaded accounts', async () => {
+  const target = new Target();
+  const pairs = new Set<string>();
+  target.transfer = async (...keys) =>
+    void pairs.add(keys.map((key) => new TextDecoder().decode(key)).join());
+  const operations = operationsOf('txn', 2);
+  const random = seededRandom(3);
+  await operations.preload(target, random);
+  for (let at = 0; at < 50; at++) await operations.run(target, random);
+  const accounts = ['bench-t000000000', 'bench-t000000001'];
+  expect([...target.keys]).toEqual(accounts);
+  expect(pairs).toEqual(new Set([accounts.join(), accounts.toReversed().join()]));
 });
 
 test('a new key is read only after its insert and all earlier ones have settled', async () => {

@@ -9,6 +9,10 @@ export interface BenchTarget {
   append(key: Uint8Array, value: Uint8Array): Promise<unknown>;
   /** Reads all records with that prefix. */
   scan(prefix: Uint8Array): Promise<unknown>;
+  /** Reads two accounts and writes both, in one transaction. */
+  transfer(from: Uint8Array, to: Uint8Array): Promise<unknown>;
+  /** A put that completes when a watch has delivered its event. */
+  watchedPut(key: Uint8Array, value: Uint8Array): Promise<unknown>;
 }
 
 export interface OperationsPlan {
@@ -27,15 +31,25 @@ const PRELOADS_AT_A_TIME = 512;
 /** Well below the client's limit on pending bytes. */
 const PRELOAD_BYTES_AT_A_TIME = 32 * 1_048_576;
 
-const FIRST_KEY = new TextEncoder().encode('bench-0000000000');
+/**
+ * Accounts hold numbers, and keys stay watched for an hour after a run. Separate prefixes keep both from
+ * affecting the other workloads.
+ */
+export const keyPrefixes = { plain: 'bench-', account: 'bench-t', watched: 'bench-w' } as const;
+
+const firstKey = (prefix: string): Uint8Array => new TextEncoder().encode(prefix.padEnd(KEY_BYTES, '0'));
+const FIRST_KEY = firstKey(keyPrefixes.plain);
+const FIRST_ACCOUNT = firstKey(keyPrefixes.account);
+const FIRST_WATCHED = firstKey(keyPrefixes.watched);
 const DIGIT_ZERO = 0x30;
+const OPENING_BALANCE = Uint8Array.of(DIGIT_ZERO);
 
 /**
  * Returns a 16-byte key such as `bench-0000012345`. Building it is cheaper than a cache miss in a precomputed
  * list.
  */
-export function benchKey(number: number): Uint8Array {
-  const key = FIRST_KEY.slice();
+export function benchKey(number: number, first: Uint8Array = FIRST_KEY): Uint8Array {
+  const key = first.slice();
   for (let at = KEY_BYTES - 1, rest = number; rest > 0; at--, rest = Math.floor(rest / 10)) {
     key[at] = DIGIT_ZERO + (rest % 10);
   }
@@ -46,6 +60,7 @@ export function benchKey(number: number): Uint8Array {
 export class Operations {
   readonly #actions: readonly Action[];
   readonly #choose: KeyChoice;
+  readonly #firstKey: Uint8Array;
   /** Number of selectable keys. None of them has an insert in flight. */
   #keyCount: number;
   #nextInsert: number;
@@ -57,6 +72,8 @@ export class Operations {
   constructor({ workload, distribution, keys, valueBytes }: OperationsPlan) {
     this.#actions = actionTable(workload);
     this.#choose = keyChoice(distribution);
+    const { transfer, watchedWrite } = workload.shares;
+    this.#firstKey = transfer ? FIRST_ACCOUNT : watchedWrite ? FIRST_WATCHED : FIRST_KEY;
     this.#keyCount = keys;
     this.#nextInsert = keys;
     this.#valueBytes = valueBytes;
@@ -67,7 +84,8 @@ export class Operations {
     const value = this.#value;
     const action = this.#actions[random(this.#actions.length)] as Action;
     if (action === 'insert') return this.#insert(target, value);
-    const key = benchKey(this.#choose(this.#keyCount, random));
+    const number = this.#choose(this.#keyCount, random);
+    const key = benchKey(number, this.#firstKey);
     switch (action) {
       case 'read':
         return target.get(key);
@@ -79,9 +97,19 @@ export class Operations {
         return target.scan(key.subarray(0, SCAN_PREFIX_BYTES));
       case 'readAndWrite':
         return target.get(key).then(() => target.put(key, value));
+      case 'transfer':
+        return target.transfer(key, benchKey(this.#chooseOther(number, random), this.#firstKey));
+      case 'watchedWrite':
+        return target.watchedPut(key, value);
       default:
         return action satisfies never;
     }
+  }
+
+  /** Requires at least two keys. */
+  #chooseOther(number: number, random: RandomInt): number {
+    const other = this.#choose(this.#keyCount, random);
+    return other === number ? (other + 1) % this.#keyCount : other;
   }
 
   async #insert(target: BenchTarget, value: Uint8Array): Promise<void> {
@@ -97,10 +125,10 @@ export class Operations {
 
   /** Writes every key once, so that reads hit. */
   async preload(target: BenchTarget, random: RandomInt): Promise<void> {
-    const value = randomBytes(this.#valueBytes, random);
+    const value = this.#firstKey === FIRST_ACCOUNT ? OPENING_BALANCE : randomBytes(this.#valueBytes, random);
     let next = 0;
     const writer = async (): Promise<void> => {
-      while (next < this.#keyCount) await target.put(benchKey(next++), value);
+      while (next < this.#keyCount) await target.put(benchKey(next++, this.#firstKey), value);
     };
     const fitting = Math.ceil(PRELOAD_BYTES_AT_A_TIME / (KEY_BYTES + this.#valueBytes));
     await Promise.all(Array.from({ length: Math.min(PRELOADS_AT_A_TIME, fitting) }, writer));

@@ -2,7 +2,16 @@ import type { Distribution } from './key-choice.ts';
 
 /** Operation types. The shares of a workload sum to 100. */
 
-export const actions = ['read', 'write', 'append', 'insert', 'scan', 'readAndWrite'] as const;
+export const actions = [
+  'read',
+  'write',
+  'append',
+  'insert',
+  'scan',
+  'readAndWrite',
+  'transfer',
+  'watchedWrite',
+] as const;
 export type Action = (typeof actions)[number];
 
 export interface Workload {
@@ -19,6 +28,8 @@ export type WorkloadName =
   | 'mix'
   | 'append'
   | 'scan'
+  | 'txn'
+  | 'watch'
   | `ycsb-${'a' | 'b' | 'c' | 'd' | 'e' | 'f'}`;
 
 /** The ycsb-* workloads follow the Yahoo! Cloud Serving Benchmark (Cooper et al., SoCC 2010). */
@@ -28,6 +39,8 @@ export const workloads: Readonly<Record<WorkloadName, Workload>> = {
   mix: uniform({ read: 50, write: 50 }),
   append: uniform({ append: 100 }),
   scan: uniform({ scan: 100 }),
+  txn: uniform({ transfer: 100 }),
+  watch: uniform({ watchedWrite: 100 }),
   'ycsb-a': zipfian({ read: 50, write: 50 }),
   'ycsb-b': zipfian({ read: 95, write: 5 }),
   'ycsb-c': zipfian({ read: 100 }),
@@ -43,5 +56,5 @@ export function actionTable({ shares }: Workload): readonly Action[] {
 
 /** Whether the workload reads, and so needs preloaded keys. */
 export function needsPreload({ shares }: Workload): boolean {
-  return (shares.read ?? 0) + (shares.scan ?? 0) + (shares.readAndWrite ?? 0) > 0;
+  return (shares.read ?? 0) + (shares.scan ?? 0) + (shares.readAndWrite ?? 0) + (shares.transfer ?? 0) > 0;
 }

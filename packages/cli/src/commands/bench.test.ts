@@ -6,6 +6,13 @@ import { runInProcess } from '../testing/run-in-process.ts';
 beforeEach(() => void vi.spyOn(Database, 'open').mockRejectedValue(new UnavailableError('no cluster')));
 afterEach(() => void vi.restoreAllMocks());
 
+test('a transfer needs two keys', async () => {
+  expect(await runInProcess(['bench', '--workload=txn', '--keys=1'])).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('--keys: "1" is not a whole number from 2 to'),
+  });
+});
+
 test.each([
   ['--duration', '600h', '--duration: "600h" is out of range: use 100ms to 240h'],
   ['--duration', '99ms', '--duration: "99ms" is out of range: use 100ms to 240h'],

@@ -6,6 +6,8 @@ import { type Distribution, distributions } from '../bench/key-choice.ts';
 import type { LoadPlan, Second } from '../bench/load.ts';
 import type { BenchTarget, OperationsPlan } from '../bench/operations.ts';
 import type { BenchFile, BenchResult } from '../bench/result.ts';
+import { transfer } from '../bench/transfer.ts';
+import { WatchedPuts } from '../bench/watched-puts.ts';
 import { needsPreload, type Workload, type WorkloadName, workloads } from '../bench/workloads.ts';
 import type { CommandSpec, Context, Options } from '../command-spec.ts';
 import type { Database } from '../database.ts';
@@ -63,7 +65,7 @@ function operationsOf(options: Options): OperationsPlan {
   return {
     workload,
     distribution: distribution satisfies Distribution,
-    keys: integerOption(options, 'keys', 1, 10_000_000),
+    keys: integerOption(options, 'keys', workload === workloads.txn ? 2 : 1, 10_000_000),
     valueBytes: integerOption(options, 'valueSize', 0, 1_048_576),
   };
 }
@@ -78,6 +80,7 @@ function loadOf(options: Options): LoadPlan {
 }
 
 function targetOf(database: Database, { globals }: Context): BenchTarget {
+  const watched = new WatchedPuts(database, globals.timeoutMs);
   return {
     put: (key, value) => database.put(key, value),
     get: (key) => database.get(key, globals.read),
@@ -85,6 +88,8 @@ function targetOf(database: Database, { globals }: Context): BenchTarget {
     scan: async (prefix) => {
       for await (const _ of database.scan({ prefix }, globals.read));
     },
+    transfer: (from, to) => transfer(database, from, to),
+    watchedPut: (key, value) => watched.put(key, value),
   };
 }
 
@@ -159,7 +164,7 @@ export const benchCommand: CommandSpec = {
       )
       .option(
         '--keys <n>',
-        'number of 16-byte keys, starting at bench-0000000000; not deleted afterwards',
+        'number of 16-byte keys, all starting with bench-; not deleted afterwards',
         '100000',
       )
       .option('--value-size <bytes>', 'value size; an append adds at most 8 bytes', '128')

@@ -1,0 +1,218 @@
+// Runs a closed loop against the leader of an etcd cluster and prints one JSON object.
+// The keys and workloads are those of `flotilla bench`.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"math/rand"
+	"os"
+	"sort"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"go.etcd.io/etcd/clientv3"
+)
+
+var (
+	endpoints = flag.String("endpoints", "", "comma-separated client URLs of all members")
+	workload  = flag.String("workload", "put", "put, get, scan or txn")
+	callers   = flag.Int("callers", 128, "concurrent operations")
+	keys      = flag.Int("keys", 100000, "number of 16-byte keys")
+	valueSize = flag.Int("value-size", 128, "bytes per value")
+	warmup    = flag.Duration("warmup", time.Second, "time before the measurement")
+	duration  = flag.Duration("duration", 3*time.Second, "duration of the measurement")
+)
+
+const (
+	// etcd's default limit on the operations of a transaction.
+	preloadBatch = 128
+	// Omits the last two digits, so a scan covers 100 keys.
+	scanPrefixBytes = 14
+	setupTimeout    = 2 * time.Minute
+)
+
+type operation func(ctx context.Context, random *rand.Rand) error
+
+type measurement struct {
+	OpsPerSecond float64 `json:"opsPerSecond"`
+	P50Ms        float64 `json:"p50Ms"`
+	P99Ms        float64 `json:"p99Ms"`
+	// Share of the callers that completed an operation during the measurement.
+	Served float64 `json:"served"`
+}
+
+func must(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func plainKey(number int) string   { return fmt.Sprintf("bench-%010d", number) }
+func accountKey(number int) string { return fmt.Sprintf("bench-t%09d", number) }
+
+func connect(urls ...string) *clientv3.Client {
+	client, err := clientv3.New(clientv3.Config{Endpoints: urls})
+	must(err)
+	return client
+}
+
+// A follower would add a hop to each request.
+func findLeader(ctx context.Context, urls []string) string {
+	client := connect(urls...)
+	defer client.Close()
+	for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
+		for _, url := range urls {
+			status, err := client.Status(ctx, url)
+			if err == nil && status.Leader == status.Header.MemberId {
+				return url
+			}
+		}
+	}
+	log.Fatalf("none of %v became the leader within %v", urls, setupTimeout)
+	return ""
+}
+
+func preload(ctx context.Context, client *clientv3.Client, key func(int) string, value string) {
+	for first := 0; first < *keys; first += preloadBatch {
+		var puts []clientv3.Op
+		for number := first; number < first+preloadBatch && number < *keys; number++ {
+			puts = append(puts, clientv3.OpPut(key(number), value))
+		}
+		_, err := client.Txn(ctx).Then(puts...).Commit()
+		must(err)
+	}
+}
+
+// Takes one request for both reads and one per attempt: a failed attempt returns the current records.
+func transfer(ctx context.Context, client *clientv3.Client, from, to string) error {
+	reads := []clientv3.Op{clientv3.OpGet(from), clientv3.OpGet(to)}
+	response, err := client.Txn(ctx).Then(reads...).Commit()
+	for err == nil {
+		var unchanged []clientv3.Cmp
+		var writes []clientv3.Op
+		for at, amount := range []int{-1, 1} {
+			record := response.Responses[at].GetResponseRange().Kvs[0]
+			balance, err := strconv.Atoi(string(record.Value))
+			must(err)
+			key := string(record.Key)
+			unchanged = append(unchanged, clientv3.Compare(clientv3.ModRevision(key), "=", record.ModRevision))
+			writes = append(writes, clientv3.OpPut(key, strconv.Itoa(balance+amount)))
+		}
+		response, err = client.Txn(ctx).If(unchanged...).Then(writes...).Else(reads...).Commit()
+		if err == nil && response.Succeeded {
+			break
+		}
+	}
+	return err
+}
+
+// Writes the keys that the workload reads, and returns its operation.
+func prepare(ctx context.Context, client *clientv3.Client) (operation, error) {
+	bytes := make([]byte, *valueSize)
+	rand.Read(bytes)
+	value := string(bytes)
+	switch *workload {
+	case "put":
+		return func(ctx context.Context, random *rand.Rand) error {
+			_, err := client.Put(ctx, plainKey(random.Intn(*keys)), value)
+			return err
+		}, nil
+	case "get":
+		preload(ctx, client, plainKey, value)
+		return func(ctx context.Context, random *rand.Rand) error {
+			_, err := client.Get(ctx, plainKey(random.Intn(*keys)))
+			return err
+		}, nil
+	case "scan":
+		preload(ctx, client, plainKey, value)
+		return func(ctx context.Context, random *rand.Rand) error {
+			_, err := client.Get(ctx, plainKey(random.Intn(*keys))[:scanPrefixBytes], clientv3.WithPrefix())
+			return err
+		}, nil
+	case "txn":
+		if *keys < 2 {
+			return nil, errors.New("-keys: a transfer needs at least 2")
+		}
+		preload(ctx, client, accountKey, "0")
+		return func(ctx context.Context, random *rand.Rand) error {
+			from := random.Intn(*keys)
+			to := (from + 1 + random.Intn(*keys-1)) % *keys
+			return transfer(ctx, client, accountKey(from), accountKey(to))
+		}, nil
+	}
+	return nil, fmt.Errorf("-workload: %q is unknown: use put, get, scan or txn", *workload)
+}
+
+// Counts the operations that complete during the measurement. Any error ends the program.
+func measure(run operation) measurement {
+	begin := time.Now().Add(*warmup)
+	// Not a deadline, which the server would enforce too, and possibly first.
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	time.AfterFunc(*warmup+*duration, cancel)
+	byCaller := make([][]time.Duration, *callers)
+	var group sync.WaitGroup
+	for caller := range byCaller {
+		group.Add(1)
+		go func(caller int) {
+			defer group.Done()
+			random := rand.New(rand.NewSource(int64(caller)))
+			for {
+				started := time.Now()
+				err := run(ctx, random)
+				if ctx.Err() != nil {
+					return
+				}
+				must(err)
+				if ended := time.Now(); ended.After(begin) {
+					byCaller[caller] = append(byCaller[caller], ended.Sub(started))
+				}
+			}
+		}(caller)
+	}
+	group.Wait()
+	return summarize(byCaller)
+}
+
+func summarize(byCaller [][]time.Duration) measurement {
+	var all []time.Duration
+	served := 0
+	for _, latencies := range byCaller {
+		all = append(all, latencies...)
+		if len(latencies) > 0 {
+			served++
+		}
+	}
+	if len(all) == 0 {
+		log.Fatal("no operation completed: use a longer -duration")
+	}
+	sort.Slice(all, func(left, right int) bool { return all[left] < all[right] })
+	percentileMs := func(percent int) float64 { return all[len(all)*percent/100].Seconds() * 1000 }
+	return measurement{
+		OpsPerSecond: float64(len(all)) / duration.Seconds(),
+		P50Ms:        percentileMs(50),
+		P99Ms:        percentileMs(99),
+		Served:       float64(served) / float64(len(byCaller)),
+	}
+}
+
+func main() {
+	flag.Parse()
+	if *endpoints == "" || *callers < 1 || *keys < 1 || *valueSize < 0 {
+		log.Fatal("-endpoints is required, -callers and -keys must be positive, and -value-size not negative")
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), setupTimeout)
+	defer cancel()
+	client := connect(findLeader(ctx, strings.Split(*endpoints, ",")))
+	defer client.Close()
+	run, err := prepare(ctx, client)
+	must(err)
+	must(json.NewEncoder(os.Stdout).Encode(measure(run)))
+}
