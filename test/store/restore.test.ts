@@ -174,9 +174,7 @@ describe('a restore', () => {
       expect(await db.admin.status()).toMatchObject({
         health: 'unavailable',
         headline: 'Unavailable: a restore is in progress.',
-        problems: expect.arrayContaining([
-          expect.objectContaining({ command: 'flotilla restore DEST --id b1' }),
-        ]),
+        problems: expect.arrayContaining([expect.objectContaining({ command: 'flotilla help restore' })]),
       });
       for (const key of ['k0', 'k1', 'k2', 'k5']) {
         for (const call of [() => db.get(key), () => db.get(key, { read: 'stale' }), () => db.put(key, 'x')])

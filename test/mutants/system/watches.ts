@@ -90,8 +90,8 @@ const rows: readonly Row[] = [
     watch,
     stream('cursors.advance(next.position);', ''),
     stream(
-      'this.#bufferedBytes += weightOf(event);',
-      'this.#bufferedBytes += weightOf(event);\n      this.#started?.cursors.advance({ shard, depth, revision: event.revision });',
+      'this.#bufferedBytes += eventWeight(event);',
+      'this.#bufferedBytes += eventWeight(event);\n      this.#started?.cursors.advance({ shard, depth, revision: event.revision });',
     ),
   ],
   [

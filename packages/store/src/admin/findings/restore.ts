@@ -1,4 +1,3 @@
-import { shellWord } from '@flotilla/base';
 import type { Host } from '@flotilla/host';
 import { DataGroup } from '@flotilla/kv';
 import type { ClusterConfig, StatusProblem } from '@flotilla/wire';
@@ -17,7 +16,7 @@ export function restoreConditions(host: Host, { shards }: ClusterConfig): readon
       what: RESTORE_IN_PROGRESS,
       evidence: `reads and writes wait until backup ${backupId} is completely loaded`,
       next: 'wait for the restore command; if it has stopped, run it again to resume',
-      command: `flotilla restore DEST --id ${shellWord(backupId)}`,
+      command: 'flotilla help restore',
     },
   ];
 }
