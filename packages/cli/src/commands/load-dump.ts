@@ -9,7 +9,7 @@ import { bytesOfArgument, type RecordLike } from '../text/bytes.ts';
 import { Progress } from '../text/progress.ts';
 import type { InputOptions } from '../transfer/formats.ts';
 import { type LoadSummary, loadEntries, loadFailure } from '../transfer/load.ts';
-import { dumpFields } from '../transfer/record.ts';
+import { dumpFields, IGNORED_FIELD } from '../transfer/record.ts';
 
 /** Bulk import and export. */
 
@@ -60,9 +60,11 @@ const WARNINGS_MAX = 20;
 function warnOnce(output: Output, file: string, beforeReport: () => void): (message: string) => void {
   const seen = new Set<string>();
   return (warning) => {
-    if (seen.size > WARNINGS_MAX || seen.has(warning)) return;
-    seen.add(warning);
-    const message = seen.size > WARNINGS_MAX ? 'further warnings are not shown' : warning;
+    if (seen.has(warning)) return;
+    const isExcess = seen.size >= WARNINGS_MAX && warning.startsWith(IGNORED_FIELD);
+    const message = isExcess ? 'further ignored fields are not shown' : warning;
+    if (seen.has(message)) return;
+    seen.add(message);
     beforeReport();
     output.note(
       output.json ? JSON.stringify({ event: 'warning', file, message }) : `warning: ${file}: ${message}`,

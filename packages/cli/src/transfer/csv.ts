@@ -48,10 +48,11 @@ function cellsOf(text: string, syntax: Options): string[] | undefined {
 
 /** Returns undefined unless the line names a key column and a value column. */
 export function headerOf(line: string, options: FieldOptions): Header | undefined {
+  const layout = line.replace(/"[^"]*"/g, '""');
   for (const delimiter of DELIMITERS) {
     // Spaces around cells are data, unless the header is laid out with them too.
-    const ltrim = delimiter !== '\t' && line.includes(`${delimiter} `);
-    const rtrim = ltrim && line.includes(` ${delimiter}`);
+    const ltrim = delimiter !== '\t' && layout.includes(`${delimiter} `);
+    const rtrim = ltrim && layout.includes(` ${delimiter}`);
     const syntax = { delimiter, ltrim, rtrim, record_delimiter: ['\r\n', '\n', '\r'] };
     const names = namesOf(cellsOf(line, { ...syntax, relax_quotes: true }) ?? [], options);
     const has = (...wanted: string[]): boolean => wanted.some((name) => names.includes(name));
@@ -120,9 +121,6 @@ function rowRecord(cells: readonly string[], { names, syntax }: Header, options:
     const name = names[column] || `column ${column + 1}`;
     if (cell !== '' || isRequired(name) || name === 'valueHex') fields[name] = cell;
   }
-  // A table may have both columns, and fill one of them in each row.
-  if (fields[options.keyField] === '' && fields.keyHex) delete fields[options.keyField];
-  if (fields[options.valueField] === '' && fields.valueHex) delete fields[options.valueField];
   return recordOf(fields, options, (name) => fields[name] as string);
 }
 
@@ -181,7 +179,8 @@ export async function* readCsv(
   yield* entriesOf();
 }
 
-/** Concatenated files repeat their header. */
+/** Concatenated files repeat their header. After a byte order mark, the parser keeps the quotes of a cell. */
 function isHeader(cells: readonly string[], { names }: Header): boolean {
-  return names.every((name, column) => fold(cells[column] ?? '') === fold(name));
+  const unquoted = (cell = ''): string => cell.replace(/^\ufeff"(.*)"$/, '$1');
+  return names.every((name, column) => fold(unquoted(cells[column])) === fold(name));
 }

@@ -32,10 +32,13 @@ export function quoted(value: unknown): string {
   return text.length > 80 ? `${text.slice(0, 80)}…` : text;
 }
 
+/** Starts the only kind of warning whose text depends on the input. */
+export const IGNORED_FIELD = 'the field';
+
 export function warnOfUnknownFields(fields: Fields, known: readonly string[], options: FieldOptions): void {
   for (const name of Object.keys(fields)) {
     if (known.includes(name) || options.ignoredFields.includes(name)) continue;
-    options.warn(`the field ${quoted(name)} is ignored`);
+    options.warn(`${IGNORED_FIELD} ${quoted(name)} is ignored`);
   }
 }
 
@@ -57,6 +60,10 @@ export function recordOf(
 ): LoadRecord {
   const bytesOf = (what: 'key' | 'value', name: string): Uint8Array => {
     const [given, hex] = [Object.hasOwn(fields, name) ? fields[name] : undefined, fields[`${what}Hex`]];
+    // A table may have both columns, and fill one of them in each row.
+    if ((given === '' || given === null) && typeof hex === 'string' && hex !== '') {
+      return bytesOfHex(hex, `"${what}Hex"`);
+    }
     if (typeof given === 'string') return bytesOfText(given, `the ${what}`);
     if (given === undefined) {
       if (typeof hex === 'string') return bytesOfHex(hex, `"${what}Hex"`);
