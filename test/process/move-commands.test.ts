@@ -131,6 +131,7 @@ test('restarting dev does not recreate a group that has left', async () => {
   const counts = ownedCounts(await settled(db));
   expect(Object.keys(counts)).toEqual(['1', '3']);
   expect(await expectRefusal('leave', '2')).toContain('2');
+  expect(await cluster.run(['leave', '2', '--if-exists', '--wait'])).toMatchObject({ code: 0 });
   const { directory, port } = cluster;
   await db.close();
   await cluster.stop();

@@ -10,4 +10,4 @@ patches:
     patch: |
       - op: replace
         path: /spec/template/spec/containers/0/args
-        value: [leave, '3', --wait]
+        value: [leave, '3', --if-exists, --wait]

@@ -55,12 +55,18 @@ const leave: CommandSpec = {
   usage: 'leave <gids...>',
   summary: 'remove data groups after moving their shards to other groups',
   examples: ['leave 2 --plan', 'leave 2 3 --json'],
-  options: planAndWaitOptions,
+  options: (command: Command) => {
+    planAndWaitOptions(command);
+    command.option('--if-exists', 'skip groups that do not exist, so that the command can be repeated');
+  },
   async run(context, args, options) {
     const gids = args.map((text) => gidOf(text));
     const plan = options.plan === true;
     const database = await context.database();
-    await printChange(context, await database.leave(gids, plan), plan);
+    const groups = options.ifExists === true ? (await database.config()).groups : undefined;
+    const leaving = gids.filter((gid) => groups?.some((group) => group.gid === gid) ?? true);
+    if (leaving.length > 0) await printChange(context, await database.leave(leaving, plan), plan);
+    else if (!context.output.json) context.output.note('none of these groups exists');
     if (options.wait === true) await followMoves(context.output, database, false);
   },
 };
