@@ -92,8 +92,8 @@ export const restoreLimits = {
   commandBytes: 2_163_712,
   /** Leaves room for 2^50 changes to a shard. */
   revisionFloorMax: 7_881_299_347_898_368,
-  /** The `notReady` interval, in ms, of an operation on a shard that is being restored. */
-  closedRetry: 250,
+  /** The `notReady` interval, in ms, of an operation on a shard that is being restored. Nothing else uses this value. */
+  closedRetry: 251,
 } as const;
 
 export const protocol = { min: 1, max: 2 } as const;

@@ -22,7 +22,7 @@ test.each([
   ['a null value beside valueHex', '{"key":"a","value":null,"valueHex":"78"}\n', ['x']],
   ['an empty value beside valueHex', '{"key":"a","value":"","valueHex":"78"}\n', ['x']],
   ['a comma and a space in a quoted column name', 'key,value,"City, State"\na,  x,y\n', ['  x']],
-  ['a quoted header that is repeated', '\ufeff"key","value"\na,x\n'.repeat(2), ['x', 'x']],
+  ['a quoted header that is repeated', '\xef\xbb\xbf"key","value"\na,x\n'.repeat(2), ['x', 'x']],
 ])('a file with %s gives its values', async (_, input, expected) => {
   const records = [];
   for await (const entry of entriesOf(input)) records.push(entry.parse());
