@@ -51,7 +51,7 @@ test('the restore runbook and dev --restore load a backup, and a damaged one is 
   const older = await writeBackup(backups, 1, 'older');
   await writeBackup(backups, 64, 'latest');
 
-  for (const step of stepsOf('runbooks/restore.md'))
+  for (const step of stepsOf('operations/restore.md'))
     await runStep({ ...step, command: step.command.replace('7401', String(port)) }, shell);
   await runStep({ command: 'flotilla get greeting', expected: ['latest'] }, shell);
 
