@@ -117,12 +117,20 @@ test('a move is paused, resumed and cancelled by its id', async () => {
 
 test('policy prints the current settings using their flag names', async () => {
   await expectSuccess('policy', '--auto', 'on', '--move-rate', '16MB', '--moves-per-store', '3');
-  expect(await expectSuccess('policy')).toBe('auto on\nmove-rate 16MB\nmoves-per-store 3');
+  expect(await expectSuccess('policy')).toBe('auto on\nmove-rate 16MB\nmoves-per-store 3\nreplace-after 10m');
   expect(await cluster.json(['policy'])).toEqual([
-    { auto: true, moveBytesPerSecond: 16_000_000, movesPerStore: 3 },
+    {
+      auto: true,
+      moveBytesPerSecond: 16_000_000,
+      movesPerStore: 3,
+      autoCompact: true,
+      replaceAfterMs: 600_000,
+    },
   ]);
   await expectSuccess('policy', '--auto', 'off');
-  expect(await expectSuccess('policy')).toBe('auto off\nmove-rate 16MB\nmoves-per-store 3');
+  expect(await expectSuccess('policy')).toBe(
+    'auto off\nmove-rate 16MB\nmoves-per-store 3\nreplace-after 10m',
+  );
   await expectSuccess('policy', '--move-rate', 'unlimited');
 });
 
