@@ -14,9 +14,9 @@ test('only a leading ~ is the home directory', () => {
 });
 
 test("a relative path starts at the caller's directory", () => {
-  vi.stubEnv('FLOTILLA_CALLER_DIRECTORY', '/work/app');
+  vi.stubEnv('FLOTILLA_CALLER_DIRECTORY', '/srv/app');
   const paths = ['a', '../a', '/a', '~/a'].map(resolvePath);
-  expect(paths).toEqual(['/work/app/a', '/work/a', '/a', '/home/ada/a']);
+  expect(paths).toEqual(['/srv/app/a', '/srv/a', '/a', '/home/ada/a']);
 });
 
 test('~ is expanded in flags, variables and the config file', () => {
