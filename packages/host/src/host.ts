@@ -92,6 +92,17 @@ export class Host {
     this.#components.proposer.propose(replica, proposal);
   }
 
+  /** Delays the replica's later proposals until they are released. They still count against the admission limits. */
+  holdProposals(replica: Replica): void {
+    replica.proposals.hold();
+  }
+
+  releaseProposals(replica: Replica): void {
+    if (!replica.proposals.release()) return;
+    replica.quiet.end();
+    this.#components.scheduler.schedule(replica);
+  }
+
   /** Serves a linearizable read: on the leader, or on any replica through the leader's read index. */
   read(replica: Replica, batch: ReadBatch): void {
     replica.quiet.end();
@@ -149,6 +160,12 @@ export class Host {
   /** Whether the disk is full, so that local leaders reject writes. */
   get isShortOfRoom(): boolean {
     return this.#components.disks.isFull;
+  }
+
+  /** Whether the disk of this store, or of another member of the replica's group, is full. */
+  hasFullDisk({ members }: Replica): boolean {
+    const { disks } = this.#components;
+    return disks.isFull || members.some(({ storeId }) => disks.isFullAt(storeId));
   }
 
   /** Whether the replica is a serving leader that a quorum has just confirmed, so that proposals should commit soon. */

@@ -1,16 +1,19 @@
 import { assert, DecodeError, NewerFormatError, Reader, unreachable, Writer } from '@flotilla/base';
 import type { Hasher, StateStore } from '@flotilla/ports';
 import {
+  backupLimits,
   type CopyRequestBody,
   ENTRY_FORMAT,
   EntryBody,
   type EntryHead,
   entryBodyOf,
+  isBackupRead,
   isSupportedFormat,
   limits,
   MoveAnswer,
   type MoveReply,
   type Read,
+  readBackupRequest,
   readEntryHead,
   readMoveEntry,
   readTimeBody,
@@ -19,6 +22,7 @@ import {
   writeMoveOutcome,
   writeRefused,
 } from '@flotilla/wire';
+import { BackupTable } from './backup/backup-table.ts';
 import { BatchApplier, writeNoSuchShard, writeNotServing, writeRestoring } from './commands/batch.ts';
 import { isWellFormedBatch } from './commands/batch-validation.ts';
 import { Executor } from './commands/executor.ts';
@@ -84,6 +88,7 @@ export class DataGroup {
   readonly transactions: TransactionTable;
   readonly reservations: ReservationGate;
   readonly polls: PollReader;
+  readonly backups: BackupTable;
   readonly #gid: number;
   readonly #store: StateStore;
   readonly #shards: ShardTable;
@@ -154,6 +159,13 @@ export class DataGroup {
       this.#watches,
       restores,
       hasher,
+    );
+    this.backups = new BackupTable(
+      store,
+      this.#shards,
+      this.#purge,
+      options.pieceBytes ?? backupLimits.pageBytes,
+      () => this.#lastTimestamp,
     );
     const pieceBytes = options.pieceBytes ?? limits.importPieceBytes;
     const source = new MoveSource(this.#changes, new CopyReader(store, hasher, this.#changes, pieceBytes));
@@ -264,10 +276,13 @@ export class DataGroup {
         this.#applyBatch(entry, head, out);
         break;
       case EntryBody.time:
-        this.#applyTime(entry, head);
+        this.#applyTime(index, entry, head);
         break;
       case EntryBody.move:
         this.#applyMove(index, entry, head, out);
+        break;
+      case EntryBody.backup:
+        this.#applyBackup(index, entry, head, out);
         break;
       case EntryBody.upgrade:
         this.#format = Math.max(this.#format, format);
@@ -292,7 +307,7 @@ export class DataGroup {
     this.#batches.apply(entry, head, this.#lastTimestamp, out);
   }
 
-  #applyTime(entry: Uint8Array, head: EntryHead): void {
+  #applyTime(index: number, entry: Uint8Array, head: EntryHead): void {
     const shares = tryDecode(() => readTimeBody(new Reader(entry, head.bodyAt)));
     if (shares === undefined) return;
     this.#advance(head);
@@ -303,6 +318,7 @@ export class DataGroup {
       const shard = this.#shards.get(share.shard);
       if (shard === undefined || !mayExpire(shard)) continue;
       const now = this.#now(shard);
+      this.backups.expire(shard, now, index);
       left -= removeExpired(
         this.#store,
         this.#records,
@@ -316,6 +332,13 @@ export class DataGroup {
       watchItemsLeft -= this.#watches.expire(shard, now, watchItemsLeft);
       if (left <= 0) return;
     }
+  }
+
+  #applyBackup(index: number, entry: Uint8Array, head: EntryHead, out: Writer | undefined): void {
+    const step = tryDecode(() => readBackupRequest(new Reader(entry, head.bodyAt)));
+    if (step === undefined || isBackupRead(step)) return;
+    this.#advance(head);
+    this.backups.apply(index, step, out);
   }
 
   #applyMove(index: number, entry: Uint8Array, head: EntryHead, out: Writer | undefined): void {
@@ -407,7 +430,7 @@ export class DataGroup {
     for (const shard of this.#shards.known) {
       if (!mayExpire(shard)) continue;
       // Expiry uses the shard's own time if that is ahead of the group's.
-      const next = Math.min(shard.nextDue, shard.feeds?.dueAt ?? shard.nextDue);
+      const next = Math.min(shard.nextDue, upkeepDueAt(shard));
       const due = next <= shard.timeFloor ? 0 : next;
       if (due < dueAt) dueAt = due;
     }
@@ -435,14 +458,14 @@ export class DataGroup {
     return timeEntry(shares, stamp);
   }
 
-  /** Feeds and events have their own limit in a time entry, so together they count as one item. */
+  /** Feeds, events and marks do not use the item limit of a time entry, so together they count as one item. */
   #countDue(shard: Shard, now: number, itemsMax: number): number {
-    const watchItems = shard.feeds !== undefined && shard.feeds.dueAt <= now ? 1 : 0;
-    if (shard.nextDue > now) return watchItems;
+    const upkeep = upkeepDueAt(shard) <= now ? 1 : 0;
+    if (shard.nextDue > now) return upkeep;
     const items = countExpired(this.#store, shard, now, itemsMax);
     // `nextDue` was stale: the record has since been deleted or lost its expiry.
     if (items === 0) findNextDue(this.#store, shard, shard.nextDue);
-    return Math.max(items, watchItems);
+    return Math.max(items, upkeep);
   }
 
   /** Returns undefined for a shard that this group has never seen (Absent with fence 0). */
@@ -494,6 +517,14 @@ export class DataGroup {
 /** A restore needs the records that it has loaded, expired or not, to match the backup's digest. */
 function mayExpire({ state, restoring }: Shard): boolean {
   return state === ShardState.serving && restoring === undefined;
+}
+
+/** When a feed, an event or the mark of the shard expires next. */
+function upkeepDueAt({ feeds, mark }: Shard): number {
+  return Math.min(
+    feeds?.dueAt ?? Number.POSITIVE_INFINITY,
+    mark?.fields.expiresAt ?? Number.POSITIVE_INFINITY,
+  );
 }
 
 /** Returns the result of `read`, or undefined on a decode error. */

@@ -1,5 +1,6 @@
 import { Writer } from '@flotilla/base';
 import {
+  type BackupEntry,
   beginEntry,
   EntryBody,
   emptyCommand,
@@ -11,6 +12,7 @@ import {
   type RecoveryCommand,
   stampEntry,
   type TimeShare,
+  writeBackupRequest,
   writeBatchHead,
   writeCommand,
   writeMoveEntry,
@@ -46,6 +48,14 @@ export function timeEntry(shares: readonly TimeShare[], stamp: number): Uint8Arr
   const entry = out.finish();
   stampEntry(entry, stamp);
   return entry;
+}
+
+/** Encodes a log entry for one step of a backup. */
+export function backupEntry(step: BackupEntry): Uint8Array {
+  const out = new Writer(32);
+  beginEntry(out, EntryBody.backup, 0, 2);
+  writeBackupRequest(out, step);
+  return out.finish();
 }
 
 /** Encodes a log entry that switches a group to `format`. */

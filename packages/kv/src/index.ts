@@ -4,7 +4,7 @@ export { prepareBatch } from './commands/prepare.ts';
 export type { ReadContext } from './commands/shard-reads.ts';
 export type { DataGroupOptions } from './data-group.ts';
 export { DataGroup } from './data-group.ts';
-export { moveEntry, recoveryEntry, timeEntry, upgradeEntry } from './entries.ts';
+export { backupEntry, moveEntry, recoveryEntry, timeEntry, upgradeEntry } from './entries.ts';
 export { groupMetadataRange, ShardCheck, ShardMismatchError } from './integrity/shard-check.ts';
 export { GROUP_SHARD } from './records/keys.ts';
 export { ShardState } from './shards/shard.ts';

@@ -1,7 +1,7 @@
 import type { StoreId } from '@flotilla/base';
 import type { Host, HostStats } from '@flotilla/host';
 import { isWaitingForUpgrade } from '@flotilla/host';
-import type { TransactionCounts } from '@flotilla/kv';
+import { DataGroup, type TransactionCounts } from '@flotilla/kv';
 import type { MoveStallDetector } from './admin/moves/stall-detector.ts';
 import type { GroupRate, LoadMeter } from './admin/status/load-meter.ts';
 import type { Health } from './health.ts';
@@ -16,6 +16,14 @@ import type { WatchStats } from './watch/poll-service.ts';
 /** Number of busiest groups that are reported individually. */
 const BUSIEST_MAX = 10;
 
+interface BackupStats {
+  /** The instant of the backup that completed last; undefined if there has been none. */
+  readonly lastSuccessMs: number | undefined;
+  /** Summed over all replicas on this store. */
+  readonly marks: number;
+  readonly imageBytes: number;
+}
+
 /**
  * A store's counters and gauges, for metrics, status and the console. Group values are sums or maxima,
  * because a store may host thousands of groups.
@@ -25,6 +33,7 @@ export interface StoreStats {
   readonly service: ServiceStats;
   readonly moves: MoveStats;
   readonly watches?: WatchStats;
+  readonly backups?: BackupStats;
   readonly integrity: Readonly<IntegrityStats>;
   /** Unpaused moves that are making no progress. */
   readonly stuckMoves: number;
@@ -63,6 +72,7 @@ export interface StatsSources {
   readonly relayedConnections: number;
   readonly transactions: TransactionCounts & OpenTransactionStats;
   readonly integrity: IntegrityStats;
+  readonly lastBackupMs: number | undefined;
   readonly configNumber: number;
   readonly clockAheadMs: number;
 }
@@ -72,6 +82,7 @@ export function collectStats(sources: StatsSources): StoreStats {
   const { host, health, loads, watch, moves, service, configNumber, clockAheadMs } = sources;
   const lagOf = new Map<StoreId, number>();
   let [leaders, leaderless, quiesced, stuck, applyLag] = [0, 0, 0, 0, 0];
+  const backups = { lastSuccessMs: sources.lastBackupMs, marks: 0, imageBytes: 0 };
   const unopened = [...host.unopened()];
   let quarantined = unopened.filter(({ why }) => !isWaitingForUpgrade(why)).length;
   let replicas = unopened.length;
@@ -86,6 +97,11 @@ export function collectStats(sources: StatsSources): StoreStats {
     if (replica.quiet.isQuiesced) quiesced++;
     if (health.stuckMs(replica) > 0) stuck++;
     applyLag = Math.max(applyLag, raft.commitIndex - applied.index);
+    if (replica.machine instanceof DataGroup) {
+      const { marks, imageBytes } = replica.machine.backups.usage();
+      backups.marks += marks;
+      backups.imageBytes += imageBytes;
+    }
     if (!isLeader) continue;
     leaders++;
     for (const { raftId, storeId } of replica.members) {
@@ -99,6 +115,7 @@ export function collectStats(sources: StatsSources): StoreStats {
     service: service.stats,
     moves: moves.stats,
     watches: service.polls.stats,
+    backups,
     stuckMoves: watch.stuck().length,
     writesThrottled: moves.throttle.refused,
     configNumber,

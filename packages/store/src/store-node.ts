@@ -148,6 +148,7 @@ export class StoreNode {
       relayedConnections: relay.relayed,
       transactions: { ...this.#transactionCounts, ...this.#components.transactions.stats() },
       integrity: integrity.stats,
+      lastBackupMs: this.config.extensions?.lastBackup?.timeMs,
       configNumber: this.config.number,
       clockAheadMs: logClock.aheadMs,
     });

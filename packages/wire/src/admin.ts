@@ -1,5 +1,6 @@
 import { GID_MAX, Reader, type Retry, type StoreId, type Writer } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
+import { backupLimits } from './backup-messages.ts';
 import type { ClusterPolicy } from './config.ts';
 import {
   bytes,
@@ -164,6 +165,7 @@ export interface AdminParams {
   readonly drain: Change & Planned & { readonly store: StoreId };
   readonly undrain: Change & { readonly store: StoreId };
   readonly forget: Change & { readonly store: StoreId };
+  readonly recordBackup: Change & { readonly id: string; readonly timeMs: number };
   /** `all` includes recently finished moves. */
   readonly moves: { readonly all: boolean; readonly after: string };
   readonly transferLeader: Change & { readonly gid: number; readonly store: StoreId };
@@ -194,6 +196,7 @@ export interface AdminResults {
   readonly drain: MembersResult;
   readonly undrain: MembersResult;
   readonly forget: ChangeResult;
+  readonly recordBackup: ChangeResult;
   readonly moves: MovesPage;
   readonly transferLeader: { readonly leader: StoreId };
   readonly config: { readonly config: Uint8Array };
@@ -333,6 +336,11 @@ export function parseAdminRequest(value: ControlValue): AdminRequest {
         method: request.method,
         params: { requestId: requestId(), store: storeId(params.store, 'params.store') },
       };
+    case 'recordBackup': {
+      const id = text(params.id, 'params.id', backupLimits.idLength);
+      const timeMs = count(params.timeMs, 'params.timeMs');
+      return { method: 'recordBackup', params: { requestId: requestId(), id, timeMs } };
+    }
     case 'moves':
       return {
         method: 'moves',
@@ -495,6 +503,7 @@ const results: { readonly [M in AdminMethod]: (value: ControlValue) => AdminResu
   drain: membersResult,
   undrain: membersResult,
   forget: changeResult,
+  recordBackup: changeResult,
   moves: movesPage,
   transferLeader: (value) => ({ leader: storeId(fields(value, 'result').leader, 'result.leader') }),
   config: (value) => ({ config: bytes(fields(value, 'result').config, 'result.config') }),

@@ -1,4 +1,5 @@
 import { Reader, type StoreId, Writer } from '@flotilla/base';
+import { backupLimits } from './backup-messages.ts';
 import { limits } from './limits.ts';
 
 /**
@@ -23,10 +24,20 @@ export interface ReplicaTarget {
 export interface ConfigExtensions {
   /** Ascending gid. */
   readonly replicaTargets?: readonly ReplicaTarget[] | undefined;
+  /** The backup that completed last. `timeMs` is the log time of its instant. */
+  readonly lastBackup?: { readonly id: string; readonly timeMs: number } | undefined;
 }
 
 /** Tags 1 to 127. */
 const configFields: FieldTable<ConfigExtensions> = {
+  lastBackup: {
+    tag: 8,
+    write(out, { id, timeMs }) {
+      out.text(id);
+      out.u53(timeMs);
+    },
+    read: (from) => ({ id: from.text(backupLimits.idLength), timeMs: from.u53() }),
+  },
   replicaTargets: {
     tag: 1,
     write(out, targets) {

@@ -54,6 +54,7 @@ export function entryParts(entry: Uint8Array): readonly EntryPart[] {
       return [{ name: nameOf(MoveStep, step), shard, key: undefined }];
     }
     case EntryBody.upgrade:
+    case EntryBody.backup:
       return [];
     case undefined:
       throw new DecodeError(`entry body ${kind} is not known`, { kind });

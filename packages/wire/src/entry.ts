@@ -26,6 +26,8 @@ export const EntryBody = {
   move: 3,
   /** Switches the group to the format of this entry. It has no body. Since format 2. */
   upgrade: 4,
+  /** Sets, renews or drops the marks of a backup. Since format 2. */
+  backup: 5,
 } as const;
 export type EntryBody = (typeof EntryBody)[keyof typeof EntryBody];
 
@@ -35,6 +37,7 @@ const kindFormats: { readonly [K in EntryBody]: number } = {
   [EntryBody.time]: 1,
   [EntryBody.move]: 1,
   [EntryBody.upgrade]: 2,
+  [EntryBody.backup]: 2,
 };
 
 /** Undefined if the entry's format has no such kind. */

@@ -61,6 +61,8 @@ export const FrameKind = {
   adminReply: 52,
   /** Asks for the events of a watch, and is answered by a `reply`. Since protocol 2. */
   poll: 58,
+  /** One step of a backup in one group, answered by a `reply`. Since protocol 2. */
+  backup: 60,
   /** Between stores, consensus lane: commands that finish transactions. Since format 2. */
   recovery: 56,
   recoveryReply: 57,

@@ -1,5 +1,6 @@
 export * from './admin.ts';
 export * from './backup-items.ts';
+export * from './backup-messages.ts';
 export * from './cluster-view.ts';
 export * from './commands.ts';
 export * from './config.ts';

@@ -63,7 +63,7 @@ test('unknown steps and outcomes are rejected', () => {
     step[0] = unknown;
     expect(() => readMoveEntry(new Reader(step))).toThrow(`move step ${unknown} is not known here`);
   }
-  for (const unknown of [0, MoveAnswer.aborted + 1, 255]) {
+  for (const unknown of [0, MoveAnswer.busy + 1, 255]) {
     expect(() => readMoveOutcome(new Reader(new Uint8Array([unknown])))).toThrow(
       `move answer ${unknown} is not known here`,
     );

@@ -232,6 +232,8 @@ export const MoveAnswer = {
   digest: 13,
   gap: 14,
   aborted: 15,
+  /** A backup has marked the shard, so it cannot freeze yet. Since format 2. */
+  busy: 16,
 } as const;
 export type MoveAnswer = (typeof MoveAnswer)[keyof typeof MoveAnswer];
 
@@ -269,6 +271,7 @@ export type MoveOutcome =
         | typeof MoveAnswer.tooLate
         | typeof MoveAnswer.done
         | typeof MoveAnswer.digest
+        | typeof MoveAnswer.busy
         | typeof MoveAnswer.aborted;
     };
 
@@ -337,6 +340,7 @@ export function readMoveOutcome(from: Reader): MoveOutcome {
     case MoveAnswer.tooLate:
     case MoveAnswer.done:
     case MoveAnswer.digest:
+    case MoveAnswer.busy:
     case MoveAnswer.aborted:
       return { answer };
     default:

@@ -1,3 +1,5 @@
+export { Cut } from './backup/cut.ts';
+export type { Answer } from './backup/group-call.ts';
 export { ClientCore } from './client-core.ts';
 export type { ClientEvent } from './client-event.ts';
 export { type ClientFailure, type FailureCode, failure, type RetryReason } from './failure.ts';

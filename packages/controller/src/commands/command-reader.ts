@@ -1,6 +1,7 @@
 import { DecodeError, GID_MAX, isCount, isStoreId, Reader, type StoreId, utf8Encode } from '@flotilla/base';
 import type { ControlCodec, ControlValue } from '@flotilla/ports';
 import {
+  backupLimits,
   type JoinGroup,
   limits,
   type PolicyExtensions,
@@ -233,6 +234,13 @@ export function parseControllerCommand(
         from: storeId(from.from, 'from'),
         to: storeId(from.to, 'to'),
         downMs: count(from.downMs, 'downMs'),
+      };
+    case 'recordBackup':
+      if (format < 2) break;
+      return {
+        kind,
+        id: text(from.id, 'id', backupLimits.idLength, 1),
+        timeMs: count(from.timeMs, 'timeMs'),
       };
     case 'cancelReplace':
       return { kind: 'cancelReplace', gid: count(from.gid, 'gid', GID_MAX) };

@@ -126,6 +126,13 @@ export interface RepairCommand {
   readonly downMs: number;
 }
 
+/** Records the backup that completed last. Since format 2. */
+export interface RecordBackupCommand {
+  readonly kind: 'recordBackup';
+  readonly id: string;
+  readonly timeMs: number;
+}
+
 /** Cancels a group's open membership change, unless it is past its commit point. */
 export interface CancelReplaceCommand {
   readonly kind: 'cancelReplace';
@@ -171,6 +178,7 @@ export type ControllerCommand =
   | ReplaceCommand
   | SetReplicasCommand
   | RepairCommand
+  | RecordBackupCommand
   | CancelReplaceCommand
   | DrainCommand
   | ForgetCommand
@@ -186,6 +194,7 @@ export interface ControllerRequest {
 /** A command's `format` is encoded as the format of its entry, so a binary that lacks the format cannot apply it. */
 export function entryFormatOf(command: ControllerCommand): number {
   if (command.kind === 'setReplicas' || command.kind === 'repair') return 2;
+  if (command.kind === 'recordBackup') return 2;
   if (command.kind === 'policy' && command.extensions !== undefined) return 2;
   return ('format' in command ? command.format : undefined) ?? CONTROLLER_ENTRY_FORMAT;
 }

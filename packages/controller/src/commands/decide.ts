@@ -13,6 +13,7 @@ import { move } from './move.ts';
 import { controlMove } from './move-control.ts';
 import { setPolicy } from './policy.ts';
 import { rebalance } from './rebalance.ts';
+import { recordBackup } from './record-backup.ts';
 import { setFormat } from './set-format.ts';
 import { settle } from './settle.ts';
 
@@ -50,6 +51,8 @@ export function decide(view: ControllerView, command: ControllerCommand): Decisi
       return setReplicas(view.config, command);
     case 'repair':
       return repair(view.config, command);
+    case 'recordBackup':
+      return recordBackup(view.config, command);
     case 'cancelReplace':
       return cancelReplace(view.config, command.gid);
     case 'drain':

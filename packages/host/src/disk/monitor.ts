@@ -34,6 +34,11 @@ export class DiskMonitor {
     return this.#deps.space.isShort;
   }
 
+  /** Whether the peer reports a full disk. */
+  isFullAt(storeId: StoreId): boolean {
+    return this.#deps.space.shortage.holdsAt(storeId);
+  }
+
   /** Whether the state store persistently falls behind the write rate. */
   get isStateSlow(): boolean {
     return this.#waits.isStateSlow;
@@ -46,7 +51,7 @@ export class DiskMonitor {
 
   /** Whether the peer reports a full or slow disk. */
   isDegraded(storeId: StoreId): boolean {
-    return this.#deps.space.shortage.holdsAt(storeId) || this.#slowState.holdsAt(storeId);
+    return this.isFullAt(storeId) || this.#slowState.holdsAt(storeId);
   }
 
   broadcast(peers: readonly StoreId[]): void {

@@ -27,7 +27,10 @@ export class ProposalQueue {
   readonly #pending: Fifo<Pending> = new Fifo();
   /** Proposals not yet passed to the Raft core. */
   readonly waiting: Proposal[] = [];
+  /** Includes the held proposals. */
   waitingBytes = 0;
+  /** Set during a hold: the proposals that arrived since it began. */
+  #held: Proposal[] | undefined;
 
   constructor(deps: Dependencies) {
     this.#deps = deps;
@@ -35,9 +38,22 @@ export class ProposalQueue {
 
   /** Adds a proposal to the next batch. Its bytes count against the budget until its outcome is known. */
   enqueue(proposal: Proposal): void {
-    this.waiting.push(proposal);
+    (this.#held ?? this.waiting).push(proposal);
     this.waitingBytes += proposal.data.length;
     this.#deps.budget.bytes += proposal.data.length;
+  }
+
+  /** Keeps later proposals out of the log until `release`, or until leadership ends. */
+  hold(): void {
+    this.#held ??= [];
+  }
+
+  /** Ends a hold. Returns whether it had delayed any proposal. */
+  release(): boolean {
+    const held = this.#held ?? [];
+    this.#held = undefined;
+    for (const proposal of held) this.waiting.push(proposal);
+    return held.length > 0;
   }
 
   /** Appends the waiting proposals to the log. The replica must be a serving leader. */
@@ -79,6 +95,7 @@ export class ProposalQueue {
   }
 
   refuseWaiting(): void {
+    if (this.#held !== undefined) this.release();
     if (this.waiting.length === 0) return;
     this.#deps.budget.bytes -= this.waitingBytes;
     this.waitingBytes = 0;

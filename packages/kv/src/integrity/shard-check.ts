@@ -4,7 +4,7 @@ import { DigestSum } from '@flotilla/wire';
 import { changeWeight } from '../moves/change-index.ts';
 import { getU32 } from '../records/fields.ts';
 import { expiryKey, GROUP_SHARD, GroupKind, KeySpace, Kind, kindPrefixEnd } from '../records/keys.ts';
-import { isValidRecord, recordExpiresAt } from '../records/record-table.ts';
+import { isValidRecord, recordExpiresAt, recordVersion } from '../records/record-table.ts';
 import { isValidRow } from '../sessions/session-row.ts';
 import { Shard } from '../shards/shard.ts';
 import { readShard } from '../shards/shard-record.ts';
@@ -32,9 +32,12 @@ export class ShardCheck implements StateCheck {
   readonly #rows = new DigestSum();
   readonly #expectedExpiries = new DigestSum();
   readonly #storedExpiries = new DigestSum();
+  /** The records as of the mark: images, and live records that have not changed since. */
+  readonly #marked = new DigestSum();
   #recordCount = 0;
   #rowCount = 0;
   #changeBytes = 0;
+  #imageBytes = 0;
 
   /** The check of the first stored shard whose number is at least `from`. */
   static next(view: StateView, prefix: Uint8Array, hasher: Hasher, from: number): ShardCheck | undefined {
@@ -85,13 +88,21 @@ export class ShardCheck implements StateCheck {
       case Kind.change:
         this.#changeBytes += changeWeight(value);
         return;
+      case Kind.recordImage:
+        this.#require(this.#addItem(this.#marked, name, value), 'an image does not match its hash');
+        this.#imageBytes += name.length + value.length;
+        return;
+      case Kind.systemImage:
+        this.#require(this.#addItem(new DigestSum(), name, value), 'an image does not match its hash');
+        this.#imageBytes += name.length + value.length;
+        return;
       default:
         this.#require(false, 'a key has an unknown kind');
     }
   }
 
   finish(): void {
-    const { records, recordCount, rows, rowCount, openExport } = this.#shard;
+    const { records, recordCount, rows, rowCount, openExport, mark } = this.#shard;
     this.#require(
       this.#recordCount === recordCount,
       `found ${this.#recordCount} records, expected ${recordCount}`,
@@ -104,12 +115,20 @@ export class ShardCheck implements StateCheck {
       'the expiry index does not match the records',
     );
     this.#require(this.#changeBytes === (openExport?.bytes ?? 0), 'the change index has the wrong size');
+    if (mark === undefined) return;
+    this.#require(this.#imageBytes === mark.fields.imageBytes, 'the images have the wrong size');
+    this.#require(
+      this.#marked.equals(mark.fields.recordDigest),
+      'the images do not match the digest of the mark',
+    );
   }
 
   #visitRecord(name: Uint8Array, value: Uint8Array): void {
     this.#require(isValidRecord(value), 'a record is malformed');
     this.#require(this.#addItem(this.#records, name, value), 'a record does not match its hash');
     this.#recordCount++;
+    if (recordVersion(value) <= (this.#shard.mark?.fields.revision ?? 0))
+      this.#marked.add(this.#hasher.high, this.#hasher.low);
     const expiresAt = recordExpiresAt(value);
     if (expiresAt !== 0)
       this.#add(this.#expectedExpiries, expiryKey(this.#shard.expiryHead, expiresAt, name));

@@ -71,6 +71,8 @@ export class MoveSource {
         const openBytes = exact ?? this.#index.talliedBytes(open, pos);
         return { answer: MoveAnswer.notYet, openBytes, r0: open.r0 };
       }
+      // Images do not move with the shard.
+      if (shard.mark !== undefined) return { answer: MoveAnswer.busy };
       shard.freeze(moveId, step.target, time);
     }
     const isInside = open.r0 <= pos && pos <= shard.revision;

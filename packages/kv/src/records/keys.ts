@@ -19,6 +19,9 @@ export const Kind = {
   change: 4,
   /** name = type u8 · ID (see `system-items`). Since format 2. */
   system: 5,
+  /** Former records and system items of a marked shard (see `Mark`). The generation is the mark's log index. */
+  recordImage: 6,
+  systemImage: 7,
 } as const;
 export type Kind = (typeof Kind)[keyof typeof Kind];
 

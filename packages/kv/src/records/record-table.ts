@@ -1,6 +1,7 @@
 import { assert, EMPTY_BYTES, Scratch } from '@flotilla/base';
 import type { Hasher, StateStore } from '@flotilla/ports';
 import { type BackupRecord, ItemKind, limits } from '@flotilla/wire';
+import type { Mark } from '../backup/mark.ts';
 import type { ChangeIndex } from '../moves/change-index.ts';
 import type { OpenExport, Shard } from '../shards/shard.ts';
 import { getU32, getU53, isU53, setU32, setU53 } from './fields.ts';
@@ -255,9 +256,15 @@ export class RecordTable {
     }
     shard.records.add(hashHi, hashLo);
     if (shard.openExport !== undefined) this.#recordChange(shard, key, recordVersion(stored), stored.length);
+    if (shard.mark !== undefined) this.#saveImage(shard.mark);
     this.#stored = undefined;
     this.#store.put(this.#fullKey, stored);
     if (oldExpiresAt !== expiresAt) this.#moveExpiry(shard, key, oldExpiresAt, expiresAt);
+  }
+
+  #saveImage(mark: Mark): void {
+    if (this.#stored === undefined) return;
+    mark.saveImage(this.#store, mark.recordHead, this.#fullKey, this.#storedRevision);
   }
 
   #recordChange(shard: Shard, key: Uint8Array, revision: number, storedBytes: number): void {
@@ -295,6 +302,7 @@ export class RecordTable {
     const expiresAt = this.#storedExpiresAt;
     if (shard.openExport !== undefined)
       this.#recordChange(shard, key, shard.revision, Math.floor(this.#storedBytes / REMOVED_PER_WEIGHT));
+    if (shard.mark !== undefined) this.#saveImage(shard.mark);
     this.#stored = undefined;
     this.#store.delete(this.#fullKey);
     if (expiresAt !== 0) this.#store.delete(expiryKey(shard.expiryHead, expiresAt, key));

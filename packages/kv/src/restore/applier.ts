@@ -33,6 +33,7 @@ interface Wait {
 const AGAIN: Wait = { status: Status.notReady, retryAfterMs: 0 };
 const OUT_OF_ORDER: Wait = { status: Status.notReady, retryAfterMs: 10 };
 const COPY_OPEN: Wait = { status: Status.throttled, retryAfterMs: 500 };
+const MARKED: Wait = { status: Status.throttled, retryAfterMs: 500 };
 /** The work of writing one item, apart from its bytes. */
 const ITEM_WORK = 1024;
 
@@ -118,6 +119,8 @@ export class RestoreApplier {
     marker: RestoreMarker | undefined,
   ): Wait | undefined {
     if (marker === undefined && (!isEmpty(shard) || shard.revision !== ifRevision)) return undefined;
+    // Records with old versions would appear in the pages of a running backup.
+    if (shard.mark !== undefined) return MARKED;
     shard.revision = Math.max(shard.revision, revisionFloor);
     shard.timeFloor = Math.max(shard.timeFloor, timeFloor);
     const begun = marker ?? { phase: RestorePhase.loading, backupId, lastKey: EMPTY_BYTES };

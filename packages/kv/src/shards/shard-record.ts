@@ -1,5 +1,6 @@
 import { assert, EMPTY_BYTES, NewerFormatError, Reader, type Writer } from '@flotilla/base';
 import { CURSOR_BYTES_MAX } from '@flotilla/wire';
+import { readMarkFields, writeMarkFields } from '../backup/mark.ts';
 import { KeySpace } from '../records/keys.ts';
 import { Shard, ShardState } from './shard.ts';
 
@@ -9,7 +10,8 @@ import { Shard, ShardState } from './shard.ts';
  *   format u8 · state u8 · fence u53 · hint gid u32 · hint epoch u32, and unless Absent:
  *   move u53 · epoch u32 · generation u53 · revision u53 · time floor u53 · digests of records and rows ·
  *   records u53 · their bytes u53 · rows u53 · has export u8 · [move u53 · r0 u53 · index u53 · bytes u53], and
- *   while Importing: source gid u32 · its incarnation u53 · cursor bytes16 · is complete u8 · pos u53
+ *   while Importing: source gid u32 · its incarnation u53 · cursor bytes16 · is complete u8 · pos u53, or
+ *   once a backup has reached the copy (format 2): attempt u53 · is marked u8 · [the fields of the mark]
  */
 const SHARD_FORMAT = 1;
 
@@ -40,6 +42,11 @@ export function writeShard(out: Writer, shard: Shard): void {
     out.u53(open.r0);
     out.u53(open.index);
     out.u53(open.bytes);
+  }
+  if (shard.backupAttempt > 0) {
+    out.u53(shard.backupAttempt);
+    out.bool(shard.mark !== undefined);
+    if (shard.mark !== undefined) writeMarkFields(out, shard.mark.fields);
   }
   const { staging } = shard;
   if (staging === undefined) return;
@@ -85,7 +92,12 @@ function readCopy(from: Reader, shard: Shard): void {
   shard.recordBytes = from.u53();
   shard.rowCount = from.u53();
   if (from.bool()) shard.setExport(from.u53(), from.u53(), from.u53(), from.u53());
-  if (shard.state !== ShardState.importing) return;
+  if (shard.state !== ShardState.importing) {
+    if (from.remaining === 0) return;
+    shard.backupAttempt = from.u53();
+    if (from.bool()) shard.setMark(readMarkFields(from));
+    return;
+  }
   shard.staging = {
     sourceGid: from.u32(),
     sourceIncarnation: from.u53(),

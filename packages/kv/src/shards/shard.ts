@@ -1,5 +1,6 @@
 import { assert, compareBytes } from '@flotilla/base';
 import { DigestSum } from '@flotilla/wire';
+import { Mark, type MarkFields } from '../backup/mark.ts';
 import { GroupKind, type KeySpace, Kind } from '../records/keys.ts';
 import type { ShardTransactions } from '../transactions/shard-transactions.ts';
 import type { ShardFeeds } from '../watch/shard-feeds.ts';
@@ -61,6 +62,10 @@ export class Shard {
   rowCount = 0;
   openExport: OpenExport | undefined = undefined;
   staging: Staging | undefined = undefined;
+  /** The highest backup attempt that has reached this copy; 0 if none has. */
+  backupAttempt = 0;
+  /** Set while that attempt needs the shard. A marked shard cannot freeze. */
+  mark: Mark | undefined = undefined;
 
   /** Lower bound on the next expiry time, used to skip expiry scans. Not replicated. */
   nextDue: number = Number.POSITIVE_INFINITY;
@@ -96,6 +101,7 @@ export class Shard {
   get named(): readonly number[] {
     const liveGenerations = this.state === ShardState.absent ? [] : [this.generation];
     if (this.openExport !== undefined) liveGenerations.push(this.openExport.index);
+    if (this.mark !== undefined) liveGenerations.push(this.mark.fields.index);
     return liveGenerations;
   }
 
@@ -120,6 +126,10 @@ export class Shard {
   setExport(moveId: number, r0: number, index: number, bytes: number): void {
     const head = this.#keys.head(this.number, index, Kind.change);
     this.openExport = { moveId, r0, index, bytes, head, talliedTo: r0, tallied: bytes };
+  }
+
+  setMark(fields: MarkFields): void {
+    this.mark = new Mark(this.#keys, this.number, fields);
   }
 
   /** The commit point of a move: the copy is immutable from here on. `time` is its final log time. */
@@ -227,6 +237,7 @@ export class Shard {
     this.recordCount = 0;
     this.recordBytes = 0;
     this.rowCount = 0;
+    this.backupAttempt = 0;
     this.openExport = undefined;
     this.staging = undefined;
     this.nextDue = Number.POSITIVE_INFINITY;
@@ -248,6 +259,10 @@ export class Shard {
     assert(
       (staging !== undefined) === (state === ShardState.importing),
       () => `shard ${this.number} in state ${state}: staging must exist exactly while importing`,
+    );
+    assert(
+      this.mark === undefined || state === ShardState.serving,
+      () => `shard ${this.number} is marked in state ${state}`,
     );
     if (state === ShardState.importing) {
       assert(this.moveId > this.fence, () => `shard ${this.number} stages for closed move ${this.moveId}`);

@@ -36,7 +36,7 @@ export function subtractSystemItem(shard: Shard, stored: Uint8Array): void {
   shard.rows.subtract(getU32(stored, at + 4), getU32(stored, at));
 }
 
-function payloadOf(stored: Uint8Array): Uint8Array {
+export function payloadOf(stored: Uint8Array): Uint8Array {
   return stored.subarray(PAYLOAD_AT, stored.length - HASH_BYTES);
 }
 
@@ -103,7 +103,7 @@ export class SystemItems {
     setU32(item, hashAt, hasher.low);
     setU32(item, hashAt + 4, hasher.high);
     shard.rows.add(hasher.high, hasher.low);
-    this.#replace(shard, name, this.#store.get(key), item.length);
+    this.#replace(shard, key, this.#store.get(key), item.length);
     this.#store.put(key, item.subarray(name.length));
   }
 
@@ -112,17 +112,22 @@ export class SystemItems {
     const stored = this.#store.get(key);
     if (stored === undefined) return;
     const name = key.subarray(shard.systemHead.length);
-    this.#replace(shard, name, stored, name.length + Math.floor(stored.length / REMOVED_PER_WEIGHT));
+    this.#replace(shard, key, stored, name.length + Math.floor(stored.length / REMOVED_PER_WEIGHT));
     this.#store.delete(key);
   }
 
-  /** Takes the former item out of the digest, and records the change for an open move. */
-  #replace(shard: Shard, name: Uint8Array, former: Uint8Array | undefined, bytes: number): void {
+  /** Takes the former item out of the digest, saves it for a backup, and records the change for an open move. */
+  #replace(shard: Shard, key: Uint8Array, former: Uint8Array | undefined, bytes: number): void {
     shard.dirty = true;
     if (former !== undefined) subtractSystemItem(shard, former);
-    if (shard.openExport === undefined) return;
+    const { mark } = shard;
+    if (mark === undefined && shard.openExport === undefined) return;
+    const name = key.subarray(shard.systemHead.length);
     const revision = former === undefined ? 0 : systemItemRevision(former);
     const formerBytes = name.length + (former?.length ?? 0);
+    const isInBackups = name[0] === SystemItemType.intent || name[0] === SystemItemType.decision;
+    if (former !== undefined && isInBackups) mark?.saveImage(this.#store, mark.systemHead, key, revision);
+    if (shard.openExport === undefined) return;
     this.#changes.record(
       shard.openExport,
       ItemKind.system,

@@ -255,6 +255,23 @@ export const metricAreas: readonly MetricArea[] = [
       ({ stats }) => stats.watches?.historyBytes ?? 0,
     ],
   ]),
+  area('Backups', [
+    [
+      'backup_last_success_timestamp_seconds',
+      'Unix time of the data in the last completed backup; absent before the first.',
+      ({ stats }) => inSeconds(stats.backups?.lastSuccessMs) ?? [],
+    ],
+    [
+      'backup_marks',
+      'Shard replicas on this store that a backup has yet to copy.',
+      ({ stats }) => stats.backups?.marks ?? 0,
+    ],
+    [
+      'backup_image_bytes',
+      'Size of the overwritten data that this store keeps for a running backup.',
+      ({ stats }) => stats.backups?.imageBytes ?? 0,
+    ],
+  ]),
   area('Peers', [
     [
       'peer_up',

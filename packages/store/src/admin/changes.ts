@@ -64,6 +64,7 @@ export type ChangeRequest = Extract<
       | 'policy'
       | 'forget'
       | 'setReplicas'
+      | 'recordBackup'
       | MembersMethod;
   }
 >;
@@ -425,6 +426,8 @@ function commandOf(
     case 'undrain':
     case 'forget':
       return { kind: method, store: params.store };
+    case 'recordBackup':
+      return { kind: method, id: params.id, timeMs: params.timeMs };
     case 'policy': {
       const { auto, moveBytesPerSecond, movesPerStore } = params;
       const set = policyExtensionNames.filter((name) => params[name] !== undefined);

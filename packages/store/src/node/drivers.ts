@@ -1,4 +1,5 @@
 import type { ClusterConfig } from '@flotilla/wire';
+import { ImageLimiter } from '../backup/image-limiter.ts';
 import { FirstConfig } from '../bootstrap/first-config.ts';
 import { Registrar } from '../bootstrap/registrar.ts';
 import { ExpiryDriver } from '../expiry/expiry-driver.ts';
@@ -37,6 +38,8 @@ export function createDrivers(context: StoreContext, components: StoreComponents
     components.relay,
     components.transactions,
     components.service.polls,
+    components.service.backups,
+    new ImageLimiter(context),
     components.loads,
     components.moveStalls,
     components.health,

@@ -18,6 +18,7 @@ import {
   writeMalformed,
   writeNotLeader,
 } from '@flotilla/wire';
+import { BackupService } from '../backup/backup-service.ts';
 import type { ConfigChange } from '../config/holder.ts';
 import type { LogClock } from '../log-clock.ts';
 import type { WriteThrottle } from '../moves/throttle/write-throttle.ts';
@@ -46,6 +47,7 @@ export class RpcService implements BatchOwner {
   readonly stats: ServiceStats = new ServiceStats();
   readonly logTime = (): number => this.#options.stamps.nowMs();
   readonly polls: PollService;
+  readonly backups: BackupService;
   readonly #options: ServiceOptions;
   readonly #connections = new Set<ClientConnection>();
   readonly #withReplies = new Set<ClientConnection>();
@@ -55,6 +57,11 @@ export class RpcService implements BatchOwner {
 
   constructor(options: ServiceOptions) {
     this.#options = options;
+    this.backups = new BackupService({
+      host: options.host,
+      owner: this,
+      admit: (connection, request, gid) => this.#admit(connection, request, gid, Number.POSITIVE_INFINITY),
+    });
     this.polls = new PollService({
       host: options.host,
       now: options.now,
@@ -155,6 +162,9 @@ export class RpcService implements BatchOwner {
         break;
       case FrameKind.poll:
         if (connection.protocol > 1) this.polls.onPoll(connection, body);
+        break;
+      case FrameKind.backup:
+        if (connection.protocol > 1) this.backups.onFrame(connection, body);
         break;
       case FrameKind.admin:
         this.#options.onAdmin(connection, body);

@@ -68,6 +68,7 @@ export const outcomes: readonly MoveOutcome[] = [
   { answer: MoveAnswer.digest },
   { answer: MoveAnswer.gap, cursor: longestCursor, isComplete: true, pos: top },
   { answer: MoveAnswer.aborted },
+  { answer: MoveAnswer.busy },
 ];
 
 export const requests: readonly CopyRequestBody[] = [

@@ -266,6 +266,11 @@ export class MoveRun {
       if (outcome.answer === MoveAnswer.notYet) {
         this.#copier.onFreezeRefused(this.#inputs.source, outcome.openBytes);
         this.#facts.opened(outcome.r0, this.#now);
+      } else if (outcome.answer === MoveAnswer.busy) {
+        this.#backOff.failed(this.#now);
+        // A backlog that grows while the move waits does not mean that writers are too fast.
+        this.#copier.rounds.restart();
+        this.log.problem = 'a backup has not copied the shard yet';
       } else {
         this.#refused(outcome.answer);
       }

@@ -1,0 +1,54 @@
+import { EMPTY_BYTES } from '@flotilla/base';
+import type { BackupPage, BackupPageResult } from '@flotilla/wire';
+import { type Answer, type ClientCore, Cut } from '../core/index.ts';
+import { errorOf } from '../errors.ts';
+import { checkSignal, watchSignal } from '../promise-operations.ts';
+import type { BackupCut } from './ports.ts';
+
+export interface CutOptions {
+  /** Aborts the opening, and later the reading of pages. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Each page is requested while the caller processes the one before it. */
+async function* pagesOf(cut: Cut, shard: number, valuesAbove: number): AsyncGenerator<BackupPage> {
+  const read = (cursor: Uint8Array): Promise<Answer<BackupPageResult>> =>
+    new Promise((resolve) => cut.page(shard, valuesAbove, cursor, resolve));
+  let reading: Promise<Answer<BackupPageResult>> | undefined = read(EMPTY_BYTES);
+  while (reading !== undefined) {
+    const answer: Answer<BackupPageResult> = await reading;
+    if (answer.failure !== undefined) throw errorOf(answer.failure);
+    const { page, next }: BackupPageResult = answer.value;
+    reading = next && read(next);
+    yield page;
+  }
+}
+
+/** Fixes one instant across all shards. The caller must close the cut, because its shards cannot move until then. */
+export async function openCut(core: ClientCore, { signal }: CutOptions = {}): Promise<BackupCut> {
+  checkSignal(signal);
+  const opened = Promise.withResolvers<void>();
+  const cut = new Cut(core, opened.resolve);
+  const unwatch = watchSignal(signal, cut);
+  const close = (completed?: { readonly id: string }): Promise<void> =>
+    new Promise((resolve, reject) => {
+      unwatch();
+      cut.close(completed?.id, (failure) => (failure === undefined ? resolve() : reject(errorOf(failure))));
+    });
+  cut.start();
+  await opened.promise;
+  const { failure } = cut;
+  if (failure !== undefined) {
+    await close();
+    throw errorOf(failure);
+  }
+  return {
+    clusterId: core.clusterId,
+    shardCount: cut.shards.length,
+    attempt: cut.attempt,
+    shards: cut.shards.map(({ gid: _, ...mark }) => mark),
+    pages: (shard, valuesAbove) => pagesOf(cut, shard, valuesAbove),
+    release: async (shard) => cut.release(shard),
+    close,
+  };
+}

@@ -1,0 +1,31 @@
+import { BackupStatus, backupLimits } from '@flotilla/wire';
+import { type ClientFailure, failure } from '../failure.ts';
+
+function refused(reason: string, message: string): ClientFailure {
+  return failure('refused', message, 'not-applied', { reason });
+}
+
+export function backupRunning(): ClientFailure {
+  return refused(
+    'backup-running',
+    'another backup of this cluster is running: wait for it to end, or stop it',
+  );
+}
+
+export function refusalOf(status: Exclude<BackupStatus, typeof BackupStatus.ok>, gid: number): ClientFailure {
+  switch (status) {
+    case BackupStatus.superseded:
+      return refused('backup-running', 'another backup of this cluster has taken over: run one at a time');
+    case BackupStatus.restoring:
+      return refused('restoring', 'a restore of the cluster has not finished: see `flotilla status`');
+    case BackupStatus.markLost: {
+      const silence = `it heard nothing from this client for ${backupLimits.markLife / 1_000} s`;
+      const space = 'the data overwritten since the start took too much space';
+      const advice = 'check the free disk space of its stores, then back up again';
+      return refused(
+        'backup-dropped',
+        `group ${gid} dropped the backup, because ${silence} or ${space}: ${advice}`,
+      );
+    }
+  }
+}

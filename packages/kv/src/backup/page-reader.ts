@@ -1,0 +1,170 @@
+import { compareBytes, EMPTY_BYTES, type Writer } from '@flotilla/base';
+import type { StateStore } from '@flotilla/ports';
+import { type BackupPageRead, ItemKind, writeBackupRecord, writeBackupSystemItem } from '@flotilla/wire';
+import { cursorAt } from '../moves/cursor.ts';
+import { keyUnder, kindPrefixEnd } from '../records/keys.ts';
+import { recordCreateVersion, recordExpiresAt, recordValue, recordVersion } from '../records/record-table.ts';
+import type { Shard } from '../shards/shard.ts';
+import { payloadOf, SystemItemType, systemItemRevision } from '../system/system-items.ts';
+import type { Mark } from './mark.ts';
+
+/** A page that omits values or skips newer items reads at most this multiple of its size. */
+const READ_FACTOR = 4;
+/** Limits the time for which a page of small items blocks the event loop. */
+const VISITS_MAX = 2_048;
+
+/** The records, or the system items, of a marked shard. */
+interface Section {
+  readonly liveHead: Uint8Array;
+  readonly liveEnd: Uint8Array;
+  readonly imageHead: Uint8Array;
+  isInCut(stored: Uint8Array): boolean;
+  write(name: Uint8Array, stored: Uint8Array): void;
+}
+
+interface Image {
+  readonly name: Uint8Array;
+  readonly stored: Uint8Array;
+}
+
+/** Writes one page of the shard as it was at its mark, and the cursor of the next. Any cursor is a valid position. */
+export function writeMarkedPage(
+  store: StateStore,
+  shard: Shard,
+  mark: Mark,
+  { cursor, valuesAbove }: BackupPageRead,
+  pageBytes: number,
+  out: Writer,
+): void {
+  const { revision } = mark.fields;
+  const records: Section = {
+    liveHead: shard.recordHead,
+    liveEnd: kindPrefixEnd(shard.recordHead),
+    imageHead: mark.recordHead,
+    isInCut: (stored) => recordVersion(stored) <= revision,
+    write(key, stored) {
+      const version = recordVersion(stored);
+      writeBackupRecord(out, {
+        key,
+        version,
+        createVersion: recordCreateVersion(stored),
+        expiresAt: recordExpiresAt(stored),
+        value: version > valuesAbove ? recordValue(stored) : undefined,
+      });
+    },
+  };
+  const systemItems: Section = {
+    liveHead: shard.systemHead,
+    liveEnd: keyUnder(shard.systemHead, Uint8Array.of(SystemItemType.decision + 1)),
+    imageHead: mark.systemHead,
+    isInCut: (stored) => systemItemRevision(stored) <= revision,
+    write(name, stored) {
+      writeBackupSystemItem(out, {
+        type: name[0] === SystemItemType.intent ? 'intent' : 'decision',
+        id: name.subarray(1),
+        revision: systemItemRevision(stored),
+        payload: payloadOf(stored),
+      });
+    },
+  };
+  const merger = new Merger(store, out, pageBytes);
+  const isPastRecords = cursor[0] === ItemKind.system;
+  const name = cursor.subarray(1);
+  const nextRecord = merger.writeList(records, isPastRecords ? undefined : name);
+  const firstItem = isPastRecords ? name : EMPTY_BYTES;
+  const nextItem = merger.writeList(systemItems, nextRecord === undefined ? firstItem : undefined);
+  if (nextRecord !== undefined) out.bytes16(cursorAt(ItemKind.record, nextRecord));
+  else out.bytes16(nextItem === undefined ? EMPTY_BYTES : cursorAt(ItemKind.system, nextItem));
+}
+
+/** Merges images with the live items that have not changed since the mark, within the budget of one page. */
+class Merger {
+  readonly #store: StateStore;
+  readonly #out: Writer;
+  readonly #pageBytes: number;
+  readonly #fullAt: number;
+  #readBytes = 0;
+  #visited = 0;
+
+  constructor(store: StateStore, out: Writer, pageBytes: number) {
+    this.#store = store;
+    this.#out = out;
+    this.#pageBytes = pageBytes;
+    this.#fullAt = out.length + pageBytes;
+  }
+
+  /** Writes a count and the items from the name `from`, or none. Returns the name to continue at, if any are left. */
+  writeList(section: Section, from: Uint8Array | undefined): Uint8Array | undefined {
+    const countAt = this.#out.length;
+    this.#out.u32(0);
+    if (from === undefined) return undefined;
+    // Scans cannot nest, so the images are read first. The page ends where they do.
+    const { images, unread } = this.#readImages(section.imageHead, from);
+    const { liveHead, liveEnd } = section;
+    let next: Uint8Array | undefined;
+    let count = 0;
+    let merged = 0;
+    const visit = (name: Uint8Array, stored: Uint8Array, isInCut: boolean): boolean => {
+      if (this.#isFull) {
+        next = name.slice();
+        return false;
+      }
+      this.#visited++;
+      this.#readBytes += name.length + stored.length;
+      if (!isInCut) return true;
+      section.write(name, stored);
+      count++;
+      return true;
+    };
+    const visitImagesBefore = (name: Uint8Array | undefined): boolean => {
+      for (; merged < images.length; merged++) {
+        const image = images[merged] as Image;
+        if (name !== undefined && compareBytes(image.name, name) >= 0) break;
+        if (!visit(image.name, image.stored, true)) return false;
+      }
+      return true;
+    };
+    const end = unread === undefined ? liveEnd : keyUnder(liveHead, unread);
+    this.#store.scan(keyUnder(liveHead, from), end, (key, stored) => {
+      const name = key.subarray(liveHead.length);
+      if (!visitImagesBefore(name)) return false;
+      // An item and its image count as one, so that a page never ends between them.
+      const image = images[merged];
+      if (image === undefined || compareBytes(image.name, name) !== 0)
+        return visit(name, stored, section.isInCut(stored));
+      merged++;
+      this.#readBytes += stored.length;
+      return visit(name, image.stored, true);
+    });
+    if (next === undefined) visitImagesBefore(undefined);
+    this.#out.patchU32(countAt, count);
+    return next ?? unread;
+  }
+
+  get #isFull(): boolean {
+    if (this.#visited === 0) return false;
+    return (
+      this.#out.length >= this.#fullAt ||
+      this.#readBytes >= READ_FACTOR * this.#pageBytes ||
+      this.#visited === VISITS_MAX
+    );
+  }
+
+  /** Copies up to a page of images. `unread` is the name of the first one left. */
+  #readImages(head: Uint8Array, from: Uint8Array): { images: Image[]; unread: Uint8Array | undefined } {
+    const images: Image[] = [];
+    let unread: Uint8Array | undefined;
+    let bytes = 0;
+    this.#store.scan(keyUnder(head, from), kindPrefixEnd(head), (key, stored) => {
+      const name = key.slice(head.length);
+      if (bytes >= this.#pageBytes || images.length === VISITS_MAX) {
+        unread = name;
+        return false;
+      }
+      images.push({ name, stored: stored.slice() });
+      bytes += name.length + stored.length;
+      return true;
+    });
+    return { images, unread };
+  }
+}

@@ -1,0 +1,171 @@
+import { Reader, Writer } from '@flotilla/base';
+import type { Host, ReadBatch, Refusal, Replica } from '@flotilla/host';
+import { backupEntry, type DataGroup } from '@flotilla/kv';
+import {
+  type BackupEntry,
+  type BackupRead,
+  BackupStep,
+  BatchStatus,
+  backupLimits,
+  beginResults,
+  endResults,
+  isBackupRead,
+  readBackupRequest,
+  stampEntry,
+  writeBatchStatus,
+  writeBatchWait,
+} from '@flotilla/wire';
+import type { ClientConnection } from '../rpc/client-connection.ts';
+import type { BatchOwner } from '../rpc/write-batch.ts';
+
+/** How long a read waits for a leader to confirm its leadership. */
+const READ_MS = 3_000;
+const RETRY_MS = 50;
+
+export interface BackupServiceOptions {
+  readonly host: Host;
+  readonly owner: Pick<BatchOwner, 'now' | 'logTime' | 'stampFor' | 'writeNotLeader'>;
+  /** Returns the group's replica, or replies with a rejection. */
+  readonly admit: (connection: ClientConnection, request: number, gid: number) => Replica | string;
+}
+
+/** A request that awaits its reply. */
+interface Call {
+  readonly connection: ClientConnection;
+  readonly request: number;
+  readonly replica: Replica;
+}
+
+/** Serves the steps of backups, and holds a group's writes between its `mark` and its `confirm`. */
+export class BackupService {
+  readonly #options: BackupServiceOptions;
+  readonly #holds = new Map<Replica, { readonly attempt: number; readonly untilMs: number }>();
+
+  constructor(options: BackupServiceOptions) {
+    this.#options = options;
+  }
+
+  onFrame(connection: ClientConnection, body: Uint8Array): void {
+    const from = new Reader(body);
+    const [request, gid, step] = [from.u32(), from.u32(), readBackupRequest(from)];
+    connection.inFlight++;
+    const replica = this.#options.admit(connection, request, gid);
+    if (typeof replica === 'string') return;
+    const call = { connection, request, replica };
+    if (step.step === BackupStep.page && connection.isCrowded()) {
+      this.#defer(call, 'the client has not read its earlier replies');
+    } else if (machineOf(replica).format < 2) {
+      this.#defer(call, 'the group has not switched to format 2 yet');
+    } else if (isBackupRead(step)) {
+      this.#read(call, step);
+    } else {
+      this.#propose(call, step);
+    }
+  }
+
+  /** Ends the holds of clients that have not confirmed in time. */
+  tick(): void {
+    for (const [replica, { attempt, untilMs }] of this.#holds) {
+      if (this.#options.owner.now() >= untilMs) this.#release(replica, attempt);
+    }
+  }
+
+  /** Ends the replica's hold, unless it belongs to a later attempt. */
+  #release(replica: Replica, attempt: number): void {
+    const hold = this.#holds.get(replica);
+    if (hold === undefined || hold.attempt > attempt) return;
+    this.#holds.delete(replica);
+    this.#options.host.releaseProposals(replica);
+  }
+
+  #propose(call: Call, step: BackupEntry): void {
+    const { host, owner } = this.#options;
+    const { connection, request, replica } = call;
+    const { attempt } = step;
+    const isMark = step.step === BackupStep.mark;
+    if (step.step !== BackupStep.renew) this.#release(replica, attempt);
+    const data = backupEntry(step);
+    const result = new Writer(256);
+    let hasFailed = false;
+    const failed = (): void => {
+      hasFailed = true;
+      if (isMark) this.#release(replica, attempt);
+    };
+    host.propose(replica, {
+      data,
+      // A cluster whose disks are full can still be backed up.
+      spares: () => true,
+      prepare: () => stampEntry(data, owner.stampFor(replica)),
+      out: () => result,
+      applied: () => respond(call, result),
+      refused: (refusal) => {
+        failed();
+        this.#refuse(call, refusal);
+      },
+      lost: () => {
+        failed();
+        writeBatchStatus(connection.replies, request, BatchStatus.unknown);
+        connection.replied();
+      },
+    });
+    if (!isMark || hasFailed || this.#holds.has(replica)) return;
+    this.#holds.set(replica, { attempt, untilMs: owner.now() + backupLimits.hold });
+    host.holdProposals(replica);
+  }
+
+  #read(call: Call, read: BackupRead): void {
+    const { host, owner } = this.#options;
+    const { replica } = call;
+    const isPage = read.step === BackupStep.page;
+    const result = new Writer(isPage ? 65_536 : 1_024);
+    const deadlineMs = owner.now() + READ_MS;
+    const batch: ReadBatch = {
+      evaluate: () => {
+        result.reset();
+        machineOf(replica).backups.read(read, owner.logTime(), result);
+      },
+      deliver: () => {
+        respond(call, result);
+        if (!isPage) this.#release(replica, read.attempt);
+      },
+      refused: (refusal) => this.#refuse(call, refusal),
+      expired: (nowMs) => {
+        if (nowMs >= deadlineMs) this.#refuse(call, { kind: 'not-leader' });
+        return nowMs >= deadlineMs;
+      },
+    };
+    // Every replica that has the mark returns the same pages. Only a linearizable read can prove that it is gone.
+    if (isPage && machineOf(replica).backups.hasMark(read)) {
+      host.readNow(replica, batch);
+    } else if (replica.isLeader) {
+      host.read(replica, batch);
+    } else {
+      host.rouse(replica);
+      batch.refused({ kind: 'not-leader' });
+    }
+  }
+
+  #refuse({ connection, request, replica }: Call, refusal: Refusal): void {
+    const { replies } = connection;
+    if (refusal.kind === 'not-leader') this.#options.owner.writeNotLeader(replies, request, replica);
+    else writeBatchWait(replies, request, BatchStatus.overloaded, refusal.retryAfterMs, refusal.what);
+    connection.replied();
+  }
+
+  #defer({ connection, request }: Call, why: string): void {
+    writeBatchWait(connection.replies, request, BatchStatus.notNow, RETRY_MS, why);
+    connection.replied();
+  }
+}
+
+function machineOf(replica: Replica): DataGroup {
+  return replica.machine as DataGroup;
+}
+
+function respond({ connection, request }: Call, result: Writer): void {
+  const { replies } = connection;
+  const lengthAt = beginResults(replies, request);
+  replies.raw(result.bytes.subarray(0, result.length));
+  endResults(replies, lengthAt);
+  connection.replied();
+}
