@@ -63,8 +63,33 @@ test('an empty history is rejected', async () => {
   expect(await check(['', ' '])).toMatchObject({ code: 1, out: '', err });
 });
 
-test('the example history in the documentation is valid', async () => {
+/** The lines of each code block in the guide. */
+function blocksOfGuide(): string[][] {
   const text = readFileSync(join(root, 'docs', 'guide', 'histories.md'), 'utf8');
-  const lines = /```json\n(.+?)\n```/s.exec(text)?.[1]?.split('\n') ?? [];
+  return [...text.matchAll(/```\w+\n(.+?)\n```/gs)].map(([, block = '']) => block.split('\n'));
+}
+
+test('the example history in the documentation is valid', async () => {
+  const [lines = []] = blocksOfGuide();
   expect(await check(lines)).toMatchObject({ code: 0, out: '6 operations: linearizable', err: '' });
+});
+
+test('the transactions in the documentation give the documented cycle', async () => {
+  const [, lines = [], verdict = []] = blocksOfGuide();
+  expect(await check(lines)).toMatchObject({ code: 1, out: verdict.join('\n'), err: '' });
+  const json = JSON.parse((await check(lines, '--json')).out);
+  expect(json).toMatchObject({ operations: 4, ok: false, checker: 'serializability' });
+  const serial = lines.map((line) => line.replace('"key":"y","result":[]', '"key":"y","result":["a1"]'));
+  expect(await check(serial)).toMatchObject({
+    code: 0,
+    out: '4 transactions: strictly serializable',
+    err: '',
+  });
+  expect(await check([...serial, '', lines[0]])).toMatchObject({
+    code: 1,
+    out: '',
+    err: expect.stringContaining(
+      'standard input, line 6: steps[1].value: line 1 already appends "a1" to "y"',
+    ),
+  });
 });

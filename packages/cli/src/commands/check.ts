@@ -1,3 +1,4 @@
+import { plural } from '@flotilla/base';
 import type { CommandSpec, Context } from '../command-spec.ts';
 import { CommandFailure, ExitCode, QuietExit } from '../failure.ts';
 import { inputName, openInput, STANDARD_INPUT } from '../stdin.ts';
@@ -45,13 +46,14 @@ async function readHistory(file: string, { io }: Context, testkit: Testkit): Pro
 export const checkCommand: CommandSpec = {
   usage: 'check <file>',
   summary:
-    'check a recorded history for linearizability (- is standard input); exits 1 on a violation or invalid input',
+    'check a recorded history for linearizability or strict serializability (- is standard input); exits 1 on a violation or invalid input',
   examples: ['check history.jsonl', 'check - < history.jsonl'],
   async run(context, [file = STANDARD_INPUT]) {
     const { output } = context;
     const testkit = await loadTestkit();
     const history = await readHistory(file, context, testkit);
-    const operations = history.operations.length + history.scans.length;
+    const { transactions } = history;
+    const operations = transactions?.length ?? history.operations.length + history.scans.length;
     // An empty history is linearizable, but it means that the recording failed.
     if (operations === 0) throw unusable(inputName(file), 'the history has no operations to check');
     try {
@@ -64,6 +66,7 @@ export const checkCommand: CommandSpec = {
       throw new QuietExit(ExitCode.refused);
     }
     if (output.json) return output.value({ operations, ok: true });
-    await output.line(`${operations} operations: linearizable`);
+    if (transactions === undefined) await output.line(`${operations} operations: linearizable`);
+    else await output.line(`${plural(operations, 'transaction')}: strictly serializable`);
   },
 };

@@ -3,13 +3,15 @@ import { byKey, isUnknown, mayChange, type Operation } from './history.ts';
 import type { RecordedHistory } from './history-lines.ts';
 import { checkKey } from './linearizability.ts';
 import { checkScans } from './scans.ts';
+import { checkTransactions } from './transactions/check.ts';
 
 /**
  * Runs every check that needs only the history, and throws a `CheckFailure` on a violation. Keys are
  * initially absent. A key that received only appends (or only increments) and was read after they all
  * completed also gets the exactly-once check, which needs no search and reports more specific failures.
  */
-export function checkHistory({ operations, scans }: RecordedHistory): void {
+export function checkHistory({ operations, scans, transactions }: RecordedHistory): void {
+  if (transactions !== undefined) checkTransactions(transactions);
   checkScans(operations, scans);
   for (const [key, list] of byKey(operations, scans)) {
     const last = finalRead(list);

@@ -1,5 +1,7 @@
 import { fieldsOf, flagOf, InputError, integerOf, listOf, numberOf, oneOf, textOf } from '../input.ts';
 import type { Call, Condition, Operation, Outcome, ScanObservation } from './history.ts';
+import type { ListTransaction } from './transactions/history.ts';
+import { TransactionReader } from './transactions/reader.ts';
 
 /**
  * The JSON Lines history format, with one operation per line, as recorded by a client program:
@@ -10,7 +12,7 @@ import type { Call, Condition, Operation, Outcome, ScanObservation } from './his
  *   {"client":"c","call":"scan","prefix":"k","invoked":15,"responded":16,"outcome":"ok","records":[…]}
  *
  * Times are milliseconds on a single clock. An invocation sorts before a response with the same time, so the
- * two operations count as concurrent.
+ * two operations count as concurrent. A history may instead consist of transactions; see `TransactionReader`.
  */
 
 /** A parsed operation. Positions are assigned once all timestamps have been read. */
@@ -19,6 +21,8 @@ type Draft<T> = { -readonly [Field in keyof T]: T[Field] };
 export interface RecordedHistory {
   readonly operations: readonly Operation[];
   readonly scans: readonly ScanObservation[];
+  /** Present only in a history of transactions, which has no operations or scans. */
+  readonly transactions?: readonly ListTransaction[];
 }
 
 const calls = ['get', 'put', 'append', 'increment', 'delete', 'scan'] as const;
@@ -41,8 +45,13 @@ const LINES_MAX = 5_000_000;
 export class HistoryReader {
   readonly #operations: Draft<Operation>[] = [];
   readonly #scans: Draft<ScanObservation>[] = [];
+  readonly #transactions = new TransactionReader();
+  #lineNumber = 0;
+  #first: { readonly line: number; readonly isTransaction: boolean } | undefined;
 
+  /** Pass blank lines too, so that reports have the right line numbers. */
   line(text: string): void {
+    this.#lineNumber++;
     if (text.trim() === '') return;
     if (this.#operations.length + this.#scans.length >= LINES_MAX)
       throw new InputError(
@@ -55,7 +64,12 @@ export class HistoryReader {
     } catch (error) {
       throw new InputError('', `not JSON: ${(error as Error).message}`);
     }
-    const verb = oneOf(fieldsOf(value, '').call, 'call', calls);
+    const verb = oneOf(fieldsOf(value, '').call, 'call', [...calls, 'transaction'] as const);
+    this.#checkKind(verb === 'transaction');
+    if (verb === 'transaction') {
+      this.#transactions.add(value, this.#lineNumber);
+      return;
+    }
     const fields = fieldsOf(value, '', [...common, ...arguments_[verb]]);
     const invokedMs = numberOf(fields.invoked, 'invoked');
     const kind = oneOf(fields.outcome, 'outcome', outcomes);
@@ -74,8 +88,21 @@ export class HistoryReader {
     this.#operations.push({ client, key, call, outcome, ...times, respondedAt: undefined });
   }
 
+  /** Checking the two kinds separately would miss every anomaly between them. */
+  #checkKind(isTransaction: boolean): void {
+    this.#first ??= { line: this.#lineNumber, isTransaction };
+    if (this.#first.isTransaction === isTransaction) return;
+    const kind = isTransaction ? 'a single call' : 'a transaction';
+    throw new InputError(
+      'call',
+      `line ${this.#first.line} is ${kind}, and a history cannot have both kinds: record each single call as a transaction with one step`,
+    );
+  }
+
   /** Returns the history, with all invocations and responses in a total order. */
   end(): RecordedHistory {
+    const { transactions } = this.#transactions;
+    if (transactions.length > 0) return { operations: [], scans: [], transactions };
     const drafts: Draft<Operation | ScanObservation>[] = [...this.#operations, ...this.#scans];
     const moments = drafts.flatMap((draft) => {
       const { invokedMs = 0, respondedMs } = draft;

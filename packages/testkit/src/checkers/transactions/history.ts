@@ -9,6 +9,8 @@ export type ListStep =
 
 export interface ListTransaction {
   readonly client: string;
+  /** In the file of a recorded history. */
+  readonly line?: number;
   /** An earlier event has a lower position. Events at the same position are concurrent. */
   readonly invokedAt: number;
   readonly respondedAt: number | undefined;
@@ -40,11 +42,12 @@ function formatStep(step: ListStep): string {
 
 /** `T1: c3 [4, 9] committed: read "x" = ["a"]; append "b" to "x"` */
 function formatTransaction(transaction: ListTransaction, at: number): string {
-  const { client, invokedAt, respondedAt, outcome, steps } = transaction;
+  const { client, line, invokedAt, respondedAt, outcome, steps } = transaction;
   const end = outcome === 'unknown' ? '…' : (respondedAt ?? '…');
   const shown = steps.slice(0, SHOWN_STEPS).map(formatStep);
   if (steps.length > shown.length) shown.push(`… ${steps.length - shown.length} more steps`);
-  return `T${at + 1}: ${client} [${invokedAt}, ${end}] ${outcome}: ${shown.join('; ')}`;
+  const place = line === undefined ? '' : ` (line ${line})`;
+  return `T${at + 1}${place}: ${client} [${invokedAt}, ${end}] ${outcome}: ${shown.join('; ')}`;
 }
 
 /** A failure whose story lists the transactions as T1, T2, …, followed by the explanation. */
