@@ -10,6 +10,12 @@ export type { LineageConflict, PeerHandler, PeerIdentity, PeerLinks, PeerStatus,
 export { Lane } from './peers.ts';
 export type { Clock, Random, TimerId, Timers } from './platform.ts';
 export type { StateCheck } from './state-check.ts';
+export type {
+  CompactionFailure,
+  CompactionProgress,
+  StateCompactor,
+  StateFileUsage,
+} from './state-compactor.ts';
 export type { CommitUrgency, StateSnapshot, StateStore, StateView } from './state-store.ts';
 
 // Former names, kept for compatibility.

@@ -168,6 +168,14 @@ export const freeSpaceLimits: {
   logReserveBytes: 128 * mebibyte,
 };
 
+export const compactionLimits: {
+  /** Copied per transaction. Checkpoints wait for one such step, and its sync delays those of the log. */
+  readonly stepBytes: number;
+  /** File system space that the copy leaves, in addition to the reserve of the log. */
+  readonly reserveBytes: number;
+  readonly pollMs: number;
+} = { stepBytes: 2 * mebibyte, reserveBytes: 64 * mebibyte, pollMs: 50 };
+
 /** How long one slice of a state transaction may block the event loop. */
 export const stateSliceMs = 1;
 

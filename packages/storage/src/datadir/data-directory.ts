@@ -3,6 +3,7 @@ import { dirname, join, resolve } from 'node:path';
 import { assert, CorruptionError, type StoreId, Xxh64 } from '@flotilla/base';
 import type { DiskSpace, Hasher, Timers } from '@flotilla/ports';
 import { checkDataFile } from '../btree/check-file.ts';
+import { removeCopyDirectory } from '../compaction/copy-directory.ts';
 import { preallocationFreeBytesMin, statePaceMsOf } from '../limits.ts';
 import { commitCounter } from '../lmdb/commit-record.ts';
 import { LmdbEnvironment, type LmdbTable } from '../lmdb/environment.ts';
@@ -80,6 +81,7 @@ export async function openDataDirectory(
     if (file !== undefined) checkIdentity(path, file.identity, expectations);
     const log = openEnvironment(path, 'log', file, opened);
     const state = openEnvironment(path, 'state', file, opened);
+    await removeCopyDirectory(state.environment.path);
     const own =
       found?.identity.storeId === expectations.storeId
         ? found
@@ -154,9 +156,12 @@ class OpenDirectory implements DataDirectory {
       'state',
       () => new LmdbStateStore(state.environment, state.meta, { ...common, vacantBytes, paceMs }),
     );
-    this.health = new DirectoryHealth(path, this.incarnation, [log.environment, state.environment]);
+    this.health = new DirectoryHealth(path, this.incarnation, () => [
+      log.environment,
+      this.stateStore.environment,
+    ]);
     // Must follow the opening of all tables, because it counts their pages.
-    this.disk = new SampledDiskSpace(path, () => state.environment.idleBytes());
+    this.disk = new SampledDiskSpace(path, () => this.stateStore.reusableBytes());
   }
 
   async establish(clusterId: string): Promise<void> {

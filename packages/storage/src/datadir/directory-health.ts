@@ -9,9 +9,9 @@ const MAP_WARNING_FRACTION = 0.75;
 export class DirectoryHealth {
   readonly #path: string;
   readonly #incarnation: string;
-  readonly #environments: readonly LmdbEnvironment[];
+  readonly #environments: () => readonly LmdbEnvironment[];
 
-  constructor(path: string, incarnation: string, environments: readonly LmdbEnvironment[]) {
+  constructor(path: string, incarnation: string, environments: () => readonly LmdbEnvironment[]) {
     this.#path = path;
     this.#incarnation = incarnation;
     this.#environments = environments;
@@ -19,12 +19,16 @@ export class DirectoryHealth {
 
   /** Another process changed a data file, and the store must stop. */
   fileFault(): string | undefined {
-    return this.#environments.map(({ file }) => file.check()).find(Boolean)?.message;
+    return this.#environments()
+      .map(({ file }) => file.check())
+      .find(Boolean)?.message;
   }
 
   /** A memory map is nearly full, and the address space limit does not allow a larger one. */
   addressSpaceWarning(): string | undefined {
-    return this.#environments.map((each) => each.growthFault(MAP_WARNING_FRACTION)).find(Boolean)?.message;
+    return this.#environments()
+      .map((each) => each.growthFault(MAP_WARNING_FRACTION))
+      .find(Boolean)?.message;
   }
 
   /** The identity file would prevent a restart. The running store does not need it. */

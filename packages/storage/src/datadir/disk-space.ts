@@ -4,7 +4,7 @@ import { freeSpaceLimits, storageTuning } from '../limits.ts';
 import { DataDirectoryError } from './errors.ts';
 
 /**
- * Samples the free space under a path, without keeping the process alive. LMDB files never shrink, so
+ * Samples the free space under a path, without keeping the process alive. LMDB does not shrink its files, so
  * reusable pages of the state file count as free; otherwise a full store could never recover.
  */
 export class SampledDiskSpace implements DiskSpace {

@@ -1,4 +1,5 @@
 import { statSync } from 'node:fs';
+import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { assert } from '@flotilla/base';
 import * as lmdb from 'lmdb';
@@ -28,16 +29,16 @@ interface PageCounts {
  * page is never trusted, and values are stored without encoding, compression or caching.
  */
 export class LmdbEnvironment {
-  readonly path: string;
   readonly file: FileGuard;
   readonly #root: lmdb.RootDatabase<Uint8Array, Uint8Array>;
-  readonly #tables: LmdbTable[] = [];
+  readonly #tables = new Map<string, LmdbTable>();
+  #path: string;
   /** A lower bound: LMDB grows the map by itself. */
   #mapBytes: number;
   #pages: PageFile | undefined;
 
   constructor(path: string) {
-    this.path = path;
+    this.#path = path;
     const data = join(path, 'data.mdb');
     const isNew = (statSync(data, { throwIfNoEntry: false })?.size ?? 0) === 0;
     this.#mapBytes = initialMapBytes(path, isNew ? 0 : checkFileLength(data));
@@ -54,6 +55,10 @@ export class LmdbEnvironment {
       () => `LMDB at ${path} runs with ${wrong.join(', ')}: commits could be lost (rule L1)`,
     );
     this.file = new FileGuard(data);
+  }
+
+  get path(): string {
+    return this.#path;
   }
 
   /** Set if the next transaction may exceed this fraction of the map, and a larger map would not fit the address space. */
@@ -75,11 +80,47 @@ export class LmdbEnvironment {
 
   /** Opens a named table. The set of tables is fixed and independent of the groups. */
   table(name: string): LmdbTable {
-    const table = this.#root.openDB<Uint8Array, Uint8Array>(name, {
-      ...tableOptions,
-    } as lmdb.DatabaseOptions);
-    this.#tables.push(table);
+    const table =
+      this.#tables.get(name) ??
+      this.#root.openDB<Uint8Array, Uint8Array>(name, { ...tableOptions } as lmdb.DatabaseOptions);
+    this.#tables.set(name, table);
     return table;
+  }
+
+  /** `table` creates a missing table too, but blocks the event loop until that is durable. */
+  async createTables(names: readonly string[]): Promise<void> {
+    try {
+      await this.#root.transaction(() => {
+        for (const name of names) this.table(name);
+      });
+    } catch (error) {
+      // LMDB delivers the cause in another promise, which must be handled.
+      (error as { readonly commitError?: Promise<unknown> }).commitError?.catch(() => {});
+      throw error;
+    }
+    this.refresh();
+  }
+
+  /**
+   * Atomically replaces the data file of `former`, which stays readable until it is closed. Neither environment may be
+   * writing. The caller must sync the directory.
+   */
+  async renameOver(former: LmdbEnvironment): Promise<void> {
+    const fault = former.file.check() ?? this.file.check();
+    if (fault !== undefined) throw fault;
+    const data = join(former.path, 'data.mdb');
+    former.file.suspend();
+    this.file.suspend();
+    try {
+      // The lock file holds nothing that outlives the process.
+      await rename(join(this.path, 'lock.mdb'), join(former.path, 'lock.mdb'));
+      await rename(join(this.path, 'data.mdb'), data);
+    } catch (error) {
+      former.file.resume(data);
+      throw error;
+    }
+    this.#path = former.path;
+    this.file.resume(data);
   }
 
   /** The flags that are in effect, as LMDB itself reports them. */
@@ -150,7 +191,7 @@ export class LmdbEnvironment {
       readonly free: PageCounts;
       readonly pageSize: number;
     };
-    const trees = [root, free, ...this.#tables.map((table) => table.getStats() as PageCounts)];
+    const trees = [root, free, ...[...this.#tables.values()].map((table) => table.getStats() as PageCounts)];
     const pages = trees.reduce(
       (sum, tree) => sum + tree.treeBranchPageCount + tree.treeLeafPageCount + tree.overflowPages,
       META_PAGES,

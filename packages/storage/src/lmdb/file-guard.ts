@@ -10,7 +10,7 @@ import { MetaField, type MetaPage, readMetaPages, usedBytesOf } from './meta-pag
  * file still succeed, but a restart would not find them. The guard never touches the memory map.
  */
 export class FileGuard {
-  readonly #path: string;
+  #path: string;
   readonly #fd: number;
   readonly #opened: BigIntStats;
   readonly #pageNumber = viewOf(new Uint8Array(8));
@@ -19,6 +19,7 @@ export class FileGuard {
   #usedBytes = 0;
   #fault: DataDirectoryError | undefined;
   #isClosed = false;
+  #isSuspended = false;
 
   constructor(path: string) {
     this.#path = resolve(path);
@@ -42,13 +43,24 @@ export class FileGuard {
     return this.#check(true);
   }
 
+  /** Suspends the checks while this process renames or replaces the file. */
+  suspend(): void {
+    this.#isSuspended = true;
+  }
+
+  /** Resumes the checks, and expects the file at this path. */
+  resume(path: string): void {
+    this.#path = resolve(path);
+    this.#isSuspended = false;
+  }
+
   close(): void {
     if (!this.#isClosed) closeSync(this.#fd);
     this.#isClosed = true;
   }
 
   #check(recordsCommit: boolean): DataDirectoryError | undefined {
-    if (this.#fault !== undefined || this.#isClosed) return this.#fault;
+    if (this.#fault !== undefined || this.#isClosed || this.#isSuspended) return this.#fault;
     try {
       const change = this.#fileChange() ?? this.#contentChange(recordsCommit);
       if (change !== undefined) this.#fail(change);

@@ -44,14 +44,17 @@ const CAUSE_MS_MAX = 100;
  * The writer therefore submits B only once A is durable, and writes nothing after a failure.
  */
 export class LmdbWriter<Work extends WriterWork> {
-  readonly #environment: LmdbEnvironment;
-  readonly #commitTable: LmdbTable;
   readonly #client: WriterClient<Work>;
   readonly #timers: Timers;
   readonly #limits: TransactionLimits;
   readonly #sliced: boolean;
   readonly #ready: (() => boolean) | undefined;
-  readonly #preallocator: Preallocator;
+  readonly #preallocation: () => PreallocationKind;
+  #environment: LmdbEnvironment;
+  #commitTable: LmdbTable;
+  #preallocator: Preallocator;
+  /** Starts the task that waits in `whilePaused`. */
+  #pause: (() => void) | undefined;
   #queue: Work[] = [];
   #running = false;
   #failure: Error | undefined;
@@ -82,12 +85,8 @@ export class LmdbWriter<Work extends WriterWork> {
     this.#limits = options.limits;
     this.#sliced = options.sliced;
     this.#ready = options.ready;
-    this.#preallocator = new Preallocator(
-      environment.path,
-      options.preallocation,
-      () => environment.usedBytes(),
-      () => this.#ready?.() !== false,
-    );
+    this.#preallocation = options.preallocation;
+    this.#preallocator = this.#preallocatorOf(environment);
     this.#counter = commitCounter(commitTable) ?? 0;
   }
 
@@ -134,6 +133,40 @@ export class LmdbWriter<Work extends WriterWork> {
     this.#pump();
   }
 
+  /**
+   * Runs the task between two transactions; later ones wait for it. Consecutive tasks alternate with queued transactions.
+   * One call at a time. Rejects if the writer has failed.
+   */
+  async whilePaused<T>(task: () => Promise<T>): Promise<T> {
+    assert(this.#pause === undefined && !this.closing, 'the writer cannot be paused');
+    await new Promise<void>((resolve) => {
+      this.#pause = resolve;
+      this.#pump();
+    });
+    try {
+      if (this.#failure !== undefined) throw this.#failure;
+      return await task();
+    } finally {
+      this.#running = false;
+      this.#pump();
+    }
+  }
+
+  /** Continues in another environment. Only for a task of `whilePaused`. */
+  switchTo(environment: LmdbEnvironment, commitTable: LmdbTable): void {
+    const preallocator = this.#preallocatorOf(environment);
+    this.#preallocator.close();
+    this.#preallocator = preallocator;
+    this.#environment = environment;
+    this.#commitTable = commitTable;
+    this.#counter = commitCounter(commitTable) ?? 0;
+  }
+
+  /** Fails all queued and later commits. Only for a task of `whilePaused`. */
+  fail(failure: Error): void {
+    this.#fail([], failure);
+  }
+
   /** Writes what is queued and then ends; nothing is written after a failure. */
   close(): Promise<void> {
     assert(!this.#closed && this.#closing === undefined, 'the store is already closed');
@@ -144,8 +177,23 @@ export class LmdbWriter<Work extends WriterWork> {
     });
   }
 
+  #preallocatorOf(environment: LmdbEnvironment): Preallocator {
+    return new Preallocator(
+      environment.path,
+      this.#preallocation,
+      () => environment.usedBytes(),
+      () => this.#ready?.() !== false,
+    );
+  }
+
   #pump(): void {
     if (this.#running) return;
+    if (this.#pause !== undefined) {
+      this.#running = true;
+      this.#pause();
+      this.#pause = undefined;
+      return;
+    }
     if (this.#failure !== undefined || (this.#closing !== undefined && this.#queue.length === 0)) {
       this.#end();
       return;
@@ -280,7 +328,7 @@ export class LmdbWriter<Work extends WriterWork> {
     const lost = [...works, ...this.#queue];
     this.#queue = [];
     for (const work of lost) work.done(failure);
-    this.#end();
+    this.#pump();
   }
 
   #end(): void {

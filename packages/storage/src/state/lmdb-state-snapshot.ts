@@ -21,7 +21,7 @@ export interface SnapshotCost {
 }
 
 /**
- * Protects the disk's reserve against the worst case, because the file never shrinks. Above the reserve, only
+ * Protects the disk's reserve against the worst case, because only a compaction shrinks the file. Above the reserve, only
  * actual growth counts.
  */
 export function isTooCostly({
@@ -82,7 +82,15 @@ export class LmdbStateSnapshot implements StateSnapshot {
   beforeCheckpoint(usedBytes: number, cost: Omit<SnapshotCost, 'spareBytes' | 'grownBytes'>): void {
     this.#spareBytes -= cost.checkpointBytes;
     if (isTooCostly({ ...cost, spareBytes: this.#spareBytes, grownBytes: usedBytes - this.#usedBytes }))
-      this.#end('pins too many pages for the free disk space');
+      this.closeForSpace();
+  }
+
+  get isOpen(): boolean {
+    return this.#transaction !== undefined;
+  }
+
+  closeForSpace(): void {
+    this.#end('pins too many pages for the free disk space');
   }
 
   get(key: Uint8Array): Uint8Array | undefined {

@@ -1,7 +1,8 @@
 import { CorruptionError, compareBytes } from '@flotilla/base';
-import type { Hasher, StateSnapshot, Timers } from '@flotilla/ports';
+import type { Hasher, StateCompactor, StateSnapshot, Timers } from '@flotilla/ports';
 import type { CursorOptions } from '../btree/cursor.ts';
 import type { PageFile } from '../btree/page-file.ts';
+import { LmdbStateCompactor } from '../compaction/lmdb-state-compactor.ts';
 import { checkpointLimits, statePauseMs, statePausesMsMax, stateSliceMs, storageTuning } from '../limits.ts';
 import type { LmdbEnvironment, LmdbTable } from '../lmdb/environment.ts';
 import { TimeSlice } from '../lmdb/time-slice.ts';
@@ -11,12 +12,14 @@ import { type StateFile, TableStateStore, type TableWrite } from '../memtable/ta
 import { type KeyRange, KeyRanges } from './key-ranges.ts';
 import { LmdbStateSnapshot } from './lmdb-state-snapshot.ts';
 import { RecordReader } from './record-reader.ts';
-import { RecordWriter } from './record-writer.ts';
+import { RecordWriter, type TableWriter } from './record-writer.ts';
 import { encodeAhead } from './state-format.ts';
-import { readStateVersion, type StateVersion } from './state-version.ts';
+import { readStateVersion, type StateTable, type StateVersion } from './state-version.ts';
 
 /** With 4 KiB pages: at most 8 MiB for each branch level, and 1 MiB of leaves. */
 const readCache: CursorOptions = { branchSlots: 2_048, leafSlots: 256 };
+
+type RecordTables = Readonly<Record<'records' | 'tails', TableWriter>>;
 
 interface Release {
   from: Uint8Array;
@@ -43,6 +46,20 @@ export class LmdbStateStore extends TableStateStore {
     this.#file = file;
   }
 
+  get compactor(): StateCompactor {
+    return this.#file.compactor;
+  }
+
+  /** A compaction replaces it. */
+  get environment(): LmdbEnvironment {
+    return this.#file.environment;
+  }
+
+  /** Disk space that the state occupies but can use again. */
+  reusableBytes(): number {
+    return this.environment.idleBytes() + this.#file.compactor.replacedBytes;
+  }
+
   /** Writes what was committed and then closes the environment; what is not committed is dropped. */
   async close(): Promise<void> {
     this.flush();
@@ -56,10 +73,7 @@ export class LmdbStateStore extends TableStateStore {
  * the file minus the listed ranges.
  */
 class LmdbStateFile implements StateFile {
-  readonly #environment: LmdbEnvironment;
-  readonly #pages: PageFile;
-  readonly #reader: RecordReader;
-  readonly #records: RecordWriter;
+  readonly compactor: LmdbStateCompactor;
   readonly #hasher: Hasher;
   readonly #timers: Timers;
   readonly #vacantBytes: () => number;
@@ -68,6 +82,10 @@ class LmdbStateFile implements StateFile {
   readonly #releases: Release[] = [];
   /** Ranges written early, as of the current transaction. */
   readonly #ahead = new KeyRanges();
+  #environment: LmdbEnvironment;
+  #pages: PageFile;
+  #reader: RecordReader;
+  #records: RecordWriter;
   #releasing = false;
   /** What reads see; undefined after a commit, until it is needed. */
   #version: StateVersion | undefined;
@@ -77,19 +95,11 @@ class LmdbStateFile implements StateFile {
     this.#hasher = options.hasher;
     this.#timers = options.timers;
     this.#vacantBytes = options.vacantBytes ?? (() => Number.POSITIVE_INFINITY);
-    const records = environment.table('records');
-    const tails = environment.table('tails');
+    const tables = this.#tablesOf(environment);
     this.#pages = environment.pages();
     this.#version = readStateVersion(this.#pages, this.#hasher);
     this.#reader = new RecordReader(this.#pages, this.#hasher, this.#version, readCache);
-    this.#records = new RecordWriter(this.#version, {
-      file: this.#pages,
-      hasher: this.#hasher,
-      records,
-      tails,
-      isReleased: (key) =>
-        this.#releases.some(({ from, to }) => compareBytes(from, key) <= 0 && compareBytes(key, to) < 0),
-    });
+    this.#records = this.#recordWriter(this.#version, tables);
     for (const range of this.#version.ahead) this.#ahead.add(range);
     this.#writer = new LmdbWriter(
       environment,
@@ -110,6 +120,23 @@ class LmdbStateFile implements StateFile {
         preallocation: () => 'hole',
       },
     );
+    this.compactor = new LmdbStateCompactor({
+      hasher: this.#hasher,
+      timers: this.#timers,
+      writer: this.#writer,
+      vacantBytes: this.#vacantBytes,
+      environment: () => this.#environment,
+      version: () => this.#currentVersion(),
+      watchReleases: () => {
+        const last = this.#releases.at(-1);
+        return () => last === undefined || !this.#releases.includes(last);
+      },
+      switchTo: (next) => this.#switchTo(next),
+    });
+  }
+
+  get environment(): LmdbEnvironment {
+    return this.#environment;
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
@@ -171,8 +198,47 @@ class LmdbStateFile implements StateFile {
 
   async close(): Promise<void> {
     for (const snapshot of this.#snapshots) snapshot.close();
+    await this.compactor.close();
     await this.#writer.close();
     await this.#environment.close();
+  }
+
+  #tablesOf(environment: LmdbEnvironment): RecordTables {
+    const observed = (name: StateTable): TableWriter => {
+      const table = environment.table(name);
+      return {
+        put: (key, value) => {
+          table.put(key, value);
+          this.compactor.changed(name, key, value);
+        },
+        remove: (key) => {
+          table.remove(key);
+          this.compactor.changed(name, key, undefined);
+        },
+      };
+    };
+    return { records: observed('records'), tails: observed('tails') };
+  }
+
+  #recordWriter(version: StateVersion, tables: RecordTables): RecordWriter {
+    return new RecordWriter(version, {
+      ...tables,
+      file: this.#pages,
+      hasher: this.#hasher,
+      isReleased: (key) =>
+        this.#releases.some(({ from, to }) => compareBytes(from, key) <= 0 && compareBytes(key, to) < 0),
+    });
+  }
+
+  #switchTo(environment: LmdbEnvironment): readonly LmdbStateSnapshot[] {
+    const version = readStateVersion(environment.pages(), this.#hasher);
+    this.#writer.switchTo(environment, environment.table('meta'));
+    this.#environment = environment;
+    this.#pages = environment.pages();
+    this.#version = version;
+    this.#reader = new RecordReader(this.#pages, this.#hasher, version, readCache);
+    this.#records = this.#recordWriter(version, this.#tablesOf(environment));
+    return [...this.#snapshots];
   }
 
   #currentVersion(): StateVersion {

@@ -15,11 +15,13 @@ import { headBytesOf, TailJoiner } from './value-tails.ts';
 const SIBLING_REACH = 2;
 const strict: CursorOptions = { isStrict: true, branchSlots: 16, leafSlots: 32 };
 
+export type TableWriter = Pick<LmdbTable, 'put' | 'remove'>;
+
 export interface RecordWriterOptions {
   readonly file: PageFile;
   readonly hasher: Hasher;
-  readonly records: LmdbTable;
-  readonly tails: LmdbTable;
+  readonly records: TableWriter;
+  readonly tails: TableWriter;
   /** True if the key lies in a released range that is still to be removed. */
   readonly isReleased: (key: Uint8Array) => boolean;
 }

@@ -8,8 +8,12 @@ import { COMMIT_KEY, noteOf } from '../lmdb/commit-record.ts';
 import type { KeyRange } from './key-ranges.ts';
 import { decodeAhead } from './state-format.ts';
 
+export const stateTables = ['meta', 'records', 'tails'] as const;
+export type StateTable = (typeof stateTables)[number];
+
 /** The state file as of one commit. LMDB leaves its pages intact during the next commit, and while a read transaction pins it. */
 export interface StateVersion {
+  readonly meta: Tree;
   readonly records: Tree;
   readonly tails: Tree;
   /** Ranges that were written ahead of the next checkpoint. */
@@ -20,9 +24,10 @@ export interface StateVersion {
 export function readStateVersion(file: PageFile, hasher: Hasher): StateVersion {
   const commit = new Commit(file);
   const records = commit.table('records');
-  const stored = new TreeCursor(file, commit.table('meta'), { isStrict: true }).get(COMMIT_KEY);
+  const meta = commit.table('meta');
+  const stored = new TreeCursor(file, meta, { isStrict: true }).get(COMMIT_KEY);
   if (stored === undefined && records.depth > 0) {
     throw new CorruptionError('the data file is corrupt: the record of the last commit is missing');
   }
-  return { records, tails: commit.table('tails'), ahead: decodeAhead(hasher, noteOf(stored)) };
+  return { meta, records, tails: commit.table('tails'), ahead: decodeAhead(hasher, noteOf(stored)) };
 }
