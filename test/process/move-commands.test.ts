@@ -117,7 +117,9 @@ test('a move is paused, resumed and cancelled by its id', async () => {
 
 test('policy prints the current settings using their flag names', async () => {
   await expectSuccess('policy', '--auto', 'on', '--move-rate', '16MB', '--moves-per-store', '3');
-  expect(await expectSuccess('policy')).toBe('auto on\nmove-rate 16MB\nmoves-per-store 3\nreplace-after 10m');
+  expect(await expectSuccess('policy')).toBe(
+    'auto on\nmove-rate 16MB\nmoves-per-store 3\nauto-compact on\nreplace-after 10m',
+  );
   expect(await cluster.json(['policy'])).toEqual([
     {
       auto: true,
@@ -127,9 +129,9 @@ test('policy prints the current settings using their flag names', async () => {
       replaceAfterMs: 600_000,
     },
   ]);
-  await expectSuccess('policy', '--auto', 'off');
+  await expectSuccess('policy', '--auto', 'off', '--auto-compact', 'off');
   expect(await expectSuccess('policy')).toBe(
-    'auto off\nmove-rate 16MB\nmoves-per-store 3\nreplace-after 10m',
+    'auto off\nmove-rate 16MB\nmoves-per-store 3\nauto-compact off\nreplace-after 10m',
   );
   await expectSuccess('policy', '--move-rate', 'unlimited');
 });

@@ -1,6 +1,13 @@
 import { type Entry, Prng, Reader, utf8Encode, VirtualTime, Writer, Xxh64 } from '@flotilla/base';
 import type { Replica } from '@flotilla/host';
-import { type ControlValue, Lane, type PeerLinks, type SocketHandler, type Timers } from '@flotilla/ports';
+import {
+  type ControlValue,
+  Lane,
+  type PeerLinks,
+  type SocketHandler,
+  type StateCompactor,
+  type Timers,
+} from '@flotilla/ports';
 import { MemoryLogStore, MemoryStateStore } from '@flotilla/storage';
 import { type IntegrityTuning, StoreNode } from '@flotilla/store';
 import { MemoryNetworkHub, PeerMesh, PlainControlCodec, RunLengthCompressor } from '@flotilla/transport';
@@ -67,6 +74,8 @@ export class BenchStore {
   incarnation: string;
   log: MemoryLogStore;
   state: MemoryStateStore;
+  /** Read at each start. */
+  compactor: StateCompactor | undefined;
   wallOffsetMs = 0;
   freeBytes = DISK_BYTES;
   version = '1.0.0';
@@ -151,6 +160,7 @@ export class BenchStore {
         hasher,
         logStore: this.log,
         stateStore: this.state,
+        stateCompactor: this.compactor,
         links: mesh,
         disk: {
           freeBytes: () => this.freeBytes,

@@ -5,6 +5,8 @@ import type {
   ClusterConfig,
   ClusterPolicy,
   ClusterStatus,
+  CompactOptions,
+  CompactResult,
   ConfigSummary,
   ConnectOptions,
   Db,
@@ -267,6 +269,10 @@ export class Database {
 
   finalizeUpgrade(): Promise<ChangeResult> {
     return this.#db.admin.finalizeUpgrade();
+  }
+
+  compact(store: string, options: CompactOptions): Promise<CompactResult> {
+    return this.#db.admin.compact(store, options);
   }
 
   verify(options: VerifyOptions): Promise<VerifyReport> {

@@ -3,6 +3,7 @@ import type { CommandSpec, Context, Io } from './command-spec.ts';
 import { benchCommand } from './commands/bench.ts';
 import { checkCommand } from './commands/check.ts';
 import { clusterCommands } from './commands/cluster.ts';
+import { compactCommand } from './commands/compact.ts';
 import { dataCommands } from './commands/data.ts';
 import { debugCommand } from './commands/debug.ts';
 import { devCommand } from './commands/dev.ts';
@@ -54,6 +55,7 @@ const specs: readonly CommandSpec[] = [
   restoreCommand,
   ...healthCommands,
   verifyCommand,
+  compactCommand,
   ...clusterCommands,
   ...moveCommands,
   ...memberCommands,

@@ -19,6 +19,7 @@ import {
 import { openBackup } from './backup/open-backup.ts';
 import type { BackupStore, RestoreSource } from './backup/ports.ts';
 import { type RestoreClusterOptions, type RestoreResult, restoreCluster } from './backup/restore-cluster.ts';
+import { type CompactOptions, type CompactResult, followCompaction } from './compact.ts';
 import type { ClientCore } from './core/index.ts';
 import { errorOf, InvalidArgumentError, ProtocolError } from './errors.ts';
 import { checkOptions, typeName } from './options/check.ts';
@@ -26,6 +27,7 @@ import {
   adminChangeRules,
   adminPlanRules,
   adminReadRules,
+  compactRules,
   policyRules,
   restoreRules,
 } from './options/rules.ts';
@@ -284,6 +286,20 @@ export class Admin {
     }
     const run = this.#core.requestId();
     return verifyGroups(groups, (store) => this.#call('verify', { store, run, gid }, options), onProgress);
+  }
+
+  /**
+   * Shrinks a store's state file while it serves, or follows the compaction that it is already running. The timeout
+   * applies to each poll, not to the whole run. After an abort the store finishes the compaction. Rejects with a
+   * `RefusedError` if the store is down or lacks disk space, or if another store is compacting.
+   */
+  async compact(store: string, options: CompactOptions = {}): Promise<CompactResult> {
+    if (typeof store !== 'string') return rejectInvalid("compact needs the ID of a store: use compact('s1')");
+    checkOptions('admin.compact', options, compactRules);
+    const { onProgress, ...call } = options;
+    const { configNumber: id } = await this.#call('compact', { store }, call);
+    const poll = () => this.#call('compaction', { store, id }, call);
+    return { store, ...(await followCompaction(poll, onProgress)) };
   }
 
   /**

@@ -43,6 +43,7 @@ export type { BackupStore, RestoreSource } from './backup/ports.ts';
 export type { RestoreProgress, RestoreResult } from './backup/restore-cluster.ts';
 export type { Entries, PutManyOptions } from './calls/many-keys.ts';
 export type { ScanRange } from './calls/ranges.ts';
+export type { CompactOptions, CompactProgress, CompactResult } from './compact.ts';
 export { type ConnectOptions, connect, connectOver, parseEndpoints, type TlsOptions } from './connect.ts';
 export type { ClientEvent } from './core/client-event.ts';
 export type { ClientPorts } from './core/index.ts';

@@ -1,6 +1,7 @@
 export type {
   BootstrapCommand,
   CancelReplaceCommand,
+  CompactCommand,
   ControllerCommand,
   ControllerRequest,
   DrainCommand,
@@ -21,6 +22,7 @@ export type {
 } from './commands/command.ts';
 export { encodeControllerEntry, entryFormatOf } from './commands/command.ts';
 export { decodeControllerRequest } from './commands/command-reader.ts';
+export { allowsAutoCompaction } from './commands/compact.ts';
 export type { ControllerRefusal, ControllerResponse, RefusalCode } from './commands/response.ts';
 export { decodeControllerResponse, encodeControllerResponse } from './commands/response.ts';
 export { incarnationName, openMovesBlocker } from './commands/set-format.ts';

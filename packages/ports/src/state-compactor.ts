@@ -2,6 +2,8 @@ export interface StateFileUsage {
   readonly fileBytes: number;
   /** The part of the file that is in free pages. */
   readonly freeBytes: number;
+  /** The largest copy that the file system has room for. */
+  readonly roomBytes: number;
 }
 
 export interface CompactionProgress {

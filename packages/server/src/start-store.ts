@@ -166,6 +166,7 @@ async function compose(
       codec: new MsgpackControlCodec(),
       logStore: directory.logStore,
       stateStore: directory.stateStore,
+      stateCompactor: directory.stateStore.compactor,
       links: mesh,
       disk: directory.disk,
       log,

@@ -1,6 +1,6 @@
 import type { StoreId } from '@flotilla/base';
 import type { HostOptions, HostPorts, HostTuning } from '@flotilla/host';
-import type { ControlCodec } from '@flotilla/ports';
+import type { ControlCodec, StateCompactor } from '@flotilla/ports';
 import type { ConditionSource } from './admin/conditions.ts';
 import type { ProcessUsage } from './admin/status/usage.ts';
 import type { IntegrityTuning } from './integrity/tuning.ts';
@@ -10,6 +10,8 @@ import type { StorageFormat } from './upgrade/store-format.ts';
 /** A store's interfaces to time, network and storage. */
 export interface StorePorts extends HostPorts {
   readonly codec: ControlCodec;
+  /** Absent if the state has no file. */
+  readonly stateCompactor?: StateCompactor | undefined;
 }
 
 export interface StoreOptions {

@@ -4,6 +4,7 @@ import { isWaitingForUpgrade } from '@flotilla/host';
 import { DataGroup, type TransactionCounts } from '@flotilla/kv';
 import type { MoveStallDetector } from './admin/moves/stall-detector.ts';
 import type { GroupRate, LoadMeter } from './admin/status/load-meter.ts';
+import type { CompactionStats } from './compaction/compaction-driver.ts';
 import type { Health } from './health.ts';
 import type { IntegrityStats } from './integrity/stats.ts';
 import type { Moves } from './moves/moves.ts';
@@ -35,6 +36,7 @@ export interface StoreStats {
   readonly watches?: WatchStats;
   readonly backups?: BackupStats;
   readonly integrity: Readonly<IntegrityStats>;
+  readonly compaction?: CompactionStats;
   /** Unpaused moves that are making no progress. */
   readonly stuckMoves: number;
   readonly writesThrottled: number;
@@ -73,6 +75,7 @@ export interface StatsSources {
   readonly transactions: TransactionCounts & OpenTransactionStats;
   readonly integrity: IntegrityStats;
   readonly lastBackupMs: number | undefined;
+  readonly compaction: CompactionStats;
   readonly configNumber: number;
   readonly clockAheadMs: number;
 }
@@ -133,6 +136,7 @@ export function collectStats(sources: StatsSources): StoreStats {
     applyLag,
     lagOf,
     integrity: sources.integrity,
+    compaction: sources.compaction,
     busiest: loads.busiest(BUSIEST_MAX),
   };
 }

@@ -149,6 +149,7 @@ export class StoreNode {
       transactions: { ...this.#transactionCounts, ...this.#components.transactions.stats() },
       integrity: integrity.stats,
       lastBackupMs: this.config.extensions?.lastBackup?.timeMs,
+      compaction: this.#components.compaction.stats(),
       configNumber: this.config.number,
       clockAheadMs: logClock.aheadMs,
     });

@@ -1,6 +1,7 @@
 import { GID_MAX, Reader, type Retry, type StoreId, type Writer } from '@flotilla/base';
 import type { ControlValue } from '@flotilla/ports';
 import { backupLimits } from './backup-messages.ts';
+import { type CompactionParams, type CompactionStatus, readCompactionStatus } from './compaction.ts';
 import type { ClusterPolicy } from './config.ts';
 import {
   bytes,
@@ -176,6 +177,9 @@ export interface AdminParams {
   readonly status: { readonly after: string };
   readonly transitions: TransitionsParams;
   readonly verify: VerifyParams;
+  /** Starts a compaction, or returns the one that the store is running. The result's config number is its ID. */
+  readonly compact: { readonly store: StoreId };
+  readonly compaction: CompactionParams;
   readonly upgradeStatus: Record<never, never>;
   /** Idempotent, so it needs no request id. */
   readonly finalizeUpgrade: Record<never, never>;
@@ -204,6 +208,8 @@ export interface AdminResults {
   readonly status: StatusPage;
   readonly transitions: TransitionsPage;
   readonly verify: VerifyStatus;
+  readonly compact: ChangeResult;
+  readonly compaction: CompactionStatus;
   readonly upgradeStatus: UpgradeStatus;
   readonly finalizeUpgrade: ChangeResult;
 }
@@ -372,6 +378,13 @@ export function parseAdminRequest(value: ControlValue): AdminRequest {
       return { method: request.method, params: {} };
     case 'verify':
       return { method: 'verify', params: readVerifyParams(params) };
+    case 'compact':
+      return { method: 'compact', params: { store: storeId(params.store, 'params.store') } };
+    case 'compaction':
+      return {
+        method: 'compaction',
+        params: { store: storeId(params.store, 'params.store'), id: count(params.id, 'params.id') },
+      };
     case 'transitions':
       return {
         method: 'transitions',
@@ -515,6 +528,8 @@ const results: { readonly [M in AdminMethod]: (value: ControlValue) => AdminResu
   status: readStatusPage,
   transitions: readTransitionsPage,
   verify: readVerifyStatus,
+  compact: changeResult,
+  compaction: readCompactionStatus,
   upgradeStatus: readUpgradeStatus,
   finalizeUpgrade: changeResult,
 };

@@ -20,12 +20,22 @@ export interface ReplicaTarget {
   readonly removeFirst: readonly StoreId[];
 }
 
+/** The most recently started compaction. Only its store knows whether it has ended. */
+export interface CompactionRecord {
+  /** Number of the config that started it. */
+  readonly id: number;
+  readonly storeId: StoreId;
+  /** Identifies the process that is to run it, so that a restart does not repeat it. */
+  readonly addressVersion: number;
+}
+
 /** Every delta repeats these fields, so keep them small. */
 export interface ConfigExtensions {
   /** Ascending gid. */
   readonly replicaTargets?: readonly ReplicaTarget[] | undefined;
   /** The backup that completed last. `timeMs` is the log time of its instant. */
   readonly lastBackup?: { readonly id: string; readonly timeMs: number } | undefined;
+  readonly compaction?: CompactionRecord | undefined;
 }
 
 /** Tags 1 to 127. */
@@ -55,6 +65,15 @@ const configFields: FieldTable<ConfigExtensions> = {
         removeFirst: readStoreIds(from),
       })),
   },
+  compaction: {
+    tag: 7,
+    write(out, { id, storeId, addressVersion }) {
+      out.u53(id);
+      out.text(storeId);
+      out.u53(addressVersion);
+    },
+    read: (from) => ({ id: from.u53(), storeId: from.text(64), addressVersion: from.u53() }),
+  },
 };
 
 function writeStoreIds(out: Writer, storeIds: readonly StoreId[]): void {
@@ -72,7 +91,7 @@ export interface PolicyExtensions {
   readonly autoCompact?: boolean;
   /** How long a store may be down before its replicas are rebuilt on other stores; 0 turns self-repair off. */
   readonly replaceAfterMs?: number;
-  /** Maintenance mode, which suspends self-repair. */
+  /** Maintenance mode, which suspends self-repair and automatic compaction. */
   readonly maintenance?: boolean;
 }
 

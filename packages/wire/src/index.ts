@@ -3,9 +3,11 @@ export * from './backup-items.ts';
 export * from './backup-messages.ts';
 export * from './cluster-view.ts';
 export * from './commands.ts';
+export * from './compaction.ts';
 export * from './config.ts';
 export * from './config-delta.ts';
 export {
+  type CompactionRecord,
   type ConfigExtensions,
   extendedBy,
   type PolicyExtensions,

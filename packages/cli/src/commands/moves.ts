@@ -101,24 +101,26 @@ function movesPerStoreOf(text: string): number {
   );
 }
 
-function policyOf({ auto, moveRate, movesPerStore, replaceAfter }: Options): PolicyChange {
+function policyOf({ auto, moveRate, movesPerStore, autoCompact, replaceAfter }: Options): PolicyChange {
   return {
     ...(auto === undefined ? {} : { auto: switchOf('--auto', String(auto)) }),
     ...(moveRate === undefined ? {} : { moveBytesPerSecond: rateOf(String(moveRate)) }),
     ...(movesPerStore === undefined ? {} : { movesPerStore: movesPerStoreOf(String(movesPerStore)) }),
+    ...(autoCompact === undefined ? {} : { autoCompact: switchOf('--auto-compact', String(autoCompact)) }),
     ...(replaceAfter === undefined ? {} : { replaceAfterMs: replaceAfterOf(String(replaceAfter)) }),
   };
 }
 
 const policy: CommandSpec = {
   usage: 'policy',
-  summary: 'show or set the policy for rebalancing, shard moves and self-repair',
+  summary: 'show or set the policy for rebalancing, shard moves, compaction and self-repair',
   examples: ['policy', 'policy --auto on --move-rate 16MB --moves-per-store 2'],
   options: (command: Command) => {
     command
       .option('--auto <switch>', 'automatic rebalancing: on or off')
       .option('--move-rate <rate>', 'maximum bytes per second copied to each store, or unlimited')
       .option('--moves-per-store <n>', 'maximum concurrent moves to each store')
+      .option('--auto-compact <switch>', 'automatic compaction of state files: on or off')
       .option('--replace-after <time>', 'rebuild the replicas of a store that is down for this long, or off');
   },
   async run(context, _args, options) {
@@ -138,6 +140,7 @@ const policy: CommandSpec = {
     await output.line(`auto ${now.auto ? 'on' : 'off'}`);
     await output.line(`move-rate ${rate}`);
     await output.line(`moves-per-store ${now.movesPerStore}`);
+    await output.line(`auto-compact ${now.autoCompact === true ? 'on' : 'off'}`);
     await output.line(`replace-after ${now.replaceAfterMs ? durationText(now.replaceAfterMs) : 'off'}`);
   },
 };

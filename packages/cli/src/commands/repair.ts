@@ -7,7 +7,7 @@ import { switchOf } from './arguments.ts';
 
 export const maintenance: CommandSpec = {
   usage: 'maintenance [switch]',
-  summary: 'show maintenance mode, or turn it on or off; it suspends self-repair',
+  summary: 'show maintenance mode, or turn it on or off; it suspends self-repair and automatic compaction',
   examples: ['maintenance on', 'maintenance off'],
   async run(context, args) {
     const { output } = context;
@@ -18,14 +18,16 @@ export const maintenance: CommandSpec = {
     if (output.json) await output.value({ maintenance: isOn });
     else
       await output.line(
-        isOn ? 'maintenance mode is on: self-repair is suspended' : 'maintenance mode is off',
+        isOn
+          ? 'maintenance mode is on: self-repair and automatic compaction are suspended'
+          : 'maintenance mode is off',
       );
   },
 };
 
 export const actions: CommandSpec = {
   usage: 'actions',
-  summary: 'list automatic repairs, rebuilds and rebalancing with their reasons, oldest first',
+  summary: 'list automatic repairs, rebuilds, rebalancing and compactions with their reasons, oldest first',
   examples: ['actions', 'actions --json'],
   async run(context) {
     const { output } = context;

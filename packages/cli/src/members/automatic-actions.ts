@@ -5,7 +5,7 @@ export interface AutomaticAction {
   /** Number of the config that started it. */
   readonly config: number;
   readonly atMs: number;
-  readonly kind: 'self-repair' | 'rebalance' | 'rebuild' | 'cancel';
+  readonly kind: 'self-repair' | 'rebalance' | 'rebuild' | 'cancel' | 'compact';
   readonly action: string;
   readonly reason: string;
 }
@@ -15,6 +15,7 @@ type Description = Pick<AutomaticAction, 'kind' | 'action' | 'reason'>;
 /** Causes are replicated state, so their wording is fixed by the cluster format and also identifies earlier actions. */
 const causes: readonly (readonly [RegExp, (...parts: string[]) => Description])[] = [
   [/^self-repair: (.+?): (.+)$/, (action, reason) => ({ kind: 'self-repair', action, reason })],
+  [/^(compact .+?): (.+)$/, (action, reason) => ({ kind: 'compact', action, reason })],
   [
     /^rebalance$/,
     () => ({

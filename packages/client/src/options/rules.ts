@@ -142,6 +142,11 @@ export const adminPlanRules: OptionRules = {
   suggest: () => 'use { plan: true } for a dry run, and pass several values as one array',
 };
 
+export const compactRules: OptionRules = {
+  names: ['onProgress', ...call],
+  harmful: adviceByName({ 'a compaction has no dry run, and would be executed': PREVIEWS }),
+};
+
 export const restoreRules: OptionRules = {
   names: ['from', 'id', 'revisionFloor', 'onProgress', ...call],
   essential: ['from', 'id', 'revisionFloor'],

@@ -12,6 +12,7 @@ import {
 import { CONTROLLER_ENTRY_FORMAT, controllerLimits } from '../format.ts';
 import { decodeLoads } from '../planner/loads.ts';
 import {
+  type CompactCommand,
   type ControllerCommand,
   type ControllerRequest,
   REPORT_BYTES,
@@ -139,6 +140,11 @@ function policyExtensions(value: ControlValue, where: string): PolicyExtensions 
   };
 }
 
+function fileUsage(value: ControlValue): CompactCommand['usage'] {
+  const { fileBytes, freeBytes } = fields(value, 'usage');
+  return { fileBytes: count(fileBytes, 'usage.fileBytes'), freeBytes: count(freeBytes, 'usage.freeBytes') };
+}
+
 /** Validates the loads now, so that executing the command cannot fail to decode them. */
 function loadColumn(value: ControlValue, where: string): Uint8Array {
   if (!(value instanceof Uint8Array)) throw invalidField(where, 'a column of loads');
@@ -241,6 +247,15 @@ export function parseControllerCommand(
         kind,
         id: text(from.id, 'id', backupLimits.idLength, 1),
         timeMs: count(from.timeMs, 'timeMs'),
+      };
+    case 'compact':
+      if (format < 2) break;
+      return {
+        kind,
+        store: storeId(from.store, 'store'),
+        addressVersion: count(from.addressVersion, 'addressVersion'),
+        after: count(from.after, 'after'),
+        usage: optional(from.usage, fileUsage),
       };
     case 'cancelReplace':
       return { kind: 'cancelReplace', gid: count(from.gid, 'gid', GID_MAX) };

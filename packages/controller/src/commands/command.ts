@@ -133,6 +133,18 @@ export interface RecordBackupCommand {
   readonly timeMs: number;
 }
 
+/** Tells a store to compact its state file. Since format 2. */
+export interface CompactCommand {
+  readonly kind: 'compact';
+  readonly store: StoreId;
+  /** Identifies the store's current process. */
+  readonly addressVersion: number;
+  /** The ID of the latest compaction, which the leader has found to be over; 0 if there was none. */
+  readonly after: number;
+  /** The reason for an automatic compaction; undefined for an operator's. */
+  readonly usage: { readonly fileBytes: number; readonly freeBytes: number } | undefined;
+}
+
 /** Cancels a group's open membership change, unless it is past its commit point. */
 export interface CancelReplaceCommand {
   readonly kind: 'cancelReplace';
@@ -179,6 +191,7 @@ export type ControllerCommand =
   | SetReplicasCommand
   | RepairCommand
   | RecordBackupCommand
+  | CompactCommand
   | CancelReplaceCommand
   | DrainCommand
   | ForgetCommand
@@ -195,6 +208,7 @@ export interface ControllerRequest {
 export function entryFormatOf(command: ControllerCommand): number {
   if (command.kind === 'setReplicas' || command.kind === 'repair') return 2;
   if (command.kind === 'recordBackup') return 2;
+  if (command.kind === 'compact') return 2;
   if (command.kind === 'policy' && command.extensions !== undefined) return 2;
   return ('format' in command ? command.format : undefined) ?? CONTROLLER_ENTRY_FORMAT;
 }

@@ -6,6 +6,7 @@ import { setReplicas } from '../membership/set-replicas.ts';
 import { registerStore } from '../membership/stores.ts';
 import { bootstrap } from './bootstrap.ts';
 import type { ControllerCommand } from './command.ts';
+import { compact } from './compact.ts';
 import { type ControllerView, type Decision, refused } from './decision.ts';
 import { join } from './join.ts';
 import { leave } from './leave.ts';
@@ -53,6 +54,8 @@ export function decide(view: ControllerView, command: ControllerCommand): Decisi
       return repair(view.config, command);
     case 'recordBackup':
       return recordBackup(view.config, command);
+    case 'compact':
+      return compact(view.config, command);
     case 'cancelReplace':
       return cancelReplace(view.config, command.gid);
     case 'drain':

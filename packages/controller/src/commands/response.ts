@@ -32,6 +32,8 @@ export type RefusalCode =
   | 'too-few-stores'
   /** The store holds replicas or is the target of a replacement. */
   | 'store-in-use'
+  /** Only one store compacts at a time. */
+  | 'compaction-running'
   | 'unknown-group'
   | 'unknown-shard'
   /** No such move is open. */

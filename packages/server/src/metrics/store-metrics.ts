@@ -376,6 +376,30 @@ export const metricAreas: readonly MetricArea[] = [
       ({ stats }) => stats.moves.pauseMs,
     ],
   ]),
+  area('Compaction', [
+    ['state_file_bytes', 'Size of the state file.', ({ stats }) => stats.compaction?.fileBytes ?? 0],
+    [
+      'state_file_free_bytes',
+      'Free pages in the state file, which a compaction returns to the file system.',
+      ({ stats }) => stats.compaction?.freeBytes ?? 0,
+    ],
+    [
+      'compacting',
+      '1 while this store compacts its state file.',
+      ({ stats }) => Number(stats.compaction?.isRunning === true),
+    ],
+    [
+      'compactions_total',
+      'Compactions of the state file, by result.',
+      ({ stats }) => Object.entries(stats.compaction?.results ?? {}),
+      'result',
+    ],
+    [
+      'compaction_reclaimed_bytes_total',
+      'Bytes by which compactions have shrunk the state file.',
+      ({ stats }) => stats.compaction?.reclaimedBytes ?? 0,
+    ],
+  ]),
   area('Integrity', [
     [
       'scrub_bytes_total',

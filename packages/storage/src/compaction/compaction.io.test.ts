@@ -141,6 +141,30 @@ test('writes during repeated compactions reach the new file', async () => {
   }
 });
 
+test('a crash after any step or after the rename leaves the last checkpoint', async () => {
+  const state = await new Fixture().fill();
+  const images: { readonly image: Fixture; readonly expected: Map<string, string> }[] = [];
+  let durable = new Map(state.model);
+  const crash = (): void => {
+    images.push({ image: state.image(`image-${images.length}`), expected: durable });
+  };
+  vi.spyOn(directorySync, 'syncDirectory').mockImplementationOnce(async () => crash());
+  const failure = await state.compact(({ phase }) => {
+    if (phase !== 'copying') return;
+    crash();
+    state.put(images.length, 900, 255);
+    const committed = new Map(state.model);
+    void state.commit().then(() => {
+      durable = committed;
+    });
+  });
+  expect(failure).toBeUndefined();
+  expect(images).toHaveLength(4);
+  for (const { image, expected } of images) expect(contents(image.store)).toEqual(expected);
+  await state.commit();
+  expect(contents(state.image('last').store)).toEqual(state.model);
+});
+
 test('records written ahead of a checkpoint are still discarded by a crash after compaction', async () => {
   const state = await new Fixture(undefined, 3_600_000).fill();
   const durable = new Map(state.model);

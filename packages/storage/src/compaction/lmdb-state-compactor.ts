@@ -60,7 +60,8 @@ export class LmdbStateCompactor implements StateCompactor {
   usage(): StateFileUsage {
     const environment = this.#source.environment();
     const fileBytes = environment.file.usedBytes;
-    return { fileBytes, freeBytes: Math.min(environment.idleBytes(), fileBytes) };
+    const roomBytes = Math.max(0, this.#source.vacantBytes() - compactionLimits.reserveBytes);
+    return { fileBytes, freeBytes: Math.min(environment.idleBytes(), fileBytes), roomBytes };
   }
 
   compact(onProgress: OnProgress, done: (failure: CompactionFailure | undefined) => void): void {

@@ -1,5 +1,6 @@
 import { DecodeError, type StoreId } from '@flotilla/base';
 import {
+  type CompactCommand,
   type ControllerCommand,
   type ControllerGroup,
   encodeControllerEntry,
@@ -182,6 +183,13 @@ export class Changes {
     const replica = this.#leader();
     if (replica !== undefined)
       this.#propose(replica, command, '', `store ${this.#options.storeId}, by policy`, () => {});
+  }
+
+  /** Needs no request ID, because a retry finds the compaction in progress or harmlessly repeats it. */
+  compact(command: CompactCommand, author: string, reply: Respond): void {
+    const replica = this.#leader();
+    if (replica === undefined) reply(leaderChanged('its leader just changed'));
+    else this.#propose(replica, command, '', author, reply);
   }
 
   /** The store must be stopped first, or it would register again immediately and receive replicas. */
@@ -385,7 +393,7 @@ function leaderChanged(why: string): AdminReply {
   return failure('no-leader', `the controller group cannot accept the change now: ${why}`, 'backoff');
 }
 
-function notFinalized(): AdminReply {
+export function notFinalized(): AdminReply {
   const advice = 'upgrade all stores, then run flotilla upgrade finalize';
   return failure('upgrade-not-finalized', `this change needs cluster format 2: ${advice}`);
 }

@@ -21,6 +21,8 @@ import {
   parseAdminResult,
   readDigestRequest,
 } from '@flotilla/wire';
+import { CompactionAdmin } from '../compaction/compaction-admin.ts';
+import type { CompactionDriver } from '../compaction/compaction-driver.ts';
 import type { Health } from '../health.ts';
 import type { Integrity } from '../integrity/integrity.ts';
 import type { StoreFormat } from '../upgrade/store-format.ts';
@@ -74,6 +76,7 @@ export interface AdminRouterOptions {
   readonly watch: MoveStallDetector;
   readonly health: Health;
   readonly integrity: Integrity;
+  readonly compaction: CompactionDriver;
 }
 
 /**
@@ -81,6 +84,7 @@ export interface AdminRouterOptions {
  * Forwarding is bounded in hops and time.
  */
 export class AdminRouter {
+  readonly compactions: CompactionAdmin;
   readonly #options: AdminRouterOptions;
   readonly #relay: Relay;
   readonly #survey: Survey;
@@ -98,6 +102,12 @@ export class AdminRouter {
       reports: (done) => this.reports(done),
     });
     this.#upgrades = new UpgradeAdmin({ ...options, survey: this.#survey, changes: this.#changes });
+    this.compactions = new CompactionAdmin({
+      ...options,
+      survey: this.#survey,
+      relay: this.#relay,
+      changes: this.#changes,
+    });
   }
 
   /** Handles a client's request. Returns false, after replying with an error, if it is malformed. */
@@ -135,7 +145,10 @@ export class AdminRouter {
     try {
       const value = objectOf(codec.decode(payload));
       const isSurvey =
-        value.internal === 'report' || value.internal === 'moves' || value.internal === 'formats';
+        value.internal === 'report' ||
+        value.internal === 'moves' ||
+        value.internal === 'formats' ||
+        value.internal === 'compaction';
       if (isSurvey && typeof value.about === 'string' && value.about !== this.#options.storeId) {
         const { about } = value;
         this.#survey.relay(value, about, hops, (payload) => {
@@ -148,6 +161,8 @@ export class AdminRouter {
         reply(success({ report: encodeMovesReport(this.#ownMoves(value.all === true)) }));
       } else if (value.internal === 'formats') {
         reply(this.#upgrades.report(value.raiseTo));
+      } else if (value.internal === 'compaction') {
+        reply(this.compactions.report());
       } else if (value.internal === 'digests') {
         reply(this.#options.integrity.digests(readDigestRequest(value)));
       } else if (value.internal === 'command') {
@@ -240,6 +255,12 @@ export class AdminRouter {
         if (request.params.store === this.#options.storeId)
           this.#options.integrity.verify(request.params, reply);
         else this.#relay.toStore(request.params.store, { ...request, author }, hops, reply);
+        return;
+      case 'compact':
+        this.compactions.start(request.params.store, author, hops, reply);
+        return;
+      case 'compaction':
+        this.compactions.progress(request.params, hops, reply);
         return;
       case 'transitions':
         this.#transitions(request, author, hops, reply);

@@ -8,6 +8,7 @@ import { LoadMeter } from '../admin/status/load-meter.ts';
 import { collectUsage } from '../admin/status/usage.ts';
 import { VitalsCollector } from '../admin/status/vitals-collector.ts';
 import { Bootstrapper } from '../bootstrap/bootstrapper.ts';
+import { CompactionDriver } from '../compaction/compaction-driver.ts';
 import type { ConfigHolder } from '../config/holder.ts';
 import { ConfigSubscriber } from '../config/subscriber.ts';
 import { Health } from '../health.ts';
@@ -50,6 +51,7 @@ export class StoreComponents {
   readonly transactions: TransactionRecovery;
   readonly forwarding: Forwarding;
   readonly integrity: Integrity;
+  readonly compaction: CompactionDriver;
 
   readonly peers: PeerSelector;
   readonly bootstrapper: Bootstrapper;
@@ -106,6 +108,7 @@ export class StoreComponents {
       reconcileReplicas: () => this.replicas.reconcile(),
       commitFailed,
     });
+    this.compaction = new CompactionDriver(context, commitFailed);
 
     // Membership and placement
     this.peers = new PeerSelector(context);
@@ -155,6 +158,7 @@ export class StoreComponents {
       format: this.format,
       forwarding: () => this.forwarding,
       integrity: this.integrity,
+      compaction: this.compaction,
       health: this.health,
       loads: this.loads,
       watch: this.moveStalls,

@@ -34,6 +34,8 @@ export function createDrivers(context: StoreContext, components: StoreComponents
     new MemberDriver({ ...context, mayRestartRebuild: (gid) => integrity.mayRestartRebuild(gid) }),
     integrity,
     components.repair,
+    components.compaction,
+    ...(context.ports.stateCompactor === undefined ? [] : [admin.compactions]),
     new ExpiryDriver({ ...context, nowStamp: () => logClock.nowMs() }),
     components.relay,
     components.transactions,

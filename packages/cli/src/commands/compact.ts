@@ -1,0 +1,35 @@
+import { formatBytes } from '@flotilla/base';
+import type { CommandSpec } from '../command-spec.ts';
+import { interrupted, untilSignal } from '../moves/until-signal.ts';
+import { Progress } from '../text/progress.ts';
+
+export const compactCommand: CommandSpec = {
+  usage: 'compact <store>',
+  summary: "return the free space in a store's state file to the file system, while the store serves",
+  examples: ['compact s1', 'compact s1 --json'],
+  async run(context, args) {
+    const { output } = context;
+    const database = await context.database();
+    const progress = new Progress(output, 'KiB');
+    const result = await untilSignal(async (signal) => {
+      try {
+        return await database.compact(args[0] as string, {
+          signal,
+          onProgress: ({ done, total, copiedBytes }) =>
+            progress.update(done, total, Math.round(copiedBytes / 1024)),
+        });
+      } catch (error) {
+        if (!signal.aborted) throw error;
+        throw interrupted('the compaction continues in the background: run the command again to follow it');
+      } finally {
+        progress.clear();
+      }
+    });
+    const { store, bytesBefore, bytesAfter } = result;
+    if (output.json) await output.value(result);
+    else
+      await output.line(
+        `compacted the state file of ${store} from ${formatBytes(bytesBefore)} to ${formatBytes(bytesAfter)}`,
+      );
+  },
+};

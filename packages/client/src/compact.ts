@@ -1,0 +1,27 @@
+import type { CompactionStatus } from '@flotilla/wire';
+import type { CallOptions } from './promise-operations.ts';
+
+export type CompactProgress = Pick<CompactionStatus, 'phase' | 'done' | 'total' | 'copiedBytes'>;
+
+export interface CompactOptions extends CallOptions {
+  readonly onProgress?: (progress: CompactProgress) => void;
+}
+
+export interface CompactResult {
+  readonly store: string;
+  /** The size of the state file. */
+  readonly bytesBefore: number;
+  readonly bytesAfter: number;
+}
+
+/** Polls until the compaction is done. The store paces the polls by delaying its replies. */
+export async function followCompaction(
+  poll: () => Promise<CompactionStatus>,
+  onProgress: CompactOptions['onProgress'],
+): Promise<Omit<CompactResult, 'store'>> {
+  for (;;) {
+    const { bytesBefore, bytesAfter, ...progress } = await poll();
+    onProgress?.(progress);
+    if (progress.phase === 'done') return { bytesBefore, bytesAfter };
+  }
+}
