@@ -39,7 +39,8 @@ const suites = {
   // Single flipped bits in the files of a real store.
   'bit-flips': [bootstrap('test/bit-flips/main.ts', '--flips', '1000', '--seed', seed)],
   simulator: [bootstrap(sim, '--seed', seed, '--seeds', '300', '--seconds', '30')],
-  // Transactions and watches under the same faults, with crashing clients.
+  // Transactions, watches and backups under the same faults, with crashing clients. Half the seeds also change replica
+  // counts and run self-repair.
   coordination: [
     bootstrap(
       sim,

@@ -11,7 +11,7 @@ function run(options: SimulationOptions) {
   return result;
 }
 
-test('transactions and watches keep their guarantees through faults, moves and an upgrade', {
+test('transactions, watches and backups keep their guarantees through faults, moves and an upgrade', {
   timeout: 300_000,
 }, () => {
   const results = [0, 1, 2].map((at) =>
@@ -23,6 +23,8 @@ test('transactions and watches keep their guarantees through faults, moves and a
     'unsupported',
     'watchEvents',
     'resumedWatches',
+    'backups',
+    'backupIntents',
     'clientCrashes',
     'clientPauses',
   ] as const)

@@ -41,7 +41,7 @@ export class EntryWatch {
         this.onStep(store, stepOf(data), replica.isLeader);
         if (isFirst) this.onFirst(group, data);
       } else if (isFirst) {
-        for (const change of changes) this.#world.onRecordChange?.(change);
+        for (const listener of this.#world.recordListeners) for (const change of changes) listener(change);
       }
     }
     const name = groupNameText(group);

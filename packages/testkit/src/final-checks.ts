@@ -239,6 +239,17 @@ export class FinalChecks {
     );
   }
 
+  /** Checks that a backup succeeds. It replaces the marks of a crashed client, which would delay moves. */
+  endBackups(load: CoordinationLoad): void {
+    const unfinished = load.finishBackups(this.#client);
+    if (unfinished() === 0) return;
+    this.#begin();
+    this.#within(
+      () => unfinished() === 0,
+      () => 'no backup succeeded',
+    );
+  }
+
   /** A group joins, and then all groups are balanced. */
   balance(): void {
     this.#begin();

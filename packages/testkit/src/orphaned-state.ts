@@ -23,7 +23,7 @@ export function findLeftovers(store: SimStore, config: ClusterConfig): string {
 
 /**
  * A group must serve its own shards at their current epoch, keep at most a fence for the others, and have no open
- * transactions.
+ * transactions or marks.
  */
 function* shardLeftovers({ node, losses }: SimStore, config: ClusterConfig): Generator<string> {
   for (const { machine, group, raftId } of node?.host.replicas() ?? []) {
@@ -31,6 +31,7 @@ function* shardLeftovers({ node, losses }: SimStore, config: ClusterConfig): Gen
     const { intents, decisions } = machine.transactions.open();
     for (const { shard } of intents) yield `an intent locks keys of shard ${shard}`;
     for (const { shard } of decisions) yield `a decision remains in shard ${shard}`;
+    if (machine.backups.usage().marks > 0) yield `group ${groupNameText(group)} has marks of a backup`;
     for (const [number, { owner, epoch }] of config.shards.entries()) {
       const shard = machine.shard(number);
       const where = `group ${groupNameText(group)}, shard ${number}`;

@@ -71,6 +71,7 @@ export function formatCoordination(counts: CoordinationCounts): string {
     `${counts.unknownCommits} unknown`,
     `${counts.unsupported} unsupported`,
     `${counts.watchEvents} watch events (${counts.resumedWatches} resumptions)`,
+    `${counts.backups} backups (${counts.backupIntents} intents in them, ${counts.failedBackups} more failed)`,
     `${counts.clientCrashes} client crashes`,
     `${counts.clientPauses} client pauses`,
   ].join(', ');

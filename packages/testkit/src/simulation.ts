@@ -265,6 +265,7 @@ class Simulation {
     });
     checks.answer([...this.#workers, ...this.#operators]);
     const isMoving = this.#options.movesMs !== undefined;
+    if (this.#coordination !== undefined) checks.endBackups(this.#coordination);
     if (isMoving) checks.endMoves();
     if (core.frozen.size > 0) {
       core.end();
@@ -328,6 +329,8 @@ class Simulation {
     const { clients = CLIENTS, workersPerClient = CALLERS, sabotage } = this.#options;
     const { thinkMs, bursts } = this.#schedule.shape;
     const few = sequentialKeySpace(this.#schedule.shape);
+    const backups = this.#coordination?.startBackups();
+    if (backups !== undefined) this.#workers.push(backups);
     for (let number = 1; number <= clients; number++) {
       if (this.#coordination !== undefined) {
         this.#workers.push(this.#coordination.startClient(`c${number}`, workersPerClient, thinkMs));

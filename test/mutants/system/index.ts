@@ -1,3 +1,4 @@
+import { backups } from './backups.ts';
 import { budgets } from './budgets.ts';
 import { configs } from './configs.ts';
 import { durability } from './durability.ts';
@@ -26,4 +27,5 @@ export const sabotages: readonly Sabotage[] = [
   ...budgets,
   ...transactions,
   ...watches,
+  ...backups,
 ];

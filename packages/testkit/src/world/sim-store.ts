@@ -225,7 +225,7 @@ export class SimStore {
     );
     const state =
       checkpointMs === undefined ? this.#state : new MemoryTableStore(this.#state, timers, checkpointMs);
-    const changes = world.onRecordChange === undefined ? undefined : new RecordChanges();
+    const changes = world.recordListeners.length === 0 ? undefined : new RecordChanges();
     const stateStore = new ObservedStateStore(state, watch, gate, changes);
     const node = new StoreNode(
       {

@@ -37,8 +37,8 @@ export class SimWorld {
   readonly rare: SimFailpoints;
   /** How often each event was logged, by any node. */
   readonly logged: Map<string, number> = new Map();
-  /** Receives each change that a command or an expiry makes, once. Set it before the stores start. */
-  onRecordChange: ((change: RecordChange) => void) | undefined;
+  /** Each receives every change that a command or an expiry makes, once. Add them before the stores start. */
+  readonly recordListeners: ((change: RecordChange) => void)[] = [];
 
   constructor(seed: number) {
     this.seed = seed;

@@ -23,6 +23,11 @@ export interface CoordinationCounts {
   unsupported: number;
   watchEvents: number;
   resumedWatches: number;
+  /** Completed and checked. */
+  backups: number;
+  failedBackups: number;
+  /** Intents of unfinished transactions in the completed backups. */
+  backupIntents: number;
   clientCrashes: number;
   clientPauses: number;
 }
@@ -37,6 +42,9 @@ export function emptyCounts(): CoordinationCounts {
     unsupported: 0,
     watchEvents: 0,
     resumedWatches: 0,
+    backups: 0,
+    failedBackups: 0,
+    backupIntents: 0,
     clientCrashes: 0,
     clientPauses: 0,
   };

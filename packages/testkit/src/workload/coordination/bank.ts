@@ -1,3 +1,4 @@
+import type { CutRecord } from '../../checkers/backup-cut.ts';
 import { CheckFailure } from '../../checkers/failure.ts';
 import type { Activity } from './activity.ts';
 import { type Caller, type Found, formatFound } from './caller.ts';
@@ -36,6 +37,17 @@ export class Bank implements Activity {
 
   *finish(caller: Caller): Task {
     for (const branch of BRANCHES) while (!(yield* audit(caller, branch)));
+  }
+}
+
+/** Checks the totals of all branches in a complete copy of the data. */
+export function checkBranches(reader: string, records: ReadonlyMap<string, CutRecord>): void {
+  for (const branch of BRANCHES) {
+    const accounts = branch.accounts.map((key) => {
+      const record = records.get(key);
+      return record?.value === undefined ? undefined : { ...record, key, value: record.value };
+    });
+    checkTotal(reader, branch, accounts);
   }
 }
 

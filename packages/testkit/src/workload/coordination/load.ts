@@ -5,6 +5,7 @@ import type { SimWorld } from '../../world/sim-world.ts';
 import type { Recorder } from '../recorder.ts';
 import { type Activity, type CoordinationCounts, emptyCounts } from './activity.ts';
 import { Application, attempt } from './application.ts';
+import { Backups } from './backups.ts';
 import { Bank } from './bank.ts';
 import { Caller, type CallerContext } from './caller.ts';
 import { Fencing } from './fencing.ts';
@@ -14,13 +15,25 @@ import { runTask, type Task } from './task.ts';
 import { Watches } from './watches.ts';
 import type { Workload } from './workloads.ts';
 
-const activityOf: Record<Exclude<Workload, 'plain' | 'coordination'>, (world: SimWorld) => Activity> = {
+const activityOf: Record<
+  Exclude<Workload, 'plain' | 'coordination' | 'backup'>,
+  (world: SimWorld) => Activity
+> = {
   bank: () => new Bank(),
   append: () => new Lists(),
   skew: () => new Shifts(),
   fencing: () => new Fencing(),
   watch: (world) => new Watches(world),
 };
+
+/** Mean pause between two backups of one caller. */
+const BACKUP_PAUSE_MS = 500;
+
+function makersOf(workload: Exclude<Workload, 'plain'>): readonly ((world: SimWorld) => Activity)[] {
+  if (workload === 'coordination') return Object.values(activityOf);
+  // Transfers, and every kind of plain write.
+  return workload === 'backup' ? [activityOf.bank, activityOf.watch] : [activityOf[workload]];
+}
 
 export interface CoordinationLoadOptions {
   readonly workload: Exclude<Workload, 'plain'>;
@@ -36,23 +49,34 @@ export class CoordinationLoad {
   readonly #options: CoordinationLoadOptions;
   readonly #context: CallerContext;
   readonly #activities: readonly Activity[];
+  /** Empty if the workload takes no backups. */
+  readonly #backups: readonly Activity[];
 
   constructor(options: CoordinationLoadOptions) {
     const { workload, cluster, recorder, upgrades } = options;
     this.#options = options;
     this.#context = { recorder, events: cluster.world.events, counts: this.counts, upgrades };
-    const makers = workload === 'coordination' ? Object.values(activityOf) : [activityOf[workload]];
-    this.#activities = makers.map((make) => make(cluster.world));
+    this.#activities = makersOf(workload).map((make) => make(cluster.world));
+    this.#backups = workload === 'coordination' || workload === 'backup' ? [new Backups(cluster.world)] : [];
   }
 
   startClient(name: string, callers: number, thinkMs: number): Application {
+    return this.#start(name, this.#activities, callers, thinkMs);
+  }
+
+  /** Backups have a client of their own, which crashes less often than the others. */
+  startBackups(): Application | undefined {
+    return this.#backups.length === 0 ? undefined : this.#start('backup', this.#backups, 2, BACKUP_PAUSE_MS);
+  }
+
+  #start(name: string, activities: readonly Activity[], callers: number, thinkMs: number): Application {
     const { cluster, random } = this.#options;
     return new Application({
       name,
       cluster,
       random: random.fork(name),
       context: this.#context,
-      activities: this.#activities,
+      activities,
       callers,
       thinkMs,
     });
@@ -60,13 +84,22 @@ export class CoordinationLoad {
 
   /** Starts the final checks of all activities. Returns a function that counts the unfinished ones. */
   finish(client: SimClient): () => number {
+    return this.#finish(client, [...this.#activities, ...this.#backups]);
+  }
+
+  /** Like {@link finish}, for backups only. */
+  finishBackups(client: SimClient): () => number {
+    return this.#finish(client, this.#backups);
+  }
+
+  #finish(client: SimClient, activities: readonly Activity[]): () => number {
     const { id, timers } = client;
-    let left = this.#activities.length;
+    let left = activities.length;
     function* finish(activity: Activity, caller: Caller): Task {
       while (!(yield* attempt(activity.finish(caller))));
       left--;
     }
-    for (const [at, activity] of this.#activities.entries()) {
+    for (const [at, activity] of activities.entries()) {
       const name = `${id}.${at + 1}`;
       const caller = new Caller(name, client, this.#options.random.fork(name), this.#context);
       // A call can fail at once, so time must pass between the steps.

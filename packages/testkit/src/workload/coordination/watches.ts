@@ -114,11 +114,11 @@ export class Watches implements Activity {
 
   constructor(world: SimWorld) {
     const history = new Map<number, RecordChange[]>();
-    world.onRecordChange = (change) => {
+    world.recordListeners.push((change) => {
       const changes = history.get(change.shard) ?? [];
       changes.push(change);
       history.set(change.shard, changes);
-    };
+    });
     this.#subscriptions = FILTERS.map(([kind, key]) => new Subscription(kind, key, history));
   }
 

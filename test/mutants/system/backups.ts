@@ -1,0 +1,103 @@
+import { changeOf } from '../named/mutant.ts';
+import { type Row, type Sabotage, type Script, sabotagesOf, type World } from './sabotage.ts';
+
+const items = changeOf('kv/system/system-items.ts');
+const pages = changeOf('kv/backup/page-reader.ts');
+const records = changeOf('kv/records/record-table.ts');
+const restore = changeOf('kv/restore/applier.ts');
+const rounds = changeOf('client/core/backup/cut-rounds.ts');
+const service = changeOf('store/backup/backup-service.ts');
+const source = changeOf('kv/moves/source.ts');
+const table = changeOf('kv/backup/backup-table.ts');
+
+/** Three stores and two groups. Only the clients have faults. */
+const backup: World = { workload: 'backup', seconds: 3, thinkMs: 20, faults: [] };
+/** A group that answers late outlasts the write holds of the others. */
+const delayed: World = { ...backup, seconds: 6, faults: ['pause', 'leader-pause', 'leader-crash', 'slow'] };
+
+const cluster: Script = { test: 'test/store/backup-cut.test.ts' };
+
+const rows: readonly Row[] = [
+  [
+    'backup-not-confirmed',
+    'a cut counts only if no revision has changed since its mark',
+    ['backup', 'bank'],
+    delayed,
+    rounds('position.revision !== mark.revision', 'position.revision < mark.revision'),
+  ],
+  [
+    'backup-misses-overwritten-records',
+    'a write to a marked shard saves the former record',
+    ['backup'],
+    backup,
+    records(
+      'stored.length);\n    if (shard.mark !== undefined) this.#saveImage(shard.mark);',
+      'stored.length);',
+    ),
+  ],
+  [
+    'backup-misses-removed-records',
+    'a removal from a marked shard saves the record',
+    ['backup'],
+    backup,
+    records('_WEIGHT));\n    if (shard.mark !== undefined) this.#saveImage(shard.mark);', '_WEIGHT));'),
+  ],
+  [
+    'backup-includes-later-records',
+    'pages skip the records that were created after the mark',
+    ['backup'],
+    backup,
+    pages('recordVersion(stored) <= revision', 'recordVersion(stored) > 0'),
+  ],
+  [
+    'backup-misses-resolved-intents',
+    'a marked shard saves an intent before it is resolved',
+    ['bank'],
+    backup,
+    items('name[0] === SystemItemType.intent || name[0]', 'name[0]'),
+  ],
+  [
+    'backup-misses-dropped-decisions',
+    'a marked shard saves a decision before it is dropped',
+    ['bank'],
+    backup,
+    items(' || name[0] === SystemItemType.decision', ''),
+  ],
+  [
+    'backup-includes-later-decisions',
+    'pages skip the intents and decisions that were created after the mark',
+    ['bank'],
+    backup,
+    pages('systemItemRevision(stored) <= revision', 'systemItemRevision(stored) > 0'),
+  ],
+  [
+    'backup-lets-marked-shards-move',
+    'a marked shard answers a freeze with busy',
+    ['delays the move'],
+    cluster,
+    source('if (shard.mark !== undefined) return { answer: MoveAnswer.busy };', 'shard.mark = undefined;'),
+  ],
+  [
+    'backup-holds-writes-without-a-limit',
+    'a write hold ends even if its client never confirms',
+    ['bounded time'],
+    cluster,
+    service('owner.now() + backupLimits.hold', 'owner.now() + 10 * backupLimits.hold'),
+  ],
+  [
+    'backup-marks-a-restoring-shard',
+    'a shard that is being restored cannot be marked',
+    ['excludes a restore'],
+    cluster,
+    table('serving.some(isRestoring)', 'serving.some(isRestoring) && attempt === 0'),
+  ],
+  [
+    'backup-ignored-by-a-restore',
+    'a restore does not begin in a marked shard',
+    ['excludes a restore'],
+    cluster,
+    restore('if (shard.mark !== undefined) return MARKED;', ''),
+  ],
+];
+
+export const backups: readonly Sabotage[] = sabotagesOf(rows);
