@@ -40,7 +40,10 @@ const rows: readonly Row[] = [
     'a removal from a marked shard saves the record',
     ['backup'],
     backup,
-    records('_WEIGHT));\n    if (shard.mark !== undefined) this.#saveImage(shard.mark);', '_WEIGHT));'),
+    records(
+      'REMOVED_PER_WEIGHT));\n    if (shard.mark !== undefined) this.#saveImage(shard.mark);',
+      'REMOVED_PER_WEIGHT));',
+    ),
   ],
   [
     'backup-includes-later-records',

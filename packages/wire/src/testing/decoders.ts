@@ -1,4 +1,11 @@
 import { EMPTY_BYTES, MessageKind, Reader, utf8Encode, Writer, Xxh64 } from '@flotilla/base';
+import { writeBackupPage } from '../backup-items.ts';
+import {
+  BackupStep,
+  readBackupPageResult,
+  readBackupRequest,
+  writeBackupRequest,
+} from '../backup-messages.ts';
 import { emptyCommand, Op, readCommand, writeCommand } from '../commands.ts';
 import { type ClusterConfig, defaultPolicy, newGroupRecord, readConfig, writeConfig } from '../config.ts';
 import { diffConfig, readConfigDelta, writeConfigDelta } from '../config-delta.ts';
@@ -387,6 +394,33 @@ export const decoders: readonly Decoder[] = [
       backupId: 'b1',
       position: 2,
       records: [{ key: utf8Encode('k'), version: 4, createVersion: 3, expiresAt: 5, value: utf8Encode('v') }],
+    }),
+  ],
+  [
+    'backup request',
+    (bytes) => readBackupRequest(new Reader(bytes)),
+    written((out) => {
+      const cursor = utf8Encode('k');
+      writeBackupRequest(out, {
+        step: BackupStep.page,
+        attempt: 1,
+        shard: 2,
+        revision: 4,
+        valuesAbove: 3,
+        cursor,
+      });
+    }),
+  ],
+  [
+    'backup page',
+    (bytes) => readBackupPageResult(new Reader(bytes)),
+    written((out) => {
+      const bytes = utf8Encode('k');
+      writeBackupPage(out, {
+        records: [{ key: bytes, version: 4, createVersion: 3, expiresAt: 5, value: bytes }],
+        systemItems: [{ type: 'intent', id: bytes, revision: 2, payload: bytes }],
+      });
+      out.bytes16(bytes);
     }),
   ],
   [
