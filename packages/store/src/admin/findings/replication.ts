@@ -52,7 +52,7 @@ function maintenanceMode({ config, addProblem }: FindingContext): void {
   addProblem({
     severity: 'advice',
     what: 'maintenance mode is on',
-    evidence: 'the replicas of a store that is down are not rebuilt',
+    evidence: 'the replicas of a store that is down are not rebuilt, and no store is compacted automatically',
     next: 'turn it off when the work is finished',
     command: 'flotilla maintenance off',
   });
