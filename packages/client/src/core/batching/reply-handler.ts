@@ -9,7 +9,7 @@ import {
 import { type RetryReason, retryReasons } from '../failure.ts';
 import { BY_KEY, type Operation, Phase, WriteOperation } from '../operations/operation.ts';
 import { tuning } from '../options.ts';
-import { fullJitterMs, seekDelayMs, throttleDelayMs } from '../retry/backoff.ts';
+import { conflictDelayMs, fullJitterMs, seekDelayMs, throttleDelayMs } from '../retry/backoff.ts';
 import { isReachable } from '../routing/targets.ts';
 import type { Batch, BatchOwner } from './batch.ts';
 import { failExpired } from './collect.ts';
@@ -209,15 +209,20 @@ export class ReplyHandler implements BatchOwner {
       dispatcher.pause(operation, retryAfterMs + this.#jitter(operation), retryReasons.restoring);
       return;
     }
+    if (retryAfterMs === transactionLimits.lockedRetry) {
+      // The backoff stays short: the operation that has waited longest is next, and the others wait for it.
+      const delayMs = retryAfterMs + conflictDelayMs(dispatcher.ports.random, operation.pauses++);
+      dispatcher.pause(operation, delayMs, retryReasons.locked);
+      return;
+    }
     let delayMs = retryAfterMs;
     const now = this.#now();
-    const isLocked = retryAfterMs === transactionLimits.lockedRetry;
-    batch.isBehind ||= !isLocked;
+    batch.isBehind = true;
     if (operation.arrivingSinceMs < 0) operation.arrivingSinceMs = now;
     const elapsedMs = now - operation.arrivingSinceMs;
     if (elapsedMs >= tuning.arrival)
       delayMs = Math.max(delayMs, seekDelayMs(dispatcher.ports.random, elapsedMs));
-    dispatcher.pause(operation, delayMs, isLocked ? retryReasons.locked : retryReasons.notReady);
+    dispatcher.pause(operation, delayMs, retryReasons.notReady);
   }
 
   /** Both halves inherit the session rows, so a write keeps its sequence number. */

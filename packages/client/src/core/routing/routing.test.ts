@@ -1,4 +1,4 @@
-import { BatchStatus } from '@flotilla/wire';
+import { BatchStatus, transactionLimits } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { scriptedResults } from '../../testing/fake-store.ts';
 import { Harness } from '../../testing/harness.ts';
@@ -116,6 +116,19 @@ test('a not-ready shard is retried at the same group after the suggested delay',
   const times = harness.cluster.writes.map((seen) => Math.round(seen.atMs));
   expect(times.map((time) => time - (times[0] as number))).toEqual([0, 252, 504]);
   expect(new Set(harness.cluster.writes.map((seen) => seen.store))).toEqual(new Set(['s1']));
+});
+
+test('an operation that has long waited for a lock is still retried within 100 ms', () => {
+  const harness = new Harness({ groups: [1] }).warm();
+  harness.cluster.store('s1').script = () => ({
+    result: scriptedResults.notReady(transactionLimits.lockedRetry),
+  });
+  harness.write('a');
+  harness.time.advance(3000);
+  const times = harness.cluster.writes.map((seen) => seen.atMs);
+  const gaps = times.slice(1).map((time, at) => time - (times[at] as number));
+  expect(Math.max(...gaps)).toBeLessThan(100);
+  expect(times.length).toBeLessThan(100);
 });
 
 test('a read omitted from a full reply is retried immediately, ahead of later reads', () => {
