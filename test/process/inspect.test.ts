@@ -54,6 +54,9 @@ async function inspect(
 const PAGE_BYTES = 4096;
 /** Offset of the page type. Branch pages repeat some keys of their leaf pages. */
 const PAGE_KIND_OFFSET = 18;
+/** Offset of the start of the nodes, relative to the end of the header. The space before them holds outdated bytes. */
+const PAGE_UPPER_OFFSET = 22;
+const PAGE_HEADER_BYTES = 24;
 const Page = { branch: 1, leaf: 2 } as const;
 
 /** Copies the directory and overwrites the state pages of this kind that contain the text. */
@@ -65,7 +68,8 @@ function corruptCopy(kind: number, text: string, filler: number): string {
   // Skip the two LMDB meta pages.
   for (let at = 2 * PAGE_BYTES; at < bytes.length; at += PAGE_BYTES) {
     const page = bytes.subarray(at, at + PAGE_BYTES);
-    if (page.readUInt16LE(PAGE_KIND_OFFSET) === kind && page.includes(text)) page.fill(filler);
+    const nodes = page.subarray(PAGE_HEADER_BYTES + page.readUInt16LE(PAGE_UPPER_OFFSET));
+    if (page.readUInt16LE(PAGE_KIND_OFFSET) === kind && nodes.includes(text)) page.fill(filler);
   }
   writeFileSync(path, bytes);
   return copy;
