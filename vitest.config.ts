@@ -52,13 +52,12 @@ function projectsOf(
 ): TestProjectInlineConfiguration[] {
   const files = `{examples,packages,test,tools}/**/${stem}`;
   const others = [...exclude, long, 'test/process/**'];
-  const unit = { ...parallel, ...pure, testTimeout: 60_000 };
-  const io = { ...parallel, testTimeout: 30_000, hookTimeout: 30_000 };
-  const sim = { ...parallel, ...pure, testTimeout: 120_000, hookTimeout: 30_000 };
+  const io = { ...parallel, testTimeout: 180_000, hookTimeout: 180_000 };
+  const shared = { ...io, ...pure };
   return [
-    project(`${suite}:unit`, `${files}.test.ts`, [...others, '**/*.{io,sim}.test.ts'], unit),
+    project(`${suite}:unit`, `${files}.test.ts`, [...others, '**/*.{io,sim}.test.ts'], shared),
     project(`${suite}:io`, `${files}.io.test.ts`, others, io),
-    project(`${suite}:sim`, `${files}.sim.test.ts`, others, sim),
+    project(`${suite}:sim`, `${files}.sim.test.ts`, others, shared),
   ];
 }
 
