@@ -141,7 +141,7 @@ export const leases: readonly Mutant[] = mutantsOf('host', [
     'half-of-the-answers-suffice',
     'a lease requires a quorum',
     LEASE,
-    lease('stamps[stamps.length >> 1]', 'stamps[(stamps.length - 1) >> 1]'),
+    lease('count > voters.length >> 1', 'count > (voters.length - 1) >> 1'),
   ],
   [
     'lease-of-the-incoming-majority',

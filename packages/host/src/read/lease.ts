@@ -91,13 +91,21 @@ export class LeaderLease {
     let oldest = now;
     for (const voters of voterSets) {
       if (voters.length === 0) continue;
-      const stamps = voters.map((id) =>
-        id === self ? now : (this.#acknowledged.get(id) ?? Number.NEGATIVE_INFINITY),
-      );
-      stamps.sort((left, right) => right - left);
-      oldest = Math.min(oldest, stamps[stamps.length >> 1] as number);
+      // Every batch of reads calls this, and counting is cheaper than sorting a few stamps.
+      let newest = Number.NEGATIVE_INFINITY;
+      for (const voter of voters) {
+        const stamp = this.#stampOf(voter, self, now);
+        let count = 0;
+        for (const other of voters) if (this.#stampOf(other, self, now) >= stamp) count++;
+        if (count > voters.length >> 1) newest = Math.max(newest, stamp);
+      }
+      oldest = Math.min(oldest, newest);
     }
     return oldest;
+  }
+
+  #stampOf(voter: RaftId, self: RaftId, now: number): number {
+    return voter === self ? now : (this.#acknowledged.get(voter) ?? Number.NEGATIVE_INFINITY);
   }
 }
 
