@@ -1,70 +1,171 @@
-import { existsSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
-import { utf8Encode, Xxh64 } from '@flotilla/base';
-import { RecordDigest, shardOf } from '@flotilla/wire';
-import { afterAll, expect, test } from 'vitest';
-import { openBackupStore } from '../../packages/cli/src/backup/open-store.ts';
-import { createBackup } from '../../packages/client/src/backup/create-backup.ts';
-import type { BackupCut } from '../../packages/client/src/backup/ports.ts';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { createBackup } from '../../packages/cli/src/backup/create.ts';
+import { DirectoryStore } from '../../packages/cli/src/backup/directory-store.ts';
+import { Database } from '../../packages/cli/src/database.ts';
+import { Output } from '../../packages/cli/src/output.ts';
 import { Cluster, devArgs } from './harness/cluster.ts';
 import { runStep, stepsOf } from './harness/guide-steps.ts';
-import { freePorts, removeDirectories } from './harness/resources.ts';
+import { call } from './harness/in-process.ts';
+import { freePorts, removeDirectories, temporaryDirectory } from './harness/resources.ts';
 import { endAll, flotilla } from './harness/running.ts';
+import { hasS3Server, startS3Server } from './harness/s3-server.ts';
 import { makeShellContext } from './harness/shell.ts';
 
+// Takes backups of one cluster, and restores them into new ones.
+
+let source: Cluster;
+
+beforeAll(async () => {
+  source = await Cluster.start({ stores: 1 });
+  const input = Array.from({ length: 500 }, (_, at) => JSON.stringify({ key: `user:${at}`, value: `${at}` }));
+  await source.run(['load', '-'], { input: input.join('\n') });
+});
+
 afterAll(async () => {
+  vi.unstubAllEnvs();
   await endAll();
   removeDirectories();
 });
 
-/** Writes the backup of a cluster whose only key is `greeting`, and returns its ID. */
-async function writeBackup(directory: string, shardCount: number, text: string): Promise<string> {
-  const hasher = new Xxh64();
-  const key = utf8Encode('greeting');
-  const record = { key, version: 2, createVersion: 1, expiresAt: 0, value: utf8Encode(text) };
-  const recordsOf = (shard: number) => (shard === shardOf(key, shardCount, hasher) ? [record] : []);
-  const cut: BackupCut = {
-    clusterId: 'lost',
-    shardCount,
-    attempt: 1,
-    shards: Array.from({ length: shardCount }, (_, shard) => {
-      const digest = new RecordDigest(hasher);
-      const { length: records } = recordsOf(shard);
-      if (records > 0) digest.add(record);
-      const bytes = records * (key.length + record.value.length);
-      return { shard, revision: 2, time: 0, recordDigest: digest.value(), records, bytes };
-    }),
-    async *pages(shard) {
-      yield { records: recordsOf(shard), systemItems: [] };
-    },
-    release: async () => {},
-    close: async () => {},
-  };
-  const cluster = { hasher, openCut: async () => cut, movingShards: async () => new Set<number>() };
-  return (await createBackup(cluster, { to: await openBackupStore(directory) })).id;
+async function backUp(
+  location: string,
+  ...options: string[]
+): Promise<Record<string, unknown> & { id: string }> {
+  const [created] = await source.json(['backup', 'create', location, ...options]);
+  return { ...created, id: String(created?.id) };
 }
 
-test('the restore runbook and dev --restore load a backup, and a damaged one is refused', async () => {
-  const port = await freePorts(1);
-  const shell = makeShellContext([`127.0.0.1:${port}`]);
+/** Changes, adds and deletes a key. */
+async function change(number: number): Promise<void> {
+  await source.json(['put', `user:${number}`, 'changed']);
+  await source.json(['put', `new:${number}`, 'added']);
+  await source.json(['del', `user:${number + 100}`]);
+}
+
+/** All records with their versions, in key order. */
+async function contentsOf(endpoints: readonly string[]): Promise<string> {
+  const { code, out } = await call(['scan', '', '--json', '--endpoints', endpoints.join(',')]);
+  expect(code).toBe(0);
+  return out;
+}
+
+function refusal(text: string): object {
+  return { code: 1, err: expect.stringContaining(text) };
+}
+
+test('the backup and restore guides work, and unusable backups and targets are refused', async () => {
+  const shell = makeShellContext(source.endpoints);
+  for (const step of stepsOf('operations/backup.md')) {
+    if (step.command.includes('--incremental')) await change(1);
+    await runStep(step, shell);
+  }
   const backups = join(shell.cwd, 'backups');
-  const older = await writeBackup(backups, 1, 'older');
-  await writeBackup(backups, 64, 'latest');
+  const [full = '', incremental = ''] = readdirSync(backups).sort();
+  const contents = await contentsOf(source.endpoints);
+  expect(contents.split('\n')).toHaveLength(500);
 
-  for (const step of stepsOf('operations/restore.md'))
-    await runStep({ ...step, command: step.command.replace('7401', String(port)) }, shell);
-  await runStep({ command: 'flotilla get greeting', expected: ['latest'] }, shell);
+  const port = await freePorts(1);
+  const target = `127.0.0.1:${port}`;
+  const refuseDamagedCopies = async (): Promise<void> => {
+    const faults: Record<string, (copy: string) => void> = {
+      'it has 10 of': (copy) => truncateSync(join(copy, full, 'shard-0063.records'), 10),
+      'which is missing': (copy) => rmSync(join(copy, full), { recursive: true }),
+      'is incomplete': (copy) => rmSync(join(copy, incremental, 'manifest.json')),
+    };
+    for (const [text, damage] of Object.entries(faults)) {
+      const copy = temporaryDirectory();
+      cpSync(backups, copy, { recursive: true });
+      damage(copy);
+      for (const command of [['backup', 'verify'], ['restore']])
+        expect(await call([...command, copy, '--id', incremental, '--endpoints', target])).toMatchObject(
+          refusal(text),
+        );
+    }
+    expect(await contentsOf([target])).toBe('');
+  };
+  const refuseOccupiedTarget = async (): Promise<void> => {
+    const run = (...args: string[]) => call([...args, '--endpoints', target]);
+    await run('put', 'present', 'x');
+    const before = await contentsOf([target]);
+    expect(await run('restore', backups)).toMatchObject(refusal('not empty'));
+    expect(await contentsOf([target])).toBe(before);
+    await run('del', 'present');
+  };
+  const targetShell = { ...shell, env: { ...shell.env, FLOTILLA_ENDPOINTS: target } };
+  for (const step of stepsOf('operations/restore.md')) {
+    if (step.command.startsWith('flotilla restore')) {
+      await refuseDamagedCopies();
+      await refuseOccupiedTarget();
+    }
+    await runStep({ ...step, command: step.command.replace('7401', String(port)) }, targetShell);
+  }
+  expect(await contentsOf([target])).toBe(contents);
 
-  const args = ['--restore', backups, '--id', older];
-  const local = await Cluster.start({ stores: 1, args });
-  expect((await local.run(['get', 'greeting'])).out).toBe('older');
-  await local.stop();
+  expect(await call(['restore', backups, '--id', full, '--endpoints', target])).toMatchObject(
+    refusal('start a new cluster'),
+  );
+  expect(await contentsOf([target])).toBe(contents);
+});
 
-  rmSync(join(backups, older, 'shard-0000.records'));
-  const directory = join(shell.cwd, 'unused');
-  expect(await flotilla(devArgs(directory, local.port, 1, args))).toMatchObject({
-    code: 1,
-    err: expect.stringContaining('it is missing'),
-  });
+test('a damaged backup starts no cluster, and is not used as a base', async () => {
+  const backups = temporaryDirectory();
+  const { id } = await backUp(backups);
+  rmSync(join(backups, id, 'shard-0000.records'));
+  const directory = join(temporaryDirectory(), 'unused');
+  const args = devArgs(directory, await freePorts(1), 1, ['--restore', backups]);
+  expect(await flotilla(args)).toMatchObject(refusal('it is missing'));
   expect(existsSync(directory)).toBe(false);
+
+  expect(await source.run(['backup', 'create', backups, '--incremental'])).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/^created full backup/),
+    err: expect.stringContaining(`backup ${id} is damaged`),
+  });
+  expect(readdirSync(backups)).toHaveLength(2);
+});
+
+test('an interrupted backup leaves no files and no marks', async () => {
+  const stop = new AbortController();
+  class Interrupting extends DirectoryStore {
+    override async write(name: string, data: AsyncIterable<Uint8Array>): Promise<void> {
+      await super.write(name, data);
+      if (name.endsWith('shard-0003.records')) stop.abort();
+    }
+  }
+  const store = new Interrupting(temporaryDirectory());
+  const database = await Database.open(source.endpoints, 30_000);
+  const output = new Output({ json: false, stdout: process.stdout, stderr: process.stderr });
+  const backup = createBackup({ database, store, output, signal: stop.signal }, false);
+  await expect(backup.finally(() => database.close())).rejects.toMatchObject({ code: 'FLOTILLA_ABORTED' });
+  expect(readdirSync(store.location)).toEqual([]);
+  const metrics = await (await fetch(`http://${source.endpoints[0]}/metrics`)).text();
+  expect(metrics).toMatch(/^flotilla_backup_marks 0$/m);
+});
+
+test.skipIf(!hasS3Server)('backups in S3 are created, pruned and restored with dev --restore', async () => {
+  for (const [name, value] of Object.entries(await startS3Server('backups'))) vi.stubEnv(name, value);
+  const location = 's3://backups/shop';
+  const full = await backUp(location, '--incremental');
+  await change(2);
+  const contents = await contentsOf(source.endpoints);
+  const incremental = await backUp(location, '--incremental');
+  expect([full.base, incremental.base]).toEqual([undefined, full.id]);
+  await change(3);
+  const latest = await backUp(location);
+  expect(await source.json(['backup', 'prune', location, '--keep', '2'])).toMatchObject([{ removed: [] }]);
+
+  const restored = await Cluster.start({ stores: 1, args: ['--restore', location, '--id', incremental.id] });
+  expect(await contentsOf(restored.endpoints)).toBe(contents);
+  await restored.stop();
+
+  const removed = [incremental.id, full.id];
+  for (const plan of [['--plan'], []])
+    expect(await source.json(['backup', 'prune', location, '--keep', '1', ...plan])).toMatchObject([
+      { removed },
+    ]);
+  expect(await source.json(['backup', 'list', location])).toMatchObject([
+    { id: latest.id, state: 'complete' },
+  ]);
 });

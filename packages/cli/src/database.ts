@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs';
 import type {
   AtomicRequest,
+  BackupInfo,
+  BackupOptions,
   ChangeResult,
   ClusterConfig,
   ClusterPolicy,
@@ -273,6 +275,10 @@ export class Database {
 
   compact(store: string, options: CompactOptions): Promise<CompactResult> {
     return this.#db.admin.compact(store, options);
+  }
+
+  backup(options: BackupOptions): Promise<BackupInfo> {
+    return this.#db.admin.backup(options);
   }
 
   verify(options: VerifyOptions): Promise<VerifyReport> {

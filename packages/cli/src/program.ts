@@ -1,5 +1,6 @@
 import { Command, CommanderError } from 'commander';
 import type { CommandSpec, Context, Io } from './command-spec.ts';
+import { backupCommand } from './commands/backup.ts';
 import { benchCommand } from './commands/bench.ts';
 import { checkCommand } from './commands/check.ts';
 import { clusterCommands } from './commands/cluster.ts';
@@ -52,6 +53,7 @@ const specs: readonly CommandSpec[] = [
   txnCommand,
   ...lockCommands,
   ...transferCommands,
+  backupCommand,
   restoreCommand,
   ...healthCommands,
   verifyCommand,

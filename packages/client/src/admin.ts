@@ -16,6 +16,9 @@ import {
   shardOf,
   type UpgradeStatus,
 } from '@flotilla/wire';
+import type { BackupInfo } from './backup/backup-info.ts';
+import { type BackupOptions, createBackup } from './backup/create-backup.ts';
+import { openCut } from './backup/cut.ts';
 import { openBackup } from './backup/open-backup.ts';
 import type { BackupStore, RestoreSource } from './backup/ports.ts';
 import { type RestoreClusterOptions, type RestoreResult, restoreCluster } from './backup/restore-cluster.ts';
@@ -27,6 +30,7 @@ import {
   adminChangeRules,
   adminPlanRules,
   adminReadRules,
+  backupRules,
   compactRules,
   policyRules,
   restoreRules,
@@ -309,6 +313,24 @@ export class Admin {
   async restore(options: RestoreOptions): Promise<RestoreResult> {
     checkOptions('admin.restore', options, restoreRules);
     return restoreCluster(this.#core, await sourceOf(options), options);
+  }
+
+  /**
+   * Copies the state of the cluster at one instant to a backup store, while the cluster serves requests. The backup is
+   * complete and durable when the call resolves.
+   */
+  async backup(options: BackupOptions): Promise<BackupInfo> {
+    checkOptions('admin.backup', options, backupRules);
+    const call = options.signal === undefined ? {} : { signal: options.signal };
+    const movingShards = async (): Promise<ReadonlySet<number>> => {
+      const { shards } = await this.config(undefined, call);
+      return new Set(shards.flatMap(({ intent }, shard) => (intent === undefined ? [] : [shard])));
+    };
+    const core = this.#core;
+    return createBackup(
+      { hasher: core.ports.hasher, openCut: () => openCut(core, call), movingShards },
+      options,
+    );
   }
 
   /** Returns the shard, group, leader and replicas of a key, from the latest config and status. */

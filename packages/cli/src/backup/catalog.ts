@@ -1,4 +1,11 @@
-import { BackupError, type BackupInfo, isBackupId, readBackupBase, readBackupInfo } from '@flotilla/client';
+import {
+  BACKUP_INCREMENTS_MAX,
+  BackupError,
+  type BackupInfo,
+  isBackupId,
+  readBackupBase,
+  readBackupInfo,
+} from '@flotilla/client';
 import type { Destination } from './destination.ts';
 
 /** Finds the backups in a destination, from their manifests. */
@@ -84,4 +91,20 @@ export async function listBackups(store: Destination): Promise<Listed[]> {
       chain.some((each) => each.state === 'complete' && each.base === undefined);
     return isWhole ? backup : { ...backup, state: 'broken' };
   });
+}
+
+/** Returns the base for an incremental backup of the cluster, or the reason why the next backup must be full. */
+export function chooseBase(
+  backups: readonly Listed[],
+  cluster: Pick<BackupInfo, 'clusterId' | 'shardCount'>,
+): { readonly base: string } | { readonly reason: string } {
+  const latest = backups
+    .filter((backup) => 'clusterId' in backup)
+    .findLast(({ clusterId }) => clusterId === cluster.clusterId);
+  if (latest === undefined) return { reason: 'there is no earlier backup of this cluster' };
+  if (latest.state === 'broken') return { reason: `a base of backup ${latest.id} is missing or unreadable` };
+  if (latest.shardCount !== cluster.shardCount) return { reason: 'the shard count has changed' };
+  if (chainOf(latest, backups).length > BACKUP_INCREMENTS_MAX)
+    return { reason: `${BACKUP_INCREMENTS_MAX} incremental backups follow the last full one` };
+  return { base: latest.id };
 }

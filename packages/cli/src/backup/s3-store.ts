@@ -15,8 +15,11 @@ import type { Destination, StoredFile } from './destination.ts';
 
 /** S3 allows 10,000 parts, which limits the file of one shard to 78 GiB. */
 const PART_BYTES = 8 * 1024 * 1024;
-/** Files are read in ranges, so that no connection idles while a restore waits for the cluster. */
-const RANGE_BYTES = 4 * 1024 * 1024;
+/**
+ * Files are read in ranges, so that no connection idles while a restore waits for the cluster. A restore holds one
+ * range of each backup in the chain for each shard that it loads.
+ */
+const RANGE_BYTES = 1024 * 1024;
 const DELETES_AT_ONCE = 16;
 
 function newClient(): S3Client {

@@ -1,7 +1,7 @@
 import type { RestoreSource } from '@flotilla/client';
 import { openBackupStore } from '../backup/open-store.ts';
 import type { Output } from '../output.ts';
-import { LoggedProgress } from './logged-progress.ts';
+import { LoggedProgress } from '../text/logged-progress.ts';
 
 /** Verifies the backup with this ID, or the latest, and returns its contents. */
 export async function openSource(

@@ -2,7 +2,7 @@ import { formatBytes, formatDuration, plural } from '@flotilla/base';
 import type { RestoreOptions, RestoreProgress, RestoreResult } from '@flotilla/client';
 import type { Database } from '../database.ts';
 import type { Output } from '../output.ts';
-import { LoggedProgress } from './logged-progress.ts';
+import { LoggedProgress } from '../text/logged-progress.ts';
 
 /** Long enough to survive an election or a store restart. */
 export const RESTORE_TIMEOUT_MS = 60_000;

@@ -7,7 +7,7 @@ import type { BackupStore } from './ports.ts';
 export const BACKUP_INCREMENTS_MAX = 32;
 
 /** A backup, its base, and so on back to a full backup. */
-export type Chain = readonly [Manifest, ...Manifest[]];
+type Chain = readonly [Manifest, ...Manifest[]];
 
 export async function readChain(store: BackupStore, id: string): Promise<Chain> {
   let last = await readManifest(store, id);

@@ -1,5 +1,6 @@
 import type { Hasher } from '@flotilla/ports';
 import { type BackupPage, RecordDigest, type ShardMark } from '@flotilla/wire';
+import { InvalidArgumentError } from '../errors.ts';
 import { checkSignal } from '../promise-operations.ts';
 import { BackupError } from './backup-error.ts';
 import { type BackupInfo, infoOf, writeStart } from './backup-info.ts';
@@ -8,6 +9,7 @@ import { type BackupWorkOptions, eachShard } from './each-shard.ts';
 import { type Manifest, type ManifestContents, type ShardEntry, writeManifest } from './manifest.ts';
 import { storedRecord } from './merge-records.ts';
 import { checkBackupId, newBackupId, shardFileName } from './names.ts';
+import { verifyChain } from './open-backup.ts';
 import { writePageFile } from './page-file.ts';
 import type { BackupCut, BackupStore } from './ports.ts';
 
@@ -25,10 +27,11 @@ export interface BackupCluster {
   movingShards(): Promise<ReadonlySet<number>>;
 }
 
-function unusableBase(id: string, problem: string): BackupError {
+function unusableBase(id: string, problem: string, options?: ErrorOptions): BackupError {
   return new BackupError(
     'unusable-base',
     `backup ${id} cannot be the base, because ${problem}: take a full backup`,
+    options,
   );
 }
 
@@ -62,7 +65,7 @@ async function copyShard(
 ): Promise<ShardEntry> {
   // The transaction limits bound the size of these pages.
   const systemPages: BackupPage[] = [];
-  // Without all values, the digest of an incremental backup can only be checked later, through its chain.
+  // Without all values, the digest of an incremental backup is checked afterwards, through its chain.
   const digest = base === undefined ? new RecordDigest(hasher) : undefined;
   let count = 0;
   async function* recordPages(): AsyncGenerator<BackupPage> {
@@ -89,15 +92,34 @@ async function copyShard(
   return { ...entry, system: await writePageFile(store, shardFileName(id, shard, 'system'), systemPages) };
 }
 
+/**
+ * Without this check, a damaged base would be noticed only by a restore. So would a record that returned to an older
+ * version when its group lost data, because the backup takes it for unchanged.
+ */
+async function verifyIncrement(
+  contents: ManifestContents,
+  baseId: string,
+  options: BackupOptions,
+): Promise<void> {
+  try {
+    await verifyChain(options.to, [contents, ...(await readChain(options.to, baseId))], options);
+  } catch (cause) {
+    if (!(cause instanceof BackupError) || cause.reason !== 'damaged') throw cause;
+    throw unusableBase(baseId, 'it is damaged or contains writes that the cluster has lost', { cause });
+  }
+}
+
 /** Copies a cut of the cluster to a backup store. A backup that fails leaves files without a manifest. */
 export async function createBackup(cluster: BackupCluster, options: BackupOptions): Promise<BackupInfo> {
   const { to: store, base: baseId, signal, onProgress } = options;
+  if (typeof store?.write !== 'function' || typeof store.read !== 'function')
+    throw new InvalidArgumentError('"to" must be a BackupStore, an object with the methods write and read');
   if (baseId !== undefined) checkBackupId(baseId);
   checkSignal(signal);
   const id = newBackupId(new Date());
   // This also finds an unwritable store before the cluster is involved.
   await writeStart(store, id, baseId);
-  onProgress?.({ id, records: 0, totalRecords: 0 });
+  onProgress?.({ id, phase: 'copying', records: 0, totalRecords: 0 });
   const base = baseId === undefined ? undefined : await readBase(store, baseId);
   const moving = await cluster.movingShards();
 
@@ -109,12 +131,9 @@ export async function createBackup(cluster: BackupCluster, options: BackupOption
     const copy: Copy = { id, store, cut, base, hasher: cluster.hasher };
     const order = cut.shards.toSorted((a, b) => Number(moving.has(b.shard)) - Number(moving.has(a.shard)));
     const shards: ShardEntry[] = [];
-    await eachShard(id, order, options, async (mark, advance) => {
+    await eachShard({ id, phase: 'copying' }, order, options, async (mark, advance) => {
       shards[mark.shard] = await copyShard(copy, mark, advance);
     });
-    // A prune that had listed the store before this backup started may have removed the base.
-    if (base !== undefined) await readChain(store, base.id);
-    checkSignal(signal);
     const contents: ManifestContents = {
       id,
       clusterId: cut.clusterId,
@@ -122,6 +141,12 @@ export async function createBackup(cluster: BackupCluster, options: BackupOption
       ...(base === undefined ? {} : { base: { id: base.id, sha256: base.sha256 } }),
       shards,
     };
+    if (base !== undefined) {
+      await verifyIncrement(contents, base.id, options);
+      // A prune that had listed the store before this backup started may have removed the base by now.
+      await readChain(store, base.id);
+    }
+    checkSignal(signal);
     await writeManifest(store, contents);
     completed = { id };
     return infoOf(contents);

@@ -3,6 +3,8 @@ import { checkSignal } from '../promise-operations.ts';
 export interface BackupProgress {
   /** The ID of the backup. */
   readonly id: string;
+  /** An incremental backup is verified after it has been copied. Each phase counts from 0. */
+  readonly phase: 'copying' | 'verifying';
   readonly records: number;
   /** 0 until it is known. */
   readonly totalRecords: number;
@@ -21,7 +23,7 @@ const SHARDS_AT_ONCE = 2;
  * has fired or another shard has failed. Rejects with the first failure, after all work has stopped.
  */
 export async function eachShard<T extends { readonly records: number }>(
-  id: string,
+  task: Pick<BackupProgress, 'id' | 'phase'>,
   shards: readonly T[],
   { signal, onProgress }: BackupWorkOptions,
   work: (shard: T, advance: (records: number) => void) => Promise<void>,
@@ -34,7 +36,7 @@ export async function eachShard<T extends { readonly records: number }>(
     if (failures.length > 0) throw failures[0];
     checkSignal(signal);
     records += count;
-    onProgress?.({ id, records, totalRecords });
+    onProgress?.({ ...task, records, totalRecords });
   };
   const worker = async (): Promise<void> => {
     try {

@@ -1,7 +1,7 @@
 import { compareBytes, must } from '@flotilla/base';
 import type { BackupRecord } from '@flotilla/wire';
 import { damaged } from './backup-error.ts';
-import type { Manifest } from './manifest.ts';
+import type { ManifestContents } from './manifest.ts';
 import { shardFileName } from './names.ts';
 import { readPageFile } from './page-file.ts';
 import type { BackupStore } from './ports.ts';
@@ -56,7 +56,7 @@ class BaseCursor {
 /** Yields the shard's records as of the first backup of the chain, in key order and with their values. */
 export async function* mergeRecords(
   store: BackupStore,
-  [manifest, ...bases]: readonly Manifest[],
+  [manifest, ...bases]: readonly ManifestContents[],
   shard: number,
 ): AsyncGenerator<Batch> {
   if (manifest === undefined) return;

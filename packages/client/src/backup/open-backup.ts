@@ -4,7 +4,7 @@ import { sharedHasher } from '../shared-hasher.ts';
 import { damaged } from './backup-error.ts';
 import { readChain } from './chain.ts';
 import { type BackupWorkOptions, eachShard } from './each-shard.ts';
-import type { Manifest } from './manifest.ts';
+import type { ManifestContents } from './manifest.ts';
 import { mergeRecords } from './merge-records.ts';
 import { shardFileName } from './names.ts';
 import { readPageFile } from './page-file.ts';
@@ -12,7 +12,7 @@ import type { BackupStore, RestoreSource } from './ports.ts';
 
 async function* readSystemItems(
   store: BackupStore,
-  manifest: Manifest,
+  manifest: ManifestContents,
   shard: number,
 ): AsyncGenerator<BackupSystemItem> {
   const file = must(manifest.shards[shard], 'the backup has no such shard').system;
@@ -30,8 +30,16 @@ export async function openBackup(
   id: string,
   options: BackupWorkOptions = {},
 ): Promise<RestoreSource> {
-  const chain = await readChain(store, id);
+  return verifyChain(store, await readChain(store, id), options);
+}
+
+export async function verifyChain(
+  store: BackupStore,
+  chain: readonly [ManifestContents, ...ManifestContents[]],
+  options: BackupWorkOptions,
+): Promise<RestoreSource> {
   const [manifest] = chain;
+  const { id } = manifest;
   const source: RestoreSource = {
     backupId: id,
     clusterId: manifest.clusterId,
@@ -41,7 +49,7 @@ export async function openBackup(
     records: (shard) => mergeRecords(store, chain, shard),
   };
   const hasher = await sharedHasher();
-  await eachShard(id, source.shards, options, async (mark, advance) => {
+  await eachShard({ id, phase: 'verifying' }, source.shards, options, async (mark, advance) => {
     const digest = new RecordDigest(hasher);
     let count = 0;
     for await (const records of source.records(mark.shard)) {

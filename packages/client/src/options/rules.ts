@@ -147,6 +147,18 @@ export const compactRules: OptionRules = {
   harmful: adviceByName({ 'a compaction has no dry run, and would be executed': PREVIEWS }),
 };
 
+export const backupRules: OptionRules = {
+  names: ['to', 'base', 'onProgress', 'signal'],
+  essential: ['to', 'base'],
+  harmful: adviceByName({
+    'a backup has no dry run, and would be executed': PREVIEWS,
+    'a backup contains the whole cluster': 'prefix keys',
+    'use "base" with the ID of an earlier backup': 'incremental since',
+    'use signal: AbortSignal.timeout(ms)': 'timeout',
+  }),
+  suggest: () => 'use { to: store }',
+};
+
 export const restoreRules: OptionRules = {
   names: ['from', 'id', 'revisionFloor', 'onProgress', ...call],
   essential: ['from', 'id', 'revisionFloor'],

@@ -1,5 +1,5 @@
 import type { Output } from '../output.ts';
-import { Progress, progressLine } from '../text/progress.ts';
+import { Progress, progressLine } from './progress.ts';
 
 const LOG_INTERVAL_MS = 10_000;
 

@@ -1,0 +1,54 @@
+import { BackupError, type BackupInfo, type BackupProgress } from '@flotilla/client';
+import type { Database } from '../database.ts';
+import type { Output } from '../output.ts';
+import { LoggedProgress } from '../text/logged-progress.ts';
+import { chooseBase, listBackups } from './catalog.ts';
+import type { Destination } from './destination.ts';
+import { removeBackup } from './prune.ts';
+
+interface Task {
+  readonly database: Database;
+  readonly store: Destination;
+  readonly output: Output;
+  readonly signal: AbortSignal;
+}
+
+/** Takes one backup, and removes its files if it fails. */
+async function attempt({ database, store, output, signal }: Task, base?: string): Promise<BackupInfo> {
+  let last: BackupProgress | undefined;
+  let progress: LoggedProgress | undefined;
+  const onProgress = (now: BackupProgress): void => {
+    if (now.phase !== last?.phase) progress = new LoggedProgress(output, now.phase);
+    last = now;
+    progress?.update(now.records, now.totalRecords, now.records);
+  };
+  try {
+    return await database.backup({ to: store, base, signal, onProgress });
+  } catch (error) {
+    // If this fails too, a later prune removes the files.
+    if (last !== undefined) await removeBackup(store, last.id).catch(() => {});
+    throw error;
+  } finally {
+    progress?.clear();
+  }
+}
+
+/** An incremental backup without a usable base becomes a full one, so that a schedule needs no intervention. */
+export async function createBackup(task: Task, incremental: boolean): Promise<BackupInfo> {
+  if (!incremental) return attempt(task);
+  const { database, store, output } = task;
+  const note = (message: string): void =>
+    output.note(output.json ? JSON.stringify({ event: 'full-backup', message }) : message);
+  const [{ clusterId }, { shards }] = await Promise.all([database.status(), database.config()]);
+  const choice = chooseBase(await listBackups(store), { clusterId, shardCount: shards.length });
+  if ('reason' in choice) note(`taking a full backup, because ${choice.reason}`);
+  else {
+    try {
+      return await attempt(task, choice.base);
+    } catch (error) {
+      if (!(error instanceof BackupError) || error.reason !== 'unusable-base') throw error;
+      note(`warning: taking a full backup, because backup ${choice.base} is damaged or contains lost writes`);
+    }
+  }
+  return attempt(task);
+}

@@ -1,0 +1,44 @@
+import type { CommandSpec, Options } from '../command-spec.ts';
+import { CommandFailure } from '../failure.ts';
+
+const optionsByAction = {
+  create: ['incremental'],
+  list: [],
+  verify: ['id'],
+  prune: ['keep', 'plan'],
+} as const;
+type Action = keyof typeof optionsByAction;
+
+/** An ignored option would be harmful: `create --plan` would write, and `prune --id` would remove other backups. */
+function actionOf(text: string, options: Options): Action {
+  if (!Object.hasOwn(optionsByAction, text))
+    throw new CommandFailure(`unknown action "${text}": use backup create, list, verify or prune`);
+  for (const [action, names] of Object.entries(optionsByAction)) {
+    const given = names.find((name) => options[name] !== undefined);
+    if (given !== undefined && action !== text)
+      throw new CommandFailure(`--${given} is an option of backup ${action}, not of backup ${text}`);
+  }
+  return text as Action;
+}
+
+export const backupCommand: CommandSpec = {
+  usage: 'backup <action> <dest>',
+  summary: 'create, list, verify or prune the backups in a directory or s3://BUCKET/PREFIX',
+  examples: [
+    'backup create s3://backups/flotilla --incremental',
+    'backup prune /mnt/backups --keep 7 --plan',
+  ],
+  options: (command) => {
+    command
+      .option('--incremental', 'create: store only the values changed since the latest backup, if possible')
+      .option('--id <id>', 'verify: the backup to check (default: the latest)')
+      .option('--keep <count>', 'prune: keep this many backups of each cluster, and those they depend on')
+      .option('--plan', 'prune: dry run; show which backups would be removed');
+  },
+  async run(context, [text = '', location = ''], options) {
+    const action = actionOf(text, options);
+    // Loaded lazily, because it imports the client.
+    const { backupActions } = await import('../backup/actions.ts');
+    await backupActions[action](context, location, options);
+  },
+};
