@@ -92,3 +92,28 @@ tests:
             exp_annotations:
               summary: "Snapshots from s1 keep failing: a replica cannot catch up"
               runbook: docs/runbooks/snapshots-fail.md
+
+  - name: a backup older than 26 hours is an alert, unless a store knows of a later one
+    interval: 1m
+    input_series:
+      - {
+          series: 'flotilla_backup_last_success_timestamp_seconds{namespace="a", instance="s1"}',
+          values: -93000+0x20,
+        }
+      - {
+          series: 'flotilla_backup_last_success_timestamp_seconds{namespace="b", instance="s1"}',
+          values: -93000+0x20,
+        }
+      - {
+          series: 'flotilla_backup_last_success_timestamp_seconds{namespace="b", instance="s2"}',
+          values: 0x20,
+        }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: FlotillaBackupTooOld, exp_alerts: [] }
+      - eval_time: 20m
+        alertname: FlotillaBackupTooOld
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: a }
+            exp_annotations:
+              summary: The last backup of the cluster is 1d 2h 10m 0s old
+              runbook: docs/runbooks/backup-too-old.md

@@ -119,3 +119,12 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           runbook: docs/runbooks/certificate-expires.md
+
+      - alert: FlotillaBackupTooOld
+        # 26 hours, for daily backups. The metric is absent in a cluster that has never been backed up.
+        expr: time() - max by (namespace, job) (flotilla_backup_last_success_timestamp_seconds) > 93600
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The last backup of the cluster is {{ $value | humanizeDuration }} old"
+          runbook: docs/runbooks/backup-too-old.md

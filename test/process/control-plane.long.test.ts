@@ -172,7 +172,9 @@ async function growVolumes(db: Db): Promise<void> {
 test('the API server accepts every overlay and job', async () => {
   await run('kubectl create namespace shop');
   const overlays = ['dev', 'three-zone', 'three-zone-tls'].map((name) => `deploy/overlays/${name}`);
-  const jobs = ['first-groups', 'join', 'leave', 'drain'].map((name) => `deploy/jobs/${name}`);
+  const jobs = ['first-groups', 'join', 'leave', 'drain', 'backup', 'restore'].map(
+    (name) => `deploy/jobs/${name}`,
+  );
   for (const directory of [...overlays, ...jobs, 'shop/stores', 'shop/join']) {
     expect(await run(`kubectl create --dry-run=server -k ${directory}`)).toContain('created');
   }

@@ -7,7 +7,7 @@ import { environmentOf } from './environment.ts';
 import { writeWorkspace } from './guide.ts';
 import { hasKubectl, render } from './kustomize.ts';
 import { checkManifests } from './policies.ts';
-import { type Container, ofKind, type Resource, type StatefulSet } from './resources.ts';
+import { type Container, jobsOf, ofKind, type Resource, type StatefulSet } from './resources.ts';
 
 // Renders the manifests in `deploy/`, checks them against the policies, and loads their store configuration.
 
@@ -23,14 +23,18 @@ afterAll(removeDirectories);
 test.skipIf(!hasKubectl)('the overlays in the guide set the namespace and image of stores and jobs', () => {
   const workspace = temporaryDirectory();
   writeWorkspace(workspace);
-  const resources = ['stores', 'join'].flatMap((name) => render(join(workspace, 'shop', name)));
+  const resources = ['stores', 'join', 'backup'].flatMap((name) => render(join(workspace, 'shop', name)));
   expect(checkManifests(resources)).toEqual([]);
   const template = { spec: { containers: [{ image: 'registry.example/flotilla:0.1.0' }] } };
   const workload = { metadata: { namespace: 'shop' }, spec: { template } };
-  expect([...ofKind(resources, 'StatefulSet'), ...ofKind(resources, 'Job')]).toMatchObject([
+  expect([...ofKind(resources, 'StatefulSet'), ...jobsOf(resources)]).toMatchObject([
+    workload,
     workload,
     workload,
   ]);
+  const [command, backup] = jobsOf(resources).map(({ spec }) => spec.template.spec);
+  const { env, volumeMounts } = command?.containers[0] ?? {};
+  expect(backup).toMatchObject({ volumes: command?.volumes, initContainers: [{ env, volumeMounts }] });
   expect(resources.find(({ kind }) => kind === 'ClusterRoleBinding')).toMatchObject({
     subjects: [{ name: 'flotilla', namespace: 'shop' }],
   });
@@ -68,7 +72,7 @@ describe.skipIf(!hasKubectl).each(readdirSync(join(folder, 'overlays')))('the ov
   });
 
   test('uses the same image as the jobs', () => {
-    const images = [stores, ...ofKind(jobs, 'Job')].flatMap(({ spec }) =>
+    const images = [stores, ...jobsOf(jobs)].flatMap(({ spec }) =>
       [...(spec.template.spec.initContainers ?? []), ...spec.template.spec.containers].map(
         ({ image }) => image,
       ),

@@ -1,5 +1,6 @@
 import {
   type Container,
+  jobsOf,
   type Labels,
   nameOf,
   ofKind,
@@ -21,7 +22,7 @@ const STORE_MEBIBYTES = 330 + 448 + 384;
 
 /** Returns one message per violation. */
 export function checkManifests(resources: readonly Resource[]): string[] {
-  const owners = [...ofKind(resources, 'StatefulSet'), ...ofKind(resources, 'Job')];
+  const owners = [...ofKind(resources, 'StatefulSet'), ...jobsOf(resources)];
   const pods = owners.map(({ spec }) => spec.template);
   const prefixed = (resource: Resource, problems: Iterable<string>): string[] =>
     [...problems].map((problem) => `${nameOf(resource)}: ${problem}`);

@@ -34,6 +34,11 @@ export interface Job extends Resource {
   readonly spec: { readonly backoffLimit: number; readonly template: PodTemplate };
 }
 
+export interface CronJob extends Resource {
+  readonly kind: 'CronJob';
+  readonly spec: { readonly jobTemplate: Pick<Job, 'spec'> };
+}
+
 export interface Service extends Resource {
   readonly kind: 'Service';
   readonly spec: {
@@ -126,7 +131,7 @@ export interface Probe {
   readonly failureThreshold?: number;
 }
 
-type Known = StatefulSet | Job | Service | NetworkPolicy | PodDisruptionBudget;
+type Known = StatefulSet | Job | CronJob | Service | NetworkPolicy | PodDisruptionBudget;
 
 /** All resources of one kind. */
 export function ofKind<K extends Known['kind']>(
@@ -134,6 +139,14 @@ export function ofKind<K extends Known['kind']>(
   kind: K,
 ): Extract<Known, { readonly kind: K }>[] {
   return resources.filter((each): each is Extract<Known, { readonly kind: K }> => each.kind === kind);
+}
+
+/** The jobs, and those that the cron jobs create. */
+export function jobsOf(resources: readonly Resource[]): Job[] {
+  const scheduled = ofKind(resources, 'CronJob').map(
+    (owner): Job => ({ ...owner, kind: 'Job', spec: owner.spec.jobTemplate.spec }),
+  );
+  return [...ofKind(resources, 'Job'), ...scheduled];
 }
 
 /** `StatefulSet flotilla`, for messages. */

@@ -72,3 +72,27 @@ patches:
                 env:
                   - { name: FLOTILLA_TLS_CA, value: /etc/flotilla/ca.crt }
                   - { name: FLOTILLA_TOKEN_FILE, value: /etc/flotilla/tokens }
+  - target:
+      kind: CronJob
+    patch: |
+      apiVersion: batch/v1
+      kind: CronJob
+      metadata: { name: flotilla-backup }
+      spec:
+        jobTemplate:
+          spec:
+            template:
+              spec:
+                securityContext: { fsGroup: 65532 }
+                volumes:
+                  - name: tls
+                    secret:
+                      secretName: flotilla-tls
+                      defaultMode: 288
+                      items: [{ key: ca.crt, path: ca.crt }, { key: tokens, path: tokens }]
+                initContainers:
+                  - name: create
+                    volumeMounts: [{ name: tls, mountPath: /etc/flotilla, readOnly: true }]
+                    env:
+                      - { name: FLOTILLA_TLS_CA, value: /etc/flotilla/ca.crt }
+                      - { name: FLOTILLA_TOKEN_FILE, value: /etc/flotilla/tokens }

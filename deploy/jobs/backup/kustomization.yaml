@@ -1,0 +1,8 @@
+# Takes a backup every day and keeps the last seven (docs/operations/backup.md).
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+resources:
+  - cron-job.yaml
+images:
+  - name: flotilla
+    newTag: 0.1.0
