@@ -10,7 +10,6 @@ import {
   backupLimits,
   beginFrame,
   FrameKind,
-  limits,
   RecordDigest,
   writeBackupRequest,
 } from '@flotilla/wire';
@@ -55,9 +54,8 @@ class Rig {
   readonly core: ClientCore;
   readonly db: Db;
 
-  constructor({ stores = 3, formatMax = 2 } = {}) {
+  constructor({ stores = 3, formatMax = 2, pieceBytes = 4_096 } = {}) {
     const tuning = { logKeepBytes: 4_096 };
-    const pieceBytes = limits.importPieceBytes / 64;
     this.cluster = new SimCluster(1, { stores, groups: 2, shards: SHARDS, tuning, pieceBytes });
     for (const store of this.cluster.stores) store.formatMax = formatMax;
     this.cluster.bootstrap();
@@ -122,6 +120,22 @@ describe('a cut', () => {
       const lastSuccessMs = Math.max(...cut.shards.map(({ time }) => time));
       for (const { id } of rig.cluster.stores)
         expect(rig.stats(id)).toEqual({ marks: 0, imageBytes: 0, lastSuccessMs });
+    });
+  });
+
+  it('splits small records and their images into pages of bounded length', async () => {
+    const rig = new Rig({ stores: 1, pieceBytes: backupLimits.pageBytes });
+    await rig.run(async () => {
+      const keys = Array.from({ length: 2_500 }, (_, at) => `{a}${at}`);
+      await rig.db.putMany(keys.map((key) => [key, key] as const));
+      const cut = await openCut(rig.core);
+      await rig.db.putMany(keys.filter((_, at) => at % 7 === 0).map((key) => [key, 'new'] as const));
+      await rig.db.deleteRange({ from: '{a}8' });
+      const lengths: number[] = [];
+      const { shard } = await rig.db.admin.where('{a}');
+      for await (const { records } of cut.pages(shard, 0)) lengths.push(records.length);
+      expect(lengths).toEqual([2_048, 452]);
+      expect(await contentsOf(cut)).toEqual(Object.fromEntries(keys.map((key) => [key, key])));
     });
   });
 
@@ -191,6 +205,9 @@ describe('a cut', () => {
       await rig.db.admin.move(0, 3 - source);
       await rig.sleep(backupLimits.markLife + 5_000);
       expect(rig.ownerOf(0)).toBe(source);
+      expect(await rig.db.admin.moves()).toMatchObject([
+        { problem: 'a backup has not copied the shard yet' },
+      ]);
       expect(await contentsOf(cut)).toEqual(values);
       await cut.release(0);
       await rig.sleep(3_000);

@@ -12,6 +12,7 @@ import type { Mark } from './mark.ts';
 const READ_FACTOR = 4;
 /** Limits the time for which a page of small items blocks the event loop. */
 const VISITS_MAX = 2_048;
+const FIRST_IMAGES = 8;
 
 /** The records, or the system items, of a marked shard. */
 interface Section {
@@ -85,6 +86,8 @@ class Merger {
   readonly #fullAt: number;
   #readBytes = 0;
   #visited = 0;
+  /** Items in the current list. */
+  #count = 0;
 
   constructor(store: StateStore, out: Writer, pageBytes: number) {
     this.#store = store;
@@ -97,12 +100,20 @@ class Merger {
   writeList(section: Section, from: Uint8Array | undefined): Uint8Array | undefined {
     const countAt = this.#out.length;
     this.#out.u32(0);
-    if (from === undefined) return undefined;
-    // Scans cannot nest, so the images are read first. The page ends where they do.
-    const { images, unread } = this.#readImages(section.imageHead, from);
+    this.#count = 0;
+    let next = from;
+    // Where few items have changed, most of a large batch would belong to later pages.
+    for (let imagesMax = FIRST_IMAGES; next !== undefined && !this.#isFull; imagesMax *= 2)
+      next = this.#merge(section, next, imagesMax);
+    this.#out.patchU32(countAt, this.#count);
+    return next;
+  }
+
+  /** Scans cannot nest, so this copies a batch of images first, and then merges up to where the batch ends. */
+  #merge(section: Section, from: Uint8Array, imagesMax: number): Uint8Array | undefined {
+    const { images, unread } = this.#readImages(section.imageHead, from, imagesMax);
     const { liveHead, liveEnd } = section;
     let next: Uint8Array | undefined;
-    let count = 0;
     let merged = 0;
     const visit = (name: Uint8Array, stored: Uint8Array, isInCut: boolean): boolean => {
       if (this.#isFull) {
@@ -113,7 +124,7 @@ class Merger {
       this.#readBytes += name.length + stored.length;
       if (!isInCut) return true;
       section.write(name, stored);
-      count++;
+      this.#count++;
       return true;
     };
     const visitImagesBefore = (name: Uint8Array | undefined): boolean => {
@@ -137,7 +148,6 @@ class Merger {
       return visit(name, image.stored, true);
     });
     if (next === undefined) visitImagesBefore(undefined);
-    this.#out.patchU32(countAt, count);
     return next ?? unread;
   }
 
@@ -150,14 +160,18 @@ class Merger {
     );
   }
 
-  /** Copies up to a page of images. `unread` is the name of the first one left. */
-  #readImages(head: Uint8Array, from: Uint8Array): { images: Image[]; unread: Uint8Array | undefined } {
+  /** Copies images, at most a page of them. `unread` is the name of the first one left. */
+  #readImages(
+    head: Uint8Array,
+    from: Uint8Array,
+    imagesMax: number,
+  ): { images: Image[]; unread: Uint8Array | undefined } {
     const images: Image[] = [];
     let unread: Uint8Array | undefined;
     let bytes = 0;
     this.#store.scan(keyUnder(head, from), kindPrefixEnd(head), (key, stored) => {
       const name = key.slice(head.length);
-      if (bytes >= this.#pageBytes || images.length === VISITS_MAX) {
+      if (bytes >= this.#pageBytes || images.length === imagesMax) {
         unread = name;
         return false;
       }
