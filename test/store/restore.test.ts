@@ -10,6 +10,7 @@ import {
   shardOf,
 } from '@flotilla/wire';
 import { describe, expect, it } from 'vitest';
+import { BackupError } from '../../packages/client/src/backup/backup-error.ts';
 import type { RestoreSource } from '../../packages/client/src/backup/ports.ts';
 
 const SHARDS = 4;
@@ -168,6 +169,69 @@ describe('a restore', () => {
       expect((await db.put('live', '3')).version).toSatisfy((version) => version > 9_000 && version < 9_100);
     }));
 
+  it('issues new tokens each time that the backup of a restored cluster is restored', async () => {
+    const tokens: number[] = [];
+    let from: RestoreSource | undefined;
+    for (const laterMs of [0, 1_000]) {
+      await inCluster({}, async (db, cluster) => {
+        const empty = backupOf({ time: cluster.now() - 3_600_000 });
+        const revision = (cluster.now() - 7_200_000) * 1000;
+        from ??= { ...empty, shards: empty.shards.map((shard) => ({ ...shard, revision })) };
+        await cluster.advance(laterMs);
+        await db.admin.restore({ from });
+        for (const value of ['1', '2']) tokens.push((await db.put('lock', value)).version);
+      });
+    }
+    expect(tokens[2]).toBeGreaterThan(must(tokens[1], 'the last token of the first cluster'));
+  });
+
+  it.each([
+    { what: 'log time', aheadMs: 86_400_000, revisionAhead: -1e9 },
+    { what: 'revision', aheadMs: -3_600_000, revisionAhead: 1e9 },
+  ])('leaves a margin above the backup if the clock is behind its $what', ({ aheadMs, revisionAhead }) =>
+    inCluster({}, async (db, cluster) => {
+      const empty = backupOf({ time: cluster.now() + aheadMs });
+      const revision = cluster.now() * 1000 + revisionAhead;
+      await db.admin.restore({
+        from: { ...empty, shards: empty.shards.map((shard) => ({ ...shard, revision })) },
+      });
+      expect((await db.put('lock', '1')).version).toBeGreaterThan(revision + 2 ** 40);
+    }),
+  );
+
+  it('says how to resume if the backup cannot be read', () =>
+    inCluster({}, async (db) => {
+      async function* records(shard: number): AsyncGenerator<readonly BackupRecord[]> {
+        yield* largeBackup.records(shard);
+        throw new BackupError('storage', 'connection reset');
+      }
+      await expect(db.admin.restore({ from: { ...largeBackup, records } })).rejects.toMatchObject({
+        outcome: 'unknown',
+        message: 'the restore of backup b1 is unfinished: connection reset; run it again to resume',
+      });
+      await db.admin.restore({ from: largeBackup });
+      expect(await contentsOf(db)).toEqual(restored);
+    }));
+
+  it.each([1, 2, 3])('lets one of two concurrent backups win, with seed %i', (seed) =>
+    inCluster({ seed }, async (db, cluster) => {
+      const contents = [
+        { a: '1', b: '1' },
+        { b: '2', c: '2' },
+      ];
+      const runs = await Promise.allSettled(
+        contents.map((values, at) =>
+          cluster.client().admin.restore({ from: { ...backupOf({ values }), backupId: `b${at}` } }),
+        ),
+      );
+      const winner = runs.findIndex(({ status }) => status === 'fulfilled');
+      expect(runs[1 - winner]).toMatchObject({
+        reason: { code: 'FLOTILLA_REFUSED', outcome: 'not-applied' },
+      });
+      expect(await contentsOf(db)).toEqual(contents[winner]);
+    }),
+  );
+
   it('shows in the status, hides its data, and resumes', () =>
     inCluster({}, async (db, cluster) => {
       await interrupt(db, largeBackup, 100);
@@ -286,6 +350,31 @@ describe('a restore', () => {
       await db.admin.restore({ from });
       expect(await contentsOf(db)).toEqual({ a: '1' });
     }));
+
+  it.each([0, 5, 10, 30])('keeps a transaction that starts %i ms after two runs', (delayMs) =>
+    inCluster({ seed: 1 + delayMs }, async (db, cluster) => {
+      const from = backupOf({ values: { a: '1', w: '1' } });
+      const mine = { w: 'mine', x: 'mine', y: 'mine' };
+      const writer = cluster.client({ timeout: 60_000 });
+      await writer.get('w');
+      const write = async (): Promise<void> => {
+        await cluster.advance(delayMs);
+        await writer.transaction(async (tx) => {
+          for (const [key, value] of Object.entries(mine)) tx.put(key, value);
+        });
+      };
+      const restore = ({ admin }: Db): Promise<boolean> =>
+        admin.restore({ from }).then(
+          () => true,
+          (error) => {
+            expect(['not-empty', 'already-restored']).toContain(error.reason);
+            return false;
+          },
+        );
+      const [, ...runs] = await Promise.all([write(), restore(db), restore(cluster.client())]);
+      expect(await contentsOf(db)).toEqual(runs.includes(true) ? { a: '1', ...mine } : mine);
+    }),
+  );
 
   it('keeps the cluster closed if the records do not match their digest', () =>
     inCluster({}, async (db) => {

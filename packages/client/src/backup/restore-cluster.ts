@@ -8,15 +8,23 @@ import {
   restoreLimits,
 } from '@flotilla/wire';
 import type { ClientCore } from '../core/index.ts';
-import { AbortedError, DeadlineError, errorOf, InvalidArgumentError, UnavailableError } from '../errors.ts';
+import {
+  AbortedError,
+  DeadlineError,
+  errorOf,
+  InvalidArgumentError,
+  OverloadedError,
+  UnavailableError,
+} from '../errors.ts';
 import { type CallOptions, checkSignal, timeoutOf, watchSignal } from '../promise-operations.ts';
+import { BackupError } from './backup-error.ts';
 import type { RestoreSource } from './ports.ts';
 import { restoreShard } from './restore-shard.ts';
 import { RestoreSteps, type ShardState } from './restore-steps.ts';
 import { checkCluster, type Floors, isFinished, RestoreTarget, SMALL_STEPS_MAX } from './restore-target.ts';
 
 const SHARDS_AT_ONCE = 8;
-/** Room for the changes that a shard of the lost cluster made after the backup. */
+/** Room for the changes that a shard of the lost cluster made after the backup, if the clock cannot provide it. */
 const REVISION_MARGIN = 2 ** 40;
 
 export interface RestoreProgress {
@@ -31,8 +39,8 @@ export interface RestoreProgress {
 /** `timeout` applies to each step, not to the whole restore. */
 export interface RestoreClusterOptions extends CallOptions {
   /**
-   * New versions and fencing tokens exceed this number. Default: the backup's highest revision plus 2^40, or the
-   * current time in microseconds if that is larger.
+   * New versions and fencing tokens exceed this number. Default: the current time in microseconds, or at least the
+   * backup's highest revision plus 2^40 if the clock is behind the backup.
    */
   readonly revisionFloor?: number | undefined;
   readonly onProgress?: ((progress: RestoreProgress) => void) | undefined;
@@ -106,16 +114,23 @@ export async function restoreCluster(
   }
 }
 
+/**
+ * A shard changes less than once per microsecond, so the clock stays ahead of the revisions of every earlier restore.
+ * The margin puts revisions ahead of the clock, and two restores of one backup would then issue the same tokens.
+ */
 function floorsOf({ shards }: RestoreSource, given: number | undefined, wallMs: number): Floors {
   const highest = Math.max(...shards.map(({ revision }) => revision));
-  const revisionFloor = given ?? Math.max(highest + REVISION_MARGIN, Math.floor(wallMs) * 1000);
+  const timeFloor = Math.max(...shards.map(({ time }) => time));
+  const nowUs = Math.floor(wallMs) * 1000;
+  const isClockBehind = wallMs < timeFloor || nowUs <= highest;
+  const revisionFloor = given ?? (isClockBehind ? Math.max(highest + REVISION_MARGIN, nowUs) : nowUs);
   const { revisionFloorMax } = restoreLimits;
   if (!Number.isSafeInteger(revisionFloor) || revisionFloor < highest || revisionFloor > revisionFloorMax) {
     throw new InvalidArgumentError(
       `the revision floor must be a whole number from ${highest}, the highest revision in the backup, to ${revisionFloorMax}, not ${revisionFloor}`,
     );
   }
-  return { revisionFloor, timeFloor: Math.max(...shards.map(({ time }) => time)) };
+  return { revisionFloor, timeFloor };
 }
 
 function latestConfig(core: ClientCore, options: CallOptions): Promise<ClusterConfig> {
@@ -153,10 +168,11 @@ function alternateGroups(states: readonly ShardState[], { shards }: ClusterConfi
   return states.toSorted((left, right) => (turns[left.shard] ?? 0) - (turns[right.shard] ?? 0));
 }
 
-/** The message of a step would describe a single write. */
+/** The error of a step would describe a single write, and that of the source would claim that nothing has changed. */
 function withResumeAdvice(error: unknown, id: string): unknown {
   if (!(error instanceof FlotillaError)) return error;
-  const kind = [AbortedError, DeadlineError, UnavailableError].find((each) => error instanceof each);
+  const kinds = [AbortedError, DeadlineError, OverloadedError, UnavailableError];
+  const kind = error instanceof BackupError ? UnavailableError : kinds.find((each) => error instanceof each);
   if (kind === undefined) return error;
   const [why] = error.message.split('; ');
   return new kind(`the restore of backup ${id} is unfinished: ${why}; run it again to resume`, {
