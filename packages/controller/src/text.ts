@@ -36,7 +36,10 @@ export function formatMove(moveId: number, shards: readonly number[]): string {
   return `move ${moveId} of ${shards.length === 1 ? 'shard' : 'shards'} ${formatRanges(shards)}`;
 }
 
-/** Rounded down to whole seconds, or to minutes from two minutes on. */
+/** `90 s`, `2 min 30 s` or `10 min`, rounded down to whole seconds. */
 export function formatMs(ms: number): string {
-  return ms < 120_000 ? `${Math.floor(ms / 1_000)} s` : `${Math.floor(ms / 60_000)} min`;
+  const seconds = Math.floor(ms / 1_000);
+  if (seconds < 120) return `${seconds} s`;
+  const minutes = `${Math.floor(seconds / 60)} min`;
+  return seconds % 60 === 0 ? minutes : `${minutes} ${seconds % 60} s`;
 }

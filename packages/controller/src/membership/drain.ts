@@ -20,7 +20,7 @@ export function drain(config: ClusterConfig, storeId: StoreId): Decision {
   const stay = stores.filter((each) => !each.draining);
   // Include groups on other draining stores, which may have needed this store as their target.
   const leaving = stores.filter((each) => each.draining).map((each) => each.storeId);
-  const stuck = groupsOn(config, leaving).filter((group) => group.replicas.length > stay.length);
+  const stuck = groupsOn(config, leaving).filter((group) => storesNeeded(group, stay) > stay.length);
   if (stuck.length > 0) return tooFewStores(config, storeId, stuck, stay);
   const after = { ...config, number: config.number + 1, stores };
   return {
@@ -67,13 +67,20 @@ function groupsOn(config: ClusterConfig, stores: readonly StoreId[]): readonly G
   );
 }
 
+/** An open addition counts, unless the drain cancels it. */
+function storesNeeded({ replicas, change }: GroupRecord, stay: readonly StoreRecord[]): number {
+  const isGrowing =
+    change?.remove === 0 && !change.cancelling && stay.some(({ storeId }) => storeId === change.add.storeId);
+  return replicas.length + (isGrowing ? 1 : 0);
+}
+
 function tooFewStores(
   config: ClusterConfig,
   storeId: StoreId,
   stuck: readonly GroupRecord[],
   stay: readonly StoreRecord[],
 ): Decision {
-  const most = Math.max(...stuck.map((group) => group.replicas.length));
+  const most = Math.max(...stuck.map((group) => storesNeeded(group, stay)));
   const rest = formatList(stay.map((store) => store.storeId));
   const seed = stay[0] ?? config.stores[0];
   return refused(

@@ -4,7 +4,7 @@ import { type Decision, unchanged } from '../commands/decision.ts';
 import { formatMs } from '../text.ts';
 import { nameOf } from './members.ts';
 import { checkTarget, retarget } from './set-replicas.ts';
-import { groupOf, intendedStores } from './targets.ts';
+import { groupOf, intendedStores, targetOf } from './targets.ts';
 
 /** How long a store must be down before its replicas are replaced; undefined while self-repair is off or suspended. */
 export function repairDelayMs({
@@ -25,7 +25,9 @@ export function repair(config: ClusterConfig, { gid, from, to, downMs }: RepairC
   const intended = group === undefined ? [] : intendedStores(config, group);
   if (group === undefined || !intended.includes(from)) return unchanged('this repair is no longer needed');
   const stores = intended.map((storeId) => (storeId === from ? to : storeId));
-  const target = { gid, stores, removeFirst: [from] };
+  const unavailable = [from, ...(targetOf(config, gid)?.removeFirst ?? [])];
+  const removeFirst = group.replicas.map(({ storeId }) => storeId).filter((id) => unavailable.includes(id));
+  const target = { gid, stores, removeFirst };
   const cause = `self-repair: replace ${from} by ${to} in ${nameOf(group)}: store ${from} was down for ${formatMs(downMs)}`;
   return checkTarget(config, group, target) ?? retarget(config, group, target, cause, cause);
 }

@@ -112,3 +112,31 @@ test('a new cluster repairs after ten minutes and compacts automatically', () =>
   harness.ok({ kind: 'found', clusterId: 'c', shardCount: 1, replicas, stores: [store], format: 2 });
   expect(harness.config.policy).toMatchObject({ replaceAfterMs: 600_000, autoCompact: true });
 });
+
+test('a repair keeps the order in which unavailable replicas are removed', () => {
+  const harness = upgraded();
+  harness.ok(policy({ replaceAfterMs: 1_000 }));
+  harness.ok(setReplicas('s4', ['s3']));
+  harness.ok({ kind: 'repair', gid: 0, from: 's4', to: 's5', downMs: 1_000 });
+  expect(finish(harness)).toEqual(['do not replace s3 by s4', 'replace s3 by s5', 'remove s1', 'remove s2']);
+});
+
+test('a drain counts the replica that is being added', () => {
+  const harness = upgraded();
+  harness.ok(setReplicas('s1 s2 s3 s4 s5'));
+  harness.endChanges('membersChanged');
+  expect(refusedBy(harness, () => harness.run({ kind: 'drain', store: 's1' }))).toMatchObject({
+    code: 'too-few-stores',
+    message: expect.stringContaining('needs 5 stores, and only 4 would be left'),
+  });
+  harness.ok({ kind: 'drain', store: 's5' });
+  expect(finish(harness)).toEqual(['do not add s5']);
+});
+
+test.each([
+  [90_000, '90 s'],
+  [150_000, '2 min 30 s'],
+  [600_000, '10 min'],
+])('a delay of %i ms is confirmed as %s', (replaceAfterMs, text) => {
+  expect(upgraded().ok(policy({ replaceAfterMs })).message).toMatch(new RegExp(`after ${text}$`));
+});
