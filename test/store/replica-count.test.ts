@@ -1,3 +1,4 @@
+import { Prng } from '@flotilla/base';
 import type { StatusPage } from '@flotilla/wire';
 import { expect, test } from 'vitest';
 import { Bench } from './bench.ts';
@@ -24,6 +25,30 @@ test.each([0, 1])('group %i goes from 3 replicas to 1, 3, 5 and 3, and keeps its
   write(bench, 'last');
   expect(sendAdmin(bench, 'policy', { auto: true })).toMatchObject({ result: { changed: true } });
 });
+
+test.each([1, 2, 3])(
+  'a controller that started on one store grows and shrinks while its leaders crash, with seed %i',
+  (seed) => {
+    const random = new Prng(seed);
+    const bench = new Bench({ count: 5 });
+    bench.store('s1').bootstrap = ['s1'];
+    for (const store of bench.stores) store.start();
+    bench.until(() => bench.stores.every((store) => store.node.config.stores.length === 5));
+    for (const stores of ['s1 s2 s3', 's1 s2 s3 s4 s5', 's3 s4 s5', 's1']) {
+      setReplicas(bench, 0, stores);
+      for (let crashes = 0; crashes < 4; crashes++) {
+        const leader = bench.leader(0);
+        bench.run(random.below(150));
+        const victims = random.below(4) === 0 ? bench.stores : [leader];
+        for (const store of victims) store.crash();
+        bench.run(random.below(500));
+        for (const store of victims) store.start();
+      }
+      expectMembers(bench, stores, 0);
+    }
+    expect(sendAdmin(bench, 'policy', { auto: true })).toMatchObject({ result: { changed: true } });
+  },
+);
 
 test('a group moves to entirely different stores', () => {
   const bench = serving(4);
@@ -65,6 +90,27 @@ test('a removal waits while the remaining voters would have no quorum', () => {
   write(bench, 'a');
   bench.store('s2').start();
   expectMembers(bench, 's1 s2');
+});
+
+test('status explains a removal that waits for a store, and its command removes that store first', () => {
+  const bench = serving(3);
+  sendAdmin(bench, 'transferLeader', { gid: 1, store: 's1' });
+  sendAdmin(bench, 'transferLeader', { gid: 0, store: 's1' });
+  bench.run(10_000);
+  bench.onApplied = (_store, replica) => {
+    if (replica.group.gid === 0) bench.time.set(0, () => bench.store('s3').crash());
+  };
+  setReplicas(bench, 1, 's1');
+  bench.run(10_000);
+  bench.onApplied = undefined;
+  expect(problems(bench)).toContainEqual(
+    expect.objectContaining({
+      what: 'group 1 is waiting to remove its replica on s2',
+      command: 'flotilla replicas 1 --stores s1',
+    }),
+  );
+  setReplicas(bench, 1, 's1');
+  expectMembers(bench, 's1');
 });
 
 test('stores that are down or full are refused', () => {

@@ -48,6 +48,7 @@ test('the replicas of a stopped store are rebuilt, and it deletes its own when i
     expect.stringMatching(/^replace s3 by s4 in the controller group: store s3 was down for 2\d s$/),
     expect.stringMatching(/^replace s3 by s4 in group 1: store s3 was down for 2\d s$/),
   ]);
+  expect(problems(bench)).toContain('store s3 is down and holds no replicas');
   bench.store('s3').start();
   expectMembers(bench, 's1 s2 s4');
   bench.store('s2').crash();
@@ -94,6 +95,47 @@ test('nothing is repaired while many stores are down', () => {
   expectRepairAfterFullDelay(bench);
 });
 
+test('status announces a repair as soon as a widespread outage ends', () => {
+  const bench = repairing(5);
+  sendAdmin(bench, 'policy', { replaceAfterMs: 600_000 });
+  sendAdmin(bench, 'join', { groups: [{ gid: 2, stores: ['s1', 's2', 's5'] }] });
+  bench.store('s3').crash();
+  bench.store('s5').crash();
+  bench.run(2_000);
+  bench.store('s5').start();
+  bench.run(5_000);
+  expect(problems(bench)).not.toContain('self-repair is suspended');
+  expect(problems(bench)).toContain('self-repair may move the replicas of s3 to other stores');
+});
+
+test('a repair finishes if the store returns during the copy', () => {
+  const bench = repairing();
+  bench.store('s3').crash();
+  bench.until(() => bench.store('s1').node.config.controller.change !== undefined);
+  bench.store('s3').start();
+  expectMembers(bench, 's1 s2 s4', 0);
+  expectMembers(bench, 's1 s2 s4', 1);
+});
+
+test('a store that returns keeps its replicas if their new store fails', () => {
+  const bench = repairing();
+  bench.store('s3').crash();
+  bench.until(() => bench.store('s1').node.config.controller.change !== undefined);
+  bench.store('s4').crash();
+  bench.store('s3').start();
+  bench.run(2 * DELAY_MS);
+  expectMembers(bench, 's1 s2 s3', 0);
+  expectMembers(bench, 's1 s2 s3', 1);
+});
+
+test('a controller leader that is cut off repairs nothing, and is replaced itself', () => {
+  const bench = repairing();
+  bench.delayMs = (from, to) => (from === 's1' || to === 's1' ? 10 * DELAY_MS : 0.3);
+  bench.run(2 * DELAY_MS);
+  expect(actions(bench).map((text) => text.split(' in ')[0])).toEqual(Array(2).fill('replace s1 by s4'));
+  expect(bench.store('s1').events.filter((event) => event.startsWith('self-repair'))).toEqual([]);
+});
+
 test('a store that only the leader cannot reach keeps its replicas', () => {
   const bench = repairing();
   bench.delayMs = (from, to) => ([from, to].sort().join() === 's1,s3' ? 10 * DELAY_MS : 0.3);
@@ -118,7 +160,7 @@ test('status explains why no store can take the replicas, until one can', () => 
   bench.store('s4').freeBytes = 10_000_000_000;
   expectMembers(bench, 's1 s2 s4');
   bench.run(5_000);
-  expect(problems(bench)).toBe('');
+  expect(problems(bench)).not.toContain('self-repair');
 });
 
 test('a repair whose new store also fails continues on another', () => {

@@ -66,6 +66,10 @@ test('a lost quorum is reported with the missing stores, but an election is not'
 
 const copying: ReplicaProgress = { gid: 1, from: 's1', to: 's4', phase: 'copying', lag: 9 };
 
+test('an addition is distinguished from a replacement', () => {
+  expect(progressText({ ...copying, from: '' })).toBe('group 1  add s4  copying, 9 entries to go');
+});
+
 async function watch(polls: readonly (readonly ReplicaProgress[] | Error)[], stopAfter = 99) {
   const lines: string[] = [];
   const stop = new AbortController();

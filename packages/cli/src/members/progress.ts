@@ -88,7 +88,7 @@ const phaseLabels: Readonly<Record<ReplicaPhase, string>> = {
 /** `group 1  s3 -> s4  copying, 3,120 entries to go`. */
 export function progressText({ gid, from, to, phase, lag, missing }: ReplicaProgress): string {
   const name = gid === 0 ? 'controller' : `group ${gid}`;
-  const way = [from, to].filter((storeId) => storeId !== '').join(' -> ');
+  const way = to === '' ? from : from === '' ? `add ${to}` : `${from} -> ${to}`;
   const left = phase === 'copying' && lag !== undefined ? `, ${plural(lag, 'entry', 'entries')} to go` : '';
   const why =
     missing === undefined

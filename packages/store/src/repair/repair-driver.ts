@@ -90,6 +90,8 @@ export class RepairDriver {
     if (down.length === 0) return this.#reset([]);
     if (isWidespreadOutage(config, down)) return this.#reset([outageProblem(storeId, down)]);
     this.#downtime.observe(now(), down);
+    // The next survey may be minutes away.
+    if (this.#overdue(delayMs).size === 0) this.#problems = [];
     return { config, delayMs };
   }
 

@@ -1,12 +1,24 @@
-import { chooseStore, plural, type StoreLocation, shell } from '@flotilla/base';
-import { clusterFormat } from '@flotilla/wire';
+import {
+  chooseStore,
+  formatList,
+  formatRoundedDuration,
+  plural,
+  type StoreId,
+  type StoreLocation,
+  shell,
+} from '@flotilla/base';
+import { intendedStores, repairDelayMs } from '@flotilla/controller';
+import { clusterFormat, incomingReplica } from '@flotilla/wire';
 import { type FindingContext, formatGroup } from './context.ts';
 import { toleratedFailures } from './quorum.ts';
 
-/** Finds settings that leave the cluster less protected than its operator may assume. */
+/** Finds problems with the number of replicas, and explains what self-repair does about stores that are down. */
 export function findInReplication(context: FindingContext): void {
   underReplicatedController(context);
+  waitingRemovals(context);
   maintenanceMode(context);
+  pendingRepair(context);
+  emptyStores(context);
 }
 
 function underReplicatedController(context: FindingContext): void {
@@ -47,6 +59,32 @@ function controllerStores({ config, reports }: FindingContext, count: number): s
   return members.map(({ storeId }) => storeId).sort();
 }
 
+/** The order of removals is fixed when they are requested, so a store that fails later can block them. */
+function waitingRemovals({ config, reports, addProblem }: FindingContext): void {
+  for (const group of [config.controller, ...config.groups]) {
+    const { gid, replicas, change } = group;
+    const outgoing = replicas.find(({ raftId }) => raftId === change?.remove);
+    if (outgoing === undefined || incomingReplica(change) !== undefined || change?.cancelling === true)
+      continue;
+    const remaining = replicas.filter((place) => place !== outgoing).map(({ storeId }) => storeId);
+    const missing = remaining.filter((storeId) => !reports.has(storeId));
+    if (2 * missing.length < remaining.length) continue;
+    const intended = intendedStores(config, group);
+    const isAvoidable = missing.every((storeId) => !intended.includes(storeId));
+    addProblem({
+      severity: 'warning',
+      what: `${formatGroup(gid)} is waiting to remove its replica on ${outgoing.storeId}`,
+      evidence: `the remaining replicas have no quorum without ${formatList(missing)}`,
+      next: isAvoidable
+        ? 'repeat the request, which removes unavailable replicas first'
+        : `start ${formatList(missing)}, or cancel the change`,
+      command: isAvoidable
+        ? shell`flotilla replicas ${gid} --stores ${intended.join(',')}`
+        : shell`flotilla replace ${gid} --cancel`,
+    });
+  }
+}
+
 function maintenanceMode({ config, addProblem }: FindingContext): void {
   if (config.policy.maintenance !== true) return;
   addProblem({
@@ -56,4 +94,55 @@ function maintenanceMode({ config, addProblem }: FindingContext): void {
     next: 'turn it off when the work is finished',
     command: 'flotilla maintenance off',
   });
+}
+
+/** Stores that do not answer and to which no other store is connected. */
+function downStores({ config, reports }: FindingContext): StoreId[] {
+  const isConnected = (storeId: StoreId): boolean =>
+    [...reports.values()].some(({ vitals }) =>
+      vitals.links.some((link) => link.storeId === storeId && link.isUp),
+    );
+  return config.stores
+    .filter(({ storeId, draining }) => !draining && !reports.has(storeId) && !isConnected(storeId))
+    .map(({ storeId }) => storeId);
+}
+
+/** Replicas do not move back, so the operator should learn of a repair before it starts. */
+function pendingRepair(context: FindingContext): void {
+  const { config, reports, addProblem } = context;
+  const delayMs = repairDelayMs(config.policy);
+  if (delayMs === undefined) return;
+  const running = config.stores.filter(({ storeId, draining }) => !draining && reports.has(storeId));
+  const replaceable = downStores(context).filter((down) =>
+    [config.controller, ...config.groups].some((group) => {
+      const intended = intendedStores(config, group);
+      return intended.includes(down) && running.some(({ storeId }) => !intended.includes(storeId));
+    }),
+  );
+  if (replaceable.length === 0) return;
+  addProblem({
+    severity: 'advice',
+    what: `self-repair may move the replicas of ${formatList(replaceable)} to other stores`,
+    evidence: `it replaces a store that has been down for ${formatRoundedDuration(delayMs)}, and replicas do not move back`,
+    next: 'if the downtime is planned, suspend self-repair',
+    command: 'flotilla maintenance on',
+  });
+}
+
+/** Self-repair leaves such stores behind. A drain would prefer them as targets, because they have the fewest replicas. */
+function emptyStores(context: FindingContext): void {
+  const { groups, addProblem } = context;
+  for (const storeId of downStores(context)) {
+    const isUsed = groups.some(({ replicas, incoming }) =>
+      [...replicas, incoming].some((replica) => replica?.storeId === storeId),
+    );
+    if (isUsed) continue;
+    addProblem({
+      severity: 'advice',
+      what: `store ${storeId} is down and holds no replicas`,
+      evidence: 'a drain of another store could still assign replicas to it',
+      next: 'start it or, if it will not return, remove it from the config',
+      command: shell`flotilla forget ${storeId}`,
+    });
+  }
 }
