@@ -2,6 +2,8 @@ import { must } from '@flotilla/base';
 import {
   type Attempt,
   CheckKind,
+  limits,
+  NO_SESSION,
   Op,
   type Part,
   ReadKind,
@@ -16,10 +18,11 @@ import {
   transactionFields,
   transactionLimits,
 } from '@flotilla/wire';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
+import { prepareBatch } from '../commands/prepare.ts';
 import { recoveryEntry, upgradeEntry } from '../entries.ts';
 import { Move } from '../testing/move.ts';
-import { bytes, EPOCH, Rig, sessionOf } from '../testing/rig.ts';
+import { batchOf, bytes, command as commandOf, EPOCH, Rig, sessionOf } from '../testing/rig.ts';
 
 // Orders of commands that random simulations reach rarely or never.
 
@@ -46,10 +49,12 @@ function writing(keys: readonly string[], shard = 0, ttl = 0): Part {
   return { shard, checks: [], writes: keys.map((key) => ({ key: bytes(key), value: bytes('new'), ttl })) };
 }
 
+function preparing(attempt: Attempt, part: Part): TransactionCommand {
+  return { op: Op.prepare, attempt, priority: 1, home: 3, patienceMs: 1_000, part };
+}
+
 function prepare(rig: Rig, part: Part, attempt: Attempt = attemptAt(rig.now)): Attempt {
-  expect(send(rig, { op: Op.prepare, attempt, priority: 1, home: 3, patienceMs: 1_000, part })).toMatchObject(
-    OK,
-  );
+  expect(send(rig, preparing(attempt, part))).toMatchObject(OK);
   return attempt;
 }
 
@@ -134,7 +139,12 @@ test('a TTL starts when the write is installed', () => {
   const attempt = prepare(rig, writing(['k'], 0, 100));
   rig.now += 500;
   send(rig, { op: Op.resolve, attempt, commits: true });
+  rig.now += 99;
+  rig.put('other', 'advances the log time');
   expect(rig.get('k').status).toBe(Status.record);
+  rig.now += 1;
+  rig.put('other', 'advances the log time');
+  expect(rig.get('k').status).toBe(Status.absent);
 });
 
 test('an intent is installed after its session has expired', () => {
@@ -194,6 +204,99 @@ test('each installed write has its own version', () => {
   const rig = upgraded();
   send(rig, commit(attemptAt(rig.now), writing(['a', 'b'])));
   expect([versionOf(rig, 'a'), versionOf(rig, 'b')]).toEqual([1, 2]);
+});
+
+test('a settle at the limit of session rows still prevents the commit', () => {
+  const rig = upgraded();
+  const attempt = attemptAt(rig.now);
+  const aborted = { reason: TransactionFailure.aborted };
+  const addRows = (count: number): void =>
+    rig.rewriteShard(0, (shard) => {
+      shard.rowCount += count;
+    });
+  addRows(sessionLimits.rowsPerShard);
+  expect(send(rig, commit(attempt, writing(['k']))).status).toBe(Status.tooManySessions);
+  expect(send(rig, { op: Op.settle, attempt })).toMatchObject(aborted);
+  addRows(-sessionLimits.rowsPerShard);
+  expect(send(rig, commit(attempt, writing(['k'])))).toMatchObject(aborted);
+});
+
+test('a discard passes the write throttle that delays a prepare', () => {
+  const rig = upgraded();
+  const sendThrottled = (command: TransactionCommand): Result => {
+    const entry = batchOf([commandOf({ ...transactionFields(0, command), epoch: EPOCH })], NO_SESSION, 0, 2);
+    expect(prepareBatch(entry, rig.now, undefined, { admits: () => false }, 2)).toBeUndefined();
+    return readResult(rig.apply(entry));
+  };
+  const attempt = prepare(rig, writing(['k']));
+  expect(sendThrottled(preparing(attemptAt(rig.now, 1), writing([])))).toEqual(LOCKED);
+  expect(sendThrottled({ op: Op.resolve, attempt, commits: false })).toMatchObject(OK);
+  expect(rig.get('k').status).toBe(Status.absent);
+});
+
+describe('limits', () => {
+  const TOO_LARGE = { reason: TransactionFailure.tooLarge };
+  const names = (count: number): string[] => Array.from({ length: count }, (_, at) => `k${at}`);
+
+  test('a prepare counts the records that its writes will replace', () => {
+    const rig = upgraded();
+    const keys = names(transactionLimits.examinedBytes / limits.valueBytes);
+    for (const key of keys) rig.put(key, 'x'.repeat(limits.valueBytes));
+    expect(send(rig, preparing(attemptAt(rig.now, 1), writing(keys)))).toMatchObject(TOO_LARGE);
+    expect(rig.group.transactions.open().intents).toEqual([]);
+    prepare(rig, writing(keys.slice(1)));
+  });
+
+  test('a prepare counts the records in the ranges that it checks', () => {
+    const rig = upgraded();
+    const prepareRange = (count: number): Result => {
+      const check = { kind: CheckKind.range, key: bytes('k'), to: bytes('l'), count, version: 1e9 } as const;
+      return send(rig, preparing(attemptAt(rig.now, count % 2), { shard: 0, checks: [check], writes: [] }));
+    };
+    const { examinedRecords } = transactionLimits;
+    for (const key of names(examinedRecords)) rig.put(key, '');
+    expect(prepareRange(examinedRecords)).toMatchObject(OK);
+    send(rig, { op: Op.resolve, attempt: attemptAt(rig.now, examinedRecords % 2), commits: false });
+    rig.put('key', '');
+    expect(prepareRange(examinedRecords + 1)).toMatchObject(TOO_LARGE);
+  });
+
+  test.each([
+    ['number', transactionLimits.intentsPerShard, 0],
+    ['size', Math.floor(transactionLimits.intentBytesPerShard / 1_000_000), 1_000_000],
+  ])('at the %s limit of intents, a prepare waits and a resolve proceeds', (_, count, valueBytes) => {
+    const rig = upgraded();
+    const value = new Uint8Array(valueBytes);
+    const partOf = (key: string): Part => ({
+      shard: 0,
+      checks: [],
+      writes: [{ key: bytes(key), value, ttl: 0 }],
+    });
+    for (const [seq, key] of names(count).entries()) prepare(rig, partOf(key), attemptAt(rig.now, seq));
+    const last = preparing(attemptAt(rig.now, count), partOf('last'));
+    expect(send(rig, last).status).toBe(Status.throttled);
+    expect(send(rig, { op: Op.resolve, attempt: attemptAt(rig.now), commits: true })).toMatchObject(OK);
+    expect(send(rig, last)).toMatchObject(OK);
+  });
+
+  test('at the limit of decisions, a commit waits and no decision is lost', () => {
+    const rig = upgraded();
+    const { decisionsPerShard } = transactionLimits;
+    const attemptOf = (seq: number): Attempt => ({ ...attemptAt(rig.now, seq), floor: seq });
+    const decide = (seq: number): Status =>
+      send(rig, {
+        op: Op.commit,
+        attempt: attemptOf(seq),
+        priority: 1,
+        participants: [2],
+        parts: [writing(['k'])],
+      }).status;
+    for (let seq = 0; seq < decisionsPerShard; seq++) expect(decide(seq)).toBe(Status.ok);
+    expect(decide(decisionsPerShard)).toBe(Status.throttled);
+    expect(send(rig, { op: Op.settle, attempt: attemptOf(0) })).toMatchObject(OK);
+    send(rig, { op: Op.dropDecision, attempt: attemptOf(0) });
+    expect(decide(decisionsPerShard)).toBe(Status.ok);
+  });
 });
 
 function moveAway(rig: Rig, shard: number): void {

@@ -1,0 +1,139 @@
+import { must, utf8Encode } from '@flotilla/base';
+import { type Attempt, entryParts, Op, type Part, Status, type TransactionCommand } from '@flotilla/wire';
+import { expect, test, vi } from 'vitest';
+import { Step } from '../../packages/client/src/core/transactions/step.ts';
+import { MoveBench } from './moves-bench.ts';
+
+// Stores finish the transactions of a client that stopped after a chosen step.
+
+// These tests run whole clusters, which is slow on a busy machine.
+vi.setConfig({ testTimeout: 60_000 });
+
+/** A transaction that writes one key in its home, in group 2, and one in its participant, in group 1. */
+class Transfer {
+  readonly bench = MoveBench.with({ count: 4, shardCount: 2 });
+  readonly home: number;
+  readonly participant: number;
+  readonly #attempt: Attempt;
+
+  constructor() {
+    const { bench } = this;
+    bench.join([1, 's1', 's2', 's3'], [2, 's2', 's3', 's4']);
+    bench.settled();
+    this.home = bench.config.shards.findIndex(({ owner }) => owner === 2);
+    this.participant = 1 - this.home;
+    for (const shard of [0, 1]) bench.put(this.#keyIn(shard), 'old');
+    const session = must(bench.core.openSession(), 'a session');
+    this.#attempt = { session: session.id, floor: session.floor, seq: session.take() };
+  }
+
+  prepare(patienceMs = 1_000): void {
+    const { home, participant } = this;
+    const part = this.#part(participant);
+    this.#send(participant, { op: Op.prepare, attempt: this.#attempt, priority: 1, home, patienceMs, part });
+  }
+
+  commit(): void {
+    const [parts, participants] = [[this.#part(this.home)], [this.participant]];
+    this.#send(this.home, { op: Op.commit, attempt: this.#attempt, priority: 1, participants, parts });
+  }
+
+  /** Waits for the locks. */
+  values(): (string | undefined)[] {
+    return [0, 1].map((shard) => this.bench.get(this.#keyIn(shard)));
+  }
+
+  /** The number of intents and decisions. */
+  get openItems(): number {
+    const stats = this.bench.stores.map((store) => must(store.node.figures().transactions, 'statistics'));
+    return stats.reduce((sum, { intents, decisions }) => sum + intents + decisions, 0);
+  }
+
+  #keyIn(shard: number): string {
+    return must(this.bench.keys(shard, 1)[0], 'a key');
+  }
+
+  #part(shard: number): Part {
+    const write = { key: utf8Encode(this.#keyIn(shard)), value: utf8Encode('new'), ttl: 0 };
+    return { shard, checks: [], writes: [write] };
+  }
+
+  #send(shard: number, command: TransactionCommand): void {
+    const { bench } = this;
+    const step = new Step(shard, command, bench.core.deadlineMs(), () => {});
+    bench.core.submit(step);
+    bench.until(() => step.result !== undefined);
+    expect(step.result?.status).toBe(Status.ok);
+  }
+}
+
+test.each([
+  [1_000, 1_000],
+  [4_000, 4_000],
+  [65_535, 4_000],
+])('a dead client that asked for %i ms keeps its locks for %i ms', (patienceMs, blockedMs) => {
+  const transfer = new Transfer();
+  const { bench } = transfer;
+  transfer.prepare(patienceMs);
+  bench.dismissClient();
+  bench.run(blockedMs - 100);
+  expect(transfer.openItems).toBe(1);
+  bench.run(300);
+  expect(transfer.openItems).toBe(0);
+  expect(transfer.values()).toEqual(['old', 'old']);
+});
+
+function fillDisks(bench: MoveBench): void {
+  for (const store of bench.stores) store.freeBytes = 1_000_000;
+}
+
+test('an abandoned transaction is aborted while all disks are full', () => {
+  const transfer = new Transfer();
+  transfer.prepare();
+  fillDisks(transfer.bench);
+  transfer.bench.run(500);
+  expect(transfer.openItems).toBe(1);
+  transfer.bench.run(4_500);
+  expect(transfer.openItems).toBe(0);
+  expect(transfer.values()).toEqual(['old', 'old']);
+});
+
+test('a committed transaction is completed while all disks are full', () => {
+  const transfer = new Transfer();
+  const { bench } = transfer;
+  transfer.prepare();
+  bench.onApplied = (_store, { group }, { data }) => {
+    if (group.gid === 2 && entryParts(data).some(({ name }) => name === 'commit')) fillDisks(bench);
+  };
+  transfer.commit();
+  bench.run(5_000);
+  expect(transfer.openItems).toBe(0);
+  expect(transfer.values()).toEqual(['new', 'new']);
+});
+
+test('doctor reports an intent older than 15 s, names the deciding group, and stops once it is resolved', () => {
+  const transfer = new Transfer();
+  const { bench, home, participant } = transfer;
+  const findings = () =>
+    bench.admin('status', { after: '' }).problems.filter(({ what }) => what.includes('transaction'));
+  transfer.prepare();
+  const stopped = [bench.store('s3'), bench.store('s4')];
+  for (const store of stopped) store.crash();
+  bench.run(12_000);
+  expect(findings()).toEqual([]);
+  bench.run(4_000);
+  const { id } = bench.leader(1);
+  expect(findings()).toMatchObject([
+    {
+      severity: 'warning',
+      what: `store ${id} holds the locks of 1 unfinished transaction`,
+      evidence: expect.stringMatching(
+        `^the oldest has locked keys in shard ${participant} for 1[5-9].*s; shard ${home} in group 2 decides`,
+      ),
+      next: `restore the quorum of group 2 and its links to store ${id}; the locks are then released`,
+    },
+  ]);
+  for (const store of stopped) store.start();
+  expect(transfer.values()).toEqual(['old', 'old']);
+  expect(findings()).toEqual([]);
+});
